@@ -463,7 +463,8 @@ impl Fencer {
 
     fn nobody_can(&mut self, now: Now, op: &mut Operation) {
         if !self.timers.is_set(&Timer::Query(op.id.clone())) {
-            let reason = "All nodes failed, or are unable, to fence target";
+            let last = op.outcome.reason.as_ref().map_or(String::new(), |reason| format!(": {reason}"));
+            let reason = format!("All nodes failed, or are unable, to fence target{last}");
             return self.end(op, Outcome::error(Status::Timeout, reason));
         }
         if op.replies < op.replies_expected.min(self.members.len()) {

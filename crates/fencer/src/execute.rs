@@ -16,9 +16,14 @@ use crate::timer::Timer;
 
 /// How often an agent is tried unless `pcmk_ACTION_retries` says otherwise.
 const TRIES: u32 = 2;
-/// Time before an agent is tried for the second time, in ms; it doubles with each further try. Services wait for this.
-const PAUSE_MS: u64 = 100;
+/// Time before a failed agent is tried again, as in Pacemaker: a device that takes one log-in at a time is often free by then.
+const PAUSE_MS: u64 = 1_000;
+/// The first pause when the controller asks; it doubles with each further try. Services wait for that fencing, and after a
+/// failure the controller asks again by itself.
+const URGENT_PAUSE_MS: u64 = 100;
 const LONGEST_PAUSE_MS: u64 = 2_000;
+/// How the name of the controller begins, as a client of the fencer.
+const CONTROLLER: &str = "pacemaker-controld";
 /// Share of its time after which an agent is not tried again, in percent.
 const LAST_TRY_PERCENT: u64 = 70;
 /// How late a delay may end: of two nodes that have lost each other, one that stood still when its turn came, and goes on
@@ -176,6 +181,14 @@ impl Command {
             next_devices: VecDeque::new(),
             attempt: None,
         })
+    }
+
+    /// Time before the agent is run again, when it has failed so many times.
+    fn pause_ms(&self, tries: u32) -> u64 {
+        if !self.client_name.starts_with(CONTROLLER) {
+            return PAUSE_MS;
+        }
+        (URGENT_PAUSE_MS << tries.saturating_sub(1).min(8)).min(LONGEST_PAUSE_MS)
     }
 
     fn against(&self) -> String {
@@ -458,7 +471,10 @@ impl Fencer {
             lines.map(|line| format!("{} stderr: [ {line} ]", device.given.agent)).collect::<Vec<_>>();
         let (tries, action, agent) = (attempt.tries, attempt.action.clone(), device.given.agent.clone());
         let elapsed_ms = now.ms.saturating_sub(attempt.started_ms);
-        let has_time = elapsed_ms * 100 < command.timeout_s.unsigned_abs() * 1000 * LAST_TRY_PERCENT;
+        let last_try_ms = command.timeout_s.unsigned_abs() * 1000 * LAST_TRY_PERCENT / 100;
+        let has_time = elapsed_ms < last_try_ms;
+        // The pause must leave the agent some of its time.
+        let pause_ms = command.pause_ms(tries).min(last_try_ms.saturating_sub(elapsed_ms));
         lines.into_iter().for_each(|line| self.log(Level::Warning, line));
         if tries >= most {
             self.log(
@@ -470,8 +486,6 @@ impl Fencer {
             return false;
         }
         if has_time {
-            let doublings = tries.saturating_sub(1).min(8);
-            let pause_ms = (PAUSE_MS << doublings).min(LONGEST_PAUSE_MS);
             self.timers.set(Timer::Start(key), now.ms + pause_ms);
         }
         has_time

@@ -109,16 +109,25 @@ fn a_reboot_in_two_parts_ends_as_a_reboot() {
     assert_eq!(ends, ["reboot"]);
 }
 
-/// However little time there was: that all devices have failed is no time-out, and the agent's reason is what helps.
+/// Three failing devices take three seconds, as with Pacemaker, unless services wait. The end is called a time-out only if
+/// the time is really over, and it always has the agent's reason.
 #[test]
-fn devices_that_fail_at_once_are_no_time_out() {
-    for timeout_s in [2, 20] {
+fn failing_devices_are_tried_again_after_a_pause() {
+    for (client, timeout_s, takes_ms, status) in [
+        ("stonith_admin", 2, 3_120, Status::Timeout),
+        ("stonith_admin", 20, 3_120, Status::Done),
+        ("pacemaker-controld", 2, 420, Status::Done),
+    ] {
         let mut c = Cluster::new(1, ends(1, 20));
         c.configure(&[("a", HOSTS), ("b", HOSTS), ("c", HOSTS)], "");
-        c.fence(1, "admin", "n3", "off", timeout_s);
-        c.run(60_000);
+        c.printed = "the plug is jammed".into();
+        c.fence(1, client, "n3", "off", timeout_s);
+        c.run(takes_ms - 1);
+        assert!(c.nodes[&1].concluded.is_empty(), "{client} {timeout_s}");
+        c.run(1);
         let outcome = &c.nodes[&1].concluded[0].1.outcome;
-        assert!(outcome.status == Status::Done && !outcome.is_success(), "{timeout_s}: {outcome:?}");
+        assert!(outcome.status == status && !outcome.is_success(), "{client} {timeout_s}: {outcome:?}");
+        assert!(outcome.text().contains("the plug is jammed"), "{outcome:?}");
     }
 }
 
