@@ -243,9 +243,11 @@ impl Fencer {
         let answer =
             op.answers.iter().find(|answer| answer.host == host).filter(|_| op.answers.len() > before);
         let is_verified = answer.is_some_and(|answer| answer.devices.values().any(|offer| offer.is_verified));
-        let goes_on = op.state == State::Query
-            && (has_all
-                || if op.uses_levels() { self.has_all_devices(id) } else { is_verified && !is_target });
+        let is_asking = op.state == State::Query;
+        // An unfencing waits for all: the last answer may name a device that has to take part.
+        let has_enough = op.action != "on"
+            && if op.uses_levels() { self.has_all_devices(id) } else { is_verified && !is_target };
+        let goes_on = is_asking && (has_all || has_enough);
         self.log(Level::Info, text);
         if goes_on {
             self.pursue(now, id);

@@ -214,6 +214,20 @@ impl Operation {
         !terms.is_used && !terms.is_refused && (self.action != "on" || offer.can_switch_on)
     }
 
+    /// Whether a device that has to unfence the target has not done so yet. No other device can stand in for it: a power
+    /// switch that says "on" gives no disk back.
+    pub fn lacks_unfencing(&self) -> bool {
+        let is_offered = |id: &String| self.answers.iter().any(|answer| self.offer(answer, id).is_some());
+        self.requested_action() == "on" && self.required.iter().any(is_offered)
+    }
+
+    /// Without levels, a node that succeeds has used each of its devices that have to unfence.
+    pub fn host_succeeded(&mut self, host: &str) {
+        if let Some(answer) = self.answers.iter().find(|answer| answer.host == host) {
+            self.required.retain(|id| !answer.devices.contains_key(id));
+        }
+    }
+
     /// Chooses a node for a device of a level, or for any device; `is_target` says whether the target itself is meant.
     pub fn choose(&mut self, device: Option<&str>, is_target: bool, only_verified: bool) -> Option<String> {
         let (phase, levels) = (self.phase as usize, self.uses_levels());
@@ -222,7 +236,11 @@ impl Operation {
             answer.host.eq_ignore_ascii_case(&self.target) == is_target
                 && match device {
                     Some(device) if levels => answer.devices.get(device).is_some_and(fits),
-                    _ => !levels && !answer.is_tried && answer.devices.values().any(fits),
+                    _ if levels || answer.is_tried => false,
+                    _ if self.lacks_unfencing() => {
+                        self.required.iter().filter_map(|id| answer.devices.get(id)).any(fits)
+                    }
+                    _ => answer.devices.values().any(fits),
                 }
         })?;
         let answer = self.answers.get_mut(found)?;

@@ -38,16 +38,25 @@ impl Fencer {
             false
         } else if op.uses_levels() {
             self.level_answered(&mut op, &device, &outcome)
-        } else if outcome.is_success() || outcome.status == Status::Timeout {
-            self.end(&mut op, outcome);
-            false
         } else {
-            true
+            self.host_answered(&mut op, host, outcome)
         };
         self.operations.insert(id.to_string(), op);
         if goes_on {
             self.pursue(now, id);
         }
+    }
+
+    /// Without levels a node tries all its devices; true if another node is to be asked.
+    fn host_answered(&mut self, op: &mut Operation, host: &str, outcome: Outcome) -> bool {
+        if outcome.is_success() {
+            op.host_succeeded(host);
+        }
+        let is_over = (outcome.is_success() && !op.lacks_unfencing()) || outcome.status == Status::Timeout;
+        if is_over {
+            self.end(op, outcome);
+        }
+        !is_over
     }
 
     fn level_answered(&mut self, op: &mut Operation, device: &str, outcome: &Outcome) -> bool {
