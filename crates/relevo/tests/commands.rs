@@ -8,18 +8,18 @@
 
 #[path = "commands/cases.rs"]
 mod cases;
+mod common;
 #[path = "commands/dates.rs"]
 mod dates;
 #[path = "commands/transcript.rs"]
 mod transcript;
 
 use std::io::Write;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::process::{Command, Stdio};
 
 use cases::{Case, Format, Group};
-
-const PROGRAM: &str = env!("CARGO_BIN_EXE_relevo");
+use common::PROGRAM;
 
 /// As with `corosync-quorumtool -s | head -1`.
 #[test]
@@ -41,17 +41,6 @@ fn a_closed_pipe_ends_a_program_without_a_word() {
             Command::new(PROGRAM).args(words).stdout(writer).stderr(Stdio::piped()).output().unwrap();
         assert_eq!(String::from_utf8_lossy(&output.stderr), "", "{words:?}");
     }
-}
-
-fn suite() -> Option<PathBuf> {
-    let shared = std::env::var("RELEVO_SHARED")
-        .unwrap_or_else(|_| concat!(env!("CARGO_MANIFEST_DIR"), "/../../../shared").into());
-    let suite = Path::new(&shared).join("pacemaker-cli-suite");
-    if !suite.is_dir() {
-        println!("LEFT OUT: Pacemaker's transcripts of command lines are not here");
-        return None;
-    }
-    Some(suite)
 }
 
 /// What a command prints, standard error after standard output, and its exit status.
@@ -100,7 +89,7 @@ fn split(command: &str) -> Vec<String> {
 
 /// Runs a group's cases in each of their formats against the transcript.
 fn check(groups: &[Group]) {
-    let Some(suite) = suite() else { return };
+    let Some(suite) = common::shared("pacemaker-cli-suite") else { return };
     let wrong: Vec<String> = groups.iter().flat_map(|group| differences(group, &suite)).collect();
     assert!(wrong.is_empty(), "{} differ\n{}", wrong.len(), wrong.join("\n"));
 }

@@ -38,6 +38,18 @@ pub fn directory(name: &str) -> std::path::PathBuf {
     std::env::temp_dir().join(format!("relevo-test-{name}-{}", std::process::id()))
 }
 
+/// Something of the reference's cases, which lie beside the checkout; `None` if it is not there.
+pub fn shared(part: &str) -> Option<std::path::PathBuf> {
+    let shared = std::env::var("RELEVO_SHARED")
+        .unwrap_or_else(|_| concat!(env!("CARGO_MANIFEST_DIR"), "/../../../shared").into());
+    let path = std::path::Path::new(&shared).join(part);
+    if !path.exists() {
+        println!("LEFT OUT: {part} of the shared directory (RELEVO_SHARED) is not here");
+        return None;
+    }
+    Some(path)
+}
+
 /// A cluster of some nodes with the floating address of the tutorial; `None` without namespaces.
 pub fn cluster(name: &str, nodes: u8) -> Option<Cluster> {
     cluster_over(name, nodes, "transport udp")
