@@ -37,6 +37,7 @@ const PACKAGES: &[&str] = &[
     "libcfg-dev",
     // Agents as on real servers, and what they and their devices in the tests need.
     "fence-agents",
+    "dlm-controld",
     "snmp",
     "openssl",
     "booth",

@@ -141,6 +141,8 @@ pub struct Controller {
     pub(crate) eviction: Option<Eviction>,
     pub(crate) withdrawal: Withdrawal,
     pub(crate) fenced: Fenced,
+    /// SBD runs on this node.
+    pub(crate) has_watchdog: bool,
     /// The others left because they went on without us; nobody leads us again yet.
     pub(crate) has_stood_still: bool,
     /// Our engine is gone for good, and we stop what runs here.
@@ -183,6 +185,7 @@ impl Controller {
             seek_deadline_ms: None,
             sync_wait: None,
             is_accepted: false,
+            has_watchdog: false,
             claims: crate::claims::Claims::default(),
             feature_set: base::CRM_FEATURE_SET.to_string(),
             shutting_down: false,

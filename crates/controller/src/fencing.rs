@@ -47,6 +47,11 @@ impl Controller {
         self.outputs.push_back(Output::Fence { action: id, node: node.to_string(), how, delay_s, digests });
     }
 
+    /// Whether SBD runs on this node. The DC writes that as `have-watchdog`, and the scheduler then needs no fence device.
+    pub fn set_watchdog(&mut self, runs: bool) {
+        self.has_watchdog = runs;
+    }
+
     /// The end of a fencing, whoever has ordered it.
     pub fn handle_fenced(&mut self, env: &Env<'_>, action: i32, node: &str, end: Fencing) {
         if end == Fencing::Confirmed {

@@ -96,7 +96,9 @@ impl Controller {
         let has_our_version = version.is_empty() || cluster_option(env.cib, "dc-version") == Some(version);
         let is_right =
             is_own && has_our_version && root.attr("have-quorum").is_some_and(is_true) == self.quorate;
-        !is_right && !self.is_alone
+        let lacks_watchdog =
+            self.has_watchdog && !cluster_option(env.cib, "have-watchdog").is_some_and(is_true);
+        (!is_right || lacks_watchdog) && !self.is_alone
     }
 
     /// What others wrote, or a copy that was taken over, may say that somebody runs who does not, or that there is no quorum.
@@ -125,7 +127,7 @@ impl Controller {
         let root = section.root();
         let set = section.append_with(root, "cluster_property_set", &[("id", "cib-bootstrap-options")]);
         let facts = [
-            ("have-watchdog", "false".to_string()),
+            ("have-watchdog", self.has_watchdog.to_string()),
             ("dc-version", self.config.version.clone()),
             ("cluster-infrastructure", "corosync".to_string()),
             ("cluster-name", self.config.cluster_name.clone()),

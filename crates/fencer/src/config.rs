@@ -9,6 +9,9 @@ use crate::device::{Device, Registration, WATCHDOG};
 use crate::outcome::{Outcome, Status};
 use crate::topology::Topology;
 
+/// Permanent attribute of a node that would not be reset by its watchdog in time; the value says why.
+pub const NO_WATCHDOG: &str = "relevo-no-watchdog";
+
 /// Cluster options and nodes.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Settings {
@@ -26,10 +29,16 @@ impl Settings {
     }
 
     /// Whether a node that nobody reaches has ended itself after a while.
-    pub(crate) fn ends_itself(&self, node: &str) -> bool {
+    pub fn ends_itself(&self, node: &str) -> bool {
+        let own = self.attributes.iter().filter(|(known, _)| known.eq_ignore_ascii_case(node));
+        let objects = own.flat_map(|(_, all)| all).any(|(name, _)| name == NO_WATCHDOG);
+        self.watchdog_ms > 0 && self.lists(node) && !objects
+    }
+
+    /// Whether fencing by watchdog is meant for a node.
+    pub fn lists(&self, node: &str) -> bool {
         let nodes = &self.watchdog_nodes;
-        self.watchdog_ms > 0
-            && (nodes.is_empty() || nodes.iter().any(|known| known.eq_ignore_ascii_case(node)))
+        nodes.is_empty() || nodes.iter().any(|known| known.eq_ignore_ascii_case(node))
     }
 }
 
@@ -86,20 +95,22 @@ impl Fencer {
     }
 
     /// Adds or replaces a device.
-    pub(crate) fn register(&mut self, now: Now, given: Registration, from_cib: bool) -> Outcome {
+    pub(crate) fn register(&mut self, now: Now, mut given: Registration, from_cib: bool) -> Outcome {
         let id = given.id.clone();
         if given.id == WATCHDOG && self.settings.watchdog_ms == 0 {
             let reason = "the watchdog device needs the option stonith-watchdog-timeout";
             return Outcome::error(Status::NoDevice, reason);
         }
         let old = self.devices.get(&id);
+        // The start of a device does not tell its meta attribute `provides`; only the CIB does.
+        given.unfences |= !from_cib && old.is_some_and(|old| old.by_cib && old.given.unfences);
         let is_same = old.is_some_and(|old| {
             let plain = |given: &Registration| {
                 let mut given = given.clone();
                 given
                     .parameters
                     .retain(|name, _| !name.starts_with("CRM_meta_") && name != "crm_feature_set");
-                (given.agent, given.parameters)
+                (given.agent, given.parameters, given.unfences)
             };
             plain(&old.given) == plain(&given)
         });

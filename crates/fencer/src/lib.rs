@@ -34,7 +34,7 @@ mod traps;
 mod unlisted;
 
 pub use advice::{Mistake, Next, Shell};
-pub use config::{Configuration, Settings};
+pub use config::{Configuration, NO_WATCHDOG, Settings};
 pub use core::{Conclusion, Config, Fencer, Level, Now, Output, Run};
 pub use described::metadata;
 pub use device::{HOST_CHECKS, Registration, WATCHDOG};

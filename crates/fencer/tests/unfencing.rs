@@ -20,9 +20,12 @@ fn unfence(devices: [&str; 3]) -> (Vec<bool>, Vec<String>) {
             unfences: id.starts_with("disk"),
             parameters: [("pcmk_host_list".to_string(), "n4".to_string())].into_iter().collect(),
         };
-        let (now, configuration) =
-            (c.now(), Configuration { devices: vec![device], ..Configuration::default() });
-        c.nodes.get_mut(&node).unwrap().core.handle_configuration(now, configuration);
+        // As after `pcs stonith meta ID provides=unfencing`: the device was known without it.
+        for device in [Registration { unfences: false, ..device.clone() }, device] {
+            let (now, configuration) =
+                (c.now(), Configuration { devices: vec![device], ..Configuration::default() });
+            c.nodes.get_mut(&node).unwrap().core.handle_configuration(now, configuration);
+        }
     }
     c.run(200);
     // A device that has answered lately is preferred, and the first node answers first.

@@ -246,19 +246,33 @@ impl Manager {
         };
         let text = format!("This node joins with standby={standby}, as PCMK_node_start_state asks");
         self.log.notice("pacemaker-controld", &text);
+        self.set_own_attribute("standby", Some(standby));
+    }
+
+    /// Sets a permanent attribute of this node, or removes it.
+    pub(crate) fn set_own_attribute(&mut self, name: &str, value: Option<&str>) {
         let id = self.identity.id.to_string();
         let known =
             self.cib.root_element().path(&["configuration", "nodes"]).and_then(|nodes| nodes.find_id(&id));
         let pair =
-            known.into_iter().flat_map(|node| node.descendants()).find(|e| e.attr("name") == Some("standby"));
+            known.into_iter().flat_map(|node| node.descendants()).find(|e| e.attr("name") == Some(name));
+        if pair.is_none() && value.is_none() {
+            return;
+        }
         let ids = pair
             .and_then(|pair| Some((pair.parent()?.attr("id")?.to_string(), pair.attr("id")?.to_string())));
-        let (set, pair) = ids.unwrap_or_else(|| (format!("nodes-{id}"), format!("nodes-{id}-standby")));
+        let (set, pair) = ids.unwrap_or_else(|| (format!("nodes-{id}"), format!("nodes-{id}-{name}")));
+        let Some(value) = value else {
+            let mut gone = Document::new("nvpair");
+            let root = gone.root();
+            gone.set_attr(root, "id", &pair);
+            return self.write_cib(CibOperation::Delete, "nodes", options::QUORUM_OVERRIDE, Some(&gone));
+        };
         let mut nodes = Document::new("nodes");
         let root = nodes.root();
         let node = nodes.append_with(root, "node", &[("id", &id), ("uname", &self.identity.name)]);
         let set = nodes.append_with(node, "instance_attributes", &[("id", &set)]);
-        nodes.append_with(set, "nvpair", &[("id", &pair), ("name", "standby"), ("value", standby)]);
+        nodes.append_with(set, "nvpair", &[("id", &pair), ("name", name), ("value", value)]);
         let bits = options::CAN_CREATE | options::QUORUM_OVERRIDE;
         self.write_cib(CibOperation::Modify, "nodes", bits, Some(&nodes));
     }

@@ -41,6 +41,8 @@ impl Manager {
                 }
                 self.answers.compare_later(now_ms);
                 if is_replaced {
+                    // Another copy may have other devices, alerts and resources under the same epoch.
+                    (self.fences.looked_at, self.options_read, self.strays_looked_for) = (None, None, None);
                     self.controller.handle_cib_replaced(&env!(self));
                     self.attributes.write_again();
                 }

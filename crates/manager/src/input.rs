@@ -99,6 +99,8 @@ pub enum Input {
     /// Whether a watchdog's daemon runs on this node. Without it nodes are not trusted to end themselves.
     Watchdog {
         runs: bool,
+        /// `SBD_WATCHDOG_TIMEOUT`, if it is set.
+        timeout_ms: Option<u64>,
     },
     /// The kernel has taken addresses away from this host. `None`: nobody knows which.
     AddressesGone(Option<BTreeSet<IpAddr>>),
@@ -152,7 +154,9 @@ impl Manager {
             Input::OperationEnd { call_id, finish } => self.handle_operation_end(now, call_id, finish),
             Input::AgentFile { agent, stamp } => self.handle_agent_file(now, &agent, stamp),
             Input::FenceAgentEnd { run, ended } => self.handle_fence_agent_end(now, run, ended),
-            Input::Watchdog { runs } => self.handle_watchdog(now, runs),
+            Input::Watchdog { runs, timeout_ms } => {
+                self.handle_watchdog(now, crate::fence::Sbd { runs, timeout_ms })
+            }
             Input::AddressesGone(gone) => self.handle_addresses_gone(now, gone.as_ref()),
             Input::NetworkForgets(file) => self.handle_network_forgets(now, file.as_deref()),
             Input::Saved { number, kept } => self.handle_saved(now, number, kept),

@@ -229,6 +229,9 @@ impl Daemon {
 
     fn serve(&mut self) -> i32 {
         self.tell(Input::Start);
+        if crate::sbd::runs() {
+            self.tell(crate::sbd::look());
+        }
         if let Some(turns) = turns::read(Path::new(turns::FILE)) {
             self.tell(Input::Turns(turns));
         }

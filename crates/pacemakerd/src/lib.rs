@@ -28,6 +28,7 @@ mod refusal;
 mod replay;
 mod runner;
 mod saver;
+mod sbd;
 mod secrets;
 mod settings;
 mod starts;

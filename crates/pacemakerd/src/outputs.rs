@@ -9,7 +9,7 @@ use crate::command::stamp;
 use crate::daemon::{Daemon, EXIT_FAULT};
 use crate::runner::Ended;
 use crate::settings::{EMERGENCY_KEYS, end_host, is_on_host};
-use crate::{starts, turns};
+use crate::{sbd, starts, turns};
 
 /// How long a leaving node waits for its last words to be sent, in ms.
 const LEAVE_GRACE_MS: u64 = 300;
@@ -17,8 +17,6 @@ const LEAVE_GRACE_MS: u64 = 300;
 const EXIT_FATAL: i32 = 100;
 /// Lines of an agent's output that go into the log.
 const MAX_LOGGED_LINES: usize = 200;
-/// Where the watchdog's daemon leaves its number.
-const SBD_PID_FILE: &str = "/run/sbd.pid";
 
 impl Daemon {
     pub(crate) fn carry_out(&mut self, output: Output) {
@@ -47,7 +45,7 @@ impl Daemon {
                 }
             }
             Output::KillFenceAgent(run) => self.fence_agents.kill(run),
-            Output::LookForWatchdog => self.tell(Input::Watchdog { runs: runs_sbd() }),
+            Output::LookForWatchdog => self.tell(sbd::look()),
             Output::Alert { alert, event, number } => self.alert(&alert, &event, number),
             Output::Schedule { id, cib, now_s } => {
                 if !self.policy.ask(id, cib, now_s) {
@@ -129,11 +127,4 @@ impl Daemon {
             self.log.error(NAME, &format!("{EMERGENCY_KEYS}: {error}"));
         }
     }
-}
-
-fn runs_sbd() -> bool {
-    let pid = std::fs::read_to_string(SBD_PID_FILE).ok().and_then(|text| text.trim().parse::<u32>().ok());
-    let name = pid
-        .and_then(|pid| std::fs::read_to_string(Path::new("/proc").join(pid.to_string()).join("comm")).ok());
-    name.is_some_and(|name| name.trim().starts_with("sbd"))
 }

@@ -79,6 +79,46 @@ fn a_lost_nodes_address_moves_only_once_the_node_is_off() {
     assert_ne!(c.run(&other, "systemctl is-active corosync pacemaker").0, 0);
 }
 
+/// Without any device. A process of its name stands for SBD, and the test cuts the power as a watchdog would.
+#[test]
+fn a_lost_node_counts_as_off_only_if_its_watchdog_is_fast_enough() {
+    let Some(c) = cluster("fencing-watchdog", 3) else { return };
+    let start_sbd = |node: &str, timeout_s: u32| {
+        c.ok(
+            node,
+            &format!("echo SBD_WATCHDOG_TIMEOUT={timeout_s} >/etc/default/sbd; cp /bin/sleep /run/sbd"),
+        );
+        c.ok(node, "/run/sbd 600 >/dev/null 2>&1 & echo $! >/run/sbd.pid; systemctl restart pacemaker");
+        c.all_online();
+    };
+    let protection = |part: &str| c.until(part, |c| c.run("nodo1", "relevo why").1.contains(part));
+    let lose_active = || {
+        c.until("nodo3 has the address", |c| c.holders() == ["nodo3"]);
+        c.lab.kill("nodo3").unwrap();
+    };
+    [("nodo1", 1), ("nodo2", 1), ("nodo3", 30)].into_iter().for_each(|(node, s)| start_sbd(node, s));
+    c.ok("nodo1", "pcs constraint location CLUSTER_IP prefers nodo3.example.com");
+    c.ok(
+        "nodo1",
+        "crm_attribute -n stonith-watchdog-timeout -v 2s && crm_attribute -n stonith-enabled -v true",
+    );
+    protection(
+        "nodo3.example.com cannot be fenced: stonith-watchdog-timeout is shorter than SBD_WATCHDOG_TIMEOUT",
+    );
+    lose_active();
+    let logs = |c: &Cluster| log(c, "nodo1") + &log(c, "nodo2");
+    c.until("fencing has failed", |c| logs(c).contains("What ran on nodo3"));
+    assert!(c.holders().is_empty(), "{}", c.state());
+
+    c.lab.boot("nodo3").unwrap();
+    c.all_online();
+    start_sbd("nodo3", 1);
+    protection("each node can be fenced by its watchdog");
+    lose_active();
+    c.until("another node takes over", |c| c.holders().len() == 1);
+    assert!(logs(&c).contains("Self-fencing by nodo3.example.com assumed complete"));
+}
+
 /// Debian's client, which speaks the reference's formats, on both kinds of fencer.
 const CLIENT: &str = "/usr/sbin/stonith_admin";
 
@@ -118,6 +158,28 @@ fn the_references_client_fences_confirms_and_registers() {
     );
     c.ok(&left, &alone);
     assert!(c.lab.strips().unwrap().contains(&format!("off {lost} for {left}")));
+}
+
+/// Before DLM gives away the locks of a lost node it has that node fenced, by its number, unless that was done since the loss.
+#[test]
+fn the_lock_managers_client_has_a_node_fenced_once() {
+    const DLM: &str = "/usr/sbin/dlm_stonith";
+    if !std::path::Path::new(DLM).exists() {
+        println!("LEFT OUT: {DLM} (Debian: dlm-controld) is not here");
+        return;
+    }
+    let Some(c) = fenced_cluster("fencing-dlm") else { return };
+    let ask = format!("{DLM} -n 2 -t {}", c.ok("nodo1", "date +%s").trim());
+    let pulls = |c: &Cluster| c.lab.strips().unwrap().matches("reboot nodo2 for nodo1").count();
+    c.lab.strip("strip-a", "jammed").unwrap();
+    assert_ne!(c.run("nodo1", &ask).0, 0, "a failed fencing counts");
+    c.lab.strip("strip-a", "works").unwrap();
+    c.ok("nodo1", &ask);
+    assert!(pulls(&c) > 0);
+    c.all_online();
+    let before = pulls(&c);
+    c.ok("nodo1", &ask);
+    assert_eq!(pulls(&c), before);
 }
 
 /// Debian's `crm_resource --wait`, which pcs calls, asks the reference's scheduler whether there is anything left to do.

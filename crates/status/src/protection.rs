@@ -231,6 +231,12 @@ fn has_watchdogs(cluster: &Cluster) -> bool {
         && ["fencing-watchdog-timeout", "stonith-watchdog-timeout"].into_iter().any(is_set)
 }
 
+/// Why a node's watchdog cannot be relied on, if the node has said so.
+fn no_watchdog<'a>(cluster: &'a Cluster, node: &str) -> Option<&'a str> {
+    let mut nodes = cluster.doc.root_element().path(&["configuration", "nodes"])?.children();
+    parameter(nodes.find(|known| known.attr("uname") == Some(node))?, fencer::NO_WATCHDOG)
+}
+
 /// Why a node cannot be fenced, as far as that is known beforehand.
 fn gap(cluster: &Cluster, node: &str, nodes: &[String], all: &[Device]) -> Option<Protection> {
     let text = |why: &str| format!("{node} cannot be fenced: {why}");
@@ -247,6 +253,10 @@ fn gap(cluster: &Cluster, node: &str, nodes: &[String], all: &[Device]) -> Optio
         return Some(lacking(text(&found.text), found.next.unwrap_or_default()));
     }
     let own: Vec<&Device> = all.iter().filter(|device| device.is_for(node)).collect();
+    if let Some(why) = no_watchdog(cluster, node).filter(|_| own.iter().all(|own| own.id == fencer::WATCHDOG))
+    {
+        return Some(lacking(text(why), "pcs stonith sbd status; pcs stonith sbd config"));
+    }
     if own.is_empty() {
         return (!has_watchdogs(cluster)).then(|| {
             let unread = all.iter().find_map(|device| device.for_nobody.clone());

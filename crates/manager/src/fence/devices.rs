@@ -1,19 +1,24 @@
 //! What the CIB says about fencing, for the fencer of this node.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use fencer::{Configuration, Parameters, Registration, Settings, WATCHDOG};
 use xml::{Document, Element};
 
-use crate::core::{Manager, Now};
-use crate::fence::fencing_option;
+use crate::core::Manager;
+use crate::fence::watchdog::{Sbd, Wait};
 use crate::output::Output;
 
 const WATCHDOG_AGENT: &str = "fence_watchdog";
 
 impl Manager {
-    /// To be called often: it does something only when the configuration has changed.
+    /// To be called often: it does something only when the configuration has changed, or this node has joined.
     pub(crate) fn configure_fencer(&mut self) {
+        self.follow_fencing();
+        self.tell_of_watchdog();
+    }
+
+    fn follow_fencing(&mut self) {
         let root = self.cib.root();
         let version =
             ["admin_epoch", "epoch"].map(|name| self.cib.attr(root, name).unwrap_or("").to_string());
@@ -21,6 +26,7 @@ impl Manager {
             return;
         }
         self.fences.looked_at = Some(version);
+        self.fences.is_objection_told = false;
         self.report_failures_now();
         let relevant = relevant(&self.cib);
         let text = relevant.to_text();
@@ -28,35 +34,22 @@ impl Manager {
             return;
         }
         self.fences.configured = Some(text);
-        if watchdog_ms(&relevant) > 0 {
+        if Wait::of(&relevant).is_some() {
             self.fences.awaits_watchdog = Some(relevant);
             self.outputs.push_back(Output::LookForWatchdog);
         } else {
-            self.set_fencing(&relevant, 0);
+            self.set_fencing(&relevant, Sbd::default());
         }
     }
 
-    /// Whether a watchdog's daemon runs on this node. Without it nodes are not trusted to end themselves.
-    pub(crate) fn handle_watchdog(&mut self, now: Now, runs: bool) {
-        self.begin(now);
-        let Some(relevant) = self.fences.awaits_watchdog.take() else { return };
-        if runs {
-            return self.set_fencing(&relevant, watchdog_ms(&relevant));
-        }
-        self.log.error(
-            "pacemaker-fenced",
-            "stonith-watchdog-timeout is set, but sbd does not run here: no node is taken for fenced because of it. \
-             systemctl enable sbd and start the cluster anew, or: pcs property set stonith-watchdog-timeout=0",
-        );
-        self.set_fencing(&relevant, 0);
-    }
-
-    fn set_fencing(&mut self, cib: &Document, watchdog_ms: u64) {
-        let configuration = self.read_fencing(cib, watchdog_ms);
+    pub(super) fn set_fencing(&mut self, cib: &Document, sbd: Sbd) {
+        let settings = Settings { attributes: attributes(cib), ..self.watchdog_settings(cib, sbd) };
+        let configuration = self.read_fencing(cib, settings);
         self.fences.service.core.handle_configuration(self.now.of_fencer(), configuration);
+        self.tell_of_watchdog();
     }
 
-    fn read_fencing(&self, cib: &Document, watchdog_ms: u64) -> Configuration {
+    fn read_fencing(&self, cib: &Document, settings: Settings) -> Configuration {
         let options = scheduler::Options { now_s: self.now.wall_s, ..scheduler::Options::default() };
         let found = scheduler::fence_devices(cib, &self.identity.name, &options);
         let mut devices: Vec<Registration> = found
@@ -71,33 +64,40 @@ impl Manager {
             .collect();
         let configuration = cib.root_element().child("configuration");
         let levels = configuration.and_then(|all| all.child("fencing-topology"));
-        let mut settings = Settings { attributes: attributes(cib), watchdog_ms, ..Settings::default() };
-        let place = devices.iter().position(|device| device.id == WATCHDOG);
-        let given = place.map(|place| devices.remove(place));
-        if settings.watchdog_ms > 0 {
-            let list = given.and_then(|device| device.parameters.get("pcmk_host_list").cloned());
-            let nodes = list.unwrap_or_default();
-            let nodes = nodes.split([' ', ',', ';', '\t']).filter(|node| !node.is_empty());
-            settings.watchdog_nodes = nodes.map(str::to_string).collect();
-            let own = &self.identity.name;
-            if settings.watchdog_nodes.is_empty() || settings.watchdog_nodes.contains(own) {
-                devices.push(Registration {
-                    id: WATCHDOG.into(),
-                    agent: WATCHDOG_AGENT.into(),
-                    namespace: Some("internal".into()),
-                    unfences: false,
-                    parameters: Parameters::from([("pcmk_host_list".into(), own.clone())]),
-                });
-            }
+        devices.retain(|device| device.id != WATCHDOG);
+        let own = &self.identity.name;
+        if settings.ends_itself(own) {
+            devices.push(Registration {
+                id: WATCHDOG.into(),
+                agent: WATCHDOG_AGENT.into(),
+                namespace: Some("internal".into()),
+                unfences: false,
+                parameters: Parameters::from([("pcmk_host_list".into(), own.clone())]),
+            });
         }
         Configuration { settings, devices, levels: levels.map(|levels| cib.extract(levels.id())) }
     }
 }
 
-/// How long nodes take to end themselves, as the configuration says.
-fn watchdog_ms(cib: &Document) -> u64 {
-    let text = fencing_option(cib, ["fencing-watchdog-timeout", "stonith-watchdog-timeout"]);
-    text.and_then(|text| base::parse_interval_ms(&text)).unwrap_or(0)
+/// The resources that hold fence devices, and those from which devices take a template or options by `id-ref`.
+fn device_resources(section: Element<'_>) -> impl Iterator<Item = Element<'_>> {
+    let is_stonith = |element: &Element<'_>| element.attr("class") == Some("stonith");
+    let templates: BTreeSet<&str> = section
+        .children_named("template")
+        .filter(is_stonith)
+        .filter_map(|template| template.attr("id"))
+        .collect();
+    let is_device = move |element: &Element<'_>| {
+        is_stonith(element) || element.attr("template").is_some_and(|id| templates.contains(id))
+    };
+    let parts = section.descendants().filter(&is_device).flat_map(Element::descendants);
+    let referred: BTreeSet<&str> = parts.filter_map(|part| part.attr("id-ref")).collect();
+    let is_needed = move |element: Element<'_>| {
+        is_device(&element) || element.attr("id").is_some_and(|id| referred.contains(id))
+    };
+    section
+        .children()
+        .filter(move |resource| resource.name() == "template" || resource.descendants().any(&is_needed))
 }
 
 /// The part of a CIB that has to do with fencing: other changes need not be looked at.
@@ -110,16 +110,12 @@ fn relevant(cib: &Document) -> Document {
         part.set_attr(root, name, value);
     }
     let configuration = part.append(root, "configuration");
-    let is_device = |element: Element<'_>| element.attr("class") == Some("stonith");
     let all = cib.root_element().child("configuration");
     for section in all.into_iter().flat_map(Element::children) {
         match section.name() {
             "resources" => {
                 let resources = part.append(configuration, "resources");
-                for resource in section
-                    .children()
-                    .filter(|resource| resource.descendants().any(is_device) || resource.name() == "template")
-                {
+                for resource in device_resources(section) {
                     part.import(resources, cib, resource.id());
                 }
             }
@@ -143,4 +139,26 @@ fn attributes(cib: &Document) -> BTreeMap<String, Vec<(String, String)>> {
         Some((node.attr("uname")?.to_string(), pairs.collect()))
     };
     nodes.into_iter().flat_map(Element::children).filter_map(of).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn devices_keep_their_templates_and_borrowed_options() {
+        let cib = "<cib crm_feature_set='3.16.0'><configuration><crm_config/><nodes><node id='1' uname='n1'/></nodes>\
+            <resources><template id='t' class='stonith' type='fence_x'/>\
+            <primitive id='other' class='ocf' provider='heartbeat' type='Dummy'/>\
+            <primitive id='vm' class='ocf' provider='heartbeat' type='Dummy'><instance_attributes id='vm-i'>\
+            <nvpair id='vm-ip' name='ip' value='host'/></instance_attributes></primitive>\
+            <primitive id='power' template='t'><instance_attributes id='power-i'><nvpair id-ref='vm-ip'/>\
+            </instance_attributes></primitive></resources><constraints/></configuration><status/></cib>";
+        let part = relevant(&Document::parse(cib).unwrap());
+        assert!(part.root_element().find_id("other").is_none());
+        let found = scheduler::fence_devices(&part, "n1", &scheduler::Options::default());
+        let [device] = found.as_slice() else { panic!("{found:?}") };
+        assert_eq!((device.id.as_str(), device.agent.as_str()), ("power", "fence_x"));
+        assert_eq!(device.parameters, [("ip".to_string(), "host".to_string())]);
+    }
 }

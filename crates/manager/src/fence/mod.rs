@@ -1,12 +1,13 @@
 //! Isolating nodes: the fencer of this node, its clients, and what the manager itself wants of it.
 //!
 //! `service` has the core; `orders` has the DC's wishes, `resources` devices that are started and watched like other
-//! resources, `devices` what the CIB says.
+//! resources, `devices` what the CIB says, `watchdog` whether nodes reset themselves.
 
 mod devices;
 mod orders;
 mod resources;
 mod service;
+mod watchdog;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -19,6 +20,7 @@ use crate::clients::{Request, Service};
 use crate::core::{Config, Identity, Manager, Now, env};
 use crate::output::{Group, Level, Output};
 pub use service::{FenceService, Todo};
+pub(crate) use watchdog::Sbd;
 
 const DAEMON: &str = "pacemaker-fenced";
 
@@ -33,9 +35,12 @@ pub(crate) struct Fences {
     own_pid: u32,
     /// What was read of the CIB last.
     configured: Option<String>,
-    looked_at: Option<[String; 2]>,
+    pub looked_at: Option<[String; 2]>,
     /// What waits for the word on a watchdog before the fencer gets it.
     awaits_watchdog: Option<Document>,
+    /// Why this node would not reset itself in time, and whether that was written into the CIB.
+    objection: Option<&'static str>,
+    is_objection_told: bool,
     /// The node of the last order that ended well.
     just_confirmed: Option<String>,
     /// Fenced nodes that the CIB does not show as gone yet: one of them was the DC.
@@ -53,6 +58,8 @@ impl Fences {
             configured: None,
             looked_at: None,
             awaits_watchdog: None,
+            objection: None,
+            is_objection_told: true,
             just_confirmed: None,
             unrecorded: BTreeSet::new(),
         }

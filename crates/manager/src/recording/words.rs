@@ -150,7 +150,7 @@ pub(crate) fn of_input(input: &Input) -> Option<String> {
             format!("the file of {} is {}", agent.kind, if stamp.is_some() { "there" } else { "not there" })
         }
         Input::FenceAgentEnd { run, ended } => format!("fence agent {run} ends: {:?}", ended.end),
-        Input::Watchdog { runs } => {
+        Input::Watchdog { runs, .. } => {
             format!("the watchdog's daemon {}", if *runs { "runs" } else { "does not run" })
         }
         Input::AddressesGone(gone) => {

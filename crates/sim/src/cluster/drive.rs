@@ -212,7 +212,9 @@ impl Cluster {
             }
             Output::RunFenceAgent(order) => self.run_fence_agent(id, order),
             Output::KillFenceAgent(run) => self.kill_fence_agent(id, run),
-            Output::LookForWatchdog => self.with_undrained(id, Input::Watchdog { runs: false }),
+            Output::LookForWatchdog => {
+                self.with_undrained(id, Input::Watchdog { runs: false, timeout_ms: None })
+            }
             Output::Alert { .. } | Output::Keep(_) | Output::Note(_) => {}
             Output::Schedule { id: number, cib, now_s } => {
                 let after = self.random.micros(500, 30_000);

@@ -1,0 +1,135 @@
+//! Fencing by watchdog: after `stonith-watchdog-timeout` a lost node counts as off, because its SBD has reset it.
+//!
+//! Only the node itself knows whether that would be true. Where it would not, Pacemaker ends. We go on, and say so in a
+//! permanent attribute of the node, which the others still have when the node is lost.
+
+use fencer::{NO_WATCHDOG, Settings, WATCHDOG};
+use xml::{Document, Element};
+
+use crate::core::{Manager, Now};
+use crate::fence::{DAEMON, fencing_option};
+
+/// SBD on this node.
+#[derive(Debug, Clone, Copy, Default)]
+pub(crate) struct Sbd {
+    pub runs: bool,
+    /// `SBD_WATCHDOG_TIMEOUT`, if it is set.
+    pub timeout_ms: Option<u64>,
+}
+
+/// What the cluster option asks for.
+#[derive(Debug, Clone, Copy)]
+pub(super) enum Wait {
+    Ms(u64),
+    /// A negative value: twice the time of SBD.
+    Automatic,
+}
+
+impl Wait {
+    /// `None` if the cluster does not rely on watchdogs.
+    pub(super) fn of(cib: &Document) -> Option<Wait> {
+        let text = fencing_option(cib, ["fencing-watchdog-timeout", "stonith-watchdog-timeout"])?;
+        let negated = text.trim().strip_prefix('-');
+        let ms = base::parse_interval_ms(negated.unwrap_or(&text)).filter(|ms| *ms > 0)?;
+        Some(if negated.is_some() { Wait::Automatic } else { Wait::Ms(ms) })
+    }
+
+    /// 0 if it cannot be known.
+    fn ms(self, sbd: Sbd) -> u64 {
+        match self {
+            Wait::Ms(ms) => ms,
+            Wait::Automatic => sbd.timeout_ms.unwrap_or(0).saturating_mul(2),
+        }
+    }
+
+    /// Why a node with this SBD may still be running after the wait.
+    fn objection(self, sbd: Sbd) -> Option<&'static str> {
+        match self.ms(sbd) {
+            _ if !sbd.runs => Some("sbd does not run"),
+            0 => Some("stonith-watchdog-timeout is negative and SBD_WATCHDOG_TIMEOUT is not set"),
+            ms if sbd.timeout_ms.is_some_and(|own_ms| ms < own_ms) => {
+                Some("stonith-watchdog-timeout is shorter than SBD_WATCHDOG_TIMEOUT")
+            }
+            _ => None,
+        }
+    }
+}
+
+/// The nodes to which the device `watchdog` limits this kind of fencing, wherever that device may run.
+fn listed_nodes(cib: &Document) -> Vec<String> {
+    let device =
+        cib.root_element().path(&["configuration", "resources"]).and_then(|all| all.find_id(WATCHDOG));
+    let list =
+        device.into_iter().flat_map(Element::descendants).find(|e| e.attr("name") == Some("pcmk_host_list"));
+    list.and_then(|pair| pair.attr("value")).map(fencer::hosts).unwrap_or_default()
+}
+
+impl Manager {
+    pub(crate) fn handle_watchdog(&mut self, now: Now, sbd: Sbd) {
+        self.begin(now);
+        self.controller.set_watchdog(sbd.runs);
+        if let Some(relevant) = self.fences.awaits_watchdog.take() {
+            self.set_fencing(&relevant, sbd);
+        }
+    }
+
+    /// Which nodes reset themselves, and how soon. A node whose own watchdog is wrong trusts no other one.
+    pub(super) fn watchdog_settings(&mut self, cib: &Document, sbd: Sbd) -> Settings {
+        let wait = Wait::of(cib);
+        let watchdog_ms = wait.map_or(0, |wait| wait.ms(sbd));
+        let mut settings = Settings { watchdog_ms, watchdog_nodes: listed_nodes(cib), ..Settings::default() };
+        let objection =
+            wait.filter(|_| settings.lists(&self.identity.name)).and_then(|wait| wait.objection(sbd));
+        if let Some(objection) = objection {
+            settings.watchdog_ms = 0;
+            let text = format!(
+                "The cluster relies on watchdogs, but here {objection}: this node is not taken for fenced after \
+                 stonith-watchdog-timeout, and takes no other one for fenced. See pcs stonith sbd status, or: pcs property set \
+                 stonith-watchdog-timeout=0"
+            );
+            self.log.error(DAEMON, &text);
+        }
+        self.fences.objection = objection;
+        settings
+    }
+
+    /// Sets or removes this node's attribute. Before it has joined a cluster with quorum, its copy of the CIB may be an old one.
+    pub(super) fn tell_of_watchdog(&mut self) {
+        let may_write = self.controller.expects_copy() && self.controller.is_quorate();
+        if may_write && self.fences.awaits_watchdog.is_none() && !self.fences.is_objection_told {
+            self.fences.is_objection_told = true;
+            self.set_own_attribute(NO_WATCHDOG, self.fences.objection);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The rules are those of Pacemaker Explained for `stonith-watchdog-timeout`.
+    #[test]
+    fn the_wait_must_cover_the_time_of_sbd() {
+        for (value, runs, timeout_ms, expected) in [
+            ("0", true, Some(5_000), None),
+            ("-0", true, Some(5_000), None),
+            ("10", true, Some(5_000), Some((10_000, true))),
+            ("10s", true, None, Some((10_000, true))),
+            ("10s", false, Some(5_000), Some((10_000, false))),
+            ("3s", true, Some(5_000), Some((3_000, false))),
+            ("-1", true, Some(7_000), Some((14_000, true))),
+            ("-1", true, None, Some((0, false))),
+        ] {
+            let cib = format!(
+                "<cib><configuration><crm_config><cluster_property_set><nvpair name='stonith-watchdog-timeout' \
+                 value='{value}'/></cluster_property_set></crm_config></configuration></cib>"
+            );
+            let (wait, sbd) = (Wait::of(&Document::parse(&cib).unwrap()), Sbd { runs, timeout_ms });
+            assert_eq!(
+                wait.map(|wait| (wait.ms(sbd), wait.objection(sbd).is_none())),
+                expected,
+                "{value} {sbd:?}"
+            );
+        }
+    }
+}
