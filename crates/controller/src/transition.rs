@@ -36,6 +36,8 @@ pub(crate) struct Action {
     pub target_rc: i32,
     pub timeout_ms: u64,
     interval_ms: u64,
+    /// Source and target, if it is a half of a live migration.
+    migration: Option<Box<[String; 2]>>,
     /// Carried out even if the transition is stopped: who was told that something begins is told how it ended.
     is_promised: bool,
     /// Where the scheduler put it: what may start at the same time starts in this order.
@@ -86,6 +88,10 @@ impl Action {
         let meta = element.child("attributes");
         let value = |name: &str| meta.and_then(|meta| meta.attr(name));
         let ms = |name: &str| value(name).and_then(|text| text.parse().ok()).unwrap_or(0);
+        let migrates = matches!(element.attr("operation"), Some("migrate_to" | "migrate_from"));
+        let ends = || {
+            ["CRM_meta_migrate_source", "CRM_meta_migrate_target"].map(|end| value(end).unwrap_or("").into())
+        };
         Some(Action {
             id: element.attr("id")?.parse().ok()?,
             kind,
@@ -96,6 +102,7 @@ impl Action {
             target_rc: value("CRM_meta_op_target_rc").and_then(|text| text.parse().ok()).unwrap_or(0),
             timeout_ms: ms("CRM_meta_timeout"),
             interval_ms: ms("CRM_meta_interval"),
+            migration: (migrates && kind == Kind::Resource).then(|| Box::new(ends())),
             is_promised: false,
             place,
             missing: 0,
@@ -119,6 +126,38 @@ pub(crate) enum Purpose {
 
 /// Node, resource, operation and interval of a monitor that is repeated.
 type RecurringName = (String, String, String, u64);
+
+/// The option `migration-limit`: how many live migrations a node takes part in at once, as source or as target.
+#[derive(Debug, Default)]
+struct Migrations {
+    /// 0 for any number.
+    limit: usize,
+    running: BTreeMap<String, usize>,
+    /// Places and ids of actions that wait for the end of another migration.
+    waiting: Vec<(usize, i32)>,
+}
+
+impl Migrations {
+    /// Counts an action as running, or has it wait.
+    fn admit(&mut self, action: &Action) -> bool {
+        let Some(ends) = action.migration.as_deref().filter(|_| self.limit > 0) else { return true };
+        if ends.iter().any(|node| self.running.get(node).is_some_and(|count| *count >= self.limit)) {
+            self.waiting.push((action.place, action.id));
+            return false;
+        }
+        ends.iter().for_each(|node| *self.running.entry(node.clone()).or_default() += 1);
+        true
+    }
+
+    /// Gives those that may ask again now.
+    fn end(&mut self, action: &Action) -> Vec<(usize, i32)> {
+        let Some(ends) = action.migration.as_deref() else { return Vec::new() };
+        for node in ends {
+            self.running.entry(node.clone()).and_modify(|count| *count = count.saturating_sub(1));
+        }
+        std::mem::take(&mut self.waiting)
+    }
+}
 
 /// A transition on its way. The end of an action costs as much as what waits for it, however large the graph is.
 #[derive(Debug)]
@@ -147,6 +186,7 @@ pub(crate) struct Graph {
     open: usize,
     cluster_delay_ms: u64,
     batch_limit: usize,
+    migrations: Migrations,
     pub purpose: Purpose,
     /// Where that runs which it starts.
     pub holders: Holders,
@@ -180,6 +220,7 @@ impl Graph {
             actions.insert(action.id, action);
         }
         shut_down_after_probes(&actions, &mut inputs);
+        let limit = |name| root.attr(name).and_then(|text| text.parse().ok()).unwrap_or(0);
         let mut read = Graph {
             id,
             text: graph.clone(),
@@ -194,7 +235,8 @@ impl Graph {
             open: actions.len(),
             actions,
             cluster_delay_ms: delay.unwrap_or(DEFAULT_CLUSTER_DELAY_MS),
-            batch_limit: root.attr("batch-limit").and_then(|text| text.parse().ok()).unwrap_or(0),
+            batch_limit: limit("batch-limit"),
+            migrations: Migrations { limit: limit("migration-limit"), ..Migrations::default() },
             purpose: Purpose::Goal,
             holders: Holders::default(),
             aborted: None,
@@ -247,6 +289,9 @@ impl Graph {
         while busy < limit {
             let Some((_, id)) = self.ready.pop_first() else { break };
             let Some(action) = self.actions.get_mut(&id) else { continue };
+            if !self.migrations.admit(action) {
+                continue;
+            }
             let at_ms = now_ms.saturating_add(action.timeout_ms).saturating_add(self.cluster_delay_ms);
             action.fired = true;
             // The end of a fencing is always told, however long its devices take.
@@ -292,6 +337,7 @@ impl Graph {
         };
         action.confirmed = true;
         self.running.remove(&id);
+        self.ready.extend(self.migrations.end(action));
         if action.is_recurring() {
             self.recurring.remove(&action.name());
         }
@@ -355,6 +401,7 @@ impl Graph {
     pub fn abort(&mut self, reason: &str) {
         if !self.is_urgent() && self.aborted.is_none() {
             self.aborted = Some(reason.to_string());
+            self.migrations.waiting.clear();
             let actions = &self.actions;
             self.ready.retain(|(_, id)| actions.get(id).is_some_and(|action| action.is_promised));
         }
@@ -440,6 +487,33 @@ mod tests {
         assert_eq!(graph.fire(0), [2, 3]);
         graph.confirm(2, false);
         assert_eq!(graph.fire(0), [1]);
+    }
+
+    #[test]
+    fn a_node_takes_part_in_no_more_migrations_than_the_limit() {
+        let graph = |limit: i32| {
+            let moves = [(1, "a", "b"), (2, "a", "c"), (3, "d", "b"), (4, "e", "f")].map(|(id, from, to)| {
+                format!(
+                    "<synapse><action_set><rsc_op id='{id}' operation='migrate_to' on_node='{from}'><attributes \
+                     CRM_meta_migrate_source='{from}' CRM_meta_migrate_target='{to}'/></rsc_op></action_set></synapse>"
+                )
+            });
+            let text =
+                format!("<transition_graph migration-limit='{limit}'>{}</transition_graph>", moves.concat());
+            Graph::read_some(&Document::parse(&text).unwrap(), 1, |_| true)
+        };
+        assert_eq!(graph(-1).fire(0), [1, 2, 3, 4]);
+        for is_aborted in [false, true] {
+            let mut graph = graph(1);
+            assert_eq!(graph.fire(0), [1, 4]);
+            graph.confirm(4, false);
+            assert!(graph.fire(0).is_empty() && !graph.is_over());
+            if is_aborted {
+                graph.abort("a test");
+            }
+            graph.confirm(1, true);
+            assert_eq!(graph.fire(0), if is_aborted { vec![] } else { vec![2, 3] });
+        }
     }
 
     fn graph() -> Graph {
