@@ -4,6 +4,8 @@ use std::collections::{BTreeSet, HashSet};
 
 use xml::{Document, Element};
 
+use crate::locks::{LIFTED, LOCK};
+
 /// `action:transition:target_rc:uuid`.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub struct TransitionKey {
@@ -108,6 +110,8 @@ fn status_change(change: Element<'_>, path: &str, operation: &str, cib: &Documen
             let result = change.child("change-result").and_then(|result| result.children().next());
             if let Some(op) = result.filter(|element| element.name() == "lrm_rsc_op") {
                 note_result(result_of(op, path, node_id, cib), found);
+            } else if result.and_then(|resource| resource.attr(LOCK)) == Some(LIFTED) {
+                found.reason.get_or_insert_with(|| "a shutdown lock was lifted".into());
             }
         }
         _ => {}

@@ -401,7 +401,7 @@ impl Controller {
         };
         peer.join = Join::Confirmed;
         let name = peer.name.clone();
-        let xpath = format!("//node_state[@uname='{name}']/lrm");
+        let xpath = crate::locks::outdated_history(env.cib, &name);
         self.change_cib(Operation::Delete, Some(&xpath), options::XPATH | options::MULTIPLE, None);
         if let Some(state) = body(message).filter(|state| state.name() == "node_state") {
             let state = state.document().extract(state.id());

@@ -91,17 +91,17 @@ impl Controller {
         node: &str,
         xml: Element<'_>,
     ) -> bool {
+        let resource = xml.child("primitive").and_then(|rsc| rsc.attr("id")).unwrap_or("");
         match operation {
             "stonith" => {
                 self.order_fencing(env, id, node, xml);
                 return false;
             }
             "do_shutdown" => self.order_shutdown(env, node),
+            "lrm_delete" => self.lift_lock(node, resource),
             "clear_failcount" => {
-                let resource =
-                    xml.child("primitive").and_then(|rsc| rsc.attr("id")).unwrap_or("").to_string();
                 self.outputs.push_back(Output::ClearFailures {
-                    resource,
+                    resource: resource.to_string(),
                     node: node.to_string(),
                     operation: None,
                 });

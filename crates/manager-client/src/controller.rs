@@ -179,7 +179,15 @@ impl Controller {
     /// # Errors
     /// Of the connection.
     pub fn refresh(&mut self, node: &str, resource: &ResourceRef) -> Result<(), Error> {
-        self.resource("lrm_delete", node, resource)
+        self.resource("lrm_delete", node, resource, Some(node))
+    }
+
+    /// Lifts the shutdown lock that keeps a resource for a node that is away.
+    ///
+    /// # Errors
+    /// Of the connection.
+    pub fn unlock(&mut self, node: &str, resource: &ResourceRef) -> Result<(), Error> {
+        self.resource("lrm_delete", node, resource, None)
     }
 
     /// Makes a resource count as failed on a node.
@@ -187,7 +195,7 @@ impl Controller {
     /// # Errors
     /// Of the connection.
     pub fn fail(&mut self, node: &str, resource: &ResourceRef) -> Result<(), Error> {
-        self.resource("lrm_fail", node, resource)
+        self.resource("lrm_fail", node, resource, Some(node))
     }
 
     /// Removes a node from the controller's memory.
@@ -205,13 +213,23 @@ impl Controller {
         self.connection.post(&request, CALL_TIMEOUT)
     }
 
-    fn resource(&mut self, task: &str, node: &str, resource: &ResourceRef) -> Result<(), Error> {
+    /// Without a `host` to carry it out, our own controller does it in the CIB alone.
+    fn resource(
+        &mut self,
+        task: &str,
+        node: &str,
+        resource: &ResourceRef,
+        host: Option<&str>,
+    ) -> Result<(), Error> {
         self.place.must_be_live("the history of the running cluster would change")?;
         let mut data = Document::new("rsc_op");
         let root = data.root();
         let key = format!("0:{}:0:xxxxxxxx-xrsc-opxx-xcrm-resourcexxxx", self.pid);
         data.set_attr(root, "transition-key", &key);
         data.set_attr(root, "on_node", node);
+        if host.is_none() {
+            data.set_attr(root, "mode", "cib");
+        }
         let primitive = data.append_with(root, "primitive", &[("id", &resource.id)]);
         if let Some(long) = &resource.long_id {
             data.set_attr(primitive, "long-id", long);
@@ -226,7 +244,7 @@ impl Controller {
             "attributes",
             &[("crm_feature_set", base::CRM_FEATURE_SET), ("CRM_meta_timeout", "60000")],
         );
-        let request = self.message(task, Some(&data), Some(node), Some("crmd"));
+        let request = self.message(task, Some(&data), host, Some("crmd"));
         self.call(&request).map(|_| ())
     }
 

@@ -15,6 +15,8 @@ pub struct History {
     pub failed: bool,
     /// The operations that failed there, as far as it is remembered.
     pub failures: Vec<(String, u64)>,
+    /// The node has left, and a shutdown lock keeps the resource for it.
+    pub is_away: bool,
 }
 
 /// An operation whose failures are meant.
@@ -26,6 +28,15 @@ pub struct FailedOperation<'a> {
 }
 
 impl History {
+    /// Deletes it, and a lock with it. A node that is there looks anew.
+    ///
+    /// # Errors
+    /// Of the connection.
+    pub fn delete(&self, controller: &mut Controller) -> Result<(), Error> {
+        let ask = if self.is_away { Controller::unlock } else { Controller::refresh };
+        ask(controller, &self.node, &self.resource)
+    }
+
     /// Whether this operation failed there; without one, any.
     pub fn has_failed(&self, operation: Option<FailedOperation<'_>>) -> bool {
         self.failures
@@ -43,13 +54,15 @@ pub fn online_nodes(cib: &Document) -> Vec<String> {
         .collect()
 }
 
-/// Histories on nodes that are members; of one resource (or any instance of it), or of all.
+/// Histories on nodes that are members; of one resource (or any instance of it), or of all. Where both resources and node
+/// are named, also those that are locked to that node while it is away.
 pub fn histories(cib: &Document, resources: Option<&[String]>, node: Option<&str>) -> Vec<History> {
     let mut found = Vec::new();
     let states = cib.root_element().child("status").into_iter().flat_map(|s| s.children_named("node_state"));
     for state in states {
         let name = state.attr("uname").unwrap_or_default();
-        if node.is_some_and(|wanted| wanted != name) || !is_member(state) {
+        let is_away = !is_member(state);
+        if node.is_some_and(|wanted| wanted != name) || (is_away && (node.is_none() || resources.is_none())) {
             continue;
         }
         let lists = state.path(&["lrm", "lrm_resources"]);
@@ -57,6 +70,9 @@ pub fn histories(cib: &Document, resources: Option<&[String]>, node: Option<&str
             let id = history.attr("id").unwrap_or_default();
             let base = base_id(id);
             if resources.is_some_and(|wanted| !wanted.iter().any(|w| w == id || w == base)) {
+                continue;
+            }
+            if is_away && matches!(history.attr("shutdown-lock"), None | Some("0")) {
                 continue;
             }
             let text = |name: &str| history.attr(name).unwrap_or_default().to_string();
@@ -72,6 +88,7 @@ pub fn histories(cib: &Document, resources: Option<&[String]>, node: Option<&str
                 },
                 failed: !failures.is_empty() || has_fail_count(state, base),
                 failures,
+                is_away,
             });
         }
     }
@@ -130,7 +147,7 @@ pub fn forget(
     history: &History,
 ) -> Result<(), Error> {
     forget_counts(attributes, history, None)?;
-    controller.refresh(&history.node, &history.resource)
+    history.delete(controller)
 }
 
 /// Resets the fail counts of a history's resource on its node, of one operation or of all.
@@ -157,7 +174,7 @@ pub fn forget_failures(
     operation: Option<FailedOperation<'_>>,
 ) -> Result<(), Error> {
     forget_counts(attributes, history, operation)?;
-    if history.has_failed(operation) { controller.refresh(&history.node, &history.resource) } else { Ok(()) }
+    if history.has_failed(operation) { history.delete(controller) } else { Ok(()) }
 }
 
 #[cfg(test)]

@@ -207,6 +207,8 @@ impl Manager {
         };
         if op.attr("mode") != Some("cib") {
             self.forget_resource(&resource);
+        } else if let Some(node) = op.attr("on_node").filter(|node| *node != self.identity.name) {
+            self.controller.lift_lock(node, &resource);
         } else {
             self.forget_history(&resource);
         }

@@ -103,6 +103,7 @@ pub struct Manager {
     pub(crate) probes_as_asked: BTreeMap<String, Operation>,
     /// Version of the configuration in which strays were looked for last.
     pub(crate) strays_looked_for: Option<[String; 2]>,
+    pub(crate) locks: controller::Locks,
     /// Strays whose agents did not say whether they run, and the version of the CIB then.
     pub(crate) unclear_strays: BTreeMap<String, [String; 2]>,
     /// Whether this node has joined since its manager was started.
@@ -172,6 +173,7 @@ impl Manager {
             observer: ::story::Observer::default(),
             probes_as_asked: BTreeMap::new(),
             strays_looked_for: None,
+            locks: controller::Locks::default(),
             unclear_strays: BTreeMap::new(),
             has_joined: false,
             alerts: Alerts::default(),

@@ -30,7 +30,10 @@ impl Manager {
                 }
             }
             _ => match Operation::read(op) {
-                Ok(operation) => self.order(operation),
+                Ok(operation) => {
+                    self.locks.note_order(&operation.resource, op);
+                    self.order(operation);
+                }
                 Err(error) => self.refuse_order(op, &error.to_string()),
             },
         }
@@ -330,7 +333,8 @@ impl Manager {
     }
 
     fn write_record(&mut self, record: &Record, origin: &str) {
-        let entry = record.to_xml(&self.identity.name, origin);
+        let mut entry = record.to_xml(&self.identity.name, origin);
+        self.locks.write(record, &mut entry);
         self.add_result(&entry);
         self.history.keep(entry);
     }

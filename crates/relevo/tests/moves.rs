@@ -125,3 +125,42 @@ fn a_restart_is_of_what_was_named_and_tells_whether_it_worked() {
     let (status, text) = c.run("nodo1", "crm_resource -r i-clone --restart");
     assert!(status == 124 && text.contains("Could not complete shutdown of i-clone, 2 resources"), "{text}");
 }
+
+/// As Pacemaker Explained describes `shutdown-lock` and `shutdown-lock-limit`.
+#[test]
+fn a_locked_resource_waits_for_its_node() {
+    let Some(c) = cluster("shutdown-lock", 2) else { return };
+    c.ok(
+        "nodo1",
+        "pcs property set shutdown-lock=true && pcs resource defaults update resource-stickiness=100",
+    );
+    let leave = || {
+        let (active, other) = c.active_and_other();
+        c.ok(&active, "crm_resource --wait && pcs cluster stop --force");
+        c.until("the other one leads", |c| c.run(&other, "crmadmin --dc_lookup").1.contains(&other));
+        let status = c.ok(&other, "crm_resource --wait && crm_mon -1r");
+        assert!(c.holders().is_empty() && status.contains("LOCKED"), "{}", c.state());
+        (active, other)
+    };
+    let come_back = |node: &str| {
+        c.ok(node, "pcs cluster start");
+        c.all_online();
+        c.ok(node, "crm_resource --wait");
+    };
+
+    // It starts there again although the other node is preferred meanwhile, and is free to move after that.
+    let (active, other) = leave();
+    c.ok(&other, &format!("pcs constraint location add liked CLUSTER_IP {other}.example.com 50"));
+    come_back(&active);
+    c.until("it is back on its node", |c| c.holders() == [active.clone()]);
+    c.ok(&other, "pcs resource move CLUSTER_IP");
+    assert_eq!(c.holders(), [other]);
+
+    for lift in ["pcs resource refresh CLUSTER_IP node=NODE", "pcs property set shutdown-lock-limit=2s"] {
+        let (active, other) = leave();
+        c.ok(&other, &lift.replace("NODE", &format!("{active}.example.com")));
+        c.until(lift, |c| c.holders() == [other.clone()]);
+        c.until("the lock is gone", |c| !c.ok(&other, "cibadmin -Q -o status").contains("shutdown-lock=\"1"));
+        come_back(&active);
+    }
+}

@@ -130,7 +130,7 @@ fn forget(
         out(&format!("Waiting for {} {replies} from the controller", old.len()));
     }
     for (index, history) in old.iter().enumerate() {
-        controller.refresh(&history.node, &history.resource).map_err(connection)?;
+        history.delete(&mut controller).map_err(connection)?;
         out(if index + 1 == old.len() { "... got reply (done)" } else { "... got reply" });
     }
     Ok(())
@@ -168,7 +168,7 @@ pub(super) fn fail(parsed: &Parsed, id: &str) -> Result<(), ExitCode> {
         return Err(session::failed(ExitCode::INVALID_PARAM));
     }
     let found = histories(&doc, Some(&ids), Some(node));
-    let Some(history) = found.first() else {
+    let Some(history) = found.iter().find(|history| !history.is_away) else {
         err(&format!("crm_resource: Resource '{id}' is not known on {node}"));
         return Err(session::failed(ExitCode::NOSUCH));
     };

@@ -1,0 +1,68 @@
+//! The option `shutdown-lock`: what a node has stopped in order to leave starts nowhere else, and waits for that node.
+//!
+//! The scheduler puts the time of the lock on its orders. The node copies it into the resource's history, where the next
+//! decisions find it, and writes 0 there as soon as the resource is anything but stopped.
+
+use std::collections::BTreeMap;
+
+use base::OcfExit;
+use cib::{Operation, options};
+use xml::{Document, Element};
+
+use crate::core::{Controller, cluster_option, is_true};
+use crate::history::{OpStatus, Record};
+
+/// Name of the cluster option, and of the attribute in orders and histories.
+pub(crate) const LOCK: &str = "shutdown-lock";
+pub(crate) const LIFTED: &str = "0";
+/// XPath condition for an `<lrm_resource>` whose lock holds.
+const IS_LOCKED: &str = "@shutdown-lock!='0'";
+
+/// The locks on the last orders for this node, by resource.
+#[derive(Debug, Default)]
+pub struct Locks(BTreeMap<String, String>);
+
+impl Locks {
+    pub fn note_order(&mut self, resource: &str, order: Element<'_>) {
+        match order.attr(LOCK) {
+            Some(since) => self.0.insert(resource.to_string(), since.to_string()),
+            None => self.0.remove(resource),
+        };
+    }
+
+    /// Puts the lock into the `<lrm_resource>` of a result, or lifts it there.
+    pub fn write(&self, record: &Record, entry: &mut Document) {
+        let Some(since) = self.0.get(&record.resource).filter(|_| record.status != OpStatus::Pending) else {
+            return;
+        };
+        let is_stopped = matches!(
+            (record.operation.as_str(), OcfExit(record.rc)),
+            ("stop", OcfExit::OK) | ("monitor", OcfExit::NOT_RUNNING)
+        );
+        // A recurring monitor that finds nothing has failed: the resource must be free to recover elsewhere.
+        let holds = is_stopped && record.interval_ms == 0;
+        let root = entry.root();
+        entry.set_attr(root, LOCK, if holds { since } else { LIFTED });
+    }
+}
+
+/// XPath of what is deleted of a node's history when it joins: everything but its locks.
+pub(crate) fn outdated_history(cib: &Document, node: &str) -> String {
+    let history = format!("//node_state[@uname='{node}']/lrm");
+    if !cluster_option(cib, LOCK).is_some_and(is_true) {
+        return history;
+    }
+    format!("{history}//lrm_resource[not({IS_LOCKED})]|{history}//lrm_resource[{IS_LOCKED}]/lrm_rsc_op")
+}
+
+impl Controller {
+    /// Lifts a lock without its node, which may be away. A history without a lock stays: it tells what may still run there.
+    pub fn lift_lock(&mut self, node: &str, resource: &str) {
+        // No node or resource has such a name, and it would change the meaning of the XPath.
+        if node.contains('\'') || resource.contains('\'') {
+            return;
+        }
+        let xpath = format!("//node_state[@uname='{node}']//lrm_resource[@id='{resource}'][{IS_LOCKED}]");
+        self.change_cib(Operation::Delete, Some(&xpath), options::XPATH | options::MULTIPLE, None);
+    }
+}
