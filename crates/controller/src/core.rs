@@ -660,7 +660,7 @@ impl Controller {
             let mut set = |name: &str, value: &str| status.set_attr(state, name, value);
             set("id", &peer.id.to_string());
             set("uname", &peer.name);
-            set("in_ccm", if peer.is_member { "true" } else { "false" });
+            set("in_ccm", &crate::pending::membership(env, peer));
             set("crmd", if peer.is_running { "online" } else { "offline" });
             set("join", peer.join.state_text());
             if peer.join == Join::Confirmed {

@@ -10,6 +10,7 @@ use crate::claims::can_read;
 use crate::core::{Controller, Env, JOIN_TIMEOUT_MS, Output, Role, cluster_option, is_true};
 use crate::message::{Route, body};
 use crate::peers::{Join, Peer};
+use crate::pending;
 
 /// How often the CIB is put right before a decision is made on it all the same.
 const CORRECTIONS_MAX: u32 = 5;
@@ -52,9 +53,8 @@ impl Controller {
     pub(crate) fn lost_nodes(&self, env: &Env<'_>) -> Vec<u32> {
         let states =
             env.cib.root_element().child("status").into_iter().flat_map(|s| s.children_named("node_state"));
-        let active = states.filter(|state| {
-            state.attr("crmd") == Some("online") || matches!(state.attr("in_ccm"), Some("true" | "1"))
-        });
+        let active =
+            states.filter(|state| state.attr("crmd") == Some("online") || pending::is_in_ring(*state));
         let ids = active.filter_map(|state| state.attr("id")?.parse::<u32>().ok());
         ids.filter(|id| self.peers.0.get(id).is_some_and(|peer| !peer.is_running)).collect()
     }
@@ -78,10 +78,11 @@ impl Controller {
         let wrong = states.filter_map(|state| {
             let peer = self.peers.0.get(&state.attr("id")?.parse().ok()?)?;
             let runs = state.attr("crmd") == Some("online");
-            let is_member = matches!(state.attr("in_ccm"), Some("true" | "1"));
+            let is_member = pending::is_in_ring(state);
             let has_joined = peer.is_running && peer.join == Join::Confirmed;
             let is_denied = has_joined && !(runs && state.attr("join") == Some(Join::Confirmed.state_text()));
-            ((runs && !peer.is_running) || (is_member && !peer.is_member) || is_denied).then_some(peer.id)
+            let is_gone = (runs && !peer.is_running) || (is_member && !peer.is_member);
+            (is_gone || is_denied || pending::lacks_time(env, peer, state)).then_some(peer.id)
         });
         wrong.collect()
     }

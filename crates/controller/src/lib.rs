@@ -23,6 +23,7 @@ pub mod message;
 pub mod metadata;
 mod orders;
 mod peers;
+mod pending;
 mod rejoin;
 mod results;
 mod shutdown;

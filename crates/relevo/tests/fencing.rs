@@ -119,6 +119,19 @@ fn a_lost_node_counts_as_off_only_if_its_watchdog_is_fast_enough() {
     assert!(logs(&c).contains("Self-fencing by nodo3.example.com assumed complete"));
 }
 
+/// Every node that starts is pending for a moment: its engine is there before its manager.
+#[test]
+fn a_pending_node_is_fenced_only_after_its_time() {
+    let Some(c) = fenced_cluster("fencing-pending") else { return };
+    let is_fenced = |c: &Cluster| c.lab.strips().unwrap().contains("nodo2 for nodo1");
+    c.ok("nodo2", "pcs cluster stop --force && systemctl start corosync");
+    c.until("it is pending", |c| c.run("nodo1", "crm_mon -1").1.contains("pending"));
+    c.ok("nodo1", "pcs property set node-pending-timeout=2h && crm_resource --wait");
+    assert!(!is_fenced(&c), "{}", c.state());
+    c.ok("nodo1", "pcs property set node-pending-timeout=3s");
+    c.until("it is fenced", is_fenced);
+}
+
 /// Debian's client, which speaks the reference's formats, on both kinds of fencer.
 const CLIENT: &str = "/usr/sbin/stonith_admin";
 

@@ -1,0 +1,38 @@
+//! Pending nodes: their engine is in the ring and their manager is not. `node-pending-timeout` has them fenced after a while.
+//!
+//! The scheduler counts that time from the attribute `in_ccm` of the node's state, and reads "true" as 1970. Pacemaker 2.1.5
+//! reads a time there as "false". So we write a time only where it is needed.
+
+use xml::Element;
+
+use crate::core::{Env, cluster_option};
+use crate::peers::Peer;
+
+/// Since when a `<node_state>` has its node in the ring, if it says so.
+fn since_s(state: Element<'_>) -> Option<i64> {
+    state.attr("in_ccm")?.parse().ok().filter(|since_s| *since_s > 1)
+}
+
+pub(crate) fn is_in_ring(state: Element<'_>) -> bool {
+    matches!(state.attr("in_ccm"), Some("true" | "1")) || since_s(state).is_some()
+}
+
+fn is_timed(env: &Env<'_>, peer: &Peer) -> bool {
+    let timeout_ms = || cluster_option(env.cib, "node-pending-timeout").and_then(base::parse_interval_ms);
+    peer.is_member && !peer.is_running && timeout_ms().is_some_and(|ms| ms > 0)
+}
+
+/// With this state the node would be fenced at once, as it was written before the option was set.
+pub(crate) fn lacks_time(env: &Env<'_>, peer: &Peer, state: Element<'_>) -> bool {
+    is_timed(env, peer) && since_s(state).is_none()
+}
+
+/// The value of `in_ccm` for a node. A time that is there already stays.
+pub(crate) fn membership(env: &Env<'_>, peer: &Peer) -> String {
+    if !is_timed(env, peer) {
+        return peer.is_member.to_string();
+    }
+    let mut states = env.cib.root_element().child("status").into_iter().flat_map(Element::children);
+    let own = states.find(|state| state.attr("uname") == Some(&peer.name));
+    own.and_then(since_s).unwrap_or(env.wall_s).to_string()
+}
