@@ -359,6 +359,8 @@ impl Controller {
         }
         for peer in self.peers.0.values_mut() {
             if peer.is_running && !running.contains(&peer.id) {
+                // Nodes that went on without us are not off. In a pair, an engine that was restarted at once looks the same.
+                peer.is_host_up |= self.has_stood_still;
                 let is_host_up = !dead.contains(&peer.id) || peer.is_host_up;
                 let is_unexpected = !peer.is_leaving && !may_go(env.cib, peer.id);
                 is_any_silent |= is_unexpected && !is_host_up;

@@ -285,6 +285,8 @@ impl Link {
     /// once for each, since the other direction may be broken for long.
     pub(crate) fn handle_ping(&mut self, now: Instant) {
         let last = self.last_ping_heard.replace(now);
+        // Somebody listens again: an engine that was restarted has missed the ping that followed the refusal.
+        self.refused_at = None;
         if self.is_up {
             // Both are awake now, so what is to be asked soon is asked at once: hosts that would wake each other all the
             // time come to ask together, and sleep in between.
@@ -463,6 +465,14 @@ mod tests {
         link.handle_refused(at(600));
         assert_eq!(link.check(at(601)), Change::None);
         assert_eq!(link.check(at(621)), Change::Down);
+    }
+
+    #[test]
+    fn a_peer_that_pings_after_a_refusal_is_not_silent() {
+        let mut link = up();
+        link.handle_refused(at(100));
+        link.handle_ping(at(110));
+        assert_eq!(link.check(at(200)), Change::None);
     }
 
     #[test]

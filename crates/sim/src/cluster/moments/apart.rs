@@ -127,6 +127,23 @@ fn an_engine_that_is_back_before_its_manager_moves_nothing() {
     }
 }
 
+/// The other node of the pair has had no ring without it, and takes itself for the one that was away. Then the ring breaks
+/// once more, before the manager is back.
+#[test]
+fn an_engine_that_is_back_before_it_is_missed_moves_nothing() {
+    for (seed, away_ms) in (0..).zip([0, 5, 15, 30, 60]) {
+        let (mut cluster, holder) = site(seed, 2, None);
+        assert!(cluster.kill_engine(holder));
+        cluster.pass(Duration::from_millis(away_ms));
+        cluster.start_engine(holder);
+        cluster.futures.retain(|_, future| !matches!(future, Future::ManagerStart(_)));
+        cluster.pass(Duration::from_millis(300));
+        assert!(cluster.kill_engine(holder));
+        cluster.pass(Duration::from_secs(1));
+        assert_eq!(cluster.holders("web"), [holder], "seed {seed}\n{}", cluster.told());
+    }
+}
+
 /// Each start elsewhere is checked: nothing may run twice.
 #[test]
 fn without_its_engine_a_node_stops_everything_before_others_start_it() {
