@@ -59,3 +59,39 @@ fn an_address_that_the_network_manager_will_take_is_named_on_every_node() {
     c.ok("nodo1", "pcs resource restart CLUSTER_IP");
     c.until("nobody says so any more", |c| said(c).is_none());
 }
+
+/// The exit status of `relevo doctor --resources` for a configuration, and what it says.
+fn of_configuration(cib: &str) -> (Option<i32>, String) {
+    let line = r#"printf %s "$1" | CIB_file=/dev/stdin "$0" doctor --resources"#;
+    let output =
+        std::process::Command::new("sh").args(["-c", line, env!("CARGO_BIN_EXE_relevo"), cib]).output();
+    output.map(|it| (it.status.code(), String::from_utf8_lossy(&it.stdout).into_owned())).unwrap_or_default()
+}
+
+#[test]
+fn what_a_configuration_needs_in_vain_is_named() {
+    let with = |section: &str, text: &str| {
+        format!("<cib><configuration><{section}>{text}</{section}></configuration></cib>")
+    };
+    let one = |agent: &str| with("resources", &format!("<clone id='c'><primitive id='it' {agent}/></clone>"));
+    let ocf = |kind: &str| one(&format!("class='ocf' provider='pacemaker' type='{kind}'"));
+    let sbd = |value: &str| with("crm_config", &format!("<nvpair name='have-watchdog' value='{value}'/>"));
+    for (cib, words) in [
+        (ocf("controld"), "it needs ocf:pacemaker:controld"),
+        (ocf("absent"), "it needs ocf:pacemaker:absent"),
+        (ocf("remote"), "not connected yet (it)"),
+        (one("class='stonith' type='fence_watchdog'"), "it needs fence_watchdog"),
+        (one("class='stonith' type='external/ipmi'"), "it needs fence_legacy"),
+        (with("resources", "<template id='it' class='nagios' type='check_tcp'/>"), "it is of class nagios"),
+        (with("resources", "<bundle id='it'/>"), "not run yet (it)"),
+        (sbd("true"), "relies on sbd"),
+        ("<cib remote-tls-port='1234'/>".into(), "remote-tls-port"),
+        ("<cib".into(), "cannot be read"),
+    ] {
+        let (status, text) = of_configuration(&cib);
+        assert!(status == Some(1) && text.contains(words) && text.matches('✗').count() == 1, "{cib}: {text}");
+    }
+    for cib in [ocf("Dummy"), one("class='stonith' type='fence_ipmilan'"), sbd("false")] {
+        assert_eq!(of_configuration(&cib).0, Some(0), "{cib}");
+    }
+}

@@ -2,6 +2,7 @@
 //! mends it.
 
 mod others;
+mod resources;
 
 use std::ffi::OsString;
 use std::os::unix::fs::MetadataExt as _;
@@ -20,12 +21,14 @@ const GROUP: &str = "haclient";
 type Finding = Result<String, (String, String)>;
 
 const HELP: &str = "\
-Usage: relevo doctor [--local] [--json]
+Usage: relevo doctor [--local] [--resources] [--json]
 
 Tells what this machine lacks as a node of a cluster, and what the other nodes of its cluster lack.
 
-  --local   Ask no other node
-  --json    For programs: this machine only
+  --local       Ask no other node
+  --resources   Only whether the configuration asks for something that Relevo lacks. Also before its
+                manager is installed; CIB_file in the environment names another configuration
+  --json        For programs: this machine only
 ";
 
 /// What a machine says of itself, for others.
@@ -45,20 +48,17 @@ struct Found {
 }
 
 pub fn main(args: Vec<OsString>) -> i32 {
-    if let Some(word) = args.iter().find(|word| *word != "--local" && *word != "--json") {
+    let is_known = |word: &OsString| matches!(word.to_str(), Some("--local" | "--resources" | "--json"));
+    if let Some(word) = args.iter().find(|word| !is_known(word)) {
         print!("{HELP}");
         return if word == "--help" || word == "-h" { 0 } else { 64 };
     }
-    let mut findings = vec![programs(), user(), password(), agents(), fence_agents(), log_in()];
-    findings.extend(directories());
-    findings.extend(configuration());
-    findings.extend(services());
-    findings.extend(firewall());
-    findings.extend(network());
-    if args.iter().any(|word| word == "--json") {
+    let has = |option: &str| args.iter().any(|word| word == option);
+    let mut findings = if has("--resources") { resources::look() } else { machine() };
+    if has("--json") {
         return print_json(findings);
     }
-    if !args.iter().any(|word| word == "--local") {
+    if !has("--local") && !has("--resources") {
         findings.extend(others::look(&others::nodes(&picture::live::host_name())));
     }
     let mut is_healthy = true;
@@ -72,6 +72,19 @@ pub fn main(args: Vec<OsString>) -> i32 {
         }
     }
     i32::from(!is_healthy)
+}
+
+fn machine() -> Vec<Finding> {
+    let mut findings = vec![programs(), user(), password(), agents(), fence_agents(), log_in()];
+    findings.extend(directories());
+    findings.extend(configuration());
+    if resources::is_manager_ours() {
+        findings.extend(resources::look());
+    }
+    findings.extend(services());
+    findings.extend(firewall());
+    findings.extend(network());
+    findings
 }
 
 fn print_json(findings: Vec<Finding>) -> i32 {

@@ -1,0 +1,92 @@
+//! What a cluster's configuration needs and does not get with Relevo's manager. Its file is read, so the answer is the same
+//! before a change of packages, while the cluster is stopped, and under the manager of the reference.
+
+use std::io::ErrorKind;
+use std::path::{Path, PathBuf};
+
+use xml::{Document, Element};
+
+use super::Finding;
+
+const CIB: &str = "/var/lib/pacemaker/cib/cib.xml";
+const WAY_BACK: &str = "stay with the distribution's package pacemaker, or go back to it (man relevo)";
+
+/// Whether the manager on this machine is this program, of whatever version: then its name is only a link.
+pub(super) fn is_manager_ours() -> bool {
+    let path = std::env::var_os("PATH").unwrap_or_default();
+    let mut directories = std::env::split_paths(&path).chain(["/usr/sbin".into()]);
+    let program = directories.find_map(|directory| directory.join("pacemakerd").canonicalize().ok());
+    program.is_some_and(|program| !program.ends_with("pacemakerd"))
+}
+
+pub(super) fn look() -> Vec<Finding> {
+    let named = std::env::var_os("CIB_file").filter(|name| !name.is_empty()).map(PathBuf::from);
+    let path = named.as_deref().unwrap_or(Path::new(CIB));
+    let unread = |cause: String, remedy: String| {
+        vec![Err((format!("{} cannot be read: {cause}", path.display()), remedy))]
+    };
+    match std::fs::read_to_string(path).map(|text| Document::parse(&text)) {
+        Ok(Ok(cib)) => of_configuration(&cib),
+        Ok(Err(error)) => unread(error.to_string(), format!("crm_verify -V -x {}", path.display())),
+        Err(error) if error.kind() == ErrorKind::NotFound && named.is_none() => {
+            vec![Ok("no resources are configured on this machine".into())]
+        }
+        Err(error) if error.kind() == ErrorKind::PermissionDenied => {
+            unread(error.to_string(), "sudo relevo doctor".into())
+        }
+        Err(error) => unread(error.to_string(), format!("ls -l {}", path.display())),
+    }
+}
+
+fn of_configuration(cib: &Document) -> Vec<Finding> {
+    let root = cib.root_element();
+    let within = |section| root.path(&["configuration", section]).into_iter().flat_map(|it| it.descendants());
+    let mut faults: Vec<String> = status::unserved(cib).iter().map(ToString::to_string).collect();
+    let resources = within("resources").filter(|element| matches!(element.name(), "primitive" | "template"));
+    faults.extend(resources.filter_map(|resource| lack(&resource)));
+    // The manager sets this option itself when it finds sbd.
+    let has_sbd =
+        |pair: Element<'_>| pair.attr("name") == Some("have-watchdog") && pair.attr("value") == Some("true");
+    if within("crm_config").any(has_sbd) {
+        faults
+            .push("the cluster relies on sbd, whose daemon has not been tried with Relevo's manager".into());
+    }
+    for port in ["remote-tls-port", "remote-clear-port"] {
+        if root.attr(port).is_some_and(|number| number != "0") {
+            faults.push(format!("{port} is set, but Relevo's manager serves no tools over the network"));
+        }
+    }
+    if faults.is_empty() {
+        return vec![Ok("the configuration asks for nothing that Relevo lacks".into())];
+    }
+    faults.into_iter().map(|text| Err((text, WAY_BACK.into()))).collect()
+}
+
+/// What a resource or a template lacks. Agents of other packages are not looked for: a node need not have those of
+/// resources that never run on it.
+fn lack(resource: &Element<'_>) -> Option<String> {
+    let (id, class, kind) = (resource.attr("id")?, resource.attr("class")?, resource.attr("type")?);
+    let agent = match (class, resource.attr("provider")) {
+        ("nagios" | "upstart", _) => {
+            return Some(format!("{id} is of class {class}, which Relevo does not run"));
+        }
+        ("stonith", _) if matches!(kind, "fence_watchdog" | "fence_legacy") => kind.to_string(),
+        ("stonith", _) if !kind.starts_with("fence_") => format!("fence_legacy for {kind}"),
+        ("ocf", Some("pacemaker")) if is_gone(kind) => format!("ocf:pacemaker:{kind}"),
+        _ => return None,
+    };
+    Some(format!("{id} needs {agent}, which Relevo's packages do not have"))
+}
+
+/// Debian has most agents of the provider `pacemaker` in a package that stays; others have all in those that are replaced.
+fn is_gone(kind: &str) -> bool {
+    match kind {
+        "controld" | "o2cb" => true,
+        // It is told with the remote nodes.
+        "remote" => false,
+        _ => {
+            let file = Path::new(agents::installed::DIRECTORY).join("pacemaker").join(kind);
+            agents::find("pacemaker", kind).is_none() && !file.exists()
+        }
+    }
+}
