@@ -21,20 +21,27 @@ pub fn main(args: Vec<OsString>) -> i32 {
         return 64;
     };
     let before: Vec<&str> = before.iter().map(String::as_str).collect();
-    let possible = match program.as_str() {
-        "pcs" if last.starts_with('-') => pcs_options(&before),
-        "pcs" => pcs_words(&before),
-        "crm" if !last.starts_with('-') => crm_words(&before),
-        "relevo" => match before.split_first() {
-            None => crate::names().map(|name| (name.to_owned(), String::new())).collect(),
-            Some((program, _)) => options(&usage(program)),
-        },
-        program => options(&usage(program)),
-    };
+    let possible = possible(program, &before, last.starts_with('-'));
     for (word, about) in possible.iter().filter(|(word, _)| word.starts_with(last.as_str())) {
         println!("{word}\t{about}");
     }
     0
+}
+
+fn possible(program: &str, before: &[&str], is_option: bool) -> Words {
+    match (program, before) {
+        ("pcs", _) if is_option => pcs_options(before),
+        ("pcs", _) => pcs_words(before),
+        ("crm", _) if !is_option => crm_words(before),
+        ("relevo", []) => own_words().map(|(word, about)| (word.to_owned(), about.to_owned())).collect(),
+        ("relevo", [program, rest @ ..]) => possible(program, rest, is_option),
+        _ => options(program, &usage(program)),
+    }
+}
+
+/// What may follow `relevo`.
+fn own_words() -> impl Iterator<Item = (&'static str, &'static str)> {
+    crate::names().map(|name| (name, "")).chain(crate::COMMANDS.iter().copied())
 }
 
 /// The beginning of a description, without its further sentences.
@@ -114,7 +121,7 @@ fn crm_words(before: &[&str]) -> Words {
 }
 
 fn usage(program: &str) -> String {
-    if !crate::names().any(|known| known == program) {
+    if !own_words().any(|(known, _)| known == program) {
         return String::new();
     }
     said(&[program, if program.starts_with("corosync") { "-h" } else { "--help" }])
@@ -128,8 +135,9 @@ fn said(words: &[&str]) -> String {
     String::from_utf8_lossy(&output.unwrap_or_default()).into_owned()
 }
 
-/// The options that a usage text lists: each on a line of its own, what it means behind a gap.
-fn options(usage: &str) -> Words {
+/// The options that a usage text lists: each on a line of its own, what it means behind a gap, or only in the
+/// lines that show how the program is called.
+fn options(program: &str, usage: &str) -> Words {
     let mut words = Words::new();
     for line in usage.lines().map(str::trim_start).filter(|line| line.starts_with('-')) {
         let gap = [line.find("  "), line.find('\t')].into_iter().flatten().min().unwrap_or(line.len());
@@ -137,6 +145,15 @@ fn options(usage: &str) -> Words {
         for name in names.split([',', ' ', '/']).filter(|name| name.len() > 1 && name.starts_with('-')) {
             let name = name.split(['=', '[']).next().unwrap_or(name);
             words.entry(name.to_owned()).or_insert_with(|| short(about.trim()));
+        }
+    }
+    let calls = usage.lines().map(|line| line.trim_start_matches("Usage:").trim_start());
+    for name in
+        calls.filter(|line| line.starts_with(program)).flat_map(|line| line.split([' ', '[', ']', '=', '|']))
+    {
+        if matches!(name.as_bytes(), [b'-', letter] | [b'-', b'-', .., letter] if letter.is_ascii_alphabetic())
+        {
+            words.entry(name.to_owned()).or_default();
         }
     }
     words

@@ -44,6 +44,18 @@ const WORDS: &[(&str, Entry)] = &[
     ("doctor", doctor::main),
 ];
 
+/// Those of them that people type, with what they are for.
+const COMMANDS: &[(&str, &str)] = &[
+    ("status", "The state of the cluster"),
+    ("events", "What happened, in plain words"),
+    ("why", "Why resources run where they run, or do not run"),
+    ("what-if", "What the cluster would do"),
+    ("failover-time", "How long services can be away when a node is lost"),
+    ("doctor", "What the nodes lack"),
+    ("lab", "Hosts and faults on this machine, for trying things"),
+    ("replay", "What a manager has recorded"),
+];
+
 /// Agents are words too: as programs they stand in the directories of agents.
 const AGENTS: &[(&str, Entry)] = agents::ENTRIES;
 
@@ -86,7 +98,7 @@ fn run() -> u8 {
                 status(entry(rest))
             }
             None => {
-                let near = base::nearest(&word, names());
+                let near = base::nearest(&word, names().chain(COMMANDS.iter().map(|(word, _)| *word)));
                 let hint = near.map_or("relevo --names lists them".to_string(), |near| {
                     format!("did you mean '{near}'?")
                 });
@@ -137,9 +149,12 @@ fn status(code: i32) -> u8 {
 
 fn usage() -> String {
     let names: Vec<&str> = names().collect();
+    let commands: Vec<String> = COMMANDS.iter().map(|(word, about)| format!("  {word:15}{about}")).collect();
+    let programs: Vec<String> = names.chunks(4).map(|line| line.join(" ")).collect();
     format!(
         "Usage: relevo PROGRAM [ARGUMENTS…]   (or call it by the program's name)\n\n\
-         Try it: relevo lab tour\n\nPrograms: status events why what-if failover-time doctor lab replay {}\n",
-        names.join(" ")
+         Try it: relevo lab tour\n\nCommands:\n{}\n\nPrograms: {}\n",
+        commands.join("\n"),
+        programs.join("\n  ")
     )
 }

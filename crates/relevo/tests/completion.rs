@@ -14,6 +14,10 @@ const TYPED: &[(&str, &str)] = &[
     ("pcs resource create --for", "--force"),
     ("crm_mon --hide-he", "--hide-headers"),
     ("crm resou", "resource"),
+    ("relevo doct", "doctor"),
+    ("relevo events --fol", "--follow"),
+    ("relevo pcs reso", "resource"),
+    ("relevo pcsd --po", "--port"),
 ];
 
 /// A folder with the program under its names and the completions for them; it goes with this value.
