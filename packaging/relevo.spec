@@ -86,6 +86,9 @@ for package in relevo corosync pacemaker pacemaker-cli-utils pcs crmsh; do
         esac
     done >%{_builddir}/$package.files
 done
+# On Debian these belong to pacemaker-common, which stays. Here they would go with the package that is replaced.
+cp -r %{staged}/../files/rpm/etc %{buildroot}
+install -D -m 644 %{staged}/relevo.copyright %{buildroot}/usr/share/licenses/relevo/copyright
 sed -i 's|/etc/default/|/etc/sysconfig/|' %{buildroot}/usr/lib/systemd/system/*.service
 printf 'auth include password-auth\naccount include password-auth\n' >%{buildroot}/etc/pam.d/pcsd
 for directory in cib pengine cores blackbox; do mkdir -p %{buildroot}/var/lib/pacemaker/$directory; done
@@ -107,6 +110,10 @@ systemctl daemon-reload >/dev/null 2>&1 || :
 %post -n pacemaker
 systemctl daemon-reload >/dev/null 2>&1 || :
 
+# Only now are the agents of the replaced packages gone.
+%posttrans -n pacemaker
+found=$(/usr/sbin/relevo doctor --resources) || { echo 'WARNING: with these packages:'; echo "$found"; } >&2
+
 %preun -n pacemaker
 [ "$1" != 0 ] || systemctl --no-reload disable --now pacemaker.service >/dev/null 2>&1 || :
 
@@ -121,10 +128,13 @@ systemctl daemon-reload >/dev/null 2>&1 || :
 [ "$1" = 0 ] || systemctl try-restart pcsd.service >/dev/null 2>&1 || :
 
 %files -f relevo.files
+%license /usr/share/licenses/relevo
 
 %files -n corosync -f corosync.files
 
 %files -n pacemaker -f pacemaker.files
+%config(noreplace) %attr(644, root, root) /etc/logrotate.d/pacemaker
+%config(noreplace) %attr(644, root, root) /etc/sysconfig/pacemaker
 %attr(750, hacluster, haclient) /var/lib/pacemaker
 %attr(770, hacluster, haclient) %dir /var/log/pacemaker
 %attr(750, root, haclient) %dir /etc/pacemaker
