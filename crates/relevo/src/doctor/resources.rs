@@ -25,7 +25,7 @@ pub(super) fn look() -> Vec<Finding> {
     let unread = |cause: String, remedy: String| {
         vec![Err((format!("{} cannot be read: {cause}", path.display()), remedy))]
     };
-    match std::fs::read_to_string(path).map(|text| Document::parse(&text)) {
+    match std::fs::read(path).map(|bytes| Document::parse_bytes(&bytes)) {
         Ok(Ok(cib)) => of_configuration(&cib),
         Ok(Err(error)) => unread(error.to_string(), format!("crm_verify -V -x {}", path.display())),
         Err(error) if error.kind() == ErrorKind::NotFound && named.is_none() => {
@@ -41,7 +41,8 @@ pub(super) fn look() -> Vec<Finding> {
 fn of_configuration(cib: &Document) -> Vec<Finding> {
     let root = cib.root_element();
     let within = |section| root.path(&["configuration", section]).into_iter().flat_map(|it| it.descendants());
-    let mut faults: Vec<String> = status::unserved(cib).iter().map(ToString::to_string).collect();
+    let mut faults: Vec<String> =
+        status::unserved(cib).iter().filter(|found| found.is_serious).map(ToString::to_string).collect();
     let resources = within("resources").filter(|element| matches!(element.name(), "primitive" | "template"));
     faults.extend(resources.filter_map(|resource| lack(&resource)));
     // The manager sets this option itself when it finds sbd.
