@@ -13,7 +13,7 @@ use crate::report::{Failure, Message, Outcome};
 /// How long to wait when `--wait` names no time, as in the reference.
 const LIMIT: Duration = Duration::from_secs(15 * 60);
 /// Time between two questions.
-const INTERVAL: Duration = Duration::from_millis(100);
+const INTERVAL: Duration = Duration::from_millis(25);
 
 fn deadline(wait: Wait) -> Instant {
     let limit = match wait {
