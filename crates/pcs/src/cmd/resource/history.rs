@@ -1,12 +1,11 @@
-//! What the cluster remembers of resources: cleanup, refresh; and restart.
+//! What the cluster remembers of resources: cleanup, refresh.
 
 use manager_client::{Attributes, Controller, FailedOperation, History, forget, forget_failures, histories};
 use xml::Document;
 
 use crate::context::Context;
-use crate::model::{find, nodes, nvset, state};
+use crate::model::{find, nodes};
 use crate::report::{Failure, Issue, Outcome};
-use crate::words::seconds;
 
 /// What a cleanup or refresh is about.
 #[derive(Default)]
@@ -117,7 +116,7 @@ pub(crate) fn cleanup(context: &mut Context<'_>, words: &[String]) -> Outcome {
     Ok(())
 }
 
-fn check_node(doc: &Document, node: Option<&str>) -> Outcome {
+pub(super) fn check_node(doc: &Document, node: Option<&str>) -> Outcome {
     match node {
         Some(name) if !nodes::names(doc).iter().any(|n| n == name) => Err(Failure::Error(format!(
             "crm_resource: Node '{name}' not found\nError performing operation: No such object"
@@ -174,57 +173,4 @@ pub(crate) fn refresh(context: &mut Context<'_>, words: &[String]) -> Outcome {
         context.info(format!("... got reply{done}"));
     }
     Ok(())
-}
-
-/// Longest time for a restart, in seconds, unless given.
-const RESTART_LIMIT_S: u64 = 3600;
-
-pub(crate) fn restart(context: &mut Context<'_>, words: &[String]) -> Outcome {
-    context.need_live()?;
-    let [resource, rest @ ..] = words else {
-        return Err(Failure::usage("You must specify a resource to restart"));
-    };
-    if !rest.is_empty() {
-        return Err(Failure::usage("Only whole resources can be restarted"));
-    }
-    let limit = match context.options.wait() {
-        Some(Some(text)) => seconds(text)
-            .ok_or_else(|| Failure::Error(format!("{text} is not a valid number of seconds to wait")))?,
-        _ => RESTART_LIMIT_S,
-    };
-    let doc = context.load()?;
-    if find::resource(&doc, resource).is_none() {
-        return Err(Failure::Error(format!(
-            "crm_resource: Resource '{resource}' not found\nError performing operation: No such object\n"
-        )));
-    }
-    if state::running_on(&doc, resource).is_empty() {
-        return Err(Failure::Error(format!(
-            "crm_resource: {resource} is not running anywhere and so cannot be restarted\nError performing operation: \
-             No such device or address\n"
-        )));
-    }
-    let old = find::resource(&doc, resource)
-        .and_then(|r| nvset::value(doc.element(r), "meta_attributes", "target-role"))
-        .unwrap_or_default()
-        .to_string();
-    set_role(context, resource, "Stopped")?;
-    let stopped = context.store.wait_idle(Some(limit));
-    set_role(context, resource, &old)?;
-    stopped.map_err(|e| Failure::Error(format!("{resource} could not be stopped: {e}")))?;
-    context
-        .store
-        .wait_idle(Some(limit))
-        .map_err(|e| Failure::Error(format!("{resource} could not be started: {e}")))?;
-    context.info(format!("{resource} successfully restarted"));
-    Ok(())
-}
-
-fn set_role(context: &mut Context<'_>, resource: &str, role: &str) -> Outcome {
-    context.change(|_, doc| {
-        if let Some(node) = find::resource(doc, resource) {
-            nvset::update(doc, node, "meta_attributes", &[("target-role", role)]);
-        }
-        Ok(())
-    })
 }

@@ -16,6 +16,7 @@ mod opinion;
 mod relations;
 mod relocate;
 mod remove;
+mod restart;
 mod safe;
 pub mod show;
 mod update;
@@ -32,9 +33,10 @@ use crate::words::{Pairs, is_true};
 
 pub(crate) use create::{NewPrimitive, add_primitive, metadata};
 pub(crate) use create_words::operations;
-pub(crate) use history::{cleanup, refresh, restart};
+pub(crate) use history::{cleanup, refresh};
 pub(crate) use meta::{disable, enable, manage, meta, unmanage};
 pub(crate) use remove::{NOT_STOPPED, delete, not_checked, remove_all};
+pub(crate) use restart::restart;
 pub(crate) use update::update as update_resource;
 
 const DEBUG: &[&str] = &["--force", "--full"];
@@ -205,10 +207,10 @@ pub const COMMANDS: &[Command] = &[
     },
     Command {
         path: "resource restart",
-        synopsis: "<resource id> [--wait=n]",
-        about: "Stop a resource and start it again.",
+        synopsis: "<resource id> [node] [--wait=n]",
+        about: "Stop a resource and start it again; with a node, only what a clone runs there.",
         options: &["--wait"],
-        run: history::restart,
+        run: restart,
     },
     Command {
         path: "resource relations",
