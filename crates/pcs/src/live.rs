@@ -98,11 +98,6 @@ impl Store for LiveStore {
         info.name.ok_or_else(|| StoreError::Unreadable("the local node has no name yet".into()))
     }
 
-    fn running_on(&mut self, resource: &str) -> Result<Vec<String>, StoreError> {
-        let cib = self.load()?;
-        Ok(crate::model::state::running_on(&cib, resource))
-    }
-
     fn wait_idle(&mut self, limit_s: Option<u64>) -> Result<(), StoreError> {
         let deadline = limit_s.map(|s| Instant::now() + Duration::from_secs(s));
         let mut controller = Controller::open("pcs", &Place::Live).map_err(unreadable)?;

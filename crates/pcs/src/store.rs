@@ -58,14 +58,6 @@ pub trait Store {
         Err(StoreError::NeedsCluster)
     }
 
-    /// Nodes on which a resource (or any instance of it) is active, sorted.
-    ///
-    /// # Errors
-    /// Of a file, or when the manager does not answer.
-    fn running_on(&mut self, _resource: &str) -> Result<Vec<String>, StoreError> {
-        Err(StoreError::NeedsCluster)
-    }
-
     /// Waits until the cluster has nothing left to do; `limit_s` in seconds, `None` without limit.
     ///
     /// # Errors
@@ -94,10 +86,6 @@ impl<S: Store + ?Sized> Store for &mut S {
 
     fn local_node(&mut self) -> Result<String, StoreError> {
         (**self).local_node()
-    }
-
-    fn running_on(&mut self, resource: &str) -> Result<Vec<String>, StoreError> {
-        (**self).running_on(resource)
     }
 
     fn wait_idle(&mut self, limit_s: Option<u64>) -> Result<(), StoreError> {

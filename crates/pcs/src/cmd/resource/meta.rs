@@ -77,7 +77,7 @@ pub(crate) fn enable(context: &mut Context<'_>, words: &[String]) -> Outcome {
 }
 
 /// The cluster neither starts nor stops these, whatever is written down.
-fn unmanaged<'a>(doc: &Document, nodes: impl IntoIterator<Item = &'a NodeId>) -> Vec<Issue> {
+pub(super) fn unmanaged<'a>(doc: &Document, nodes: impl IntoIterator<Item = &'a NodeId>) -> Vec<Issue> {
     // What is nearest to the resource decides.
     let is_managed = |primitive: NodeId| {
         let mut at = Some(doc.element(primitive));

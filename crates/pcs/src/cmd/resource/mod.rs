@@ -149,16 +149,17 @@ pub const COMMANDS: &[Command] = &[
     },
     Command {
         path: "resource delete",
-        synopsis: "<resource id|group id|bundle id|clone id>...",
-        about: "Stop a resource, group, bundle, or clone and remove it with everything that refers to it.",
-        options: &["-f", "--force"],
+        synopsis: "<resource id|group id|bundle id|clone id>... [--no-stop] [--future]",
+        about: "Stop a resource, group, bundle, or clone and remove it with everything that refers to it. With --no-stop \
+                it is not stopped first; nor with --force, unless --future is given.",
+        options: &["-f", "--force", "--future", "--no-stop"],
         run: remove::remove,
     },
     Command {
         path: "resource remove",
-        synopsis: "<resource id|group id|bundle id|clone id>...",
+        synopsis: "<resource id|group id|bundle id|clone id>... [--no-stop] [--future]",
         about: "Same as 'pcs resource delete'.",
-        options: &["-f", "--force"],
+        options: &["-f", "--force", "--future", "--no-stop"],
         run: remove::remove,
     },
     Command {

@@ -1,15 +1,20 @@
 //! `pcs resource delete`: a resource with everything that refers to it.
 
+use std::collections::BTreeMap;
+
 use xml::{Document, Element, NodeId};
 
 use crate::cmd::gone::{self, Gone};
 use crate::cmd::puppet;
 use crate::context::Context;
-use crate::model::{constraints, find, nvset, resource_ids};
+use crate::model::{constraints, find, nvset, resource_ids, state};
 use crate::report::{Failure, Issue, Issues, Outcome, Weight, nearest, quoted_list};
 use crate::words;
 
 pub(super) fn remove(context: &mut Context<'_>, words: &[String]) -> Outcome {
+    if context.options.has("-f") && context.options.has("--no-stop") {
+        return Err(Failure::usage("Only one of '--no-stop', '-f' can be used"));
+    }
     words::unique(words)?;
     let doc = context.load()?;
     let is_device =
@@ -77,13 +82,8 @@ pub fn remove_all(context: &mut Context<'_>, words: &[String], noun: &str) -> Ou
         let plural = if missing.len() == 1 { "" } else { "s" };
         return Err(Failure::Error(format!("Unable to find {noun}{plural}: {}{hint}", quoted_list(missing))));
     }
-    if context.store.is_live() && !context.force() {
-        for resource in words {
-            let primitives = find::resource(&doc, resource).map(|node| find::primitives_in(&doc, node));
-            let ids =
-                primitives.into_iter().flatten().filter_map(|node| doc.attr(node, "id").map(str::to_string));
-            stop(context, resource, &ids.collect::<Vec<_>>())?;
-        }
+    if context.store.is_live() {
+        stop(context, &doc, words)?;
     }
     let (before, after) = context.change(|_, doc| {
         let before = doc.clone();
@@ -117,40 +117,55 @@ pub(crate) fn not_checked(ids: &[String]) -> String {
     )
 }
 
-/// Longest time for the resource to stop, in seconds; then the user decides about `--force`.
+/// Longest time for the resources to stop, in seconds; then the user decides about `--force`.
 const STOP_LIMIT_S: u64 = 3600;
 
-/// Stops what runs.
-fn stop(context: &mut Context<'_>, resource: &str, primitives: &[String]) -> Outcome {
-    let mut running = Vec::new();
-    for primitive in primitives {
-        let nodes = context.store.running_on(primitive).map_err(|e| Failure::Error(e.to_string()))?;
-        if !nodes.is_empty() {
-            running.push(primitive.clone());
-        }
-    }
-    if running.is_empty() {
+/// The parts of these resources that run.
+fn running<'a>(doc: &'a Document, resources: &[String]) -> BTreeMap<&'a str, NodeId> {
+    let parts = resources
+        .iter()
+        .filter_map(|id| find::resource(doc, id))
+        .flat_map(|node| find::primitives_in(doc, node));
+    let named = parts.filter_map(|part| Some((doc.attr(part, "id")?, part)));
+    named.filter(|(id, _)| !state::running_on(doc, id).is_empty()).collect()
+}
+
+/// Stops what runs, unless the options say otherwise. What runs on is removed by force only.
+fn stop(context: &mut Context<'_>, doc: &Document, resources: &[String]) -> Outcome {
+    let parts = running(doc, resources);
+    if parts.is_empty() {
         return Ok(());
     }
-    context.change(|_, doc| {
-        if let Some(node) = find::resource(doc, resource) {
-            nvset::set_meta(doc, node, "target-role", "Stopped");
-        }
-        Ok(())
-    })?;
-    let waited = context.store.wait_idle(Some(STOP_LIMIT_S));
-    for primitive in running {
-        let nodes = context.store.running_on(&primitive).unwrap_or_default();
-        if nodes.is_empty() {
-            context.info(format!("Attempting to stop: {primitive}... Stopped"));
-        } else {
-            let cause = waited.as_ref().err().map(|e| format!(" ({e})")).unwrap_or_default();
-            return Err(Failure::Error(format!(
-                "Unable to stop: {primitive} before deleting (re-run with --force to force deletion){cause}"
-            )));
+    let skips = context.options.has("--no-stop") || (context.force() && !context.options.has("--future"));
+    if !skips {
+        let unmanaged = super::meta::unmanaged(doc, parts.values()).into_iter();
+        context.settle(Issues(unmanaged.map(|issue| Issue::forceable(issue.message)).collect()))?;
+        let plural = if parts.len() == 1 { "" } else { "s" };
+        context.info(format!("Stopping resource{plural} {}", quoted_list(parts.keys())));
+        context.change(|_, doc| {
+            for id in parts.keys() {
+                if let Some(node) = find::resource(doc, id) {
+                    nvset::set_meta(doc, node, "target-role", "Stopped");
+                }
+            }
+            Ok(())
+        })?;
+        if let Err(error) = context.store.wait_idle(Some(STOP_LIMIT_S)) {
+            context.warn(error.to_string());
         }
     }
-    Ok(())
+    let doc = context.load()?;
+    let left = running(&doc, resources);
+    let (plural, are) = match left.len() {
+        0 => return Ok(()),
+        1 => ("", "is"),
+        _ => ("s", "are"),
+    };
+    context.settle(Issues(vec![Issue::forceable(format!(
+        "Resource{plural} {} {are} not stopped, removing unstopped resources can lead to orphaned resources being present \
+         in the cluster.",
+        quoted_list(left.keys())
+    ))]))
 }
 
 /// Removes a resource; what becomes empty around it goes as well.
