@@ -163,7 +163,7 @@ pub fn nodes(directory: &Path, cluster: &str) -> Option<Vec<String>> {
 /// Puts a cluster on the list whose nodes are known here.
 pub async fn remember(shared: &Arc<Shared>, cluster: String, nodes: Vec<String>) -> Result<(), String> {
     let all = with(&shared.directory, cluster, nodes)?;
-    keep(shared, all).await
+    keep(&shared.directory, all).await
 }
 
 /// Keeps the list as it is after a cluster has got other nodes.
@@ -175,7 +175,7 @@ pub async fn follow(shared: &Arc<Shared>, cluster: &str, members: Vec<String>) {
         return;
     }
     *nodes = members;
-    if let Err(text) = keep(shared, all).await {
+    if let Err(text) = keep(&shared.directory, all).await {
         shared.log.warning(&text);
     }
 }
@@ -194,7 +194,7 @@ async fn remove(State(shared): App, Extension(peer): Extension<Peer>, request: R
         let gone: Vec<String> = form.starting("clusterid-").map(|(name, _)| name.to_string()).collect();
         let all = permissions::clusters(&shared.directory);
         let left = all.into_iter().filter(|(name, _)| !gone.contains(name)).collect();
-        (format!("{}: Take off the list", gone.join(", ")), keep(&shared, left).await)
+        (format!("{}: Take off the list", gone.join(", ")), keep(&shared.directory, left).await)
     })
     .await
 }
@@ -245,12 +245,17 @@ async fn add_cluster(shared: &Arc<Shared>, user: &User, node: &str, password: &s
             return Err(ended.errors());
         }
     }
-    let (cluster, nodes, tokens) = members(&shared.directory, node).await?;
-    let all = with(&shared.directory, cluster, nodes)?;
-    let known = known_hosts::hosts(&shared.directory);
+    add_known(&shared.directory, node).await
+}
+
+/// Puts the cluster of a node on the list whose token is known here.
+pub async fn add_known(directory: &Path, node: &str) -> Result<(), String> {
+    let (cluster, nodes, tokens) = members(directory, node).await?;
+    let all = with(directory, cluster, nodes)?;
+    let known = known_hosts::hosts(directory);
     let new: Map<String, Value> = tokens.into_iter().filter(|(name, _)| !known.contains_key(name)).collect();
-    known_hosts::change(&shared.directory, &json!({ "known_hosts_add": new }))?;
-    keep(shared, all).await
+    known_hosts::change(directory, &json!({ "known_hosts_add": new }))?;
+    keep(directory, all).await
 }
 
 /// The list with one more cluster, if it has room and the name is free.
@@ -290,15 +295,15 @@ async fn members(directory: &Path, node: &str) -> Result<Members, String> {
 }
 
 /// Stores the list here, and gives it to the other nodes with what they need to reach them.
-async fn keep(shared: &Arc<Shared>, clusters: Vec<(String, Vec<String>)>) -> Result<(), String> {
-    let settings = permissions::set_clusters(&shared.directory, &clusters)
+async fn keep(directory: &Path, clusters: Vec<(String, Vec<String>)>) -> Result<(), String> {
+    let settings = permissions::set_clusters(directory, &clusters)
         .map_err(|error| format!("the list cannot be stored: {error}"))?;
     let cluster = remote::cluster_name();
     if !cluster.is_empty() {
-        let hosts = std::fs::read_to_string(shared.directory.join("known-hosts")).unwrap_or_default();
+        let hosts = std::fs::read_to_string(directory.join("known-hosts")).unwrap_or_default();
         let file = |text: &str| json!({"type": "file", "text": text});
         let configs = json!({permissions::FILE: file(&settings), "known-hosts": file(&hosts)});
-        remote::spread(&shared.directory, &cluster, &configs).await;
+        remote::spread(directory, &cluster, &configs).await;
     }
     Ok(())
 }

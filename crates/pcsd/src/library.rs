@@ -2,6 +2,7 @@
 //! that reports are known before the end.
 
 use std::path::Path;
+use std::pin::Pin;
 use std::process::Stdio;
 use std::time::Duration;
 
@@ -10,7 +11,7 @@ use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
 
 use crate::access;
 use crate::auth::User;
-use crate::{remote, sync};
+use crate::{clusters, remote, sync};
 
 /// Word by which `pcs` answers one call.
 const WORD: &str = "--library-call";
@@ -134,22 +135,49 @@ fn report(code: &str, text: &str) -> Value {
     })
 }
 
+enum Own {
+    Configs,
+    Daemons,
+    AddCluster,
+}
+
 /// What is about the daemon's own files and this host is answered by the daemon itself.
 async fn own(directory: &Path, user: &User, order: &Order) -> Option<Result<Value, Value>> {
-    let (is_configs, access) = match (order.command.as_str(), order.is_old) {
-        ("cfgsync-get-configs/v1", true) | ("pcs_cfgsync.get_configs", false) => (true, access::Access::Full),
-        ("cluster.get_host_daemons_info", false) => (false, access::Access::Read),
+    let (call, access) = match (order.command.as_str(), order.is_old) {
+        ("cfgsync-get-configs/v1", true) | ("pcs_cfgsync.get_configs", false) => {
+            (Own::Configs, access::Access::Full)
+        }
+        ("cluster.get_host_daemons_info", false) => (Own::Daemons, access::Access::Read),
+        ("manage_clusters.add_existing_cluster", false) => (Own::AddCluster, access::Access::Full),
         _ => return None,
     };
     if !access::is_allowed(directory, user, access) {
         return Some(Err(report("NOT_AUTHORIZED", "Current user is not authorized for this operation")));
     }
-    if !is_configs {
-        return Some(Ok(remote::daemons().await));
-    }
-    let asked = order.params.get("cluster_name").and_then(Value::as_str).unwrap_or("");
+    let text = |name: &str| order.params.get(name).and_then(Value::as_str);
+    Some(match call {
+        Own::Configs => configs(directory, text("cluster_name").unwrap_or("")),
+        Own::Daemons => Ok(remote::daemons().await),
+        Own::AddCluster => add_cluster(directory, text("node_name")).await,
+    })
+}
+
+/// In a box, as it makes calls of the library itself.
+fn add_cluster<'a>(
+    directory: &'a Path,
+    node: Option<&'a str>,
+) -> Pin<Box<dyn Future<Output = Result<Value, Value>> + Send + 'a>> {
+    Box::pin(async move {
+        let missing =
+            || report("COMMAND_INVALID_PAYLOAD", "Invalid command payload: missing field `node_name`");
+        let added = clusters::add_known(directory, node.ok_or_else(missing)?).await;
+        added.map(|()| Value::Null).map_err(|text| report("OTHER", &text))
+    })
+}
+
+fn configs(directory: &Path, asked: &str) -> Result<Value, Value> {
     let found = sync::get(directory, &remote::cluster_name(), asked);
-    Some(match found["status"].as_str() {
+    match found["status"].as_str() {
         Some("ok") => {
             let text = |name: &str| found["configs"][name]["text"].as_str().unwrap_or("").to_string();
             Ok(json!({"cluster_name": asked, "configs": {
@@ -161,5 +189,5 @@ async fn own(directory: &Path, user: &User, order: &Order) -> Option<Result<Valu
             &format!("The node is not in the cluster named '{asked}'"),
         )),
         _ => Err(report("NODE_NOT_IN_CLUSTER", "The node does not currently have a cluster configured")),
-    })
+    }
 }

@@ -4,7 +4,7 @@ mod acl;
 mod alert;
 mod alert_config;
 mod backup;
-mod booth;
+pub(crate) mod booth;
 mod checkpoint;
 pub(crate) mod cluster;
 mod config;

@@ -26,6 +26,7 @@ pub const CALLS: &[Call] = &[
     Call { name: "cluster.generate_cluster_uuid", access: Access::Superuser, run: change::<NewUuid> },
     Call { name: "cluster.get_corosync_conf_struct", access: Access::Read, run: data::<CorosyncConf> },
     Call { name: "cluster.node_clear", access: Access::Write, run: change::<ClearNode> },
+    Call { name: "cluster.reload_corosync_conf", access: Access::Write, run: change::<Reload> },
     Call { name: "cluster.remove_nodes", access: Access::Full, run: change::<RemoveNodes> },
     Call { name: "cluster.rename", access: Access::Full, run: change::<Rename> },
     Call { name: "cluster.rename_node_cib", access: Access::Write, run: change::<RenameInCib> },
@@ -196,6 +197,7 @@ fn add_nodes(session: &mut Session<'_>, params: Value) -> Answer {
     Ok(Value::Null)
 }
 
+arguments!(Reload {} | _a | Line::to("cluster reload corosync"));
 arguments!(NodeConfig {} | _a | Line::to("node attribute").valued("--output-format", Some("json".into())));
 arguments!(NewUuid { ; force_flags: Vec<String> } |a| Line::to("cluster config uuid generate").force(a.force_flags));
 arguments!(

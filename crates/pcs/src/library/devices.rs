@@ -1,20 +1,35 @@
-//! Certificates for quorum devices, as other nodes and automation ask for them.
+//! Quorum, certificates for its devices, and booth, as other nodes and automation ask for them.
 
 use serde_json::Value;
 
 use super::line::Line;
-use super::{Access, Answer, Arguments, Call, Session, arguments, change, read, text};
+use super::{Access, Answer, Arguments, Call, Session, arguments, change, data, read, text};
+use crate::cmd::booth;
 use crate::cmd::quorum::device::PRESENT;
 
 pub const CALLS: &[Call] = &[
+    Call { name: "booth.get_config_and_authfile", access: Access::Read, run: data::<BoothFiles> },
+    Call { name: "booth.ticket_cleanup", access: Access::Write, run: change::<Clean> },
+    Call { name: "booth.ticket_cleanup_auto", access: Access::Write, run: change::<CleanStale> },
+    Call { name: "booth.ticket_standby", access: Access::Write, run: change::<Standby> },
+    Call { name: "booth.ticket_unstandby", access: Access::Write, run: change::<Unstandby> },
     Call { name: "qdevice.client_net_destroy", access: Access::Full, run: change::<Forget> },
     Call { name: "qdevice.client_net_import_certificate", access: Access::Full, run: change::<Import> },
     Call { name: "qdevice.client_net_setup", access: Access::Full, run: change::<Trust> },
     Call { name: "qdevice.qdevice_net_sign_certificate_request", access: Access::Write, run: text::<Sign> },
     Call { name: "quorum.device_net_certificate_check_local", access: Access::Read, run: is_certified },
     Call { name: "quorum.device_net_certificate_setup_local", access: Access::Write, run: change::<Certify> },
+    Call { name: "quorum.status_text", access: Access::Read, run: text::<Votes> },
 ];
 
+arguments!(BoothFiles { ; instance_name: Option<String> } |a|
+    Line::to("booth config").by(booth::running::export).valued("--name", a.instance_name));
+arguments!(Clean { ticket_name: String } | a | Line::to("booth ticket cleanup").word(a.ticket_name));
+arguments!(CleanStale { ; instance_name: Option<String> } |a|
+    Line::to("booth ticket cleanup").valued("--name", a.instance_name));
+arguments!(Standby { ticket_name: String } | a | Line::to("booth ticket standby").word(a.ticket_name));
+arguments!(Unstandby { ticket_name: String } | a | Line::to("booth ticket unstandby").word(a.ticket_name));
+arguments!(Votes {} | _a | Line::to("quorum status"));
 arguments!(Forget {} | _a | Line::to("qdevice net-client destroy"));
 arguments!(
     Import { certificate: String }

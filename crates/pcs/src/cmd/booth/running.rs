@@ -62,14 +62,14 @@ pub const COMMANDS: &[Command] = &[
         synopsis: "<ticket>",
         about: "Stop in order what depends on a ticket in this cluster, before it is taken away.",
         options: &[],
-        run: |_, words| ticket(words, "--standby", "put into standby"),
+        run: |context, words| change_ticket(context, words, &[STANDBY]),
     },
     Command {
         path: "booth ticket unstandby",
         synopsis: "<ticket>",
         about: "End the standby of a ticket.",
         options: &[],
-        run: |_, words| ticket(words, "--activate", "take out of standby"),
+        run: |context, words| change_ticket(context, words, &[ACTIVE]),
     },
     Command {
         path: "booth sync",
@@ -172,11 +172,33 @@ fn order(context: &mut Context<'_>, words: &[String], verb: &str) -> Outcome {
     program::must(PROGRAM, &[&[verb, "-s", &site], own, &[ticket.as_str()]].concat(), &problem).map(drop)
 }
 
-/// A change of a ticket in this cluster alone.
-fn ticket(words: &[String], option: &str, what: &str) -> Outcome {
+/// A change of a ticket in this cluster alone: its name, the options of the program, and what is said of it.
+type Change = (&'static str, &'static [&'static str], fn(&str) -> String);
+
+const STANDBY: Change =
+    ("standby", &["--standby"], |id| format!("Changing state of ticket '{id}' to standby"));
+const ACTIVE: Change =
+    ("unstandby", &["--activate"], |id| format!("Changing state of ticket '{id}' to active"));
+const CLEANUP: Change =
+    ("cleanup", &["--cleanup", "--force"], |id| format!("Cleaning up ticket '{id}' from CIB"));
+
+fn change_ticket(context: &mut Context<'_>, words: &[String], changes: &[Change]) -> Outcome {
     let [ticket] = words else { return Err(Failure::USAGE) };
-    let problem = format!("unable to {what} ticket '{ticket}'");
-    program::must(TICKETS, &["--ticket", ticket, option], &problem).map(drop)
+    let doc = context.load()?;
+    let states = doc.root_element().path(&["status", "tickets"]);
+    let known = || states.into_iter().flat_map(Element::children).filter_map(|state| state.attr("id"));
+    // The program would make a new one of a misspelt name.
+    if !known().any(|id| id == ticket) {
+        return Err(Failure::issue(
+            Issue::new(format!("Unable to find ticket '{ticket}' in CIB")).meant(ticket, known()),
+        ));
+    }
+    for (name, options, told) in changes {
+        context.info(told(ticket));
+        let problem = format!("unable to {name} booth ticket '{ticket}', reason");
+        program::must(TICKETS, &[&["--ticket", ticket], *options].concat(), &problem)?;
+    }
+    Ok(())
 }
 
 fn clean(context: &mut Context<'_>, words: &[String]) -> Outcome {
@@ -197,11 +219,8 @@ fn clean(context: &mut Context<'_>, words: &[String]) -> Outcome {
             stale.filter_map(|state| state.attr("id").map(str::to_string)).collect()
         }
     };
-    for ticket in tickets {
-        let problem = format!("unable to cleanup ticket '{ticket}'");
-        program::must(TICKETS, &["--ticket", &ticket, "--cleanup", "--force"], &problem)?;
-    }
-    Ok(())
+    // Standby first: what depends on the ticket is to stop in order, not by its policy for a loss, which may be fencing.
+    tickets.into_iter().try_for_each(|ticket| change_ticket(context, &[ticket], &[STANDBY, CLEANUP]))
 }
 
 /// What the program says; `idle` is its status when there is nothing to tell.
@@ -251,12 +270,8 @@ fn key(context: &mut Context<'_>, booth: &Booth) -> Result<Option<(String, Vec<u
     Ok(Some((name.to_string_lossy().into_owned(), content)))
 }
 
-const SENDING: &str = "Sending booth configuration to cluster nodes...";
-
-fn sync(context: &mut Context<'_>, _: &[String]) -> Outcome {
-    const THEN: &str = "mend that, then run this command again";
-    context.need_live()?;
-    let place = Files::of(context)?;
+/// A configuration with its key, as hosts give it to each other.
+fn with_key(context: &mut Context<'_>, place: &Files) -> Result<Value, Failure> {
     let booth = place.read()?;
     let text = std::fs::read_to_string(&place.config)
         .map_err(|error| Failure::issue(Issue::new(unreadable(&error, &place.config))))?;
@@ -264,6 +279,24 @@ fn sync(context: &mut Context<'_>, _: &[String]) -> Outcome {
     if let Some((name, key)) = key(context, &booth)? {
         data["authfile"] = json!({"name": name, "data": STANDARD.encode(key)});
     }
+    Ok(data)
+}
+
+/// The same for programs, to which a missing key is null.
+pub(crate) fn export(context: &mut Context<'_>, _: &[String]) -> Outcome {
+    let place = Files::of(context)?;
+    let data = with_key(context, &place)?;
+    context.output(json!({"config": data["config"], "authfile": data["authfile"]}).to_string());
+    Ok(())
+}
+
+const SENDING: &str = "Sending booth configuration to cluster nodes...";
+
+fn sync(context: &mut Context<'_>, _: &[String]) -> Outcome {
+    const THEN: &str = "mend that, then run this command again";
+    context.need_live()?;
+    let place = Files::of(context)?;
+    let data = with_key(context, &place)?;
     let conf = quorum::read(context)?;
     let hosts = push::hosts(context, &conf)?;
     let hosts = push::online(context, &hosts)?;
