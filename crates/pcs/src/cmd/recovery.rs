@@ -13,8 +13,8 @@ use crate::remote::{Body, Host};
 use crate::report::{Failure, Issue, Issues, Message, Outcome};
 use crate::router::Command;
 
-const FILE: &str = "disaster-recovery";
-const KIND: &str = "pcs_disaster_recovery_conf";
+pub(super) const FILE: &str = "disaster-recovery";
+pub(super) const KIND: &str = "pcs_disaster_recovery_conf";
 
 pub const COMMANDS: &[Command] = &[
     Command {

@@ -252,7 +252,8 @@ pub(super) fn auth(context: &mut Context<'_>, words: &[String]) -> Outcome {
     let known = load(context)?;
     let names: Vec<String> = members(context)?
         .iter()
-        .flat_map(|name| [name.clone(), format!("addr={}", known.find(name).address)])
+        .map(|name| known.find(name))
+        .flat_map(|host| [host.name, format!("addr=[{}]:{}", host.address, host.port)])
         .collect();
     crate::router::run(
         context,

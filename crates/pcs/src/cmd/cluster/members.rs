@@ -13,7 +13,7 @@ use crate::cmd::booth::running;
 use crate::cmd::host::{call_all, known_hosts_body, load, timeout};
 use crate::cmd::qdevice::member;
 use crate::cmd::quorum;
-use crate::cmd::sbd;
+use crate::cmd::{recovery, sbd};
 use crate::context::Context;
 use crate::model::conf::Section;
 use crate::model::nodes::remotes;
@@ -135,20 +135,31 @@ fn insert(conf: &mut Section, new: &New) {
     quorum::update_two_node(conf);
 }
 
+/// The kind of file that says who may do what. It travels as text.
+const RIGHTS: &str = "pcs_settings_conf";
+
 /// Keys and settings that every node of a cluster has.
 fn common_files(context: &Context<'_>) -> Result<Value, Failure> {
     let base64 = base64::engine::general_purpose::STANDARD;
     let mut found = serde_json::Map::new();
+    let of_pcsd = |name| context.paths.known_hosts.with_file_name(name);
     for (name, kind, path) in [
         ("corosync authkey", "corosync_authkey", &context.paths.corosync_authkey),
         ("pacemaker_remote authkey", "pcmk_remote_authkey", &context.paths.pacemaker_authkey),
+        ("disaster-recovery config", recovery::KIND, &of_pcsd(recovery::FILE)),
+        ("pcs_settings.conf", RIGHTS, &of_pcsd("pcs_settings.conf")),
     ] {
         match std::fs::read(path) {
             Ok(bytes) => {
-                let file = json!({"data": base64.encode(bytes), "type": kind, "rewrite_existing": true});
+                let data = if kind == RIGHTS {
+                    String::from_utf8_lossy(&bytes).into_owned()
+                } else {
+                    base64.encode(bytes)
+                };
+                let file = json!({"data": data, "type": kind, "rewrite_existing": true});
                 found.insert(name.to_string(), file);
             }
-            // A cluster without encryption may have no keys.
+            // A cluster without encryption may have no keys, and most have no settings.
             Err(error) if error.kind() == std::io::ErrorKind::NotFound => {}
             Err(error) => return Err(Failure::Error(format!("Unable to read {}: {error}", path.display()))),
         }

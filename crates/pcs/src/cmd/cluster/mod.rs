@@ -59,7 +59,7 @@ pub const COMMANDS: &[Command] = &[
         path: "cluster stop",
         synopsis: "[--all | <node>...] [--request-timeout=<seconds>]",
         about: "Stop the cluster on nodes, without a name on this one.",
-        options: &["--all", "--force", "--pacemaker", "--corosync"],
+        options: &["--all", "--force", "--pacemaker", "--corosync", "--wait"],
         run: services::stop,
     },
     Command {
@@ -344,9 +344,9 @@ pub const COMMANDS: &[Command] = &[
     },
     Command {
         path: "cluster destroy",
-        synopsis: "[--all] [--force]",
+        synopsis: "[--all] [--yes]",
         about: "Stop the cluster for good: end its services and remove its configuration, with --all on all nodes.",
-        options: &["--all", "--force"],
+        options: &["--all", "--force", "--yes"],
         run: services::destroy,
     },
 ];

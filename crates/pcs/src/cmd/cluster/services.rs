@@ -7,12 +7,12 @@ use super::members::{Loss, quorum_without};
 use super::started;
 use crate::cmd::host::{call_all, load, timeout};
 use crate::cmd::qdevice::{certificates, member};
-use crate::cmd::quorum;
+use crate::cmd::{quorum, recovery};
 use crate::context::Context;
 use crate::model::nodes;
 use crate::model::quorum_state::QuorumState;
 use crate::remote::{Body, Host, ReplyError};
-use crate::report::{Failure, Message, Outcome, nearest};
+use crate::report::{Failure, Message, Outcome, nearest, quoted_list};
 
 /// Longest time for the manager of a node to stop.
 pub(super) const STOP_TIMEOUT: Duration = Duration::from_secs(120);
@@ -331,34 +331,18 @@ pub(super) fn destroy(context: &mut Context<'_>, words: &[String]) -> Outcome {
 
 /// On a terminal the user is asked first.
 fn confirmed(context: &mut Context<'_>) -> Result<bool, Failure> {
-    use std::io::{BufRead, IsTerminal, Write};
+    use std::io::IsTerminal;
     if !std::io::stdin().is_terminal() || !std::io::stdout().is_terminal() {
         return Ok(true);
     }
     context.warn("It is recommended to run 'pcs cluster stop' before destroying the cluster.");
     let danger =
         "This would kill all cluster processes and then PERMANENTLY remove cluster state and configuration";
-    if context.force() {
-        context.warn(danger);
-        return Ok(true);
-    }
-    context.warn(danger);
-    let _ = write!(std::io::stdout(), "Type 'yes' or 'y' to proceed, anything else to cancel: ")
-        .and_then(|()| std::io::stdout().flush());
-    let mut line = String::new();
-    let _ = std::io::stdin().lock().read_line(&mut line);
-    if matches!(line.trim(), "y" | "yes") {
-        return Ok(true);
-    }
-    Err(Failure::error("Canceled"))
+    context.confirm(danger)
 }
 
 fn destroy_all(context: &mut Context<'_>) -> Outcome {
-    if context.load().is_err() {
-        context.warn(
-            "Unable to load CIB to get guest and remote nodes from it, those nodes will not be deconfigured.",
-        );
-    }
+    release_remotes(context);
     let known = load(context)?;
     let hosts: Vec<Host> = members(context)?.iter().map(|name| known.find(name)).collect();
     let limit = timeout(context).max(STOP_TIMEOUT);
@@ -385,11 +369,32 @@ fn destroy_all(context: &mut Context<'_>) -> Outcome {
     Err(Failure::Error(format!("unable to destroy cluster\n{}", errors.join("\n"))))
 }
 
+/// Remote and guest nodes must not keep the key. Those that cannot be reached do not keep the cluster alive.
+fn release_remotes(context: &mut Context<'_>) {
+    let Ok(cib) = context.load() else {
+        return context.warn(
+            "Unable to load CIB to get guest and remote nodes from it, those nodes will not be deconfigured.",
+        );
+    };
+    let names: Vec<String> = nodes::remotes(&cib).into_iter().map(|node| node.name).collect();
+    context.options.give("--skip-offline", "");
+    if super::remote_host::release(context, &names).is_err() {
+        context.warn(format!(
+            "Not all of {} were deconfigured: stop pacemaker_remote and remove /etc/pacemaker/authkey there",
+            quoted_list(names)
+        ));
+    }
+}
+
 fn remove_files(context: &Context<'_>) {
     let _ = certificates::forget(&context.paths.qdevice_certificates);
-    for path in
-        [&context.paths.corosync_conf, &context.paths.corosync_authkey, &context.paths.pacemaker_authkey]
-    {
+    let sites = context.paths.known_hosts.with_file_name(recovery::FILE);
+    for path in [
+        &context.paths.corosync_conf,
+        &context.paths.corosync_authkey,
+        &context.paths.pacemaker_authkey,
+        &sites,
+    ] {
         let _ = std::fs::remove_file(path);
     }
     let state = context.paths.cib_dir.parent().map(std::path::Path::to_path_buf);
