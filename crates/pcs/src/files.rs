@@ -1,8 +1,11 @@
-//! Files of this node, replaced as a whole: a reader sees the old content or the new one.
+//! Files of this node, written so that a full disk leaves no half of one.
 
 use std::io::{self, Write};
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::Path;
+
+use rustix::fs::{FallocateFlags, fallocate};
+use rustix::io::Errno;
 
 /// Readable by all.
 pub const PUBLIC: u32 = 0o644;
@@ -29,6 +32,25 @@ pub fn replace(path: &Path, content: &[u8], permissions: u32) -> io::Result<()> 
         let _ = std::fs::remove_file(&name);
     }
     written
+}
+
+/// Writes into a file that the user has named, which stays what it is: a link, a pipe, somebody else's.
+///
+/// # Errors
+/// When it cannot be written. On a full disk it keeps what it had.
+pub fn rewrite(path: &Path, content: &[u8]) -> io::Result<()> {
+    let mut file = std::fs::OpenOptions::new().write(true).create(true).truncate(false).open(path)?;
+    if !file.metadata()?.is_file() {
+        return file.write_all(content);
+    }
+    let length = content.len() as u64;
+    // Other errors say that this file system sets no room aside.
+    if let Err(full @ (Errno::NOSPC | Errno::DQUOT)) = fallocate(&file, FallocateFlags::KEEP_SIZE, 0, length)
+    {
+        return Err(full.into());
+    }
+    file.write_all(content)?;
+    file.set_len(length)
 }
 
 /// Why a file could not be used: `No such file or directory: '/etc/x'`.

@@ -1,6 +1,8 @@
 //! `corosync.conf` as a tree: read, changed, and written in pcs's own layout. (corosync.conf(5); comments are lost, as
 //! pcs always did.)
 
+use crate::report::Failure;
+
 /// A section: attributes and sections within, in order.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Section {
@@ -61,6 +63,28 @@ impl Section {
         let mut out = String::new();
         self.write(0, &mut out);
         out
+    }
+
+    /// The text for a file that an engine is to read.
+    ///
+    /// # Errors
+    /// When a value would be taken for another line or a section.
+    pub fn checked_text(&self) -> Result<String, Failure> {
+        let unfit = self.unfit("");
+        if unfit.is_empty() {
+            return Ok(self.text());
+        }
+        Err(Failure::Error(format!(
+            "Cannot save corosync.conf containing invalid option value(s): {}",
+            unfit.join(", ")
+        )))
+    }
+
+    fn unfit(&self, path: &str) -> Vec<String> {
+        let own = self.attributes().filter(|(_, value)| value.contains(['{', '}', '\n', '\r']));
+        let own = own.map(|(name, value)| format!("'{}' (option '{path}{name}')", value.escape_debug()));
+        own.chain(self.sections.iter().flat_map(|inner| inner.unfit(&format!("{path}{}.", inner.name))))
+            .collect()
     }
 
     fn write(&self, level: usize, out: &mut String) {

@@ -40,7 +40,11 @@ pub(super) fn update(context: &mut Context<'_>, words: &[String]) -> Outcome {
         let current = |name: &str| totem.value(&format!("crypto_{name}"));
         match totem.value("transport").unwrap_or("knet") {
             "knet" => rules::knet(transport, current, Purpose::Change, &mut issues),
-            _ => rules::udp(transport, Purpose::Change, &mut issues),
+            "udp" | "udpu" => rules::udp(transport, Purpose::Change, &mut issues),
+            other => issues.push(Issue::new(format!(
+                "Transport '{other}' currently configured in corosync.conf is unsupported. Supported transport types are: \
+                 'knet', 'udp', 'udpu'"
+            ))),
         }
         context.settle(issues)?;
         let is_new = |name: &&str| {

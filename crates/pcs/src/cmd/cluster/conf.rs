@@ -77,6 +77,9 @@ impl Plan {
                 node.name
             )));
         }
+        for node in self.nodes.iter().filter(|node| node.name.contains(['{', '}', '\n', '\r'])) {
+            issues.push(Issue::new(format!("'{}' is not a valid node name value", node.name.escape_debug())));
+        }
         self.check_ip_versions(issues);
         let all = || self.nodes.iter().flat_map(|node| &node.addresses).map(String::as_str);
         let unsafe_ones = all().filter(|a| a.contains(|c: char| c.is_whitespace() || "{}".contains(c)));

@@ -63,7 +63,7 @@ pub(super) fn cib(context: &mut Context<'_>, words: &[String]) -> Outcome {
         None => context.output(text.trim_end()),
         Some(path) => {
             let is_new = !std::path::Path::new(path).exists();
-            std::fs::write(path, text).map_err(|e| {
+            crate::files::rewrite(path.as_ref(), text.as_bytes()).map_err(|e| {
                 if is_new {
                     // Half a configuration would be taken for one later.
                     let _ = std::fs::remove_file(path);

@@ -310,6 +310,18 @@ pub(super) fn quorum_without(
     })
 }
 
+/// The node whose side the quorum device takes in a tie must stay.
+fn check_tie_breaker(conf: &Section, leaving: &[String]) -> Option<Issue> {
+    let id = member::device(conf)?.all("net").filter_map(|net| net.value("tie_breaker")).last()?;
+    let name = nodes(conf).find(|node| node.value("nodeid") == Some(id))?.value("name")?;
+    leaving.iter().any(|one| one == name).then(|| {
+        Issue::new(format!(
+            "Node '{name}' with id '{id}' is used as a tie breaker for a qdevice and therefore cannot be removed, run \
+             'pcs quorum device update model tie_breaker=<node id>' to change it"
+        ))
+    })
+}
+
 pub(super) fn remove(context: &mut Context<'_>, words: &[String]) -> Outcome {
     if words.is_empty() {
         return Err(Failure::USAGE);
@@ -322,6 +334,7 @@ pub(super) fn remove(context: &mut Context<'_>, words: &[String]) -> Outcome {
         let text = format!("Node '{word}' does not appear to exist in configuration");
         issues.push(Issue::new(text).meant(word, names()));
     }
+    issues.0.extend(check_tie_breaker(&conf, words));
     let is_leaving = |host: &Host| words.contains(&host.name);
     let leaving: Vec<Host> = members.iter().filter(|host| is_leaving(host)).cloned().collect();
     if leaving.len() == members.len() {

@@ -66,8 +66,14 @@ pub(crate) fn ensure_stopped(context: &mut Context<'_>, hosts: &[Host]) -> Outco
 
 /// Writes the file on all these nodes.
 pub(crate) fn distribute(context: &mut Context<'_>, conf: &Section, hosts: &[Host]) -> Outcome {
+    if super::members::nodes(conf).any(|node| node.value("name").is_none()) {
+        context.warn(
+            "Some nodes are missing names in corosync.conf, those nodes were omitted. Edit corosync.conf and make sure all \
+             nodes have their name set.",
+        );
+    }
     context.info("Sending updated corosync.conf to nodes...");
-    let body = Body::Form(vec![("corosync_conf".into(), conf.text())]);
+    let body = Body::Form(vec![("corosync_conf".into(), conf.checked_text()?)]);
     let told = |context: &mut Context<'_>, name: &str, _: &str| context.info(format!("{name}: Succeeded"));
     let progress = spread(context, hosts, "remote/set_corosync_conf", |_| body.clone(), told)?;
     for name in &progress.failed {
@@ -114,6 +120,10 @@ pub(crate) fn reload(context: &mut Context<'_>, hosts: &[Host]) -> Outcome {
     if !has_failed {
         return Ok(());
     }
+    context.warn(
+        "The nodes have the new corosync.conf, and run with the old one. If it is faulty, a node that restarts will not \
+         rejoin: see 'corosync -t', mend it, then run 'pcs cluster sync' and 'pcs cluster reload corosync'",
+    );
     let text =
         "Unable to perform operation on any available node/host, therefore it is not possible to continue";
     Err(Failure::issue(Issue { weight: Weight::Fault, ..Issue::new(text) }))

@@ -22,6 +22,7 @@ pub(super) fn setup(context: &mut Context<'_>, words: &[String]) -> Outcome {
     if rest.is_empty() {
         return Err(Failure::USAGE);
     }
+    check_options(context)?;
     let mut plan = parse(name, rest)?;
     if context.options.value("--corosync_conf").is_some() {
         crate::cmd::host::warn_if_missing(context);
@@ -70,6 +71,22 @@ pub(super) fn setup(context: &mut Context<'_>, words: &[String]) -> Outcome {
     }
     context.settle(issues)?;
     carry_out(context, &plan, &hosts)
+}
+
+/// Some options are for a file, and others for hosts.
+fn check_options(context: &Context<'_>) -> Outcome {
+    const FOR_HOSTS: [&str; 4] = ["--enable", "--no-keys-sync", "--start", "--wait"];
+    let has = |name| context.options.has(name);
+    if has("--corosync_conf") && FOR_HOSTS.into_iter().any(has) {
+        let list = quoted_list(FOR_HOSTS);
+        return Err(Failure::usage(format!(
+            "Cannot specify any of {list} when '--corosync_conf' is specified"
+        )));
+    }
+    if has("--overwrite") && !has("--corosync_conf") {
+        return Err(Failure::usage("Cannot specify '--overwrite' when '--corosync_conf' is not specified"));
+    }
+    context.wait_limit().map(drop)
 }
 
 fn parse(name: &str, words: &[String]) -> Result<Plan, Failure> {
@@ -137,7 +154,7 @@ fn save_local(context: &mut Context<'_>, plan: &Plan) -> Outcome {
             path.display()
         )));
     }
-    std::fs::write(&path, plan.text()).map_err(|e| {
+    crate::files::rewrite(&path, plan.text().as_bytes()).map_err(|e| {
         Failure::Error(format!("Unable to write Corosync configuration '{}': {e}", path.display()))
     })
 }
@@ -172,6 +189,9 @@ pub(crate) fn remote_text(error: &ReplyError) -> String {
         ReplyError::Unauthorized(node) => format!(
             "{node}: Unable to authenticate to {node} (HTTP error: 401), try running 'pcs host auth {node}'"
         ),
+        ReplyError::Status { node, status: 404, .. } => {
+            format!("{node}: Unsupported command (HTTP error: 404), try upgrading pcsd")
+        }
         ReplyError::Status { node, body, .. } if !body.trim().is_empty() => {
             format!("{node}: {}", body.trim())
         }
@@ -179,7 +199,27 @@ pub(crate) fn remote_text(error: &ReplyError) -> String {
     }
 }
 
+/// Only a warning: a cluster is brought from one make to the other node by node.
+fn other_versions(states: &BTreeMap<String, Value>, service: &str) -> Option<Issue> {
+    let mut versions: BTreeMap<&str, Vec<&String>> = BTreeMap::new();
+    for (name, state) in states {
+        if let Some(version) = state["services"][service]["version"].as_str() {
+            versions.entry(version).or_default().push(name);
+        }
+    }
+    let told = |(version, hosts): (&&str, &Vec<&String>)| {
+        let (noun, has) = if hosts.len() == 1 { ("host", "has") } else { ("hosts", "have") };
+        format!("{noun} {} {has} version {version}", quoted_list(hosts))
+    };
+    let list = versions.iter().map(told).collect::<Vec<_>>().join("; ");
+    (versions.len() > 1)
+        .then(|| Issue::warning(format!("Hosts do not have the same version of '{service}'; {list}")))
+}
+
 pub(super) fn check_hosts(states: &BTreeMap<String, Value>, force: bool, issues: &mut Issues) {
+    issues.0.extend(
+        ["pacemaker", "corosync", "pcsd"].into_iter().filter_map(|name| other_versions(states, name)),
+    );
     let mut occupied = false;
     for (name, state) in states {
         let service = |service: &str, what: &str| {

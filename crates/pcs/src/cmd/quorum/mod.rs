@@ -95,7 +95,7 @@ fn settle(conf: &mut Section) {
 /// Writes this node's file, or the one that the options name.
 fn save(context: &Context<'_>, conf: &Section) -> Outcome {
     let path = &context.paths.corosync_conf;
-    std::fs::write(path, conf.text()).map_err(|e| {
+    crate::files::rewrite(path, conf.checked_text()?.as_bytes()).map_err(|e| {
         Failure::Error(format!("Unable to write Corosync configuration '{}': {e}", path.display()))
     })
 }

@@ -55,6 +55,7 @@ pub(super) fn add(context: &mut Context<'_>, words: &[String]) -> Outcome {
         context.settle(issues)?;
         let group = group_or_new(doc, group_id)?;
         let anchor = anchor(doc, before.as_deref(), after.as_deref(), &nodes);
+        check_emptied(doc, group, &nodes)?;
         for node in nodes {
             let old = doc.parent(node);
             doc.move_to(node, group, anchor);
@@ -64,6 +65,29 @@ pub(super) fn add(context: &mut Context<'_>, words: &[String]) -> Outcome {
         }
         Ok(())
     })
+}
+
+/// A group goes with its last member, and the constraints on it would go unnoticed.
+fn check_emptied(doc: &Document, target: NodeId, moved: &[NodeId]) -> Outcome {
+    let groups = moved.iter().filter_map(|node| doc.parent(*node));
+    for group in groups.filter(|group| *group != target && doc.name(*group) == "group") {
+        let members = find::primitives_in(doc, group);
+        if !members.iter().all(|member| moved.contains(member)) {
+            continue;
+        }
+        let mut trial = doc.clone();
+        members.iter().for_each(|member| trial.remove(*member));
+        if !drop_if_empty(&mut trial, group).is_empty() {
+            let id = doc.attr(group, "id").unwrap_or_default();
+            let plural = if members.len() == 1 { "" } else { "s" };
+            return Err(Failure::issue(Issue::new(format!(
+                "Unable to move resource{plural} {} as it would leave group '{id}' empty. Please, use the 'pcs resource \
+                 ungroup {id}' command first.",
+                quoted_list(members.iter().filter_map(|member| doc.attr(*member, "id")))
+            ))));
+        }
+    }
+    Ok(())
 }
 
 /// The resources that are there, with what speaks against any of them.
