@@ -1,5 +1,5 @@
 //! What stands beside a cluster and votes, fences or decides between clusters: quorum devices, SBD, booth. The daemons are
-//! Debian's; SBD's is a mock, as the real one resets the whole machine.
+//! Debian's; SBD's is a mock, as the real one resets the whole machine. And commands of pcs that need such a running pair.
 
 #![allow(clippy::unwrap_used, reason = "a test says what it expects by panicking")]
 
@@ -27,6 +27,15 @@ fn pair(name: &str, hosts: u8, programs: &[&str]) -> Option<Cluster> {
     c.ok("nodo1", "pcs cluster setup pair nodo1 nodo2 --start --enable --wait");
     c.ok("nodo1", "pcs property set stonith-enabled=false");
     Some(c)
+}
+
+/// A call of the first node's pcsd that must succeed, as programs of that host make it.
+fn call(c: &Cluster, name: &str, params: &str) -> String {
+    let task = format!(r#"{{"command_name": "{name}", "params": {params}, "options": {{}}}}"#);
+    let curl = "curl -s --unix-socket /run/pcsd.socket -H 'Content-Type: application/json'";
+    let text = c.ok("nodo1", &format!("{curl} -d '{task}' http://localhost/api/v2/task/run"));
+    assert!(text.contains("\"SUCCESS\""), "{name}: {text}");
+    text
 }
 
 /// Whether all these nodes have quorum with so many votes.
@@ -134,17 +143,7 @@ fn a_third_host_votes_for_a_pair() {
     assert_eq!(c.run("nodo3", "ls /etc/corosync/qnetd/nssdb").0, 2);
 }
 
-/// Stands for `sbd`: notes how it is called and answers like it.
-const SBD: &str = r#"cat > /run/relevo/bin/sbd <<'END'
-#!/bin/sh
-echo "$*" >> /var/log/sbd-calls
-case "$*" in
-query-watchdog) printf '\nDiscovered 1 watchdog devices:\n\n[1] /dev/mock\nIdentity: Mock\nDriver: mock\n\n';;
-watch) exec sleep 1000;;
-*list) printf '0\tnodo1\tclear\t\n';;
-esac
-END
-printf '[Service]\nExecStart=/usr/sbin/sbd watch\n' > /run/systemd/system/sbd.service"#;
+const SBD: &str = include_str!("mocks/sbd.sh");
 
 #[test]
 fn sbd_is_set_up_on_all_nodes() {
@@ -241,22 +240,7 @@ fn sbd_is_set_up_on_all_nodes() {
     );
 }
 
-/// Stands for booth's daemon and client: Debian 12's waits for ever on kernels of today, where the list of addresses ends in
-/// the same message as it begins.
-const BOOTH: &str = r#"cat > /run/boothd <<'END'
-#!/bin/sh
-echo "$*" >> /var/log/booth-calls
-case "$*" in
-serve*) while :; do sleep 0.2; done;;
-daemon*-S*) exec sleep 1000;;
-daemon*) setsid "$0" serve "$@" > /dev/null 2>&1 &;;
-status*) pgrep -f '[b]oothd serve' > /dev/null || exit 7; echo "booth_state='started'";;
-list*) echo 'ticket: gold, leader: NONE';;
-peers*) echo 'arbitrator 172.31.0.13';;
-*lead*) echo 'no such ticket' >&2; exit 1;;
-esac
-END
-chmod +x /run/boothd && rm /usr/sbin/boothd && cp /run/boothd /usr/sbin/boothd"#;
+const BOOTH: &str = include_str!("mocks/booth.sh");
 
 #[test]
 fn booth_is_served_and_asked() {
@@ -317,6 +301,17 @@ fn booth_is_served_and_asked() {
 
     // What the cluster itself knows of a ticket.
     c.ok("nodo1", "crm_ticket --ticket gold --grant --force");
+    c.refused("pcs booth ticket standby golt", "Unable to find ticket 'golt' in CIB");
+    assert!(
+        call(&c, "booth.ticket_standby", r#"{"ticket_name": "gold"}"#)
+            .contains("BOOTH_TICKET_CHANGING_STATE")
+    );
+    call(&c, "booth.ticket_unstandby", r#"{"ticket_name": "gold"}"#);
+    call(&c, "booth.ticket_cleanup_auto", "{}");
+    assert!(
+        call(&c, "booth.get_config_and_authfile", "{}")
+            .contains(&c.ok("nodo1", "base64 -w0 /etc/booth/booth.key"))
+    );
     c.ok("nodo2", "pcs booth ticket standby gold");
     assert!(c.ok("nodo1", "crm_ticket --info").contains("gold\tgranted [standby]"));
     c.ok("nodo2", "pcs booth ticket unstandby gold");
@@ -325,8 +320,71 @@ fn booth_is_served_and_asked() {
     c.ok("nodo1", "pcs booth ticket cleanup");
     let text = c.ok("nodo1", "crm_ticket --info");
     assert!(text.contains("gold") && !text.contains("old\t\n") && !text.contains("\nold"), "{text}");
-    c.ok("nodo1", "pcs booth ticket cleanup gold");
+    let text = call(&c, "booth.ticket_cleanup", r#"{"ticket_name": "gold"}"#);
+    assert!(text.contains("Changing state of ticket 'gold' to standby"), "{text}");
     assert!(!c.run("nodo1", "crm_ticket --info").1.contains("gold"));
     c.ok("nodo1", "pcs booth restart");
     c.ok("nodo1", "pcs booth remove");
+}
+
+#[test]
+fn restart_and_delete_tell_what_came_of_them() {
+    let Some(c) = pair("restart", 2, &[]) else { return };
+    let fails = |line: &str, words: &str| {
+        let (status, text) = c.run("nodo1", line);
+        assert!(status == 1 && text.contains(words), "{line}\n{text}");
+    };
+    // The promotion follows from an attribute that the start sets: it is waited for, on the DC and on the other node.
+    for node in ["nodo1", "nodo2"] {
+        let text = c.ok(node, "pcs resource create S ocf:pacemaker:Stateful promotable --wait");
+        assert!(text.contains("is promoted on node"), "{text}");
+        c.ok(node, "pcs resource delete S");
+    }
+    for node in ["nodo1", "nodo2"] {
+        c.ok(node, "mkdir /run/d");
+    }
+    c.ok("nodo1", "pcs resource create D ocf:pacemaker:Dummy state=/run/d/state clone --wait");
+    for node in ["nodo1", "nodo2"] {
+        c.ok(node, "ln /run/d/state /run/first");
+    }
+    assert!(c.ok("nodo1", "pcs resource restart D nodo2").contains("Restarting 'D-clone' instead"));
+    c.ok("nodo1", "test /run/d/state -ef /run/first");
+    c.ok("nodo2", "test -e /run/d/state && ! test /run/d/state -ef /run/first");
+
+    c.ok("nodo1", "pcs resource create E ocf:pacemaker:Dummy --wait");
+    c.refused("pcs resource restart E nodo1", "Can only restart on a specific node for a clone or bundle");
+    c.refused("pcs resource delete E --no-stop", "Resource 'E' is not stopped");
+    c.ok("nodo1", "pcs resource unmanage E");
+    c.refused("pcs resource delete E", "'E' is unmanaged");
+    fails("pcs resource restart E", "Could not complete shutdown of E");
+    c.ok("nodo1", "pcs resource manage E");
+    assert!(c.ok("nodo1", "pcs resource delete E --force --future").contains("Stopping resource 'E'"));
+
+    // No monitor notices first that it cannot start again.
+    c.ok("nodo1", "pcs resource op delete D monitor && pcs status wait");
+    c.ok("nodo2", "rm -r /run/d && ln -s /proc /run/d");
+    fails("pcs resource restart D-clone", "Could not complete restart of D-clone");
+}
+
+#[test]
+fn files_come_and_go_with_the_cluster() {
+    let Some(c) = pair("files", 4, &[]) else { return };
+    assert!(call(&c, "quorum.status_text", "{}").contains("Quorate:"));
+    call(&c, "cluster.reload_corosync_conf", "{}");
+    c.ok("nodo1", &format!("pcs cluster auth -u hacluster -p {PASSWORD}"));
+    c.ok("nodo1", "pcs cluster setup far nodo4 --start --wait");
+    call(&c, "manage_clusters.add_existing_cluster", r#"{"node_name": "nodo4"}"#);
+    c.ok("nodo1", "pcs dr set-recovery-site nodo4");
+    c.ok("nodo1", "pcs cluster node add nodo3");
+    let files =
+        "cd /var/lib/pcsd && grep -c far pcs_settings.conf && cat pcs_settings.conf disaster-recovery";
+    assert_eq!(c.ok("nodo3", files), c.ok("nodo1", files));
+
+    c.ok("nodo1", "mkdir /run/full && mount -t tmpfs -o size=4k none /run/full && cp /etc/corosync/corosync.conf /run/full/c");
+    let long = format!("{ADD} heuristics exec_long=/{}", "x".repeat(70_000));
+    c.refused(&format!("{long} --corosync_conf /run/full/c"), "No space left on device");
+    c.ok("nodo1", "cmp /etc/corosync/corosync.conf /run/full/c");
+
+    c.ok("nodo1", "pcs cluster stop --all --wait && pcs cluster destroy --all --yes");
+    c.ok("nodo3", "test ! -e /var/lib/pcsd/disaster-recovery");
 }

@@ -32,14 +32,20 @@ fn hosts(name: &str) -> Option<Cluster> {
     Some(c)
 }
 
+const BOOTH_FILES: &str = "md5sum /etc/booth/booth.conf /etc/booth/booth.key";
+
 impl Cluster {
     /// The life of a cluster, by the commands of one `pcs`.
     fn live_through(&self, pcs: &str) {
         let [one, two, three] = [1, 2, 3].map(|n| format!("nodo{n}.example.com addr=172.31.0.{}", 10 + n));
         let names = "nodo1.example.com nodo2.example.com nodo3.example.com";
         self.ok("nodo1", &format!("{pcs} host auth {names} -u hacluster -p {PASSWORD}"));
-        self.ok("nodo1", &format!("{pcs} cluster setup mixed {one} {two} --start --wait=120"));
+        let text = self.ok("nodo1", &format!("{pcs} cluster setup mixed {one} {two} --start --wait=120"));
+        let has_both_daemons = self.run("nodo2", "test -S /run/pcsd-ruby.socket").0 == 0;
+        assert_eq!(text.contains("Hosts do not have the same version of 'pcsd'"), has_both_daemons, "{text}");
+        self.share_booth(pcs);
         self.ok("nodo1", &format!("{pcs} cluster node add {three} --start --wait=120"));
+        assert_eq!(self.ok("nodo3", BOOTH_FILES), self.ok("nodo1", BOOTH_FILES));
         self.all_online();
         self.ok("nodo1", &format!("{pcs} pcsd sync-certificates"));
         let sum = |n: u8| self.ok(&format!("nodo{n}"), "md5sum < /var/lib/pcsd/pcsd.crt");
@@ -54,6 +60,44 @@ impl Cluster {
         }
     }
 
+    /// Booth's files go to the second node, and come back from there.
+    fn share_booth(&self, pcs: &str) {
+        self.ok("nodo1", "pcs booth setup sites 172.31.0.101 172.31.0.102 arbitrators 172.31.0.13");
+        let made = self.ok("nodo1", BOOTH_FILES);
+        self.ok("nodo1", &format!("{pcs} booth sync"));
+        assert_eq!(self.ok("nodo2", BOOTH_FILES), made);
+        self.ok("nodo1", &format!("rm /etc/booth/booth.* && {pcs} booth pull nodo2.example.com"));
+        assert_eq!(self.ok("nodo1", BOOTH_FILES), made);
+    }
+
+    /// SBD is set up on two nodes that are stopped, and taken away again.
+    fn switch_sbd(&self, pcs: &str) {
+        // The reference calls the program by its path, where nothing but the mock may be.
+        if self.run("nodo2", "test /usr/sbin/sbd -ef /run/relevo/bin/sbd").0 != 0 {
+            println!("LEFT OUT: SBD, as the hosts have no programs of their own here");
+            return;
+        }
+        for node in ["nodo1", "nodo2"] {
+            self.ok(node, include_str!("mocks/sbd.sh"));
+        }
+        let (status, text) = self.run("nodo1", &format!("{pcs} stonith sbd enable watchdog=/dev/none"));
+        assert!(
+            status == 1 && text.contains("'/dev/none' does not exist on node 'nodo2.example.com'"),
+            "{text}"
+        );
+        self.ok("nodo1", &format!("{pcs} stonith sbd enable watchdog=/dev/mock SBD_WATCHDOG_TIMEOUT=7"));
+        self.ok("nodo2", "grep -x SBD_WATCHDOG_TIMEOUT=7 /etc/default/sbd && systemctl is-enabled sbd");
+        self.ok("nodo2", "grep 'auto_tie_breaker: 1' /etc/corosync/corosync.conf");
+        for (question, told) in [("status", "YES | YES |  NO"), ("config", "/dev/mock")] {
+            let text = self.ok("nodo1", &format!("{pcs} stonith sbd {question}"));
+            assert!(text.contains(&format!("nodo2.example.com: {told}")), "{text}");
+        }
+        self.ok("nodo1", &format!("{pcs} stonith sbd disable"));
+        assert_eq!(self.run("nodo2", "systemctl is-enabled sbd").1, "disabled\n");
+        // With it a quorum device could not be added while the cluster runs.
+        self.ok("nodo1", "pcs quorum update auto_tie_breaker=");
+    }
+
     /// What two nodes must have alike: files, services, and the votes of a device on the third host.
     fn change_together(&self, pcs: &str) {
         let on_both = |command: &str| ["nodo1", "nodo2"].map(|node| self.ok(node, command));
@@ -66,6 +110,7 @@ impl Cluster {
         self.ok("nodo1", &format!("{pcs} cluster stop --all"));
         self.ok("nodo1", &format!("{pcs} quorum update wait_for_all=1"));
         on_both("grep -q 'wait_for_all: 1' /etc/corosync/corosync.conf");
+        self.switch_sbd(pcs);
         self.ok("nodo1", &format!("{pcs} cluster start --all --wait=120"));
         self.ok("nodo1", &format!("{pcs} cluster sync"));
 
@@ -187,4 +232,10 @@ fn remote_nodes_are_prepared_and_released() {
     let (status, text) = c.run("nodo1", "pcs cluster stop --all");
     assert_eq!(status, 1, "{text}");
     c.ok("nodo1", "! pidof corosync");
+
+    // The end of the cluster releases its remote nodes too.
+    c.ok("nodo2", "systemctl start pcsd");
+    c.until("both run again", |c| c.run("nodo1", "pcs cluster start --all --wait=60").0 == 0);
+    c.ok("nodo1", "pcs cluster node add-remote nodo3.example.com && pcs cluster destroy --all");
+    c.ok("nodo3", "test ! -e /etc/pacemaker/authkey");
 }
