@@ -127,10 +127,17 @@ impl Library {
                 let near = nearest(name, all.iter().map(|a| a.kind.as_str())).map(str::to_string);
                 Err(AgentError::Unknown(name.to_string(), near))
             }
-            many => Err(AgentError::Ambiguous {
-                name: name.to_string(),
-                agents: many.iter().map(ToString::to_string).collect(),
-            }),
+            many => {
+                let mut agents: Vec<String> = many.iter().map(ToString::to_string).collect();
+                // The units of systemd are among the services.
+                for class in ["lsb", "service"] {
+                    let same =
+                        self.services(class).into_iter().filter(|kind| kind.eq_ignore_ascii_case(name));
+                    agents.extend(same.map(|kind| format!("{class}:{kind}")));
+                }
+                agents.sort();
+                Err(AgentError::Ambiguous { name: name.to_string(), agents })
+            }
         }
     }
 

@@ -311,10 +311,9 @@ pub fn check_operation(metadata: &Metadata, operation: &mut Pairs, issues: &mut 
     let name = operation.value("name").unwrap_or_default().to_string();
     if !metadata.actions.iter().any(|a| a.name == name) {
         let names: Vec<&str> = metadata.actions.iter().map(|a| a.name.as_str()).collect();
-        if metadata.exists {
-            let text = format!("'{name}' is not a valid operation name value, use {}", quoted_list(&names));
-            issues.push(Issue::forceable(text).meant(&name, names));
-        }
+        let others = if names.is_empty() { String::new() } else { format!(", use {}", quoted_list(&names)) };
+        let text = format!("'{name}' is not a valid operation name value{others}");
+        issues.push(Issue::forceable(text).meant(&name, names));
     }
     if let Some(given) = operation.value("role").map(str::to_string) {
         let normal = role::capitalize(&given);

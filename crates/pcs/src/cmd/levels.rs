@@ -281,6 +281,9 @@ fn delete(context: &mut Context<'_>, words: &[String]) -> Outcome {
     let [level, rest @ ..] = words else { return Err(Failure::USAGE) };
     // Of old, a target and devices followed without a word before them.
     let old = rest.first().is_some_and(|word| word != "target" && word != "stonith");
+    if old && rest.iter().any(|word| word == "target" || word == "stonith") {
+        return Err(Failure::USAGE);
+    }
     let choices = if old {
         context.deprecated(
             "Syntax 'pcs stonith level delete | remove <level> [<target>] [<stonith id>...]' is deprecated and will be \

@@ -145,6 +145,8 @@ fn check(
     }
     let mut issues = Vec::new();
     agent::check_operation(&metadata, &mut checked, &mut issues);
+    // The agent may be on other nodes only: nobody here knows the names of its operations.
+    issues.retain(|issue| metadata.exists || !issue.forceable);
     let valid = context.settle(Issues(issues));
     context.plainly(valid).map(|()| checked)
 }

@@ -14,9 +14,9 @@ use crate::words::{self, groups, joined};
 pub const COMMANDS: &[Command] = &[
     Command {
         path: "stonith config",
-        synopsis: "[<stonith id>]...",
+        synopsis: "[--show-secrets] [<stonith id>]...",
         about: "Show the options of all fence devices, or of those named.",
-        options: &["-f", "--output-format"],
+        options: &["-f", "--output-format", "--show-secrets"],
         run: config,
     },
     Command {
@@ -178,7 +178,7 @@ fn delete(context: &mut Context<'_>, words: &[String]) -> Outcome {
 
 fn config(context: &mut Context<'_>, words: &[String]) -> Outcome {
     let format = Format::of(context)?;
-    let doc = context.load()?;
+    let doc = resource::config::shown(context)?;
     let devices = resource::config::show(context, &doc, words, true, format)?;
     let text = match format {
         Format::Text => {
@@ -268,4 +268,18 @@ fn create(context: &mut Context<'_>, words: &[String]) -> Outcome {
         }
         resource::add_primitive(context, doc, &new, &metadata).map(|_| ())
     })
+}
+
+#[cfg(test)]
+mod tests {
+
+    #[test]
+    fn secrets_of_devices_are_looked_for() {
+        let doc = crate::testing::cib(
+            "<primitive id='nowhere' class='stonith' type='fence_x'><instance_attributes id='i'>\
+             <nvpair id='p' name='password' value='lrm://'/></instance_attributes></primitive>",
+        );
+        let said = format!("{:?}", crate::testing::run(&doc, "stonith config --show-secrets").unwrap().1);
+        assert!(said.contains("Unable to get secret 'password' for resource 'nowhere'"), "{said}");
+    }
 }

@@ -109,7 +109,21 @@ pub(super) fn cib_push(context: &mut Context<'_>, words: &[String]) -> Outcome {
         None => push(context, &new, scope.as_deref())?,
     }
     context.info("CIB updated");
+    tell_errors(context);
     context.settle_wait(wait)
+}
+
+/// What the scheduler has against the configuration as it is now, in the words of `crm_verify`.
+fn tell_errors(context: &mut Context<'_>) {
+    // Who may read only a part gets it without a version, and a part cannot be judged.
+    let Some(doc) = context.load().ok().filter(|doc| doc.attr(doc.root(), "epoch").is_some()) else { return };
+    let options = scheduler::Options { now_s: sys::clock::now_s(), ..Default::default() };
+    let cluster = scheduler::Cluster::unpack(&doc, &options);
+    let errors = cluster.messages.iter().filter(|message| message.level == scheduler::Level::Error);
+    let lines: String = errors.map(|message| format!("error: {}\n", message.text)).collect();
+    if !lines.is_empty() {
+        context.info(format!("{lines}error: CIB did not pass schema validation\nConfiguration invalid"));
+    }
 }
 
 fn push(context: &mut Context<'_>, new: &Document, scope: Option<&str>) -> Outcome {
