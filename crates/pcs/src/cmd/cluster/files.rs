@@ -63,7 +63,7 @@ pub(super) fn cib(context: &mut Context<'_>, words: &[String]) -> Outcome {
         None => context.output(text.trim_end()),
         Some(path) => {
             let is_new = !std::path::Path::new(path).exists();
-            std::fs::write(path, text).map_err(|e| {
+            crate::files::rewrite(path.as_ref(), text.as_bytes()).map_err(|e| {
                 if is_new {
                     // Half a configuration would be taken for one later.
                     let _ = std::fs::remove_file(path);
@@ -109,7 +109,21 @@ pub(super) fn cib_push(context: &mut Context<'_>, words: &[String]) -> Outcome {
         None => push(context, &new, scope.as_deref())?,
     }
     context.info("CIB updated");
+    tell_errors(context);
     context.settle_wait(wait)
+}
+
+/// What the scheduler has against the configuration as it is now, in the words of `crm_verify`.
+fn tell_errors(context: &mut Context<'_>) {
+    // Who may read only a part gets it without a version, and a part cannot be judged.
+    let Some(doc) = context.load().ok().filter(|doc| doc.attr(doc.root(), "epoch").is_some()) else { return };
+    let options = scheduler::Options { now_s: sys::clock::now_s(), ..Default::default() };
+    let cluster = scheduler::Cluster::unpack(&doc, &options);
+    let errors = cluster.messages.iter().filter(|message| message.level == scheduler::Level::Error);
+    let lines: String = errors.map(|message| format!("error: {}\n", message.text)).collect();
+    if !lines.is_empty() {
+        context.info(format!("{lines}error: CIB did not pass schema validation\nConfiguration invalid"));
+    }
 }
 
 fn push(context: &mut Context<'_>, new: &Document, scope: Option<&str>) -> Outcome {
@@ -252,7 +266,8 @@ pub(super) fn auth(context: &mut Context<'_>, words: &[String]) -> Outcome {
     let known = load(context)?;
     let names: Vec<String> = members(context)?
         .iter()
-        .flat_map(|name| [name.clone(), format!("addr={}", known.find(name).address)])
+        .map(|name| known.find(name))
+        .flat_map(|host| [host.name, format!("addr=[{}]:{}", host.address, host.port)])
         .collect();
     crate::router::run(
         context,

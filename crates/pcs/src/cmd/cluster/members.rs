@@ -13,7 +13,7 @@ use crate::cmd::booth::running;
 use crate::cmd::host::{call_all, known_hosts_body, load, timeout};
 use crate::cmd::qdevice::member;
 use crate::cmd::quorum;
-use crate::cmd::sbd;
+use crate::cmd::{recovery, sbd};
 use crate::context::Context;
 use crate::model::conf::Section;
 use crate::model::nodes::remotes;
@@ -135,20 +135,31 @@ fn insert(conf: &mut Section, new: &New) {
     quorum::update_two_node(conf);
 }
 
+/// The kind of file that says who may do what. It travels as text.
+const RIGHTS: &str = "pcs_settings_conf";
+
 /// Keys and settings that every node of a cluster has.
 fn common_files(context: &Context<'_>) -> Result<Value, Failure> {
     let base64 = base64::engine::general_purpose::STANDARD;
     let mut found = serde_json::Map::new();
+    let of_pcsd = |name| context.paths.known_hosts.with_file_name(name);
     for (name, kind, path) in [
         ("corosync authkey", "corosync_authkey", &context.paths.corosync_authkey),
         ("pacemaker_remote authkey", "pcmk_remote_authkey", &context.paths.pacemaker_authkey),
+        ("disaster-recovery config", recovery::KIND, &of_pcsd(recovery::FILE)),
+        ("pcs_settings.conf", RIGHTS, &of_pcsd("pcs_settings.conf")),
     ] {
         match std::fs::read(path) {
             Ok(bytes) => {
-                let file = json!({"data": base64.encode(bytes), "type": kind, "rewrite_existing": true});
+                let data = if kind == RIGHTS {
+                    String::from_utf8_lossy(&bytes).into_owned()
+                } else {
+                    base64.encode(bytes)
+                };
+                let file = json!({"data": data, "type": kind, "rewrite_existing": true});
                 found.insert(name.to_string(), file);
             }
-            // A cluster without encryption may have no keys.
+            // A cluster without encryption may have no keys, and most have no settings.
             Err(error) if error.kind() == std::io::ErrorKind::NotFound => {}
             Err(error) => return Err(Failure::Error(format!("Unable to read {}: {error}", path.display()))),
         }
@@ -299,6 +310,18 @@ pub(super) fn quorum_without(
     })
 }
 
+/// The node whose side the quorum device takes in a tie must stay.
+fn check_tie_breaker(conf: &Section, leaving: &[String]) -> Option<Issue> {
+    let id = member::device(conf)?.all("net").filter_map(|net| net.value("tie_breaker")).last()?;
+    let name = nodes(conf).find(|node| node.value("nodeid") == Some(id))?.value("name")?;
+    leaving.iter().any(|one| one == name).then(|| {
+        Issue::new(format!(
+            "Node '{name}' with id '{id}' is used as a tie breaker for a qdevice and therefore cannot be removed, run \
+             'pcs quorum device update model tie_breaker=<node id>' to change it"
+        ))
+    })
+}
+
 pub(super) fn remove(context: &mut Context<'_>, words: &[String]) -> Outcome {
     if words.is_empty() {
         return Err(Failure::USAGE);
@@ -311,6 +334,7 @@ pub(super) fn remove(context: &mut Context<'_>, words: &[String]) -> Outcome {
         let text = format!("Node '{word}' does not appear to exist in configuration");
         issues.push(Issue::new(text).meant(word, names()));
     }
+    issues.0.extend(check_tie_breaker(&conf, words));
     let is_leaving = |host: &Host| words.contains(&host.name);
     let leaving: Vec<Host> = members.iter().filter(|host| is_leaving(host)).cloned().collect();
     if leaving.len() == members.len() {
