@@ -18,7 +18,6 @@ fn nothing_is_changed_by_what_is_refused() {
     let strange = CONF.replace("knet", "iba");
     for (content, line, told) in [
         (CIB, "resource group add H A", "Unable to move resource 'A' as it would leave group 'G' empty."),
-        (CIB, "resource disable A --brief", "'--brief' cannot be used without '--simulate' or '--safe'"),
         (CIB, "resource delete A --no-stop", "Only one of '--no-stop', '-f' can be used"),
         (CONF, "cluster node remove n2", "Node 'n2' with id '2' is used as a tie breaker"),
         (CONF, "quorum device update heuristics exec_a=${X}", "invalid option value"),

@@ -309,7 +309,7 @@ fn what_cannot_be_run_is_refused_with_a_reason() {
             c.status().lines().any(|line| line.contains(name) && line.contains("Stopped"))
         });
         let start = Instant::now();
-        c.ok("nodo1", &format!("pcs resource delete {name} --force"));
+        c.ok("nodo1", &format!("pcs resource delete {name}"));
         assert!(start.elapsed() < SOON, "{}", c.state());
     }
     assert!(c.has("172.31.0.11"), "the node keeps its own address");

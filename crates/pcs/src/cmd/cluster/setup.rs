@@ -73,18 +73,15 @@ pub(super) fn setup(context: &mut Context<'_>, words: &[String]) -> Outcome {
     carry_out(context, &plan, &hosts)
 }
 
-/// Some options are for a file, and others for hosts.
+/// Writing a file starts and enables nothing. Options that promise nothing are taken, as scripts may have them.
 fn check_options(context: &Context<'_>) -> Outcome {
     const FOR_HOSTS: [&str; 4] = ["--enable", "--no-keys-sync", "--start", "--wait"];
     let has = |name| context.options.has(name);
-    if has("--corosync_conf") && FOR_HOSTS.into_iter().any(has) {
+    if has("--corosync_conf") && (has("--enable") || has("--start")) {
         let list = quoted_list(FOR_HOSTS);
         return Err(Failure::usage(format!(
             "Cannot specify any of {list} when '--corosync_conf' is specified"
         )));
-    }
-    if has("--overwrite") && !has("--corosync_conf") {
-        return Err(Failure::usage("Cannot specify '--overwrite' when '--corosync_conf' is not specified"));
     }
     context.wait_limit().map(drop)
 }

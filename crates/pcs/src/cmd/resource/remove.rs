@@ -31,10 +31,10 @@ pub(super) fn remove(context: &mut Context<'_>, words: &[String]) -> Outcome {
         let nodes = words.iter().filter_map(|id| find::resource(&doc, id));
         let connections = nodes.flat_map(|node| find::primitives_in(&doc, node));
         let mut issues: Vec<Issue> = connections.filter_map(|node| connection(doc.element(node))).collect();
-        if context.force() {
-            // As pcs 0.11 has it; what is left on the hosts is for whoever forces it.
+        if context.force() || context.store.is_live() {
+            // As pcs 0.11 has it. The command that is named needs an answer of the host, which may never have existed.
             issues.iter_mut().for_each(|issue| issue.weight = Weight::Warning);
-        } else if !issues.is_empty() && !context.store.is_live() {
+        } else if !issues.is_empty() {
             let mut after = doc.clone();
             for id in words {
                 if let Some(node) = find::resource(&after, id) {

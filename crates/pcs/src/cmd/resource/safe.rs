@@ -68,9 +68,6 @@ pub(super) fn disable(context: &mut Context<'_>, words: &[String]) -> Outcome {
     match wish {
         (true, _) => simulate(context, words),
         (false, true) => safely(context, words),
-        (false, false) if has("--brief") => {
-            Err(Failure::usage("'--brief' cannot be used without '--simulate' or '--safe'"))
-        }
         (false, false) => meta::disable(context, words),
     }
 }
