@@ -17,6 +17,7 @@ use crate::run::{root, side_by_side, target, without_package};
 const LABS: &[&str] = &[
     "corosync/knet",
     "relevo/page",
+    "relevo/page_actions",
     "relevo/ring",
     "relevo/cluster",
     "corosync/hostile",
