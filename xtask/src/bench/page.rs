@@ -1,17 +1,20 @@
-//! What the page costs the node that serves it, with many people looking at it at once.
+//! How fast the page is in a browser, and what it costs the node that serves it, with many people looking at it at once.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use lab::Stack;
 
 use super::cluster::Cluster;
+use crate::run::{command, root, target};
 
 const VIEWERS: usize = 200;
 /// How long they look while nothing happens.
 const LOOK: Duration = Duration::from_secs(20);
 /// Ticks of the kernel's accounting in a second.
 const TICKS_PER_S: f64 = 100.0;
+/// How often the browser loads the page, and how many changes it sees.
+const TURNS: usize = 20;
 
 /// What the daemon has used: processor time in seconds, memory in MB.
 fn used(cluster: &Cluster) -> Result<(f64, f64), String> {
@@ -27,8 +30,57 @@ fn used(cluster: &Cluster) -> Result<(f64, f64), String> {
     Ok((ticks / TICKS_PER_S, number(memory.split_whitespace().nth(1)) / 1024.0))
 }
 
+/// Puts the scripts of the browser tests beside the packages that they need.
+fn scripts() -> Result<PathBuf, String> {
+    let place = target().join("bench-page");
+    let to = place.to_string_lossy();
+    command("cp", &["-rT", &root().join("crates/relevo/tests/browser").to_string_lossy(), &to])?;
+    let install =
+        ["install", "--no-audit", "--no-fund", "--no-package-lock", "--ignore-scripts", "--prefix", &to];
+    command("chromium", &["--version"])
+        .and_then(|()| command("npm", &install))
+        .map_err(|reason| format!("{reason}; it needs: apt install chromium nodejs npm"))?;
+    Ok(place)
+}
+
+/// Times in ms: to the first paint, and from the start of a command until the pages of both nodes show its effect.
+fn in_browser(cluster: &Cluster, place: &Path) -> Result<[Vec<f64>; 2], String> {
+    let log = place.join("speed.log");
+    std::fs::write(&log, "").map_err(|error| format!("{}: {error}", log.display()))?;
+    let told = |word: &str| -> Vec<f64> {
+        let text = std::fs::read_to_string(&log).unwrap_or_default();
+        text.lines().filter_map(|line| line.strip_prefix(word)?.trim().parse().ok()).collect()
+    };
+    let script = format!(
+        "cd '{}' && PASSWORD=hapass CHROMIUM=$(command -v chromium) HOME=/tmp timeout 180 node speed.mjs {TURNS} > speed.log",
+        place.display()
+    );
+    let change = |turn: usize| {
+        cluster.until("the browser is ready", |_| told("ready").len() > turn)?;
+        // All hosts have this machine's clock.
+        let line = format!("date +%s%3N; pcs node {} > /dev/null", ["standby", "unstandby"][turn % 2]);
+        cluster.must("nodo1", &line)?.trim().parse::<f64>().map_err(|error| format!("date: {error}"))
+    };
+    let begun = std::thread::scope(|scope| {
+        let browser = scope.spawn(|| cluster.must("host", &script));
+        let begun: Result<Vec<f64>, String> = (0..TURNS).map(change).collect();
+        browser.join().map_err(|_| "the browser's thread has failed")??;
+        begun
+    })?;
+    Ok([told("paint"), told("shown").iter().zip(begun).map(|(shown, begun)| shown - begun).collect()])
+}
+
+fn summary(mut times_ms: Vec<f64>) -> Result<String, String> {
+    if times_ms.len() != TURNS {
+        return Err(format!("the browser has told {} of {TURNS} times", times_ms.len()));
+    }
+    times_ms.sort_by(f64::total_cmp);
+    Ok(format!("{:.0} ms (median of {TURNS}; at most {:.0})", times_ms[TURNS / 2], times_ms[TURNS - 1]))
+}
+
 /// Measures, and gives a table.
 pub fn run(program: &Path) -> Result<String, String> {
+    let place = scripts()?;
     let cluster = Cluster::up(program, Stack::Relevo)?;
     cluster.settle()?;
     let root = "https://nodo1.example.com:2224";
@@ -57,11 +109,16 @@ pub fn run(program: &Path) -> Result<String, String> {
     if served.trim() != VIEWERS.to_string() {
         return Err(format!("only {} of {VIEWERS} people saw the page", served.trim()));
     }
+    let [paint, live] = in_browser(&cluster, &place)?.map(summary);
     let share = (after.0 - before.0) / LOOK.as_secs_f64() * 100.0;
     Ok(format!(
         "### The page\n\n| | |\n|---|---|\n| {VIEWERS} people look at a node's page: part of a processor | {share:.1} % |\n\
-         | its daemon's memory then | {:.1} MB |\n| everything that a browser loads at first | {:.0} kB |\n",
+         | its daemon's memory then | {:.1} MB |\n| everything that a browser loads at first | {:.0} kB |\n\
+         | first paint in Chromium, with an empty cache | {} |\n\
+         | from the start of `pcs node standby` or `unstandby` until the pages of both nodes show it | {} |\n",
         after.1,
-        bytes / 1000.0
+        bytes / 1000.0,
+        paint?,
+        live?
     ))
 }

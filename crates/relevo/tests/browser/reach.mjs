@@ -35,18 +35,7 @@ for (const [name, locale] of [["en", "en-US"], ["es", "es-ES"]]) {
   check(faults.length === 0, faults.join("\n"));
 }
 judge();
-// How soon something is to be seen. The figure is for people who read it: machines differ.
 const { page, open } = await visitor(browser, "nodo1.example.com");
-const paints = [];
-for (let turn = 0; turn < 5; turn++) {
-  await open("/manage");
-  paints.push(await page.evaluate(async () => {
-    const paint = () => performance.getEntriesByName("first-contentful-paint")[0];
-    while (!paint()) await new Promise((resolve) => setTimeout(resolve, 5));
-    return Math.round(paint().startTime);
-  }));
-}
-console.log(`first paint after ${paints.sort((a, b) => a - b)[2]} ms`);
 // By keyboard alone: from the address line to the content, and to an action.
 await open("/manage/resources");
 await page.keyboard.press("Tab");
