@@ -10,6 +10,7 @@ use scheduler::{Cluster, Options};
 use serde_json::{Value, json};
 use xml::Document;
 
+use super::rehearsal::Rehearsal;
 use super::{Foreseen, Kind, Supposed, at_rest, foresee, node_named, text};
 use crate::Live;
 use crate::question::{self, Failure};
@@ -48,6 +49,7 @@ pub struct Programs<'a> {
 #[derive(Default)]
 struct Args {
     supposed: Supposed,
+    standby: Vec<String>,
     commands: Vec<Vec<String>>,
     file: Option<PathBuf>,
     json: bool,
@@ -82,7 +84,7 @@ fn parse(words: Vec<OsString>) -> Result<Args, Failure> {
             "xml-file" => args.file = Some(word.into()),
             "node-down" => args.supposed.lost.push(word),
             "fail" => args.supposed.failed.push(word),
-            "standby" => args.commands.push(vec!["node".into(), "standby".into(), word]),
+            "standby" => args.standby.push(word),
             "output-as" => args.json = question::is_json(&word)?,
             _ => return Err(usage(Arg::Long(&option).unexpected())),
         }
@@ -98,8 +100,10 @@ fn parse(words: Vec<OsString>) -> Result<Args, Failure> {
             return Err(Failure(ExitCode::USAGE, text));
         }
     }
-    let is_empty =
-        args.commands.is_empty() && args.supposed.lost.is_empty() && args.supposed.failed.is_empty();
+    let is_empty = args.commands.is_empty()
+        && args.standby.is_empty()
+        && args.supposed.lost.is_empty()
+        && args.supposed.failed.is_empty();
     if is_empty && !args.help {
         let text = "say what happens: --node-down NODE, --fail RESOURCE, --standby NODE or -- pcs COMMAND… \
                     (relevo what-if --help)";
@@ -116,20 +120,39 @@ fn run(mut args: Args, programs: &Programs<'_>) -> Result<String, Failure> {
     let (now_s, zone) = (sys::clock::now_s(), Zone::Local(sys::clock::utc_offset_s));
     let cib = question::load(args.file.as_deref(), programs.live)?;
     let before = at_rest(cib, now_s, zone).map_err(wrong)?;
+    let options = Options { now_s, zone, ..Options::default() };
+    let as_it_is = Cluster::unpack(&before, &options);
+    for name in args.standby.iter().rev() {
+        let node = node_named(&as_it_is, name).map_err(wrong)?;
+        args.commands.insert(0, ["node", "standby", node].map(str::to_string).to_vec());
+    }
+    let engine = args.file.is_none().then_some(programs);
+    let keeps_quorum = &|cluster: &Cluster, lost: &[String]| keeps_quorum(cluster, lost, engine);
+    let mut rehearsal = Rehearsal {
+        pcs: programs.pcs,
+        keeps_quorum,
+        options: &options,
+        lost: Vec::new(),
+        restarts: Vec::new(),
+    };
     let mut cib = before.clone();
     for command in &args.commands {
-        cib = (programs.pcs)(&cib, command).map_err(wrong)?;
+        cib = rehearsal.after(&cib, command).map_err(wrong)?;
     }
+    args.supposed.lost.extend(rehearsal.lost);
     scheduler::check_input(&cib).map_err(|error| wrong(error.to_string()))?;
-    let options = Options { now_s, zone, ..Options::default() };
     let cluster = Cluster::unpack(&cib, &options);
     for name in &mut args.supposed.lost {
         *name = node_named(&cluster, name).map_err(wrong)?.to_string();
     }
-    args.supposed.keeps_quorum = keeps_quorum(&cluster, &args, programs);
-    let found = foresee(&before, cib, &args.supposed, now_s, zone).map_err(wrong)?;
+    args.supposed.keeps_quorum = keeps_quorum(&cluster, &args.supposed.lost);
+    let mut found = foresee(&before, cib, &args.supposed, now_s, zone).map_err(wrong)?;
+    rehearsal
+        .restarts
+        .retain(|restart| found.changes.iter().all(|change| change.resource != restart.resource));
+    found.changes.extend(rehearsal.restarts);
     let lacking = |cluster: &Cluster| status::protection(cluster).filter(|found| found.next.is_some());
-    let was_lacking = lacking(&Cluster::unpack(&before, &options));
+    let was_lacking = lacking(&as_it_is);
     // What is wrong with the fencing matters when a node is lost, and when the command has made it wrong.
     let is_news = |lacks: &status::Protection| was_lacking.as_ref() != Some(lacks);
     let protection = lacking(&cluster).filter(|lacks| !args.supposed.lost.is_empty() || is_news(lacks));
@@ -143,10 +166,10 @@ fn run(mut args: Args, programs: &Programs<'_>) -> Result<String, Failure> {
 }
 
 /// The engine of this cluster knows the votes. Of a file only the nodes can be counted, each with one vote.
-fn keeps_quorum(cluster: &Cluster, args: &Args, programs: &Programs<'_>) -> bool {
+fn keeps_quorum(cluster: &Cluster, lost: &[String], engine: Option<&Programs<'_>>) -> bool {
     let full = || cluster.nodes.iter().filter(|node| !node.is_remote);
-    let is_lost = |name: &str| args.supposed.lost.iter().any(|lost| lost.eq_ignore_ascii_case(name));
-    if args.file.is_none() {
+    let is_lost = |name: &str| lost.iter().any(|lost| lost.eq_ignore_ascii_case(name));
+    if let Some(programs) = engine {
         let ids = full().filter(|node| is_lost(&node.name)).filter_map(|node| node.id.parse().ok());
         if let Some(answer) = (programs.keeps_quorum)(&ids.collect::<Vec<u32>>()) {
             return answer;

@@ -5,6 +5,7 @@
 
 mod command;
 pub mod failover;
+mod rehearsal;
 mod text;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -195,13 +196,17 @@ pub(crate) fn node_named<'a>(cluster: &'a Cluster, name: &str) -> Result<&'a str
     })
 }
 
-/// The failed monitor of a resource where it runs, as `crm_simulate --op-inject` takes it.
-fn failure(cluster: &Cluster, name: &str) -> Result<String, String> {
-    let Some(rsc) = cluster.find_rsc(name) else {
+fn resource_named(cluster: &Cluster, name: &str) -> Result<RscIx, String> {
+    cluster.find_rsc(name).ok_or_else(|| {
         let near = base::nearest(name, cluster.rscs.iter().map(|rsc| &*rsc.id));
         let hint = near.map(|near| format!(" (did you mean '{near}'?)")).unwrap_or_default();
-        return Err(format!("there is no resource '{name}'{hint}"));
-    };
+        format!("there is no resource '{name}'{hint}")
+    })
+}
+
+/// The failed monitor of a resource where it runs, as `crm_simulate --op-inject` takes it.
+fn failure(cluster: &Cluster, name: &str) -> Result<String, String> {
+    let rsc = resource_named(cluster, name)?;
     let mut parts = Vec::new();
     primitives(cluster, rsc, &mut parts);
     let active = parts.iter().find(|part| !cluster.rscs[**part].active_nodes.is_empty());
