@@ -5,6 +5,15 @@ use crate::Language;
 
 /// English and Spanish; `{}` stands for a part that is taken over, in the same order.
 const SENTENCES: &[(&str, &str)] = &[
+    // Why a resource is not where it is preferred.
+    (
+        "{} runs on {}, not on its preferred {}: that node is offline",
+        "{} funciona en {}, no en su preferido {}: ese nodo está desconectado",
+    ),
+    ("{} runs on {}, not on its preferred {}: {}", "{} funciona en {}, no en su preferido {}: {}"),
+    ("that node is {}", "ese nodo está {}"),
+    ("resource-stickiness holds it where it is", "resource-stickiness lo retiene donde está"),
+    ("other scores weigh more", "otras puntuaciones pesan más"),
     // Why a resource does not run.
     ("it is disabled (target-role=Stopped)", "está apagado (target-role=Stopped)"),
     ("it failed there migration-threshold times", "ha fallado allí migration-threshold veces"),
@@ -154,8 +163,8 @@ const SENTENCES: &[(&str, &str)] = &[
     ),
     ("The cluster does not start when {} boots", "El clúster no arranca cuando arranca {}"),
     (
-        "systemd-networkd on {} takes floating addresses away whenever it is restarted, as by an upgrade",
-        "systemd-networkd quita en {} las direcciones flotantes cada vez que se reinicia, por ejemplo al actualizarlo",
+        "systemd-networkd on {} takes floating addresses away whenever it sets their interface up anew",
+        "systemd-networkd quita en {} las direcciones flotantes cada vez que vuelve a configurar su interfaz",
     ),
     ("{}, which {} needs, is not installed on {}", "{}, que {} necesita, no está instalado en {}"),
     ("{} lacks what {} needs: {}", "A {} le falta lo que {} necesita: {}"),

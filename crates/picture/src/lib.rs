@@ -216,11 +216,14 @@ impl Picture {
             operation_defaults: pairs(section(configuration, "op_defaults"), "meta_attributes"),
             access: access(configuration, cluster.option("enable-acl").eq_ignore_ascii_case("true")),
         };
-        if resources::wants_reasons(&picture.resources) {
+        let mut displaced = Vec::new();
+        if resources::wants_reasons(&picture.resources) || warnings::may_be_displaced(&picture) {
             let decision = schedule_shared(cib.clone(), &Options { trail: true, ..options.clone() })?;
             resources::give_reasons(&mut picture.resources, &decision);
+            displaced = warnings::displaced(&decision);
         }
         picture.warnings = warnings::all(&picture, &cluster, &outside.fencing);
+        picture.warnings.extend(displaced);
         picture.warnings.extend(outside.stays_off.as_deref().map(warnings::boot));
         picture.warnings.extend(foresight::all(&picture, cib, &options));
         Ok(picture)

@@ -332,3 +332,25 @@ fn a_node_that_would_lose_an_address_or_lacks_an_agent_is_named() {
     // A value that is no file's name is no command either.
     assert_eq!(told(&text.replace("10-eth0.network", "x; reboot"))[0].2, None);
 }
+
+/// The group runs on n1.
+#[test]
+fn what_is_not_where_it_is_preferred_says_why() {
+    let told = |text: &str, node: &str, more: &str| -> Vec<String> {
+        let rules = format!("<rsc_location id='wish' rsc='g' node='{node}' score='50'/>{more}</constraints>");
+        let cib = Arc::new(Document::parse(&text.replace("</constraints>", &rules)).unwrap());
+        let picture = Picture::new(&cib, &Outside { now_s: 1_000, ..Outside::default() }).unwrap();
+        let all = picture.warnings.into_iter().filter(|one| one.code == "displaced" && one.is_for_status());
+        all.map(|one| format!("{}; {}", one.text, one.fix.unwrap())).collect()
+    };
+    let because = |rest: &str| [format!("g runs on n1, not on its preferred n2: {rest}")];
+    assert!(told(CIB, "n1", "").is_empty());
+    assert_eq!(told(CIB, "n2", ""), because("that node is in standby; pcs node unstandby n2"));
+    let whole = CIB.replace("name='standby' value='on'", "name='standby' value='off'");
+    assert!(told(&whole, "n2", "").is_empty(), "it is on its way there");
+    let ban = "<rsc_location id='no' rsc='web' node='n2' score='-INFINITY'/>";
+    assert_eq!(told(&whole, "n2", ban), because("location constraint no; pcs constraint delete no"));
+    let sticky = "<group id='g'><meta_attributes id='gm'><nvpair id='gs' name='resource-stickiness' value='100'/></meta_attributes>";
+    let held = whole.replace("<group id='g'>", sticky);
+    assert_eq!(told(&held, "n2", ""), because("resource-stickiness holds it where it is; relevo why g"));
+}

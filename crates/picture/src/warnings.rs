@@ -1,10 +1,13 @@
 //! What somebody should do something about, one line each, with the command that mends it.
 
-use scheduler::Cluster;
+use scheduler::{Cluster, Decision};
 use serde::Serialize;
 use status::fencing::Known;
 
 use crate::{Kind, Picture, State};
+
+/// Resources that are named for not being where they are preferred: a node that is away may displace hundreds.
+const DISPLACED_MAX: usize = 20;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "lowercase")]
@@ -33,6 +36,7 @@ impl Warning {
             "agent-missing"
                 | "boot"
                 | "clocks"
+                | "displaced"
                 | "last-vote"
                 | "left-over"
                 | "network"
@@ -117,6 +121,24 @@ pub(crate) fn all(picture: &Picture, cluster: &Cluster, fencing: &Known) -> Vec<
     found
 }
 
+/// Whether the scheduler has to be asked: not if everything runs on the node that a constraint names for it.
+pub(crate) fn may_be_displaced(picture: &Picture) -> bool {
+    picture.constraints.iter().filter(|rule| !rule.is_against()).any(|rule| match &rule.kind {
+        Kind::Location { resource, node: Some(node), .. } => picture
+            .resource(&resource.id)
+            .is_none_or(|one| one.places.iter().all(|place| place.node != *node)),
+        Kind::Location { .. } => true,
+        Kind::Sets { of, .. } => of == "location",
+        _ => false,
+    })
+}
+
+/// What runs elsewhere than it is preferred.
+pub(crate) fn displaced(decision: &Decision) -> Vec<Warning> {
+    let all = simulate::why::displaced(decision).take(DISPLACED_MAX);
+    all.map(|one| warning("displaced", Weight::Notice, &one.resource, one.text, Some(one.fix))).collect()
+}
+
 /// A node that comes back after a power cut, and its cluster does not.
 pub(crate) fn boot(node: &str) -> Warning {
     let text = format!("The cluster does not start when {node} boots");
@@ -140,7 +162,7 @@ fn network(node: &scheduler::Node) -> Option<Warning> {
     let file = node.attr(base::NETWORK_ATTRIBUTE).filter(|_| node.online)?;
     let name = &node.name;
     let text = format!(
-        "systemd-networkd on {name} takes floating addresses away whenever it is restarted, as by an upgrade"
+        "systemd-networkd on {name} takes floating addresses away whenever it sets their interface up anew"
     );
     // Somebody will type it as it stands.
     let is_plain = file.chars().all(|c| c.is_ascii_alphanumeric() || "-_.@:".contains(c));

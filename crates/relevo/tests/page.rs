@@ -328,3 +328,53 @@ fn another_cluster_stands_on_the_same_page() {
     let text = ask("nodo1", "-d back=1 -d clusterid-dos=on", "manage/removecluster");
     assert!(text.contains("Other clusters") && !text.contains("nodo3.example.com</span>"), "{text}");
 }
+
+/// Commands that act on the running cluster, and where the address is after each.
+const REHEARSED: [(&str, &str); 7] = [
+    ("resource move CLUSTER_IP nodo2.example.com", "nodo2"),
+    ("constraint location CLUSTER_IP prefers nodo1.example.com=100", "nodo1"),
+    ("node standby --wait=30", "nodo2"),
+    ("node unstandby", "nodo1"),
+    ("constraint location CLUSTER_IP prefers nodo2.example.com=200", "nodo2"),
+    ("cluster stop nodo2.example.com", "nodo1"),
+    ("cluster start nodo2.example.com", "nodo2"),
+];
+
+#[test]
+fn what_is_foreseen_happens_and_has_its_reason() {
+    let Some(c) = cluster("page-foreseen", 2) else { return };
+    let is_on = |node: &str| {
+        c.until(node, |c| c.run("nodo1", "crm_resource -W -r CLUSTER_IP").1.contains(node));
+        c.ok("nodo1", "crm_resource --wait");
+    };
+    let says = |line: &str, words: &str| {
+        let text = c.ok("nodo1", line);
+        assert!(text.contains(words), "{line}: {text}");
+    };
+    let rehearse = |command: &str, node: &str| {
+        let before = c.holders();
+        says(&format!("pcs {command} --dry-run"), &format!(" to {node}.example.com."));
+        assert_eq!(c.holders(), before, "{command}");
+        c.ok("nodo1", &format!("pcs {command}"));
+        is_on(node);
+    };
+    c.ok("nodo1", "pcs resource meta CLUSTER_IP resource-stickiness=1 migration-threshold=1");
+    is_on("nodo1");
+    says("relevo what-if --standby nodo1", "CLUSTER_IP moves from nodo1");
+    says("pcs stonith fence nodo1.example.com --dry-run", "CLUSTER_IP moves from nodo1");
+    says("pcs resource restart CLUSTER_IP --dry-run", "CLUSTER_IP is stopped and started again on nodo1");
+    says("pcs cluster destroy --all --dry-run", "CLUSTER_IP stops on nodo1");
+    for (command, node) in REHEARSED {
+        rehearse(command, node);
+    }
+    c.ok("nodo1", "crm_resource --fail -r CLUSTER_IP -N nodo2.example.com");
+    is_on("nodo1");
+    const ON_A_TERMINAL: &str = "script -qec 'crm_mon -1' /dev/null";
+    for line in ["pcs status", "relevo why", "relevo status --json", ON_A_TERMINAL] {
+        says(line, "not on its preferred nodo2.example.com: it failed there");
+    }
+    assert!(!c.ok("nodo1", "crm_mon -1").contains("preferred"), "scripts get what they know");
+    rehearse("resource cleanup CLUSTER_IP", "nodo2");
+    c.ok("nodo1", "pcs node standby --all --wait=30");
+    says(ON_A_TERMINAL, "CLUSTER_IP does not run: every node is in standby");
+}

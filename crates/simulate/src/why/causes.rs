@@ -45,6 +45,11 @@ const OWN: &[(&str, &str, Option<&str>)] = &[
     ("__stateful_without_ticket__", "the ticket for the promoted role is not granted", None),
 ];
 
+/// Whether the scheduler has made this location, and no user.
+pub(super) fn is_own(cause: &str) -> bool {
+    OWN.iter().any(|(word, _, _)| *word == cause)
+}
+
 /// Causes of which the agent may have said more.
 const FAILURES: &[&str] =
     &["__fail_limit__", "hard-error", "fatal-error", "__stop_fail__", "masked-probe-failure"];

@@ -117,6 +117,9 @@ fn short(decision: &Decision, answers: &[Answer]) -> String {
             out.push_str(&format!("  because {}{next}\n", reason.text));
         }
     }
+    for one in super::displaced(decision) {
+        out.push_str(&format!("{}. Next: {}\n", one.text, one.fix));
+    }
     out
 }
 

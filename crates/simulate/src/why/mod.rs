@@ -5,10 +5,12 @@
 mod causes;
 mod command;
 mod text;
+mod wishes;
 
 use scheduler::{Action, Cluster, Decision, NoQuorum, NodeIx, Role, RscIx, Variant, af, nf, rf, slot};
 
 pub use command::main;
+pub use wishes::{Displaced, displaced};
 
 /// Why nothing starts in a cluster that has just been made.
 pub const WITHOUT_DEVICES: &str = "fencing is enabled but no fence device is configured: nothing is started";

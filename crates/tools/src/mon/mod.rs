@@ -7,6 +7,8 @@ mod screen;
 mod shape;
 
 use std::ffi::OsString;
+use std::io::IsTerminal;
+use std::sync::Arc;
 
 use base::ExitCode;
 use manager_client::Overview;
@@ -159,8 +161,34 @@ fn unserved(shape: &Shape, overview: &Overview) -> Vec<String> {
     } else {
         Vec::new()
     };
-    let all = session::unserved(&overview.cib).into_iter().chain(notices);
+    let all = session::unserved(&overview.cib).into_iter().chain(notices).chain(reasons(overview));
     all.map(|found| format!("Warning: {found}")).collect()
+}
+
+/// Why something does not run, or not where it is preferred. Only for who looks at a terminal: scripts search the output for
+/// the names of resources and nodes.
+fn reasons(overview: &Overview) -> Vec<String> {
+    if !std::io::stdout().is_terminal() {
+        return Vec::new();
+    }
+    let scheduler::Options { now_s, zone, .. } = session::options();
+    let outside = picture::Outside { now_s, zone, ..picture::Outside::default() };
+    let Ok(picture) = picture::Picture::new(&Arc::new(overview.cib.clone()), &outside) else {
+        return Vec::new();
+    };
+    let next = |fix: Option<&String>| fix.map(|fix| format!(". Next: {fix}")).unwrap_or_default();
+    // The line about the fencing says that already.
+    let causes =
+        picture.causes().into_iter().filter(|cause| cause.reason.text != simulate::why::WITHOUT_DEVICES);
+    let stopped = causes.map(|picture::Cause { reason, stopped, following }| {
+        let ids = [stopped, following].concat();
+        let verb = if ids.len() == 1 { "does" } else { "do" };
+        format!("{} {verb} not run: {}{}", ids.join(", "), reason.text, next(reason.fix.as_ref()))
+    });
+    let displaced = picture.warnings.iter().filter(|warning| warning.code == "displaced");
+    stopped
+        .chain(displaced.map(|warning| format!("{}{}", warning.text, next(warning.fix.as_ref()))))
+        .collect()
 }
 
 fn deliver(shape: &Shape, text: &str) -> ExitCode {
