@@ -34,14 +34,19 @@ function morph(old, fresh) {
   there.slice(wanted.length).forEach((node) => node.remove());
 }
 
+// The result is told once: asking for it again would break off the request that has got it.
+let isLeaving = false;
+
 function show(markup) {
+  if (isLeaving) return;
   const fresh = document.createElement("div");
   fresh.id = "live";
   fresh.innerHTML = markup;
   morph(document.getElementById("live"), fresh);
   // What took a while has ended: what came of it stands there.
   const result = document.querySelector("[data-go]");
-  if (result) location.replace(result.href);
+  isLeaving = result !== null;
+  if (isLeaving) location.replace(result.href);
 }
 
 let source = null;
@@ -58,6 +63,8 @@ function connect() {
   source.addEventListener("beat", (message) => {
     heardAt = performance.now();
     ageMs = Number(message.data);
+    // The regular look alone would come up to a quarter of a second late.
+    setTimeout(tellAge, SILENCE_MS + 10);
     tellAge();
   });
   source.addEventListener("end", () => location.assign("/login"));
