@@ -1,7 +1,7 @@
 //! The page around the views: head, navigation, what is wrong, and the form of an action.
 
 use maud::{DOCTYPE, Markup, html};
-use picture::{Collection, Picture, State};
+use picture::{Picture, State};
 
 use crate::parts::pill;
 use crate::phrases::Tone;
@@ -95,6 +95,7 @@ fn content(
             @match (view, scene) {
                 // They are no matter of the cluster's state.
                 (View::Clusters, _) => (views::clusters(viewer)),
+                (View::Daemons, _) => (views::daemons(view, viewer)),
                 (View::Permissions, _) => (permits::list(viewer)),
                 (View::Watchdogs, _) => (views::watchdogs(view, viewer)),
                 (View::Work(id), _) => (views::work(id, viewer)),
@@ -178,14 +179,13 @@ fn summary(l: Language, picture: &Picture) -> Markup {
     let services: Vec<_> =
         picture.resources.iter().filter(|one| !one.is_fence_device && one.state != State::Disabled).collect();
     let (all, down) = (services.len(), services.iter().filter(|one| one.is_in_trouble()).count());
-    let clones = services.iter().any(|one| one.collection != Collection::None);
     let is_unprotected = picture.protection.as_ref().is_some_and(|protection| protection.next.is_some());
     html! {
         @if !picture.has_quorum { (pill(Tone::Bad, l.say("no quorum", "sin quórum"))) }
         @if down > 0 {
             (pill(Tone::Bad, &say!(l, "{down} of {all} services down", "{down} de {all} servicios caídos")))
         } @else if all > 0 {
-            @let all = if all == 1 && !clones { l.say("the service runs", "el servicio funciona").to_string() } else { say!(l, "all {all} services run", "los {all} servicios funcionan") };
+            @let all = if all == 1 { l.say("the service runs", "el servicio funciona").to_string() } else { say!(l, "all {all} services run", "los {all} servicios funcionan") };
             @let all = if services.len() == 2 { l.say("both services run", "los dos servicios funcionan").to_string() } else { all };
             (pill(Tone::Good, &all))
         }

@@ -100,7 +100,7 @@ pub struct Viewer {
     pub works: Arc<[Work]>,
 }
 
-/// A node's SBD.
+/// A node's SBD, and the daemons beside it.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Watchdog {
     pub name: String,
@@ -112,6 +112,15 @@ pub struct Watchdog {
     pub runs: bool,
     pub device: String,
     pub disks: String,
+    pub daemons: Vec<Daemon>,
+}
+
+/// One of the cluster's own services that is installed on a node.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Daemon {
+    pub name: String,
+    pub is_enabled: bool,
+    pub runs: bool,
 }
 
 /// Another cluster, as one of its nodes describes it.

@@ -121,6 +121,14 @@ const fn preset(preset: &'static str, field: Field) -> Field {
 
 const FIELDS: &[Field] = &[
     field_of("resource", ("Resource", "Recurso"), Input::Resource),
+    field_of(
+        "resources",
+        (
+            "Resources in their order, with spaces between them",
+            "Recursos en su orden, separados por espacios",
+        ),
+        Input::Text,
+    ),
     field_of("other", ("The other one", "El otro"), Input::Resource),
     field_of("node", ("Node", "Nodo"), Input::Node),
     field_of("name", ("Name", "Nombre"), Input::Text),

@@ -87,6 +87,7 @@ fn views() -> Vec<View> {
         View::Access,
         View::Permissions,
         View::Watchdogs,
+        View::Daemons,
         View::Clusters,
         View::Work("7".into()),
         View::Work("8".into()),

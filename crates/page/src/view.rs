@@ -10,6 +10,7 @@ pub enum View {
     Resource(String),
     Nodes,
     Node(String),
+    Daemons,
     Rules,
     Fencing,
     Story,
@@ -29,7 +30,7 @@ pub const ROOT: &str = "/manage";
 impl View {
     /// Whether it shows something that changes while the cluster stays as it is.
     pub fn is_of_more(&self) -> bool {
-        matches!(self, View::Clusters | View::Permissions | View::Watchdogs | View::Work(_))
+        matches!(self, View::Clusters | View::Daemons | View::Permissions | View::Watchdogs | View::Work(_))
     }
 
     /// From what follows the root and the query; nothing for an unknown one.
@@ -40,6 +41,7 @@ impl View {
             "resource" => View::Resource(query.text("id").to_string()),
             "nodes" => View::Nodes,
             "node" => View::Node(query.text("id").to_string()),
+            "daemons" => View::Daemons,
             "rules" => View::Rules,
             "fencing" => View::Fencing,
             "story" => View::Story,
@@ -66,6 +68,7 @@ impl View {
             View::Resource(id) => ("/resource", Some(id)),
             View::Nodes => ("/nodes", None),
             View::Node(name) => ("/node", Some(name)),
+            View::Daemons => ("/daemons", None),
             View::Rules => ("/rules", None),
             View::Fencing => ("/fencing", None),
             View::Story => ("/story", None),
@@ -97,7 +100,7 @@ impl View {
     pub(crate) fn chapter(&self) -> View {
         match self {
             View::Resource(_) => View::Resources,
-            View::Node(_) => View::Nodes,
+            View::Node(_) | View::Daemons => View::Nodes,
             View::Access | View::Permissions => View::Settings,
             View::Watchdogs => View::Fencing,
             other => other.clone(),

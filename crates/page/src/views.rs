@@ -2,6 +2,7 @@
 
 mod access;
 mod clusters;
+mod daemons;
 mod fencing;
 mod nodes;
 mod overview;
@@ -17,6 +18,7 @@ use maud::{Markup, html};
 use crate::{Running, View, Viewer, parts, permits};
 
 pub(crate) use clusters::render as clusters;
+pub(crate) use daemons::render as daemons;
 pub(crate) use start::{new, stopped};
 pub(crate) use watchdogs::render as watchdogs;
 pub(crate) use work::{notices, render as work};
@@ -39,6 +41,7 @@ pub(crate) fn render(running: &Running, view: &View, viewer: &Viewer) -> Markup 
         View::Access => access::render(picture, view, viewer),
         View::Permissions => permits::list(viewer),
         View::Watchdogs => watchdogs::render(view, viewer),
+        View::Daemons => daemons::render(view, viewer),
         View::Clusters => clusters::render(viewer),
         View::Work(id) => work::render(id, viewer),
     }

@@ -188,6 +188,7 @@ pub async fn act(State(shared): App, Extension(peer): Extension<Peer>, request: 
     let shown = shown(&shared, &user).await;
     let viewer = viewer(&shared, &user, &headers, &shown.here);
     if !viewer.rights.allow(action.right) {
+        shared.log.info(&format!("'{}' from {}: {}: not permitted", user.name, peer.address, action.name));
         let text = viewer
             .language
             .say("You may not do this (pcs_settings.conf).", "No puede hacer esto (pcs_settings.conf).");

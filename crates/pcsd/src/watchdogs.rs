@@ -1,10 +1,10 @@
-//! How SBD stands on all nodes, for the page.
+//! How SBD and the other daemons stand on all nodes, for the page.
 
 use std::path::Path;
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
-use page::Watchdog;
+use page::{Daemon, Watchdog};
 use serde_json::{Value, json};
 
 use crate::auth::User;
@@ -52,7 +52,14 @@ fn read((name, answer): (&String, &Value)) -> Watchdog {
     let told = answer.as_str().and_then(|text| serde_json::from_str::<Value>(text).ok()).unwrap_or_default();
     let (service, settings) = (&told["node"]["services"]["sbd"], &told["node"]["sbd_config"]);
     let text = |name: &str| settings[name].as_str().unwrap_or_default().trim_matches('"').to_string();
+    let all = told["node"]["services"].as_object().into_iter().flatten();
+    let daemons = all.filter(|(_, state)| state["installed"] == true).map(|(name, state)| Daemon {
+        name: name.clone(),
+        is_enabled: state["enabled"] == true,
+        runs: state["running"] == true,
+    });
     Watchdog {
+        daemons: daemons.collect(),
         name: name.clone(),
         is_known: service.is_object(),
         is_installed: service["installed"] == true,

@@ -72,6 +72,12 @@ pub fn is_from_elsewhere(headers: &HeaderMap) -> bool {
     }
 }
 
+/// Notes in the log that a form was not read.
+fn refuse(shared: &Shared, peer: &Peer, code: StatusCode) -> StatusCode {
+    shared.log.info(&format!("form from {}: {code}", peer.address));
+    code
+}
+
 /// A form of the page, and who has sent it.
 pub struct Posted {
     pub user: User,
@@ -88,13 +94,13 @@ pub async fn posted(shared: &Shared, peer: &Peer, request: Request) -> Result<Po
     let headers = request.headers().clone();
     if is_from_elsewhere(&headers) {
         let text = "This form came from a page of another site.";
-        return Err((StatusCode::FORBIDDEN, text).into_response());
+        return Err((refuse(shared, peer, StatusCode::FORBIDDEN), text).into_response());
     }
     let Some(user) = user_of(shared, &headers).await else {
         return Err(Redirect::to("/login").into_response());
     };
     peer.introduce();
-    let body = body(request.into_body()).await.map_err(IntoResponse::into_response)?;
+    let body = body(request.into_body()).await.map_err(|code| refuse(shared, peer, code).into_response())?;
     Ok(Posted { user, headers, form: Form::parse(&String::from_utf8_lossy(&body)) })
 }
 
@@ -203,7 +209,7 @@ async fn look(
 async fn look_further(shared: &Shared, user: &User, view: &View) {
     match view {
         View::Clusters => shared.neighbours.look(&shared.directory).await,
-        View::Watchdogs => shared.watchdogs.look(&shared.directory, user).await,
+        View::Daemons | View::Watchdogs => shared.watchdogs.look(&shared.directory, user).await,
         _ => {}
     }
 }
@@ -226,12 +232,13 @@ type Refusal = (StatusCode, &'static str, &'static str);
 async fn enter(shared: &Shared, peer: &Peer, request: Request) -> Result<String, Refusal> {
     if is_from_elsewhere(request.headers()) {
         return Err((
-            StatusCode::FORBIDDEN,
+            refuse(shared, peer, StatusCode::FORBIDDEN),
             "This log-in came from a page of another site. Log in here:",
             "Esta entrada vino de una página de otro sitio. Entre aquí:",
         ));
     }
-    let unreadable = |code| (code, "The form cannot be read.", "No se puede leer el formulario.");
+    let unreadable =
+        |code| (refuse(shared, peer, code), "The form cannot be read.", "No se puede leer el formulario.");
     let form = login_form(request.into_body()).await.map_err(unreadable)?;
     let text = |name: &str| form.get(name).map_or("", String::as_str);
     let Some(user) = log_in(shared, peer, text("username"), text("password")).await else {
@@ -359,6 +366,7 @@ fn stream(shared: Arc<Shared>, headers: HeaderMap, view: Option<View>) -> Respon
         let (mut last, mut last_text) = (None::<Arc<Shown>>, String::new());
         let (mut checked, mut looked, mut beaten) = (Instant::now(), Instant::now(), None::<Instant>);
         let mut works = shared.works.version();
+        let mut asking = tokio::task::JoinSet::new();
         let opened = Instant::now();
         loop {
             let seen: Seen = receiver.borrow_and_update().clone();
@@ -370,11 +378,15 @@ fn stream(shared: Arc<Shared>, headers: HeaderMap, view: Option<View>) -> Respon
             if version != works || matches!(view, Some(View::Work(_))) {
                 (is_news, works) = (true, version);
             }
-            if view.as_ref().is_some_and(View::is_of_more) && looked.elapsed() >= RECHECK {
-                if let Some((view, user)) = view.as_ref().zip(user_of(&shared, &headers).await) {
-                    look_further(&shared, &user, view).await;
-                }
+            // Beside the beats: another node that is silent must not make this one look dead.
+            if asking.try_join_next().is_some() {
                 (is_news, looked) = (true, Instant::now());
+            }
+            if let Some(view) = view.as_ref().filter(|view| view.is_of_more() && asking.is_empty() && looked.elapsed() >= RECHECK)
+                && let Some(user) = user_of(&shared, &headers).await
+            {
+                let (shared, view) = (shared.clone(), view.clone());
+                asking.spawn(async move { look_further(&shared, &user, &view).await });
             }
             if is_news && !is_waking && !seen.shown.here.is_empty() {
                 if let Some(text) = message(&shared, &headers, &seen, view.as_ref()).await.filter(|text| *text != last_text) {

@@ -20,7 +20,8 @@ fn a_newcomer_makes_a_cluster_with_the_page_alone() {
     }
     let told = c.browse(&scripts, "newcomer.mjs");
     let ms: u64 = told.split_whitespace().filter_map(|word| word.parse().ok()).next().unwrap();
-    assert!(ms < 120_000, "{told}");
+    // Who looks at each form in six ways is no newcomer in a hurry.
+    assert!(ms < 120_000 || std::env::var_os("RELEVO_LOOK").is_some(), "{told}");
     assert_eq!(c.holders().len(), 1, "{}", c.state());
 }
 
@@ -28,15 +29,20 @@ fn a_newcomer_makes_a_cluster_with_the_page_alone() {
 fn actions_do_what_they_say() {
     let Some(scripts) = scripts() else { return };
     let Some(c) = cluster("page-act", 2) else { return };
+    c.ok("nodo1", r#"sed -i 's/"token": *"/&spoilt/g' /var/lib/pcsd/known-hosts"#);
     c.browse(&scripts, "actions.mjs");
     // What the page has shown is what the cluster has.
     let config = c.ok("nodo1", "cibadmin -Q -o configuration");
-    for part in
-        ["name=\"cluster-delay\" value=\"50s\"", "name=\"cpu\" value=\"4\"", "name=\"arp_count\" value=\"3\""]
-    {
+    for part in [
+        "name=\"cluster-delay\" value=\"50s\"",
+        "name=\"cpu\" value=\"4\"",
+        "name=\"arp_count\" value=\"3\"",
+        "name=\"memory\" value=\"64\"",
+    ] {
         assert!(config.contains(part), "{part} is missing\n{config}");
     }
     assert!(!config.contains("\"WEB\"") && !config.contains("\"EXTRA\""), "{config}");
+    assert_eq!(config.matches("<resource_ref id=\"TWO\"").count(), 3, "{config}");
     // All nodes have the permissions that one has given.
     let permissions = c.ok("nodo2", "tr -d ' \\n' < /var/lib/pcsd/pcs_settings.conf");
     assert!(
@@ -85,6 +91,11 @@ fn what_was_begun_goes_on_without_its_page() {
     c.ok("host", &format!("{LOOK} -d username=hacluster -d password={PASSWORD} {root}/login -o /dev/null"));
     c.ok("nodo1", "pcs cluster stop --all");
     c.lab.freeze("nodo2").unwrap();
+    // After twenty beats at most the silent node is asked, which has 15 s to answer.
+    let beats = format!(
+        "{LOOK} -N --max-time 19 {root}/manage/live?at=/manage/watchdogs | grep -c -m 25 'event: beat'"
+    );
+    assert_eq!(c.ok("host", &beats), "25\n", "the page would say that its own node does not answer");
     let order = "-d do=start-all -d back=/manage -d step=go --data-urlencode 'looked=pcs cluster start --all --wait=60'";
     // The browser is gone before there is an answer.
     c.run("host", &format!("{LOOK} --max-time 0.5 {order} {root}/manage/do"));
@@ -146,5 +157,19 @@ fn sbd_is_set_up_and_switched_off() {
     for node in ["nodo1", "nodo2"] {
         assert!(c.ok(node, "cat /etc/default/sbd").contains("SBD_WATCHDOG_TIMEOUT=7"));
         assert_eq!(c.run(node, "systemctl is-enabled sbd").1, "disabled\n");
+    }
+}
+
+#[test]
+fn a_form_that_is_not_read_stands_in_the_log() {
+    let Some(c) = machines("page-refused", 1) else { return };
+    const LOOK: &str = "curl -sk https://nodo1.example.com:2224";
+    c.until("pcsd answers", |c| c.run("host", &format!("{LOOK}/login")).0 == 0);
+    c.run("host", &format!("seq 100000 | {LOOK}/login --data-binary @-"));
+    c.ok("host", &format!("{LOOK}/manage/do -H 'Sec-Fetch-Site: cross-site' -d do=setup"));
+    for code in ["413", "403"] {
+        c.until(code, |c| {
+            c.ok("nodo1", "cat /var/log/pcsd/pcsd.log").contains(&format!("form from 172.31.0.1: {code}"))
+        });
     }
 }

@@ -50,13 +50,7 @@ pub const ACTIONS: &[Action] = &[
     action("disable", ("Stop", "Parar"), "resource", "resource disable {resource}", Trial::Same),
     action("enable", ("Start", "Arrancar"), "resource", "resource enable {resource}", Trial::Same),
     noted(
-        action(
-            "restart",
-            ("Restart", "Reiniciar"),
-            "resource",
-            "resource restart {resource}",
-            Trial::Nothing,
-        ),
+        action("restart", ("Restart", "Reiniciar"), "resource", "resource restart {resource}", Trial::Same),
         "It is stopped and started again, with everything that needs it. Its clients wait meanwhile.",
         "Se para y se arranca de nuevo, con todo lo que lo necesita. Sus clientes esperan mientras tanto.",
     ),
@@ -66,7 +60,7 @@ pub const ACTIONS: &[Action] = &[
             ("Forget failures", "Olvidar fallos"),
             "resource",
             "resource cleanup {resource}",
-            Trial::Nothing,
+            Trial::Same,
         ),
         "The cluster tries again where it had given up.",
         "El clúster lo intenta de nuevo donde se había rendido.",
@@ -77,7 +71,7 @@ pub const ACTIONS: &[Action] = &[
             ("Look anew", "Comprobar de nuevo"),
             "resource",
             "resource refresh {resource}",
-            Trial::Nothing,
+            Trial::Same,
         ),
         "The cluster forgets what it knows of it, and asks the agent on every node.",
         "El clúster olvida lo que sabe de él y pregunta al agente en cada nodo.",
@@ -107,6 +101,13 @@ pub const ACTIONS: &[Action] = &[
         ("Meta attributes", "Metaatributos"),
         "resource",
         "resource meta {resource} {name}={value!}",
+        Trial::Same,
+    ),
+    action(
+        "demand",
+        ("Utilization", "Utilización"),
+        "resource",
+        "resource utilization {resource} {name}={value!}",
         Trial::Same,
     ),
     action(
@@ -244,6 +245,23 @@ pub const ACTIONS: &[Action] = &[
         "The cluster's configuration is deleted on that node.",
         "La configuración del clúster se borra en ese nodo.",
     ),
+    Action {
+        logs_in_to: "nodes",
+        ..noted(
+            needs(
+                Right::Full,
+                action(
+                    "auth",
+                    ("Log in to the nodes anew", "Autenticar los nodos de nuevo"),
+                    "",
+                    "status pcsd {nodes...}",
+                    Trial::Nothing,
+                ),
+            ),
+            "For nodes that no longer accept this one. It logs in to each, as pcs host auth does, and then tries it.",
+            "Para nodos que ya no aceptan a este. Entra en cada uno, como hace pcs host auth, y luego lo prueba.",
+        )
+    },
     // The cluster.
     action(
         "start-all",
@@ -362,6 +380,27 @@ pub const ACTIONS: &[Action] = &[
         Trial::Same,
     ),
     action(
+        "together-set",
+        ("Keep several together", "Mantener varios juntos"),
+        "",
+        "constraint colocation set {resources...} setoptions score={score}",
+        Trial::Same,
+    ),
+    action(
+        "order-set",
+        ("Start several in a row", "Arrancar varios en orden"),
+        "",
+        "constraint order set {resources...}",
+        Trial::Same,
+    ),
+    action(
+        "ticket-set",
+        ("Several depend on a ticket", "Varios dependen de un tique"),
+        "",
+        "constraint ticket set {resources...} setoptions ticket={ticket}",
+        Trial::Same,
+    ),
+    action(
         "location-rule",
         ("A rule for where it runs", "Una regla para dónde funciona"),
         "resource",
@@ -466,7 +505,7 @@ pub const ACTIONS: &[Action] = &[
         Right::Grant,
         action(
             "user-create",
-            ("Give it to a user", "Darlo a un usuario"),
+            ("Give it to a new user", "Darlo a un usuario nuevo"),
             "role",
             "acl user create {user} {role}",
             Trial::Same,
@@ -479,6 +518,36 @@ pub const ACTIONS: &[Action] = &[
             ("Take it from the user", "Quitarlo al usuario"),
             "role",
             "acl role unassign {role} from user {user}",
+            Trial::Same,
+        ),
+    ),
+    needs(
+        Right::Grant,
+        action(
+            "group-create",
+            ("Give it to a new group", "Darlo a un grupo nuevo"),
+            "role",
+            "acl group create {name} {role}",
+            Trial::Same,
+        ),
+    ),
+    needs(
+        Right::Grant,
+        action(
+            "group-remove",
+            ("Take it from the group", "Quitarlo al grupo"),
+            "role",
+            "acl role unassign {role} from group {name}",
+            Trial::Same,
+        ),
+    ),
+    needs(
+        Right::Grant,
+        action(
+            "assign",
+            ("Give it to a known user or group", "Darlo a un usuario o grupo conocido"),
+            "role",
+            "acl role assign {role} to {name}",
             Trial::Same,
         ),
     ),

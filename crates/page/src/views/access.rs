@@ -36,10 +36,12 @@ pub(super) fn render(picture: &Picture, view: &View, viewer: &Viewer) -> Markup 
                     @for user in &role.users {
                         li { span { (l.say("user ", "usuario ")) strong { (user) } } (act(viewer, view, "user-remove", &[("role", &role.id), ("user", user)])) }
                     }
-                    @for group in &role.groups { li { (l.say("group ", "grupo ")) strong { (group) } } }
+                    @for group in &role.groups {
+                        li { span { (l.say("group ", "grupo ")) strong { (group) } } (act(viewer, view, "group-remove", &[("role", &role.id), ("name", group)])) }
+                    }
                 }
                 div.acts {
-                    @for name in ["permission-add", "user-create", "role-delete"] { (act(viewer, view, name, &[("role", &role.id)])) }
+                    @for name in ["permission-add", "user-create", "group-create", "assign", "role-delete"] { (act(viewer, view, name, &[("role", &role.id)])) }
                 }
             }
         }

@@ -11,7 +11,10 @@ use crate::{View, Viewer};
 pub(super) fn list(picture: &Picture, view: &View, viewer: &Viewer) -> Markup {
     let l = viewer.language;
     html! {
-        div.title { h1 { (l.say("Nodes", "Nodos")) } (act(viewer, view, "node-add", &[])) }
+        div.title {
+            h1 { (l.say("Nodes", "Nodos")) } (act(viewer, view, "node-add", &[]))
+            a.a href=(View::Daemons.address()) { (l.say("Daemons", "Demonios")) }
+        }
         section.panel {
             table {
                 thead { tr {
@@ -84,7 +87,8 @@ pub(super) fn one(picture: &Picture, name: &str, view: &View, viewer: &Viewer) -
                         li { span { (l.say("link", "enlace")) " " (one.number) ": " (one.address) } (pill(tone, text)) }
                     }
                 }
-                @if node.links.is_empty() { p.soft { (l.say("You are looking from here.", "Está mirando desde aquí.")) } }
+                @if node.name == viewer.here { p.soft { (l.say("You are looking from here.", "Está mirando desde aquí.")) } }
+                @else if node.links.is_empty() { p.soft { (l.say("None is known.", "No se conoce ninguna.")) } }
                 (pairs(l.say("Attributes", "Atributos"), &node.attributes))
                 (pairs(l.say("Capacity", "Capacidad"), &node.utilization))
             }

@@ -4,7 +4,8 @@ use maud::{Markup, html};
 use picture::{Node, NodeState, Picture, Resource};
 
 use crate::parts::{act, act_named, command, link, pill, state_of, story, warning};
-use crate::phrases::{self, resource_state};
+use crate::phrases::{self, Tone, resource_state};
+use crate::words::say;
 use crate::{View, Viewer};
 
 /// Events that the overview shows.
@@ -32,6 +33,7 @@ pub(super) fn render(picture: &Picture, view: &View, viewer: &Viewer) -> Markup 
                 section.panel.stage aria-label=(l.say("Nodes and what they run", "Nodos y lo que ejecutan")) {
                     (addresses(viewer, &services))
                     div.nodes { @for one in &picture.nodes { (card(picture, one, &services, viewer)) } }
+                    (footing(picture, viewer))
                 }
                 @if services.is_empty() { (beginning(view, viewer)) }
                 @if !down.is_empty() {
@@ -83,6 +85,28 @@ fn addresses(viewer: &Viewer, services: &[(&Resource, Vec<&str>)]) -> Markup {
                     @if at > 0 { "," }
                     " " strong { (address) } " " (l.say("on", "en")) " " (node)
                 }
+            }
+        }
+    }
+}
+
+/// What the nodes stand on: quorum, links, protection.
+fn footing(picture: &Picture, viewer: &Viewer) -> Markup {
+    let l = viewer.language;
+    let links = || picture.nodes.iter().flat_map(|node| &node.links);
+    let (up, all) = (links().filter(|link| link.is_up).count(), links().count());
+    html! {
+        p.footing {
+            @if let Some(picture::Votes { present, expected, .. }) = picture.votes {
+                @let (tone, word) = if picture.has_quorum { (Tone::Good, l.say("quorum", "quórum")) } else { (Tone::Bad, l.say("no quorum", "sin quórum")) };
+                (pill(tone, &say!(l, "{word}: {present} of {expected} votes", "{word}: {present} de {expected} votos")))
+            }
+            @if all > 0 {
+                (pill(if up == all { Tone::Good } else { Tone::Warn }, &say!(l, "links from here: {up} of {all}", "enlaces desde aquí: {up} de {all}")))
+            }
+            // What it lacks is a warning above.
+            @if picture.protection.as_ref().is_some_and(|protection| protection.next.is_none()) {
+                (pill(Tone::Good, l.say("protected against running twice", "protegido contra la doble ejecución")))
             }
         }
     }

@@ -38,7 +38,10 @@ fn row(l: Language, resource: &Resource, depth: usize) -> Markup {
         tr {
             th scope="row" class={ "in" (depth.min(3)) } { (link(&View::Resource(resource.id.clone()), &resource.id)) }
             td { (state_of(l, resource)) @if !resource.is_managed { " " small { (l.say("not managed", "no gestionado")) } } }
-            td { (places(l, &resource.places)) }
+            td {
+                (places(l, &resource.places))
+                @if let Some(reason) = resource.reason.as_ref().filter(|_| resource.members.is_empty()) { p { small { (l.translated(&reason.text)) } } }
+            }
             td.soft { (kind(l, resource)) }
         }
         @for member in &resource.members { (row(l, member, depth + 1)) }
@@ -154,7 +157,8 @@ fn actions(resource: &Resource, around: Option<&Resource>, view: &View, viewer: 
     let act = |name: &str| act(viewer, view, name, &[("resource", id)]);
     if resource.is_fence_device {
         return html! {
-            (act("device-update")) (act(if resource.is_disabled { "enable" } else { "disable" })) (act("cleanup")) (act("device-delete"))
+            (act("device-update")) (act(if resource.is_disabled { "enable" } else { "disable" })) (act("cleanup"))
+            (act("refresh")) (act("meta")) (act("device-delete"))
         };
     }
     let is_primitive = resource.collection == Collection::None;
@@ -167,7 +171,7 @@ fn actions(resource: &Resource, around: Option<&Resource>, view: &View, viewer: 
             summary.a { (viewer.language.say("More", "Más")) }
             div.acts {
                 (act("ban")) (act("clear")) (act("prefer")) (act("avoid")) (act("together")) (act("after"))
-                (act("location-rule")) (act("ticket")) (act("meta")) (act("refresh"))
+                (act("location-rule")) (act("ticket")) (act("meta")) @if is_primitive { (act("demand")) } (act("refresh"))
                 (act(if resource.is_managed { "unmanage" } else { "manage" }))
                 @if is_cloned { (act("unclone")) } @else if around.is_none() { (act("clone")) (act("promotable")) }
                 @match around {
@@ -187,10 +191,20 @@ fn why(running: &Running, resource: &Resource, viewer: &Viewer) -> Markup {
     let options = Options { now_s: viewer.now_s, zone: viewer.zone, trail: true, ..Options::default() };
     let decision = schedule_shared(Arc::clone(&running.cib), &options).ok();
     let answers = decision.and_then(|decision| why::explain(&decision, &resource.id)).unwrap_or_default();
-    html! { @for answer in answers.iter().take(ANSWERS_MAX) { (answered(viewer.language, answer)) } }
+    html! { @for answer in answers.iter().take(ANSWERS_MAX) { (answered(viewer.language, &running.picture, answer)) } }
 }
 
-fn answered(l: Language, answer: &Answer) -> Markup {
+/// A cause in words: the sentence of a rule says more than its id.
+fn cause(l: Language, picture: &Picture, reason: &why::Reason) -> String {
+    // That a move has left the rule, or that the other resource runs nowhere, is not in the sentence.
+    let is_the_rule = reason.fix.as_deref().is_some_and(|fix| fix.starts_with("pcs constraint "));
+    match picture.constraints.iter().find(|rule| is_the_rule && rule.id == reason.cause) {
+        Some(rule) => phrases::constraint(l, rule).trim_end_matches('.').to_string(),
+        None => l.translated(&reason.text),
+    }
+}
+
+fn answered(l: Language, picture: &Picture, answer: &Answer) -> Markup {
     html! {
         div.why {
             h2.sub {
@@ -213,7 +227,7 @@ fn answered(l: Language, answer: &Answer) -> Markup {
                         @else if steps.is_empty() { (if place.chosen { l.say("as good as any", "tan bueno como cualquiera") } else { l.say("it could run there as well", "también podría funcionar allí") }) }
                         @for (at, step) in steps.iter().enumerate() {
                             @if at > 0 || place.unusable.is_some() { "; " }
-                            (l.translated(&step.reason.text))
+                            (cause(l, picture, &step.reason))
                             @if step.to == Some(-1_000_000) { " (" (l.say("never there", "nunca allí")) ")" }
                         }
                     }

@@ -23,9 +23,9 @@ pub(super) fn render(picture: &Picture, view: &View, viewer: &Viewer) -> Markup 
             &["prefer", "avoid", "location-rule"],
             &place,
         ),
-        (l.say("What belongs together", "Qué va junto"), &["together"], &company),
-        (l.say("In which order", "En qué orden"), &["after"], &order),
-        (l.say("Tickets", "Tiques"), &["ticket"], &other),
+        (l.say("What belongs together", "Qué va junto"), &["together", "together-set"], &company),
+        (l.say("In which order", "En qué orden"), &["after", "order-set"], &order),
+        (l.say("Tickets", "Tiques"), &["ticket", "ticket-set"], &other),
     ];
     html! {
         h1 { (l.say("Rules", "Reglas")) }

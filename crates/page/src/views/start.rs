@@ -20,7 +20,10 @@ pub(crate) fn stopped(stopped: &Stopped, view: &View, viewer: &Viewer) -> Markup
         @if !stopped.reason.is_empty() { p { (stopped.reason) } }
         section.panel {
             h2 { (l.say("Start it", "Arrancarlo")) }
-            div.acts { (act(viewer, view, "node-start", &[("node", &viewer.here)])) (act(viewer, view, "start-all", &[])) }
+            div.acts {
+                (act(viewer, view, "node-start", &[("node", &viewer.here)])) (act(viewer, view, "start-all", &[]))
+                a.a href=(View::Daemons.address()) { (l.say("Daemons", "Demonios")) }
+            }
         }
         section.panel {
             h2 { (l.say("Look from another node", "Mirar desde otro nodo")) }

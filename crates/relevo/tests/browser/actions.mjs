@@ -1,7 +1,7 @@
 // The actions of the page, on a cluster with CLUSTER_IP: each is done, and what it says would happen is what happens. Those that cut
 // power, add or remove nodes, or concern the whole cluster are in whole.mjs.
 
-import { act, check, start, visitor } from "./browser.mjs";
+import { PASSWORD, act, check, start, visitor } from "./browser.mjs";
 import { inspect, judge } from "./inspect.mjs";
 
 const browser = await start();
@@ -60,8 +60,9 @@ await does(resource("WEB"), "unmanage", {});
 await sees(resource("WEB"), "not managed");
 await does(resource("WEB"), "manage", {});
 await does(resource("WEB"), "refresh", {});
-await does(resource("CLUSTER_IP"), "restart", {});
+await does(resource("CLUSTER_IP"), "restart", {}, /CLUSTER_IP/);
 await does("/manage/resources", "create", { id: "EXTRA", agent: "ocf:pacemaker:Dummy" });
+await does(resource("CLUSTER_IP"), "demand", { name: "memory", value: "64" });
 await does(resource("EXTRA"), "group", { group: "G" });
 await sees(resource("EXTRA"), "in G");
 await does(resource("EXTRA"), "ungroup", { group: "G" });
@@ -86,6 +87,10 @@ await does("/manage/access", "role-create", { id: "watch", description: "looks" 
 await does("/manage/access", "permission-add", { permission: "write", xpath: "//status" });
 await does("/manage/access", "user-create", { user: "ana" });
 await does("/manage/access", "user-remove", {});
+await does("/manage/access", "assign", { name: "ana" });
+await sees("/manage/access", "user ana");
+await does("/manage/access", "group-create", { name: "night" });
+await does("/manage/access", "group-remove", {});
 await does("/manage/access", "permission-delete", {});
 await does("/manage/access", "acl-enable", {});
 await does("/manage/access", "acl-disable", {});
@@ -95,12 +100,21 @@ await does(resource("power"), "device-update", { o_pcmk_host_list: `${one} ${two
 await does("/manage/fencing", "level-add", { level: "1", node: two, devices: "power" });
 await does("/manage/fencing", "level-remove", {});
 await does(resource("power"), "device-delete", { force: "yes" });
+// The test has spoilt this node's tokens.
+await sees("/manage/daemons", "does not accept this node");
+await does("/manage/daemons", "auth", { password: PASSWORD });
 await does(node(two), "node-stop", {});
 await sees(node(two), "offline");
+await sees("/manage/daemons", /corosync starts with the machine\s*stopped/);
 await does(node(two), "node-start", {});
 await sees(node(two), "online");
 await does("/manage/nodes", "disable-all", {});
 await does("/manage/nodes", "enable-all", {});
+await does("/manage/resources", "create", { id: "ONE", agent: "ocf:pacemaker:Dummy" });
+await does("/manage/resources", "create", { id: "TWO", agent: "ocf:pacemaker:Dummy" });
+await does("/manage/rules", "order-set", { resources: "ONE TWO" });
+await does("/manage/rules", "together-set", { resources: "ONE TWO" });
+await does("/manage/rules", "ticket-set", { resources: "ONE TWO", ticket: "S" }, /TWO stops/);
 await does(resource("WEB"), "delete", {});
 
 // Who may do what: what would change is said before it does.

@@ -17,11 +17,16 @@ export async function inspect(page, name, inAllWays = IN_ALL_WAYS) {
   if (seen.has(name)) return;
   seen.add(name);
   const before = page.viewportSize();
-  for (const [width, colorScheme] of inAllWays ? WAYS : [WAYS[seen.size % WAYS.length]]) {
+  const own = WAYS[seen.size % WAYS.length];
+  for (const way of inAllWays ? WAYS : [own]) {
+    const [width, colorScheme] = way;
+    // The view below a form is a state of its own: here one look at it is enough.
+    const part = way === own ? "document" : 'document.querySelector("section#panel") ?? document';
     await page.emulateMedia({ colorScheme });
     await page.setViewportSize({ width, height: before.height });
     // The policy of the page keeps strangers' scripts out; this one comes by way of the browser's own tools.
-    const found = await page.evaluate(`if (!window.axe) { ${axe} }; axe.run({ resultTypes: ["violations"] })`);
+    if (!(await page.evaluate("'axe' in window"))) await page.evaluate(`{ ${axe} }; null`);
+    const found = await page.evaluate(`axe.run(${part}, { resultTypes: ["violations"] })`);
     const where = `${name} ${width} ${colorScheme}`;
     for (const one of found.violations) {
       wrong.push(`${where}: ${one.id}: ${one.nodes.map((node) => node.html).slice(0, 3).join(" ")}`);

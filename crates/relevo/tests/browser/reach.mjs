@@ -10,6 +10,7 @@ const views = {
   resource: "/manage/resource?id=CLUSTER_IP",
   nodes: "/manage/nodes",
   node: "/manage/node?id=nodo1.example.com",
+  daemons: "/manage/daemons",
   rules: "/manage/rules",
   fencing: "/manage/fencing",
   story: "/manage/story",
@@ -30,6 +31,17 @@ for (const [name, locale] of [["en", "en-US"], ["es", "es-ES"]]) {
     await page.getByText(name === "es" ? "en directo" : "live", { exact: true }).waitFor();
     await inspect(page, `${view}-${name}`, true);
   }
+  await open("/manage");
+  await page.getByText(name === "es" ? "2 de 2 votos" : "2 of 2 votes").waitFor();
+  // A wrong password is said, and opens nothing.
+  await page.locator("header button").click();
+  await page.fill("[name=username]", "hacluster");
+  await page.fill("[name=password]", "wrong");
+  await page.press("[name=password]", "Enter");
+  await page.getByRole("alert").waitFor();
+  await inspect(page, `login-${name}`);
+  await open("/manage");
+  check(page.url().endsWith("/login"), `a wrong password leads to ${page.url()}`);
   const language = await page.evaluate("document.documentElement.lang");
   check(language === name, `who wants ${name} gets ${language}`);
   check(faults.length === 0, faults.join("\n"));
