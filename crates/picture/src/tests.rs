@@ -354,3 +354,11 @@ fn what_is_not_where_it_is_preferred_says_why() {
     let held = whole.replace("<group id='g'>", sticky);
     assert_eq!(told(&held, "n2", ""), because("resource-stickiness holds it where it is; relevo why g"));
 }
+
+#[test]
+fn a_small_score_against_the_last_node_is_the_reason() {
+    let cib = Arc::new(Document::parse(&CIB.replace("score='-INFINITY'", "score='-10'")).unwrap());
+    let picture = Picture::new(&cib, &Outside { now_s: 1_000, ..Outside::default() }).unwrap();
+    let reason = picture.resource("lone").unwrap().reason.as_ref().unwrap();
+    assert!(reason.text.contains("cli-ban-lone-on-n1"), "{reason:?}");
+}

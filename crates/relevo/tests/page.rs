@@ -367,6 +367,7 @@ fn what_is_foreseen_happens_and_has_its_reason() {
     for (command, node) in REHEARSED {
         rehearse(command, node);
     }
+    says("pcs resource move CLUSTER_IP --dry-run", "CLUSTER_IP is stopped and started again on nodo2");
     c.ok("nodo1", "crm_resource --fail -r CLUSTER_IP -N nodo2.example.com");
     is_on("nodo1");
     const ON_A_TERMINAL: &str = "script -qec 'crm_mon -1' /dev/null";

@@ -78,8 +78,12 @@ impl Rehearsal<'_> {
     }
 
     /// A move takes its constraint away when it is done, and the resource may go back then.
-    fn moved(&self, cib: &Document, words: &[&str]) -> Result<Document, String> {
+    fn moved(&mut self, cib: &Document, words: &[&str]) -> Result<Document, String> {
         let held = self.run(cib, &[&["resource", "move-with-constraint"], words].concat())?;
+        let found = foresee(cib, held.clone(), &Supposed::default(), self.options.now_s, self.options.zone)?;
+        let moves = found.changes.into_iter().filter(|change| change.kind == Kind::Move);
+        self.restarts
+            .extend(moves.map(|away| super::change(&away.resource, Kind::Restart, Vec::new(), away.from)));
         let mut after = self.rest(held, Injections::default())?;
         let known: BTreeSet<String> = constraints(cib).iter().map(|id| cib.node_to_text(*id)).collect();
         for id in constraints(&after) {

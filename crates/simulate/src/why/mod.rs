@@ -136,7 +136,14 @@ fn idle(decision: &Decision, id: &str) -> Option<Answer> {
 fn ban(answer: &Answer) -> Option<Reason> {
     let usable = answer.nodes.iter().filter(|place| place.unusable.is_none());
     let mut bans = usable.flat_map(|place| place.steps.iter().rfind(|step| step.to == Some(-base::INFINITY)));
-    bans.next().map(|step| step.reason.clone())
+    // Any score below zero keeps it off a node.
+    let shunned = answer
+        .nodes
+        .iter()
+        .filter(|place| place.unusable.is_none() && place.score.is_some_and(|score| score < 0));
+    let mut dislikes = shunned
+        .filter_map(|place| place.steps.iter().rfind(|step| step.to.unwrap_or(0) < step.from.unwrap_or(0)));
+    bans.next().or_else(|| dislikes.next()).map(|step| step.reason.clone())
 }
 
 /// Whether a ban is a rule that somebody made to last.
