@@ -7,6 +7,8 @@ const SILENCE_MS = 900;
 const RECONNECT_MS = 3000;
 // The daemon answers, but the cluster has not told it anything new for so long.
 const STALE_MS = 5000;
+// Time for the next page to come before it is asked for again.
+const LEAVING_MS = 20000;
 
 const at = document.body.dataset.at;
 const age = document.getElementById("age");
@@ -34,19 +36,23 @@ function morph(old, fresh) {
   there.slice(wanted.length).forEach((node) => node.remove());
 }
 
-// The result is told once: asking for it again would break off the request that has got it.
-let isLeaving = false;
+let leftAt = -Infinity;
+
+// A second request would break off the first one, and the result of some work is told only once.
+function leave(address) {
+  if (performance.now() - leftAt < LEAVING_MS) return;
+  leftAt = performance.now();
+  location.replace(address);
+}
 
 function show(markup) {
-  if (isLeaving) return;
   const fresh = document.createElement("div");
   fresh.id = "live";
   fresh.innerHTML = markup;
   morph(document.getElementById("live"), fresh);
   // What took a while has ended: what came of it stands there.
   const result = document.querySelector("[data-go]");
-  isLeaving = result !== null;
-  if (isLeaving) location.replace(result.href);
+  if (result) leave(result.href);
 }
 
 let source = null;
@@ -67,7 +73,7 @@ function connect() {
     setTimeout(tellAge, SILENCE_MS + 10);
     tellAge();
   });
-  source.addEventListener("end", () => location.assign("/login"));
+  source.addEventListener("end", () => leave("/login"));
   source.onerror = askWhetherLoggedIn;
 }
 
@@ -75,7 +81,7 @@ function connect() {
 async function askWhetherLoggedIn() {
   try {
     const answer = await fetch("/manage/session", { signal: AbortSignal.timeout(RECONNECT_MS) });
-    if (answer.status === 401) location.assign("/login");
+    if (answer.status === 401) leave("/login");
   } catch {
     // Nobody answers: the page says so already, and asks again.
   }

@@ -115,6 +115,8 @@ await does("/manage/resources", "create", { id: "TWO", agent: "ocf:pacemaker:Dum
 await does("/manage/rules", "order-set", { resources: "ONE TWO" });
 await does("/manage/rules", "together-set", { resources: "ONE TWO" });
 await does("/manage/rules", "ticket-set", { resources: "ONE TWO", ticket: "S" }, /TWO stops/);
+await sees("/manage", "is not granted");
+await inspect(page, "not-running", true);
 await does(resource("WEB"), "delete", {});
 
 // Who may do what: what would change is said before it does.

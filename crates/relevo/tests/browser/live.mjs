@@ -12,7 +12,9 @@ for (const { page } of [there, here]) {
 }
 console.log("ready");
 // Both clocks are this machine's.
-const silent = there.page.getByText("This node does not answer").waitFor().then(() => Date.now());
+// This looks with each frame; a locator would look twice a second.
+const isSaid = () => document.getElementById("age").textContent.includes("This node does not answer");
+const silent = there.page.waitForFunction(isSaid).then(() => Date.now());
 const moved = here.page.locator(".clients").getByText(other).waitFor().then(() => Date.now());
 const [silentAt, movedAt] = await Promise.all([silent, moved]);
 console.log(`silent ${silentAt} moved ${movedAt}`);
