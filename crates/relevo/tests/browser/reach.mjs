@@ -10,6 +10,7 @@ const views = {
   resource: "/manage/resource?id=CLUSTER_IP",
   nodes: "/manage/nodes",
   node: "/manage/node?id=nodo1.example.com",
+  daemons: "/manage/daemons",
   rules: "/manage/rules",
   fencing: "/manage/fencing",
   story: "/manage/story",
@@ -30,23 +31,23 @@ for (const [name, locale] of [["en", "en-US"], ["es", "es-ES"]]) {
     await page.getByText(name === "es" ? "en directo" : "live", { exact: true }).waitFor();
     await inspect(page, `${view}-${name}`, true);
   }
+  await open("/manage");
+  await page.getByText(name === "es" ? "2 de 2 votos" : "2 of 2 votes").waitFor();
+  // A wrong password is said, and opens nothing.
+  await page.locator("header button").click();
+  await page.fill("[name=username]", "hacluster");
+  await page.fill("[name=password]", "wrong");
+  await page.press("[name=password]", "Enter");
+  await page.getByRole("alert").waitFor();
+  await inspect(page, `login-${name}`);
+  await open("/manage");
+  check(page.url().endsWith("/login"), `a wrong password leads to ${page.url()}`);
   const language = await page.evaluate("document.documentElement.lang");
   check(language === name, `who wants ${name} gets ${language}`);
   check(faults.length === 0, faults.join("\n"));
 }
 judge();
-// How soon something is to be seen. The figure is for people who read it: machines differ.
 const { page, open } = await visitor(browser, "nodo1.example.com");
-const paints = [];
-for (let turn = 0; turn < 5; turn++) {
-  await open("/manage");
-  paints.push(await page.evaluate(async () => {
-    const paint = () => performance.getEntriesByName("first-contentful-paint")[0];
-    while (!paint()) await new Promise((resolve) => setTimeout(resolve, 5));
-    return Math.round(paint().startTime);
-  }));
-}
-console.log(`first paint after ${paints.sort((a, b) => a - b)[2]} ms`);
 // By keyboard alone: from the address line to the content, and to an action.
 await open("/manage/resources");
 await page.keyboard.press("Tab");
