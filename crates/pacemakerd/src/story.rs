@@ -60,7 +60,10 @@ fn write(directory: &Path, waiting: &Receiver<Entry>) {
 
 /// What it took to notice the loss of a node. It is asked for here, as the manager has better things to do then.
 fn with_interruption(mut entry: Entry) -> Entry {
-    if let Event::Lost { noticed_after_ms, .. } = &mut entry.event {
+    // What another node has told afterwards has the time that was measured there.
+    if !entry.is_late
+        && let Event::Lost { noticed_after_ms, .. } = &mut entry.event
+    {
         let told =
             Cmap::open_map(Map::Statistics).and_then(|mut map| map.find("stats.relevo.interruption_ms"));
         // An engine of another kind does not know it.
@@ -106,6 +109,13 @@ mod tests {
 
     fn line(at_ms: i64) -> String {
         Entry { at_ms, event: Event::Joined { node: "n1".into() }, is_late: false }.to_line() + "\n"
+    }
+
+    #[test]
+    fn a_loss_that_was_told_afterwards_keeps_its_time() {
+        let event = Event::Lost { node: "n1".into(), noticed_after_ms: Some(752) };
+        let entry = Entry { at_ms: 1, event, is_late: true };
+        assert_eq!(with_interruption(entry.clone()), entry);
     }
 
     #[test]
