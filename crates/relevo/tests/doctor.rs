@@ -55,7 +55,8 @@ fn an_address_that_the_network_manager_will_take_is_named_on_every_node() {
     assert!(c.run(&active, "relevo doctor --local").1.contains(&remedy), "{remedy}");
 
     // The command as it stands, but for the directory: a lab's /etc/systemd is the machine's.
-    c.ok(&active, &remedy.replace("/etc/systemd", "/run/systemd"));
+    let setting = remedy.strip_suffix(" && networkctl reload").expect("a running networkd has to be told");
+    c.ok(&active, &setting.replace("/etc/systemd", "/run/systemd"));
     c.ok("nodo1", "pcs resource restart CLUSTER_IP");
     c.until("nobody says so any more", |c| said(c).is_none());
 }

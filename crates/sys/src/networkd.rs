@@ -1,5 +1,5 @@
-//! What `systemd-networkd` does with the addresses that others have added: each time it is started, which an upgrade does as
-//! well, it removes them from the interfaces that it manages, unless `KeepConfiguration=` of their `.network` file says otherwise.
+//! What `systemd-networkd` does with the addresses that others have added: each time it sets an interface up anew,
+//! it removes them from the interfaces that it manages, unless `KeepConfiguration=` of their `.network` file says otherwise.
 //! NetworkManager and ifupdown leave them where they are until somebody takes the whole connection down.
 
 use std::collections::BTreeMap;
@@ -45,7 +45,9 @@ pub fn forgetful(root: &Path, index: u32) -> Option<String> {
 /// The command that makes an interface with this file keep them.
 pub fn remedy(file: &str) -> String {
     let path = format!("/etc/systemd/network/{file}.d/keep.conf");
-    format!("printf '[Network]\\nKeepConfiguration=static\\n' | install -Dm644 /dev/stdin {path}")
+    format!(
+        "printf '[Network]\\nKeepConfiguration=static\\n' | install -Dm644 /dev/stdin {path} && networkctl reload"
+    )
 }
 
 /// Files that add to this one, in the order in which they are read.

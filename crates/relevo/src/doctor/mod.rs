@@ -269,7 +269,7 @@ fn network() -> Vec<Finding> {
     let forgetful = links.iter().filter(|link| !link.is_loopback()).filter_map(|link| {
         let file = networkd::forgetful(Path::new("/"), link.index)?;
         let text = format!(
-            "systemd-networkd takes floating addresses away from {} whenever it is restarted, as by an upgrade",
+            "systemd-networkd takes floating addresses away from {} whenever it sets that interface up anew",
             link.name
         );
         Some(Err((text, networkd::remedy(&file))))
