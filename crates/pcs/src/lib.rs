@@ -73,8 +73,12 @@ pub fn main(arguments: Vec<OsString>) -> i32 {
 }
 
 /// Runs one command line against the given files and sink; returns the exit status.
-pub fn run(arguments: &[String], mut paths: Paths, sink: &mut dyn Sink) -> i32 {
-    let (options, mut words) = match options::split(arguments, sink) {
+pub fn run(arguments: &[String], paths: Paths, sink: &mut dyn Sink) -> i32 {
+    run_line(arguments, paths, sink, false)
+}
+
+fn run_line(arguments: &[String], mut paths: Paths, sink: &mut dyn Sink, is_dry_run: bool) -> i32 {
+    let (mut options, mut words) = match options::split(arguments, sink) {
         Ok(parsed) => parsed,
         Err(message) => {
             // Usage helps whoever does not know the options, not whoever repeats one.
@@ -112,8 +116,11 @@ pub fn run(arguments: &[String], mut paths: Paths, sink: &mut dyn Sink) -> i32 {
             return FAILED;
         }
     };
+    if is_dry_run {
+        options.give(dry_run::OPTION, "");
+    }
     let mut context = Context { options, paths, store, sink, command: "" };
-    if let Some(status) = local::delegate(&context.options.clone(), &words, &mut context) {
+    if !is_dry_run && let Some(status) = local::delegate(&context.options.clone(), &words, &mut context) {
         return status;
     }
     let failure = match router::run(&mut context, &words) {

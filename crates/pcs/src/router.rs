@@ -242,7 +242,9 @@ fn check_options(context: &Context<'_>, command: &Command) -> Outcome {
     let mut wrong: Vec<&str> = context
         .options
         .names()
-        .filter(|name| !command.options.contains(name) && !ALWAYS.contains(name))
+        .filter(|name| {
+            !command.options.contains(name) && !ALWAYS.contains(name) && *name != crate::dry_run::OPTION
+        })
         .collect();
     wrong.sort_unstable();
     if wrong.is_empty() {
@@ -292,6 +294,9 @@ fn unknown(context: &mut Context<'_>, words: &[String]) -> Failure {
         return Failure::Error(text);
     }
     let depth = known_words(&path);
+    if context.sink.is_for_people() {
+        return Failure::Error(choices(words, depth));
+    }
     let text = match path.split_first() {
         Some((topic, [])) if depth == 1 => usage(topic, None),
         Some((topic, rest)) if depth > 0 => {
@@ -304,6 +309,15 @@ fn unknown(context: &mut Context<'_>, words: &[String]) -> Failure {
     };
     context.error_text(&text);
     Failure::Exit(1)
+}
+
+/// One line with what may follow the words that are known.
+fn choices(words: &[String], depth: usize) -> String {
+    let (known, rest) = words.split_at(depth);
+    let lead = format!("pcs {}", known.join(" "));
+    let lead = lead.trim_end();
+    let wrong = rest.first().map_or(String::new(), |word| format!("'{word}' is not a command; "));
+    format!("{wrong}'{lead}' takes {}. More: {lead} --help", next_words(known, false).join(", "))
 }
 
 /// How many words begin a command.

@@ -164,3 +164,33 @@ fn a_locked_resource_waits_for_its_node() {
         come_back(&active);
     }
 }
+
+#[test]
+fn dry_runs_and_trial_files_leave_corosync_conf_alone() {
+    let Some(c) = common::cluster_over("dry-conf", 2, "") else { return };
+    let state =
+        || ["nodo1", "nodo2"].map(|node| c.ok(node, "cat /etc/corosync/corosync.conf") + &c.ring(node));
+    let before = state();
+    const LINK: &str = "cluster link add nodo1.example.com=172.31.1.11 nodo2.example.com=172.31.1.12";
+    for (command, new, how) in [
+        ("cluster config update totem token=4000", "token: 4000", "may run"),
+        (LINK, "ring1_addr: 172.31.1.12", "may run"),
+        ("quorum update wait_for_all=0", "wait_for_all: 0", "has to be stopped"),
+        ("quorum device add model net host=dns algorithm=lms", "algorithm: lms", "may run"),
+    ] {
+        let text = c.ok("nodo1", &format!("pcs {command} --dry-run"));
+        assert!(
+            text.contains(how) && text.lines().any(|line| line.starts_with('+') && line.ends_with(new)),
+            "{text}"
+        );
+    }
+    const ON_A_COPY: &str = "cp /etc/corosync/corosync.conf /run/trial && pcs --corosync_conf /run/trial";
+    c.ok("nodo1", &format!("{ON_A_COPY} {LINK} && grep ring1_addr /run/trial"));
+    c.refused(&format!("{ON_A_COPY} cluster node remove nodo2.example.com --force"), "--corosync_conf");
+    assert_eq!(state(), before);
+
+    for line in ["pcs cluster", "pcs cluster xyzzy"] {
+        let text = c.run("nodo1", &format!("script -qec '{line}' /dev/null")).1;
+        assert!(text.lines().count() == 1 && text.contains("setup, "), "{text}");
+    }
+}

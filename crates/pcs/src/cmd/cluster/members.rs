@@ -220,9 +220,11 @@ pub(super) fn add(context: &mut Context<'_>, words: &[String]) -> Outcome {
         joining.check(context, &new_hosts, &mut issues)?;
     }
     context.settle(issues)?;
+    super::naming::refuse_files(context)?;
     let members = push::online(context, &members)?;
     insert(&mut conf, &new);
     let must_stop = sbd::add_tie_breaker(context, &mut conf);
+    crate::dry_run::show_instead(context, &conf, must_stop)?;
     if must_stop {
         push::ensure_stopped(context, &members)?;
     }
@@ -344,6 +346,7 @@ pub(super) fn remove(context: &mut Context<'_>, words: &[String]) -> Outcome {
         });
     }
     context.settle(issues)?;
+    super::naming::refuse_files(context)?;
     let online = push::online(context, &members)?;
     let staying: Vec<Host> = online.iter().filter(|host| !is_leaving(host)).cloned().collect();
     if staying.is_empty() {

@@ -16,7 +16,8 @@ use crate::model::nvset;
 use crate::remote::{Body, Host};
 use crate::report::{Failure, Issue, Issues, Message, Outcome};
 
-fn refuse_files(context: &Context<'_>) -> Outcome {
+/// Whoever names a file does not expect a change on all nodes.
+pub(super) fn refuse_files(context: &Context<'_>) -> Outcome {
     match ["--corosync_conf", "-f"].into_iter().find(|name| context.options.has(name)) {
         Some(option) => {
             Err(Failure::usage(format!("Specified option '{option}' is not supported in this command")))

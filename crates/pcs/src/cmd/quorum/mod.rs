@@ -49,7 +49,7 @@ const OPTIONS: &[&str] =
 const WITHOUT_DEVICE: &[&str] = &["auto_tie_breaker", "last_man_standing", "last_man_standing_window"];
 
 /// The engine's settings on this node, or in the file that the options name.
-pub(super) fn read(context: &Context<'_>) -> Result<Section, Failure> {
+pub(crate) fn read(context: &Context<'_>) -> Result<Section, Failure> {
     let path = &context.paths.corosync_conf;
     let text = std::fs::read_to_string(path).map_err(|error| {
         let reason = crate::files::reason(&error, path);
@@ -68,6 +68,7 @@ pub(super) fn change(
     let mut conf = read(context)?;
     let when = change(context, &mut conf)?;
     settle(&mut conf);
+    crate::dry_run::show_instead(context, &conf, when == When::Stopped)?;
     if context.options.value("--corosync_conf").is_none() {
         if push(context, &conf, when)? {
             return Ok(());
@@ -93,7 +94,7 @@ fn settle(conf: &mut Section) {
 }
 
 /// Writes this node's file, or the one that the options name.
-fn save(context: &Context<'_>, conf: &Section) -> Outcome {
+pub(super) fn save(context: &Context<'_>, conf: &Section) -> Outcome {
     let path = &context.paths.corosync_conf;
     crate::files::rewrite(path, conf.checked_text()?.as_bytes()).map_err(|e| {
         Failure::Error(format!("Unable to write Corosync configuration '{}': {e}", path.display()))
