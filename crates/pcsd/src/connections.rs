@@ -18,6 +18,7 @@ use tokio::task::AbortHandle;
 
 use crate::access::SUPERUSER;
 use crate::certificate::Greeting;
+use crate::log::Log;
 
 /// Connections at once.
 const MAX_CONNECTIONS: usize = 256;
@@ -109,7 +110,7 @@ fn bind(address: SocketAddr, own_family_only: bool) -> std::io::Result<TcpListen
 }
 
 /// Serves connections at one port for ever.
-pub async fn serve(listener: TcpListener, greeting: Greeting, router: Router, guests: Shared) {
+pub async fn serve(listener: TcpListener, greeting: Greeting, router: Router, guests: Shared, log: Log) {
     loop {
         let Ok((stream, address)) = listener.accept().await else {
             // Out of descriptors: wait until others have ended.
@@ -117,11 +118,21 @@ pub async fn serve(listener: TcpListener, greeting: Greeting, router: Router, gu
             continue;
         };
         let peer = Peer { address: address.ip().to_canonical(), local_user: None, is_known: Arc::default() };
-        let acceptor = greeting.acceptor();
-        guests.welcome(peer, router.clone(), |router| async move {
+        let (acceptor, log) = (greeting.acceptor(), log.clone());
+        guests.welcome(peer.clone(), router.clone(), |router| async move {
             // A client that breaks off or speaks no TLS is its own problem.
-            if let Ok(Ok(stream)) = tokio::time::timeout(PATIENCE, acceptor.accept(stream)).await {
-                connection(stream, router).await;
+            let is_slow = match tokio::time::timeout(PATIENCE, acceptor.accept(stream)).await {
+                Ok(Ok(stream)) => connection(stream, router).await.is_err_and(|error| error.is_timeout()),
+                Ok(Err(_)) => false,
+                Err(_) => true,
+            };
+            // Browsers of people who have logged in keep idle connections; that is no news.
+            if is_slow && !peer.is_known.load(Ordering::Relaxed) {
+                log.info(&format!(
+                    "connection from {}: no request within {} s, closed",
+                    peer.address,
+                    PATIENCE.as_secs()
+                ));
             }
         });
     }
@@ -158,7 +169,10 @@ pub async fn serve_locally(listener: UnixListener, router: Router, guests: Share
         };
         let address = IpAddr::from(Ipv4Addr::LOCALHOST);
         let peer = Peer { address, local_user: name, is_known: Arc::default() };
-        guests.welcome(peer, router.clone(), |router| connection(stream, router));
+        guests.welcome(peer, router.clone(), |router| async move {
+            // A connection that ends badly is its own problem.
+            let _ = connection(stream, router).await;
+        });
     }
 }
 
@@ -191,12 +205,14 @@ impl Shared {
     }
 }
 
-async fn connection(stream: impl AsyncRead + AsyncWrite + Unpin + Send + 'static, router: Router) {
+async fn connection(
+    stream: impl AsyncRead + AsyncWrite + Unpin + Send + 'static,
+    router: Router,
+) -> hyper::Result<()> {
     let service = TowerToHyperService::new(router);
     let mut builder = http1::Builder::new();
     builder.timer(TokioTimer::new()).header_read_timeout(PATIENCE);
-    // A connection that ends badly is its own problem.
-    let _ = builder.serve_connection(TokioIo::new(stream), service).await;
+    builder.serve_connection(TokioIo::new(stream), service).await
 }
 
 #[cfg(test)]

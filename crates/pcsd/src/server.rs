@@ -129,12 +129,18 @@ async fn serve(settings: &Settings) -> Result<(), ServeError> {
         watchdogs: Watchdogs::default(),
         works: Works::default(),
         greeting,
-        log,
+        log: log.clone(),
     });
     let router = router(shared, settings.has_page);
     let guests = connections::Shared::default();
     for listener in listeners {
-        tokio::spawn(connections::serve(listener, greetings.clone(), router.clone(), guests.clone()));
+        tokio::spawn(connections::serve(
+            listener,
+            greetings.clone(),
+            router.clone(),
+            guests.clone(),
+            log.clone(),
+        ));
     }
     tokio::spawn(connections::serve_locally(local, router, guests));
     let mut term = tokio::signal::unix::signal(tokio::signal::unix::SignalKind::terminate())?;
@@ -156,7 +162,13 @@ fn router(shared: Arc<Shared>, has_page: bool) -> Router {
     } else {
         calls
     };
-    all.layer(axum::middleware::map_response(secure)).with_state(shared)
+    all.fallback(unknown_path).layer(axum::middleware::map_response(secure)).with_state(shared)
+}
+
+async fn unknown_path(State(shared): App, Extension(peer): Extension<Peer>, request: Request) -> StatusCode {
+    const LOGGED_CHARS: usize = 200;
+    shared.log.info(&format!("{:.LOGGED_CHARS$} from {}: 404", request.uri().path(), peer.address));
+    StatusCode::NOT_FOUND
 }
 
 async fn secure(mut response: Response) -> Response {

@@ -12,6 +12,8 @@ use crate::library::{self, Order};
 
 /// What the nodes have said is shown for so long before they are asked anew.
 const FRESH: Duration = Duration::from_secs(5);
+/// Somebody waits for the view: a node that takes longer is shown as unknown until it is asked again.
+const ANSWER_TIMEOUT_S: i64 = 4;
 
 /// What the nodes said last.
 #[derive(Default)]
@@ -31,8 +33,9 @@ impl Watchdogs {
         if self.0.lock().is_ok_and(|kept| is_fresh(&kept)) {
             return;
         }
-        let answers =
-            library::carry_out(directory, user, &Order::new("nodes.status", json!({}))).await.result;
+        let order =
+            Order { request_timeout: Some(ANSWER_TIMEOUT_S), ..Order::new("nodes.status", json!({})) };
+        let answers = library::carry_out(directory, user, &order).await.result;
         let all: Vec<Watchdog> = answers.as_object().into_iter().flatten().map(read).collect();
         if let Ok(mut kept) = self.0.lock() {
             *kept = Some((Instant::now(), all.into()));
