@@ -121,7 +121,8 @@ fn the_story_goes_on_where_the_records_end() {
     let operation = |at_ms, resource: &str, node: &str| {
         let [resource, operation, node] = [resource, "start", node].map(str::to_string);
         {
-            let event = Event::Operation { resource, operation, node, took_ms: 10, failure: None };
+            let event =
+                Event::Operation { resource, operation, node, took_ms: 10, failure: None, is_address: false };
             Entry { at_ms, event, is_late: false }
         }
     };

@@ -61,6 +61,7 @@ fn nodes_that_are_cut_off_killed_frozen_or_disturbed() {
     c.until("the other node takes over", |c| c.has_address(&other));
     let told = || c.ok(&other, "relevo events CLUSTER_IP --since 1min");
     c.until("the story has it", |_| told().contains("it was away for"));
+    assert!(told().contains("s until the address answered again"), "{}", told());
     assert!(told().contains(&format!("{active}.example.com was lost, noticed after")), "{}", told());
     let expected = c.ok(&other, "relevo failover-time");
     assert!(expected.contains("On record:") && expected.contains("s  CLUSTER_IP, when"), "{expected}");

@@ -61,6 +61,9 @@ pub enum Event {
         node: String,
         took_ms: u64,
         failure: Option<String>,
+        /// The resource is a floating address: its node answers for it from the end of its start.
+        #[serde(default, rename = "address", skip_serializing_if = "std::ops::Not::not")]
+        is_address: bool,
     },
     /// Somebody has changed the configuration.
     Changed {

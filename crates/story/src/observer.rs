@@ -102,6 +102,10 @@ fn event(node: &str, resource: &str, record: Element<'_>) -> Option<Event> {
         node: node.to_string(),
         took_ms: number("exec-time").and_then(|ms| u64::try_from(ms).ok()).unwrap_or(0),
         failure: (!is_good).then(|| said.unwrap_or_else(meaning).to_string()),
+        is_address: matches!(
+            record.parent().and_then(|it| it.attr("type")),
+            Some("IPaddr" | "IPaddr2" | "IPv6addr")
+        ),
     })
 }
 

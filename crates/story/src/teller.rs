@@ -48,8 +48,10 @@ impl Teller {
                     _ => format!("{operation} of {resource} failed on {node}: {failure}"),
                 }
             }
-            Event::Operation { resource, operation, node, took_ms, .. } => {
-                done(resource, operation, node, &seconds(*took_ms), &effect)
+            Event::Operation { resource, operation, node, took_ms, is_address, .. } => {
+                let is_back = *is_address && effect.away_ms.is_some();
+                let until = if is_back { " until the address answered again" } else { "" };
+                done(resource, operation, node, &seconds(*took_ms), &effect) + until
             }
             Event::Changed { user, client, node, changes } => {
                 let changes: Vec<String> = changes.iter().map(|change| plain(change)).collect();
@@ -184,7 +186,7 @@ mod tests {
 
     fn operation(resource: &str, operation: &str, node: &str, took_ms: u64) -> Event {
         let [resource, operation, node] = [resource, operation, node].map(str::to_string);
-        Event::Operation { resource, operation, node, took_ms, failure: None }
+        Event::Operation { resource, operation, node, took_ms, failure: None, is_address: false }
     }
 
     #[test]
@@ -235,6 +237,7 @@ mod tests {
             node: "n1".into(),
             took_ms: 5,
             failure,
+            is_address: false,
         };
         let all = [
             (1_000, operation("vip", "stop", "n2", 200)),
