@@ -117,6 +117,8 @@ pub async fn serve(listener: TcpListener, greeting: Greeting, router: Router, gu
             tokio::time::sleep(Duration::from_millis(50)).await;
             continue;
         };
+        // Otherwise the end of an answer may wait 40 ms for the client's acknowledgement. Without it things are only slower.
+        let _ = stream.set_nodelay(true);
         let peer = Peer { address: address.ip().to_canonical(), local_user: None, is_known: Arc::default() };
         let (acceptor, log) = (greeting.acceptor(), log.clone());
         guests.welcome(peer.clone(), router.clone(), |router| async move {
