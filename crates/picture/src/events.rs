@@ -103,7 +103,7 @@ fn of_story(entry: &Entry, effect: &Effect) -> Option<Event> {
             let what = What::Fencing { action: action.clone(), by: Some(by.clone()), is_pending: false };
             Some((node.clone(), what, failure.clone()))
         }
-        Told::Operation { resource, operation, node, took_ms, failure } => {
+        Told::Operation { resource, operation, node, took_ms, failure, .. } => {
             let operation = if effect.is_reload { "reload" } else { operation };
             let what = What::Operation {
                 resource: resource.clone(),
