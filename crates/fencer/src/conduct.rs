@@ -547,8 +547,8 @@ impl Fencer {
         if let Some(part) = part {
             self.record(now, id.to_string(), part, part);
         }
-        // It began before we came.
-        if let Some(op) = self.operations.get_mut(id) {
+        // It began before we came. Not so a confirmation by hand, which no query precedes: it is about the node as it is now.
+        if let Some(op) = self.operations.get_mut(id).filter(|op| op.delegate.as_deref() != Some(BY_HAND)) {
             op.created_ms = 0;
         }
     }

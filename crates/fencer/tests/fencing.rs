@@ -672,3 +672,26 @@ fn who_is_back_before_anybody_has_answered_is_spared() {
     assert_eq!(c.heard(1, "n2"), [false]);
     assert!(c.ended.iter().all(|(.., run, _)| run.action != "reboot"));
 }
+
+/// The DC need not be the node on which it is typed.
+#[test]
+fn a_confirmation_by_hand_counts_on_all_nodes() {
+    let mut c = Cluster::new(3, ends(1, 20));
+    c.lose(3);
+    c.run(5_000);
+    c.join(3);
+    c.run(5_000);
+    c.lose(3);
+    let text = format!(
+        "<stonith_command t='stonith-ng' st_op='st_fence' st_callid='5' st_callopt='{}'><st_calldata>\
+         <x st_target='n3' st_device_action='off'/></st_calldata></stonith_command>",
+        fencer::options::MANUAL_ACK
+    );
+    let (now, message) = (c.now(), xml::Document::parse(&text).unwrap());
+    c.nodes.get_mut(&1).unwrap().core.handle_client(now, "admin", "admin", Trust::Full, message);
+    c.run(100);
+    for node in [1, 2] {
+        let (_, end) = &c.nodes[&node].concluded[0];
+        assert!(end.outcome.is_success() && !end.is_outdated, "on n{node}");
+    }
+}
