@@ -1,5 +1,6 @@
 //! Reading the rules of a CIB.
 
+use base::Score;
 use xml::{Document, Element, NodeId, XPath};
 
 use super::User;
@@ -75,18 +76,20 @@ impl Rule {
 pub(super) fn are_enabled(cib: &Document) -> bool {
     let Some(options) = cib.root_element().path(&["configuration", "crm_config"]) else { return false };
     let mut sets: Vec<Element<'_>> = options.children_named("cluster_property_set").collect();
-    // As for every cluster option: the usual set counts first, then the one with the highest score.
-    let rank = |set: &Element<'_>| {
-        let score = set.attr("score").and_then(|text| text.parse::<i64>().ok()).unwrap_or(0);
+    // As for every cluster option: the usual set counts first, then the highest score, then the later of equal ones.
+    sets.reverse();
+    sets.sort_by_key(|set| {
+        let score = set.attr("score").and_then(|text| text.parse::<Score>().ok()).unwrap_or_default();
         (set.attr("id") != Some("cib-bootstrap-options"), std::cmp::Reverse(score))
+    });
+    let answer = |set: &Element<'_>| {
+        let pair = set.children_named("nvpair").find(|pair| pair.attr("name") == Some("enable-acl"))?;
+        let value = pair.attr("value")?;
+        let is_on = ["true", "on", "yes", "y", "1"].iter().any(|word| value.eq_ignore_ascii_case(word));
+        // Every node must judge a change alike, so no clock is asked: a set with a rule can only switch the rules on.
+        (is_on || set.child("rule").is_none()).then_some(is_on)
     };
-    sets.sort_by_key(rank);
-    let mut values = sets.iter().flat_map(|set| set.children_named("nvpair"));
-    let value =
-        values.find(|pair| pair.attr("name") == Some("enable-acl")).and_then(|pair| pair.attr("value"));
-    value.is_some_and(|value| {
-        ["true", "on", "yes", "y", "1"].iter().any(|word| value.eq_ignore_ascii_case(word))
-    })
+    sets.iter().find_map(answer).unwrap_or(false)
 }
 
 /// The rules that hold for a user, by name and by group.

@@ -58,6 +58,25 @@ fn rules_hold_when_they_are_enabled_and_never_for_the_administrators() {
 }
 
 #[test]
+fn a_set_of_a_lower_rank_or_with_a_rule_does_not_switch_the_rules_off() {
+    let set = |id: &str, score: &str, rule: &str, value: &str| {
+        format!(
+            "<cluster_property_set id='{id}' score='{score}'>{rule}<nvpair name='enable-acl' value='{value}'/>\
+             </cluster_property_set>"
+        )
+    };
+    let hold = |sets: [String; 2]| {
+        let text =
+            format!("<cib><configuration><crm_config>{}</crm_config></configuration></cib>", sets.concat());
+        Rights::of(&Document::parse(&text).unwrap(), User::named("ana")).is_some()
+    };
+    let expired = "<rule id='r'><date_expression id='d' operation='lt' end='2001-01-01'/></rule>";
+    assert!(hold([set("a", "5", "", "false"), set("b", "INFINITY", "", "true")]));
+    assert!(hold([set("a", "5", expired, "false"), set("b", "1", "", "true")]));
+    assert!(!hold([set("a", "5", "", "false"), set("b", "1", "", "true")]));
+}
+
+#[test]
 fn a_user_reads_what_rules_permit() {
     let seen = rights("ana", "").readable(&cib()).unwrap();
     let text = seen.to_text();
