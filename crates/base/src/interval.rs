@@ -1,29 +1,45 @@
 //! Intervals and time-outs as administrators write them.
 
-/// Parses "60s", "500ms", "2min", "1h" or a bare number of seconds into milliseconds.
-/// Units as in Pacemaker Explained: us/usec, ms/msec, s/sec, m/min, h/hr. ISO 8601 durations
+/// Units as in Pacemaker Explained.
+const UNITS: [&str; 11] = ["", "us", "usec", "ms", "msec", "s", "sec", "m", "min", "h", "hr"];
+
+/// Parses "60s", "500ms", "2min", "1h" or a bare number of seconds into milliseconds. ISO 8601 durations
 /// ("PT10S") with weeks, days, hours, minutes and seconds are read as well. `None` if it is neither.
+///
+/// This is for what somebody types and can be told about. What is stored is read by [`configured_interval_ms`].
 pub fn parse_interval_ms(text: &str) -> Option<u64> {
+    let text = text.trim();
+    let is_plain = text.starts_with('P') || UNITS.contains(&number_and_rest(text).1.trim_start());
+    configured_interval_ms(text).filter(|_| is_plain)
+}
+
+/// A time in the configuration, which means what it means to Pacemaker: "5 Minutes" is five minutes, and "1.5s" one second.
+/// With a stricter reader a configuration that worked there would silently get a default here.
+pub fn configured_interval_ms(text: &str) -> Option<u64> {
     let text = text.trim();
     if text.starts_with('P') {
         return iso_duration_ms(text);
     }
-    let text = text.strip_prefix('+').unwrap_or(text);
-    let end = text.find(|c: char| !c.is_ascii_digit()).unwrap_or(text.len());
-    let (digits, unit) = text.split_at(end);
-    if digits.is_empty() {
-        return None;
-    }
+    let (digits, rest) = number_and_rest(text);
+    let (multiply, divide) = time_unit_ms(rest).filter(|_| !digits.is_empty())?;
     let number: u64 = digits.parse().unwrap_or(u64::MAX);
-    let (multiply, divide) = match unit.trim() {
-        "ms" | "msec" => (1, 1),
-        "us" | "usec" => (1, 1000),
-        "" | "s" | "sec" => (1000, 1),
-        "m" | "min" => (60_000, 1),
-        "h" | "hr" => (3_600_000, 1),
-        _ => return None,
-    };
-    Some(number.saturating_mul(multiply) / divide)
+    Some(number.saturating_mul(multiply.into()) / u64::from(divide))
+}
+
+/// Milliseconds in the unit that follows a whole number, as numerator and denominator. Decimals before the unit are passed
+/// over, and only its first letters count.
+pub fn time_unit_ms(rest: &str) -> Option<(u32, u32)> {
+    let unit = rest.trim_start_matches(|c: char| c.is_ascii_digit() || c == '.').trim_start();
+    let begins = |word: &str| unit.get(..word.len()).is_some_and(|start| start.eq_ignore_ascii_case(word));
+    let units =
+        [("s", (1000, 1)), ("ms", (1, 1)), ("us", (1, 1000)), ("m", (60_000, 1)), ("h", (3_600_000, 1))];
+    let named = units.into_iter().find(|(word, _)| begins(word)).map(|(_, ms)| ms);
+    named.or(unit.is_empty().then_some((1000, 1)))
+}
+
+fn number_and_rest(text: &str) -> (&str, &str) {
+    let text = text.strip_prefix('+').unwrap_or(text);
+    text.split_at(text.find(|c: char| !c.is_ascii_digit()).unwrap_or(text.len()))
 }
 
 fn iso_duration_ms(text: &str) -> Option<u64> {
@@ -88,6 +104,24 @@ mod tests {
     fn nonsense_is_refused() {
         for text in ["", "s", "10 parsecs", "P", "PT", "P5", "PT5", "-5s"] {
             assert_eq!(ms(text), None, "{text}");
+        }
+    }
+
+    /// Pacemaker drops decimals, and looks at the first letters of a unit in any case.
+    #[test]
+    fn what_is_stored_is_read_as_pacemaker_reads_it() {
+        for (text, expected) in [
+            ("13MIN", 780_000),
+            ("5 minutes", 300_000),
+            ("10secs", 10_000),
+            ("3.14 ms", 3),
+            ("3.1.4", 3_000),
+            ("2 hours", 7_200_000),
+        ] {
+            assert_eq!((super::configured_interval_ms(text), ms(text)), (Some(expected), None), "{text}");
+        }
+        for text in ["", ".5s", "10 parsecs", "1d", "-5s"] {
+            assert_eq!(super::configured_interval_ms(text), None, "{text}");
         }
     }
 

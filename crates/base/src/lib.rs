@@ -10,7 +10,7 @@ mod score;
 mod secret;
 
 pub use exit::{CibError, ExitCode};
-pub use interval::parse_interval_ms;
+pub use interval::{configured_interval_ms, parse_interval_ms, time_unit_ms};
 pub use nearest::nearest;
 pub use ocf::OcfExit;
 pub use score::{INFINITY, Score};

@@ -102,7 +102,7 @@ impl Alert {
         if options.get("enabled").is_some_and(|enabled| !crate::core::is_true(enabled)) {
             return None;
         }
-        let timeout = options.get("timeout").and_then(base::parse_interval_ms).filter(|ms| *ms > 0);
+        let timeout = options.get("timeout").and_then(base::configured_interval_ms).filter(|ms| *ms > 0);
         self.timeout_ms = timeout.unwrap_or(self.timeout_ms);
         if let Some(format) = options.get("timestamp-format") {
             self.timestamp_format = format.to_string();

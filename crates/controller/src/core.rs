@@ -3,6 +3,8 @@
 use std::collections::{BTreeSet, VecDeque};
 
 use cib::{Operation, options};
+use scheduler::ClusterOptions;
+use scheduler::iso8601::{Moment, Zone};
 use xml::{Document, Element};
 
 use crate::apart::Eviction;
@@ -56,13 +58,29 @@ pub struct Config {
 pub struct Env<'a> {
     /// Monotonic time in ms.
     pub now_ms: u64,
-    /// Seconds since 1970, for display and attributes only.
+    /// Seconds since 1970, for display, attributes and rules only.
     pub wall_s: i64,
+    pub zone: Zone,
     pub age: Age,
     pub cib: &'a Document,
     /// How this copy of the CIB came about. What a node says of it decides whose copy goes on when nodes meet, so it must be
     /// true from the first word on.
     pub standing: cib::Standing,
+}
+
+impl Env<'_> {
+    /// As the scheduler would read them now.
+    pub fn options(&self) -> ClusterOptions {
+        ClusterOptions::of(self.cib, Moment { epoch_s: self.wall_s, zone: self.zone })
+    }
+}
+
+#[cfg(test)]
+impl<'a> Env<'a> {
+    pub(crate) fn at_rest(cib: &'a Document, wall_s: i64) -> Self {
+        let (age, standing) = (Age { seconds: 0, nanoseconds: 0 }, cib::Standing::default());
+        Env { now_ms: 0, wall_s, zone: Zone::default(), age, cib, standing }
+    }
 }
 
 /// A wish to the driver, in the order in which to fulfil them.
@@ -492,7 +510,7 @@ impl Controller {
             return;
         }
         self.scheduling = None;
-        let regular = cluster_option(env.cib, "cluster-recheck-interval").and_then(base::parse_interval_ms);
+        let regular = env.options().interval_ms("cluster-recheck-interval");
         let regular = regular.unwrap_or(DEFAULT_RECHECK_MS);
         let wait = [recheck_ms, Some(regular).filter(|ms| *ms > 0)].into_iter().flatten().min();
         self.recheck_ms = wait.map(|ms| env.now_ms.saturating_add(ms.max(1)));
@@ -681,13 +699,6 @@ impl Controller {
     pub(crate) fn log(&mut self, text: &str) {
         self.outputs.push_back(Output::Log(text.to_string()));
     }
-}
-
-/// Value of a cluster option, from the first set that has it.
-pub fn cluster_option<'a>(cib: &'a Document, name: &str) -> Option<&'a str> {
-    let config = cib.root_element().path(&["configuration", "crm_config"])?;
-    let mut pairs = config.descendants().filter(|element| element.name() == "nvpair");
-    pairs.find(|pair| pair.attr("name") == Some(name))?.attr("value")
 }
 
 /// Whether the CIB says that a node was told to leave.

@@ -5,9 +5,10 @@
 use std::collections::BTreeMap;
 
 use cib::{Operation, options};
+use scheduler::ClusterOptions;
 use xml::{Document, Element};
 
-use crate::core::{Controller, Env, Output, Role, cluster_option, is_true};
+use crate::core::{Controller, Env, Output, Role};
 use crate::peers::Join;
 use crate::transition::Graph;
 
@@ -128,10 +129,8 @@ impl Controller {
 }
 
 /// Whether the cluster makes sure that a lost node is off.
-pub(crate) fn has_fencing(cib: &Document) -> bool {
-    let mut values =
-        ["fencing-enabled", "stonith-enabled"].into_iter().filter_map(|name| cluster_option(cib, name));
-    values.next().is_none_or(is_true)
+pub(crate) fn has_fencing(options: &ClusterOptions) -> bool {
+    options.is_on("fencing-enabled")
 }
 
 fn meta<'a>(order: Element<'a>, name: &str) -> Option<&'a str> {

@@ -6,6 +6,7 @@
 
 use std::collections::{BTreeSet, HashMap, HashSet};
 
+use scheduler::ClusterOptions;
 use xml::{Document, Element};
 
 use crate::apart::{instance_of, runs_once};
@@ -116,18 +117,19 @@ impl Holders {
 /// Why a resource must not be started on a node. `is_there`: whether a node takes part in the cluster, if it is one that has
 /// an engine of its own.
 fn against_start(
-    cib: &Document,
+    env: &Env<'_>,
     holders: &Holders,
     action: &Action,
     is_there: impl Fn(&str) -> Option<bool>,
 ) -> Option<String> {
-    let (resource, node) = (action.resource()?, &action.node);
+    let (cib, resource, node) = (env.cib, action.resource()?, &action.node);
     let is_start = matches!(action.operation.as_str(), "start" | "migrate_from");
     if action.kind != Kind::Resource || !is_start || !runs_once(cib, resource, false) {
         return None;
     }
     let others = holders.others(resource, node).filter_map(|other| Some((other, is_there(other)?)));
-    let (other, is_there) = others.into_iter().find(|(_, is_there)| *is_there || has_fencing(cib))?;
+    let (other, is_there) =
+        others.into_iter().find(|(_, is_there)| *is_there || has_fencing(&env.options()))?;
     // Devices start before anybody is fenced with them, and may run twice.
     if is_device(cib, resource) {
         return None;
@@ -172,13 +174,9 @@ fn is_to_blame(cib: &Document, node: &str) -> bool {
 }
 
 /// Whether a part without quorum fences its own nodes (`no-quorum-policy`).
-fn gives_up_without_quorum(cib: &Document) -> bool {
-    let options = cib.root_element().path(&["configuration", "crm_config"]);
-    let mut pairs = options.into_iter().flat_map(|all| all.descendants());
-    pairs.any(|pair| {
-        pair.attr("name") == Some("no-quorum-policy")
-            && matches!(pair.attr("value"), Some("suicide" | "fence"))
-    })
+fn gives_up_without_quorum(options: &ClusterOptions) -> bool {
+    let policy = options.get("no-quorum-policy").unwrap_or_default();
+    ["suicide", "fence"].iter().any(|word| policy.eq_ignore_ascii_case(word))
 }
 
 impl Controller {
@@ -195,7 +193,7 @@ impl Controller {
             return self.against_fencing(env, graph, action);
         }
         let is_there = |node: &str| self.peers.by_name(node).map(|peer| peer.is_running);
-        against_start(env.cib, &graph.holders, action, is_there)
+        against_start(env, &graph.holders, action, is_there)
     }
 
     fn against_fencing(&self, env: &Env<'_>, graph: &Graph, action: &Action) -> Option<String> {
@@ -204,7 +202,7 @@ impl Controller {
         let is_off = !graph.element(action.id).is_some_and(|order| {
             order.child("attributes").and_then(|meta| meta.attr("CRM_meta_stonith_action")) == Some("on")
         });
-        let is_given_up = !self.quorate && gives_up_without_quorum(env.cib);
+        let is_given_up = !self.quorate && gives_up_without_quorum(&env.options());
         (is_well && is_off && !is_given_up && !is_to_blame(env.cib, &action.node)).then(|| {
             let node = &action.node;
             format!(
@@ -234,6 +232,8 @@ mod tests {
 
     use super::*;
 
+    const NOW_S: i64 = 1_785_000_000;
+
     /// Plays a transition as if everything in it succeeded; gives what the guards object to.
     fn objections(cib: &Document, graph: &Document) -> Vec<String> {
         let states: Vec<Element<'_>> = cib.root_element().child("status").unwrap().children().collect();
@@ -255,6 +255,7 @@ mod tests {
                 .any(|e| e.attr("uname") == Some(node) && e.attr("type").is_none_or(|kind| kind != "remote"))
         };
         let is_quorate = cib.attr(cib.root(), "have-quorum").is_none_or(is_true);
+        let env = Env::at_rest(cib, NOW_S);
         let mut graph = Graph::read_some(graph, 1, |_| true);
         graph.holders = Holders::of(cib, &graph.starts());
         let mut found = Vec::new();
@@ -265,7 +266,7 @@ mod tests {
             }
             for id in fired {
                 let action = graph.action(id).unwrap();
-                found.extend(against_start(cib, &graph.holders, action, |node| {
+                found.extend(against_start(&env, &graph.holders, action, |node| {
                     has_engine(node).then(|| is_there(node))
                 }));
                 let how = graph.element(id).unwrap().child("attributes");
@@ -273,7 +274,7 @@ mod tests {
                 let (operation, node) = (action.operation.clone(), action.node.clone());
                 let (resource, rc) = (action.resource().unwrap_or_default().to_string(), action.target_rc);
                 if operation == "stonith" && !is_on {
-                    if (is_quorate || !gives_up_without_quorum(cib))
+                    if (is_quorate || !gives_up_without_quorum(&env.options()))
                         && is_well(&node)
                         && !is_to_blame(cib, &node)
                     {
@@ -336,7 +337,7 @@ mod tests {
             if cib.root_element().child("status").is_none() {
                 continue;
             }
-            let options = scheduler::Options { now_s: 1_785_000_000, ..scheduler::Options::default() };
+            let options = scheduler::Options { now_s: NOW_S, ..scheduler::Options::default() };
             let Ok(decision) = scheduler::schedule(&cib, &options) else { continue };
             let name = path.file_stem().unwrap().to_string_lossy().to_string();
             refused

@@ -3,11 +3,12 @@
 use std::collections::BTreeSet;
 
 use cib::{Operation, options};
+use scheduler::FIRST_SET;
 use xml::{Document, Element};
 
 use crate::apart::STOOD_STILL;
 use crate::claims::can_read;
-use crate::core::{Controller, Env, JOIN_TIMEOUT_MS, Output, Role, cluster_option, is_true};
+use crate::core::{Controller, Env, JOIN_TIMEOUT_MS, Output, Role, is_true};
 use crate::message::{Route, body};
 use crate::peers::{Join, Peer};
 use crate::pending;
@@ -94,11 +95,10 @@ impl Controller {
         let root = env.cib.root_element();
         let is_own = root.attr("dc-uuid").and_then(|id| id.parse().ok()) == Some(self.config.id);
         let version = &self.config.version;
-        let has_our_version = version.is_empty() || cluster_option(env.cib, "dc-version") == Some(version);
+        let has_our_version = version.is_empty() || fact(env.cib, "dc-version") == Some(version);
         let is_right =
             is_own && has_our_version && root.attr("have-quorum").is_some_and(is_true) == self.quorate;
-        let lacks_watchdog =
-            self.has_watchdog && !cluster_option(env.cib, "have-watchdog").is_some_and(is_true);
+        let lacks_watchdog = self.has_watchdog && !fact(env.cib, "have-watchdog").is_some_and(is_true);
         (!is_right || lacks_watchdog) && !self.is_alone
     }
 
@@ -126,7 +126,6 @@ impl Controller {
     fn write_cluster_facts(&mut self, env: &Env<'_>) {
         let mut section = Document::new("crm_config");
         let root = section.root();
-        let set = section.append_with(root, "cluster_property_set", &[("id", "cib-bootstrap-options")]);
         let facts = [
             ("have-watchdog", self.has_watchdog.to_string()),
             ("dc-version", self.config.version.clone()),
@@ -134,12 +133,21 @@ impl Controller {
             ("cluster-name", self.config.cluster_name.clone()),
         ];
         for (name, value) in facts.iter().filter(|(_, value)| !value.is_empty()) {
-            if cluster_option(env.cib, name) != Some(value) {
-                let id = format!("cib-bootstrap-options-{name}");
-                section.append_with(set, "nvpair", &[("id", &id), ("name", name), ("value", value)]);
+            let old = fact_pair(env.cib, name);
+            if old.and_then(|pair| pair.attr("value")) == Some(value) {
+                continue;
             }
+            // A second pair of this name would not count, so the one that is there is changed.
+            let set_id = old.and_then(|pair| pair.parent()?.attr("id")).unwrap_or(FIRST_SET);
+            let id = old
+                .and_then(|pair| pair.attr("id"))
+                .map_or_else(|| format!("{FIRST_SET}-{name}"), str::to_string);
+            let known = section.find_id(root, set_id);
+            let set =
+                known.unwrap_or_else(|| section.append_with(root, "cluster_property_set", &[("id", set_id)]));
+            section.append_with(set, "nvpair", &[("id", &id), ("name", name), ("value", value)]);
         }
-        if section.first_child(set).is_some() {
+        if section.first_child(root).is_some() {
             self.change_cib(Operation::Modify, Some("crm_config"), options::CAN_CREATE, Some(section));
         }
     }
@@ -149,8 +157,7 @@ impl Controller {
         let Some(peer) = self.peers.0.get_mut(&id) else { return };
         peer.join = Join::Offered;
         let name = peer.name.clone();
-        let configured =
-            cluster_option(env.cib, "join-integration-timeout").and_then(base::parse_interval_ms);
+        let configured = env.options().interval_ms("join-integration-timeout");
         self.join_deadline_ms = Some(env.now_ms.saturating_add(configured.unwrap_or(JOIN_TIMEOUT_MS)));
         let standing = env.standing.to_text();
         let more = [
@@ -402,7 +409,7 @@ impl Controller {
         };
         peer.join = Join::Confirmed;
         let name = peer.name.clone();
-        let xpath = crate::locks::outdated_history(env.cib, &name);
+        let xpath = crate::locks::outdated_history(env, &name);
         self.change_cib(Operation::Delete, Some(&xpath), options::XPATH | options::MULTIPLE, None);
         if let Some(state) = body(message).filter(|state| state.name() == "node_state") {
             let state = state.document().extract(state.id());
@@ -450,6 +457,18 @@ fn feature_set_of(cib: &Document) -> &str {
     newer(base::CRM_FEATURE_SET, cib.attr(cib.root(), "crm_feature_set").unwrap_or(""))
 }
 
+/// Where one of the options stands that the DC writes: in the set that outranks the others, or else in any.
+fn fact_pair<'a>(cib: &'a Document, name: &str) -> Option<Element<'a>> {
+    let sets = cib.root_element().path(&["configuration", "crm_config"])?.children();
+    let pairs =
+        sets.flat_map(|set| set.children_named("nvpair")).filter(|pair| pair.attr("name") == Some(name));
+    pairs.min_by_key(|pair| pair.parent().and_then(|set| set.attr("id")) != Some(FIRST_SET))
+}
+
+fn fact<'a>(cib: &'a Document, name: &str) -> Option<&'a str> {
+    fact_pair(cib, name)?.attr("value")
+}
+
 fn newer<'a>(one: &'a str, other: &'a str) -> &'a str {
     let parts = |text: &str| -> Vec<u32> { text.split('.').map(|part| part.parse().unwrap_or(0)).collect() };
     if parts(other) > parts(one) { other } else { one }
@@ -459,7 +478,36 @@ fn newer<'a>(one: &'a str, other: &'a str) -> &'a str {
 mod tests {
     use super::*;
     use crate::core::Config;
-    use crate::election::Age;
+
+    /// In a configuration that was written by hand, or by another tool, the pairs have other ids than ours.
+    #[test]
+    fn what_the_dc_says_of_the_cluster_takes_the_place_of_what_was_there() {
+        let pair = |set: &str, name: &str| format!("<nvpair id='{set}-{name}' name='{name}' value='false'/>");
+        let mut cib = Document::parse(&format!(
+            "<cib dc-uuid='1'><configuration><crm_config><cluster_property_set id='own'>{}{}</cluster_property_set>\
+             <cluster_property_set id='cib-bootstrap-options'>{}</cluster_property_set></crm_config></configuration></cib>",
+            pair("a", "dc-version"),
+            pair("a", "have-watchdog"),
+            pair("b", "have-watchdog"),
+        ))
+        .unwrap();
+        let (name, cluster_name, version, uuid) = ("n1".into(), "one".into(), "test".into(), "uuid".into());
+        let mut controller =
+            Controller::new(Config { id: 1, name, cluster_name, nodes: Vec::new(), version, uuid });
+        controller.set_watchdog(true);
+        assert!(controller.is_claimed_by_another(&Env::at_rest(&cib, 1)));
+        controller.write_cluster_facts(&Env::at_rest(&cib, 1));
+        let Some(Output::Cib { data: Some(written), .. }) = controller.poll_output() else {
+            panic!("nothing")
+        };
+        let place = cib::section_path(&cib, Some("crm_config")).unwrap();
+        cib::merge(&mut cib, place, written.root_element());
+        let env = Env::at_rest(&cib, 1);
+        assert!(!controller.is_claimed_by_another(&env), "{}", cib.to_text());
+        let options = env.options();
+        let values = ["dc-version", "have-watchdog", "cluster-name"].map(|name| options.get(name));
+        assert_eq!(values, ["test", "true", "one"].map(Some));
+    }
 
     /// A node that has just started sees another one, and loses it before it has heard what runs there: it must not write
     /// that this one is down, which would mean that nothing does.
@@ -476,13 +524,7 @@ mod tests {
             uuid,
         });
         let cib = cib::empty_cib();
-        let env = Env {
-            now_ms: 1,
-            wall_s: 1,
-            age: Age { seconds: 0, nanoseconds: 1 },
-            cib: &cib,
-            standing: cib::Standing::default(),
-        };
+        let env = Env::at_rest(&cib, 1);
         controller.handle_membership(&env, &[1, 2], true);
         controller.handle_processes(&env, &[1, 2], &[]);
         controller.handle_timeout(&Env { now_ms: 30_000, ..env });

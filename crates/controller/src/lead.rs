@@ -3,7 +3,7 @@
 use xml::Element;
 
 use crate::apart::STOOD_STILL;
-use crate::core::{Controller, Env, OFFER_WAIT_MS, Output, Role, cluster_option};
+use crate::core::{Controller, Env, OFFER_WAIT_MS, Output, Role};
 use crate::election::{Age, Election, Verdict, Vote};
 use crate::message::Route;
 use crate::peers::Join;
@@ -17,7 +17,7 @@ impl Controller {
     pub(crate) fn start_seeking(&mut self, env: &Env<'_>) {
         self.role = Role::Seeking;
         self.dc = None;
-        let configured = cluster_option(env.cib, "dc-deadtime").and_then(base::parse_interval_ms);
+        let configured = env.options().interval_ms("dc-deadtime");
         let wait =
             if self.everybody_is_here() { OFFER_WAIT_MS } else { configured.unwrap_or(DC_DEADTIME_MS) };
         self.seek_deadline_ms = Some(env.now_ms + wait);

@@ -33,7 +33,7 @@ mod waits;
 mod withdrawal;
 
 pub use claims::can_read;
-pub use core::{Config, Controller, Env, Output, Role, cluster_option};
+pub use core::{Config, Controller, Env, Output, Role};
 pub use election::Age;
 pub use event::{OperationResult, TransitionKey};
 pub use fencing::Fencing;

@@ -9,7 +9,7 @@ use base::OcfExit;
 use cib::{Operation, options};
 use xml::{Document, Element};
 
-use crate::core::{Controller, cluster_option, is_true};
+use crate::core::{Controller, Env};
 use crate::history::{OpStatus, Record};
 
 /// Name of the cluster option, and of the attribute in orders and histories.
@@ -47,9 +47,9 @@ impl Locks {
 }
 
 /// XPath of what is deleted of a node's history when it joins: everything but its locks.
-pub(crate) fn outdated_history(cib: &Document, node: &str) -> String {
+pub(crate) fn outdated_history(env: &Env<'_>, node: &str) -> String {
     let history = format!("//node_state[@uname='{node}']/lrm");
-    if !cluster_option(cib, LOCK).is_some_and(is_true) {
+    if !env.options().is_on(LOCK) {
         return history;
     }
     format!("{history}//lrm_resource[not({IS_LOCKED})]|{history}//lrm_resource[{IS_LOCKED}]/lrm_rsc_op")

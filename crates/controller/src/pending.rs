@@ -5,7 +5,7 @@
 
 use xml::Element;
 
-use crate::core::{Env, cluster_option};
+use crate::core::Env;
 use crate::peers::Peer;
 
 /// Since when a `<node_state>` has its node in the ring, if it says so.
@@ -18,7 +18,7 @@ pub(crate) fn is_in_ring(state: Element<'_>) -> bool {
 }
 
 fn is_timed(env: &Env<'_>, peer: &Peer) -> bool {
-    let timeout_ms = || cluster_option(env.cib, "node-pending-timeout").and_then(base::parse_interval_ms);
+    let timeout_ms = || env.options().interval_ms("node-pending-timeout");
     peer.is_member && !peer.is_running && timeout_ms().is_some_and(|ms| ms > 0)
 }
 

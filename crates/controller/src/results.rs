@@ -1,6 +1,6 @@
 //! Results of operations: which action of a transition they end, and failures that count.
 
-use crate::core::{Controller, Env, Output, Role, cluster_option, is_true};
+use crate::core::{Controller, Env, Output, Role};
 use crate::event::OperationResult;
 
 /// `op-status` of an operation that has begun.
@@ -58,7 +58,7 @@ impl Controller {
         {
             return;
         }
-        let fatal = cluster_option(env.cib, "start-failure-is-fatal").is_none_or(is_true);
+        let fatal = env.options().is_on("start-failure-is-fatal");
         let infinite = (result.operation == "start" && fatal) || result.operation == "stop";
         let value = if infinite { "INFINITY" } else { "value++" };
         let suffix = format!("{}#{}_{}", result.resource, result.operation, result.interval_ms);

@@ -14,7 +14,7 @@ use serde::{Deserialize, Serialize};
 use xml::{Document, Element};
 
 use crate::apart::activity;
-use crate::core::{Controller, Env, Output, cluster_option};
+use crate::core::{Controller, Env, Output};
 
 /// Length of a turn, in ms: more than a device needs, with a second try after a refusal.
 const TURN_MS: u64 = 5_000;
@@ -199,23 +199,30 @@ fn running(cib: &Document, node: u32) -> BTreeSet<&str> {
 
 /// Whether the administrator has seen to it that one of two nodes waits: then that holds.
 fn has_configured_delay(env: &Env<'_>) -> bool {
-    if cluster_option(env.cib, "priority-fencing-delay").is_some() && has_priority_delay(env) {
+    if env.options().interval_ms("priority-fencing-delay").is_some_and(|ms| ms > 0) && has_priority_delay(env)
+    {
         return true;
     }
     let resources = env.cib.root_element().path(&["configuration", "resources"]);
     let all = resources.into_iter().flat_map(|resources| resources.descendants());
     let is_delay = |pair: &Element<'_>| {
         matches!(pair.attr("name"), Some("pcmk_delay_base" | "pcmk_delay_max"))
-            && pair.attr("value").is_some_and(|value| !matches!(value.trim(), "" | "0" | "0s"))
+            && pair.attr("value").is_some_and(delays_anybody)
     };
     all.filter(|element| element.attr("class") == Some("stonith"))
         .any(|device| device.descendants().any(|e| is_delay(&e)))
 }
 
+/// Of a time, or of one for each node (`n1:5s;n2:0`). What is no time delays nobody.
+fn delays_anybody(value: &str) -> bool {
+    let times = value.split([';', ' ', '\t']).filter_map(|part| part.rsplit(':').next());
+    times.filter_map(base::configured_interval_ms).any(|ms| ms > 0)
+}
+
 /// Whether the scheduler delays the fencing of one of the nodes: of nodes with the same priority it delays neither, and both
 /// would go off.
 fn has_priority_delay(env: &Env<'_>) -> bool {
-    let options = scheduler::Options { now_s: env.wall_s, ..scheduler::Options::default() };
+    let options = scheduler::Options { now_s: env.wall_s, zone: env.zone, ..scheduler::Options::default() };
     let cluster = scheduler::Cluster::unpack(env.cib, &options);
     let mut priorities = cluster.nodes.iter().filter(|node| !node.is_remote).map(|node| node.priority);
     let first = priorities.next();
@@ -225,7 +232,6 @@ fn has_priority_delay(env: &Env<'_>) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::election::Age;
 
     /// A CIB in which each node has this many resources, and the second one has stopped `stopped` of them at second 100.
     fn cib(first: usize, second: usize, stopped: usize) -> Document {
@@ -293,14 +299,22 @@ mod tests {
         })
     }
 
+    /// Whoever relied on such a delay would fence at once, and both nodes of the pair would go off.
+    #[test]
+    fn a_delay_of_no_time_is_none() {
+        let is_delayed = |value: &str| {
+            let text = format!(
+                "<cib><configuration><resources><primitive class='stonith'><nvpair name='pcmk_delay_base' \
+                 value='{value}'/></primitive></resources></configuration></cib>"
+            );
+            has_configured_delay(&env(&Document::parse(&text).unwrap(), 0))
+        };
+        assert_eq!(["5s", "5 Seconds", "n1:0;n2:5"].map(is_delayed), [true; 3]);
+        assert_eq!(["0ms", "00", "n1:0;n2:0s", "five", "-5s"].map(is_delayed), [false; 5]);
+    }
+
     fn env(cib: &Document, now_ms: u64) -> Env<'_> {
-        Env {
-            now_ms,
-            wall_s: 1_000,
-            age: Age { seconds: 0, nanoseconds: 0 },
-            cib,
-            standing: cib::Standing::default(),
-        }
+        Env { now_ms, ..Env::at_rest(cib, 1_000) }
     }
 
     /// When a controller that wants to fence the other node at this time has it done, in ms.

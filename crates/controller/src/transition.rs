@@ -202,7 +202,7 @@ impl Graph {
     /// cannot be read are left out.
     pub fn read_some(graph: &Document, id: i32, is_wanted: impl Fn(&Action) -> bool) -> Graph {
         let root = graph.root_element();
-        let delay = root.attr("cluster-delay").and_then(base::parse_interval_ms);
+        let delay = root.attr("cluster-delay").and_then(base::configured_interval_ms);
         let mut actions = BTreeMap::new();
         let mut inputs: Vec<(i32, BTreeSet<i32>)> = Vec::new();
         for (place, synapse) in root.children_named("synapse").enumerate() {

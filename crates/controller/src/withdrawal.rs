@@ -10,10 +10,11 @@
 
 use std::collections::BTreeSet;
 
+use scheduler::ClusterOptions;
 use xml::{Document, Element};
 
 use crate::apart::{runs_once, set_options, show_only};
-use crate::core::{Controller, Env, Output, cluster_option};
+use crate::core::{Controller, Env, Output};
 use crate::event::digest;
 use crate::fencing::has_fencing;
 use crate::peers::Peer;
@@ -48,7 +49,7 @@ impl Controller {
     /// This node has lost its quorum.
     pub(crate) fn withdraw(&mut self, env: &Env<'_>) {
         self.withdrawal.others_until_ms = None;
-        if !stops_without_quorum(env.cib) {
+        if !stops_without_quorum(&env.options()) {
             return;
         }
         self.log("Quorum is lost: stopping at once what may not run without it");
@@ -153,12 +154,13 @@ impl Controller {
     /// Whether the side with quorum starts what a lost node runs without making sure that it is dead, and relies on it to
     /// stop that.
     fn is_taken_over_unseen(&self, env: &Env<'_>) -> bool {
-        !has_fencing(env.cib) && self.config.nodes.len() > 2 && stops_without_quorum(env.cib)
+        let options = env.options();
+        !has_fencing(&options) && self.config.nodes.len() > 2 && stops_without_quorum(&options)
     }
 }
 
 /// Whether `no-quorum-policy` asks for anything to be stopped.
-fn stops_without_quorum(cib: &Document) -> bool {
-    let policy = cluster_option(cib, "no-quorum-policy").unwrap_or("stop");
+fn stops_without_quorum(options: &ClusterOptions) -> bool {
+    let policy = options.get("no-quorum-policy").unwrap_or_default();
     !["ignore", "freeze"].iter().any(|keeps| policy.eq_ignore_ascii_case(keeps))
 }

@@ -74,7 +74,7 @@ pub fn with_semicolons(map: &str) -> Option<String> {
 
 /// An interval in whole seconds, as time-outs and delays are counted here; parts of one count as one.
 pub fn seconds(text: &str) -> Option<i64> {
-    let ms = base::parse_interval_ms(text)?;
+    let ms = base::configured_interval_ms(text)?;
     i64::try_from(ms.div_ceil(1000)).ok().map(|s| s.min(i64::from(i32::MAX)))
 }
 

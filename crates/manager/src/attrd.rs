@@ -133,7 +133,7 @@ impl Manager {
             value: entry.attr("attr_value").map(str::to_string),
             node,
             node_id: node_id.unwrap_or_default(),
-            dampening_ms: text("attr_dampening").and_then(base::parse_interval_ms),
+            dampening_ms: text("attr_dampening").and_then(base::configured_interval_ms),
             is_private: text("attr_is_private") == Some("1"),
         })
     }
@@ -157,7 +157,8 @@ impl Manager {
     }
 
     fn cleared_failures(&self, message: Element<'_>) -> Vec<Update> {
-        let interval = message.attr("attr_clear_interval").and_then(base::parse_interval_ms).unwrap_or(0);
+        let interval =
+            message.attr("attr_clear_interval").and_then(base::configured_interval_ms).unwrap_or(0);
         let operation = message.attr("attr_clear_operation").map(|name| (name, interval));
         let names = self.attributes.failure_names(message.attr("attr_resource"), operation);
         let only = message.attr("attr_host");

@@ -133,6 +133,7 @@ macro_rules! env {
         Env {
             now_ms: $manager.now.ms,
             wall_s: $manager.now.wall_s,
+            zone: $manager.config.zone,
             age: $manager.now.age,
             cib: &$manager.cib,
             standing: $manager.cib.standing(),

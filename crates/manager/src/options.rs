@@ -1,6 +1,7 @@
 //! What the configuration says to this node's manager itself: how many agents may run at once, and whom to alert.
 
 use controller::alerts::Alert;
+use scheduler::ClusterOptions;
 use scheduler::iso8601::Moment;
 use scheduler::rules::RuleInput;
 
@@ -18,14 +19,22 @@ impl Manager {
         }
         self.options_read = Some(epochs);
         self.executor.set_places(self.agents_at_once(), self.now.ms, self.now.wall_s);
-        let now = Moment { epoch_s: self.now.wall_s, zone: self.config.zone };
-        self.alerts.configured = Alert::all(&self.cib, &RuleInput::at(now));
+        self.alerts.configured = Alert::all(&self.cib, &RuleInput::at(self.moment()));
+    }
+
+    /// The time by which rules are judged.
+    pub(crate) fn moment(&self) -> Moment {
+        Moment { epoch_s: self.now.wall_s, zone: self.config.zone }
+    }
+
+    pub(crate) fn options(&self) -> ClusterOptions {
+        ClusterOptions::of(&self.cib, self.moment())
     }
 
     /// As in the reference: this node's own setting, else that of the cluster, else twice the number of processors.
     fn agents_at_once(&self) -> usize {
-        let own = self.config.action_limit.as_deref();
-        let limit = own.or_else(|| controller::cluster_option(&self.cib, "node-action-limit"));
+        let options = self.options();
+        let limit = self.config.action_limit.as_deref().or_else(|| options.get("node-action-limit"));
         let limit = limit.and_then(|text| text.trim().parse().ok()).filter(|limit| *limit > 0);
         limit.unwrap_or_else(|| self.config.processors.saturating_mul(AGENTS_PER_PROCESSOR))
     }

@@ -23,5 +23,5 @@ pub(crate) fn look() -> Input {
     };
     // Under systemd the environment has the setting that SBD was started with, even if the file has changed since.
     let timeout = std::env::var(TIMEOUT).ok().or_else(|| SETTINGS_FILES.iter().find_map(in_file));
-    Input::Watchdog { runs: runs(), timeout_ms: timeout.as_deref().and_then(base::parse_interval_ms) }
+    Input::Watchdog { runs: runs(), timeout_ms: timeout.as_deref().and_then(base::configured_interval_ms) }
 }

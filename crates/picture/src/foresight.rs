@@ -140,7 +140,7 @@ fn without(cib: &Document, node: &str) -> Option<Document> {
 /// Actions that last needed most of the time that they may take.
 fn times(picture: &Picture, cib: Element<'_>) -> Vec<Warning> {
     let default = picture.operation_defaults.iter().find(|(name, _)| name == "timeout");
-    let default_ms = default.and_then(|(_, value)| base::parse_interval_ms(value)).unwrap_or(TIMEOUT_MS);
+    let default_ms = default.and_then(|(_, value)| base::configured_interval_ms(value)).unwrap_or(TIMEOUT_MS);
     let histories = cib.child("status").into_iter().flat_map(|status| status.descendants());
     let mut found: BTreeMap<(&str, &str), (u64, u64, String)> = BTreeMap::new();
     for history in histories.filter(|element| element.name() == "lrm_resource") {
@@ -152,7 +152,7 @@ fn times(picture: &Picture, cib: Element<'_>) -> Vec<Warning> {
             // A probe is a monitor without an interval, and has its time from one that has.
             let own = resource.operations.iter().filter(|own| own.name == name);
             let of = |own: &Operation| {
-                (base::parse_interval_ms(&own.timeout).unwrap_or(default_ms), own.interval.clone())
+                (base::configured_interval_ms(&own.timeout).unwrap_or(default_ms), own.interval.clone())
             };
             let (limit_ms, interval) = own.map(of).max().unwrap_or((default_ms, String::new()));
             let is_over = number("op-status") == 0 && took_ms >= SHORT_MS;
@@ -166,7 +166,7 @@ fn times(picture: &Picture, cib: Element<'_>) -> Vec<Warning> {
         let (took, limit) = (::story::seconds(took_ms), ::story::seconds(limit_ms));
         let text =
             format!("{name} of {id} took {took} and may take {limit}: a slower one will count as failed");
-        let repeated = base::parse_interval_ms(&interval).is_some_and(|interval_ms| interval_ms > 0);
+        let repeated = base::configured_interval_ms(&interval).is_some_and(|interval_ms| interval_ms > 0);
         let interval = if repeated { format!("interval={interval} ") } else { String::new() };
         let fix = format!(
             "pcs resource update {id} op {name} {interval}timeout={}s",

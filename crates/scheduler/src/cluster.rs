@@ -11,7 +11,7 @@ use crate::fast_hash::FastMap;
 use crate::iso8601::{Moment, Time, Zone};
 use crate::model::*;
 use crate::rules::{Health, RuleInput};
-use crate::text::{Str, Table, is_true};
+use crate::text::{Str, is_true};
 use crate::trail::Step;
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
@@ -60,7 +60,7 @@ pub enum Placement {
 /// Cluster options, parsed.
 #[derive(Debug, Clone, Default)]
 pub struct Config {
-    pub options: Table,
+    pub options: crate::ClusterOptions,
     pub quorate: bool,
     pub symmetric: bool,
     pub maintenance: bool,

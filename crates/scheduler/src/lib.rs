@@ -20,6 +20,7 @@
 mod actions;
 mod assign;
 mod cluster;
+mod cluster_options;
 mod constraints;
 mod decide;
 mod deep;
@@ -40,6 +41,7 @@ mod unpack;
 pub use cluster::{
     Cluster, Config, FailedOp, Level, Line, Message, NoQuorum, Options, Placement, add_scores,
 };
+pub use cluster_options::{ClusterOptions, FIRST_SET};
 pub use decide::{Decision, Error, check_input, schedule, schedule_shared};
 pub use deep::with_deep_stack;
 pub use devices::{FenceDevice, fence_devices};

@@ -215,22 +215,8 @@ pub fn parse_uint(text: Option<&str>) -> u32 {
 /// "20s", "500ms", "2min" and so on, in milliseconds; `None` if it is no duration.
 pub fn parse_ms(text: &str) -> Option<i64> {
     let (value, rest) = leading_int(text)?;
-    let units = rest.trim_start_matches(|c: char| c.is_ascii_digit() || c == '.').trim_start();
-    let starts = |word: &str| units.get(..word.len()).is_some_and(|u| u.eq_ignore_ascii_case(word));
-    let (multiplier, divisor) = if units.is_empty() || starts("s") {
-        (1000, 1)
-    } else if starts("ms") {
-        (1, 1)
-    } else if starts("us") {
-        (1, 1000)
-    } else if starts("m") {
-        (60_000, 1)
-    } else if starts("h") {
-        (3_600_000, 1)
-    } else {
-        return None;
-    };
-    Some(value.saturating_mul(multiplier) / divisor)
+    let (multiplier, divisor) = base::time_unit_ms(rest)?;
+    Some(value.saturating_mul(multiplier.into()) / i64::from(divisor))
 }
 
 /// A duration as in [`parse_ms`] or in ISO 8601, in milliseconds; negative if bad.

@@ -64,7 +64,7 @@ fn idle_options(cib: Element<'_>) -> Vec<String> {
     let pairs = cib.path(&["configuration", "crm_config"]).into_iter().flat_map(Element::descendants);
     let changed = |pair: Element<'_>| {
         let (name, default) = IDLE_OPTIONS.iter().find(|(name, _)| pair.attr("name") == Some(name))?;
-        let meaning = |text| base::parse_interval_ms(text).ok_or(text);
+        let meaning = |text| base::configured_interval_ms(text).ok_or(text);
         (meaning(pair.attr("value")?) != meaning(default)).then(|| name.to_string())
     };
     pairs.filter_map(changed).collect()

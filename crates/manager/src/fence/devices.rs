@@ -34,7 +34,7 @@ impl Manager {
             return;
         }
         self.fences.configured = Some(text);
-        if Wait::of(&relevant).is_some() {
+        if Wait::of(&relevant, self.moment()).is_some() {
             self.fences.awaits_watchdog = Some(relevant);
             self.outputs.push_back(Output::LookForWatchdog);
         } else {
@@ -50,7 +50,11 @@ impl Manager {
     }
 
     fn read_fencing(&self, cib: &Document, settings: Settings) -> Configuration {
-        let options = scheduler::Options { now_s: self.now.wall_s, ..scheduler::Options::default() };
+        let options = scheduler::Options {
+            now_s: self.now.wall_s,
+            zone: self.config.zone,
+            ..scheduler::Options::default()
+        };
         let found = scheduler::fence_devices(cib, &self.identity.name, &options);
         let mut devices: Vec<Registration> = found
             .into_iter()

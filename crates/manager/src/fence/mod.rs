@@ -14,6 +14,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use controller::Env;
 use controller::alerts::Event;
 use fencer::{Conclusion, Ended, Trust, is_fencing};
+use scheduler::ClusterOptions;
 use xml::Document;
 
 use crate::clients::{Request, Service};
@@ -207,13 +208,15 @@ impl Manager {
 
     /// What runs here may run elsewhere, too: the configuration says whether that is worth a host.
     pub(crate) fn end_host_if_asked(&mut self) {
-        if fencing_option(&self.cib, ["fencing-reaction", "fence-reaction"]).as_deref() == Some("panic") {
+        if fencing_option(&self.options(), ["fencing-reaction", "fence-reaction"])
+            .is_some_and(|how| how.eq_ignore_ascii_case("panic"))
+        {
             self.outputs.push_back(Output::EndHost);
         }
     }
 }
 
 /// A cluster option about fencing. The first name is today's; configurations may have the old one.
-fn fencing_option(cib: &Document, names: [&str; 2]) -> Option<String> {
-    names.into_iter().find_map(|name| controller::cluster_option(cib, name)).map(str::to_string)
+fn fencing_option<'a>(options: &'a ClusterOptions, names: [&str; 2]) -> Option<&'a str> {
+    names.into_iter().find_map(|name| options.get(name))
 }

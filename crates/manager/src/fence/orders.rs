@@ -69,8 +69,7 @@ impl Manager {
         delay_s: i64,
         digests: [Option<String>; 2],
     ) {
-        let timeout = fencing_option(&self.cib, ["fencing-timeout", "stonith-timeout"])
-            .and_then(|text| base::parse_interval_ms(&text));
+        let timeout = self.options().interval_ms("fencing-timeout");
         let timeout_s = timeout.and_then(|ms| i64::try_from(ms.div_ceil(1000)).ok()).filter(|s| *s > 0);
         let timeout_s = timeout_s.unwrap_or(TIMEOUT_S);
         let text = format!("Requesting fencing ({how}) targeting node {node} | timeout={timeout_s}s");
@@ -144,8 +143,8 @@ impl Manager {
             self.log.notice("pacemaker-controld", &text);
             return self.fences.orders.failed.push((self.now.ms + RETRY_MS, Fencing::Failed, order));
         }
-        let most = fencing_option(&self.cib, ["fencing-max-attempts", "stonith-max-attempts"])
-            .and_then(|text| most_attempts(&text));
+        let most = fencing_option(&self.options(), ["fencing-max-attempts", "stonith-max-attempts"])
+            .and_then(most_attempts);
         let attempts = self.fences.orders.attempts.entry(order.node.clone()).or_default();
         *attempts = attempts.saturating_add(1);
         let gives_up = outcome.status == Status::NoDevice || *attempts >= most.unwrap_or(MAX_ATTEMPTS);

@@ -4,6 +4,8 @@
 //! permanent attribute of the node, which the others still have when the node is lost.
 
 use fencer::{NO_WATCHDOG, Settings, WATCHDOG};
+use scheduler::ClusterOptions;
+use scheduler::iso8601::Moment;
 use xml::{Document, Element};
 
 use crate::core::{Manager, Now};
@@ -27,10 +29,11 @@ pub(super) enum Wait {
 
 impl Wait {
     /// `None` if the cluster does not rely on watchdogs.
-    pub(super) fn of(cib: &Document) -> Option<Wait> {
-        let text = fencing_option(cib, ["fencing-watchdog-timeout", "stonith-watchdog-timeout"])?;
+    pub(super) fn of(cib: &Document, now: Moment) -> Option<Wait> {
+        let options = ClusterOptions::of(cib, now);
+        let text = fencing_option(&options, ["fencing-watchdog-timeout", "stonith-watchdog-timeout"])?;
         let negated = text.trim().strip_prefix('-');
-        let ms = base::parse_interval_ms(negated.unwrap_or(&text)).filter(|ms| *ms > 0)?;
+        let ms = base::configured_interval_ms(negated.unwrap_or(text)).filter(|ms| *ms > 0)?;
         Some(if negated.is_some() { Wait::Automatic } else { Wait::Ms(ms) })
     }
 
@@ -75,7 +78,7 @@ impl Manager {
 
     /// Which nodes reset themselves, and how soon. A node whose own watchdog is wrong trusts no other one.
     pub(super) fn watchdog_settings(&mut self, cib: &Document, sbd: Sbd) -> Settings {
-        let wait = Wait::of(cib);
+        let wait = Wait::of(cib, self.moment());
         let watchdog_ms = wait.map_or(0, |wait| wait.ms(sbd));
         let mut settings = Settings { watchdog_ms, watchdog_nodes: listed_nodes(cib), ..Settings::default() };
         let objection =
@@ -124,7 +127,8 @@ mod tests {
                 "<cib><configuration><crm_config><cluster_property_set><nvpair name='stonith-watchdog-timeout' \
                  value='{value}'/></cluster_property_set></crm_config></configuration></cib>"
             );
-            let (wait, sbd) = (Wait::of(&Document::parse(&cib).unwrap()), Sbd { runs, timeout_ms });
+            let now = Moment { epoch_s: 0, zone: Default::default() };
+            let (wait, sbd) = (Wait::of(&Document::parse(&cib).unwrap(), now), Sbd { runs, timeout_ms });
             assert_eq!(
                 wait.map(|wait| (wait.ms(sbd), wait.objection(sbd).is_none())),
                 expected,

@@ -1,121 +1,31 @@
-//! Cluster options.
+//! What the cluster options mean for a decision.
 
 use crate::cluster::{Cluster, NoQuorum, Placement};
-use crate::rules::{Health, parse_score, unpack_blocks};
-use crate::text::{Str, Table, interval_ms, is_int, is_interval, parse_bool};
+use crate::cluster_options::ClusterOptions;
+use crate::rules::{Health, parse_score};
+use crate::text::{Str, interval_ms};
 use xml::NodeId;
 
-/// Name, older name and default of a cluster option that the scheduler reads.
-struct Known {
-    name: &'static str,
-    old: &'static str,
-    default: &'static str,
-    kind: Kind,
-}
-
-#[derive(Clone, Copy, PartialEq)]
-enum Kind {
-    Bool,
-    Interval,
-    Integer,
-    Words(&'static [&'static str]),
-}
-
-const fn known(name: &'static str, old: &'static str, default: &'static str, kind: Kind) -> Known {
-    Known { name, old, default, kind }
-}
-
-const KNOWN: &[Known] = &[
-    known(
-        "no-quorum-policy",
-        "",
-        "stop",
-        Kind::Words(&["stop", "freeze", "ignore", "demote", "fence", "suicide"]),
-    ),
-    known("shutdown-lock", "", "false", Kind::Bool),
-    known("shutdown-lock-limit", "", "0", Kind::Interval),
-    known("symmetric-cluster", "", "true", Kind::Bool),
-    known("maintenance-mode", "", "false", Kind::Bool),
-    known("start-failure-is-fatal", "", "true", Kind::Bool),
-    known("enable-startup-probes", "", "true", Kind::Bool),
-    known("fence-remote-without-quorum", "", "false", Kind::Bool),
-    known("fencing-enabled", "stonith-enabled", "true", Kind::Bool),
-    known("fencing-action", "stonith-action", "reboot", Kind::Words(&["reboot", "off"])),
-    known("fencing-timeout", "stonith-timeout", "60s", Kind::Interval),
-    known("have-watchdog", "", "false", Kind::Bool),
-    known("concurrent-fencing", "", "true", Kind::Bool),
-    known("startup-fencing", "", "true", Kind::Bool),
-    known("priority-fencing-delay", "", "0", Kind::Interval),
-    known("node-pending-timeout", "", "0", Kind::Interval),
-    known("cluster-delay", "", "60s", Kind::Interval),
-    known("batch-limit", "", "0", Kind::Integer),
-    known("migration-limit", "", "-1", Kind::Integer),
-    known("stop-all-resources", "", "false", Kind::Bool),
-    known("stop-removed-resources", "stop-orphan-resources", "true", Kind::Bool),
-    known("cancel-removed-actions", "stop-orphan-actions", "true", Kind::Bool),
-    known(
-        "node-health-strategy",
-        "",
-        "none",
-        Kind::Words(&["none", "migrate-on-red", "only-green", "progressive", "custom"]),
-    ),
-    known("node-health-base", "", "0", Kind::Integer),
-    known("node-health-green", "", "0", Kind::Integer),
-    known("node-health-yellow", "", "0", Kind::Integer),
-    known("node-health-red", "", "-INFINITY", Kind::Integer),
-    known(
-        "placement-strategy",
-        "",
-        "default",
-        Kind::Words(&["default", "utilization", "minimal", "balanced"]),
-    ),
-];
-
-fn valid(kind: Kind, value: &str) -> bool {
-    match kind {
-        Kind::Bool => parse_bool(value).is_some(),
-        Kind::Interval => is_interval(value),
-        Kind::Integer => value.trim_start_matches(['+', '-']) == "INFINITY" || is_int(value),
-        Kind::Words(words) => words.iter().any(|w| value.eq_ignore_ascii_case(w)),
-    }
-}
-
 impl Cluster {
-    /// Effective value of a cluster option that [`KNOWN`] lists.
+    /// Effective value of a cluster option; empty if it is not set and has no default.
     pub fn option(&self, name: &str) -> Str {
-        let Some(known) = KNOWN.iter().find(|k| k.name == name) else {
-            return self.config.options.get_str(name).unwrap_or_default();
-        };
-        let found = self.config.options.get_str(known.name);
-        let found =
-            found.or_else(|| self.config.options.get_str(known.old).filter(|_| !known.old.is_empty()));
-        found.filter(|value| valid(known.kind, value)).unwrap_or(Str::lit(known.default))
+        self.config.options.get(name).map(Str::from).unwrap_or_default()
     }
 
     fn flag(&self, name: &str) -> bool {
-        parse_bool(&self.option(name)).unwrap_or(false)
+        self.config.options.is_on(name)
     }
 
     pub(super) fn unpack_config(&mut self, section: Option<NodeId>) {
-        let doc = self.doc.clone();
-        let mut options = Table::default();
         let mut next = None;
-        let input = self.rule_input();
-        unpack_blocks(
-            &doc,
-            section,
-            "cluster_property_set",
-            Some("cib-bootstrap-options"),
-            &input,
-            &mut next,
-            &mut |name, value| match value {
-                Some(value) => options.add(name, value),
-                None => options.remove(name),
-            },
-        );
+        let options = ClusterOptions::unpack(&self.doc, section, self.now, &mut next);
         self.recheck_time(next);
+        for (name, value) in options.invalid() {
+            self.error(format!(
+                "Using default value for cluster option {name} because '{value}' is not valid"
+            ));
+        }
         self.config.options = options;
-        self.check_options();
         let c = &self.config;
         let mut config = c.clone();
         config.probe_resources = self.flag("enable-startup-probes");
@@ -150,19 +60,6 @@ impl Cluster {
         self.config = config;
         if !self.config.quorate && self.config.no_quorum != NoQuorum::Ignore {
             self.situation("Fencing and resource management disabled due to lack of quorum");
-        }
-    }
-
-    fn check_options(&mut self) {
-        for known in KNOWN {
-            let found = self.config.options.get_str(known.name);
-            let found = found.or_else(|| self.config.options.get_str(known.old));
-            if let Some(value) = found.filter(|v| !valid(known.kind, v)) {
-                self.error(format!(
-                    "Using default value for cluster option {} because '{value}' is not valid",
-                    known.name
-                ));
-            }
         }
     }
 

@@ -73,7 +73,7 @@ impl Cluster {
         let doc = self.doc.clone();
         let (id, name) = (self.nodes[node].id.clone(), self.nodes[node].name.clone());
         let is_dc = doc.attr(doc.root(), "dc-uuid").is_some_and(|dc| dc.eq_ignore_ascii_case(&id));
-        let cluster_name = self.config.options.get_str("cluster-name");
+        let cluster_name = self.config.options.get("cluster-name").map(Str::from);
         if self.dc.is_none() && is_dc {
             self.dc = Some(node);
         }

@@ -72,6 +72,8 @@ pub(crate) struct Layout {
     /// Of all fence devices.
     pub device_options: Vec<(String, String)>,
     pub options: Vec<(String, String)>,
+    /// Options in a set that comes first in the CIB and has the lower rank.
+    pub overruled_options: Vec<(String, String)>,
     /// `resource-stickiness`, if it is not the default.
     pub stickiness: Option<u32>,
     /// `failure-timeout`, if failures are forgotten.
@@ -91,6 +93,7 @@ impl Layout {
             devices: usize::from(has_fencing),
             device_options: Vec::new(),
             options: vec![option("stonith-timeout", "10s"), option("start-failure-is-fatal", "false")],
+            overruled_options: Vec::new(),
             stickiness: None,
             failure_timeout_s: None,
         }
@@ -146,6 +149,15 @@ pub(crate) fn initial(layout: &Layout) -> Result<cib::State, String> {
     let mut options = layout.options.clone();
     options.push(("stonith-enabled".into(), (layout.devices > 0).to_string()));
     let options: String = options.iter().map(|(name, value)| option_xml(name, value)).collect();
+    let overruled = layout.overruled_options.iter();
+    let overruled: String = overruled
+        .map(|(name, value)| {
+            format!(
+                "<cluster_property_set id='low-{name}'><nvpair id='l-{name}' name='{name}' value='{value}'/>\
+                 </cluster_property_set>"
+            )
+        })
+        .collect();
     let mut preferences = String::new();
     for Resource { name: id, prefers, .. } in &layout.resources {
         for (node, rank) in prefers.iter().rev().zip(1..) {
@@ -174,8 +186,8 @@ pub(crate) fn initial(layout: &Layout) -> Result<cib::State, String> {
         levels => format!("<fencing-topology>{levels}</fencing-topology>"),
     };
     let text = format!(
-        "<configuration><crm_config><cluster_property_set id='{OPTIONS}'>{options}</cluster_property_set></crm_config>\
-         <resources>{}</resources><constraints>{preferences}</constraints>{levels}{defaults}</configuration>",
+        "<configuration><crm_config>{overruled}<cluster_property_set id='{OPTIONS}'>{options}</cluster_property_set>\
+         </crm_config><resources>{}</resources><constraints>{preferences}</constraints>{levels}{defaults}</configuration>",
         layout.resources_xml()
     );
     let part = Document::parse(&text).map_err(|error| error.to_string())?;

@@ -198,7 +198,7 @@ fn wait_ms(cib: &Document, nodes: usize) -> u64 {
         let values = cib.root_element().descendants().filter(is_meant).filter_map(|pair| pair.attr("value"));
         // `5s`, or `nodo1:5s;nodo2:10s`.
         let times = values.flat_map(|text| text.split([';', ',', ' ']));
-        times.filter_map(|time| base::parse_interval_ms(time.rsplit(':').next()?)).max().unwrap_or(0)
+        times.filter_map(|time| base::configured_interval_ms(time.rsplit(':').next()?)).max().unwrap_or(0)
     };
     match longest(&["pcmk_delay_base", "pcmk_delay_max"]) + longest(&["priority-fencing-delay"]) {
         0 if nodes == 2 => TIE_MS,
@@ -210,7 +210,7 @@ fn wait_ms(cib: &Document, nodes: usize) -> u64 {
 fn follow(graph: &Document, ran: &BTreeSet<String>, wait_ms: u64, case: &mut Case) {
     let root = graph.root_element();
     let timeout = ["fencing-timeout", "stonith-timeout"].iter().find_map(|name| root.attr(name));
-    let fencing_ms = timeout.and_then(base::parse_interval_ms).unwrap_or(FENCING_MS);
+    let fencing_ms = timeout.and_then(base::configured_interval_ms).unwrap_or(FENCING_MS);
     let steps: BTreeMap<&str, Step<'_>> =
         root.children_named("synapse").filter_map(|synapse| step(synapse, fencing_ms)).collect();
     let service = |step: &Step<'_>| {

@@ -1,7 +1,13 @@
 //! What can be expected, and what is so.
 
+use scheduler::ClusterOptions;
+use scheduler::iso8601::{Moment, Zone};
+
 use crate::cluster::Cluster;
 use crate::cluster::configuration::name;
+
+/// No option of a scenario has a rule.
+const ANY_TIME: Moment = Moment { epoch_s: 0, zone: Zone::Fixed(0) };
 
 /// What an `expect` line asks for.
 #[derive(Debug, Clone)]
@@ -33,7 +39,7 @@ impl Cluster {
             Fact::Option { name: option, value } => {
                 let has = |host: &&crate::cluster::Host| {
                     let cib = host.manager.as_ref().map(manager::Manager::copy);
-                    cib.is_some_and(|cib| controller::cluster_option(cib, option) == Some(value))
+                    cib.is_some_and(|cib| ClusterOptions::of(cib, ANY_TIME).get(option) == Some(value))
                 };
                 let hosts = self.hosts.values().filter(has).map(|host| host.id);
                 format!("{option}={value} {}", places(hosts))

@@ -8,7 +8,7 @@ use super::steps::{Part, Step};
 use crate::cluster::configuration::{FENCE_AGENTS, Layout, Resource, name, number};
 
 /// First words of lines that describe the cluster; they stand before all others.
-const SETUP: [&str; 10] = [
+const SETUP: [&str; 11] = [
     "nodes",
     "fencing",
     "second",
@@ -19,6 +19,7 @@ const SETUP: [&str; 10] = [
     "stickiness",
     "failures",
     "option",
+    "overruled",
 ];
 const EVENTS: [&str; 19] = [
     "at",
@@ -240,6 +241,7 @@ impl Scenario {
                     layout.device_options.push(words.option()?);
                 }
             }
+            "overruled" => layout.overruled_options.push(words.option()?),
             "option" => layout.options.push(words.option()?),
             "second" => {
                 words.one_of(&["device"])?;
