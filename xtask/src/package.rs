@@ -19,6 +19,9 @@ const NOTICES: &str = "notices";
 /// Where packages are tried, with the Debian that this begins with.
 const TRIAL: &str = "trial";
 
+/// The most that the package with the program may take on a node, in MB.
+const INSTALLED_MAX_MB: f64 = 25.0;
+
 /// Packages of Debian without which none can be made or tried.
 const TOOLS: &[&str] = &["debhelper", "binutils", "apt-utils", "mmdebstrap", "iproute2"];
 
@@ -35,6 +38,7 @@ pub fn package(arguments: &[String]) -> Result<(), String> {
             other => return Err(format!("package takes --program PATH and --check, not '{other}'")),
         }
     }
+    let is_for_users = program.is_none();
     let program = match program {
         Some(program) => program,
         None => {
@@ -45,10 +49,27 @@ pub fn package(arguments: &[String]) -> Result<(), String> {
     let repository = target().join(REPOSITORY);
     script("build", &[&program, &collected_notices()?, &repository, &target().join(RPMS)])?;
     println!("\nOn a node: deb [trusted=yes] file:{} ./", repository.display());
+    let index = repository.join("Packages");
+    let index = std::fs::read_to_string(&index).map_err(|error| format!("{}: {error}", index.display()))?;
+    let size_mb =
+        installed_mb(&index).ok_or("the repository does not tell the size of the package relevo")?;
+    println!("The package relevo takes {size_mb:.1} MB there.");
+    if is_checked && is_for_users && size_mb > INSTALLED_MAX_MB {
+        return Err(format!(
+            "that is more than {INSTALLED_MAX_MB} MB; see [profile.{PROFILE}] in Cargo.toml"
+        ));
+    }
     if is_checked {
         script("check", &[&repository, &target().join(TRIAL)])?;
     }
     Ok(())
+}
+
+/// Of the package with the program, from the index of a repository, which counts in KiB.
+fn installed_mb(index: &str) -> Option<f64> {
+    let entry = index.split("\n\n").find(|entry| entry.lines().any(|line| line == "Package: relevo"))?;
+    let size_kib: f64 = entry.lines().find_map(|line| line.strip_prefix("Installed-Size: "))?.parse().ok()?;
+    Some(size_kib * 1024.0 / 1e6)
 }
 
 /// Packages the program that the tests have built, and tries these packages. They are not those for users: built without
