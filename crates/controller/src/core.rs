@@ -73,6 +73,10 @@ impl Env<'_> {
     pub fn options(&self) -> ClusterOptions {
         ClusterOptions::of(self.cib, Moment { epoch_s: self.wall_s, zone: self.zone })
     }
+
+    pub fn scheduler_options(&self) -> scheduler::Options {
+        scheduler::Options { now_s: self.wall_s, zone: self.zone, ..scheduler::Options::default() }
+    }
 }
 
 #[cfg(test)]

@@ -4,9 +4,10 @@
 //! twice or switch off a node that is well. So each start and each fencing is compared with what the CIB and the engine say.
 //! What must not be is not done, the log says what it would have been, and the DC decides anew.
 
+use std::cell::OnceCell;
 use std::collections::{BTreeSet, HashMap, HashSet};
 
-use scheduler::ClusterOptions;
+use scheduler::{Cluster, ClusterOptions, rf};
 use xml::{Document, Element};
 
 use crate::apart::{instance_of, runs_once};
@@ -29,6 +30,8 @@ pub(crate) struct Holders {
     /// A stop that failed counts as done somewhere in the configuration (`on-fail=ignore`): that is for the administrator to
     /// say, and then nobody knows what runs.
     ignores_failures: bool,
+    /// Resources that do not wait for the fencing of their node. Finding them takes time, and is seldom needed.
+    impatient: OnceCell<HashSet<String>>,
 }
 
 /// Whether a result says that its resource runs on its node; `None` if it leaves that open.
@@ -59,7 +62,7 @@ impl Holders {
         let configuration = cib.root_element().child("configuration");
         let ignores_failures = configuration.is_some_and(|all| all.descendants().any(is_ignored));
         let nodes = wanted.iter().map(|id| (id.to_string(), BTreeSet::new())).collect();
-        let mut holders = Holders { nodes, ignores_failures };
+        let mut holders = Holders { nodes, ignores_failures, impatient: OnceCell::new() };
         let status = cib.root_element().child("status");
         let states = status.into_iter().flat_map(|status| status.children_named("node_state"));
         for state in states {
@@ -109,6 +112,16 @@ impl Holders {
         told.max().is_some_and(|(_, is_stopped)| !is_stopped)
     }
 
+    /// With `requires=quorum` or `nothing` the administrator has said that a resource may start while a lost node still runs it.
+    fn waits_for_fencing(&self, env: &Env<'_>, resource: &str) -> bool {
+        let impatient = || {
+            let cluster = Cluster::unpack(env.cib, &env.scheduler_options());
+            let found = cluster.rscs.iter().filter(|known| !known.is(rf::NEEDS_FENCING));
+            found.map(|known| known.xml_id.to_string()).collect()
+        };
+        has_fencing(&env.options()) && !self.impatient.get_or_init(impatient).contains(instance_of(resource))
+    }
+
     fn others(&self, resource: &str, node: &str) -> impl Iterator<Item = &String> {
         self.nodes.get(instance_of(resource)).into_iter().flatten().filter(move |holder| *holder != node)
     }
@@ -127,13 +140,14 @@ fn against_start(
     if action.kind != Kind::Resource || !is_start || !runs_once(cib, resource, false) {
         return None;
     }
-    let others = holders.others(resource, node).filter_map(|other| Some((other, is_there(other)?)));
-    let (other, is_there) =
-        others.into_iter().find(|(_, is_there)| *is_there || has_fencing(&env.options()))?;
+    let mut others =
+        holders.others(resource, node).filter_map(|other| Some((other, is_there(other)?))).peekable();
     // Devices start before anybody is fenced with them, and may run twice.
-    if is_device(cib, resource) {
+    if others.peek().is_none() || is_device(cib, resource) {
         return None;
     }
+    let (other, is_there) =
+        others.find(|(_, is_there)| *is_there || holders.waits_for_fencing(env, resource))?;
     let next = format!("if it does not run on {other}: pcs resource refresh {resource}");
     Some(match is_there {
         true => format!("{resource} was to start on {node} while it runs on {other}; {next}"),
@@ -145,7 +159,10 @@ fn against_start(
 }
 
 fn is_device(cib: &Document, resource: &str) -> bool {
-    cib.find_id(cib.root(), instance_of(resource)).is_some_and(|id| cib.attr(id, "class") == Some("stonith"))
+    let find = |id: &str| cib.find_id(cib.root(), id);
+    let described =
+        find(instance_of(resource)).and_then(|own| cib.attr(own, "template").map_or(Some(own), find));
+    described.is_some_and(|id| cib.attr(id, "class") == Some("stonith"))
 }
 
 /// Whether the CIB has a reason to fence a node that takes part in the cluster: something has failed there, or somebody
@@ -233,6 +250,9 @@ mod tests {
     use super::*;
 
     const NOW_S: i64 = 1_785_000_000;
+    const START_ON_N2: &str = "<transition_graph><synapse id='0'><action_set>\
+        <rsc_op id='1' operation='start' on_node='n2'><primitive id='a'/></rsc_op></action_set><inputs/></synapse>\
+        </transition_graph>";
 
     /// Plays a transition as if everything in it succeeded; gives what the guards object to.
     fn objections(cib: &Document, graph: &Document) -> Vec<String> {
@@ -311,10 +331,39 @@ mod tests {
                  <lrm_rsc_op operation='stop' call-id='2' rc-code='1' op-status='0'/></lrm_resource></lrm_resources></lrm>\
                  </node_state></status></cib>"
             );
-            let graph = "<transition_graph><synapse id='0'><action_set><rsc_op id='1' operation='start' on_node='n2'>\
-                <primitive id='a'/></rsc_op></action_set><inputs/></synapse></transition_graph>";
-            let found = objections(&Document::parse(&text).unwrap(), &Document::parse(graph).unwrap());
+            let found = objections(&Document::parse(&text).unwrap(), &Document::parse(START_ON_N2).unwrap());
             assert_eq!(!found.is_empty(), is_refused, "{on_fail}: {found:?}");
+        }
+    }
+
+    /// Pacemaker Explained, `requires`: only `fencing` and `unfencing` wait until a lost node is fenced.
+    #[test]
+    fn what_requires_no_fencing_starts_before_it() {
+        let requires = |what: &str| {
+            format!(
+                "<meta_attributes id='m'><nvpair id='r' name='requires' value='{what}'/></meta_attributes>"
+            )
+        };
+        let dummy =
+            |inner: &str| format!("<primitive id='a' class='ocf' provider='p' type='T'>{inner}</primitive>");
+        let device = "<template id='t' class='stonith' type='fence_x'/><primitive id='a' template='t'/>";
+        for (resources, defaults, is_refused) in [
+            (dummy(""), String::new(), true),
+            (dummy(&requires("fencing")), String::new(), true),
+            (dummy(&requires("quorum")), String::new(), false),
+            (format!("<group id='g'>{}{}</group>", requires("nothing"), dummy("")), String::new(), false),
+            (dummy(""), requires("quorum"), false),
+            (device.to_string(), String::new(), false),
+        ] {
+            let text = format!(
+                "<cib><configuration><crm_config/><nodes><node id='1' uname='n1'/></nodes><resources>{resources}</resources>\
+                 <rsc_defaults>{defaults}</rsc_defaults></configuration><status>\
+                 <node_state id='1' uname='n1' crmd='offline' in_ccm='false' expected='member'><lrm><lrm_resources>\
+                 <lrm_resource id='a'><lrm_rsc_op operation='start' call-id='1' rc-code='0' op-status='0'/></lrm_resource>\
+                 </lrm_resources></lrm></node_state></status></cib>"
+            );
+            let found = objections(&Document::parse(&text).unwrap(), &Document::parse(START_ON_N2).unwrap());
+            assert_eq!(!found.is_empty(), is_refused, "{resources} {defaults}: {found:?}");
         }
     }
 

@@ -222,8 +222,7 @@ fn delays_anybody(value: &str) -> bool {
 /// Whether the scheduler delays the fencing of one of the nodes: of nodes with the same priority it delays neither, and both
 /// would go off.
 fn has_priority_delay(env: &Env<'_>) -> bool {
-    let options = scheduler::Options { now_s: env.wall_s, zone: env.zone, ..scheduler::Options::default() };
-    let cluster = scheduler::Cluster::unpack(env.cib, &options);
+    let cluster = scheduler::Cluster::unpack(env.cib, &env.scheduler_options());
     let mut priorities = cluster.nodes.iter().filter(|node| !node.is_remote).map(|node| node.priority);
     let first = priorities.next();
     cluster.config.priority_fencing_ms > 0 && priorities.any(|priority| Some(priority) != first)
