@@ -293,9 +293,7 @@ fn local_node() -> Result<String, Error> {
 }
 
 fn end_of(text: &str) -> Option<String> {
-    let ms = base::parse_interval_ms(text).filter(|ms| *ms > 0)?;
-    let end = jiff::Timestamp::now().as_second().checked_add(i64::try_from(ms / 1000).ok()?)?;
-    Some(jiff::Timestamp::from_second(end).ok()?.strftime("%Y-%m-%d %H:%M:%SZ").to_string())
+    placement::end_of_lifetime(text, jiff::Timestamp::now().as_second())
 }
 
 pub(crate) fn find(doc: &Document, id: &str) -> Result<NodeId, String> {

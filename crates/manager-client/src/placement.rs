@@ -1,6 +1,7 @@
 //! Constraints that move a resource: `cli-ban-…` and `cli-prefer-…`, with or without an end.
 //! (crm_resource(8): --move, --ban, --clear.)
 
+use scheduler::iso8601::{Duration, Time};
 use xml::{Document, NodeId};
 
 /// A move of one resource.
@@ -12,6 +13,21 @@ pub struct Placement<'a> {
     pub role: Option<&'a str>,
     /// End of the constraint as ISO 8601; without, it stays until cleared.
     pub until: Option<&'a str>,
+}
+
+/// Dates are written with four digits for the year.
+const YEAR_MAX: i64 = 9999;
+
+/// The end of a lifetime that begins at `now_s`, for [`Placement::until`]. The lifetime is a time such as `30min`, or a duration of
+/// ISO 8601, in which `P1M` is a month of the calendar and `PT1M` a minute. `None` if it is neither, none at all, or too long.
+pub fn end_of_lifetime(text: &str, now_s: i64) -> Option<String> {
+    let mut end = Time::from_epoch(now_s, 0);
+    match base::parse_interval_ms(text) {
+        Some(0) => return None,
+        Some(ms) => end.add_seconds(i64::try_from(ms / 1000).ok()?),
+        None => end = Some(end.plus(&Duration::parse(text).ok()?)).filter(|end| end.epoch() > now_s)?,
+    }
+    (end.calendar().0 <= YEAR_MAX).then(|| end.utc_text())
 }
 
 /// Keeps the resource off the node. Returns the constraint's id.
@@ -138,6 +154,23 @@ pub fn clear_expired(doc: &mut Document, resource: Option<&str>, now: &str) -> V
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn lifetimes_go_by_the_calendar() {
+        // 2020-01-31 12:00:00
+        let end = |text| end_of_lifetime(text, 1_580_472_000);
+        for (text, expected) in [
+            ("PT1M", "2020-01-31 12:01:00Z"),
+            ("30min", "2020-01-31 12:30:00Z"),
+            ("P1M", "2020-02-29 12:00:00Z"),
+            ("P1Y2DT3H", "2021-02-02 15:00:00Z"),
+        ] {
+            assert_eq!(end(text).as_deref(), Some(expected), "{text}");
+        }
+        for text in ["", "soon", "P", "PT0S", "P0M", "P9000Y", "99999999999999999999h"] {
+            assert_eq!(end(text), None, "{text}");
+        }
+    }
 
     #[test]
     fn bans_add_up_and_a_move_lifts_its_own() {

@@ -28,15 +28,11 @@ pub(super) fn connection(error: Error) -> ExitCode {
 /// End of a lifetime from now.
 fn until(parsed: &Parsed) -> Result<Option<String>, ExitCode> {
     let Some(text) = parsed.value("lifetime") else { return Ok(None) };
-    let end = base::parse_interval_ms(text)
-        .filter(|ms| *ms > 0)
-        .and_then(|ms| i64::try_from(ms / 1000).ok())
-        .and_then(|s| jiff::Timestamp::now().as_second().checked_add(s))
-        .and_then(|s| jiff::Timestamp::from_second(s).ok());
-    match end {
+    match placement::end_of_lifetime(text, jiff::Timestamp::now().as_second()) {
         Some(end) => {
-            let end = end.strftime("%Y-%m-%d %H:%M:%SZ").to_string();
-            out(&format!("Migration will take effect until: {end}"));
+            if !parsed.has("quiet") {
+                out(&format!("Migration will take effect until: {end}"));
+            }
             Ok(Some(end))
         }
         None => {
@@ -54,6 +50,7 @@ struct Move<'a> {
     id: &'a str,
     promoted: bool,
     end: Option<String>,
+    is_quiet: bool,
 }
 
 impl Move<'_> {
@@ -69,7 +66,7 @@ impl Move<'_> {
     fn ban(&self, doc: &mut Document, node: &str) {
         let id = self.id;
         let constraint = placement::ban(doc, &self.to(node));
-        if !is_xml() {
+        if !is_xml() && !self.is_quiet {
             let what = if self.promoted { "being promoted" } else { "running" };
             err(&format!(
                 "WARNING: Creating rsc_location constraint '{constraint}' with a score of -INFINITY for resource {id} \
@@ -89,7 +86,12 @@ pub(super) fn place(parsed: &Parsed, id: &str, banned: bool) -> Result<(), ExitC
     known_node(&before, node_option(parsed))?;
     let mut after = before.clone();
     let end = until(parsed)?;
-    let step = Move { id, promoted: parsed.has("promoted") || parsed.has("master"), end };
+    let step = Move {
+        id,
+        promoted: parsed.has("promoted") || parsed.has("master"),
+        end,
+        is_quiet: parsed.has("quiet"),
+    };
     match node_option(parsed) {
         Some(node) if banned => step.ban(&mut after, node),
         None => step.ban(&mut after, meant(&places, id)?),

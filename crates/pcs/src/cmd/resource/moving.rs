@@ -108,16 +108,12 @@ fn check(context: &mut Context<'_>, doc: &Document, request: &Request, verb: Ver
 /// End of a lifetime from now, as it is written.
 fn until(lifetime: Option<&str>) -> Result<Option<String>, Failure> {
     let Some(text) = lifetime else { return Ok(None) };
-    let ms = base::parse_interval_ms(text).filter(|ms| *ms > 0).ok_or_else(|| {
+    let end = placement::end_of_lifetime(text, jiff::Timestamp::now().as_second());
+    end.map(Some).ok_or_else(|| {
         Failure::issue(Issue::new(format!(
             "'{text}' is not a valid lifetime, use an ISO 8601 duration such as PT30M or P1D"
         )))
-    })?;
-    let end =
-        jiff::Timestamp::now().as_second().saturating_add(i64::try_from(ms / 1000).unwrap_or(i64::MAX / 2));
-    let end = jiff::Timestamp::from_second(end)
-        .map_err(|_| Failure::issue(Issue::new(format!("the lifetime '{text}' is too long"))))?;
-    Ok(Some(end.strftime("%Y-%m-%d %H:%M:%SZ").to_string()))
+    })
 }
 
 /// Whether only the promoted role is meant; `--master` is its name of old.
