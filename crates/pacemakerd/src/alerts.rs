@@ -80,7 +80,7 @@ impl Daemon {
     fn run_alerts(&mut self) {
         while self.alerts.running.len() < RUNNING_MAX {
             let Some(call) = self.alerts.waiting.pop_front() else { return };
-            let mut spawn = Spawn::new(&call.path);
+            let mut spawn = Spawn::new(&call.path).env("LC_ALL", "C");
             for (name, value) in call.environment {
                 spawn = spawn.env(name, value);
             }

@@ -130,6 +130,9 @@ impl Settings {
             ("HA_debug", debug.to_string()),
             ("HA_LOGFACILITY", self.log_facility().to_string()),
             ("HA_logfacility", self.log_facility().to_string()),
+            // Agents read what other programs print, and expect English.
+            ("LC_ALL", "C".to_string()),
+            ("OCF_OUTPUT_FORMAT", "text".to_string()),
             ("PCMK_cluster_type", "corosync".to_string()),
             ("PCMK_quorum_type", "corosync".to_string()),
             ("PCMK_mcp", "true".to_string()),
