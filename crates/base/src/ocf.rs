@@ -20,6 +20,15 @@ impl OcfExit {
     /// Not from an agent: no result is known yet.
     pub const UNKNOWN: OcfExit = OcfExit(193);
 
+    /// What it counts as: a service that is degraded still runs, and is left alone.
+    pub fn effective(self) -> OcfExit {
+        match self {
+            OcfExit::DEGRADED => OcfExit::OK,
+            OcfExit::DEGRADED_PROMOTED => OcfExit::RUNNING_PROMOTED,
+            other => other,
+        }
+    }
+
     /// The text that the reference prints for it.
     pub fn text(self) -> &'static str {
         match self.0 {

@@ -259,7 +259,7 @@ pub(crate) fn activity(resource: Element<'_>) -> Option<Activity> {
     let last = youngest(resource)?;
     match (last.attr("operation")?, number(&last, "rc-code")?) {
         ("stop" | "migrate_to", _) | ("monitor", 5 | 7) => None,
-        ("promote", _) | ("monitor", 8 | 9) => Some(Activity::Promoted),
+        ("promote", _) | ("monitor", 8 | 9 | 191) => Some(Activity::Promoted),
         _ => Some(Activity::Started),
     }
 }

@@ -457,23 +457,25 @@ impl Controller {
         self.role == Role::Leader || self.is_withdrawing()
     }
 
-    /// A change of the CIB was applied; `env.cib` is the state after it, and `patch` what was changed.
-    pub fn handle_cib_change(&mut self, env: &Env<'_>, patch: Option<Element<'_>>) {
+    /// A change of the CIB was applied; `env.cib` is the state after it, and `patch` what was changed. `is_replaced`:
+    /// the status is that of another copy now.
+    pub fn handle_cib_change(&mut self, env: &Env<'_>, patch: Option<Element<'_>>, is_replaced: bool) {
         debug_assert!(patch.is_some() || !self.reads_changes(), "a change that nobody has looked at");
         if let Some(patch) = patch {
-            self.read_change(env, patch);
+            self.read_change(env, patch, is_replaced);
         }
         self.progress(env);
     }
 
-    fn read_change(&mut self, env: &Env<'_>, patch: Element<'_>) {
+    fn read_change(&mut self, env: &Env<'_>, patch: Element<'_>, is_replaced: bool) {
         if self.role == Role::Leader {
-            let found = event::digest(patch, env.cib, &self.expected_down());
+            let found = event::digest(patch, env.cib, &self.graphs);
             for (node, name) in &found.attributes {
                 self.attribute_waits.end(node, name);
             }
-            for result in &found.results {
-                self.handle_result(env, result);
+            for mut result in found.results {
+                result.is_retold |= is_replaced;
+                self.handle_result(env, &result);
             }
             if let Some(reason) = found.reason {
                 self.request_decision(&reason);
@@ -484,11 +486,6 @@ impl Controller {
         } else if self.is_withdrawing() {
             self.go_on_withdrawing(env, patch);
         }
-    }
-
-    /// Ids of nodes that the present transitions bring down.
-    fn expected_down(&self) -> BTreeSet<String> {
-        self.graphs.iter().flat_map(Graph::downed).map(str::to_string).collect()
     }
 
     pub(crate) fn wait_for_attribute(&mut self, env: &Env<'_>, node: &str, name: &str) {

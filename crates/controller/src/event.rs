@@ -1,10 +1,15 @@
 //! What a change of the CIB means for a running transition.
 
-use std::collections::{BTreeSet, HashSet};
+use std::collections::HashSet;
 
 use xml::{Document, Element};
 
 use crate::locks::{LIFTED, LOCK};
+use crate::transition::Graph;
+
+/// `crm-debug-origin` of a result in the history that a node gives to its DC. Pacemaker uses the same word, and like ours its
+/// DC does not count such a failure again.
+pub const RETOLD: &str = "build_active_RAs";
 
 /// `action:transition:target_rc:uuid`.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
@@ -37,7 +42,25 @@ pub struct OperationResult {
     pub key: Option<TransitionKey>,
     pub status: i32,
     pub rc: i32,
-    pub last_rc_change_s: i64,
+    /// It has been told before, and comes again with a node's history or with another copy of the CIB.
+    pub is_retold: bool,
+}
+
+impl OperationResult {
+    /// Reads an `<lrm_rsc_op>`.
+    pub fn read(op: Element<'_>, resource: &str, node: &str) -> Option<OperationResult> {
+        let number = |name: &str| op.attr(name).and_then(|text| text.parse::<i64>().ok());
+        Some(OperationResult {
+            resource: resource.to_string(),
+            operation: op.attr("operation")?.to_string(),
+            interval_ms: number("interval").unwrap_or(0).max(0) as u64,
+            node: node.to_string(),
+            key: op.attr("transition-key").and_then(TransitionKey::parse),
+            status: i32::try_from(number("op-status")?).ok()?,
+            rc: i32::try_from(number("rc-code")?).ok()?,
+            is_retold: op.attr("crm-debug-origin") == Some(RETOLD),
+        })
+    }
 }
 
 /// What the scheduler has to know of one patch.
@@ -52,9 +75,8 @@ pub(crate) struct Digest {
     known: HashSet<OperationResult>,
 }
 
-/// Reads a patch. `cib` is the state after it. `down` are the ids of nodes that the present transition brings down: what
-/// goes with them was to be expected.
-pub(crate) fn digest(patch: Element<'_>, cib: &Document, down: &BTreeSet<String>) -> Digest {
+/// Reads a patch. `cib` is the state after it. What the `graphs` on their way bring about was to be expected.
+pub(crate) fn digest(patch: Element<'_>, cib: &Document, graphs: &[Graph]) -> Digest {
     let mut found = Digest::default();
     for change in patch.children_named("change") {
         let path = change.attr("path").unwrap_or("");
@@ -66,8 +88,14 @@ pub(crate) fn digest(patch: Element<'_>, cib: &Document, down: &BTreeSet<String>
         } else if path.starts_with("/cib/status/tickets") {
             found.reason.get_or_insert_with(|| "ticket change".into());
         } else if path.starts_with("/cib/status") {
-            let is_expected = found.reason.is_none()
-                && quoted_after(path, "node_state[@id='").is_some_and(|id| down.contains(id));
+            let removed = quoted_after(path, "lrm_rsc_op[@id='").filter(|_| operation == "delete");
+            let is_meant = |id: &str| {
+                graphs
+                    .iter()
+                    .any(|graph| graph.downs(id) || removed.is_some_and(|entry| graph.cancels(id, entry)))
+            };
+            let is_expected =
+                found.reason.is_none() && quoted_after(path, "node_state[@id='").is_some_and(is_meant);
             status_change(change, path, operation, cib, &mut found);
             if is_expected {
                 found.reason = None;
@@ -134,6 +162,10 @@ fn created(content: Element<'_>, path: &str, node_id: Option<&str>, cib: &Docume
                 let node = node_id.or_else(|| content.attr("id").filter(|_| content.name() == "node_state"));
                 note_result(result_of(element, &place, node, cib), found);
             }
+            // The first ticket comes together with its section.
+            "ticket_state" => {
+                found.reason.get_or_insert_with(|| "ticket change".into());
+            }
             "nvpair" => {
                 let name = element.attr("name").unwrap_or("").to_string();
                 found.attributes.push((node_id.or(content.attr("id")).unwrap_or("").to_string(), name));
@@ -161,20 +193,9 @@ fn result_of(op: Element<'_>, path: &str, node_id: Option<&str>, cib: &Document)
         let states = cib.root_element().child("status")?.children_named("node_state");
         states.into_iter().find(|state| state.attr("id") == node_id).and_then(|state| state.attr("uname"))
     };
-    let node = op.attr("on_node").or_else(by_id)?.to_string();
     let resource =
         quoted_after(path, "lrm_resource[@id='").map(str::to_string).or_else(|| resource_of(op, id))?;
-    let number = |name: &str| op.attr(name).and_then(|text| text.parse::<i64>().ok());
-    Some(OperationResult {
-        resource,
-        operation: op.attr("operation")?.to_string(),
-        interval_ms: number("interval").unwrap_or(0).max(0) as u64,
-        node,
-        key: op.attr("transition-key").and_then(TransitionKey::parse),
-        status: i32::try_from(number("op-status")?).ok()?,
-        rc: i32::try_from(number("rc-code")?).ok()?,
-        last_rc_change_s: number("last-rc-change").unwrap_or(0),
-    })
+    OperationResult::read(op, &resource, op.attr("on_node").or_else(by_id)?)
 }
 
 fn resource_of(op: Element<'_>, id: &str) -> Option<String> {
@@ -195,7 +216,7 @@ mod tests {
 
     fn read(changes: &str) -> Digest {
         let patch = Document::parse(&format!("<diff format='2'>{changes}</diff>")).unwrap();
-        digest(patch.root_element(), &Document::parse(CIB).unwrap(), &BTreeSet::new())
+        digest(patch.root_element(), &Document::parse(CIB).unwrap(), &[])
     }
 
     #[test]
@@ -241,11 +262,34 @@ mod tests {
         let counters = "<change operation='modify' path='/cib'><change-list><change-attr name='num_updates' \
             operation='set' value='3'/></change-list><change-result><cib/></change-result></change>";
         assert!(read(counters).reason.is_none());
+        let first_ticket = "<change operation='create' path='/cib/status' position='1'><tickets>\
+            <ticket_state id='t' granted='true'/></tickets></change>";
+        assert!(read(first_ticket).reason.is_some());
         assert!(
             read("<change operation='delete' path=\"/cib/configuration/resources/primitive[@id='a']\"/>")
                 .reason
                 .is_some()
         );
+    }
+
+    /// A node that changes its role cancels a monitor while it is told what is to come. To decide anew would tell it twice.
+    #[test]
+    fn a_monitor_that_the_transition_cancels_is_no_news() {
+        let graph = "<transition_graph><synapse><action_set><rsc_op id='1' operation='cancel' operation_key='a_monitor_1000' \
+            on_node='n1' on_node_uuid='1'/></action_set></synapse></transition_graph>";
+        let mut graph = Graph::read_some(&Document::parse(graph).unwrap(), 1, |_| true);
+        graph.fire(0);
+        let graphs = [graph];
+        let is_news = |node: &str, entry: &str| {
+            let patch = format!(
+                "<diff><change operation='delete' path=\"/cib/status/node_state[@id='{node}']/lrm[@id='{node}']\
+                 /lrm_resources/lrm_resource[@id='a']/lrm_rsc_op[@id='{entry}']\"/></diff>"
+            );
+            let (patch, cib) = (Document::parse(&patch).unwrap(), Document::parse(CIB).unwrap());
+            digest(patch.root_element(), &cib, &graphs).reason.is_some()
+        };
+        assert!(!is_news("1", "a_monitor_1000"));
+        assert!(is_news("2", "a_monitor_1000") && is_news("1", "a_last_failure_0"));
     }
 
     #[test]

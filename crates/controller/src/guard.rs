@@ -302,7 +302,7 @@ mod tests {
                     }
                     graph.holders.forget(&node);
                 }
-                let (key, interval_ms, status, last_rc_change_s) = (None, 0, 0, 0);
+                let (key, interval_ms, status) = (None, 0, 0);
                 graph.holders.note(&OperationResult {
                     resource,
                     operation,
@@ -311,7 +311,7 @@ mod tests {
                     key,
                     status,
                     rc,
-                    last_rc_change_s,
+                    is_retold: false,
                 });
                 graph.confirm(id, false);
             }

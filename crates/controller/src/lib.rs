@@ -35,7 +35,7 @@ mod withdrawal;
 pub use claims::can_read;
 pub use core::{Config, Controller, Env, Output, Role};
 pub use election::Age;
-pub use event::{OperationResult, TransitionKey};
+pub use event::{OperationResult, RETOLD, TransitionKey};
 pub use fencing::Fencing;
 pub use join::TOLD_AT_JOINING;
 pub use locks::Locks;

@@ -1,10 +1,15 @@
 //! Results of operations: which action of a transition they end, and failures that count.
 
+use base::OcfExit;
+
 use crate::core::{Controller, Env, Output, Role};
 use crate::event::OperationResult;
+use crate::transition::Graph;
 
 /// `op-status` of an operation that has begun.
 const PENDING: i32 = -1;
+/// `op-status` of an order that its node could not even try.
+const INVALID: i32 = 11;
 
 impl Controller {
     /// A result of an operation, from the CIB or sent to us directly.
@@ -24,7 +29,10 @@ impl Controller {
             let meant = self.graphs.iter_mut().find(|graph| ours && graph.id == key.transition);
             return meant.into_iter().for_each(|graph| graph.hear(&result.node, env.now_ms));
         }
-        let failed = result.status > 1 || (result.status == 0 && result.rc != key.target_rc);
+        let is_as_expected = OcfExit(result.rc).effective() == OcfExit(key.target_rc);
+        let is_bad = result.status > 1 || (result.status == 0 && !is_as_expected);
+        let is_ignored = |graph: &Graph| ours && graph.id == key.transition && graph.may_fail(key.action);
+        let failed = is_bad && !self.graphs.iter().any(is_ignored);
         let matched = self.graphs.iter_mut().any(|graph| {
             let is_meant = ours && graph.id == key.transition;
             let ends =
@@ -34,43 +42,48 @@ impl Controller {
             }
             ends
         });
+        if is_bad && !self.is_alone && counts(result, key.target_rc) {
+            self.note_failure(env, result, failed);
+        }
         if failed {
-            self.count_failure(env, result, key.target_rc);
             let what = format!("{}_{}_{}", result.resource, result.operation, result.interval_ms);
-            self.log(&format!(
-                "{what} on {}: result {} (expected {})",
-                result.node, result.rc, key.target_rc
-            ));
+            if !result.is_retold {
+                self.log(&format!(
+                    "{what} on {}: result {} (expected {})",
+                    result.node, result.rc, key.target_rc
+                ));
+            }
             self.request_decision(&format!("{what} failed on {}", result.node));
+            let meant = self.graphs.iter_mut().find(|graph| matched && ours && graph.id == key.transition);
+            meant.into_iter().for_each(|graph| graph.keep_promises(key.action));
         } else if !matched && result.status == 0 {
             self.request_decision("a result that this transition does not know");
         }
     }
 
-    /// Fail counts: unexpected results of anything but probes count.
-    fn count_failure(&mut self, env: &Env<'_>, result: &OperationResult, target_rc: i32) {
-        let is_probe = result.operation == "monitor" && result.interval_ms == 0;
-        // Who is alone decides without them.
-        if self.is_alone
-            || is_probe
-            || target_rc == -1
-            || matches!(result.operation.as_str(), "notify" | "meta-data")
-        {
-            return;
-        }
+    /// Writes the time of a failure, and unless it is ignored raises the fail count.
+    fn note_failure(&mut self, env: &Env<'_>, result: &OperationResult, is_counted: bool) {
         let fatal = env.options().is_on("start-failure-is-fatal");
         let infinite = (result.operation == "start" && fatal) || result.operation == "stop";
-        let value = if infinite { "INFINITY" } else { "value++" };
+        let count = is_counted.then(|| if infinite { "INFINITY" } else { "value++" }.to_string());
         let suffix = format!("{}#{}_{}", result.resource, result.operation, result.interval_ms);
-        // What we have ordered fails now, whatever the clock of its node says. An older failure keeps its date.
-        let is_old = result.key.as_ref().is_none_or(|key| key.uuid != self.config.uuid);
-        let when = if is_old && result.last_rc_change_s > 0 { result.last_rc_change_s } else { env.wall_s };
-        for (name, value) in [
-            (format!("fail-count-{suffix}"), value.to_string()),
-            (format!("last-failure-{suffix}"), when.to_string()),
-        ] {
-            self.wait_for_attribute(env, &result.node, &name);
-            self.outputs.push_back(Output::Attribute { node: result.node.clone(), name, value: Some(value) });
+        for (name, value) in [("fail-count", count), ("last-failure", Some(env.wall_s.to_string()))] {
+            if value.is_some() {
+                let name = format!("{name}-{suffix}");
+                self.wait_for_attribute(env, &result.node, &name);
+                self.outputs.push_back(Output::Attribute { node: result.node.clone(), name, value });
+            }
         }
     }
+}
+
+/// Whether a result that was not expected is held against its node. A probe, a live migration, a reload or a notification
+/// that fails is not: the stop and start that follow show how the resource is.
+fn counts(result: &OperationResult, target_rc: i32) -> bool {
+    let is_own_work =
+        matches!(result.operation.as_str(), "start" | "stop" | "promote" | "demote" | "asyncmon");
+    (is_own_work || result.interval_ms > 0)
+        && !result.is_retold
+        && target_rc != -1
+        && result.status != INVALID
 }

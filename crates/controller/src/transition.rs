@@ -40,6 +40,8 @@ pub(crate) struct Action {
     migration: Option<Box<[String; 2]>>,
     /// Carried out even if the transition is stopped: who was told that something begins is told how it ended.
     is_promised: bool,
+    /// `on-fail=ignore`: the transition goes on whatever its result is.
+    may_fail: bool,
     /// Where the scheduler put it: what may start at the same time starts in this order.
     place: usize,
     /// Actions that must succeed before it.
@@ -104,6 +106,7 @@ impl Action {
             interval_ms: ms("CRM_meta_interval"),
             migration: (migrates && kind == Kind::Resource).then(|| Box::new(ends())),
             is_promised: false,
+            may_fail: value("CRM_meta_on_fail").is_some_and(|how| how.eq_ignore_ascii_case("ignore")),
             place,
             missing: 0,
             deadline_ms: None,
@@ -176,6 +179,8 @@ pub(crate) struct Graph {
     recurring: BTreeMap<RecurringName, i32>,
     /// Ids of nodes that an action which has begun brings down.
     downed: BTreeSet<String>,
+    /// Ids of nodes, and of the entries in their histories that an action which has begun removes.
+    cancelled: BTreeSet<(String, String)>,
     /// When a node last reported the beginning or the end of an action.
     heard_ms: BTreeMap<String, u64>,
     /// Those of them that change something or ask whether a resource runs.
@@ -229,6 +234,7 @@ impl Graph {
             running: BTreeSet::new(),
             recurring: BTreeMap::new(),
             downed: BTreeSet::new(),
+            cancelled: BTreeSet::new(),
             heard_ms: BTreeMap::new(),
             awaited: 0,
             deadlines: BTreeSet::new(),
@@ -308,6 +314,10 @@ impl Graph {
                     self.text.element(action.element).child("downed").into_iter().flat_map(|d| d.children());
                 self.downed.extend(nodes.filter_map(|node| node.attr("id").map(str::to_string)));
             }
+            if action.operation == "cancel" {
+                let named = |name| self.text.attr(action.element, name).map(str::to_string);
+                self.cancelled.extend(named("on_node_uuid").zip(named("operation_key")));
+            }
             self.deadlines.extend(has_deadline.then_some((at_ms, id)));
             fired.push(id);
         }
@@ -350,6 +360,11 @@ impl Graph {
             return true;
         }
         self.open -= 1;
+        self.release_followers(id);
+        true
+    }
+
+    fn release_followers(&mut self, id: i32) {
         for follower in self.followers.remove(&id).unwrap_or_default() {
             let Some(action) = self.actions.get_mut(&follower) else { continue };
             action.missing -= 1;
@@ -357,7 +372,18 @@ impl Graph {
                 self.ready.insert((action.place, follower));
             }
         }
-        true
+    }
+
+    /// An agent has failed, and the transition was stopped for that. Who was told of the beginning still hears of the end.
+    pub fn keep_promises(&mut self, id: i32) {
+        if self.aborted.is_some() {
+            self.release_followers(id);
+        }
+    }
+
+    /// Whether this action is running, and the administrator wants its failure to be ignored.
+    pub fn may_fail(&self, id: i32) -> bool {
+        self.running.contains(&id) && self.actions.get(&id).is_some_and(|action| action.may_fail)
     }
 
     /// A result of a monitor that is repeated: its node may have noted it under an order that came before ours.
@@ -371,9 +397,14 @@ impl Graph {
         found.is_some_and(|id| self.confirm(id, failed))
     }
 
-    /// Ids of nodes that this transition has begun to bring down.
-    pub fn downed(&self) -> impl Iterator<Item = &str> {
-        self.downed.iter().map(String::as_str)
+    /// Whether this transition has begun to bring down the node with this id.
+    pub fn downs(&self, node_id: &str) -> bool {
+        self.downed.contains(node_id)
+    }
+
+    /// Whether it has begun to cancel the monitor that has this entry in a node's history.
+    pub fn cancels(&self, node_id: &str, entry: &str) -> bool {
+        self.cancelled.contains(&(node_id.to_string(), entry.to_string()))
     }
 
     /// A node has begun or ended an action.
@@ -624,7 +655,7 @@ mod tests {
                 key: None,
                 status: 0,
                 rc: 0,
-                last_rc_change_s: 0,
+                is_retold: false,
             };
             assert!(graph.confirm_recurring(&result, false) && !graph.confirm_recurring(&result, false));
             graph.looks.get()

@@ -8,8 +8,6 @@
 //! A node that stood still while the others went on has had no quorum either, and hears of that when it is among them
 //! again. It stops at once what they can have started, and does not wait until their DC has time for it.
 
-use std::collections::BTreeSet;
-
 use scheduler::ClusterOptions;
 use xml::{Document, Element};
 
@@ -133,7 +131,7 @@ impl Controller {
 
     /// Results while nobody leads, or another node does: only a withdrawal is waiting for them.
     pub(crate) fn go_on_withdrawing(&mut self, env: &Env<'_>, patch: Element<'_>) {
-        for result in digest(patch, env.cib, &BTreeSet::new()).results {
+        for result in digest(patch, env.cib, &[]).results {
             let Some(key) = result.key.filter(|key| key.uuid == self.config.uuid) else { continue };
             let graph = self.graphs.iter_mut().find(|graph| graph.id == key.transition);
             if let Some(graph) = graph.filter(|_| result.status != -1) {

@@ -2,7 +2,7 @@
 
 use cib::{Operation as CibOperation, options};
 use controller::message::{body, response, response_as};
-use controller::{Env, OperationResult, TransitionKey};
+use controller::{Env, OperationResult};
 use xml::{Document, Element};
 
 use crate::clients::Request;
@@ -183,18 +183,10 @@ impl Manager {
     fn direct_results(&mut self, message: Element<'_>) {
         let Some(content) = body(message) else { return };
         for op in content.descendants().filter(|element| element.name() == "lrm_rsc_op") {
-            let number = |name: &str| op.attr(name).and_then(|text| text.parse::<i64>().ok()).unwrap_or(0);
-            let result = OperationResult {
-                resource: op.parent().and_then(|parent| parent.attr("id")).unwrap_or("").to_string(),
-                operation: op.attr("operation").unwrap_or("").to_string(),
-                interval_ms: number("interval").max(0) as u64,
-                node: op.attr("on_node").unwrap_or("").to_string(),
-                key: op.attr("transition-key").and_then(TransitionKey::parse),
-                status: number("op-status") as i32,
-                rc: number("rc-code") as i32,
-                last_rc_change_s: number("last-rc-change"),
-            };
-            self.controller.handle_result(&env!(self), &result);
+            let resource = op.parent().and_then(|parent| parent.attr("id")).unwrap_or("");
+            if let Some(result) = OperationResult::read(op, resource, op.attr("on_node").unwrap_or("")) {
+                self.controller.handle_result(&env!(self), &result);
+            }
         }
         self.controller.handle_timeout(&env!(self));
     }

@@ -57,7 +57,7 @@ impl Manager {
                 {
                     self.attributes.write_again();
                 }
-                self.controller.handle_cib_change(&env!(self), patch);
+                self.controller.handle_cib_change(&env!(self), patch, is_replaced);
             }
             Event::Answer { error, data } => self.change_ended(message, error, data),
             Event::Held => self.answers.held(now_ms, message.clone()),

@@ -26,8 +26,12 @@ impl History {
         }
     }
 
-    /// Takes an `<lrm_resource>` with new results.
-    pub fn keep(&mut self, entry: Document) {
+    /// Takes an `<lrm_resource>` with results that the cluster has just been told. Whoever gets them from here hears them
+    /// for the second time.
+    pub fn keep(&mut self, mut entry: Document) {
+        for op in entry.child_elements(entry.root()) {
+            entry.set_attr(op, "crm-debug-origin", controller::RETOLD);
+        }
         let id = entry.attr(entry.root(), "id").unwrap_or_default();
         match self.resources.get_mut(id) {
             Some(known) => {
@@ -148,7 +152,8 @@ mod tests {
         assert!(history.contains("a") && !history.contains("b"));
         assert_eq!(
             history.to_xml().to_text(),
-            "<lrm id=\"7\"><lrm_resources><lrm_resource id=\"a\" type=\"x\"><lrm_rsc_op id=\"a_last_0\" rc-code=\"1\"/>\
+            "<lrm id=\"7\"><lrm_resources><lrm_resource id=\"a\" type=\"x\"><lrm_rsc_op id=\"a_last_0\" rc-code=\"1\" \
+             crm-debug-origin=\"build_active_RAs\"/>\
              </lrm_resource></lrm_resources></lrm>"
         );
     }

@@ -284,6 +284,7 @@ impl Manager {
         if report.cancelled || record.operation == "notify" {
             if record.status != OpStatus::Pending {
                 self.forget_beginning(&record);
+                let record = self.without_failed_notification(record);
                 self.tell_dc(&record);
             }
             return;
@@ -292,6 +293,16 @@ impl Manager {
             self.log_result(&record);
         }
         self.write_record(&record, "do_update_resource");
+    }
+
+    /// A notification that has failed is only logged. If the DC heard of it, it would decide the same again and again, and the
+    /// stop or promotion that the notification announces would never come.
+    fn without_failed_notification(&mut self, record: Record) -> Record {
+        if record.operation != "notify" || !record.is_failure() {
+            return record;
+        }
+        self.log_result(&record);
+        Record { status: OpStatus::Done, rc: OcfExit::OK.0, exit_reason: String::new(), ..record }
     }
 
     /// What was given up before its first result must not look as if it were still running.

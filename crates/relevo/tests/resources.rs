@@ -165,6 +165,7 @@ fn what_an_agent_is_told_and_what_it_says() {
     let environment = c.everywhere("cat /run/env");
     assert!(environment.contains("\nOCF_RESKEY_passwd=geheim\n"), "{environment}");
     assert!(environment.contains("\nOCF_CHECK_LEVEL=30\n"), "{environment}");
+    assert!(environment.contains("\nLC_ALL=C\n"), "{environment}");
     assert!(!environment.contains("NOTIFY_SOCKET="), "{environment}");
 
     // What the agent has logged, and what it has written to standard error.
@@ -411,6 +412,65 @@ fn a_start_that_outlives_its_manager_is_waited_for() {
     // Longer than the first start could take.
     std::thread::sleep(Duration::from_secs(2));
     assert_ne!(c.run("nodo1", "ls /run/runs").0, 0, "it runs twice\n{}", c.status());
+}
+
+/// Fails an action as long as `/run/rc.RESOURCE.ACTION` has an exit status, and notes each notification.
+const SCRIPTED: &str = r#"#!/bin/sh
+name=$OCF_RESOURCE_INSTANCE
+[ $1 != notify ] || echo $OCF_RESKEY_CRM_meta_notify_type-$OCF_RESKEY_CRM_meta_notify_operation >>/run/told
+[ ! -e /run/rc.$name.$1 ] || exit $(cat /run/rc.$name.$1)
+case $1 in
+start | migrate_from) touch /run/on.$name ;;
+stop | migrate_to) rm -f /run/on.$name ;;
+monitor) test -e /run/on.$name || exit 7 ;;
+esac"#;
+
+/// What Pacemaker 2.1.5 does with the same agent: these results move nothing, and are held against no node.
+#[test]
+fn not_every_bad_result_is_a_failure() {
+    const AGENTS: &str = "/usr/lib/ocf/resource.d/heartbeat";
+    if !is_installed("heartbeat/Dummy") {
+        return;
+    }
+    let Some(c) = cluster("lenient", 2) else { return };
+    c.everywhere(&format!(
+        "mkdir /run/ocf; mount --bind /run/ocf {AGENTS}; cat >/run/ocf/odd <<'END'\n{SCRIPTED}\nEND\nchmod 755 /run/ocf/odd"
+    ));
+    let create =
+        |words: &str| c.ok("nodo1", &format!("pcs resource create {words} --force && pcs status wait"));
+    let runs = |node: &str, name: &str| c.run(node, &format!("test -e /run/on.{name}")).0 == 0;
+    c.ok("nodo1", "pcs node standby nodo2.example.com");
+
+    create("weak ocf:heartbeat:odd op monitor interval=200ms meta migration-threshold=1 allow-migrate=true");
+    c.ok("nodo1", "echo 190 >/run/rc.weak.monitor");
+    c.until("a degraded service is shown", |c| c.status().contains("might fail soon"));
+    c.ok("nodo1", "rm /run/rc.weak.monitor; pcs status wait");
+    assert!(runs("nodo1", "weak"), "{}", c.status());
+
+    c.ok("nodo1", "echo 1 >/run/rc.lax.start");
+    create(
+        "lax ocf:heartbeat:odd --no-default-ops op start on-fail=ignore monitor interval=60s enabled=false",
+    );
+    assert!(
+        c.status().contains("lax start on nodo1") && !c.status().contains("fail-count"),
+        "{}",
+        c.status()
+    );
+    c.ok("nodo1", "pcs resource delete lax");
+
+    // Neither a notification nor a live migration that fails keeps a node from handing its services over.
+    c.ok("nodo1", "pcs node unstandby nodo2.example.com; pcs constraint location weak prefers nodo1.example.com --force");
+    create("both ocf:heartbeat:odd clone notify=true");
+    c.everywhere("echo 1 | tee /run/rc.both.notify >/run/rc.weak.migrate_to");
+    c.ok("nodo1", "pcs node standby nodo1.example.com");
+    c.until("all has left", |_| !runs("nodo1", "both") && runs("nodo2", "weak"));
+    c.ok("nodo1", "pcs status wait");
+    assert!(!c.status().contains("fail-count"), "{}", c.status());
+
+    // Who was told that a start begins is told of its end, also of a bad one.
+    c.ok("nodo2", "rm /run/told");
+    c.ok("nodo1", "echo 1 >/run/rc.both.start; pcs node unstandby nodo1.example.com");
+    c.until("the failed start is told", |c| c.run("nodo2", "grep -x post-start /run/told").0 == 0);
 }
 
 /// A resource is deleted with its results, and its agent is broken: nobody can say whether it runs.

@@ -14,8 +14,6 @@ const PENDING: i64 = -1;
 const NOT_RUNNING: i64 = 7;
 /// With more operations than this all are forgotten; at worst something is told twice then.
 const SEEN_MAX: usize = 200_000;
-/// Exit statuses of a monitor that finds a promoted instance.
-const PROMOTED: [i64; 2] = [8, 9];
 
 /// Remembers what it has seen, as nodes tell some results more than once.
 #[derive(Debug, Default)]
@@ -85,8 +83,8 @@ fn event(node: &str, resource: &str, record: Element<'_>) -> Option<Event> {
     // `action:transition:wanted status:uuid`
     let wanted = record.attr("transition-key").and_then(|key| key.split(':').nth(2)?.parse().ok());
     let is_monitor = operation == "monitor";
-    let is_good =
-        status == 0 && (code == 0 || wanted == Some(code) || is_monitor && PROMOTED.contains(&code));
+    let exit = base::OcfExit(i32::try_from(code).unwrap_or(1));
+    let is_good = status == 0 && exit.effective().0 == wanted.unwrap_or(0);
     let is_probe = is_monitor && number("interval") == Some(0);
     if is_monitor && is_good || is_probe && status == 0 {
         return None;
@@ -94,7 +92,7 @@ fn event(node: &str, resource: &str, record: Element<'_>) -> Option<Event> {
     let said = record.attr("exit-reason").filter(|text| !text.is_empty());
     let meaning = || match code {
         NOT_RUNNING if is_monitor => "it does not run any more",
-        _ => base::OcfExit(i32::try_from(code).unwrap_or(1)).text(),
+        _ => exit.text(),
     };
     Some(Event::Operation {
         resource: resource.to_string(),
@@ -152,6 +150,16 @@ mod tests {
         assert_eq!(told(&mut observer, &[failed]), ["monitor Some(\"it does not run any more\")"]);
         let both = ["vip_last_failure_0", "vip_last_0"].map(|id| operation(id, "stop", 0, 8, [0, 1, 0]));
         assert_eq!(told(&mut observer, &both), ["stop Some(\"error\")"]);
+    }
+
+    #[test]
+    fn a_monitor_fails_when_it_finds_another_role_and_not_when_the_service_is_degraded() {
+        let has_failed = |[rc, wanted]: [i32; 2]| {
+            let watched = operation("vip_last_failure_0", "monitor", 10_000, 7, [0, rc, wanted]);
+            !told(&mut Observer::default(), &[watched]).is_empty()
+        };
+        assert_eq!([[9, 8], [0, 8], [8, 0]].map(has_failed), [true; 3]);
+        assert_eq!([[8, 8], [190, 0], [191, 8], [7, 7]].map(has_failed), [false; 4]);
     }
 
     #[test]

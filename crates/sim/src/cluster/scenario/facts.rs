@@ -1,5 +1,6 @@
 //! What can be expected, and what is so.
 
+use base::Score;
 use scheduler::ClusterOptions;
 use scheduler::iso8601::{Moment, Zone};
 
@@ -23,6 +24,8 @@ pub(super) enum Fact {
     Quorum,
     /// Whether the cluster says that clocks of nodes differ.
     Clocks,
+    /// The fail counts of all resources on all nodes, added up.
+    Failures,
     Started,
     Stopped,
     Confirmed,
@@ -54,6 +57,13 @@ impl Cluster {
                 let differ = copies.any(|manager| has_clocks_that_differ(manager.copy()));
                 format!("clocks {}", if differ { "differ" } else { "equal" })
             }
+            Fact::Failures => {
+                let copies = self.hosts.values().filter_map(|host| host.manager.as_ref());
+                format!(
+                    "failures {}",
+                    copies.map(|manager| failures(manager.copy())).max().unwrap_or_default()
+                )
+            }
             Fact::Fenced | Fact::Started | Fact::Stopped | Fact::Confirmed => {
                 let Some(script) = &mut self.script else { return String::new() };
                 match fact {
@@ -71,6 +81,14 @@ impl Cluster {
 fn has_clocks_that_differ(cib: &xml::Document) -> bool {
     let mut pairs = cib.root_element().descendants();
     pairs.any(|pair| pair.attr("name") == Some(base::CLOCK_ATTRIBUTE))
+}
+
+fn failures(cib: &xml::Document) -> Score {
+    let pairs = cib.root_element().descendants();
+    let counts = pairs.filter(|pair| pair.attr("name").is_some_and(|name| name.starts_with("fail-count-")));
+    counts
+        .filter_map(|pair| pair.attr("value")?.parse::<Score>().ok())
+        .fold(Score::ZERO, |sum, count| sum + count)
 }
 
 fn places(ids: impl Iterator<Item = u32>) -> String {

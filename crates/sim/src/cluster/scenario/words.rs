@@ -42,7 +42,7 @@ const EVENTS: [&str; 19] = [
     "device",
     "expect",
 ];
-const FACTS: [&str; 6] = ["fenced", "quorum", "clocks", "started", "stopped", "confirmed"];
+const FACTS: [&str; 7] = ["fenced", "quorum", "clocks", "failures", "started", "stopped", "confirmed"];
 /// More nodes than anybody wants to read about.
 const NODES_MAX: u32 = 16;
 
@@ -167,6 +167,11 @@ impl<'a> Words<'a> {
                     self.one_of(&["equal", "differ"])?;
                 }
                 Ok(Fact::Clocks)
+            }
+            "failures" => {
+                // The number is compared with what is so; a line that is to be rewritten may lack it.
+                self.rest = self.rest.get(1..).unwrap_or_default();
+                Ok(Fact::Failures)
             }
             "started" | "stopped" => {
                 while !self.ends_with("nothing") {
