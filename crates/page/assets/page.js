@@ -102,7 +102,9 @@ function tellAge() {
 if (age) {
   // The result of a form has an address of its own; a reload should show the view, not send the form again.
   if (["/manage/do", "/manage/permit"].includes(location.pathname)) history.replaceState(null, "", at);
-  connect();
+  // A new connection keeps the browser busy: the page is painted first, if somebody can see it.
+  if (document.hidden) connect();
+  else requestAnimationFrame(() => setTimeout(connect));
   setInterval(() => {
     tellAge();
     const now = performance.now();

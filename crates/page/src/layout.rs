@@ -1,6 +1,6 @@
 //! The page around the views: head, navigation, what is wrong, and the form of an action.
 
-use maud::{DOCTYPE, Markup, html};
+use maud::{DOCTYPE, Markup, PreEscaped, html};
 use picture::{Picture, State};
 
 use crate::parts::pill;
@@ -8,12 +8,8 @@ use crate::phrases::Tone;
 use crate::words::say;
 use crate::{Draft, Language, Panel, SCRIPT, STYLE, Scene, Told, View, Viewer, panel, permits, views};
 
-/// A few letters that change with a file, so that browsers can keep it for good.
-fn mark(content: &str) -> String {
-    xml::md5_hex(content.as_bytes()).chars().take(8).collect()
-}
-
-/// `is_waiting`: the page loads itself anew where no script does it.
+/// `is_waiting`: the page loads itself anew where no script does it. Style and script are within the page: the browser paints
+/// it without asking again.
 fn head(title: &str, is_waiting: bool) -> Markup {
     html! {
         head {
@@ -23,8 +19,7 @@ fn head(title: &str, is_waiting: bool) -> Markup {
             @if is_waiting { noscript { meta http-equiv="refresh" content="3"; } }
             title { (title) " · Relevo" }
             link rel="icon" href={ "/assets/icon.svg" };
-            link rel="stylesheet" href={ "/assets/style.css?" (mark(STYLE)) };
-            script src={ "/assets/page.js?" (mark(SCRIPT)) } defer {}
+            style { (PreEscaped(STYLE)) }
         }
     }
 }
@@ -58,6 +53,7 @@ pub fn document(
             body data-at=(view.address()) {
                 a.skip href="#content" { (l.say("Skip to the content", "Ir al contenido")) }
                 div #live { (content(scene, view, viewer, sheet, told)) }
+                script { (PreEscaped(SCRIPT)) }
             }
         }
     };
@@ -210,6 +206,7 @@ pub fn login(l: Language, note: &str) -> String {
                         button.a.p { (l.say("Log in", "Entrar")) }
                     }
                 }
+                script { (PreEscaped(SCRIPT)) }
             }
         }
     };

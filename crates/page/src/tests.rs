@@ -95,13 +95,29 @@ fn views() -> Vec<View> {
     lists.into_iter().chain(one("ip")).chain(one("n1")).chain(one("<script>")).collect()
 }
 
+/// The page without its style and script, whose words are not what people see.
+fn document(
+    scene: &Scene,
+    view: &View,
+    viewer: &Viewer,
+    sheet: Option<Sheet<'_>>,
+    told: Option<&Told>,
+) -> String {
+    let page = crate::document(scene, view, viewer, sheet, told);
+    assert!(
+        page.contains(STYLE) && page.contains(SCRIPT),
+        "a browser would have to ask again before it paints"
+    );
+    page.replace(&format!("<style>{STYLE}</style>"), "").replace(&format!("<script>{SCRIPT}</script>"), "")
+}
+
 #[test]
 fn nothing_that_a_user_wrote_becomes_markup() {
     for view in views() {
         for language in [Language::English, Language::Spanish] {
             let viewer = Viewer { language, ..viewer(ALL) };
             let page = document(&running(), &view, &viewer, None, None);
-            assert_eq!(page.matches("<script").count(), 1, "{view:?}: only our own\n{page}");
+            assert_eq!(page.matches("<script").count(), 0, "{view:?}: none but our own\n{page}");
             assert!(page.contains(&format!("lang=\"{}\"", language.code())));
         }
     }

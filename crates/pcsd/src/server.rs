@@ -42,14 +42,10 @@ const MAX_LOGIN_BYTES: usize = 16 << 10;
 const BODY_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// On every answer, unless it has a header of that name already.
-const SECURITY_HEADERS: [(HeaderName, &str); 6] = [
+const SECURITY_HEADERS: [(HeaderName, &str); 5] = [
     (header::STRICT_TRANSPORT_SECURITY, "max-age=63072000"),
     (header::X_CONTENT_TYPE_OPTIONS, "nosniff"),
     (header::X_FRAME_OPTIONS, "DENY"),
-    (
-        header::CONTENT_SECURITY_POLICY,
-        "default-src 'self'; frame-ancestors 'none'; form-action 'self'; base-uri 'none'",
-    ),
     (header::REFERRER_POLICY, "no-referrer"),
     (header::CACHE_CONTROL, "no-store, no-cache"),
 ];
@@ -173,7 +169,9 @@ async fn unknown_path(State(shared): App, Extension(peer): Extension<Peer>, requ
 
 async fn secure(mut response: Response) -> Response {
     let headers = response.headers_mut();
-    for (name, value) in SECURITY_HEADERS {
+    for (name, value) in
+        SECURITY_HEADERS.into_iter().chain([(header::CONTENT_SECURITY_POLICY, web::POLICY.as_str())])
+    {
         headers.entry(name).or_insert(HeaderValue::from_static(value));
     }
     response

@@ -1,18 +1,21 @@
 //! The page for people: log-in, the views, and the stream that keeps them live.
 
 use std::convert::Infallible;
-use std::sync::Arc;
+use std::sync::{Arc, LazyLock};
 use std::time::{Duration, Instant};
 
 use axum::extract::{Extension, Path, RawQuery, Request, State};
-use axum::http::{HeaderMap, StatusCode, header};
+use axum::http::{HeaderMap, HeaderName, StatusCode, header};
 use axum::response::sse::{Event, Sse};
 use axum::response::{Html, IntoResponse, Redirect, Response};
 use axum::routing::{get, post};
 use axum::{Json, Router};
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
 use page::actions::find;
 use page::{Form, Language, Panel, Rights, Sheet, View, Viewer};
 use scheduler::iso8601::Zone;
+use sha2::{Digest, Sha256};
 
 use crate::access::{self, Access};
 use crate::acts;
@@ -30,12 +33,21 @@ const RECHECK: Duration = Duration::from_secs(5);
 const FRESH: Duration = Duration::from_millis(1_500);
 const SESSION_COOKIE: &str = "pcsd.sid";
 const LANGUAGE_COOKIE: &str = "lang";
-/// Files whose address has a mark of their content never change.
-const KEPT: &str = "private, max-age=31536000, immutable";
+const ICON_HEADERS: [(HeaderName, &str); 2] = [
+    (header::CONTENT_TYPE, "image/svg+xml"),
+    (header::CACHE_CONTROL, "private, max-age=31536000, immutable"),
+];
+
+/// What browsers may do with an answer. No style is applied and no script runs but the page's own, known by their digests.
+pub static POLICY: LazyLock<String> = LazyLock::new(|| {
+    let [style, script] = [page::STYLE, page::SCRIPT].map(|text| STANDARD.encode(Sha256::digest(text)));
+    format!(
+        "default-src 'self'; style-src 'sha256-{style}'; script-src 'sha256-{script}'; frame-ancestors 'none'; \
+         form-action 'self'; base-uri 'none'"
+    )
+});
 
 pub fn routes() -> Router<Arc<Shared>> {
-    let style = || async { asset("text/css; charset=utf-8", page::STYLE) };
-    let script = || async { asset("text/javascript; charset=utf-8", page::SCRIPT) };
     Router::new()
         .route("/", get(|| async { Redirect::to("/manage") }))
         .route("/manage", get(overview))
@@ -50,13 +62,7 @@ pub fn routes() -> Router<Arc<Shared>> {
         .route("/ui/login", post(post_login_of_script))
         .route("/logout", get(log_out).post(log_out))
         .route("/ui/logout", get(log_out_of_script))
-        .route("/assets/style.css", get(style))
-        .route("/assets/page.js", get(script))
-        .route("/assets/icon.svg", get(|| async { asset("image/svg+xml", page::ICON) }))
-}
-
-fn asset(kind: &'static str, text: &'static str) -> Response {
-    ([(header::CONTENT_TYPE, kind), (header::CACHE_CONTROL, KEPT)], text).into_response()
+        .route("/assets/icon.svg", get(|| async { (ICON_HEADERS, page::ICON) }))
 }
 
 /// Browsers say where a request comes from. A page of another site must not do anything here.

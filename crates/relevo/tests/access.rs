@@ -144,7 +144,7 @@ fn sessions_of_browsers() {
     assert_eq!(c.ask("manage/state.json", "-b /run/jar").0, "401");
 
     // Every answer carries the headers that protect a browser, errors and redirects too.
-    for path in ["", "login", "manage/state.json", "remote/nothing", "nothing", "assets/style.css"] {
+    for path in ["", "login", "manage/state.json", "remote/nothing", "nothing", "assets/icon.svg"] {
         let headers = c.ask(path, "-D - -o /dev/null").1.to_lowercase();
         for name in [
             "strict-transport-security",

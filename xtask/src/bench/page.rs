@@ -88,7 +88,7 @@ pub fn run(program: &Path) -> Result<String, String> {
         "host",
         &format!("curl -sk -c /run/jar -d username=hacluster -d password=hapass {root}/login -o /dev/null"),
     )?;
-    let sizes = ["manage", "assets/style.css", "assets/page.js", "assets/icon.svg"]
+    let sizes = ["manage", "assets/icon.svg"]
         .map(|path| cluster.must("host", &format!("curl -sk -b /run/jar {root}/{path} | wc -c")));
     let mut bytes = 0.0;
     for size in sizes {

@@ -6,7 +6,7 @@ import { start, visitor } from "./browser.mjs";
 const turns = Number(process.argv[2]);
 const browser = await start();
 const first = await visitor(browser, "nodo1.example.com");
-// As at a first visit: style and script come from the node.
+// Nothing comes from the cache. The browser runs already, and keeps its connection from the log-in.
 const tools = await first.page.context().newCDPSession(first.page);
 for (let turn = 0; turn < turns; turn++) {
   await tools.send("Network.clearBrowserCache");
