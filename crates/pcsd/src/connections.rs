@@ -122,21 +122,32 @@ pub async fn serve(listener: TcpListener, greeting: Greeting, router: Router, gu
         let peer = Peer { address: address.ip().to_canonical(), local_user: None, is_known: Arc::default() };
         let (acceptor, log) = (greeting.acceptor(), log.clone());
         guests.welcome(peer.clone(), router.clone(), |router| async move {
-            // A client that breaks off or speaks no TLS is its own problem.
-            let is_slow = match tokio::time::timeout(PATIENCE, acceptor.accept(stream)).await {
-                Ok(Ok(stream)) => connection(stream, router).await.is_err_and(|error| error.is_timeout()),
-                Ok(Err(_)) => false,
-                Err(_) => true,
-            };
-            // Browsers of people who have logged in keep idle connections; that is no news.
-            if is_slow && !peer.is_known.load(Ordering::Relaxed) {
-                log.info(&format!(
-                    "connection from {}: no request within {} s, closed",
-                    peer.address,
-                    PATIENCE.as_secs()
-                ));
-            }
+            attend(acceptor.accept(stream), router, &peer, &log, PATIENCE).await;
         });
+    }
+}
+
+/// Serves one connection from its handshake on, and notes a stranger who keeps silent.
+async fn attend(
+    handshake: impl Future<Output = std::io::Result<impl AsyncRead + AsyncWrite + Unpin + Send + 'static>>,
+    router: Router,
+    peer: &Peer,
+    log: &Log,
+    patience: Duration,
+) {
+    // A client that breaks off or speaks no TLS is its own problem.
+    let is_slow = match tokio::time::timeout(patience, handshake).await {
+        Ok(Ok(stream)) => connection(stream, router, patience).await.is_err_and(|error| error.is_timeout()),
+        Ok(Err(_)) => false,
+        Err(_) => true,
+    };
+    // Browsers of people who have logged in keep idle connections; that is no news.
+    if is_slow && !peer.is_known.load(Ordering::Relaxed) {
+        log.info(&format!(
+            "connection from {}: no request within {} s, closed",
+            peer.address,
+            patience.as_secs()
+        ));
     }
 }
 
@@ -173,7 +184,7 @@ pub async fn serve_locally(listener: UnixListener, router: Router, guests: Share
         let peer = Peer { address, local_user: name, is_known: Arc::default() };
         guests.welcome(peer, router.clone(), |router| async move {
             // A connection that ends badly is its own problem.
-            let _ = connection(stream, router).await;
+            let _ = connection(stream, router, PATIENCE).await;
         });
     }
 }
@@ -210,16 +221,46 @@ impl Shared {
 async fn connection(
     stream: impl AsyncRead + AsyncWrite + Unpin + Send + 'static,
     router: Router,
+    patience: Duration,
 ) -> hyper::Result<()> {
     let service = TowerToHyperService::new(router);
     let mut builder = http1::Builder::new();
-    builder.timer(TokioTimer::new()).header_read_timeout(PATIENCE);
+    builder.timer(TokioTimer::new()).header_read_timeout(patience);
     builder.serve_connection(TokioIo::new(stream), service).await
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[tokio::test(flavor = "current_thread")]
+    async fn strangers_who_keep_silent_stand_in_the_log() {
+        let path = std::env::temp_dir().join(format!("relevo-pcsd-silent-{}", std::process::id()));
+        let log = Log::open(&path, false);
+        // The first is known, the second goes away, the third never shakes hands, the fourth asks nothing afterwards.
+        for last in 1..=4 {
+            let address = IpAddr::from([127, 0, 0, last]);
+            let peer = Peer { address, local_user: None, is_known: Arc::new((last == 1).into()) };
+            let (stream, _other_end) = tokio::io::duplex(64);
+            let handshake = async move {
+                match last {
+                    2 => Err(std::io::ErrorKind::UnexpectedEof.into()),
+                    3 => std::future::pending().await,
+                    _ => Ok(stream),
+                }
+            };
+            attend(handshake, Router::new(), &peer, &log, Duration::from_millis(10)).await;
+        }
+        let text = (0..500)
+            .find_map(|_| {
+                std::thread::sleep(Duration::from_millis(10));
+                std::fs::read_to_string(&path).ok().filter(|text| text.contains("127.0.0.4"))
+            })
+            .unwrap();
+        std::fs::remove_file(&path).unwrap();
+        assert_eq!(text.lines().count(), 2, "{text}");
+        assert!(text.contains("connection from 127.0.0.3: no request within"), "{text}");
+    }
 
     #[tokio::test(flavor = "current_thread")]
     async fn the_crowds_oldest_stranger_gives_way() {

@@ -155,6 +155,12 @@ fn sessions_of_browsers() {
             assert!(headers.contains(name), "{name} is missing at /{path}: {headers}");
         }
     }
+    // An address that leads nowhere stands in the log, with no more than its beginning.
+    assert_eq!(c.ask(&"x".repeat(1_000), "").0, "404");
+    for path in ["nothing".to_string(), "x".repeat(199)] {
+        let line = format!(" /{path} from 172.31.0.1: 404");
+        c.until(&line, |c| c.ok("nodo1", "cat /var/log/pcsd/pcsd.log").contains(&line));
+    }
 }
 
 /// Opens requests that never end, and says how many there are.
