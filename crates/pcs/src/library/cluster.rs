@@ -24,6 +24,7 @@ pub const CALLS: &[Call] = &[
     },
     Call { name: "cluster.add_nodes", access: Access::Full, run: add_nodes },
     Call { name: "cluster.generate_cluster_uuid", access: Access::Superuser, run: change::<NewUuid> },
+    Call { name: "cluster.get_corosync_conf", access: Access::Read, run: corosync_conf },
     Call { name: "cluster.get_corosync_conf_struct", access: Access::Read, run: data::<CorosyncConf> },
     Call { name: "cluster.node_clear", access: Access::Write, run: change::<ClearNode> },
     Call { name: "cluster.reload_corosync_conf", access: Access::Write, run: change::<Reload> },
@@ -197,6 +198,15 @@ fn add_nodes(session: &mut Session<'_>, params: Value) -> Answer {
     Ok(Value::Null)
 }
 
+/// The file as it is on this node.
+fn corosync_conf(session: &mut Session<'_>, params: Value) -> Answer {
+    let _: Map<String, Value> = read(session, params)?;
+    let path = session.paths.corosync_conf.clone();
+    let text = std::fs::read_to_string(&path);
+    text.map(Value::from)
+        .map_err(|error| session.refuse(format!("Unable to read {}: {error}", path.display())))
+}
+
 arguments!(Reload {} | _a | Line::to("cluster reload corosync"));
 arguments!(NodeConfig {} | _a | Line::to("node attribute").valued("--output-format", Some("json".into())));
 arguments!(NewUuid { ; force_flags: Vec<String> } |a| Line::to("cluster config uuid generate").force(a.force_flags));
@@ -296,7 +306,8 @@ arguments!(EnableSbd { default_watchdog: Option<String>, watchdog_dict: Options,
         .words(a.watchdog_dict.into_iter().map(|(node, watchdog)| format!("watchdog={watchdog}@{node}")))
         .words(a.default_device_list.unwrap_or_default().into_iter().map(|device| format!("device={device}")))
         .words(devices)
-        .pairs(a.sbd_options)
+        // A field of a form that was left empty asks for the default.
+        .pairs(a.sbd_options.into_iter().filter(|(_, value)| !value.is_empty()).collect())
         .option("--skip-offline", a.ignore_offline_nodes)
         .option("--no-watchdog-validation", a.no_watchdog_validation)
         .option("--force", a.allow_unknown_opts && a.allow_invalid_option_values)
@@ -306,3 +317,32 @@ arguments!(Status { ; hide_inactive_resources: bool, verbose: bool } |a|
     Line::to("status status")
         .option("--hide-inactive", a.hide_inactive_resources)
         .option("--full", a.verbose));
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+    use crate::context::Paths;
+    use crate::library::Arguments;
+
+    /// As pcs-web-ui asks when nobody has typed a time.
+    #[test]
+    fn an_empty_option_of_sbd_is_none() {
+        let asked = json!({"default_watchdog": null, "watchdog_dict": {},
+            "sbd_options": {"SBD_WATCHDOG_TIMEOUT": "", "SBD_STARTMODE": "clean"}});
+        assert_eq!(serde_json::from_value::<EnableSbd>(asked).unwrap().line().words, ["SBD_STARTMODE=clean"]);
+    }
+
+    #[test]
+    fn the_engines_file_is_given_as_it_is() {
+        let path = std::env::temp_dir().join(format!("relevo-library-conf-{}", std::process::id()));
+        std::fs::write(&path, "# mine\ntotem {\n}\n").unwrap();
+        let paths = Paths { corosync_conf: path.clone(), ..Paths::default() };
+        let place = manager_client::Place::Live;
+        let mut session = Session { paths, place, request_timeout_s: None, tell: &mut drop };
+        assert_eq!(corosync_conf(&mut session, json!({})), Ok("# mine\ntotem {\n}\n".into()));
+        std::fs::remove_file(path).unwrap();
+        assert!(corosync_conf(&mut session, json!({})).is_err());
+    }
+}
