@@ -16,11 +16,11 @@ use crate::access::SUPERUSER;
 use crate::auth::User;
 use crate::connections::Peer;
 use crate::elsewhere::{self, script_user};
-use crate::forward::{Question, ask};
+use crate::forward::{Question, Reply, ask_node, knock};
 use crate::library::{self, End, Order};
 use crate::remote::Answer;
 use crate::server::{App, Shared, body};
-use crate::{clusters, known_hosts, permissions, remote};
+use crate::{clusters, permissions, remote};
 
 /// Time for a host to say whether it lets this one in.
 const LIMIT: Duration = Duration::from_secs(15);
@@ -65,21 +65,14 @@ async fn check(
         Ok(user) => user,
         Err(refusal) => return refusal,
     };
-    let known = known_hosts::hosts(&shared.directory);
-    let question = Question::get("remote/check_auth?check_auth_only=1");
-    let mut found = Map::new();
-    for node in list(query.as_deref().unwrap_or_default(), "node_list[]") {
-        let answer = match known.get(&node) {
-            Some(host) => ask(host, &user, &question, LIMIT).await.map(|answer| answer.code),
-            None => Ok(401),
-        };
-        let word = match answer {
-            Ok(200) => "Online",
-            Ok(_) => "Unable to authenticate",
-            Err(_) => "Offline",
-        };
-        found.insert(node, word.into());
-    }
+    let nodes = list(query.as_deref().unwrap_or_default(), "node_list[]");
+    let word = |reply| match reply {
+        Reply::Answer(Answer { code: 200, .. }) => "Online",
+        Reply::Silence(_) => "Offline",
+        _ => "Unable to authenticate",
+    };
+    let replies = knock(&shared.directory, &nodes, &user, LIMIT).await;
+    let found = replies.into_iter().map(|(node, reply)| (node, word(reply).into())).collect();
     Json(Value::Object(found)).into_response()
 }
 
@@ -149,12 +142,7 @@ async fn superusers_order(
 
 /// Asks one host that is known here.
 async fn ask_host(shared: &Shared, user: &User, name: &str, question: &Question, limit: Duration) -> Answer {
-    match known_hosts::hosts(&shared.directory).get(name) {
-        Some(host) => {
-            ask(host, user, question, limit).await.unwrap_or_else(|_| Answer::bad(elsewhere::NO_ANSWER))
-        }
-        None => Answer::bad(elsewhere::NO_HOST),
-    }
+    ask_node(&shared.directory, name, user, question, limit).await.into_answer()
 }
 
 async fn introduce(State(shared): App, Extension(peer): Extension<Peer>, request: Request) -> Response {

@@ -704,7 +704,7 @@ pub async fn carry_out(
         }
         return match change.reply {
             Reply::Flag => Answer::ok(
-                json!({"error": "true", "stdout": [said.output], "stderror": [said.errors]}).to_string(),
+                json!({"error": "true", "stdout": said.output, "stderror": said.errors}).to_string(),
             ),
             Reply::Braces => {
                 Answer::ok(json!({"error": "true", "stdout": said.output, "stderr": said.errors}).to_string())

@@ -16,10 +16,11 @@ use serde_json::{Map, Value, json};
 use crate::access::{self, Access};
 use crate::auth::User;
 use crate::connections::Peer;
+use crate::elsewhere::visitor;
 use crate::library::{self, End, Order};
 use crate::server::{App, Shared};
 use crate::settings::PORT;
-use crate::web::{Posted, posted, tell, user_of};
+use crate::web::{Posted, posted, tell};
 use crate::{known_hosts, permissions, remote};
 
 /// What another cluster has said is shown for so long before it is asked anew.
@@ -139,8 +140,8 @@ fn neighbour(name: &str, host: &Value, answer: &Value) -> Neighbour {
 }
 
 /// For pcs-web-ui.
-async fn list(State(shared): App, request: Request) -> Response {
-    if user_of(&shared, request.headers()).await.is_none() {
+async fn list(State(shared): App, Extension(peer): Extension<Peer>, request: Request) -> Response {
+    if visitor(&shared, &peer, request.headers()).await.is_none() {
         return StatusCode::UNAUTHORIZED.into_response();
     }
     // Such interfaces have no other way to the cluster to which this node belongs.
@@ -154,8 +155,7 @@ async fn list(State(shared): App, request: Request) -> Response {
 /// The nodes of a cluster of the list, or of this node's own.
 pub fn nodes(directory: &Path, cluster: &str) -> Option<Vec<String>> {
     if !cluster.is_empty() && cluster == remote::cluster_name() {
-        let own = picture::live::facts(None)?.nodes;
-        return Some(own.into_iter().map(|(name, _)| name).collect());
+        return Some(remote::members());
     }
     permissions::clusters(directory).into_iter().find(|(name, _)| name == cluster).map(|(_, nodes)| nodes)
 }
@@ -192,11 +192,19 @@ async fn add(State(shared): App, Extension(peer): Extension<Peer>, request: Requ
 async fn remove(State(shared): App, Extension(peer): Extension<Peer>, request: Request) -> Response {
     change(shared, peer, request, |shared, _, form| async move {
         let gone: Vec<String> = form.starting("clusterid-").map(|(name, _)| name.to_string()).collect();
-        let all = permissions::clusters(&shared.directory);
-        let left = all.into_iter().filter(|(name, _)| !gone.contains(name)).collect();
-        (format!("{}: Take off the list", gone.join(", ")), keep(&shared.directory, left).await)
+        (format!("{}: Take off the list", gone.join(", ")), forget(&shared.directory, &gone).await)
     })
     .await
+}
+
+async fn forget(directory: &Path, gone: &[String]) -> Result<(), String> {
+    if let Some(own) = gone.iter().find(|name| **name == remote::cluster_name()) {
+        return Err(format!(
+            "This node belongs to the cluster '{own}', which stays on its list as long as it does"
+        ));
+    }
+    let left = permissions::clusters(directory).into_iter().filter(|(name, _)| !gone.contains(name));
+    keep(directory, left.collect()).await
 }
 
 /// What both have in common: who may do it, the line in the log, and the way back to the page for browsers.

@@ -13,24 +13,33 @@ use axum::response::{IntoResponse, Response};
 use axum::routing::get;
 use page::Form;
 use serde_json::{Map, Value, json};
-use tokio::task::JoinSet;
 
 use crate::access::SUPERUSER;
-use crate::auth::User;
+use crate::auth::{self, User};
 use crate::connections::Peer;
-use crate::forward::{Question, ask};
+use crate::forward::{Question, Reply, ask_node, knock};
 use crate::remote::Answer;
-use crate::server::{App, Shared, body};
+use crate::server::{App, Shared, body, unauthorized};
 use crate::web::{is_from_elsewhere, user_of};
-use crate::{beginnings, clusters, entities, known_hosts};
+use crate::{beginnings, clusters, known_hosts, overview};
 
 /// Time for one node to answer, as the reference has it.
 const LIMIT: Duration = Duration::from_secs(30);
-/// The same for its state: all nodes are asked at once.
-const STATE_LIMIT: Duration = Duration::from_secs(15);
-/// Answers after which the next node is asked, beside those that are errors of the node.
-pub const NO_HOST: &str = r#"{"notoken":true}"#;
-pub const NO_ANSWER: &str = r#"{"noresponse":true}"#;
+/// The same for what starts and stops services: they take their time, and another node would begin it a second time.
+const LONG: Duration = Duration::from_secs(600);
+const SLOW_CALLS: [&str; 6] = [
+    "remote/cluster_start",
+    "remote/cluster_stop",
+    "remote/cluster_destroy",
+    "remote/remove_resource",
+    "api/v1/cluster-remove-nodes/v1",
+    "api/v1/resource-move-autoclean/v1",
+];
+/// Time for a node to show that it is there.
+const KNOCK: Duration = Duration::from_secs(3);
+/// Levels of a field's name that are told apart: no form has more.
+const LEVELS_MAX: usize = 4;
+/// An answer after which the next node is asked, beside those that are errors of the node.
 const NO_CLUSTER: &str = r#"{"pacemaker_not_running":true}"#;
 
 pub fn routes() -> Router<Arc<Shared>> {
@@ -38,16 +47,24 @@ pub fn routes() -> Router<Arc<Shared>> {
 }
 
 /// Scripts of a page can be told from forms and links: those of other sites cannot send this header.
-fn is_script(headers: &HeaderMap) -> bool {
+pub fn is_script(headers: &HeaderMap) -> bool {
     headers.get("x-requested-with").is_some_and(|value| value == "XMLHttpRequest")
+}
+
+/// Who has logged in with a browser; or who it is on this host, as Cockpit asks by way of the socket.
+pub async fn visitor(shared: &Shared, peer: &Peer, headers: &HeaderMap) -> Option<User> {
+    match &peer.local_user {
+        Some(name) => auth::member(name).await.ok(),
+        None => user_of(shared, headers).await,
+    }
 }
 
 /// Who asks by a script of a page, or the refusal.
 pub async fn script_user(shared: &Shared, peer: &Peer, headers: &HeaderMap) -> Result<User, Response> {
     let is_own = is_script(headers) && !is_from_elsewhere(headers);
-    let user = if is_own { user_of(shared, headers).await } else { None };
+    let user = if is_own { visitor(shared, peer, headers).await } else { None };
     let Some(user) = user else {
-        return Err((StatusCode::UNAUTHORIZED, r#"{"notauthorized":"true"}"#).into_response());
+        return Err(unauthorized());
     };
     peer.introduce();
     Ok(user)
@@ -155,51 +172,45 @@ impl Asked<'_> {
 
     /// The answer of the first node that can give one.
     async fn first(&self, user: &User, question: &Question) -> Answer {
-        let known = known_hosts::hosts(&self.shared.directory);
-        let mut last = Answer::bad(NO_HOST);
-        for node in &self.nodes {
-            let Some(host) = known.get(node) else { continue };
-            last = match ask(host, user, question, LIMIT).await {
-                Ok(answer) => answer,
-                Err(reason) => {
-                    self.shared.log.info(&format!("No answer of {node} to {}: {reason}", question.path));
-                    Answer::bad(NO_ANSWER)
+        let limit = if SLOW_CALLS.contains(&question.path.as_str()) { LONG } else { LIMIT };
+        let mut last = Reply::LockedOut;
+        for node in self.in_turn().await {
+            let reply = ask_node(&self.shared.directory, node, user, question, limit).await;
+            if let Reply::Silence(reason) = &reply {
+                self.shared.log.info(&format!("No answer of {node} to {}: {reason}", question.path));
+            }
+            match reply {
+                Reply::Answer(answer) if !matches!(answer.code, 404 | 500..) && !is_stopped(&answer) => {
+                    return answer;
                 }
-            };
-            let is_node_at_fault = matches!(last.code, 401 | 404 | 500..)
-                || [NO_HOST, NO_ANSWER, NO_CLUSTER].contains(&last.text.as_str());
-            if !is_node_at_fault {
+                reply @ Reply::Answer(_) => last = reply,
+                // What a node has said tells more than that a later one says nothing.
+                _ if matches!(last, Reply::Answer(_)) => {}
+                reply => last = reply,
+            }
+        }
+        last.into_answer()
+    }
+
+    /// The nodes in the order in which they are asked: one that is there goes before those that would keep the user waiting.
+    async fn in_turn(&self) -> Vec<&String> {
+        let mut nodes: Vec<&String> = self.nodes.iter().collect();
+        for at in 0..nodes.len() {
+            let replies = knock(&self.shared.directory, &self.nodes[at..=at], self.user, KNOCK).await;
+            if matches!(replies.as_slice(), [(_, Reply::Answer(_))]) {
+                nodes.rotate_left(at);
                 break;
             }
         }
-        last
+        nodes
     }
 
     /// How all nodes together see their cluster.
     async fn state(&self) -> Answer {
-        let known = known_hosts::hosts(&self.shared.directory);
-        let mut asked = JoinSet::new();
-        for node in &self.nodes {
-            let (node, host, user) = (node.clone(), known.get(node).cloned(), self.user.clone());
-            asked.spawn(async move {
-                let question = Question::get("remote/status?version=2&operations=1");
-                let answer = match &host {
-                    Some(host) => ask(host, &user, &question, STATE_LIMIT).await.ok(),
-                    None => None,
-                };
-                (node, answer)
-            });
-        }
-        let mut answers = asked.join_all().await;
-        answers.sort_by_key(|(node, _)| self.nodes.iter().position(|known| known == node));
-        if answers.iter().any(|(_, answer)| answer.as_ref().is_some_and(|answer| answer.code == 403)) {
-            return Answer { code: 403, text: "Permission denied".into() };
-        }
-        let read = |(node, answer): (String, Option<Answer>)| {
-            let told = answer.filter(|answer| answer.code == 200);
-            (node, told.and_then(|answer| serde_json::from_str(&answer.text).ok()))
+        let Some(told) = overview::ask(&self.shared.directory, self.user, self.cluster, &self.nodes).await
+        else {
+            return Answer::denied();
         };
-        let told = entities::cluster(self.cluster, answers.into_iter().map(read).collect());
         let names = |key: &str| told[key].as_array().into_iter().flatten().filter_map(Value::as_str);
         let members: Vec<String> =
             names("corosync_online").chain(names("corosync_offline")).map(str::to_string).collect();
@@ -211,6 +222,15 @@ impl Asked<'_> {
     async fn introduce(&self, user: &User, names: &[String]) -> Answer {
         self.first(user, &introduction(&self.shared.directory, names)).await
     }
+}
+
+/// Whether a node could not do it because the cluster does not run there. Calls of the library say so in a report.
+fn is_stopped(answer: &Answer) -> bool {
+    let is_reported = |told: Value| {
+        let mut reports = told["report_list"].as_array().into_iter().flatten();
+        told["status"] == "error" && reports.any(|report| report["message"]["code"] == "CIB_LOAD_ERROR")
+    };
+    answer.text == NO_CLUSTER || serde_json::from_str(&answer.text).is_ok_and(is_reported)
 }
 
 /// The request that gives somebody the tokens of these nodes.
@@ -237,7 +257,7 @@ fn nested(fields: &Form) -> Value {
     let mut all = json!({});
     for (name, value) in fields.pairs() {
         let mut place = &mut all;
-        for part in name.split('[').map(|part| part.trim_end_matches(']')) {
+        for part in name.splitn(LEVELS_MAX, '[').map(|part| part.trim_end_matches(']')) {
             if !place.is_object() {
                 *place = json!({});
             }
@@ -271,5 +291,7 @@ mod tests {
             "permissions": {"0": {"name": "ana", "allow": {"read": "1", "full": "0"}}}});
         assert_eq!(nested(&form), expected);
         assert_eq!(nested(&Form::parse("a=1&a%5Bb%5D=2")), json!({"a": {"b": "2"}}));
+        // Each level of a value takes room on the stack of who writes it.
+        assert!(nested(&Form::parse(&"[a]".repeat(100_000))).to_string().ends_with(":\"\"}}}}"));
     }
 }

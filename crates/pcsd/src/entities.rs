@@ -1,6 +1,7 @@
-//! The cluster as web interfaces of pcs know it (`/remote/status`, `/remote/cluster_status`): nodes, resources with their
+//! The cluster as web interfaces of pcs know it (`/remote/status`): nodes, resources with their
 //! states, constraints, access rules.
 
+use scheduler::text::is_true;
 use serde_json::{Map, Value, json};
 use xml::{Document, Element};
 
@@ -12,10 +13,15 @@ fn attributes(element: Element<'_>) -> Map<String, Value> {
     element.attrs().map(|(name, value)| (name.to_string(), value.into())).collect()
 }
 
-/// Pairs in all sets of a kind.
+/// Pairs in all sets of a kind, but for those that only point to another one.
 fn pairs(element: Element<'_>, sets: &str) -> Vec<Value> {
     let pairs = element.children_named(sets).flat_map(|set| set.children_named("nvpair"));
-    pairs.map(|pair| json!({"id": pair.attr("id"), "name": pair.attr("name"), "value": pair.attr("value").unwrap_or("")})).collect()
+    let told = |pair: Element<'_>| {
+        Some(
+            json!({"id": pair.attr("id")?, "name": pair.attr("name")?, "value": pair.attr("value").unwrap_or("")}),
+        )
+    };
+    pairs.filter_map(told).collect()
 }
 
 fn value<'a>(element: Element<'a>, sets: &str, name: &str) -> Option<&'a str> {
@@ -64,9 +70,8 @@ impl<'a> Scene<'a> {
             }
             "clone" | "master" => {
                 let member = members().into_iter().next()?;
-                let is_promotable = element.name() == "master"
-                    || value(element, "meta_attributes", "promotable")
-                        .is_some_and(|text| text.eq_ignore_ascii_case("true"));
+                let is_promotable =
+                    element.name() == "master" || is_true(value(element, "meta_attributes", "promotable"));
                 let is_promoted = ["Promoted", "Master"].iter().any(|role| has_role(&member, role));
                 all["class_type"] = "clone".into();
                 all["promotable"] = is_promotable.into();
@@ -197,7 +202,10 @@ impl<'a> Scene<'a> {
     /// Constraints by kind; a rule stands for its constraint.
     pub fn constraints(&self) -> Value {
         let mut all: Map<String, Value> = Map::new();
-        for constraint in self.section("constraints") {
+        // These interfaces know no places for sets of resources.
+        let is_known =
+            |one: &Element<'_>| one.name() != "rsc_location" || one.child("resource_set").is_none();
+        for constraint in self.section("constraints").filter(is_known) {
             let rules: Vec<Element<'_>> = constraint.children_named("rule").collect();
             let mut found: Vec<Value> = Vec::new();
             for rule in &rules {
@@ -358,73 +366,6 @@ fn expression(rule: Element<'_>) -> String {
     rule.children().filter_map(part).collect::<Vec<_>>().join(&glue)
 }
 
-/// The whole cluster, put together from what its nodes answered; nothing from those that are silent.
-pub fn cluster(name: &str, answers: Vec<(String, Option<Value>)>) -> Value {
-    let unknown =
-        |node: &str| json!({"name": node, "status": "unknown", "warning_list": [], "error_list": []});
-    let (mut nodes, mut told): (Vec<Value>, Vec<Value>) = (Vec::new(), Vec::new());
-    for (node, answer) in answers {
-        let Some(mut answer) = answer.filter(|answer| answer["cluster_name"] == name) else {
-            nodes.push(unknown(&node));
-            continue;
-        };
-        let mut own = answer["node"].take();
-        own["name"] = node.into();
-        answer["node"] = own.clone();
-        nodes.push(own);
-        told.push(answer);
-    }
-    let is_quorate = told.iter().any(|answer| answer["node"]["quorum"] == true);
-    let best = |answer: &&Value| {
-        let node = &answer["node"];
-        if is_quorate { node["quorum"] == true } else { node["status"] == "online" }
-    };
-    let mut all =
-        told.iter().find(best).or(told.first()).cloned().unwrap_or_else(|| json!({"resource_list": []}));
-    if let Some(members) = all.as_object_mut() {
-        members.remove("node");
-        members.entry("pcsd_capabilities").or_insert_with(|| json!([]));
-    }
-    let resources = all["resource_list"].as_array().cloned().unwrap_or_default();
-    let mut warnings: Vec<Value> = Vec::new();
-    if is_quorate {
-        if !resources.iter().any(|resource| resource["stonith"] == true) {
-            warnings.push(json!({"message": "No fencing configured in the cluster"}));
-        }
-        if all["cluster_settings"]["stonith-enabled"] == "false" {
-            warnings.push(json!({"message": "Stonith is not enabled"}));
-        }
-    }
-    let mut errors: Vec<Value> = Vec::new();
-    if told.is_empty() {
-        errors.push(json!({"message": "Unable to connect to the cluster."}));
-    }
-    let is = |list: &[Value], states: &[&str]| {
-        list.iter().any(|one| one["status"].as_str().is_some_and(|s| states.contains(&s)))
-    };
-    let has =
-        |kind: &str| nodes.iter().any(|node| node[kind].as_array().is_some_and(|list| !list.is_empty()));
-    let is_bad = !is_quorate
-        || has("error_list")
-        || is(&nodes, &["unknown", "offline"])
-        || is(&resources, &["failed", "blocked"]);
-    let is_doubtful = !warnings.is_empty() || has("warning_list") || is(&resources, &["partially running"]);
-    all["status"] = match () {
-        () if told.is_empty() => "unknown",
-        () if is_bad => "error",
-        () if is_doubtful => "warning",
-        () => "ok",
-    }
-    .into();
-    all["cluster_name"] = name.into();
-    all["quorate"] = if told.is_empty() { Value::Null } else { is_quorate.into() };
-    all["node_list"] = nodes.into();
-    all["resource_list"] = resources.into();
-    all["warning_list"] = warnings.into();
-    all["error_list"] = errors.into();
-    all
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -471,23 +412,24 @@ mod tests {
         assert_eq!(scene.of_nodes("instance_attributes")["n1"][0]["value"], "b");
     }
 
+    /// pcs-web-ui shows nothing of a cluster if one part of the answer has a form that it does not know.
     #[test]
-    fn a_cluster_is_what_its_quorate_nodes_say() {
-        let node = |quorum: bool, status: &str| {
-            json!({"cluster_name": "c", "cluster_settings": {}, "resource_list": [{"id": status, "status": "running", "stonith": true}],
-                "node": {"status": status, "quorum": quorum, "error_list": [], "warning_list": []}})
-        };
-        let all = cluster(
-            "c",
-            vec![("n1".into(), Some(node(false, "offline"))), ("n2".into(), Some(node(true, "online")))],
-        );
-        assert_eq!(
-            (&all["quorate"], &all["resource_list"][0]["id"], &all["status"]),
-            (&json!(true), &json!("online"), &json!("error"))
-        );
-        let all = cluster("c", vec![("n2".into(), Some(node(true, "online")))]);
-        assert_eq!((&all["status"], &all["node_list"][0]["name"]), (&json!("ok"), &json!("n2")));
-        let all = cluster("c", vec![("n1".into(), None)]);
-        assert_eq!((&all["status"], &all["quorate"]), (&json!("unknown"), &Value::Null));
+    fn what_web_interfaces_cannot_read_is_left_out() {
+        let cib = CIB
+            .replace(
+                "<rsc_order",
+                "<rsc_location id='k' node='n1' score='1'><resource_set id='t'><resource_ref id='A'/>\
+                </resource_set></rsc_location><rsc_order",
+            )
+            .replace(
+                "<nvpair id='m1' name='promotable' value='true'/>",
+                "<nvpair id='m1' name='promotable' value='yes'/><nvpair id-ref='n-a'/>",
+            );
+        let (cib, state) = (Document::parse(&cib).unwrap(), Document::parse(STATE).unwrap());
+        let scene = Scene { cib: &cib, state: &state, with_operations: true };
+        assert_eq!(scene.constraints()["rsc_location"].as_array().unwrap().len(), 1);
+        let clone = &scene.resources()[1];
+        assert_eq!(clone["meta_attr"], json!([{"id": "m1", "name": "promotable", "value": "yes"}]));
+        assert_eq!(clone["promotable"], true);
     }
 }

@@ -1,15 +1,86 @@
 //! Requests to the daemons of other nodes, each in the name of the user who asks: the token is the superuser's, and the other
 //! node looks at that user's rights there.
 
+use std::path::Path;
 use std::time::Duration;
 
 use base64::Engine as _;
 use serde_json::Value;
+use tokio::task::JoinSet;
 
 use crate::auth::User;
 use crate::client;
 pub use crate::client::Question;
+use crate::known_hosts;
 use crate::remote::Answer;
+
+/// What came of a question to a node.
+pub enum Reply {
+    Answer(Answer),
+    /// There is no token for it here, or it does not accept that one.
+    LockedOut,
+    /// Why there is no answer.
+    Silence(String),
+}
+
+impl Reply {
+    /// As web interfaces get it. Status 401 would make them ask their user to log in again, which mends nothing here.
+    pub fn into_answer(self) -> Answer {
+        match self {
+            Reply::Answer(answer) => answer,
+            Reply::LockedOut => Answer::bad(r#"{"notoken":true}"#),
+            Reply::Silence(_) => Answer::bad(r#"{"noresponse":true}"#),
+        }
+    }
+}
+
+/// Asks a node by its name.
+pub async fn ask_node(
+    directory: &Path,
+    node: &str,
+    user: &User,
+    question: &Question,
+    limit: Duration,
+) -> Reply {
+    let Some(host) = known_hosts::hosts(directory).remove(node) else { return Reply::LockedOut };
+    match ask(&host, user, question, limit).await {
+        // The library's calls say so with status 200.
+        Ok(answer) if answer.code == 401 || is_refusal(&answer.text) => Reply::LockedOut,
+        Ok(answer) => Reply::Answer(answer),
+        Err(reason) => Reply::Silence(reason),
+    }
+}
+
+fn is_refusal(text: &str) -> bool {
+    text.starts_with(r#"{"notauthorized":"#)
+}
+
+/// Asks all these nodes at once; the replies are in their order.
+pub async fn ask_all(
+    directory: &Path,
+    nodes: &[String],
+    user: &User,
+    question: &Question,
+    limit: Duration,
+) -> Vec<(String, Reply)> {
+    let mut asked = JoinSet::new();
+    for node in nodes {
+        let (directory, node, user, question) =
+            (directory.to_owned(), node.clone(), user.clone(), question.clone());
+        asked.spawn(async move {
+            let reply = ask_node(&directory, &node, &user, &question, limit).await;
+            (node, reply)
+        });
+    }
+    let mut replies = asked.join_all().await;
+    replies.sort_by_key(|(node, _)| nodes.iter().position(|known| known == node));
+    replies
+}
+
+/// Asks these nodes whether they let this one in.
+pub async fn knock(directory: &Path, nodes: &[String], user: &User, limit: Duration) -> Vec<(String, Reply)> {
+    ask_all(directory, nodes, user, &Question::get("remote/check_auth?check_auth_only=1"), limit).await
+}
 
 /// Asks a host of `known-hosts`.
 ///

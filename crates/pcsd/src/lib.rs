@@ -3,7 +3,8 @@
 //! Read [`connections`] and [`server`] for the way of a request, [`access`] for who may do what, [`remote`] for the table
 //! of calls, [`api`] for the library of pcs over HTTPS, [`tokens`] and [`files`] for what lies on disk, [`web`] and [`acts`] for
 //! what a browser sees and does; the markup is made by the crate `page`. [`elsewhere`] hands the calls of other web interfaces on
-//! to other clusters. Whatever changes the cluster is done by running our own `pcs` on this node, so that both ways have one
+//! to other clusters, and [`web_ui`] serves pcs-web-ui.
+//! Whatever changes the cluster is done by running our own `pcs` on this node, so that both ways have one
 //! meaning: [`library`] for its calls, [`command`] for its commands.
 
 mod access;
@@ -26,6 +27,7 @@ mod health;
 mod known_hosts;
 mod library;
 mod log;
+mod overview;
 mod permissions;
 mod permits;
 mod remote;
@@ -40,6 +42,7 @@ mod tasks;
 mod tokens;
 mod watchdogs;
 mod web;
+mod web_ui;
 mod works;
 
 use std::ffi::OsString;

@@ -59,8 +59,13 @@ impl Ended {
     /// The errors as plain lines.
     pub fn errors(&self) -> String {
         let errors = self.reports.iter().filter(|report| report["severity"]["level"] == "ERROR");
-        let texts: Vec<&str> = errors.filter_map(|report| report["message"]["message"].as_str()).collect();
-        texts.iter().map(|text| format!("Error: {text}\n")).collect()
+        let line = |report: &Value| {
+            // Web interfaces offer to go on when they find the option.
+            let way =
+                if report["severity"]["force_code"] == "FORCE" { ", use --force to override" } else { "" };
+            Some(format!("Error: {}{way}\n", report["message"]["message"].as_str()?))
+        };
+        errors.filter_map(line).collect()
     }
 
     /// The code of the first report.

@@ -10,12 +10,24 @@ use serde_json::{Map, Value, json};
 use crate::auth::User;
 use crate::certificate::Greeting;
 use crate::command::{self, Ended};
+use crate::forward::{self, Question, Reply};
 use crate::library::{self, End, Order};
-use crate::{access, add_ons, changes, entities, files, known_hosts, permissions, status, sync};
+use crate::{access, add_ons, changes, files, known_hosts, overview, permissions, status, sync};
 
 /// Time for what starts, stops or destroys a cluster on this node.
 const LONG: Duration = Duration::from_secs(600);
 const SHORT: Duration = Duration::from_secs(60);
+/// Time for the other nodes to say whether they let this one in, while somebody waits for its state.
+const KNOCK: Duration = Duration::from_secs(3);
+/// Calls that are meant for another node when this field names one.
+const FOR_OTHERS: [(&str, &str); 6] = [
+    ("cluster_start", "name"),
+    ("cluster_stop", "name"),
+    ("cluster_enable", "name"),
+    ("cluster_disable", "name"),
+    ("config_restore", "name"),
+    ("status", "node"),
+];
 const COROSYNC_CONF: &str = "/etc/corosync/corosync.conf";
 pub const CIB: &str = "/var/lib/pacemaker/cib/cib.xml";
 
@@ -34,6 +46,10 @@ impl Answer {
     pub fn bad(text: impl Into<String>) -> Answer {
         Answer { code: 400, text: text.into() }
     }
+
+    pub fn denied() -> Answer {
+        Answer { code: 403, text: "Permission denied".into() }
+    }
 }
 
 /// Facts that the calls need.
@@ -46,10 +62,16 @@ pub struct Place<'a> {
 
 /// Answers a call of an authorised asker. `None`: there is no such call.
 pub async fn call(name: &str, form: &HashMap<String, String>, place: &Place<'_>) -> Option<Answer> {
+    let field = FOR_OTHERS.iter().find(|(call, _)| *call == name).map(|(_, field)| *field);
+    let node = field.and_then(|field| form.get_key_value(field));
+    // Only a question is for this node when the name is empty: nothing is stopped on a guess.
+    if let Some((field, node)) = node.filter(|(_, node)| !node.is_empty() || name != "status") {
+        return Some(hand_on(name, form, field, node, place).await);
+    }
     if let Some(change) = changes::find(name) {
         let needed = changes::needed(change, form);
         if !needed.into_iter().all(|access| access::is_allowed(place.directory, place.user, access)) {
-            return Some(Answer { code: 403, text: "Permission denied".into() });
+            return Some(Answer::denied());
         }
         return Some(changes::carry_out(change, form, place.directory, place.user).await);
     }
@@ -60,6 +82,41 @@ pub async fn call(name: &str, form: &HashMap<String, String>, place: &Place<'_>)
         return Some(answer);
     }
     states(name, form, place).await
+}
+
+/// Has another node carry a call out.
+async fn hand_on(
+    name: &str,
+    form: &HashMap<String, String>,
+    field: &str,
+    node: &str,
+    place: &Place<'_>,
+) -> Answer {
+    use base64::Engine as _;
+    let written = |(name, value): (&String, &String)| {
+        // The only field that is no text.
+        let packed =
+            (name == "tarball").then(|| base64::engine::general_purpose::STANDARD.decode(value).ok());
+        let bytes = packed.flatten().unwrap_or_else(|| value.clone().into_bytes());
+        let [name, value] = [name.as_bytes(), &bytes].map(form_urlencoded::byte_serialize);
+        name.chain(["="]).chain(value).collect::<String>()
+    };
+    let fields: Vec<String> = form.iter().filter(|(name, _)| *name != field).map(written).collect();
+    let question =
+        Question::post(format!("remote/{name}"), "application/x-www-form-urlencoded", fields.join("&"));
+    // A node that is gone would be waited for as long as one that is stopping its services.
+    let there = forward::knock(place.directory, &[node.to_string()], place.user, SHORT).await.pop();
+    let reply = match there {
+        Some((_, reply @ (Reply::LockedOut | Reply::Silence(_)))) => reply,
+        _ => forward::ask_node(place.directory, node, place.user, &question, LONG).await,
+    };
+    match reply {
+        Reply::Answer(answer) => answer,
+        Reply::LockedOut => {
+            Answer::bad(format!("Unable to authenticate to {node}, try running 'pcs host auth {node}'"))
+        }
+        Reply::Silence(reason) => Answer::bad(format!("Unable to connect to {node}: {reason}")),
+    }
 }
 
 /// Starting and stopping, and what is known of the state.
@@ -85,13 +142,12 @@ async fn states(name: &str, form: &HashMap<String, String>, place: &Place<'_>) -
         }
         "pacemaker_node_status" => Answer::ok(status::local_node(place.user).await.to_string()),
         "status" => match form.get("version").map_or("1", String::as_str) {
-            "2" => {
-                let with_operations = form.get("operations").is_some_and(|value| value == "1");
-                Answer::ok(status::of_node(place.user, &cluster_name(), with_operations).await.to_string())
-            }
+            "2" => Answer::ok(node_status(form, place).await.to_string()),
             other => Answer::bad(format!("Unsupported version '{other}' of status requested")),
         },
-        "cluster_status" => Answer::ok(cluster_status(place).await.to_string()),
+        "cluster_status" => {
+            cluster_status(place).await.map_or_else(Answer::denied, |told| Answer::ok(told.to_string()))
+        }
         "remove_nodes_from_cib" => remove_nodes(place.user, form).await,
         "cluster_status_plaintext" => {
             library_call("status-full-cluster-status-plaintext/v1", form, place).await
@@ -112,9 +168,7 @@ async fn states(name: &str, form: &HashMap<String, String>, place: &Place<'_>) -
 /// Files, keys, tokens, permissions.
 async fn settings(name: &str, form: &HashMap<String, String>, place: &Place<'_>) -> Option<Answer> {
     Some(match name {
-        "put_file" | "remove_file" if !may_change_files(form, place) => {
-            Answer { code: 403, text: "Permission denied".into() }
-        }
+        "put_file" | "remove_file" if !may_change_files(form, place) => Answer::denied(),
         "put_file" => with_json(form, files::put),
         "remove_file" => with_json(form, files::remove),
         "get_corosync_conf" => match std::fs::read_to_string(COROSYNC_CONF) {
@@ -129,7 +183,10 @@ async fn settings(name: &str, form: &HashMap<String, String>, place: &Place<'_>)
             Err(text) => Answer::bad(format!("Incorrect format of request data: {text}")),
         },
         "get_cluster_known_hosts" => {
-            Answer::ok(Value::Object(known_hosts::hosts(place.directory)).to_string())
+            // Tokens for the other clusters of the list are not this cluster's to give away.
+            let (mut hosts, members) = (known_hosts::hosts(place.directory), members());
+            hosts.retain(|name, _| members.contains(name));
+            Answer::ok(Value::Object(hosts).to_string())
         }
         "get_sync_capabilities" => {
             Answer::ok(json!({"syncable_configs": ["known-hosts", "pcs_settings.conf"]}).to_string())
@@ -208,9 +265,8 @@ async fn library_call(name: &str, form: &HashMap<String, String>, place: &Place<
     }
 }
 
-/// Gives all nodes of the cluster the permissions of this one, in the name of the superuser: they are for whom this daemon
-/// has let change them.
-/// Gives files that all nodes of the cluster have to the others.
+/// Gives the other nodes files that all nodes of the cluster have, in the name of the superuser: this daemon has decided
+/// already who may change them.
 pub async fn spread(directory: &Path, cluster: &str, configs: &Value) {
     let superuser = User { name: access::SUPERUSER.into(), groups: vec!["haclient".into()] };
     let configs = json!({"cluster_name": cluster, "configs": configs});
@@ -219,22 +275,27 @@ pub async fn spread(directory: &Path, cluster: &str, configs: &Value) {
     library::carry_out(directory, &superuser, &order).await;
 }
 
-async fn cluster_status(place: &Place<'_>) -> Value {
+async fn node_status(form: &HashMap<String, String>, place: &Place<'_>) -> Value {
+    let is_set = |name: &str| form.get(name).is_some_and(|value| value == "1");
+    // Web interfaces ask for the operations; commands do not, and need not wait for other nodes.
+    let others = if is_set("operations") && !is_set("skip_auth_check") { members() } else { Vec::new() };
+    let name = cluster_name();
+    let (mut all, replies) = tokio::join!(
+        status::of_node(place.user, &name, is_set("operations")),
+        forward::knock(place.directory, &others, place.user, KNOCK)
+    );
+    all["cluster_uuid"] = totem("cluster_uuid").into();
+    all["node"]["warning_list"] = overview::locked_out(&replies).into_iter().collect();
+    all
+}
+
+async fn cluster_status(place: &Place<'_>) -> Option<Value> {
     let name = cluster_name();
     if name.is_empty() {
-        return json!({"cluster_name": null, "error_list": [], "warning_list": [], "quorate": null, "status": "unknown",
-            "node_list": [], "resource_list": []});
+        return Some(json!({"cluster_name": null, "error_list": [], "warning_list": [], "quorate": null,
+            "status": "unknown", "node_list": [], "resource_list": []}));
     }
-    // In the caller's name: the other nodes show no more than that user may see.
-    let order = Order::new("nodes.status", json!({}));
-    let answers = match library::carry_out(place.directory, place.user, &order).await.result {
-        Value::Object(answers) => answers,
-        _ => Map::new(),
-    };
-    let read = |(node, text): (String, Value)| {
-        (node, text.as_str().and_then(|text| serde_json::from_str(text).ok()))
-    };
-    entities::cluster(&name, answers.into_iter().map(read).collect())
+    overview::ask(place.directory, place.user, &name, &members()).await
 }
 
 async fn set_permissions(form: &HashMap<String, String>, place: &Place<'_>) -> Answer {
@@ -407,10 +468,20 @@ async fn reload_corosync_conf() -> Answer {
     Answer::ok(json!({"code": code, "message": message}).to_string())
 }
 
+/// Empty where this node belongs to no cluster.
 pub fn cluster_name() -> String {
-    let text = std::fs::read_to_string(COROSYNC_CONF).unwrap_or_default();
-    let line = text.lines().find_map(|line| line.trim().strip_prefix("cluster_name:"));
-    line.unwrap_or("").trim().to_string()
+    totem("cluster_name").unwrap_or_default()
+}
+
+fn totem(key: &str) -> Option<String> {
+    let text = std::fs::read_to_string(COROSYNC_CONF).ok()?;
+    let value = text.lines().find_map(|line| line.trim().strip_prefix(key)?.strip_prefix(':'))?;
+    Some(value.trim().to_string())
+}
+
+/// Names of the nodes of this node's cluster.
+pub fn members() -> Vec<String> {
+    picture::live::facts(None).into_iter().flat_map(|facts| facts.nodes).map(|(name, _)| name).collect()
 }
 
 /// Versions as lists of numbers.

@@ -32,6 +32,7 @@ use crate::tasks::Tasks;
 use crate::tokens::Tokens;
 use crate::watchdogs::Watchdogs;
 use crate::web;
+use crate::web_ui;
 use crate::works::Works;
 
 /// Largest body of a request that somebody makes who is logged in, in bytes.
@@ -152,12 +153,11 @@ fn router(shared: Arc<Shared>, has_page: bool) -> Router {
         .route("/run_pcs", post(run_pcs))
         .route("/capabilities", get(capabilities))
         .merge(api::routes())
-        .merge(health::routes());
-    let all = if has_page {
-        calls.merge(web::routes()).merge(clusters::routes()).merge(elsewhere::routes())
-    } else {
-        calls
-    };
+        .merge(health::routes())
+        // Without a page nobody has a session; Cockpit needs none.
+        .merge(clusters::routes())
+        .merge(elsewhere::routes());
+    let all = if has_page { calls.merge(web::routes()).merge(web_ui::routes()) } else { calls };
     all.fallback(unknown_path).layer(axum::middleware::map_response(secure)).with_state(shared)
 }
 
@@ -328,7 +328,7 @@ async fn remote_call(
     response
 }
 
-fn unauthorized() -> Response {
+pub fn unauthorized() -> Response {
     (StatusCode::UNAUTHORIZED, json!({"notauthorized": "true"}).to_string()).into_response()
 }
 

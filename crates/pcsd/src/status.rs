@@ -87,7 +87,7 @@ pub async fn of_node(user: &User, name: &str, with_operations: bool) -> Value {
     let dc = root.child("summary").and_then(|summary| summary.child("current_dc"));
     let quorum = dc.is_some_and(|dc| dc.attr("with_quorum") == Some("true"));
     let mut all = json!({
-        "cluster_name": name, "cluster_uuid": null, "username": user.name, "groups": scene.groups(),
+        "cluster_name": name, "username": user.name, "groups": scene.groups(),
         "constraints": scene.constraints(), "cluster_settings": scene.settings(), "acls": scene.access_rules(),
         "fence_levels": scene.fence_levels(), "node_attr": scene.of_nodes("instance_attributes"),
         "nodes_utilization": scene.of_nodes("utilization"), "alerts": scene.alerts(),

@@ -21,9 +21,10 @@ use crate::access::{self, Access};
 use crate::acts;
 use crate::auth::{self, User};
 use crate::connections::Peer;
+use crate::elsewhere::{is_script, script_user};
 use crate::scene::{self, Seen, Shown};
 use crate::server::{App, Shared, body, cookie, log_in, login_form};
-use crate::{permissions, permits, status};
+use crate::{permissions, permits, status, web_ui};
 
 /// How often every open page hears from us. A page that hears nothing for some times as long says so.
 const BEAT: Duration = Duration::from_millis(250);
@@ -59,7 +60,7 @@ pub fn routes() -> Router<Arc<Shared>> {
         .route("/manage/state.json", get(state_json))
         .route("/manage/events", get(events))
         .route("/login", get(ask_to_log_in).post(post_login))
-        .route("/ui/login", post(post_login_of_script))
+        .route("/ui/login", get(web_ui::serve).post(post_login_of_script))
         .route("/logout", get(log_out).post(log_out))
         .route("/ui/logout", get(log_out_of_script))
         .route("/assets/icon.svg", get(|| async { (ICON_HEADERS, page::ICON) }))
@@ -102,8 +103,11 @@ pub async fn posted(shared: &Shared, peer: &Peer, request: Request) -> Result<Po
         let text = "This form came from a page of another site.";
         return Err((refuse(shared, peer, StatusCode::FORBIDDEN), text).into_response());
     }
-    let Some(user) = user_of(shared, &headers).await else {
-        return Err(Redirect::to("/login").into_response());
+    // A script would follow the way to the log-in, and take that page for a success.
+    let user = if is_script(&headers) {
+        script_user(shared, peer, &headers).await?
+    } else {
+        user_of(shared, &headers).await.ok_or_else(|| Redirect::to("/login").into_response())?
     };
     peer.introduce();
     let body = body(request.into_body()).await.map_err(|code| refuse(shared, peer, code).into_response())?;

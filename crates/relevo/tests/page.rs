@@ -192,9 +192,11 @@ fn a_power_cut_a_stopped_cluster_and_a_new_daemon_are_seen_at_once() {
     assert!(told.contains("told"), "a stopped cluster or a new daemon is not said: {told}");
 }
 
+/// By this header the scripts of a page are known.
+const SCRIPT: &str = "-H 'X-Requested-With: XMLHttpRequest'";
+
 /// What web interfaces ask of the other cluster through this one's node: its own nodes say what each user may do there.
 fn speak_with_it(c: &Cluster, ask: &impl Fn(&str, &str, &str) -> String) {
-    const SCRIPT: &str = "-H 'X-Requested-With: XMLHttpRequest'";
     let state = ask("nodo1", SCRIPT, "managec/dos/cluster_status");
     let state: serde_json::Value =
         serde_json::from_str(&state).unwrap_or_else(|error| panic!("{error}: {state}"));
@@ -234,9 +236,54 @@ fn speak_with_it(c: &Cluster, ask: &impl Fn(&str, &str, &str) -> String) {
     assert_eq!(as_ana(&format!("{SCRIPT} -d x=1"), "managec/dos/cluster_stop"), "Permission denied");
 }
 
+/// What pcs-web-ui does to single nodes, and to a cluster whose first node is stopped or does not let this one in.
+fn speak_with_its_nodes(c: &Cluster, ask: &impl Fn(&str, &str, &str) -> String) {
+    let own =
+        |more: &str, call: &str| ask("nodo1", &format!("{SCRIPT} {more}"), &format!("managec/uno/{call}"));
+    let runs = || ["nodo1", "nodo2"].map(|node| c.run(node, "systemctl is-active corosync").0 == 0);
+    own("-d name=nodo2.example.com", "cluster_stop");
+    assert_eq!(runs(), [true, false], "the node that is named stops, not the one that is asked first");
+    own("-d name=nodo2.example.com", "cluster_start");
+    assert_eq!(runs(), [true, true]);
+    assert!(own("-d name=nobody", "cluster_stop").contains("pcs host auth nobody"));
+    c.until("it is back", |c| {
+        c.run("nodo2", "crm_mon -1").1.contains("nodo1.example.com nodo2.example.com ]")
+    });
+    c.ok("nodo1", "pcs cluster stop");
+    let device = r#"{"stonith_id": "F", "stonith_agent_name": "fence_lab", "operations": [], "meta_attributes": {},
+        "instance_attributes": {}}"#;
+    let text = own(&format!("-d '{device}'"), "api/v1/stonith-create");
+    assert!(text.contains("\"status\":\"success\""), "the next node is asked: {text}");
+    // It offers to go on where it finds the option, and reads what was said as texts.
+    assert!(own("-d resid-F=true", "remove_resource").contains(", use --force to override"));
+    assert!(own("-d resource=none", "resource_cleanup").contains("\"stderror\":\"Error"));
+    assert!(ask("nodo1", "-d clusterid-uno=true", "manage/removecluster").contains("stays on its list"));
+
+    // Cockpit has no session: the socket says who asks.
+    for path in ["imported-cluster-list", "managec/uno/cluster_status"] {
+        let text = c
+            .ok("nodo2", &format!("curl -s --unix-socket /run/pcsd.socket {SCRIPT} http://localhost/{path}"));
+        assert!(text.contains("name\":\"uno\""), "{path}: {text}");
+    }
+    let stranger = format!(
+        "curl -skL {SCRIPT} -d clusterid-tres=true https://nodo1.example.com:2224/manage/removecluster"
+    );
+    assert!(
+        c.ok("host", &stranger).contains("notauthorized"),
+        "the page of the log-in would count as a success"
+    );
+
+    let tokens = "curl -s --unix-socket /run/pcsd.socket http://localhost/remote/get_cluster_known_hosts";
+    let text = c.ok("nodo1", tokens);
+    assert!(text.contains("nodo2") && !text.contains("nodo4"), "tokens for other clusters stay here");
+    c.ok("nodo2", r#"sed -i 's/"token": *"/&spoilt/g' /var/lib/pcsd/known-hosts"#);
+    let state: serde_json::Value = serde_json::from_str(&own("", "cluster_status")).unwrap();
+    assert_eq!(state["node_list"][1]["warning_list"][0]["type"], "nodes_not_authorized", "{state}");
+    assert!(ask("nodo2", SCRIPT, "managec/uno/cluster_status").contains("nodes_not_authorized"));
+}
+
 /// The steps by which pcs-web-ui makes a cluster of a host that belongs to none yet.
 fn make_one(c: &Cluster, ask: &impl Fn(&str, &str, &str) -> String) {
-    const SCRIPT: &str = "-H 'X-Requested-With: XMLHttpRequest'";
     const NODE: &str = "nodo4.example.com";
     c.ok("nodo4", &format!("echo hacluster:{PASSWORD} | chpasswd"));
     let is_in = || ask("nodo1", SCRIPT, &format!("manage/check_auth_against_nodes?node_list%5B%5D={NODE}"));
@@ -324,9 +371,10 @@ fn another_cluster_stands_on_the_same_page() {
     make_one(&c, &ask);
 
     c.lab.kill("nodo3").unwrap();
-    c.until("its silence is said", |_| ask("nodo1", "", "manage/clusters").contains("does not answer"));
+    c.until("its silence is said", |_| ask("nodo1", "", "manage/clusters").contains(">does not answer<"));
     let text = ask("nodo1", "-d back=1 -d clusterid-dos=on", "manage/removecluster");
     assert!(text.contains("Other clusters") && !text.contains("nodo3.example.com</span>"), "{text}");
+    speak_with_its_nodes(&c, &ask);
 }
 
 /// Commands that act on the running cluster, and where the address is after each.
