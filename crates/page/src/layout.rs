@@ -170,14 +170,17 @@ fn header(scene: &Scene, view: &View, viewer: &Viewer) -> Markup {
     }
 }
 
-/// How the services are, in a few words.
+/// How the nodes and the services are, in a few words.
 fn summary(l: Language, picture: &Picture) -> Markup {
     let services: Vec<_> =
         picture.resources.iter().filter(|one| !one.is_fence_device && one.state != State::Disabled).collect();
     let (all, down) = (services.len(), services.iter().filter(|one| one.is_in_trouble()).count());
     let is_unprotected = picture.protection.as_ref().is_some_and(|protection| protection.next.is_some());
+    let (nodes, away) =
+        (picture.nodes.len(), picture.nodes.iter().filter(|node| !node.state.is_there()).count());
     html! {
         @if !picture.has_quorum { (pill(Tone::Bad, l.say("no quorum", "sin quórum"))) }
+        @if away > 0 { (pill(Tone::Warn, &say!(l, "{away} of {nodes} nodes away", "{away} de {nodes} nodos ausentes"))) }
         @if down > 0 {
             (pill(Tone::Bad, &say!(l, "{down} of {all} services down", "{down} de {all} servicios caídos")))
         } @else if all > 0 {

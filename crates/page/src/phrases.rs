@@ -156,19 +156,35 @@ pub fn constraint(l: Language, constraint: &Constraint) -> String {
                 "{id} solo funciona mientras el tique {ticket} está aquí."
             )
         }
-        Kind::Sets { of, sets } => {
+        Kind::Sets { of, sets, node, rule, ticket } => {
             let all: Vec<String> = sets.iter().map(|set| l.list(set)).collect();
-            match of.as_str() {
-                "order" => {
+            // A place or a ticket is the same for each of them.
+            let each = || {
+                let all = l.list(&sets.concat());
+                Member { id: say!(l, "Each of {all}", "Cada uno de {all}"), word: String::new() }
+            };
+            let kind = match (of.as_str(), ticket.clone()) {
+                ("order", _) => {
                     let all = all.join(l.say("; then ", "; después "));
-                    say!(l, "In this order: {all}.", "En este orden: {all}.")
+                    return say!(l, "In this order: {all}.", "En este orden: {all}.");
                 }
-                "colocation" => {
+                ("colocation", _) => {
                     let all = all.join("; ");
-                    say!(l, "On the same node: {all}.", "En el mismo nodo: {all}.")
+                    return match against {
+                        true => say!(
+                            l,
+                            "On different nodes{weight}: {all}.",
+                            "En nodos distintos{weight}: {all}."
+                        ),
+                        false => {
+                            say!(l, "On the same node{weight}: {all}.", "En el mismo nodo{weight}: {all}.")
+                        }
+                    };
                 }
-                _ => format!("{of}: {}.", all.join("; ")),
-            }
+                (_, Some(ticket)) => Kind::Ticket { resource: each(), ticket, loss_policy: String::new() },
+                (_, None) => Kind::Location { resource: each(), node: node.clone(), rule: rule.clone() },
+            };
+            self::constraint(l, &Constraint { kind, ..constraint.clone() })
         }
     }
 }

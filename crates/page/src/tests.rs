@@ -300,3 +300,35 @@ fn what_has_to_be_known_before_a_command_is_no_part_of_it() {
     let shown = parts::command(Language::Spanish, fix).into_string();
     assert_eq!(shown, "<code>pcs stonith confirm n1</code> (solo si ha visto que está apagado)");
 }
+
+#[test]
+fn a_node_that_is_away_stands_above_every_view() {
+    assert!(document(&running(), &View::Settings, &viewer(ALL), None, None).contains(">1 of 2 nodes away<"));
+}
+
+#[test]
+fn rules_for_sets_and_roles_say_all_that_they_mean() {
+    let set = |id: &str| {
+        format!("<resource_set id='{id}'><resource_ref id='a'/><resource_ref id='b'/></resource_set>")
+    };
+    let text = format!(
+        "<cib><configuration><crm_config/><nodes/><resources/><constraints>\
+         <rsc_location id='l' node='n1' score='-INFINITY'>{}</rsc_location><rsc_ticket id='t' ticket='T'>{}</rsc_ticket>\
+         <rsc_colocation id='c' score='-5'>{}</rsc_colocation><rsc_location id='p' rsc='db'>\
+         <rule id='r' role='Promoted' score='9'><expression id='e' attribute='fast' operation='defined'/></rule>\
+         </rsc_location></constraints></configuration><status/></cib>",
+        set("s1"),
+        set("s2"),
+        set("s3")
+    );
+    let picture = Picture::new(&Arc::new(Document::parse(&text).unwrap()), &Outside::default()).unwrap();
+    let said: Vec<String> =
+        picture.constraints.iter().map(|one| phrases::constraint(Language::English, one)).collect();
+    let expected = [
+        "Each of a and b never runs on n1.",
+        "Each of a and b runs only while the ticket T is here.",
+        "On different nodes (weight 5): a and b.",
+        "promoted db prefers nodes where defined fast (weight 9).",
+    ];
+    assert_eq!(said, expected);
+}

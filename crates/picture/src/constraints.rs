@@ -36,6 +36,10 @@ pub enum Kind {
     Sets {
         of: String,
         sets: Vec<Vec<String>>,
+        /// Of a location, one of these two.
+        node: Option<String>,
+        rule: Option<String>,
+        ticket: Option<String>,
     },
 }
 
@@ -88,7 +92,11 @@ fn one(element: Element<'_>) -> Option<Constraint> {
         "rsc_location" if sets.is_empty() => Kind::Location {
             resource: Member {
                 id: element.attr("rsc").or(element.attr("rsc-pattern")).unwrap_or_default().to_string(),
-                word: text("role"),
+                word: element
+                    .attr("role")
+                    .or(rule.and_then(|rule| rule.attr("role")))
+                    .unwrap_or_default()
+                    .into(),
             },
             node: element.attr("node").map(str::to_string),
             rule: rule.map(in_words),
@@ -108,9 +116,13 @@ fn one(element: Element<'_>) -> Option<Constraint> {
             ticket: text("ticket"),
             loss_policy: text("loss-policy"),
         },
-        "rsc_location" | "rsc_colocation" | "rsc_order" | "rsc_ticket" => {
-            Kind::Sets { of: element.name().trim_start_matches("rsc_").to_string(), sets }
-        }
+        "rsc_location" | "rsc_colocation" | "rsc_order" | "rsc_ticket" => Kind::Sets {
+            of: element.name().trim_start_matches("rsc_").to_string(),
+            sets,
+            node: element.attr("node").map(str::to_string),
+            rule: rule.map(in_words),
+            ticket: element.attr("ticket").map(str::to_string),
+        },
         _ => return None,
     };
     let id = text("id");
