@@ -46,7 +46,7 @@ const PACKAGES: &[&str] = &[
     "zsh",
     "fish",
     // A browser, and what Debian has for monitoring.
-    "chromium",
+    "chromium-headless-shell",
     "fonts-dejavu-core",
     "prometheus-hacluster-exporter",
     // To make packages and to try them.

@@ -8,7 +8,7 @@ const SHOTS = process.env.SHOTS;
 // Width and scheme. There are many states: each is seen in one of these ways, the next one in the next, or all of them in all.
 const WAYS = [[390, "light"], [1280, "dark"], [1920, "light"], [390, "dark"], [1280, "light"], [1920, "dark"]];
 const IN_ALL_WAYS = process.env.LOOK === "all";
-const axe = readFileSync(createRequire(import.meta.url).resolve("axe-core"), "utf8");
+const axe = readFileSync(createRequire(import.meta.url).resolve("axe-core/axe.min.js"), "utf8");
 const wrong = [];
 const seen = new Set();
 

@@ -20,9 +20,10 @@ fn install() -> Result<(PathBuf, String), String> {
         let path = String::from_utf8(output.stdout).ok()?.trim().to_string();
         (!path.is_empty()).then_some(path)
     };
-    let Some(chromium) = found("chromium").filter(|_| found("node").is_some() && found("npm").is_some())
-    else {
-        return Err("apt install chromium nodejs npm".into());
+    // The same browser without its tabs and bars, which take a third of its time.
+    let chromium = found("chromium-headless-shell").or_else(|| found("chromium"));
+    let Some(chromium) = chromium.filter(|_| found("node").is_some() && found("npm").is_some()) else {
+        return Err("apt install chromium-headless-shell nodejs npm".into());
     };
     let here = PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("tests/browser");
     // Test programs run side by side: each has a place of its own.
