@@ -1,7 +1,5 @@
 # What the Ansible role ha_cluster does not know of Debian: the names of packages and services. docs/install.md shows a
 # playbook with it. The nodes have Relevo's repository already.
-# A second run leaves the cluster as it is. The role still counts its temporary files, its restart of pcsd and some commands
-# as "changed"; a real change shows in "Distribute corosync.conf file" or "Push CIB diff".
 __ha_cluster_role_essential_packages: [pcs, openssl, libxml2-utils]
 __ha_cluster_fullstack_node_packages: [corosync, pacemaker, pacemaker-cli-utils, resource-agents]
 __ha_cluster_fence_agent_packages_default: [fence-agents]
