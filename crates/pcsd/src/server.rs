@@ -32,6 +32,7 @@ use crate::tasks::Tasks;
 use crate::tokens::Tokens;
 use crate::watchdogs::Watchdogs;
 use crate::web;
+use crate::web_ui;
 use crate::works::Works;
 
 /// Largest body of a request that somebody makes who is logged in, in bytes.
@@ -42,14 +43,10 @@ const MAX_LOGIN_BYTES: usize = 16 << 10;
 const BODY_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// On every answer, unless it has a header of that name already.
-const SECURITY_HEADERS: [(HeaderName, &str); 6] = [
+const SECURITY_HEADERS: [(HeaderName, &str); 5] = [
     (header::STRICT_TRANSPORT_SECURITY, "max-age=63072000"),
     (header::X_CONTENT_TYPE_OPTIONS, "nosniff"),
     (header::X_FRAME_OPTIONS, "DENY"),
-    (
-        header::CONTENT_SECURITY_POLICY,
-        "default-src 'self'; frame-ancestors 'none'; form-action 'self'; base-uri 'none'",
-    ),
     (header::REFERRER_POLICY, "no-referrer"),
     (header::CACHE_CONTROL, "no-store, no-cache"),
 ];
@@ -156,12 +153,11 @@ fn router(shared: Arc<Shared>, has_page: bool) -> Router {
         .route("/run_pcs", post(run_pcs))
         .route("/capabilities", get(capabilities))
         .merge(api::routes())
-        .merge(health::routes());
-    let all = if has_page {
-        calls.merge(web::routes()).merge(clusters::routes()).merge(elsewhere::routes())
-    } else {
-        calls
-    };
+        .merge(health::routes())
+        // Without a page nobody has a session; Cockpit needs none.
+        .merge(clusters::routes())
+        .merge(elsewhere::routes());
+    let all = if has_page { calls.merge(web::routes()).merge(web_ui::routes()) } else { calls };
     all.fallback(unknown_path).layer(axum::middleware::map_response(secure)).with_state(shared)
 }
 
@@ -173,7 +169,9 @@ async fn unknown_path(State(shared): App, Extension(peer): Extension<Peer>, requ
 
 async fn secure(mut response: Response) -> Response {
     let headers = response.headers_mut();
-    for (name, value) in SECURITY_HEADERS {
+    for (name, value) in
+        SECURITY_HEADERS.into_iter().chain([(header::CONTENT_SECURITY_POLICY, web::POLICY.as_str())])
+    {
         headers.entry(name).or_insert(HeaderValue::from_static(value));
     }
     response
@@ -330,7 +328,7 @@ async fn remote_call(
     response
 }
 
-fn unauthorized() -> Response {
+pub fn unauthorized() -> Response {
     (StatusCode::UNAUTHORIZED, json!({"notauthorized": "true"}).to_string()).into_response()
 }
 

@@ -144,7 +144,7 @@ fn sessions_of_browsers() {
     assert_eq!(c.ask("manage/state.json", "-b /run/jar").0, "401");
 
     // Every answer carries the headers that protect a browser, errors and redirects too.
-    for path in ["", "login", "manage/state.json", "remote/nothing", "nothing", "assets/style.css"] {
+    for path in ["", "login", "manage/state.json", "remote/nothing", "nothing", "assets/icon.svg"] {
         let headers = c.ask(path, "-D - -o /dev/null").1.to_lowercase();
         for name in [
             "strict-transport-security",
@@ -154,6 +154,12 @@ fn sessions_of_browsers() {
         ] {
             assert!(headers.contains(name), "{name} is missing at /{path}: {headers}");
         }
+    }
+    // An address that leads nowhere stands in the log, with no more than its beginning.
+    assert_eq!(c.ask(&"x".repeat(1_000), "").0, "404");
+    for path in ["nothing".to_string(), "x".repeat(199)] {
+        let line = format!(" /{path} from 172.31.0.1: 404");
+        c.until(&line, |c| c.ok("nodo1", "cat /var/log/pcsd/pcsd.log").contains(&line));
     }
 }
 
