@@ -1,11 +1,13 @@
-//! Files of this node, written so that a full disk leaves no half of one.
+//! Files of this node, written so that a full disk leaves no half of one. A dry run only finds out whether it could.
 
 use std::io::{self, Write};
-use std::os::unix::fs::OpenOptionsExt;
+use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
 use std::path::Path;
 
-use rustix::fs::{FallocateFlags, fallocate};
+use rustix::fs::{Access, FallocateFlags, access, fallocate};
 use rustix::io::Errno;
+
+use crate::dry_run::{self, lines};
 
 /// Readable by all.
 pub const PUBLIC: u32 = 0o644;
@@ -17,6 +19,21 @@ pub const SECRET: u32 = 0o600;
 /// # Errors
 /// When the folder is missing, cannot be written, or is full; the old file is left alone then.
 pub fn replace(path: &Path, content: &[u8], permissions: u32) -> io::Result<()> {
+    if dry_run::is_on() {
+        return may_change(path).map(|()| tell(path, content, permissions));
+    }
+    put(path, content, permissions)
+}
+
+/// Writes a file that the command itself takes away again. A dry run does that too.
+///
+/// # Errors
+/// As [`replace`].
+pub fn write_scratch(path: &Path, content: &[u8]) -> io::Result<()> {
+    put(path, content, SECRET)
+}
+
+fn put(path: &Path, content: &[u8], permissions: u32) -> io::Result<()> {
     let mut name = path.as_os_str().to_os_string();
     name.push(format!(".new-{}", std::process::id()));
     let written = std::fs::OpenOptions::new()
@@ -39,6 +56,14 @@ pub fn replace(path: &Path, content: &[u8], permissions: u32) -> io::Result<()> 
 /// # Errors
 /// When it cannot be written. On a full disk it keeps what it had.
 pub fn rewrite(path: &Path, content: &[u8]) -> io::Result<()> {
+    if dry_run::is_on() {
+        let allowed = match std::fs::metadata(path) {
+            Ok(found) if found.is_dir() => Err(Errno::ISDIR.into()),
+            Ok(_) => access(path, Access::WRITE_OK).map_err(io::Error::from),
+            Err(_) => may_change(path),
+        };
+        return allowed.map(|()| tell(path, content, PUBLIC));
+    }
     let mut file = std::fs::OpenOptions::new().write(true).create(true).truncate(false).open(path)?;
     if !file.metadata()?.is_file() {
         return file.write_all(content);
@@ -51,6 +76,62 @@ pub fn rewrite(path: &Path, content: &[u8]) -> io::Result<()> {
     }
     file.write_all(content)?;
     file.set_len(length)
+}
+
+/// # Errors
+/// When it is not there, or may not be removed.
+pub fn remove(path: &Path) -> io::Result<()> {
+    if is_only_told_removed(path)? { Ok(()) } else { std::fs::remove_file(path) }
+}
+
+/// With all that is in it.
+///
+/// # Errors
+/// As [`remove`].
+pub fn remove_folder(path: &Path) -> io::Result<()> {
+    if is_only_told_removed(path)? { Ok(()) } else { std::fs::remove_dir_all(path) }
+}
+
+fn is_only_told_removed(path: &Path) -> io::Result<bool> {
+    if dry_run::is_on() {
+        std::fs::symlink_metadata(path).and_then(|_| may_change(path))?;
+    }
+    Ok(dry_run::instead(|| format!("{} is removed.", path.display())))
+}
+
+/// Makes a folder for its owner alone, unless it is there.
+///
+/// # Errors
+/// When that is not allowed.
+pub fn make_own_folder(path: &Path) -> io::Result<()> {
+    if path.is_dir() || dry_run::instead(|| format!("The folder {} is made.", path.display())) {
+        return Ok(());
+    }
+    path.parent().map_or(Ok(()), std::fs::create_dir_all)?;
+    std::fs::DirBuilder::new().mode(0o700).create(path)
+}
+
+/// Whether a file of this name may be made or removed.
+pub(crate) fn may_change(path: &Path) -> io::Result<()> {
+    let folder = path.parent().filter(|folder| !folder.as_os_str().is_empty()).unwrap_or(Path::new("."));
+    match access(folder, Access::WRITE_OK) {
+        // A step before this one may have been to make it.
+        Err(Errno::NOENT) if dry_run::has_left_out() => Ok(()),
+        other => other.map_err(io::Error::from),
+    }
+}
+
+/// Notes for a dry run what would become of a file. What not everybody may read is not shown.
+pub(crate) fn tell(path: &Path, content: &[u8], permissions: u32) {
+    let name = path.display().to_string();
+    dry_run::note(match std::str::from_utf8(content) {
+        Ok(new) if permissions == PUBLIC => {
+            // To read a pipe would take away what is in it.
+            let old = path.is_file().then(|| std::fs::read_to_string(path).ok()).flatten();
+            lines::change(&name, old.as_deref(), new)
+        }
+        _ => lines::secret(&name),
+    });
 }
 
 /// Why a file could not be used: `No such file or directory: '/etc/x'`.

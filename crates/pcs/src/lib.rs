@@ -4,6 +4,9 @@
 //! [`cmd`] (the commands, one module per topic). Commands report through [`report`]; only
 //! [`main`] prints. [`library`] has the same commands for programs.
 
+#![cfg_attr(test, allow(clippy::disallowed_methods, reason = "tests make their own files"))]
+
+#[allow(clippy::disallowed_methods, reason = "agents are asked to describe and to check, nothing else")]
 pub mod agent;
 pub mod capabilities;
 pub mod check;
@@ -12,16 +15,24 @@ mod completion;
 pub mod context;
 mod dry_run;
 pub mod export;
+#[allow(clippy::disallowed_methods, reason = "a dry run is asked here")]
 pub mod files;
+#[allow(clippy::disallowed_methods, reason = "calls of programs have no dry run")]
 pub mod library;
+#[allow(clippy::disallowed_methods, reason = "a dry run has a copy in its place")]
 mod live;
 mod local;
 pub mod model;
 pub mod options;
+#[allow(clippy::disallowed_methods, reason = "a dry run is asked here")]
+mod orders;
+#[allow(clippy::disallowed_methods, reason = "a dry run is asked here")]
 pub mod program;
+#[allow(clippy::disallowed_methods, reason = "a dry run is asked here")]
 pub mod remote;
 pub mod report;
 pub mod router;
+#[allow(clippy::disallowed_methods, reason = "a dry run has a copy in its place")]
 pub mod store;
 #[cfg(test)]
 mod testing;
@@ -66,19 +77,13 @@ pub fn main(arguments: Vec<OsString>) -> i32 {
         println!("{text}");
         return 0;
     }
-    if let Some(status) = dry_run::answer(&words) {
-        return status;
-    }
     run(&words, local::paths(), &mut console)
 }
 
 /// Runs one command line against the given files and sink; returns the exit status.
-pub fn run(arguments: &[String], paths: Paths, sink: &mut dyn Sink) -> i32 {
-    run_line(arguments, paths, sink, false)
-}
-
-fn run_line(arguments: &[String], mut paths: Paths, sink: &mut dyn Sink, is_dry_run: bool) -> i32 {
-    let (mut options, mut words) = match options::split(arguments, sink) {
+pub fn run(arguments: &[String], mut paths: Paths, sink: &mut dyn Sink) -> i32 {
+    let tried = dry_run::without_option(arguments);
+    let (mut options, mut words) = match options::split(tried.as_deref().unwrap_or(arguments), sink) {
         Ok(parsed) => parsed,
         Err(message) => {
             // Usage helps whoever does not know the options, not whoever repeats one.
@@ -116,18 +121,16 @@ fn run_line(arguments: &[String], mut paths: Paths, sink: &mut dyn Sink, is_dry_
             return FAILED;
         }
     };
-    if is_dry_run {
+    if tried.is_some() {
+        // The node daemon must hear of it too, where it runs the command.
         options.give(dry_run::OPTION, "");
     }
     let mut context = Context { options, paths, store, sink, command: "" };
-    if !is_dry_run && let Some(status) = local::delegate(&context.options.clone(), &words, &mut context) {
+    if let Some(status) = local::delegate(&context.options.clone(), &words, &mut context) {
         return status;
     }
-    let failure = match router::run(&mut context, &words) {
-        Ok(()) => return 0,
-        Err(failure) => failure,
-    };
-    finish(&mut context, failure)
+    let carry_out = if tried.is_some() { dry_run::run } else { router::run };
+    carry_out(&mut context, &words).map_or_else(|failure| finish(&mut context, failure), |()| 0)
 }
 
 /// Says why a command failed.

@@ -162,11 +162,7 @@ fn authenticate(context: &mut Context<'_>, words: &[String]) -> Outcome {
     };
     context.info(format!("{HERE}: Authorized"));
     if let Some(folder) = path.parent() {
-        use std::os::unix::fs::DirBuilderExt;
-        std::fs::DirBuilder::new()
-            .recursive(true)
-            .mode(0o700)
-            .create(folder)
+        crate::files::make_own_folder(folder)
             .map_err(|error| Failure::Error(crate::files::reason(&error, folder)))?;
     }
     let mut known = KnownHosts::load(&path).map_err(Failure::Error)?;

@@ -242,9 +242,7 @@ fn check_options(context: &Context<'_>, command: &Command) -> Outcome {
     let mut wrong: Vec<&str> = context
         .options
         .names()
-        .filter(|name| {
-            !command.options.contains(name) && !ALWAYS.contains(name) && *name != crate::dry_run::OPTION
-        })
+        .filter(|name| !command.options.contains(name) && !ALWAYS.contains(name))
         .collect();
     wrong.sort_unstable();
     if wrong.is_empty() {
@@ -265,7 +263,7 @@ const PLACES: &[&str] = &["--after", "--before", "--group"];
 pub const CHANGED: &str = "Syntax has changed from previous version. See 'man pcs' -> Changes in pcs-0.12.";
 
 /// Options every command takes.
-const ALWAYS: &[&str] = &["--debug", "--request-timeout", "--corosync_conf"];
+const ALWAYS: &[&str] = &["--debug", crate::dry_run::OPTION, "--request-timeout", "--corosync_conf"];
 
 /// Shows a grammar error with the usage that belongs to it.
 fn explain(context: &mut Context<'_>, failure: Failure, words: &[String]) -> Failure {
@@ -460,6 +458,7 @@ pub fn main_usage() -> String {
              the file and writes its result back to it. Commands that only show something read it.",
         ),
         ("--debug", "Show requests to other nodes and external commands."),
+        (crate::dry_run::OPTION, "Make the checks and tell what the command would do; change nothing."),
         ("--version", "Print the version."),
         (
             "--request-timeout",

@@ -2,6 +2,10 @@
 //! interfaces and `pcs` send them. The daemon starts this very program for each command, so it has a main function of its own.
 
 #![allow(clippy::unwrap_used, reason = "a test says what it expects by panicking")]
+#![allow(clippy::disallowed_methods, reason = "tests make their own files")]
+
+#[path = "daemon/many.rs"]
+mod many;
 
 use std::io::{Read, Write};
 use std::os::unix::net::UnixStream;
@@ -59,6 +63,7 @@ const TESTS: &[(&str, Test)] = &[
     ("programs_of_this_host", programs_of_this_host),
     ("files_and_settings", files_and_settings),
     ("all_nodes_learn_the_tokens", all_nodes_learn_the_tokens),
+    ("many_nodes_are_called_side_by_side", many::nodes_are_called_side_by_side),
 ];
 
 struct Desk {

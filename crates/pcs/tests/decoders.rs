@@ -1,5 +1,6 @@
 //! What others hand in, whatever it is, is understood or refused: agents' metadata, the known-hosts file, conditions.
 #![allow(clippy::unwrap_used, reason = "a test says what it expects by panicking")]
+#![allow(clippy::disallowed_methods, reason = "tests make their own files")]
 
 use pcs::agent::{AgentName, Metadata};
 use pcs::model::conf::Section;

@@ -1,6 +1,7 @@
 //! What the provider of puppet-pacemaker types on its copies of the configuration, and where it looks for what there is.
 
 #![allow(clippy::unwrap_used, reason = "a test says what it expects by panicking")]
+#![allow(clippy::disallowed_methods, reason = "tests make their own files")]
 
 use std::path::{Path, PathBuf};
 use std::process::Command;

@@ -3,6 +3,7 @@
 //! and ours speaks as 0.12: where these two differ, [`LAYOUTS`] and [`NEWER`] say how.
 
 #![allow(clippy::unwrap_used, reason = "a test says what it expects by panicking")]
+#![allow(clippy::disallowed_methods, reason = "tests make their own files")]
 
 use std::path::{Path, PathBuf};
 use std::process::Command;

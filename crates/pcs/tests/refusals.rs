@@ -1,6 +1,7 @@
 //! What pcs 0.12.3 refuses although its recorded calls do not show it. The file stays as it was.
 
 #![allow(clippy::unwrap_used, reason = "a test says what it expects by panicking")]
+#![allow(clippy::disallowed_methods, reason = "tests make their own files")]
 
 use pcs::context::Paths;
 use pcs::report::Kept;

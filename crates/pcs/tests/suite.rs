@@ -5,6 +5,7 @@
 //! `docs/differences.md`, or as missing. A call that is named there and answered as recorded is a failure too.
 
 #![allow(clippy::unwrap_used, reason = "a test says what it expects by panicking")]
+#![allow(clippy::disallowed_methods, reason = "tests make their own files")]
 
 #[path = "suite/answers.rs"]
 mod answers;

@@ -61,7 +61,35 @@ pub async fn ask(
     question: &Question,
     limit: Duration,
 ) -> Result<(u16, String), String> {
+    ask_on(&mut None, address, port, cookies, question, limit).await
+}
+
+/// A connection that has served one question and can take the next.
+#[derive(Debug)]
+pub struct Line(hyper::client::conn::http1::SendRequest<Body>);
+
+/// The same on a connection to that host that is open, or else on a new one. After an answer it is left in `line`.
+///
+/// # Errors
+/// Why there is no answer.
+pub async fn ask_on(
+    line: &mut Option<Line>,
+    address: &str,
+    port: u16,
+    cookies: &str,
+    question: &Question,
+    limit: Duration,
+) -> Result<(u16, String), String> {
+    let host =
+        if address.contains(':') { format!("[{address}]:{port}") } else { format!("{address}:{port}") };
     let exchange = async {
+        // A connection has to have its turn to notice that the other end has closed it.
+        tokio::task::yield_now().await;
+        if let Some(mut open) = line.take()
+            && open.0.ready().await.is_ok()
+        {
+            return open.ask(&host, cookies, question).await.inspect(|_| *line = Some(open));
+        }
         let connecting = tokio::time::timeout(limit / CONNECT_PART, connect(address, port));
         let stream = match connecting.await {
             Ok(connected) => {
@@ -76,9 +104,8 @@ pub async fn ask(
         let name = name.map_err(|error| error.to_string())?;
         let stream = CONNECTOR.clone()?.connect(name, stream).await;
         let stream = stream.map_err(|error| format!("TLS: {error}"))?;
-        let host =
-            if address.contains(':') { format!("[{address}]:{port}") } else { format!("{address}:{port}") };
-        converse(stream, &host, cookies, question).await
+        let mut open = Line::over(stream).await?;
+        open.ask(&host, cookies, question).await.inspect(|_| *line = Some(open))
     };
     let late = |_| Err(format!("Operation timed out after {} milliseconds", limit.as_millis()));
     tokio::time::timeout(limit, exchange).await.unwrap_or_else(late)
@@ -105,33 +132,42 @@ pub async fn converse(
     cookies: &str,
     question: &Question,
 ) -> Result<(u16, String), String> {
-    let (mut sender, connection) = hyper::client::conn::http1::handshake(TokioIo::new(stream))
-        .await
-        .map_err(|error| error.to_string())?;
-    // It ends with the exchange; what is wrong with it shows there.
-    tokio::spawn(async move {
-        let _ = connection.await;
-    });
-    let mut request = Request::builder()
-        .method(question.method.clone())
-        .uri(format!("/{}", question.path))
-        .header(header::HOST, host)
-        .header(header::USER_AGENT, "pcs")
-        .header(header::CONNECTION, "close");
-    if !cookies.is_empty() {
-        request = request.header(header::COOKIE, cookies);
+    Line::over(stream).await?.ask(host, cookies, question).await
+}
+
+impl Line {
+    async fn over(stream: impl AsyncRead + AsyncWrite + Send + Unpin + 'static) -> Result<Line, String> {
+        let (sender, connection) = hyper::client::conn::http1::handshake(TokioIo::new(stream))
+            .await
+            .map_err(|error| error.to_string())?;
+        // It ends with the line; what is wrong with it shows there.
+        tokio::spawn(async move {
+            let _ = connection.await;
+        });
+        Ok(Line(sender))
     }
-    if !question.kind.is_empty() {
-        request = request
-            .header(header::CONTENT_TYPE, &question.kind)
-            .header(header::CONTENT_LENGTH, question.body.len());
+
+    async fn ask(&mut self, host: &str, cookies: &str, question: &Question) -> Result<(u16, String), String> {
+        let mut request = Request::builder()
+            .method(question.method.clone())
+            .uri(format!("/{}", question.path))
+            .header(header::HOST, host)
+            .header(header::USER_AGENT, "pcs");
+        if !cookies.is_empty() {
+            request = request.header(header::COOKIE, cookies);
+        }
+        if !question.kind.is_empty() {
+            request = request
+                .header(header::CONTENT_TYPE, &question.kind)
+                .header(header::CONTENT_LENGTH, question.body.len());
+        }
+        let request = request.body(Body::from(question.body.clone())).map_err(|error| error.to_string())?;
+        let response = self.0.send_request(request).await.map_err(|error| error.to_string())?;
+        let code = response.status().as_u16();
+        let body = axum::body::to_bytes(Body::new(response.into_body()), ANSWER_MAX_BYTES).await;
+        let body = body.map_err(|error| error.to_string())?;
+        Ok((code, String::from_utf8_lossy(&body).into_owned()))
     }
-    let request = request.body(Body::from(question.body.clone())).map_err(|error| error.to_string())?;
-    let response = sender.send_request(request).await.map_err(|error| error.to_string())?;
-    let code = response.status().as_u16();
-    let body = axum::body::to_bytes(Body::new(response.into_body()), ANSWER_MAX_BYTES).await;
-    let body = body.map_err(|error| error.to_string())?;
-    Ok((code, String::from_utf8_lossy(&body).into_owned()))
 }
 
 /// Certificates of nodes are their own: hosts prove themselves by knowing the token that they gave out.

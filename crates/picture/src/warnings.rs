@@ -124,14 +124,16 @@ pub(crate) fn all(picture: &Picture, cluster: &Cluster, fencing: &Known) -> Vec<
 
 /// Whether the scheduler has to be asked: not if everything runs on the node that a constraint names for it.
 pub(crate) fn may_be_displaced(picture: &Picture) -> bool {
-    picture.constraints.iter().filter(|rule| !rule.is_against()).any(|rule| match &rule.kind {
-        Kind::Location { resource, node: Some(node), .. } => picture
-            .resource(&resource.id)
-            .is_none_or(|one| one.places.iter().all(|place| place.node != *node)),
-        Kind::Location { .. } => true,
-        Kind::Sets { of, .. } => of == "location",
-        _ => false,
-    })
+    let is_second = |place: &crate::Place| place.role == "Unpromoted";
+    picture.resources.iter().any(|one| !one.places.is_empty() && one.places.iter().all(is_second))
+        || picture.constraints.iter().filter(|rule| !rule.is_against()).any(|rule| match &rule.kind {
+            Kind::Location { resource, node: Some(node), .. } => picture
+                .resource(&resource.id)
+                .is_none_or(|one| one.places.iter().all(|place| place.node != *node || is_second(place))),
+            Kind::Location { .. } => true,
+            Kind::Sets { of, .. } => of == "location",
+            _ => false,
+        })
 }
 
 /// What runs elsewhere than it is preferred.

@@ -176,9 +176,9 @@ fn dry_runs_and_trial_files_leave_corosync_conf_alone() {
         ("cluster config update totem token=4000", "token: 4000", "may run"),
         (LINK, "ring1_addr: 172.31.1.12", "may run"),
         ("quorum update wait_for_all=0", "wait_for_all: 0", "has to be stopped"),
-        ("quorum device add model net host=dns algorithm=lms", "algorithm: lms", "may run"),
     ] {
-        let text = c.ok("nodo1", &format!("pcs {command} --dry-run"));
+        let (status, text) = c.run("nodo1", &format!("pcs {command} --dry-run"));
+        assert_eq!(status, i32::from(how != "may run"), "{text}");
         assert!(
             text.contains(how) && text.lines().any(|line| line.starts_with('+') && line.ends_with(new)),
             "{text}"

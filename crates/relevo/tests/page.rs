@@ -361,13 +361,16 @@ fn what_is_foreseen_happens_and_has_its_reason() {
     c.ok("nodo1", "pcs resource meta CLUSTER_IP resource-stickiness=1 migration-threshold=1");
     is_on("nodo1");
     says("relevo what-if --standby nodo1", "CLUSTER_IP moves from nodo1");
-    says("pcs stonith fence nodo1.example.com --dry-run", "CLUSTER_IP moves from nodo1");
+    says("relevo what-if -- pcs stonith fence nodo1.example.com", "CLUSTER_IP moves from nodo1");
     says("pcs resource restart CLUSTER_IP --dry-run", "CLUSTER_IP is stopped and started again on nodo1");
     says("pcs cluster destroy --all --dry-run", "CLUSTER_IP stops on nodo1");
     for (command, node) in REHEARSED {
         rehearse(command, node);
     }
-    says("pcs resource move CLUSTER_IP --dry-run", "CLUSTER_IP is stopped and started again on nodo2");
+    says(
+        "relevo what-if -- pcs resource move CLUSTER_IP",
+        "CLUSTER_IP is stopped and started again on nodo2",
+    );
     c.ok("nodo1", "crm_resource --fail -r CLUSTER_IP -N nodo2.example.com");
     is_on("nodo1");
     const ON_A_TERMINAL: &str = "script -qec 'crm_mon -1' /dev/null";

@@ -5,6 +5,7 @@
 #![allow(clippy::unwrap_used, reason = "a test says what it expects by panicking")]
 
 mod common;
+mod dry_run;
 
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};

@@ -277,3 +277,121 @@ fn answers_agree_with_the_decision_over_the_suite() {
         }
     }
 }
+
+/// The lines about a clone of `db` on three nodes. `states` are its roles there, each with the promotion score of its agent.
+fn about_clone(meta: &[(&str, &str)], states: [(&str, &str); 3], constraints: &str) -> Vec<String> {
+    let names = ["alpha", "beta", "gamma"];
+    let record = |id: &str, role: &str| {
+        let (task, code) = match role {
+            "promoted" => ("promote", 0),
+            "started" => ("start", 0),
+            _ => ("monitor", 7),
+        };
+        format!(
+            "<lrm_resource id='{id}' class='ocf' provider='pacemaker' type='Stateful'><lrm_rsc_op id='{id}_last_0' \
+             operation='{task}' interval='0' call-id='5' rc-code='{code}' op-status='0' transition-key='1:1:{code}:u'/></lrm_resource>"
+        )
+    };
+    let pair = |name: &str, value: &str| format!("<nvpair id='{name}' name='{name}' value='{value}'/>");
+    let status = names.iter().zip(states).map(|(name, (role, score))| {
+        let attribute = match (role, score) {
+            ("standby", _) => pair("standby", "on"),
+            (_, "") => String::new(),
+            _ => pair("master-db", score),
+        };
+        let history = record("db", role) + &record("ip", if *name == "alpha" { "started" } else { "" });
+        format!(
+            "<node_state id='{name}' uname='{name}' in_ccm='true' crmd='online' join='member' expected='member'><lrm id='l'>\
+             <lrm_resources>{history}</lrm_resources></lrm><transient_attributes id='t'><instance_attributes id='s'>{attribute}\
+             </instance_attributes></transient_attributes></node_state>"
+        )
+    });
+    let primitive =
+        |id: &str| format!("<primitive id='{id}' class='ocf' provider='pacemaker' type='Stateful'/>");
+    let text = format!(
+        "<cib validate-with='pacemaker-3.9' epoch='1' have-quorum='1' dc-uuid='alpha'><configuration><crm_config>\
+         <cluster_property_set id='o'>{}</cluster_property_set></crm_config><nodes>{}</nodes><resources><clone id='c'>\
+         <meta_attributes id='m'>{}</meta_attributes>{}</clone>{}</resources><constraints>\
+         <rsc_location id='home' rsc='ip' node='alpha' score='5000'/>{constraints}</constraints></configuration>\
+         <status>{}</status></cib>",
+        pair("stonith-enabled", "false"),
+        names.map(|name| format!("<node id='{name}' uname='{name}'/>")).concat(),
+        meta.iter().map(|(name, value)| pair(name, value)).collect::<String>(),
+        primitive("db"),
+        primitive("ip"),
+        status.collect::<String>(),
+    );
+    let decision = schedule(
+        &Document::parse(&text).expect("well-formed"),
+        &Options { now_s: 1_785_000_000, trail: true, ..Options::default() },
+    );
+    let decision = decision.expect("a decision");
+    let is_made_up = |answer: &Answer| answer.reasons.iter().any(|reason| reason.cause == "removed");
+    assert!(!explain_all(&decision).iter().any(is_made_up), "all of it is configured");
+    simulate::why::displaced(&decision)
+        .map(|one| format!("{}; {}", one.text, one.fix.split("   ").next().unwrap_or_default()))
+        .collect()
+}
+
+#[test]
+fn a_clone_that_is_promoted_elsewhere_says_why() {
+    const PROMOTABLE: &[(&str, &str)] = &[("promotable", "true")];
+    let wish =
+        |node: &str| format!("<rsc_location id='wish' rsc='c' role='Promoted' node='{node}' score='50'/>");
+    let told = |beta, more: &str| {
+        about_clone(PROMOTABLE, [("promoted", "1000"), beta, ("started", "5")], &(wish("beta") + more))
+    };
+    let because = |rest: &str| [format!("c is promoted on alpha, not on its preferred beta: {rest}")];
+    let lower = "its agent gives it a lower promotion score there (10 against 1000); crm_mon -1A";
+    assert_eq!(told(("started", "10"), ""), because(lower));
+    assert_eq!(
+        told(("started", ""), ""),
+        because("its agent has given it no promotion score there; crm_mon -1A")
+    );
+    assert_eq!(told(("standby", ""), ""), because("that node is in standby; pcs node unstandby beta"));
+    let equal = ("started", "1000");
+    assert!(told(equal, "").is_empty(), "it is about to be promoted there");
+    let ban = "<rsc_location id='cli-ban-c' rsc='c' role='Promoted' node='beta' score='-INFINITY'/>";
+    assert_eq!(told(equal, ban), because("left by a move or ban by hand (cli-ban-c); pcs resource clear c"));
+    let ban = "<rsc_location id='no' rsc='c' node='beta' score='-INFINITY'/>";
+    assert_eq!(told(("stopped", ""), ban), because("location constraint no; pcs constraint delete no"));
+    let follows = "<rsc_colocation id='x' rsc='c' rsc-role='Promoted' with-rsc='ip' score='INFINITY'/>";
+    assert_eq!(told(equal, follows), because("colocation x: c with ip; pcs constraint delete x"));
+    let leads = "<rsc_colocation id='x' rsc='ip' with-rsc='c' with-rsc-role='Promoted' score='INFINITY'/>";
+    assert_eq!(told(equal, leads), because("colocation x: ip with c; pcs constraint delete x"));
+    assert!(
+        about_clone(PROMOTABLE, [("promoted", "10"), ("started", "5"), ("started", "5")], &wish("alpha"))
+            .is_empty()
+    );
+
+    let nowhere = |rest: &str| [format!("c is promoted nowhere, not even on alpha: {rest}")];
+    let without = nowhere("its agent has given it no promotion score there; crm_mon -1A");
+    assert_eq!(about_clone(PROMOTABLE, [("started", ""); 3], ""), without);
+    let held = nowhere("its target-role is Unpromoted; pcs resource enable c");
+    assert_eq!(about_clone(&[PROMOTABLE[0], ("target-role", "Unpromoted")], [equal; 3], ""), held);
+}
+
+#[test]
+fn a_small_clone_that_runs_elsewhere_says_why() {
+    let told = |stickiness, node: &str, gamma, more: &str| {
+        let rules = format!("<rsc_location id='wish' rsc='c' node='{node}' score='50'/>{more}");
+        let meta = [("clone-max", "2"), ("resource-stickiness", stickiness)];
+        about_clone(&meta, [("started", ""), ("started", ""), (gamma, "")], &rules)
+    };
+    let because = |rest: &str| [format!("c runs on alpha and beta, not on its preferred gamma: {rest}")];
+    assert!(told("100", "beta", "stopped", "").is_empty());
+    assert!(told("0", "gamma", "stopped", "").is_empty(), "one is on its way there");
+    assert_eq!(
+        told("100", "gamma", "stopped", ""),
+        because("resource-stickiness holds it where it is; relevo why c")
+    );
+    assert_eq!(
+        told("0", "gamma", "standby", ""),
+        because("that node is in standby; pcs node unstandby gamma")
+    );
+    let ban = "<rsc_location id='no' rsc='c' node='gamma' score='-INFINITY'/>";
+    assert_eq!(
+        told("0", "gamma", "stopped", ban),
+        because("location constraint no; pcs constraint delete no")
+    );
+}

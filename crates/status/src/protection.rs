@@ -237,6 +237,12 @@ fn no_watchdog<'a>(cluster: &'a Cluster, node: &str) -> Option<&'a str> {
     parameter(nodes.find(|known| known.attr("uname") == Some(node))?, fencer::NO_WATCHDOG)
 }
 
+/// Whether the fencer has anything that it would try for a host.
+pub fn can_be_fenced(cluster: &Cluster, host: &str) -> bool {
+    let nodes: Vec<String> = full_nodes(cluster).into_iter().map(|(_, name)| name).collect();
+    has_watchdogs(cluster) || devices(cluster, &nodes).iter().any(|one| !one.is_disabled && one.is_for(host))
+}
+
 /// Why a node cannot be fenced, as far as that is known beforehand.
 fn gap(cluster: &Cluster, node: &str, nodes: &[String], all: &[Device]) -> Option<Protection> {
     let text = |why: &str| format!("{node} cannot be fenced: {why}");

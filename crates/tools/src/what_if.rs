@@ -118,8 +118,8 @@ fn after_pcs(cib: &xml::Document, words: &[String]) -> Result<xml::Document, Str
         if said.contains("'-f' is not supported") {
             let command = words.join(" ");
             return Err(format!(
-                "'pcs {command}' does more than change the configuration, so it cannot be tried on a copy. What happens \
-                 without a node: relevo what-if --node-down NODE"
+                "'pcs {command}' does more than change the configuration, so it cannot be tried on a copy. Next: pcs \
+                 {command} --dry-run"
             ));
         }
         return Err(format!("pcs {}: {said}", words.join(" ")));

@@ -15,6 +15,7 @@ use serde_json::Value;
 use super::cluster::services::ask;
 use super::host::{call_all, load, timeout};
 use crate::context::{Context, Paths};
+use crate::dry_run;
 use crate::files::{self, PUBLIC, SECRET};
 use crate::model::conf::Section;
 use crate::remote::{Body, Host};
@@ -218,19 +219,15 @@ fn restore_here(context: &mut Context<'_>, contents: &Contents) -> Outcome {
     let failed = |error: String| {
         Failure::Error(format!("unable to restore the cluster: {error}; nothing was changed"))
     };
-    let mut exchanges = Vec::new();
-    let prepared = prepare(&items, contents, &mut exchanges).and_then(|()| exchange(&exchanges));
-    for one in &exchanges {
-        // What is left of either is of no use any more.
-        let _ = std::fs::remove_file(&one.new);
-        if prepared.is_ok() {
-            let _ = std::fs::remove_file(&one.old);
-        }
+    let wanted = places(&items, contents).map_err(failed)?;
+    if dry_run::is_on() {
+        wanted.iter().for_each(|(path, content, item)| files::tell(path, content, item.mode));
+    } else {
+        replace_all(&wanted).map_err(failed)?;
     }
-    prepared.map_err(failed)?;
     // It is the signature of what was there before.
     let signature = context.paths.cib_dir.join("cib.xml.sig");
-    match std::fs::remove_file(&signature) {
+    match files::remove(&signature) {
         Err(error) if error.kind() != std::io::ErrorKind::NotFound => {
             Err(Failure::Error(format!("unable to remove {}: {error}", signature.display())))
         }
@@ -238,8 +235,11 @@ fn restore_here(context: &mut Context<'_>, contents: &Contents) -> Outcome {
     }
 }
 
-/// Writes all files beside the places where they belong.
-fn prepare(items: &[Item], contents: &Contents, exchanges: &mut Vec<Exchange>) -> Result<(), String> {
+/// A file of the pack: where it belongs, what is in it, and of which kind it is.
+type Placed<'a> = (PathBuf, &'a [u8], &'a Item);
+
+fn places<'a>(items: &'a [Item], contents: &'a Contents) -> Result<Vec<Placed<'a>>, String> {
+    let mut found = Vec::new();
     for (name, content) in contents {
         let (top, rest) = name.split_once('/').unwrap_or((name, ""));
         let Some(item) = items.iter().find(|item| item.name == top) else { continue };
@@ -248,14 +248,39 @@ fn prepare(items: &[Item], contents: &Contents, exchanges: &mut Vec<Exchange>) -
         if is_folder == rest.is_empty() || rest.contains('/') || rest.starts_with('.') {
             return Err(format!("'{name}' has no place on a node"));
         }
-        let path = if is_folder { item.path.join(rest) } else { item.path.clone() };
+        found.push((
+            if is_folder { item.path.join(rest) } else { item.path.clone() },
+            content.as_slice(),
+            item,
+        ));
+    }
+    Ok(found)
+}
+
+fn replace_all(wanted: &[Placed<'_>]) -> Result<(), String> {
+    let mut exchanges = Vec::new();
+    let replaced = prepare(wanted, &mut exchanges).and_then(|()| exchange(&exchanges));
+    for one in &exchanges {
+        // What is left of either is of no use any more.
+        let _ = files::remove(&one.new);
+        if replaced.is_ok() {
+            let _ = files::remove(&one.old);
+        }
+    }
+    replaced
+}
+
+/// Writes all files beside the places where they belong.
+#[allow(clippy::disallowed_methods, reason = "a dry run does not come here")]
+fn prepare(wanted: &[Placed<'_>], exchanges: &mut Vec<Exchange>) -> Result<(), String> {
+    for (path, content, item) in wanted {
         let beside = |suffix: &str| {
             let mut name = path.as_os_str().to_os_string();
             name.push(format!(".{suffix}-{}", std::process::id()));
             PathBuf::from(name)
         };
         let (new, old) = (beside("restored"), beside("before"));
-        let fault = |error: std::io::Error| files::reason(&error, &path);
+        let fault = |error: std::io::Error| files::reason(&error, path);
         if let Some(folder) = path.parent() {
             std::fs::create_dir_all(folder).map_err(fault)?;
         }
@@ -270,6 +295,7 @@ fn prepare(items: &[Item], contents: &Contents, exchanges: &mut Vec<Exchange>) -
 }
 
 /// Puts all new files into their places, or none.
+#[allow(clippy::disallowed_methods, reason = "a dry run does not come here")]
 fn exchange(exchanges: &[Exchange]) -> Result<(), String> {
     for (at, one) in exchanges.iter().enumerate() {
         let kept = if one.had_old { std::fs::rename(&one.path, &one.old) } else { Ok(()) };
@@ -403,7 +429,7 @@ mod tests {
             items(&own).into_iter().map(|item| Item { is_managers: false, ..item }).collect();
         std::fs::write(&own.corosync_conf, "changed").unwrap();
         let mut exchanges = Vec::new();
-        prepare(&items, &contents, &mut exchanges).unwrap();
+        prepare(&places(&items, &contents).unwrap(), &mut exchanges).unwrap();
         // The last one has lost its new file: all others go back.
         std::fs::remove_file(&exchanges.last().unwrap().new).unwrap();
         assert!(exchange(&exchanges).is_err());
@@ -411,7 +437,9 @@ mod tests {
         assert_eq!(std::fs::read_to_string(own.uidgid_dir.join("one")).unwrap(), "uidgid {\n}\n");
 
         let mut exchanges = Vec::new();
-        prepare(&items, &contents, &mut exchanges).and_then(|()| exchange(&exchanges)).unwrap();
+        prepare(&places(&items, &contents).unwrap(), &mut exchanges)
+            .and_then(|()| exchange(&exchanges))
+            .unwrap();
         assert_eq!(std::fs::read_to_string(&own.corosync_conf).unwrap(), "totem {\n}\n");
         std::fs::remove_dir_all(top).unwrap();
     }
@@ -421,7 +449,7 @@ mod tests {
         let (top, own) = paths("names");
         for name in ["uidgid.d/../x", "uidgid.d/a/b", "uidgid.d", "cib.xml/x", "uidgid.d/.x"] {
             let contents = vec![(name.to_string(), Vec::new())];
-            assert!(prepare(&items(&own), &contents, &mut Vec::new()).is_err(), "{name}");
+            assert!(places(&items(&own), &contents).is_err(), "{name}");
         }
         assert!(unpack(b"no pack").is_err());
         std::fs::remove_dir_all(top).unwrap();

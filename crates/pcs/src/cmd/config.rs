@@ -92,8 +92,7 @@ fn expected_votes(context: &mut Context<'_>, words: &[String]) -> Outcome {
         )))
     })?;
     context.need_live()?;
-    clients::VoteQuorum::open()
-        .and_then(|mut quorum| quorum.set_expected(number))
+    crate::orders::expect_votes(number)
         .map_err(|e| Failure::Error(format!("Unable to set expected votes in corosync: {e}")))
 }
 

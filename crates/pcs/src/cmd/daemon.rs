@@ -168,6 +168,7 @@ fn read_tokens(context: &Context<'_>) -> Result<Vec<Value>, Failure> {
 
 fn write_tokens(context: &Context<'_>, tokens: &[Value]) -> Outcome {
     let path = own(context, "pcs_users.conf");
+    crate::dry_run::note(format!("Tokens that pcsd takes from then on: {}.", tokens.len()));
     let text = serde_json::to_string_pretty(tokens).unwrap_or_else(|_| "[]".into());
     files::replace(&path, text.as_bytes(), SECRET)
         .map_err(|error| Failure::Error(format!("Unable to edit data in {}: {error}", path.display())))

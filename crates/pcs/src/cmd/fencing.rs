@@ -1,12 +1,13 @@
 //! `pcs stonith fence`, `confirm` and `history`: what the fencer does at once.
 
-use manager_client::{Error, FenceOrder, Fencer, HistoryOf};
+use manager_client::{Error, HistoryOf};
 use scheduler::iso8601::Zone;
 use status::fencing::FenceHistory;
 
 use crate::context::Context;
 use crate::report::{Failure, Outcome};
 use crate::router::Command;
+use crate::{dry_run, orders};
 
 pub const COMMANDS: &[Command] = &[
     Command {
@@ -47,11 +48,6 @@ pub const COMMANDS: &[Command] = &[
     },
 ];
 
-/// Name that this program gives the fencer.
-const CLIENT: &str = "stonith_admin";
-/// Time for a fencing, and for each question.
-const TIMEOUT_S: u32 = 120;
-
 fn reason(error: &Error) -> String {
     match error {
         Error::NotConnected => {
@@ -67,9 +63,12 @@ fn fence(context: &mut Context<'_>, words: &[String]) -> Outcome {
     };
     context.need_live()?;
     let action = if context.options.has("--off") { "off" } else { "reboot" };
-    let order = FenceOrder { target: node, action, timeout_s: TIMEOUT_S, tolerance_s: 0, delay_s: 0 };
-    Fencer::open(CLIENT)
-        .and_then(|mut fencer| fencer.fence(&order))
+    if dry_run::is_on()
+        && !status::can_be_fenced(&scheduler::Cluster::unpack(&context.load()?, &Default::default()), node)
+    {
+        return Err(Failure::Error(format!("unable to fence '{node}'\nNo fence device is there for it")));
+    }
+    orders::fence(node, action)
         .map_err(|error| Failure::Error(format!("unable to fence '{node}'\n{}", reason(&error))))?;
     context.info(format!("Node: {node} fenced"));
     Ok(())
@@ -94,7 +93,7 @@ fn confirm(context: &mut Context<'_>, words: &[String]) -> Outcome {
 
 /// Tells the fencer that a person vouches for a node being off.
 pub(super) fn confirm_off(node: &str) -> Outcome {
-    Fencer::open(CLIENT).and_then(|mut fencer| fencer.confirm(node)).map_err(|error| {
+    orders::confirm_fenced(node).map_err(|error| {
         Failure::Error(format!("unable to confirm fencing of node '{node}'\n{}", reason(&error)))
     })
 }
@@ -109,8 +108,7 @@ fn of(words: &[String], broadcast: bool) -> Result<HistoryOf<'_>, Failure> {
 }
 
 fn ask(of: HistoryOf<'_>, what: &str) -> Result<FenceHistory, Failure> {
-    let found = Fencer::open(CLIENT).and_then(|mut fencer| fencer.history(of, TIMEOUT_S));
-    found
+    orders::fencing_history(of)
         .map(|answer| FenceHistory::read(&answer))
         .map_err(|error| Failure::Error(format!("Unable to {what} fence history: {}", reason(&error))))
 }
@@ -133,8 +131,7 @@ fn update(context: &mut Context<'_>, _: &[String]) -> Outcome {
 fn cleanup(context: &mut Context<'_>, words: &[String]) -> Outcome {
     context.need_live()?;
     let of = of(words, false)?;
-    Fencer::open(CLIENT)
-        .and_then(|mut fencer| fencer.forget_history(of, TIMEOUT_S))
+    orders::forget_fencing(of)
         .map_err(|error| Failure::Error(format!("Unable to cleanup fence history: {}", reason(&error))))?;
     context.info(format!("cleaning up fencing-history for node {}", of.target.unwrap_or("*")));
     Ok(())

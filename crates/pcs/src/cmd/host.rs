@@ -69,7 +69,9 @@ fn auth(context: &mut Context<'_>, words: &[String]) -> Outcome {
     });
     let mut failed = false;
     let mut new = Vec::new();
-    fleet()?.run(calls.collect(), |host, reply| {
+    let calls = calls.collect();
+    call_each(context, calls, |context, name, reply| {
+        let Some(host) = wanted.iter().find(|host| host.name == name) else { return };
         let message = match reply {
             Ok(token) if !token.trim().is_empty() => {
                 new.push(Host { token: token.trim().to_string(), ..host.clone() });
@@ -89,7 +91,7 @@ fn auth(context: &mut Context<'_>, words: &[String]) -> Outcome {
             }
         };
         context.message(message);
-    });
+    })?;
     if !new.is_empty() {
         known.hosts.extend(new.iter().map(|host| (host.name.clone(), host.clone())));
         known.save(&context.paths.known_hosts).map_err(Failure::Error)?;

@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use manager_client::{Attributes, Place, Update};
+use manager_client::Place;
 use scheduler::{Cluster, Options};
 use serde_json::{Value, json};
 use xml::{Document, Element, NodeId};
@@ -221,14 +221,13 @@ fn with_digest(text: &str, id: &str, digest: &str) -> String {
 
 /// The attribute manager keeps its own copy, and would write the old values again one day.
 fn remember(context: &mut Context<'_>, changed: &Changed) {
-    let mut attributes = match Attributes::open("pcs", &Place::Live) {
-        Ok(attributes) => attributes,
+    let mut memory = match crate::orders::Memory::open("pcs", &Place::Live) {
+        Ok(memory) => memory,
         Err(_) if changed.is_empty() => return,
         Err(error) => return context.warn(format!("the new digests are not noted: {error}")),
     };
     for (node, name, value) in changed {
-        let update = Update { name, value: Some(value), node: Some(node), ..Update::default() };
-        if let Err(error) = attributes.update(&update) {
+        if let Err(error) = memory.set_attribute(node, name, value) {
             context.warn(format!("the new digests of {node} are not noted: {error}"));
         }
     }

@@ -568,7 +568,7 @@ fn by_state<'a>(nodes: impl Iterator<Item = &'a scheduler::Node>) -> Vec<String>
 /// Configured nodes by whether the engine has them in its ring.
 fn engine_nodes(context: &mut Context<'_>) -> Result<Vec<String>, Failure> {
     context.need_live()?;
-    let output = std::process::Command::new("corosync-cmapctl").output();
+    let output = crate::program::output(&mut std::process::Command::new("corosync-cmapctl"));
     let text = output.map(|output| String::from_utf8_lossy(&output.stdout).into_owned()).unwrap_or_default();
     let all = nodes::in_corosync_conf(&context.paths.corosync_conf).unwrap_or_default();
     let members = members_of(&text);
@@ -603,9 +603,7 @@ fn votes(context: &mut Context<'_>, words: &[String]) -> Outcome {
         return Err(Failure::USAGE);
     }
     context.need_live()?;
-    let output = std::process::Command::new("corosync-quorumtool")
-        .arg("-p")
-        .output()
+    let output = crate::program::output(std::process::Command::new("corosync-quorumtool").arg("-p"))
         .map_err(|e| Failure::Error(format!("Unable to get quorum status: corosync-quorumtool: {e}")))?;
     let text = String::from_utf8_lossy(&output.stdout).into_owned();
     // The tool leaves with 2 when there is no quorum: that is an answer too.

@@ -18,6 +18,13 @@ pub struct Voter {
 }
 
 impl QuorumState {
+    /// As the engine of this node has it.
+    pub fn here() -> Option<QuorumState> {
+        let told =
+            crate::program::output(std::process::Command::new("corosync-quorumtool").args(["-p", "-s"]));
+        QuorumState::parse(&String::from_utf8_lossy(&told.ok()?.stdout))
+    }
+
     /// Nothing when the engine does not run, or speaks of something else.
     pub fn parse(text: &str) -> Option<QuorumState> {
         let (head, members) = text.split_once("Membership information")?;

@@ -89,6 +89,15 @@ pub fn fits(path: &str, text: &str) -> bool {
     }
 }
 
+/// What a node says when it has carried out a call, if that is a text.
+pub fn usual(path: &str) -> Option<&'static str> {
+    match ANSWERS.iter().find(|(known, _)| *known == path)? {
+        (_, Form::Exactly(texts)) => texts.first().copied(),
+        (_, Form::Printed(_) | Form::Text) => Some(""),
+        (_, Form::Object(_) | Form::Token) => None,
+    }
+}
+
 /// The first letters of an answer, in one line.
 pub fn beginning(text: &str) -> String {
     let words: Vec<&str> = text.split_whitespace().collect();

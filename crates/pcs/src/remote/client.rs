@@ -1,8 +1,11 @@
 //! One call to many hosts at once, each with its own time limit.
 
+use std::collections::BTreeMap;
+use std::sync::{LazyLock, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
-use pcsd::client::{Question, ask, converse};
+use pcsd::client::{Line, Question, ask_on, converse};
+use tokio::runtime::Runtime;
 
 use super::{Host, answers};
 
@@ -59,24 +62,28 @@ pub enum News<'a> {
 
 const NEWS_INTERVAL: Duration = Duration::from_secs(1);
 
-/// Makes calls to several hosts in parallel on the calling thread.
-pub struct Fleet {
-    runtime: tokio::runtime::Runtime,
-}
+/// How long a connection is kept for the next step of a command. A node daemon closes it after three times as long; a call
+/// that met it just then would be lost.
+const KEPT_FOR: Duration = Duration::from_secs(5);
 
-impl std::fmt::Debug for Fleet {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("Fleet").finish_non_exhaustive()
-    }
+/// Open connections by address and port, with the time of their last answer.
+static LINES: Mutex<BTreeMap<(String, u16), (Line, Instant)>> = Mutex::new(BTreeMap::new());
+/// They live in it.
+static RUNTIME: LazyLock<Result<Runtime, String>> = LazyLock::new(|| {
+    tokio::runtime::Builder::new_current_thread().enable_all().build().map_err(|e| e.to_string())
+});
+
+/// Makes calls to several hosts in parallel on the calling thread.
+#[derive(Debug)]
+pub struct Fleet {
+    runtime: &'static Runtime,
 }
 
 impl Fleet {
     /// # Errors
     /// A message when the system gives no event loop.
     pub fn new() -> Result<Fleet, String> {
-        let runtime =
-            tokio::runtime::Builder::new_current_thread().enable_all().build().map_err(|e| e.to_string())?;
-        Ok(Fleet { runtime })
+        RUNTIME.as_ref().map(|runtime| Fleet { runtime }).map_err(String::clone)
     }
 
     /// Makes all calls at once; `each` gets the answers in the order in which they arrive.
@@ -90,6 +97,13 @@ impl Fleet {
 
     /// The same for who wants to know how far it is.
     pub fn follow(&self, calls: Vec<Call>, mut each: impl FnMut(News<'_>)) {
+        if crate::dry_run::is_on() {
+            return crate::dry_run::calls::follow(calls, &|calls, each| self.make(calls, each), &mut each);
+        }
+        self.make(calls, &mut each);
+    }
+
+    fn make(&self, calls: Vec<Call>, each: &mut dyn FnMut(News<'_>)) {
         let mut silent: Vec<String> = calls.iter().map(|call| call.host.name.clone()).collect();
         self.runtime.block_on(async {
             let begin = Instant::now();
@@ -123,7 +137,15 @@ async fn perform(call: Call) -> (Host, Reply) {
         Body::Form(fields) => Question::form(path, &fields),
         Body::Text(kind, text) => Question::post(path, kind, text),
     };
-    let reply = match ask(&host.address, host.port, &cookies, &question, timeout).await {
+    let lines = || LINES.lock().unwrap_or_else(PoisonError::into_inner);
+    let place = (host.address.clone(), host.port);
+    let mut line = lines().remove(&place).filter(|(_, used)| used.elapsed() < KEPT_FOR).map(|(line, _)| line);
+    let answer = ask_on(&mut line, &host.address, host.port, &cookies, &question, timeout).await;
+    // Who refuses a call may not have read all of it.
+    if let (Some(line), Ok((200..=299, _))) = (line, &answer) {
+        lines().insert(place, (line, Instant::now()));
+    }
+    let reply = match answer {
         Ok((status, body)) => judge(&host, &question.path, status, body),
         Err(cause) => Err(ReplyError::Unreachable { node: host.name.clone(), cause }),
     };

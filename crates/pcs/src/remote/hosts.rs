@@ -6,6 +6,7 @@ use std::path::Path;
 use serde_json::{Map, Value, json};
 
 use super::PORT;
+use crate::{dry_run, files};
 
 /// How to reach a host.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -100,22 +101,26 @@ impl KnownHosts {
     /// # Errors
     /// A message that names the file.
     pub fn save(&mut self, path: &Path) -> Result<(), String> {
-        use std::io::Write;
-        use std::os::unix::fs::OpenOptionsExt;
         self.data_version += 1;
-        let fault = |e: std::io::Error| format!("Unable to write known hosts file '{}': {e}", path.display());
-        let mut name = path.as_os_str().to_os_string();
-        name.push(".new");
-        let mut file = std::fs::OpenOptions::new()
-            .write(true)
-            .create(true)
-            .truncate(true)
-            .mode(0o600)
-            .open(&name)
-            .map_err(fault)?;
-        file.write_all(self.to_text().as_bytes()).map_err(fault)?;
-        file.sync_all().map_err(fault)?;
-        std::fs::rename(&name, path).map_err(fault)
+        let written = match dry_run::is_on() {
+            true => files::may_change(path).map(|()| dry_run::note(self.news(path))),
+            false => files::replace(path, self.to_text().as_bytes(), files::SECRET),
+        };
+        written.map_err(|error| format!("Unable to write known hosts file '{}': {error}", path.display()))
+    }
+
+    /// How the file would change, without the tokens.
+    fn news(&self, path: &Path) -> String {
+        let old = KnownHosts::load(path).unwrap_or_default();
+        let shown = |all: &KnownHosts| -> String {
+            let line = |host: &Host| {
+                let is_new = old.hosts.get(&host.name).is_none_or(|known| known.token != host.token);
+                let token = if is_new { ", with a new token" } else { "" };
+                format!("{} at {} port {}{token}\n", host.name, host.address, host.port)
+            };
+            all.hosts.values().map(line).collect()
+        };
+        dry_run::lines::change(&path.display().to_string(), Some(&shown(&old)), &shown(self))
     }
 
     /// The host of this name, known or not.

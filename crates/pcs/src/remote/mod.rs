@@ -19,7 +19,7 @@
 //! | `GET /remote/get_corosync_conf` | | the file |
 //! | `GET /remote/get_quorum_info` | | output of `corosync-quorumtool -p -s` |
 
-mod answers;
+pub(crate) mod answers;
 pub mod client;
 pub mod hosts;
 

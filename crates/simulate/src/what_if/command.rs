@@ -5,13 +5,13 @@ use std::path::PathBuf;
 
 use base::ExitCode;
 use lexopt::{Arg, Parser, ValueExt};
+use scheduler::Cluster;
 use scheduler::iso8601::Zone;
-use scheduler::{Cluster, Options};
 use serde_json::{Value, json};
 use xml::Document;
 
 use super::rehearsal::Rehearsal;
-use super::{Foreseen, Kind, Supposed, at_rest, foresee, node_named, text};
+use super::{Kind, Outlook, Supposed, Trial, node_named, text};
 use crate::Live;
 use crate::question::{self, Failure};
 
@@ -119,50 +119,29 @@ fn run(mut args: Args, programs: &Programs<'_>) -> Result<String, Failure> {
     let wrong = |text: String| Failure(ExitCode::DATAERR, text);
     let (now_s, zone) = (sys::clock::now_s(), Zone::Local(sys::clock::utc_offset_s));
     let cib = question::load(args.file.as_deref(), programs.live)?;
-    let before = at_rest(cib, now_s, zone).map_err(wrong)?;
-    let options = Options { now_s, zone, ..Options::default() };
-    let as_it_is = Cluster::unpack(&before, &options);
+    let trial = Trial::new(cib, now_s, zone).map_err(wrong)?;
+    let as_it_is = trial.cluster();
     for name in args.standby.iter().rev() {
         let node = node_named(&as_it_is, name).map_err(wrong)?;
         args.commands.insert(0, ["node", "standby", node].map(str::to_string).to_vec());
     }
     let engine = args.file.is_none().then_some(programs);
     let keeps_quorum = &|cluster: &Cluster, lost: &[String]| keeps_quorum(cluster, lost, engine);
-    let mut rehearsal = Rehearsal {
-        pcs: programs.pcs,
-        keeps_quorum,
-        options: &options,
-        lost: Vec::new(),
-        restarts: Vec::new(),
-    };
-    let mut cib = before.clone();
+    let mut rehearsal = Rehearsal { pcs: programs.pcs, keeps_quorum, trial, lost: Vec::new() };
     for command in &args.commands {
-        cib = rehearsal.after(&cib, command).map_err(wrong)?;
+        rehearsal.play(command).map_err(wrong)?;
     }
     args.supposed.lost.extend(rehearsal.lost);
-    scheduler::check_input(&cib).map_err(|error| wrong(error.to_string()))?;
-    let cluster = Cluster::unpack(&cib, &options);
+    scheduler::check_input(rehearsal.trial.cib()).map_err(|error| wrong(error.to_string()))?;
+    let cluster = rehearsal.trial.cluster();
     for name in &mut args.supposed.lost {
         *name = node_named(&cluster, name).map_err(wrong)?.to_string();
     }
     args.supposed.keeps_quorum = keeps_quorum(&cluster, &args.supposed.lost);
-    let mut found = foresee(&before, cib, &args.supposed, now_s, zone).map_err(wrong)?;
-    rehearsal
-        .restarts
-        .retain(|restart| found.changes.iter().all(|change| change.resource != restart.resource));
-    found.changes.extend(rehearsal.restarts);
-    let lacking = |cluster: &Cluster| status::protection(cluster).filter(|found| found.next.is_some());
-    let was_lacking = lacking(&as_it_is);
-    // What is wrong with the fencing matters when a node is lost, and when the command has made it wrong.
-    let is_news = |lacks: &status::Protection| was_lacking.as_ref() != Some(lacks);
-    let protection = lacking(&cluster).filter(|lacks| !args.supposed.lost.is_empty() || is_news(lacks));
-    let protection = protection.map(|lacks| lacks.to_string());
+    let outlook = rehearsal.trial.finish(args.supposed).map_err(wrong)?;
     let commands: Vec<String> =
         args.commands.iter().map(|words| format!("pcs {}", words.join(" "))).collect();
-    Ok(match args.json {
-        true => json_of(&args.supposed, &found, protection.as_deref()),
-        false => text::answer(&commands, &args.supposed, &found, protection.as_deref()),
-    })
+    Ok(if args.json { json_of(&outlook) } else { text::answer(&commands, &outlook) })
 }
 
 /// The engine of this cluster knows the votes. Of a file only the nodes can be counted, each with one vote.
@@ -179,7 +158,7 @@ fn keeps_quorum(cluster: &Cluster, lost: &[String], engine: Option<&Programs<'_>
     left * 2 > all || (all == 2 && left == 1)
 }
 
-fn json_of(supposed: &Supposed, found: &Foreseen, protection: Option<&str>) -> String {
+fn json_of(Outlook { supposed, found, protection }: &Outlook) -> String {
     let changes = found.changes.iter().map(|change| {
         json!({
             "resource": change.resource,

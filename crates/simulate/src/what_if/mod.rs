@@ -7,6 +7,7 @@ mod command;
 pub mod failover;
 mod rehearsal;
 mod text;
+mod trial;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -21,6 +22,8 @@ use crate::sim::{Request, run_shared};
 use crate::why::{Reason, obstacle};
 
 pub use command::{Programs, main};
+pub use text::list;
+pub use trial::{Outlook, Trial};
 
 /// Transitions that are played at most: a configuration that never comes to rest is told as such.
 const TRANSITIONS_MAX: usize = 20;

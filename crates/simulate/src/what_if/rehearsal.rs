@@ -2,13 +2,12 @@
 //! behind is made here, step by step.
 
 use std::collections::BTreeSet;
-use std::sync::Arc;
 
-use scheduler::{Cluster, Options, rf};
+use scheduler::Cluster;
 use xml::{Document, NodeId};
 
 use super::command::Pcs;
-use super::{Change, Injections, Kind, Supposed, foresee, node_named, play, primitives, resource_named};
+use super::{Injections, Trial, node_named, primitives, resource_named};
 
 /// Options that the commands of this file may have. With any other one pcs itself has to answer.
 const KNOWN: [&str; 7] = ["--all", "--force", "--yes", "--skip-offline", "--off", "--promoted", "--master"];
@@ -17,107 +16,85 @@ pub(super) struct Rehearsal<'a> {
     pub pcs: Pcs<'a>,
     /// Whether the others have quorum without these nodes.
     pub keeps_quorum: &'a dyn Fn(&Cluster, &[String]) -> bool,
-    pub options: &'a Options,
+    pub trial: Trial,
     /// Nodes that the commands switch off.
     pub lost: Vec<String>,
-    /// What they stop for a while: the state that they leave does not show it.
-    pub restarts: Vec<Change>,
 }
 
 impl Rehearsal<'_> {
-    /// The CIB as a command leaves it.
-    pub fn after(&mut self, cib: &Document, command: &[String]) -> Result<Document, String> {
+    /// Leaves the trial as the command would leave the cluster.
+    pub fn play(&mut self, command: &[String]) -> Result<(), String> {
         let is_wait = |word: &&str| *word == "--wait" || word.starts_with("--wait=");
         let all: Vec<&str> = command.iter().map(String::as_str).filter(|word| !is_wait(word)).collect();
         let (options, words): (Vec<&str>, Vec<&str>) = all.iter().partition(|word| word.starts_with('-'));
         if options.iter().any(|option| !KNOWN.contains(option)) {
-            return self.run(cib, &all);
+            return self.run(&all);
         }
-        let cluster = Cluster::unpack(cib, self.options);
+        let cluster = self.trial.cluster();
         let is_for_all = options.contains(&"--all");
         let nodes = |names: &[&str]| nodes(&cluster, names, is_for_all);
         match words.as_slice() {
             ["node", verb @ ("standby" | "unstandby" | "maintenance" | "unmaintenance")] if !is_for_all => {
-                self.run(cib, &["node", verb, &here(&cluster)?])
+                self.run(&["node", verb, &here(&cluster)?])
             }
-            ["resource", "move", rest @ ..] => self.moved(cib, &[rest, &options].concat()),
-            ["resource", "restart", id] => self.restarted(cib, id),
-            ["resource" | "stonith", "cleanup" | "refresh"] => forgiven(&cluster, None),
+            ["resource", "move", rest @ ..] => self.moved(&[rest, &options].concat()),
+            ["resource", "restart", id] => self.restarted(id),
+            ["resource" | "stonith", "cleanup" | "refresh"] => {
+                self.trial.forgive(|_, _| true);
+                Ok(())
+            }
             ["resource" | "stonith", "cleanup" | "refresh", id] if !id.contains('=') => {
-                forgiven(&cluster, Some(id))
+                // All that it is in goes with it.
+                let mut parts = Vec::new();
+                primitives(&cluster, cluster.top_of(resource_named(&cluster, id)?, false), &mut parts);
+                self.trial.forgive(|id, _| parts.iter().any(|part| *cluster.rscs[*part].xml_id == *id));
+                Ok(())
             }
-            ["stonith", "fence", node] => {
-                self.lost.extend(nodes(&[node])?);
-                Ok(cib.clone())
-            }
+            ["stonith", "fence", node] => nodes(&[node]).map(|nodes| self.lost.extend(nodes)),
             ["cluster", "stop" | "destroy", names @ ..] => {
                 let leaving = nodes(names)?;
                 let has_quorum = is_for_all || (self.keeps_quorum)(&cluster, &leaving);
-                self.left(cib, leaving, has_quorum)
+                self.trial.leave(leaving, has_quorum)
             }
             // Their votes go with them.
             ["cluster", "node", "remove" | "delete", names @ ..] if !names.is_empty() => {
-                self.left(cib, nodes(names)?, true)
+                self.trial.leave(nodes(names)?, true)
             }
-            // Whether they would bring the quorum only their engines know.
-            ["cluster", "start", names @ ..] if cluster.config.quorate => {
-                self.rest(cib.clone(), Injections { node_up: nodes(names)?, ..Injections::default() })
-            }
-            ["cluster", "enable" | "disable", names @ ..] => nodes(names).map(|_| cib.clone()),
-            _ => self.run(cib, &all),
+            ["cluster", "start", names @ ..] => self.trial.join(nodes(names)?),
+            ["cluster", "enable" | "disable", names @ ..] => nodes(names).map(drop),
+            _ => self.run(&all),
         }
     }
 
-    fn run(&self, cib: &Document, words: &[&str]) -> Result<Document, String> {
-        (self.pcs)(cib, &words.iter().map(ToString::to_string).collect::<Vec<_>>())
-    }
-
-    fn rest(&self, cib: Document, injections: Injections) -> Result<Document, String> {
-        let played = play(Arc::new(cib), injections, self.options.now_s, self.options.zone)?;
-        Ok(Arc::unwrap_or_clone(played.state))
+    fn run(&mut self, words: &[&str]) -> Result<(), String> {
+        let words: Vec<String> = words.iter().map(ToString::to_string).collect();
+        (self.pcs)(self.trial.cib(), &words).map(|cib| self.trial.replace(cib))
     }
 
     /// A move takes its constraint away when it is done, and the resource may go back then.
-    fn moved(&mut self, cib: &Document, words: &[&str]) -> Result<Document, String> {
-        let held = self.run(cib, &[&["resource", "move-with-constraint"], words].concat())?;
-        let found = foresee(cib, held.clone(), &Supposed::default(), self.options.now_s, self.options.zone)?;
-        let moves = found.changes.into_iter().filter(|change| change.kind == Kind::Move);
-        self.restarts
-            .extend(moves.map(|away| super::change(&away.resource, Kind::Restart, Vec::new(), away.from)));
-        let mut after = self.rest(held, Injections::default())?;
+    fn moved(&mut self, words: &[&str]) -> Result<(), String> {
+        let cib = self.trial.cib();
         let known: BTreeSet<String> = constraints(cib).iter().map(|id| cib.node_to_text(*id)).collect();
+        self.run(&[&["resource", "move-with-constraint"], words].concat())?;
+        self.trial.settle(Injections::default())?;
+        let mut after = self.trial.cib().clone();
         for id in constraints(&after) {
             if !known.contains(&after.node_to_text(id)) {
                 after.remove(id);
             }
         }
-        Ok(after)
+        self.trial.replace(after);
+        Ok(())
     }
 
-    fn restarted(&mut self, cib: &Document, id: &str) -> Result<Document, String> {
-        let disabled = self.run(cib, &["resource", "disable", id])?;
-        let found =
-            foresee(cib, disabled.clone(), &Supposed::default(), self.options.now_s, self.options.zone)?;
-        let stops: Vec<Change> =
-            found.changes.into_iter().filter(|change| change.kind == Kind::Stop).collect();
-        if stops.is_empty() {
+    fn restarted(&mut self, id: &str) -> Result<(), String> {
+        self.run(&["resource", "disable", id])?;
+        if !self.trial.settle(Injections::default())? {
             return Err(format!(
                 "{id} does not run or is not managed, so it cannot be restarted. Next: relevo why {id}"
             ));
         }
-        self.restarts.extend(
-            stops.into_iter().map(|stop| super::change(&stop.resource, Kind::Restart, Vec::new(), stop.from)),
-        );
-        self.run(&self.rest(disabled, Injections::default())?, &["resource", "enable", id])
-    }
-
-    /// Nodes hand over what they run, and then they go.
-    fn left(&self, cib: &Document, nodes: Vec<String>, has_quorum: bool) -> Result<Document, String> {
-        let words: Vec<&str> =
-            ["node", "standby"].into_iter().chain(nodes.iter().map(String::as_str)).collect();
-        let emptied = self.rest(self.run(cib, &words)?, Injections::default())?;
-        let quorum = (!has_quorum).then(|| "0".to_string());
-        self.rest(emptied, Injections { quorum, node_down: nodes, ..Injections::default() })
+        self.run(&["resource", "enable", id])
     }
 }
 
@@ -148,39 +125,4 @@ fn here(cluster: &Cluster) -> Result<String, String> {
     found
         .map(str::to_string)
         .map_err(|_| format!("no node has the name of this host, {host}: name the node in the command"))
-}
-
-/// The CIB without the failures of a resource and of all that it is in, or of all resources. What runs well is found running
-/// again, all else stopped.
-fn forgiven(cluster: &Cluster, id: Option<&str>) -> Result<Document, String> {
-    let mut parts = Vec::new();
-    match id {
-        Some(id) => primitives(cluster, cluster.top_of(resource_named(cluster, id)?, false), &mut parts),
-        None => cluster.top.iter().for_each(|top| primitives(cluster, *top, &mut parts)),
-    }
-    let meant: BTreeSet<&str> = parts.iter().map(|part| &*cluster.rscs[*part].xml_id).collect();
-    let sound = parts.iter().map(|part| &cluster.rscs[*part]).filter(|rsc| !rsc.is(rf::FAILED));
-    let running: BTreeSet<(&str, &str)> = sound
-        .flat_map(|rsc| rsc.active_nodes.iter().map(|node| (&*rsc.xml_id, cluster.node_name(*node))))
-        .collect();
-    let mut after = Document::clone(&cluster.doc);
-    for state in cluster.doc.root_element().child("status").into_iter().flat_map(|all| all.children()) {
-        let node = state.attr("uname").unwrap_or_default();
-        for element in state.descendants() {
-            let name = match element.name() {
-                "lrm_resource" => element.attr("id"),
-                _ => element.attr("name").and_then(|name| name.strip_prefix("fail-count-")),
-            };
-            let Some(id) =
-                name.and_then(|name| name.split([':', '#']).next()).filter(|id| meant.contains(id))
-            else {
-                continue;
-            };
-            if element.name() == "lrm_resource" && running.contains(&(id, node)) {
-                continue;
-            }
-            after.remove(element.id());
-        }
-    }
-    Ok(after)
 }

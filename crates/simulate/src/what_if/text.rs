@@ -1,11 +1,12 @@
 //! What was foreseen, in sentences.
 
-use super::{Change, Foreseen, Kind, Supposed};
+use super::{Change, Kind, Outlook};
 
-pub(super) fn list(names: &[String]) -> String {
-    match names {
+/// `a, b and c`
+pub fn list(names: &[impl AsRef<str>]) -> String {
+    match names.iter().map(AsRef::as_ref).collect::<Vec<_>>().as_slice() {
         [] => String::new(),
-        [one] => one.clone(),
+        [one] => (*one).to_string(),
         [most @ .., last] => format!("{} and {last}", most.join(", ")),
     }
 }
@@ -25,13 +26,9 @@ pub(super) fn sentence(change: &Change) -> String {
     }
 }
 
-/// The whole answer. `protection` says what is wrong with the fencing that it counts on.
-pub(super) fn answer(
-    commands: &[String],
-    supposed: &Supposed,
-    found: &Foreseen,
-    protection: Option<&str>,
-) -> String {
+/// The whole answer.
+pub(super) fn answer(commands: &[String], outlook: &Outlook) -> String {
+    let supposed = &outlook.supposed;
     let mut conditions: Vec<String> = commands.iter().map(|command| format!("after \"{command}\"")).collect();
     if !supposed.lost.is_empty() {
         let verb = if supposed.lost.len() == 1 { "is" } else { "are" };
@@ -41,8 +38,13 @@ pub(super) fn answer(
         let verb = if supposed.failed.len() == 1 { "fails" } else { "fail" };
         conditions.push(format!("when {} {verb}", list(&supposed.failed)));
     }
-    let mut out = format!("What would happen {}:\n", conditions.join(", and "));
-    let mut line = |text: String| out.push_str(&format!("  {text}\n"));
+    let lines: String = lines(outlook).iter().map(|line| format!("  {line}\n")).collect();
+    format!("What would happen {}:\n{lines}Nothing was changed.\n", conditions.join(", and "))
+}
+
+pub(super) fn lines(Outlook { supposed, found, protection }: &Outlook) -> Vec<String> {
+    let mut out = Vec::new();
+    let mut line = |text: String| out.push(text);
     if !found.away.is_empty() {
         let verb = if found.away.len() == 1 { "is" } else { "are" };
         line(format!("{} {verb} away already.", list(&found.away)));
@@ -73,5 +75,5 @@ pub(super) fn answer(
     if !found.is_settled {
         line("The cluster does not come to rest: it goes on moving resources.".to_string());
     }
-    out + "Nothing was changed.\n"
+    out
 }

@@ -1,6 +1,6 @@
 //! Causes in words.
 
-use scheduler::{Cluster, Colocation, Step as Trace};
+use scheduler::{Cluster, Colocation, RscIx, Step as Trace, at};
 
 use super::Reason;
 
@@ -13,6 +13,7 @@ const OWN: &[(&str, &str, Option<&str>)] = &[
     ("not_managed_default", "it is running there and is not managed", Some("pcs resource manage {}")),
     ("__fail_limit__", "it failed there migration-threshold times", Some("pcs resource cleanup {}")),
     ("target-role", "it is disabled (target-role=Stopped)", Some("pcs resource enable {}")),
+    ("promotion score", "its agent has given it a promotion score there", None),
     ("shutdown-lock", "it is locked to the node that was shut down (shutdown-lock)", None),
     ("__removed_do_not_run__", "it is no longer configured", None),
     (
@@ -50,6 +51,11 @@ pub(super) fn is_own(cause: &str) -> bool {
     OWN.iter().any(|(word, _, _)| *word == cause)
 }
 
+/// That members of a group follow each other explains nothing, nor that an instance finds the places of a clone taken.
+pub(super) fn explains(cause: &str) -> bool {
+    !cause.starts_with('#') && !matches!(cause, "collective_limit_reached" | "no room for this instance")
+}
+
 /// Causes of which the agent may have said more.
 const FAILURES: &[&str] =
     &["__fail_limit__", "hard-error", "fatal-error", "__stop_fail__", "masked-probe-failure"];
@@ -76,7 +82,7 @@ pub(super) fn of_step(cluster: &Cluster, step: &Trace) -> Reason {
     // Several may share an id: members of a group, and those of a set.
     let alike = || cluster.colocations.iter().filter(|c| &*c.id == cause);
     if let Some(c) = alike().find(|c| c.dependent == step.rsc).or(alike().next()) {
-        return of_colocation(cluster, c, step);
+        return of_colocation(cluster, c, step.rsc);
     }
     if cluster.locations.iter().any(|location| &*location.id == cause) {
         return of_location(cluster, cause, rsc);
@@ -85,7 +91,7 @@ pub(super) fn of_step(cluster: &Cluster, step: &Trace) -> Reason {
 }
 
 /// A location constraint goes by its own id or by that of its rule.
-fn of_location(cluster: &Cluster, cause: &str, rsc: &str) -> Reason {
+pub(super) fn of_location(cluster: &Cluster, cause: &str, rsc: &str) -> Reason {
     let doc = &cluster.doc;
     let found = doc.find_id(doc.root(), cause);
     let rule = found.filter(|id| doc.name(*id) == "rule");
@@ -102,7 +108,8 @@ fn of_location(cluster: &Cluster, cause: &str, rsc: &str) -> Reason {
     Reason::new(cause, text, Some(format!("pcs constraint delete {whole}")))
 }
 
-fn of_colocation(cluster: &Cluster, c: &Colocation, step: &Trace) -> Reason {
+/// As it concerns `rsc`, one of its two.
+pub(super) fn of_colocation(cluster: &Cluster, c: &Colocation, rsc: RscIx) -> Reason {
     let (dependent, primary) = (&cluster.rscs[c.dependent].id, &cluster.rscs[c.primary].id);
     let text = match &*c.id {
         "#group-members" => format!("{dependent} follows {primary} in its group"),
@@ -113,7 +120,7 @@ fn of_colocation(cluster: &Cluster, c: &Colocation, step: &Trace) -> Reason {
         id if c.score < 0 => format!("colocation {id}: {dependent} apart from {primary}"),
         id => format!("colocation {id}: {dependent} with {primary}"),
     };
-    let stopped = cluster.rscs[c.primary].assigned.is_none() && c.dependent == step.rsc;
+    let stopped = c.dependent == rsc && cluster.places(c.primary, at::ASSIGNED).is_empty();
     let text = if stopped { format!("{text}, which runs nowhere") } else { text };
     let fix = match stopped {
         true => Some(format!("relevo why {primary}")),

@@ -78,7 +78,7 @@ fn run(args: &Args, live: Live<'_>) -> Result<String, Failure> {
     match &args.resource {
         Some(id) => {
             let answers = explain(&decision, id).ok_or_else(|| unknown(&decision, id))?;
-            Ok(if args.json { json_of(&answers) } else { long(&answers) })
+            Ok(if args.json { json_of(&answers) } else { long(&answers) + &displaced(&decision, Some(id)) })
         }
         None => {
             let answers = explain_all(&decision);
@@ -117,10 +117,15 @@ fn short(decision: &Decision, answers: &[Answer]) -> String {
             out.push_str(&format!("  because {}{next}\n", reason.text));
         }
     }
-    for one in super::displaced(decision) {
-        out.push_str(&format!("{}. Next: {}\n", one.text, one.fix));
-    }
-    out
+    out + &displaced(decision, None)
+}
+
+/// The lines of what is not where it is preferred: of all, or of what this resource belongs to.
+fn displaced(decision: &Decision, id: Option<&str>) -> String {
+    let cluster = &decision.cluster;
+    let top = id.and_then(|id| cluster.find_rsc(id)).map(|rsc| &cluster.rscs[cluster.top_of(rsc, true)].id);
+    let meant = super::displaced(decision).filter(|one| top.is_none_or(|top| **top == *one.resource));
+    meant.map(|one| format!("{}. Next: {}\n", one.text, one.fix)).collect()
 }
 
 fn json_of(answers: &[Answer]) -> String {

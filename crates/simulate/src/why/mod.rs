@@ -4,6 +4,7 @@
 
 mod causes;
 mod command;
+mod promotion;
 mod text;
 mod wishes;
 
@@ -169,7 +170,9 @@ fn collect(cluster: &Cluster, rsc: RscIx, out: &mut Vec<RscIx>) {
     if r.variant == Variant::Primitive {
         out.push(rsc);
     }
-    for child in &r.children {
+    // The scheduler makes up an instance for a node on which a clone was only looked for.
+    let is_made_up = |child: RscIx| cluster.rscs[child].is(rf::REMOVED) && !cluster.is_active(child, false);
+    for child in r.children.iter().filter(|child| !is_made_up(**child)) {
         collect(cluster, *child, out);
     }
 }
@@ -249,7 +252,11 @@ fn reasons(cluster: &Cluster, rsc: RscIx) -> Vec<Reason> {
     }
     if cluster.is_disabled(rsc) {
         let fix = format!("pcs resource enable {}", disabled(cluster, rsc));
-        found.push(Reason::new("target-role", "it is disabled (target-role=Stopped)", Some(fix)));
+        if Role::parse(r.meta.get("target-role")) != Role::Unpromoted {
+            found.push(Reason::new("target-role", "it is disabled (target-role=Stopped)", Some(fix)));
+        } else if r.assigned.is_some() {
+            found.push(Reason::new("target-role", "its target-role is Unpromoted", Some(fix)));
+        }
     }
     if r.is(rf::BLOCKED) {
         let fix = format!("pcs resource cleanup {}", r.xml_id);

@@ -1,12 +1,13 @@
-//! Resources that run, and stay, on another node than the one that their location constraints prefer.
+//! Resources that run, or are promoted, on other nodes than those that their location constraints prefer, and stay there.
 
 use std::collections::BTreeMap;
 
-use scheduler::{Cluster, Decision, NodeIx, RscIx, Variant};
+use scheduler::{Cluster, Decision, NodeIx, Role, RscIx, Variant, rf};
 
-use super::{Answer, Reason, Step, answer, causes, collect};
+use super::{Answer, Reason, Step, answer, causes, collect, promotion};
+use crate::what_if::list;
 
-/// A primitive or a group that is not where it is preferred.
+/// A primitive, a group or a clone that is not where it is preferred, or a clone that is promoted nowhere.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Displaced {
     pub resource: String,
@@ -18,37 +19,102 @@ pub struct Displaced {
 /// What the constraints give to each node.
 type Wishes = BTreeMap<NodeIx, i64>;
 
-/// All of them. A clone has no one place where it should be.
+/// The same for running at all, and for the promoted role. What is wished for the first counts for the second too.
+#[derive(Default)]
+struct ByRole {
+    started: Wishes,
+    promoted: Wishes,
+}
+
+/// All of them, with one line each.
 pub fn displaced(decision: &Decision) -> impl Iterator<Item = Displaced> {
     let cluster = &decision.cluster;
-    let mut all: BTreeMap<RscIx, Wishes> = BTreeMap::new();
+    let promotable = cluster.top.iter().filter(|top| cluster.rscs[**top].is(rf::PROMOTABLE));
+    let mut all: BTreeMap<RscIx, ByRole> = promotable.map(|top| (*top, ByRole::default())).collect();
     for location in cluster.locations.iter().filter(|location| !causes::is_own(&location.id)) {
-        let top = cluster.top_of(location.rsc, true);
-        if matches!(cluster.rscs[top].variant, Variant::Primitive | Variant::Group) {
-            for (node, slot) in location.nodes.iter().filter(|(_, slot)| slot.score > 0) {
-                *all.entry(top).or_default().entry(*node).or_default() += i64::from(slot.score);
+        for (node, slot) in location.nodes.iter().filter(|(_, slot)| slot.score > 0) {
+            let wishes = all.entry(cluster.top_of(location.rsc, true)).or_default();
+            *wishes.promoted.entry(*node).or_default() += i64::from(slot.score);
+            if location.role_filter != Role::Promoted {
+                *wishes.started.entry(*node).or_default() += i64::from(slot.score);
             }
         }
     }
     all.into_iter().filter_map(|(top, wishes)| one(cluster, top, &wishes))
 }
 
-fn one(cluster: &Cluster, top: RscIx, wishes: &Wishes) -> Option<Displaced> {
-    let mut members = Vec::new();
-    collect(cluster, top, &mut members);
-    let first = &cluster.rscs[*members.first()?];
-    let here = first.assigned.filter(|node| first.active_nodes.contains(node))?;
-    let (best, wish) = wishes.iter().max_by_key(|(_, wish)| **wish)?;
-    if wishes.get(&here) == Some(wish) {
-        return None;
+/// An instance of a clone, or all of anything else, and the node on which it runs and stays.
+pub(super) type Placed = (RscIx, NodeIx);
+
+/// Nothing while one of them is on its way.
+fn placed(cluster: &Cluster, top: RscIx) -> Option<Vec<Placed>> {
+    let instances = match cluster.rscs[top].variant {
+        Variant::Primitive | Variant::Group => vec![top],
+        Variant::Clone => cluster.rscs[top].children.clone(),
+        _ => return None,
+    };
+    let mut found = Vec::new();
+    for instance in instances {
+        let mut members = Vec::new();
+        collect(cluster, instance, &mut members);
+        let Some(first) = members.first().map(|first| &cluster.rscs[*first]) else { continue };
+        if let Some(node) = first.assigned {
+            found.push(first.active_nodes.contains(&node).then_some((instance, node))?);
+        }
     }
-    let (resource, here, best) =
-        (cluster.rscs[top].id.to_string(), cluster.node_name(here), cluster.node_name(*best));
-    let answers: Vec<Answer> = members.iter().map(|member| answer(cluster, *member)).collect();
-    let (why, fix) = cause(&answers, here, best)
-        .map_or_else(|| ("other scores weigh more".to_string(), None), |found| (found.text, found.fix));
+    found.sort_by_key(|(_, node)| *node);
+    Some(found).filter(|found| !found.is_empty())
+}
+
+/// The node that is wished for most among those without it, and the one with it that is wished for least, if that is less.
+fn passed_over(wishes: &Wishes, having: &[Placed]) -> Option<(NodeIx, Placed)> {
+    let of = |node: &NodeIx| wishes.get(node).copied().unwrap_or(0);
+    let without = wishes.keys().filter(|node| having.iter().all(|(_, own)| own != *node));
+    let best = without.max_by_key(|node| of(node))?;
+    let worst = having.iter().min_by_key(|(_, node)| of(node))?;
+    (of(best) > of(&worst.1)).then_some((*best, *worst))
+}
+
+fn one(cluster: &Cluster, top: RscIx, wishes: &ByRole) -> Option<Displaced> {
+    let running = placed(cluster, top)?;
+    let names =
+        |all: &[Placed]| list(&all.iter().map(|(_, node)| cluster.node_name(*node)).collect::<Vec<_>>());
+    let not_running = |best: NodeIx, here: NodeIx| {
+        let mut members = Vec::new();
+        collect(cluster, top, &mut members);
+        let answers: Vec<Answer> = members.iter().map(|member| answer(cluster, *member)).collect();
+        cause(&answers, cluster.node_name(here), cluster.node_name(best))
+    };
+    let is_promoted =
+        |current| move |(instance, _): &&Placed| cluster.role_of(*instance, current) == Role::Promoted;
+    let promoted: Vec<Placed> = running.iter().filter(is_promoted(true)).copied().collect();
+    let has_roles =
+        cluster.rscs[top].is(rf::PROMOTABLE) && running.iter().filter(is_promoted(false)).eq(&promoted);
+    let (what, why) = if has_roles && promoted.is_empty() {
+        let best = running.iter().rev().max_by_key(|(_, node)| wishes.promoted.get(node))?;
+        let what = format!("is promoted nowhere, not even on {}", cluster.node_name(best.1));
+        (what, promotion::cause(cluster, *best, None))
+    } else if let Some((best, here)) = passed_over(&wishes.promoted, &promoted).filter(|_| has_roles) {
+        let why = match running.iter().find(|(_, node)| *node == best) {
+            Some(there) => promotion::cause(cluster, *there, Some(here)),
+            None => not_running(best, here.1),
+        };
+        (
+            format!("is promoted on {}, not on its preferred {}", names(&promoted), cluster.node_name(best)),
+            why,
+        )
+    } else {
+        let (best, (_, here)) = passed_over(&wishes.started, &running)?;
+        (
+            format!("runs on {}, not on its preferred {}", names(&running), cluster.node_name(best)),
+            not_running(best, here),
+        )
+    };
+    let resource = cluster.rscs[top].id.to_string();
+    let (why, fix) =
+        why.map_or_else(|| ("other scores weigh more".to_string(), None), |found| (found.text, found.fix));
     Some(Displaced {
-        text: format!("{resource} runs on {here}, not on its preferred {best}: {why}"),
+        text: format!("{resource} {what}: {why}"),
         fix: fix.unwrap_or_else(|| format!("relevo why {resource}")),
         resource,
     })
@@ -72,9 +138,8 @@ fn cause(answers: &[Answer], here: &str, best: &str) -> Option<Reason> {
         .filter(|place| place.node == here)
         .flat_map(|place| &place.steps)
         .map(|step| (gain(step), step));
-    // That members of a group follow each other explains nothing.
     let told =
-        holding.chain(against).filter(|(weight, step)| *weight > 0 && !step.reason.cause.starts_with('#'));
+        holding.chain(against).filter(|(weight, step)| *weight > 0 && causes::explains(&step.reason.cause));
     let reason = told.max_by_key(|(weight, _)| *weight)?.1.reason.clone();
     Some(match reason.cause.as_str() {
         "stickiness" => Reason { text: "resource-stickiness holds it where it is".into(), ..reason },

@@ -203,7 +203,7 @@ fn destroy(context: &mut Context<'_>, _: &[String]) -> Outcome {
         context.settle(Issues(found.into_iter().map(|i| Issue { forceable: true, ..i }).collect()))?;
     }
     for path in [&place.key, &place.config] {
-        if let Err(error) = std::fs::remove_file(path)
+        if let Err(error) = files::remove(path)
             && error.kind() != std::io::ErrorKind::NotFound
         {
             let text = format!("Unable to remove '{}': {}", path.display(), files::reason(&error, path));

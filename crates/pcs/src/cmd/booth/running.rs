@@ -15,6 +15,7 @@ use crate::cmd::cluster::{push, services};
 use crate::cmd::host::{call_all, load, timeout};
 use crate::cmd::{quorum, resource};
 use crate::context::Context;
+use crate::dry_run::{self, Event};
 use crate::files::{self, PUBLIC, SECRET};
 use crate::model::booth::Booth;
 use crate::model::nvset;
@@ -163,10 +164,14 @@ fn order(context: &mut Context<'_>, words: &[String], verb: &str) -> Outcome {
         _ => return Err(Failure::USAGE),
     };
     let place = Files::of(context)?;
+    let here = own_site(context, &place.config);
     let site = site
-        .or_else(|| own_site(context, &place.config))
+        .or_else(|| here.clone())
         .ok_or_else(|| Failure::error("cannot determine local site ip, please specify site parameter"))?;
     let problem = format!("unable to {verb} booth ticket '{ticket}' for site '{site}', reason");
+    if verb == "revoke" || here.as_ref() == Some(&site) {
+        dry_run::expect(Event::TicketGranted(ticket.clone(), verb == "grant"));
+    }
     // Another configuration has another port, and other keys.
     let own: &[&str] = if place.name == "booth" { &[] } else { &["-c", &place.name] };
     program::must(PROGRAM, &[&[verb, "-s", &site], own, &[ticket.as_str()]].concat(), &problem).map(drop)
@@ -197,6 +202,7 @@ fn change_ticket(context: &mut Context<'_>, words: &[String], changes: &[Change]
         context.info(told(ticket));
         let problem = format!("unable to {name} booth ticket '{ticket}', reason");
         program::must(TICKETS, &[&["--ticket", ticket], *options].concat(), &problem)?;
+        dry_run::expect(Event::TicketInStandby(ticket.clone(), *name != ACTIVE.0));
     }
     Ok(())
 }

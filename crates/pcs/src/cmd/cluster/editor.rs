@@ -8,6 +8,7 @@ use crate::context::Context;
 use crate::report::{Failure, Outcome};
 
 /// Opens the configuration in an editor and takes over what was changed.
+#[allow(clippy::disallowed_methods, reason = "the file is this command's own, also in a dry run")]
 pub(super) fn edit(context: &mut Context<'_>, words: &[String]) -> Outcome {
     let editor = std::env::var("EDITOR").ok().filter(|editor| !editor.trim().is_empty());
     let editor = editor.ok_or_else(|| Failure::error("$EDITOR environment variable is not set"))?;
@@ -19,7 +20,7 @@ pub(super) fn edit(context: &mut Context<'_>, words: &[String]) -> Outcome {
     let before = scope_text(context, scope)?;
     let path = std::env::temp_dir().join(format!("cib-{}-{}.pcs", std::process::id(), sys::clock::now_s()));
     let fault = |error: std::io::Error| Failure::Error(format!("{}: {error}", path.display()));
-    crate::files::replace(&path, before.as_bytes(), crate::files::SECRET).map_err(fault)?;
+    crate::files::write_scratch(&path, before.as_bytes()).map_err(fault)?;
     let result = edited(context, &editor, &path, &before, words);
     if result.is_ok() {
         let _ = std::fs::remove_file(&path);
@@ -30,6 +31,7 @@ pub(super) fn edit(context: &mut Context<'_>, words: &[String]) -> Outcome {
     result
 }
 
+#[allow(clippy::disallowed_methods, reason = "a dry run needs the user's changes too")]
 fn edited(context: &mut Context<'_>, editor: &str, path: &Path, before: &str, words: &[String]) -> Outcome {
     // The variable may have options in it.
     let mut parts = editor.split_whitespace();
@@ -62,7 +64,7 @@ pub(super) fn report(context: &mut Context<'_>, words: &[String]) -> Outcome {
                  --overwrite instead",
             );
         }
-        std::fs::remove_file(&target)
+        crate::files::remove(target.as_ref())
             .map_err(|error| Failure::Error(format!("Unable to remove {target}: {error}")))?;
     }
     let day_ago = || {
@@ -74,7 +76,7 @@ pub(super) fn report(context: &mut Context<'_>, words: &[String]) -> Outcome {
     if let Some(end) = context.options.value("--to") {
         command.args(["-t", end]);
     }
-    let output = command.arg(name).output().map_err(|error| {
+    let output = crate::program::output(command.arg(name)).map_err(|error| {
         Failure::Error(format!(
             "crm_report: {error}; it collects the report and comes with Pacemaker's command line tools \
              (pacemaker-cli-utils)"

@@ -66,7 +66,7 @@ pub(super) fn cib(context: &mut Context<'_>, words: &[String]) -> Outcome {
             crate::files::rewrite(path.as_ref(), text.as_bytes()).map_err(|e| {
                 if is_new {
                     // Half a configuration would be taken for one later.
-                    let _ = std::fs::remove_file(path);
+                    let _ = crate::files::remove(path.as_ref());
                 }
                 Failure::Error(format!("Unable to write to file '{path}', {e}"))
             })?;
@@ -247,8 +247,7 @@ pub(super) fn sync(context: &mut Context<'_>, words: &[String]) -> Outcome {
 }
 
 pub(super) fn reload(context: &mut Context<'_>, _: &[String]) -> Outcome {
-    clients::Cfg::open()
-        .and_then(|mut cfg| cfg.reload())
+    crate::orders::reload_engine()
         .map_err(|e| Failure::Error(format!("Unable to reload corosync configuration: {e}")))?;
     context.info("Corosync reloaded");
     Ok(())
@@ -291,7 +290,8 @@ pub(super) fn verify(context: &mut Context<'_>, words: &[String]) -> Outcome {
     }
     verify.arg("--live-check");
     context.store.place().hand_on(&mut verify);
-    let output = verify.output().map_err(|e| Failure::Error(format!("crm_verify: {e}")))?;
+    let output =
+        crate::program::output(&mut verify).map_err(|e| Failure::Error(format!("crm_verify: {e}")))?;
     if output.status.success() {
         return Ok(());
     }

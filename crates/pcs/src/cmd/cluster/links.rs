@@ -204,7 +204,6 @@ pub(super) fn update(context: &mut Context<'_>, words: &[String]) -> Outcome {
 }
 
 fn finish(context: &mut Context<'_>, conf: &Section, when: When) -> Outcome {
-    crate::dry_run::show_instead(context, conf, when == When::Stopped)?;
     if context.options.has("--corosync_conf") {
         return quorum::save(context, conf);
     }

@@ -224,7 +224,6 @@ pub(super) fn add(context: &mut Context<'_>, words: &[String]) -> Outcome {
     let members = push::online(context, &members)?;
     insert(&mut conf, &new);
     let must_stop = sbd::add_tie_breaker(context, &mut conf);
-    crate::dry_run::show_instead(context, &conf, must_stop)?;
     if must_stop {
         push::ensure_stopped(context, &members)?;
     }
@@ -466,7 +465,7 @@ pub(super) fn remove_from_cib(context: &mut Context<'_>, words: &[String]) -> Ou
     let found = before.root_element().descendants().filter(|e| matches!(e.name(), "node" | "node_state"));
     let found: Vec<xml::NodeId> = found.filter(is_named).map(xml::Element::id).collect();
     found.into_iter().for_each(|node| after.remove(node));
-    cib.apply(&before, &after).map_err(refused)
+    crate::orders::change_stored(&mut cib, &before, &after).map_err(refused)
 }
 
 fn refused(error: manager_client::Error) -> Failure {
@@ -474,7 +473,8 @@ fn refused(error: manager_client::Error) -> Failure {
 }
 
 pub(super) fn crm_node_remove(name: &str) -> Outcome {
-    let output = std::process::Command::new("crm_node").args(["--force", "--remove", name]).output();
+    let output =
+        crate::program::output(std::process::Command::new("crm_node").args(["--force", "--remove", name]));
     let output = output.map_err(|error| Failure::Error(format!("crm_node: {error}")))?;
     if output.status.success() {
         return Ok(());

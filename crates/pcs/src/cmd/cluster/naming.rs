@@ -145,7 +145,7 @@ pub(crate) fn forget_name(context: &mut Context<'_>, _: &[String]) -> Outcome {
         return Ok(());
     }
     names.into_iter().for_each(|pair| after.remove(pair));
-    cib.apply(&before, &after).map_err(failed)
+    crate::orders::change_stored(&mut cib, &before, &after).map_err(failed)
 }
 
 /// Gives a node another name in corosync.conf.

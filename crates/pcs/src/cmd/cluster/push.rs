@@ -7,7 +7,7 @@ use super::spread::spread;
 use crate::cmd::host::{call_all, load, timeout};
 use crate::context::Context;
 use crate::model::conf::Section;
-use crate::remote::{Body, Host};
+use crate::remote::{Body, Host, Reply, ReplyError};
 use crate::report::{Failure, Issue, Issues, Message, Outcome, Weight};
 
 /// When a change can take effect.
@@ -61,7 +61,10 @@ pub(crate) fn ensure_stopped(context: &mut Context<'_>, hosts: &[Host]) -> Outco
             None => issues.push(Issue::new(format!("{name}: Unable to check if corosync is not running"))),
         }
     })?;
-    context.settle(issues)
+    crate::dry_run::note(
+        "It is checked that corosync runs on no node: the cluster has to be stopped for this.".into(),
+    );
+    crate::dry_run::postpone(context.settle(issues))
 }
 
 /// Writes the file on all these nodes.
@@ -83,15 +86,40 @@ pub(crate) fn distribute(context: &mut Context<'_>, conf: &Section, hosts: &[Hos
         .finish("The new corosync.conf is on", "mend that, then run 'pcs cluster sync' on a node that has it")
 }
 
+const NOT_RUNNING: &str =
+    "Corosync is not running, therefore reload of the corosync configuration is not possible";
+
+/// Those of the nodes that say that their engine does not run.
+fn without_engine(context: &mut Context<'_>, hosts: &[Host]) -> Result<Vec<String>, Failure> {
+    let limit = timeout(context);
+    let replies = call_all(context, hosts, "remote/get_quorum_info", &Body::None, limit, |_, _, _| {})?;
+    let is_stopped = |reply: &Reply| match reply {
+        Ok(text) | Err(ReplyError::Status { body: text, .. }) => {
+            text.trim_start().starts_with("Cannot initialize")
+        }
+        Err(_) => false,
+    };
+    Ok(replies.into_iter().filter(|(_, reply)| is_stopped(reply)).map(|(name, _)| name).collect())
+}
+
 /// Lets the running engines read the file: one of them tells the others.
 pub(crate) fn reload(context: &mut Context<'_>, hosts: &[Host]) -> Outcome {
     let limit = timeout(context);
     let mut has_failed = false;
-    for host in hosts {
+    let mut stopped = None;
+    for (at, host) in hosts.iter().enumerate() {
+        let name = &host.name;
+        // Most often the first one does it. A cluster that is stopped must not be asked node after node.
+        if at > 0 && stopped.is_none() {
+            stopped = Some(without_engine(context, hosts.get(at..).unwrap_or_default())?);
+        }
+        if stopped.as_ref().is_some_and(|stopped| stopped.contains(name)) {
+            context.warn(format!("{name}: {NOT_RUNNING}"));
+            continue;
+        }
         let one = std::slice::from_ref(host);
         let replies =
             call_all(context, one, "remote/reload_corosync_conf", &Body::None, limit, |_, _, _| {})?;
-        let name = &host.name;
         let answer = match replies.into_values().next() {
             Some(Ok(text)) => serde_json::from_str::<Value>(&text).unwrap_or_default(),
             Some(Err(error)) => {
@@ -107,9 +135,7 @@ pub(crate) fn reload(context: &mut Context<'_>, hosts: &[Host]) -> Outcome {
                 context.info(format!("{name}: Corosync configuration reloaded"));
                 return Ok(());
             }
-            "not_running" => context.warn(format!(
-                "{name}: Corosync is not running, therefore reload of the corosync configuration is not possible"
-            )),
+            "not_running" => context.warn(format!("{name}: {NOT_RUNNING}")),
             _ => {
                 has_failed = true;
                 let why = of("message");

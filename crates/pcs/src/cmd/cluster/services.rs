@@ -9,10 +9,12 @@ use crate::cmd::host::{call_all, load, timeout};
 use crate::cmd::qdevice::{certificates, member};
 use crate::cmd::{quorum, recovery};
 use crate::context::Context;
+use crate::dry_run::{self, Event};
 use crate::model::nodes;
 use crate::model::quorum_state::QuorumState;
 use crate::remote::{Body, Host, ReplyError};
 use crate::report::{Failure, Message, Outcome, nearest, quoted_list};
+use crate::{files, program};
 
 /// Longest time for the manager of a node to stop.
 pub(super) const STOP_TIMEOUT: Duration = Duration::from_secs(120);
@@ -59,23 +61,30 @@ pub(crate) fn members(context: &Context<'_>) -> Result<Vec<String>, Failure> {
         .ok_or_else(|| Failure::error("cluster is not currently configured on this node"))
 }
 
-/// Asks the service manager.
-fn systemctl(words: &[&str]) -> Result<(), String> {
-    let output = Command::new("systemctl")
-        .args(words)
-        .stdin(Stdio::null())
-        .stdout(Stdio::null())
-        .stderr(Stdio::piped())
-        .output()
-        .map_err(|e| format!("systemctl: {e}"))?;
-    if output.status.success() {
-        return Ok(());
+/// Has the service manager do something with a service.
+fn systemctl(verb: &str, name: &str) -> Result<(), String> {
+    // A dry run asks what tells whether there is such a service.
+    let asked = if dry_run::is_on() { "is-enabled" } else { verb };
+    let output = program::output(Command::new("systemctl").args([asked, name]));
+    let output = output.map_err(|e| format!("systemctl: {e}"))?;
+    if dry_run::is_on() {
+        if matches!(output.stdout.trim_ascii(), b"" | b"not-found") {
+            return Err(format!("there is no {name}.service"));
+        }
+        dry_run::note(program::done(verb, name));
+        match (verb, name) {
+            ("start", "pacemaker") => dry_run::expect(Event::Joins(None)),
+            ("stop", "pacemaker" | "corosync") => dry_run::expect(Event::Leaves(None)),
+            _ => {}
+        }
+    } else if !output.status.success() {
+        return Err(String::from_utf8_lossy(&output.stderr).trim().to_string());
     }
-    Err(String::from_utf8_lossy(&output.stderr).trim().to_string())
+    Ok(())
 }
 
 pub(crate) fn service(verb: &str, name: &str) -> Outcome {
-    systemctl(&[verb, name]).map_err(|why| Failure::Error(format!("Unable to {verb} {name}: {why}")))
+    systemctl(verb, name).map_err(|why| Failure::Error(format!("Unable to {verb} {name}: {why}")))
 }
 
 /// The services of this node in the order in which they start: with a quorum device one more.
@@ -95,8 +104,8 @@ pub(crate) struct Question<'a> {
 /// Asks `is-active` or `is-enabled` of all these services at once; there is time for other things until the answer.
 pub(crate) fn ask<'a>(question: &str, names: &'a [&'a str]) -> Question<'a> {
     let mut command = Command::new("systemctl");
-    command.arg(question).args(names).stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::null());
-    Question { names, asked: command.spawn().ok() }
+    command.arg(question).args(names).stdout(Stdio::piped()).stderr(Stdio::null());
+    Question { names, asked: program::start(&mut command).ok().flatten() }
 }
 
 impl Question<'_> {
@@ -224,9 +233,7 @@ fn keep_quorum(context: &mut Context<'_>, hosts: &[Host]) -> Outcome {
 }
 
 fn stop_here(context: &mut Context<'_>) -> Outcome {
-    let info = Command::new("corosync-quorumtool").args(["-p", "-s"]).output();
-    let text = info.map(|info| String::from_utf8_lossy(&info.stdout).into_owned()).unwrap_or_default();
-    let is_lost = QuorumState::parse(&text).is_some_and(|state| state.is_lost_without(|node| node.is_local));
+    let is_lost = QuorumState::here().is_some_and(|state| state.is_lost_without(|node| node.is_local));
     if is_lost && !context.force() {
         return Err(Failure::error(
             "Stopping the node will cause a loss of the quorum, use --force to override",
@@ -265,7 +272,8 @@ fn switch(context: &mut Context<'_>, words: &[String], verb: &str) -> Outcome {
 }
 
 pub(super) fn kill(context: &mut Context<'_>, _: &[String]) -> Outcome {
-    kill_daemons(DAEMONS);
+    program::kill(DAEMONS);
+    dry_run::expect(Event::Lost(None));
     context.info("Killed cluster daemons");
     Ok(())
 }
@@ -284,25 +292,6 @@ const DAEMONS: &[&str] = &[
     "corosync",
 ];
 
-/// Ends daemons by force: of those processes that this user may signal, whatever started them.
-pub(crate) fn kill_daemons(names: &[&str]) {
-    let Ok(entries) = std::fs::read_dir("/proc") else { return };
-    let own = std::process::id();
-    for entry in entries.flatten() {
-        let Some(pid) = entry.file_name().to_str().and_then(|n| n.parse::<u32>().ok()) else { continue };
-        let name = std::fs::read_to_string(entry.path().join("comm")).unwrap_or_default();
-        // The kernel keeps 15 characters of a name.
-        let is_daemon = names.iter().any(|d| d.get(..15).unwrap_or(d) == name.trim_end());
-        if is_daemon
-            && pid != own
-            && let Some(pid) = i32::try_from(pid).ok().and_then(rustix::process::Pid::from_raw)
-        {
-            // It may have gone by itself.
-            let _ = rustix::process::kill_process(pid, rustix::process::Signal::KILL);
-        }
-    }
-}
-
 pub(super) fn destroy(context: &mut Context<'_>, words: &[String]) -> Outcome {
     if !words.is_empty() {
         return Err(Failure::USAGE);
@@ -316,13 +305,13 @@ pub(super) fn destroy(context: &mut Context<'_>, words: &[String]) -> Outcome {
     context.info("Shutting down pacemaker/corosync services...");
     for name in ["pacemaker", member::SERVICE, "corosync"] {
         // What does not run need not be stopped.
-        let _ = systemctl(&["stop", name]);
+        let _ = systemctl("stop", name);
     }
     context.info("Killing any remaining services...");
-    kill_daemons(DAEMONS);
+    program::kill(DAEMONS);
     for name in ["corosync", member::SERVICE, "pacemaker", "sbd"] {
         // What is not installed is not enabled.
-        let _ = systemctl(&["disable", name]);
+        let _ = systemctl("disable", name);
     }
     context.info("Removing all cluster configuration files...");
     remove_files(context);
@@ -395,19 +384,26 @@ fn remove_files(context: &Context<'_>) {
         &context.paths.pacemaker_authkey,
         &sites,
     ] {
-        let _ = std::fs::remove_file(path);
+        let _ = files::remove(path);
     }
     let state = context.paths.cib_dir.parent().map(std::path::Path::to_path_buf);
     for dir in [Some(context.paths.cib_dir.clone()), state.map(|s| s.join("pengine"))].into_iter().flatten() {
-        let Ok(entries) = std::fs::read_dir(dir) else { continue };
-        for entry in entries.flatten() {
+        let is_stale = |entry: &std::fs::DirEntry| {
             let name = entry.file_name();
             let name = name.to_string_lossy();
-            let stale = ["cib-", "cib.", "core.", "cts.", "hostcache"].iter().any(|p| name.starts_with(p))
-                || (name.starts_with("pe") && name.ends_with(".bz2"));
-            if stale {
-                let _ = std::fs::remove_file(entry.path());
-            }
+            ["cib-", "cib.", "core.", "cts.", "hostcache"].iter().any(|p| name.starts_with(p))
+                || (name.starts_with("pe") && name.ends_with(".bz2"))
+        };
+        let stale: Vec<_> =
+            std::fs::read_dir(&dir).into_iter().flatten().flatten().filter(is_stale).collect();
+        // There may be thousands.
+        if stale.len() > 1
+            && dry_run::instead(|| format!("{} files in {} are removed.", stale.len(), dir.display()))
+        {
+            continue;
+        }
+        for entry in stale {
+            let _ = files::remove(&entry.path());
         }
     }
 }

@@ -28,7 +28,7 @@ fn deadline(wait: Wait) -> Instant {
 /// # Errors
 /// When the time is up first.
 pub(super) fn wait_here(context: &mut Context<'_>, wait: Wait) -> Outcome {
-    if wait == Wait::No {
+    if wait == Wait::No || crate::dry_run::is_on() {
         return Ok(());
     }
     context.info("Waiting for node(s) to start...");
@@ -56,7 +56,7 @@ fn is_member(context: &mut Context<'_>) -> bool {
 /// # Errors
 /// When one does not answer as it should, or the time is up first.
 pub(super) fn wait_for(context: &mut Context<'_>, hosts: &[Host], wait: Wait) -> Outcome {
-    if wait == Wait::No {
+    if wait == Wait::No || crate::dry_run::is_on() {
         return Ok(());
     }
     context.info("Waiting for node(s) to start...");

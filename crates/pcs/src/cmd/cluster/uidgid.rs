@@ -100,7 +100,7 @@ pub(super) fn remove(context: &mut Context<'_>, words: &[String]) -> Outcome {
         return Err(Failure::Error(format!("no uidgid files with uid={uid} and gid={gid} found")));
     }
     for (_, path) in own {
-        std::fs::remove_file(path)
+        files::remove(path)
             .map_err(|error| Failure::Error(format!("Unable to remove {}", files::reason(&error, path))))?;
     }
     Ok(())

@@ -8,8 +8,8 @@ use base64::engine::general_purpose::STANDARD;
 
 use crate::context::Paths;
 use crate::files::{self, SECRET};
-use crate::program;
 use crate::report::{Failure, Outcome};
+use crate::{dry_run, program};
 
 /// Of the server, and of the members.
 const SERVER: &str = "corosync-qnetd-certutil";
@@ -26,7 +26,8 @@ pub(crate) fn exist(folder: &Path) -> bool {
 }
 
 fn need(folder: &Path) -> Outcome {
-    if exist(folder) {
+    // In a dry run they may have been made by a step that was left out.
+    if exist(folder) || dry_run::has_left_out() {
         Ok(())
     } else {
         Err(Failure::error("Quorum device 'net' has not been initialized yet"))
@@ -35,7 +36,7 @@ fn need(folder: &Path) -> Outcome {
 
 /// Removes all certificates; there may be none.
 pub(crate) fn forget(folder: &Path) -> Outcome {
-    match std::fs::remove_dir_all(folder) {
+    match files::remove_folder(folder) {
         Err(error) if error.kind() != std::io::ErrorKind::NotFound => {
             let reason = files::reason(&error, folder);
             Err(Failure::Error(format!("Unable to destroy quorum device 'net': {reason}")))
@@ -63,7 +64,7 @@ impl Handed {
 impl Drop for Handed {
     fn drop(&mut self) {
         // Nobody finds it anyway.
-        let _ = std::fs::remove_file(&self.0);
+        let _ = files::remove(&self.0);
     }
 }
 
@@ -78,10 +79,21 @@ fn stored(output: &str, what: &str) -> Result<Vec<u8>, Failure> {
         .map_err(|error| Failure::Error(format!("{what}: {}", files::reason(&error, path.as_ref()))))
 }
 
+/// True in a dry run, which tells what a tool would do, and not with which files.
+fn is_only_told(tool: &str, sentence: &str) -> Result<bool, Failure> {
+    if dry_run::is_on() && !program::is_installed(tool) {
+        return Err(program::missing(tool));
+    }
+    Ok(dry_run::instead(|| sentence.to_string()))
+}
+
 /// Makes this host ready to be the server of quorum devices.
 pub(super) fn make(paths: &Paths) -> Outcome {
     if exist(&paths.qnetd_certificates) {
         return Err(Failure::error("Quorum device 'net' has been already initialized"));
+    }
+    if is_only_told(SERVER, "Certificates for the server of quorum devices are made.")? {
+        return Ok(());
     }
     program::must(SERVER, &["-i"], NOT_MADE).map(drop)
 }
@@ -90,6 +102,9 @@ pub(super) fn make(paths: &Paths) -> Outcome {
 pub(super) fn sign(paths: &Paths, request: &[u8], cluster: &str) -> Result<Vec<u8>, Failure> {
     const WHAT: &str = "Unable to sign quorum device certificate";
     need(&paths.qnetd_certificates)?;
+    if is_only_told(SERVER, "The cluster's certificate is signed.")? {
+        return Ok(Vec::new());
+    }
     let file = Handed::new(&paths.qnetd_certificates, request, WHAT)?;
     stored(&program::must(SERVER, &["-s", "-c", &file.path(), "-n", cluster], WHAT)?, WHAT)
 }
@@ -98,9 +113,11 @@ pub(super) fn sign(paths: &Paths, request: &[u8], cluster: &str) -> Result<Vec<u
 pub(crate) fn trust(paths: &Paths, authority: &[u8]) -> Outcome {
     let folder = &paths.qdevice_certificates;
     forget(folder)?;
+    if is_only_told(MEMBER, "The certificate of the device's server is stored.")? {
+        return Ok(());
+    }
     let path = folder.join(AUTHORITY);
-    std::fs::create_dir_all(folder)
-        .and_then(|()| std::fs::set_permissions(folder, std::os::unix::fs::PermissionsExt::from_mode(0o700)))
+    files::make_own_folder(folder)
         .and_then(|()| files::replace(&path, authority, files::PUBLIC))
         .map_err(|error| Failure::Error(format!("{NOT_MADE}: {}", files::reason(&error, &path))))?;
     program::must(MEMBER, &["-i", "-c", &path.to_string_lossy()], NOT_MADE).map(drop)
@@ -109,6 +126,9 @@ pub(crate) fn trust(paths: &Paths, authority: &[u8]) -> Outcome {
 /// What a member asks the server to sign.
 pub(crate) fn request(paths: &Paths, cluster: &str) -> Result<Vec<u8>, Failure> {
     need(&paths.qdevice_certificates)?;
+    if is_only_told(MEMBER, "A key for the cluster is made, and a request for its certificate.")? {
+        return Ok(Vec::new());
+    }
     stored(&program::must(MEMBER, &["-r", "-n", cluster], NOT_MADE)?, NOT_MADE)
 }
 
@@ -117,6 +137,9 @@ const NOT_TAKEN: &str = "Unable to import quorum device certificate";
 /// The signed certificate with its key, as all members get it.
 pub(crate) fn bundle(paths: &Paths, signed: &[u8]) -> Result<Vec<u8>, Failure> {
     need(&paths.qdevice_certificates)?;
+    if is_only_told(MEMBER, "The certificate is packed with its key.")? {
+        return Ok(Vec::new());
+    }
     let file = Handed::new(&paths.qdevice_certificates, signed, NOT_TAKEN)?;
     stored(&program::must(MEMBER, &["-M", "-c", &file.path()], NOT_TAKEN)?, NOT_TAKEN)
 }
@@ -124,6 +147,9 @@ pub(crate) fn bundle(paths: &Paths, signed: &[u8]) -> Result<Vec<u8>, Failure> {
 /// A member takes the certificate of its cluster.
 pub(crate) fn take(paths: &Paths, bundle: &[u8]) -> Outcome {
     need(&paths.qdevice_certificates)?;
+    if is_only_told(MEMBER, "The cluster's certificate for the device is stored.")? {
+        return Ok(());
+    }
     let file = Handed::new(&paths.qdevice_certificates, bundle, NOT_TAKEN)?;
     program::must(MEMBER, &["-m", "-c", &file.path()], NOT_TAKEN).map(drop)
 }

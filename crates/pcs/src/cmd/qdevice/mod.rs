@@ -211,7 +211,7 @@ fn destroy(context: &mut Context<'_>, words: &[String]) -> Outcome {
 
 fn kill(context: &mut Context<'_>, words: &[String]) -> Outcome {
     model(words)?;
-    services::kill_daemons(&[SERVICE]);
+    program::kill(&[SERVICE]);
     context.info(format!("{NAME} killed"));
     Ok(())
 }

@@ -7,7 +7,6 @@ use crate::cmd::qdevice::certificates;
 use crate::cmd::qdevice::member::{self, Verb, device};
 use crate::cmd::sbd;
 use crate::context::Context;
-use crate::dry_run::show_instead;
 use crate::model::conf::Section;
 use crate::program;
 use crate::remote::Host;
@@ -285,7 +284,6 @@ fn add_device(context: &mut Context<'_>, words: &[String]) -> Outcome {
     let options = pairs(options)?;
     let mut conf = read(context)?;
     let when = insert(context, &mut conf, &wanted, model, &options)?;
-    show_instead(context, &conf, when == When::Stopped)?;
     let Some(hosts) = members(context, &conf)? else { return save(context, &conf) };
     if when == When::Stopped {
         push::ensure_stopped(context, &hosts)?;
@@ -353,7 +351,6 @@ fn update_device(context: &mut Context<'_>, words: &[String]) -> Outcome {
         warn_of_idle_heuristics(context, device);
         Ok(())
     })?;
-    show_instead(context, &conf, false)?;
     let Some(hosts) = members(context, &conf)? else { return save(context, &conf) };
     let new = member::server(context, &conf)?;
     if let Some(server) = new.filter(|server| old.is_some_and(|old| old.name != server.name)) {
@@ -386,7 +383,6 @@ fn delete_device(context: &mut Context<'_>) -> Outcome {
     })?;
     let hosts = members(context, &conf)?;
     let must_stop = hosts.is_some() && sbd::add_tie_breaker(context, &mut conf);
-    show_instead(context, &conf, must_stop)?;
     let Some(hosts) = hosts else { return save(context, &conf) };
     if must_stop {
         push::ensure_stopped(context, &hosts)?;
@@ -407,7 +403,6 @@ fn delete_heuristics(context: &mut Context<'_>) -> Outcome {
         quorum.ensure("device").sections.retain(|section| section.name != "heuristics");
         Ok(())
     })?;
-    show_instead(context, &conf, false)?;
     let Some(hosts) = members(context, &conf)? else { return save(context, &conf) };
     send(context, &conf, &hosts)?;
     member::restart(context, &hosts)

@@ -68,7 +68,6 @@ pub(super) fn change(
     let mut conf = read(context)?;
     let when = change(context, &mut conf)?;
     settle(&mut conf);
-    crate::dry_run::show_instead(context, &conf, when == When::Stopped)?;
     if context.options.value("--corosync_conf").is_none() {
         if push(context, &conf, when)? {
             return Ok(());
@@ -205,9 +204,7 @@ fn unblock(context: &mut Context<'_>, words: &[String]) -> Outcome {
     if waits.and_then(|value| value.as_u64()) != Some(1) {
         return Err(Failure::error("cluster is not waiting for nodes to establish quorum"));
     }
-    let output = std::process::Command::new("corosync-quorumtool").args(["-p", "-s"]).output();
-    let text = output.map(|output| String::from_utf8_lossy(&output.stdout).into_owned()).unwrap_or_default();
-    let state = QuorumState::parse(&text).ok_or_else(|| Failure::error("unable to check quorum status"))?;
+    let state = QuorumState::here().ok_or_else(|| Failure::error("unable to check quorum status"))?;
     let all = super::cluster::services::members(context)?;
     let absent: Vec<String> = all.into_iter().filter(|name| !state.has(name)).collect();
     if absent.is_empty() {
@@ -222,7 +219,7 @@ fn unblock(context: &mut Context<'_>, words: &[String]) -> Outcome {
         return Ok(());
     }
     absent.iter().try_for_each(|node| super::fencing::confirm_off(node))?;
-    map.set("quorum.cancel_wait_for_all", &clients::Value::U8(1))
+    crate::orders::stop_waiting_for_all(&mut map)
         .map_err(|error| Failure::Error(format!("unable to cancel waiting for nodes: {error}")))?;
     context.info("Quorum unblocked");
     context.info("Waiting for nodes canceled");

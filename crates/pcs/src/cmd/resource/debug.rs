@@ -36,7 +36,8 @@ pub(super) fn run(context: &mut Context<'_>, words: &[String]) -> Outcome {
     if context.force() {
         command.arg("--force");
     }
-    let output = command.output().map_err(|error| Failure::Error(format!("crm_resource: {error}")))?;
+    let output = crate::program::output(&mut command)
+        .map_err(|error| Failure::Error(format!("crm_resource: {error}")))?;
     let text =
         [output.stdout, output.stderr].map(|text| String::from_utf8_lossy(&text).into_owned()).concat();
     context.output(text.trim_end());

@@ -1,10 +1,11 @@
 //! What the cluster remembers of resources: cleanup, refresh.
 
-use manager_client::{Attributes, Controller, FailedOperation, History, forget, forget_failures, histories};
+use manager_client::{FailedOperation, History, histories};
 use xml::Document;
 
 use crate::context::Context;
 use crate::model::{find, nodes};
+use crate::orders::Memory;
 use crate::report::{Failure, Issue, Outcome};
 
 /// What a cleanup or refresh is about.
@@ -97,10 +98,9 @@ pub(crate) fn cleanup(context: &mut Context<'_>, words: &[String]) -> Outcome {
     check_node(&doc, request.node.as_deref())?;
     let operation = request.failed_operation()?;
     let found = request.histories(&doc, context.options.has("--strict"));
-    let mut attributes = Attributes::open("crm_resource", &context.store.place()).map_err(connection)?;
-    let mut controller = Controller::open("crm_resource", &context.store.place()).map_err(connection)?;
+    let mut memory = Memory::open("crm_resource", &context.store.place()).map_err(connection)?;
     for history in found.iter().filter(|h| h.failed) {
-        forget_failures(&mut attributes, &mut controller, history, operation).map_err(connection)?;
+        memory.forget_failures(history, operation).map_err(connection)?;
     }
     match request.resource {
         Some(_) => {
@@ -153,12 +153,10 @@ pub(crate) fn refresh(context: &mut Context<'_>, words: &[String]) -> Outcome {
         ensure_quick(&doc)?;
     }
     let found = request.histories(&doc, context.options.has("--strict"));
-    let mut controller = Controller::open("crm_resource", &context.store.place()).map_err(connection)?;
-    let mut attributes = Attributes::open("crm_resource", &context.store.place()).map_err(connection)?;
+    let mut memory = Memory::open("crm_resource", &context.store.place()).map_err(connection)?;
     if request.resource.is_none() {
         context.info("Waiting for 1 reply from the controller");
-        attributes.forget_failures(None, None, request.node.as_deref()).map_err(connection)?;
-        controller.reprobe(request.node.as_deref()).map_err(connection)?;
+        memory.forget_all(request.node.as_deref()).map_err(connection)?;
         context.info("... got reply (done)");
         return Ok(());
     }
@@ -168,7 +166,7 @@ pub(crate) fn refresh(context: &mut Context<'_>, words: &[String]) -> Outcome {
     let plural = if found.len() == 1 { "reply" } else { "replies" };
     context.info(format!("Waiting for {} {plural} from the controller", found.len()));
     for (index, history) in found.iter().enumerate() {
-        forget(&mut attributes, &mut controller, history).map_err(connection)?;
+        memory.forget(history).map_err(connection)?;
         let done = if index + 1 == found.len() { " (done)" } else { "" };
         context.info(format!("... got reply{done}"));
     }

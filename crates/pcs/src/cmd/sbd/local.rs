@@ -8,11 +8,11 @@ use serde_json::{Value, json};
 use crate::check::Check;
 use crate::cmd::cluster::services;
 use crate::context::Context;
-use crate::files;
 use crate::model::sbd;
 use crate::program;
 use crate::report::{Failure, Issue, Issues, Outcome, quoted_list};
 use crate::words::{Pairs, pairs, seconds};
+use crate::{dry_run, files};
 
 const PROGRAM: &str = "sbd";
 /// What can be written to a node's place on a disk.
@@ -235,6 +235,10 @@ pub(super) fn test(context: &mut Context<'_>, words: &[String]) -> Outcome {
     context.info("System will reset shortly");
     let watchdog: Vec<&str> = words.first().into_iter().flat_map(|path| ["-w", path.as_str()]).collect();
     let ended = program::run(PROGRAM, &[&["test-watchdog"], watchdog.as_slice()].concat())?;
+    if dry_run::instead(|| "The watchdog resets this host at once.".into()) {
+        dry_run::expect(dry_run::Event::Lost(None));
+        return Ok(());
+    }
     Err(Failure::Error(match ended.code {
         0 => "System should have been reset already".to_string(),
         _ if ended.stdout.contains("Multiple watchdog devices discovered") => {

@@ -1,0 +1,163 @@
+//! `pcs … --dry-run` answers for every command, is refused where the command is, and touches nothing.
+
+use std::path::Path;
+
+use crate::common::{Cluster, PASSWORD, machines};
+use pcs::router::Command;
+
+const SCRIPT: &str = include_str!("script.txt");
+const HOSTS: [&str; 3] = ["nodo1", "nodo2", "nodo3"];
+/// All that commands of pcs can change on a host: files, services and their processes, the CIB, what programs were called.
+const STATE: &str = "find /etc/corosync /etc/pacemaker /etc/booth /etc/default/sbd /var/lib/pcsd /root /var/log/sbd-calls \
+        \\( -type f -exec md5sum {} + -o -print \\) 2> /dev/null | sort; \
+    for s in corosync pacemaker corosync-qdevice corosync-qnetd booth@booth sbd pacemaker_remote; do \
+        systemctl is-enabled $s; done 2>&1; \
+    pgrep -l '^(corosync|pacemakerd|boothd|sleep)'; \
+    { cibadmin -Q || cat /var/lib/pacemaker/cib/cib.xml; } 2>&1 | md5sum";
+
+/// Last words of commands that only show something.
+const SHOWING: &[&str] = &[
+    "agents",
+    "booth",
+    "check_local_qnetd_certs",
+    "checkpoint",
+    "config",
+    "corosync",
+    "defaults",
+    "describe",
+    "diff",
+    "list",
+    "list_json",
+    "local_config_in_json",
+    "pcsd",
+    "providers",
+    "qdevice",
+    "quorum",
+    "show",
+    "standards",
+    "status",
+    "uidgid",
+    "view",
+];
+
+#[derive(Debug)]
+struct Line {
+    host: &'static str,
+    verb: &'static str,
+    command: &'static str,
+    words: Vec<&'static str>,
+}
+
+fn script() -> impl Iterator<Item = Line> {
+    SCRIPT.lines().filter(|line| !line.is_empty() && !line.starts_with('#')).map(|line| {
+        let (host, line) =
+            line.strip_prefix('@').map_or(("nodo1", line), |rest| rest.split_once(' ').unwrap());
+        let (verb, rest) = line.split_once(' ').unwrap();
+        let (command, words) = if verb == "sh" { (rest, "") } else { rest.split_once(" => ").unwrap() };
+        Line { host, verb, command, words: words.split(" & ").collect() }
+    })
+}
+
+fn commands() -> impl Iterator<Item = &'static Command> {
+    pcs::cmd::TABLES.iter().flat_map(|table| table.iter())
+}
+
+/// Commands that take `-f` have one way to the CIB in common. Each of the others is tried, unless it only shows something or is
+/// another name of one that is tried.
+#[test]
+fn every_command_that_does_more_than_change_the_cib_is_in_the_script() {
+    let named = |line: Line| {
+        let fits =
+            |command: &&Command| format!("{} ", line.command).starts_with(&format!("{} ", command.path));
+        commands().filter(fits).max_by_key(|command| command.path.len()).map(|command| command.path)
+    };
+    let tried: Vec<&str> = script().filter(|line| line.verb != "sh").filter_map(named).collect();
+    let is_left_out = |command: &&Command| {
+        let shows = SHOWING.contains(&command.path.rsplit(' ').next().unwrap());
+        let is_alias = command.about.starts_with("Same as") || command.about.starts_with("Older spelling");
+        !command.options.contains(&"-f") && !shows && !is_alias && !tried.contains(&command.path)
+    };
+    let missing: Vec<&str> = commands().filter(is_left_out).map(|command| command.path).collect();
+    assert!(missing.is_empty(), "script.txt lacks {missing:?}");
+}
+
+fn state(c: &Cluster) -> [String; 3] {
+    c.run("nodo1", "crm_resource --wait");
+    HOSTS.map(|host| c.run(host, &format!("({STATE})")).1)
+}
+
+/// Errors without their order, which is that of the nodes' answers.
+fn errors(text: &str) -> Vec<&str> {
+    let mut found: Vec<&str> = text.lines().filter(|line| line.starts_with("Error: ")).collect();
+    found.sort_unstable();
+    found
+}
+
+/// Keys and tokens, as they travel, are longer than any word.
+fn has_secret(text: &str) -> bool {
+    let mut words = text.split(|c: char| !c.is_ascii_alphanumeric() && !"+=".contains(c));
+    text.contains("hush") || text.contains(PASSWORD) || words.any(|word| word.len() > 32)
+}
+
+#[test]
+fn dry_runs_tell_what_would_happen_and_touch_nothing() {
+    if let Some(missing) =
+        ["/usr/bin/corosync-qnetd", "/usr/sbin/booth"].iter().find(|p| !Path::new(p).exists())
+    {
+        return println!("LEFT OUT: {missing} is not installed");
+    }
+    let Some(c) = machines("dry-run", 3) else { return };
+    for host in HOSTS {
+        c.ok(host, &format!("echo hacluster:{PASSWORD} | chpasswd"));
+        c.ok(host, &format!("cat > /root/sbd.sh <<'MOCK'\n{}MOCK\n:", include_str!("../mocks/sbd.sh")));
+        c.until("pcsd answers", |c| c.run(host, "test -S /run/pcsd.socket").0 == 0);
+    }
+    c.ok("nodo3", "printf 'nodelist {\\nnode {\\nname: nodo3\\n}\\n}\\n' > /root/site.conf");
+    // As it was before the dry runs since the last real command.
+    let mut before = None;
+    for line in script() {
+        let Line { host, verb, command, .. } = line;
+        let (host, user) = if HOSTS.contains(&host) { (host, "") } else { ("nodo1", host) };
+        let pcs = format!("CIB_user={user} EDITOR=/root/edit pcs {command} < /dev/null");
+        if verb != "sh" {
+            before.get_or_insert_with(|| state(&c));
+            let (status, text) = c.run(host, &format!("{pcs} --dry-run"));
+            assert_eq!(status, i32::from(verb == "no"), "{command}\n{text}");
+            assert!(line.words.iter().all(|words| text.contains(words)), "{line:?}\n{text}");
+            assert!(!has_secret(&text), "{command}\n{text}");
+            if verb == "no" {
+                let (status, real) = c.run(host, &pcs);
+                assert_eq!((status, errors(&real)), (1, errors(&text)), "{command}");
+            }
+        }
+        if matches!(verb, "do" | "sh") {
+            if let Some(before) = before.take() {
+                assert_eq!(state(&c), before, "a dry run up to '{command}' has changed something");
+            }
+            c.ok(host, if verb == "sh" { command } else { &pcs });
+        }
+        if command.starts_with("config backup") {
+            each_command_without_words(&c);
+        }
+    }
+    assert_eq!(Some(state(&c)), before);
+}
+
+/// Whatever the table has, on a cluster that runs: it answers, or it wants more words.
+fn each_command_without_words(c: &Cluster) {
+    let before = state(c);
+    let lines: String = commands()
+        .map(|command| {
+            format!("echo '=== {0}'; pcs {0} --dry-run < /dev/null 2>&1; echo \"status $?\"; ", command.path)
+        })
+        .collect();
+    let text = c.ok("nodo1", &format!("({lines})"));
+    assert_eq!(text.matches("=== ").count(), commands().count());
+    for told in text.split("=== ").skip(1) {
+        let has_answered =
+            told.contains("Nothing was changed.\n") || told.contains("this command changes nothing.\n");
+        let is_refused = told.ends_with("status 1\n") && !told.contains("'--dry-run'");
+        assert!((has_answered && told.ends_with("status 0\n")) || is_refused, "{told}");
+    }
+    assert_eq!(state(c), before);
+}
