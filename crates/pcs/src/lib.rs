@@ -86,8 +86,9 @@ pub fn run(arguments: &[String], mut paths: Paths, sink: &mut dyn Sink) -> i32 {
     let (mut options, mut words) = match options::split(tried.as_deref().unwrap_or(arguments), sink) {
         Ok(parsed) => parsed,
         Err(message) => {
-            // Usage helps whoever does not know the options, not whoever repeats one.
-            let is_known = message.ends_with(options::ONCE);
+            // Usage helps whoever does not know the options, not whoever repeats one or has been told the one that was meant.
+            let is_known =
+                message.ends_with(options::ONCE) || (sink.is_for_people() && message.ends_with("?)"));
             sink.take(Message::Error(message));
             if !is_known {
                 sink.take(Message::Info(router::main_usage()));

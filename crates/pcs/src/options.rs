@@ -228,7 +228,10 @@ fn complete(name: &str) -> Result<&'static str, String> {
     match (candidates.next(), candidates.next()) {
         (Some(only), None) => Ok(only),
         (Some(_), Some(_)) => Err(format!("option {name} not a unique prefix")),
-        _ => Err(format!("option {name} not recognized{}", did_you_mean(name, all()))),
+        _ => Err(format!(
+            "option {name} not recognized{}",
+            did_you_mean(name, all().chain([crate::dry_run::OPTION]))
+        )),
     }
 }
 

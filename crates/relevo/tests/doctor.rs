@@ -70,6 +70,16 @@ fn of_configuration(cib: &str) -> (Option<i32>, String) {
 }
 
 #[test]
+fn a_wrong_option_is_named_in_one_line() {
+    let ended = std::process::Command::new(common::PROGRAM).args(["doctor", "--jsn"]).output();
+    let told = ended.map(|it| (it.status.code(), String::from_utf8_lossy(&it.stderr).into_owned())).ok();
+    assert_eq!(
+        told,
+        Some((Some(64), "relevo doctor: unknown option '--jsn' (relevo doctor --help)\n".into()))
+    );
+}
+
+#[test]
 fn what_a_configuration_needs_in_vain_is_named() {
     let with = |section: &str, text: &str| {
         format!("<cib><configuration><{section}>{text}</{section}></configuration></cib>")

@@ -1,7 +1,7 @@
 //! `relevo what-if` tells what the cluster would do, and changes nothing.
 
 use scheduler::iso8601::Zone;
-use simulate::what_if::{Change, Foreseen, Kind, Supposed, at_rest, foresee};
+use simulate::what_if::{Change, Foreseen, Kind, Supposed, Trial, at_rest, foresee};
 use xml::Document;
 
 const NOW_S: i64 = 1_785_000_000;
@@ -113,6 +113,32 @@ fn a_resource_that_may_run_nowhere_else_stops_and_says_why() {
 fn without_quorum_nothing_starts() {
     let found = ask(cluster(UNFENCED, "", "", "", true), &lost(false)).unwrap();
     assert_eq!(of(&found, "web"), [(Kind::Stop, "alpha".into(), String::new())]);
+}
+
+/// The stop of `db` waits in vain for that of `web`, whose node nobody may fence.
+#[test]
+fn without_quorum_also_that_stops_which_waits_for_the_lost_node() {
+    let rules =
+        r#"<rsc_location id="l" rsc="db" node="beta" score="50"/><rsc_order id="o1" first="db" then="g"/>"#;
+    let text = cluster("", "", FENCED, rules, true).to_text();
+    let grouped = text.replace("<primitive id=\"web\"", "<group id=\"g\"><primitive id=\"web\"");
+    let cib =
+        Document::parse(&grouped.replace("<primitive id=\"db\"", "</group><primitive id=\"db\"")).unwrap();
+    let found = ask(cib, &lost(false)).unwrap();
+    assert_eq!(of(&found, "db"), [(Kind::Stop, "beta".into(), String::new())]);
+    assert!(found.is_settled && found.fenced.is_empty());
+}
+
+#[test]
+fn what_is_not_managed_is_neither_stopped_nor_recovered() {
+    let unmanaged =
+        r#"<meta_attributes id="m"><nvpair id="m-m" name="is-managed" value="false"/></meta_attributes>"#;
+    let cib = cluster(UNFENCED, unmanaged, "", "", false);
+    assert!(ask(cib.clone(), &fails("web")).unwrap_err().contains("web is not managed"));
+    let mut trial = Trial::new(cib, NOW_S, Zone::Fixed(0)).unwrap();
+    trial.leave(vec!["alpha".into()], true).unwrap();
+    let left = "web is not managed: it goes on running on alpha, and nobody watches it.";
+    assert_eq!(trial.finish(Supposed::default()).unwrap().lines(), ["db moves from alpha to beta.", left]);
 }
 
 #[test]

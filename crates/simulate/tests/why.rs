@@ -358,7 +358,10 @@ fn a_clone_that_is_promoted_elsewhere_says_why() {
     let follows = "<rsc_colocation id='x' rsc='c' rsc-role='Promoted' with-rsc='ip' score='INFINITY'/>";
     assert_eq!(told(equal, follows), because("colocation x: c with ip; pcs constraint delete x"));
     let leads = "<rsc_colocation id='x' rsc='ip' with-rsc='c' with-rsc-role='Promoted' score='INFINITY'/>";
-    assert_eq!(told(equal, leads), because("colocation x: ip with c; pcs constraint delete x"));
+    assert_eq!(
+        told(equal, leads),
+        because("ip would have to go with it (x), and is better off where it is; relevo why ip")
+    );
     assert!(
         about_clone(PROMOTABLE, [("promoted", "10"), ("started", "5"), ("started", "5")], &wish("alpha"))
             .is_empty()

@@ -11,6 +11,9 @@ pub struct Teller {
     places: BTreeMap<String, Vec<String>>,
     /// Since when nobody runs a resource that should run, in ms since 1970.
     away_since_ms: BTreeMap<String, i64>,
+    /// The same two for the promoted role.
+    promoted: BTreeMap<String, Vec<String>>,
+    unpromoted_since_ms: BTreeMap<String, i64>,
 }
 
 /// What an entry means for what runs.
@@ -18,7 +21,9 @@ pub struct Teller {
 pub struct Effect {
     /// What ran on the node that was lost.
     pub ran: Vec<String>,
-    /// How long a resource was away that runs again now, in ms.
+    /// What of that runs nowhere now, or is promoted nowhere.
+    pub missing: Vec<String>,
+    /// How long a resource was away that runs again now, or is promoted again, in ms.
     pub away_ms: Option<i64>,
     /// It went on running: the history calls a reload a start.
     pub is_reload: bool,
@@ -69,15 +74,14 @@ impl Teller {
             // What was missing here may have run elsewhere, where this node could not see it.
             Event::Joined { .. } => {
                 self.away_since_ms.clear();
+                self.unpromoted_since_ms.clear();
                 Effect::default()
             }
             Event::Started { .. } | Event::Stalled { .. } => {
                 *self = Teller::default();
                 Effect::default()
             }
-            Event::Lost { node, noticed_after_ms } => {
-                Effect { ran: self.lost(node, before(noticed_after_ms.unwrap_or(0))), ..Effect::default() }
-            }
+            Event::Lost { node, noticed_after_ms } => self.lost(node, before(noticed_after_ms.unwrap_or(0))),
             Event::Operation { resource, operation, failure: Some(_), .. } => {
                 if matches!(operation.as_str(), "monitor" | "asyncmon") {
                     self.away_since_ms.entry(resource.clone()).or_insert(at_ms);
@@ -91,22 +95,43 @@ impl Teller {
         }
     }
 
-    fn lost(&mut self, node: &str, since_ms: i64) -> Vec<String> {
-        let mut ran = Vec::new();
+    fn lost(&mut self, node: &str, since_ms: i64) -> Effect {
+        let mut effect = Effect::default();
         for (resource, places) in &mut self.places {
             let before = places.len();
             places.retain(|place| place != node);
             if places.len() < before {
-                ran.push(resource.clone());
+                effect.ran.push(resource.clone());
                 if places.is_empty() {
                     self.away_since_ms.entry(resource.clone()).or_insert(since_ms);
                 }
             }
         }
-        ran
+        for resource in &effect.ran {
+            if self.demoted(resource, node, since_ms) || self.places.get(resource).is_some_and(Vec::is_empty)
+            {
+                effect.missing.push(resource.clone());
+            }
+        }
+        effect
+    }
+
+    /// Whether this was the last node on which it was promoted.
+    fn demoted(&mut self, resource: &str, node: &str, since_ms: i64) -> bool {
+        let Some(places) = self.promoted.get_mut(resource).filter(|places| !places.is_empty()) else {
+            return false;
+        };
+        places.retain(|place| place != node);
+        if places.is_empty() {
+            self.unpromoted_since_ms.insert(resource.to_string(), since_ms);
+        }
+        places.is_empty()
     }
 
     fn done(&mut self, resource: &str, operation: &str, node: &str, [began_ms, at_ms]: [i64; 2]) -> Effect {
+        if matches!(operation, "demote" | "stop") {
+            self.demoted(resource, node, began_ms);
+        }
         let places = self.places.entry(resource.to_string()).or_default();
         let runs_here = places.iter().any(|place| place == node);
         match operation {
@@ -115,6 +140,11 @@ impl Teller {
                 places.retain(|place| place != node);
                 places.push(node.to_string());
                 let away_ms = self.away_since_ms.remove(resource).map(|since_ms| at_ms - since_ms);
+                return Effect { away_ms: away_ms.filter(|ms| *ms >= 0), ..Effect::default() };
+            }
+            "promote" => {
+                self.promoted.entry(resource.to_string()).or_default().push(node.to_string());
+                let away_ms = self.unpromoted_since_ms.remove(resource).map(|since_ms| at_ms - since_ms);
                 return Effect { away_ms: away_ms.filter(|ms| *ms >= 0), ..Effect::default() };
             }
             "stop" => {
@@ -130,15 +160,18 @@ impl Teller {
 }
 
 fn done(resource: &str, operation: &str, node: &str, took: &str, effect: &Effect) -> String {
+    let away = effect.away_ms.and_then(|ms| u64::try_from(ms).ok()).map(seconds);
     match operation {
         "start" if effect.is_reload => format!("{resource} on {node} took its new parameters in {took}"),
         "start" | "migrate_from" => {
-            let away = effect.away_ms.and_then(|ms| u64::try_from(ms).ok());
-            let away = away.map(|ms| format!("; it was away for {}", seconds(ms)));
+            let away = away.map(|time| format!("; it was away for {time}"));
             format!("{resource} was started on {node} in {took}{}", away.unwrap_or_default())
         }
         "stop" => format!("{resource} was stopped on {node} in {took}"),
-        "promote" => format!("{resource} was promoted on {node} in {took}"),
+        "promote" => {
+            let away = away.map(|time| format!("; no instance was promoted for {time}"));
+            format!("{resource} was promoted on {node} in {took}{}", away.unwrap_or_default())
+        }
         "demote" => format!("{resource} was demoted on {node} in {took}"),
         "migrate_to" => format!("{resource} moved away from {node} while it ran, in {took}"),
         "reload" | "reload-agent" => format!("{resource} on {node} took its new parameters in {took}"),
@@ -213,6 +246,26 @@ mod tests {
                 "web was started on n2 in 15 s; it was away for 15 s",
             ]
         );
+    }
+
+    #[test]
+    fn the_time_without_a_promoted_instance_is_told() {
+        let lost = |node: &str| Event::Lost { node: node.into(), noticed_after_ms: Some(400) };
+        let mut teller = Teller::default();
+        let entry = |at_ms, event| Entry { at_ms, event, is_late: false };
+        for node in ["n1", "n2", "n3", "n4"] {
+            teller.follow(&entry(0, operation("db", "start", node, 1)));
+        }
+        assert_eq!(
+            teller.tell(&entry(50, operation("db", "promote", "n1", 20))),
+            "db was promoted on n1 in 0.02 s"
+        );
+        assert!(teller.follow(&entry(1_000, lost("n4"))).missing.is_empty());
+        assert_eq!(teller.follow(&entry(5_000, lost("n1"))).missing, ["db"]);
+        let back = teller.tell(&entry(6_000, operation("db", "promote", "n2", 20)));
+        assert_eq!(back, "db was promoted on n2 in 0.02 s; no instance was promoted for 1.40 s");
+        teller.follow(&entry(9_000, operation("db", "demote", "n2", 100)));
+        assert_eq!(teller.follow(&entry(9_200, operation("db", "promote", "n3", 20))).away_ms, Some(300));
     }
 
     #[test]

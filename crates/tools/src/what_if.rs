@@ -70,8 +70,8 @@ fn outages() -> Vec<failover::Outage> {
     for entry in picture::story::entries().unwrap_or_default() {
         let effect = teller.follow(&entry);
         match &entry.event {
-            story::Event::Lost { node, .. } if !effect.ran.is_empty() => {
-                missing = effect.ran;
+            story::Event::Lost { node, .. } if !effect.missing.is_empty() => {
+                missing = effect.missing;
                 let at = crate::events::time(entry.at_ms);
                 found.push(failover::Outage { node: node.clone(), at, resource: String::new(), away_ms: 0 });
             }

@@ -50,8 +50,12 @@ struct Found {
 pub fn main(args: Vec<OsString>) -> i32 {
     let is_known = |word: &OsString| matches!(word.to_str(), Some("--local" | "--resources" | "--json"));
     if let Some(word) = args.iter().find(|word| !is_known(word)) {
-        print!("{HELP}");
-        return if word == "--help" || word == "-h" { 0 } else { 64 };
+        if word == "--help" || word == "-h" {
+            print!("{HELP}");
+            return 0;
+        }
+        eprintln!("relevo doctor: unknown option '{}' (relevo doctor --help)", word.display());
+        return 64;
     }
     let has = |option: &str| args.iter().any(|word| word == option);
     let mut findings = if has("--resources") { resources::look() } else { machine() };

@@ -12,7 +12,7 @@ const STATE: &str = "find /etc/corosync /etc/pacemaker /etc/booth /etc/default/s
         \\( -type f -exec md5sum {} + -o -print \\) 2> /dev/null | sort; \
     for s in corosync pacemaker corosync-qdevice corosync-qnetd booth@booth sbd pacemaker_remote; do \
         systemctl is-enabled $s; done 2>&1; \
-    pgrep -l '^(corosync|pacemakerd|boothd|sleep)'; \
+    pgrep -lx 'corosync|corosync-qnetd|pacemakerd'; \
     { cibadmin -Q || cat /var/lib/pacemaker/cib/cib.xml; } 2>&1 | md5sum";
 
 /// Last words of commands that only show something.
@@ -82,8 +82,12 @@ fn every_command_that_does_more_than_change_the_cib_is_in_the_script() {
 }
 
 fn state(c: &Cluster) -> [String; 3] {
-    c.run("nodo1", "crm_resource --wait");
-    HOSTS.map(|host| c.run(host, &format!("({STATE})")).1)
+    c.run("nodo1", "pcs status wait");
+    std::thread::scope(|scope| {
+        HOSTS
+            .map(|host| scope.spawn(move || c.run(host, &format!("({STATE})")).1))
+            .map(|asked| asked.join().unwrap())
+    })
 }
 
 /// Errors without their order, which is that of the nodes' answers.
@@ -115,12 +119,15 @@ fn dry_runs_tell_what_would_happen_and_touch_nothing() {
     c.ok("nodo3", "printf 'nodelist {\\nnode {\\nname: nodo3\\n}\\n}\\n' > /root/site.conf");
     // As it was before the dry runs since the last real command.
     let mut before = None;
+    // The same before a command that was carried out: the state must show what commands do.
+    let mut earlier = None;
     for line in script() {
         let Line { host, verb, command, .. } = line;
         let (host, user) = if HOSTS.contains(&host) { (host, "") } else { ("nodo1", host) };
         let pcs = format!("CIB_user={user} EDITOR=/root/edit pcs {command} < /dev/null");
         if verb != "sh" {
-            before.get_or_insert_with(|| state(&c));
+            let now = before.get_or_insert_with(|| state(&c));
+            assert_ne!(earlier.take().as_ref(), Some(&*now), "before '{command}'");
             let (status, text) = c.run(host, &format!("{pcs} --dry-run"));
             assert_eq!(status, i32::from(verb == "no"), "{command}\n{text}");
             assert!(line.words.iter().all(|words| text.contains(words)), "{line:?}\n{text}");
@@ -133,6 +140,7 @@ fn dry_runs_tell_what_would_happen_and_touch_nothing() {
         if matches!(verb, "do" | "sh") {
             if let Some(before) = before.take() {
                 assert_eq!(state(&c), before, "a dry run up to '{command}' has changed something");
+                earlier = Some(before).filter(|_| verb == "do");
             }
             c.ok(host, if verb == "sh" { command } else { &pcs });
         }
@@ -146,13 +154,16 @@ fn dry_runs_tell_what_would_happen_and_touch_nothing() {
 /// Whatever the table has, on a cluster that runs: it answers, or it wants more words.
 fn each_command_without_words(c: &Cluster) {
     let before = state(c);
-    let lines: String = commands()
+    // The first two start every agent of the machine; Debian 12's booth waits for ever.
+    const SLOW: [&str; 4] = ["resource list", "stonith list", "booth status", "status booth"];
+    let quick = || commands().filter(|command| !SLOW.contains(&command.path));
+    let lines: String = quick()
         .map(|command| {
             format!("echo '=== {0}'; pcs {0} --dry-run < /dev/null 2>&1; echo \"status $?\"; ", command.path)
         })
         .collect();
     let text = c.ok("nodo1", &format!("({lines})"));
-    assert_eq!(text.matches("=== ").count(), commands().count());
+    assert_eq!(text.matches("=== ").count(), quick().count());
     for told in text.split("=== ").skip(1) {
         let has_answered =
             told.contains("Nothing was changed.\n") || told.contains("this command changes nothing.\n");

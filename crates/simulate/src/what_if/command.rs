@@ -158,7 +158,7 @@ fn keeps_quorum(cluster: &Cluster, lost: &[String], engine: Option<&Programs<'_>
     left * 2 > all || (all == 2 && left == 1)
 }
 
-fn json_of(Outlook { supposed, found, protection }: &Outlook) -> String {
+fn json_of(Outlook { supposed, found, protection, left_running }: &Outlook) -> String {
     let changes = found.changes.iter().map(|change| {
         json!({
             "resource": change.resource,
@@ -178,6 +178,7 @@ fn json_of(Outlook { supposed, found, protection }: &Outlook) -> String {
         "fenced": found.fenced,
         "protection": protection,
         "changes": changes.collect::<Vec<Value>>(),
+        "left_running": left_running.iter().map(|(id, node)| json!({ "resource": id, "node": node })).collect::<Value>(),
         "settled": found.is_settled,
     });
     format!("{answer:#}\n")

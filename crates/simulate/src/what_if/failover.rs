@@ -137,10 +137,10 @@ fn run(args: &Args, facts: &Facts<'_>) -> Result<String, Failure> {
     let is_live = args.file.is_none();
     let noticing_ms = is_live.then(|| (facts.noticing_ms)()).flatten().unwrap_or(NOTICING_MS);
     let before = places(&cluster);
+    let all = services(&cluster, &before);
     let mut cases = Vec::new();
     for node in nodes.map_err(wrong)? {
-        let ran = services_on(&cluster, &before, &node);
-        if ran.is_empty() {
+        if all.iter().all(|service| service.node != node) {
             continue;
         }
         let has_quorum = keeps_quorum(&cluster, &node, facts, is_live);
@@ -153,7 +153,7 @@ fn run(args: &Args, facts: &Facts<'_>) -> Result<String, Failure> {
         let run = run_shared(cib.clone(), &request).map_err(|error| wrong(error.to_string()))?;
         if let Some((decided, graph)) = run.decided {
             let wait_ms = wait_ms(&cib, cluster.nodes.iter().filter(|node| !node.is_remote).count());
-            follow(&decided.graph_xml(&graph), &ran, wait_ms, &mut case);
+            follow(&decided.graph_xml(&graph), &all, wait_ms, &mut case);
         }
         cases.push(case);
     }
@@ -165,11 +165,26 @@ fn is_device(cluster: &Cluster, id: &str) -> bool {
     cluster.find_rsc(id).is_some_and(|rsc| cluster.rscs[rsc].meta.get("class") == Some("stonith"))
 }
 
-/// Resources that run on this node only; fence devices are no services.
-fn services_on(cluster: &Cluster, places: &Places, node: &str) -> BTreeSet<String> {
-    let is_alone = |on: &BTreeMap<String, Role>| on.len() == 1 && on.contains_key(node);
-    let here = places.iter().filter(|(id, on)| is_alone(on) && !is_device(cluster, id));
-    here.map(|(id, _)| id.clone()).collect()
+/// Resources that run on one node only or are promoted, with that node and the operation that brings them back. Fence devices
+/// are no services.
+fn services<'a>(cluster: &Cluster, places: &'a Places) -> Vec<Service<'a>> {
+    let mut found = Vec::new();
+    for (id, on) in places.iter().filter(|(id, _)| !is_device(cluster, id)) {
+        for (node, role) in on.iter().filter(|(_, role)| on.len() == 1 || **role == Role::Promoted) {
+            found.push(Service {
+                id,
+                node,
+                back_by: if *role == Role::Promoted { "promote" } else { "start" },
+            });
+        }
+    }
+    found
+}
+
+struct Service<'a> {
+    id: &'a str,
+    node: &'a str,
+    back_by: &'static str,
 }
 
 fn keeps_quorum(cluster: &Cluster, lost: &str, facts: &Facts<'_>, is_live: bool) -> bool {
@@ -206,21 +221,22 @@ fn wait_ms(cib: &Document, nodes: usize) -> u64 {
     }
 }
 
-/// The longest way to the last of these services that starts.
-fn follow(graph: &Document, ran: &BTreeSet<String>, wait_ms: u64, case: &mut Case) {
+/// The longest way to the last service that comes back: of the lost node, or of another one where it has to restart.
+fn follow(graph: &Document, all: &[Service<'_>], wait_ms: u64, case: &mut Case) {
     let root = graph.root_element();
     let timeout = ["fencing-timeout", "stonith-timeout"].iter().find_map(|name| root.attr(name));
     let fencing_ms = timeout.and_then(base::parse_interval_ms).unwrap_or(FENCING_MS);
     let steps: BTreeMap<&str, Step<'_>> =
         root.children_named("synapse").filter_map(|synapse| step(synapse, fencing_ms)).collect();
+    let back_by: BTreeMap<&str, &str> = all.iter().map(|service| (service.id, service.back_by)).collect();
     let service = |step: &Step<'_>| {
         let id = step.action.child("primitive").and_then(|primitive| primitive.attr("id"))?;
         let id = id.split(':').next().unwrap_or(id).to_string();
-        let is_start = matches!(step.action.attr("operation"), Some("start" | "promote"));
-        (is_start && ran.contains(&id)).then_some(id)
+        (step.action.attr("operation")? == *back_by.get(id.as_str())?).then_some(id)
     };
     let back: BTreeSet<String> = steps.values().filter_map(&service).collect();
-    case.away = ran.iter().filter(|id| !back.contains(*id)).cloned().collect();
+    let ran = all.iter().filter(|service| service.node == case.node).map(|service| service.id.to_string());
+    case.away = ran.filter(|id| !back.contains(id)).collect();
     let mut known = BTreeMap::new();
     let last = steps
         .iter()
@@ -401,9 +417,12 @@ mod tests {
              </transition_graph>",
             start("2", "vip", 20_000, "1"),
             start("3", "web", 40_000, "2"),
-            start("4", "db", 50_000, "1"),
+            start("4", "db", 50_000, "1") + &start("6", "old", 90_000, "1"),
         );
-        let ran = ["vip", "web", "db", "old"].map(str::to_string).into();
+        // web has to restart on its node; old starts, but nobody promotes it.
+        let ran =
+            [("vip", "n1", "start"), ("web", "n2", "start"), ("db", "n1", "start"), ("old", "n1", "promote")]
+                .map(|(id, node, back_by)| Service { id, node, back_by });
         let mut case = Case { node: "n1".into(), has_quorum: true, ..Case::default() };
         follow(&Document::parse(&text).unwrap(), &ran, 10_000, &mut case);
         assert_eq!((case.back.join(" "), case.away.join(" ")), ("db vip web".into(), "old".into()));
@@ -419,6 +438,19 @@ mod tests {
         );
         let said = answer(&[case], &[], State::Normal);
         assert!(said.starts_with("When n1 is lost, db, vip and web are back after at most 140 s:"), "{said}");
+    }
+
+    #[test]
+    fn the_promoted_instance_is_a_service() {
+        let on = |roles: [Role; 2]| ["n1", "n2"].map(str::to_string).into_iter().zip(roles).collect();
+        let places = Places::from([
+            ("db".into(), on([Role::Unpromoted, Role::Promoted])),
+            ("ping".into(), on([Role::Started; 2])),
+        ]);
+        let cluster = Cluster::unpack(&cib::empty_cib(), &Options::default());
+        let found: Vec<_> =
+            services(&cluster, &places).iter().map(|one| (one.id, one.node, one.back_by)).collect();
+        assert_eq!(found, [("db", "n2", "promote")]);
     }
 
     #[test]

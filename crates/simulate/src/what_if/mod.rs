@@ -14,12 +14,12 @@ use std::sync::Arc;
 
 use scheduler::iso8601::Zone;
 use scheduler::text::{interval_ms, op_key};
-use scheduler::{Cluster, Options, Role, RscIx, Variant, schedule};
+use scheduler::{Cluster, NoQuorum, Options, Role, RscIx, Variant, rf, schedule};
 use xml::Document;
 
 use crate::inject::Injections;
 use crate::sim::{Request, run_shared};
-use crate::why::{Reason, obstacle};
+use crate::why::{Reason, obstacle, startable};
 
 pub use command::{Programs, main};
 pub use text::list;
@@ -124,6 +124,7 @@ pub fn foresee(
     // What was on a lost node is nowhere, also when nobody may fence that node.
     let is_lost = |name: &str| supposed.lost.iter().any(|lost| node_named(&cluster, lost) == Ok(name));
     places_after.values_mut().for_each(|on| on.retain(|node, _| !is_lost(node)));
+    withdraw(&decision.cluster, &mut places_after);
     let mut found =
         Foreseen { fenced: played.fenced, changes: Vec::new(), is_settled: played.is_settled, away };
     let resources: BTreeSet<&String> = places_before.keys().chain(places_after.keys()).collect();
@@ -148,6 +149,20 @@ pub fn foresee(
     Ok(found)
 }
 
+/// Nodes without quorum stop what needs it by themselves, also where a graph would wait for a lost one.
+fn withdraw(decided: &Cluster, places: &mut Places) {
+    if decided.config.quorate || matches!(decided.config.no_quorum, NoQuorum::Freeze | NoQuorum::Ignore) {
+        return;
+    }
+    for index in decided.rscs.indices() {
+        let rsc = &decided.rscs[index];
+        let may_run = rsc.assigned.is_some() && startable(decided, index);
+        if let Some(on) = places.get_mut(&*rsc.xml_id).filter(|_| rsc.is(rf::MANAGED) && !may_run) {
+            on.retain(|name, _| rsc.active_nodes.iter().all(|node| decided.node_name(*node) != name));
+        }
+    }
+}
+
 /// What came of the transitions that were played.
 struct Played {
     state: Arc<Document>,
@@ -159,17 +174,20 @@ struct Played {
 fn play(cib: Arc<Document>, injections: Injections, now_s: i64, zone: Zone) -> Result<Played, String> {
     let mut request = Request { injections, zone, ..Request::full(now_s, None) };
     let mut played = Played { state: cib, fenced: Vec::new(), restarted: Restarts::new(), is_settled: false };
+    let mut was_incomplete = false;
     for _ in 0..TRANSITIONS_MAX {
         let run = run_shared(played.state.clone(), &request).map_err(|error| error.to_string())?;
         // What was asked for and could not be done, such as a result for a resource that nobody knows.
-        if let Some(error) = run.errors.first().filter(|_| request.injections.any()) {
+        if let Some(error) = run.errors.first().filter(|_| request.injections.any() && run.complete) {
             return Err(error.clone());
         }
         request.injections = Injections::default();
         let (Some((cluster, _)), Some(output)) = (run.decided, run.output) else { break };
         let did = note_actions(&cluster, &mut played.fenced, &mut played.restarted);
         played.state = output;
-        if !did {
+        // What waits for a node that nobody may fence goes on waiting.
+        let is_stuck = !run.complete && std::mem::replace(&mut was_incomplete, true);
+        if !did || is_stuck {
             played.is_settled = true;
             break;
         }
@@ -218,6 +236,11 @@ fn failure(cluster: &Cluster, name: &str) -> Result<String, String> {
     if cluster.rscs[rsc].variant == Variant::Group && parts.len() > 1 {
         let members: Vec<&str> = parts.iter().map(|part| &*cluster.rscs[*part].id).collect();
         return Err(format!("{name} is a group: say which of its members fails ({})", members.join(", ")));
+    }
+    if !part.is(rf::MANAGED) {
+        return Err(format!(
+            "{name} is not managed, so the cluster would leave it as it is. Next: relevo why {name}"
+        ));
     }
     let operations = cluster.doc.element(part.xml).children_named("operations");
     let monitors = operations

@@ -42,7 +42,7 @@ pub(super) fn answer(commands: &[String], outlook: &Outlook) -> String {
     format!("What would happen {}:\n{lines}Nothing was changed.\n", conditions.join(", and "))
 }
 
-pub(super) fn lines(Outlook { supposed, found, protection }: &Outlook) -> Vec<String> {
+pub(super) fn lines(Outlook { supposed, found, protection, left_running }: &Outlook) -> Vec<String> {
     let mut out = Vec::new();
     let mut line = |text: String| out.push(text);
     if !found.away.is_empty() {
@@ -68,6 +68,9 @@ pub(super) fn lines(Outlook { supposed, found, protection }: &Outlook) -> Vec<St
         if let Some(fix) = change.obstacle.as_ref().and_then(|reason| reason.fix.as_ref()) {
             line(format!("  What would change that: {fix}"));
         }
+    }
+    for (resource, node) in left_running {
+        line(format!("{resource} is not managed: it goes on running on {node}, and nobody watches it."));
     }
     if found.changes.is_empty() {
         line("Every resource stays where it is.".to_string());

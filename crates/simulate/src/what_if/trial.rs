@@ -21,6 +21,7 @@ pub struct Trial {
     /// What has stopped on the way: the last state does not show it.
     interrupted: Restarts,
     fenced: Vec<String>,
+    left_running: Vec<(String, String)>,
 }
 
 /// What came of a trial.
@@ -30,6 +31,8 @@ pub struct Outlook {
     pub found: Foreseen,
     /// What is wrong with the fencing, where that matters.
     pub protection: Option<String>,
+    /// Resources that are not managed, with the nodes that leave without stopping them.
+    pub left_running: Vec<(String, String)>,
 }
 
 impl Outlook {
@@ -49,7 +52,15 @@ impl Trial {
         let options = Options { now_s, zone, ..Options::default() };
         let places_before = places(&Cluster::unpack(&before, &options));
         let (state, interrupted) = (before.clone(), Restarts::new());
-        Ok(Trial { before, places_before, state, options, interrupted, fenced: Vec::new() })
+        Ok(Trial {
+            before,
+            places_before,
+            state,
+            options,
+            interrupted,
+            fenced: Vec::new(),
+            left_running: Vec::new(),
+        })
     }
 
     pub fn cib(&self) -> &Document {
@@ -103,6 +114,13 @@ impl Trial {
             self.state.append_with(set, "nvpair", &[("id", "leaves"), ("name", "standby"), ("value", "on")]);
         }
         self.settle(Injections::default())?;
+        let cluster = self.cluster();
+        for rsc in cluster.rscs.iter().filter(|rsc| rsc.variant == Variant::Primitive && !rsc.is(rf::MANAGED))
+        {
+            let on = rsc.active_nodes.iter().map(|node| cluster.node_name(*node).to_string());
+            self.left_running
+                .extend(on.filter(|node| nodes.contains(node)).map(|node| (rsc.xml_id.to_string(), node)));
+        }
         let quorum = (!has_quorum).then(|| "0".to_string());
         self.settle(Injections { quorum, node_down: nodes, ..Injections::default() }).map(drop)
     }
@@ -176,6 +194,8 @@ impl Trial {
                 found.changes.push(change(&resource, Kind::Restart, Vec::new(), nodes.into_iter().collect()));
             }
         }
-        Ok(Outlook { supposed, found, protection })
+        let is_left = |resource: &String| self.left_running.iter().any(|(left, _)| left == resource);
+        found.changes.retain(|change| !(change.kind == Kind::Stop && is_left(&change.resource)));
+        Ok(Outlook { supposed, found, protection, left_running: self.left_running })
     }
 }

@@ -300,7 +300,7 @@ fn wanted<'a>(cluster: &'a Cluster, rsc: RscIx, task: &str) -> Option<&'a Action
     actions.into_iter().find(|a| a.task == task && a.node.is_some() && a.node == r.assigned && due(a))
 }
 
-fn startable(cluster: &Cluster, rsc: RscIx) -> bool {
+pub(crate) fn startable(cluster: &Cluster, rsc: RscIx) -> bool {
     wanted(cluster, rsc, "start").is_none_or(|start| start.is(af::RUNNABLE))
 }
 

@@ -111,6 +111,7 @@ fn one(cluster: &Cluster, top: RscIx, wishes: &ByRole) -> Option<Displaced> {
         )
     };
     let resource = cluster.rscs[top].id.to_string();
+    let why = why.map(|reason| of_follower(cluster, top, &reason).unwrap_or(reason));
     let (why, fix) =
         why.map_or_else(|| ("other scores weigh more".to_string(), None), |found| (found.text, found.fix));
     Some(Displaced {
@@ -118,6 +119,18 @@ fn one(cluster: &Cluster, top: RscIx, wishes: &ByRole) -> Option<Displaced> {
         fix: fix.unwrap_or_else(|| format!("relevo why {resource}")),
         resource,
     })
+}
+
+/// Where a colocation holds the resource that another one goes with, the cause is whatever holds that other one.
+fn of_follower(cluster: &Cluster, top: RscIx, reason: &Reason) -> Option<Reason> {
+    let alike = || cluster.colocations.iter().filter(|one| *one.id == *reason.cause && one.score > 0);
+    if alike().any(|one| cluster.top_of(one.dependent, true) == top) {
+        return None;
+    }
+    let follower = &cluster.rscs[alike().find(|one| cluster.top_of(one.primary, true) == top)?.dependent].id;
+    let text =
+        format!("{follower} would have to go with it ({}), and is better off where it is", reason.cause);
+    Some(Reason::new(&reason.cause, text, Some(format!("relevo why {follower}"))))
 }
 
 /// What is wrong with the preferred node, or else what weighs most against it or for the other one.

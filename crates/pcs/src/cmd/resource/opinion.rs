@@ -31,6 +31,7 @@ pub(super) fn ask(
     let library = Library::new(&context.paths.agents);
     let ask = |options| library.validate(&metadata.name, resource, options);
     // Agents take their time, so both questions are asked at once.
+    #[allow(clippy::disallowed_methods, reason = "the thread only asks an agent what it thinks of options")]
     let (earlier, now) = std::thread::scope(|scope| {
         let earlier = before.map(|before| scope.spawn(move || ask(before)));
         let now = ask(after);
