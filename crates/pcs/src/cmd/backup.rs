@@ -143,6 +143,12 @@ fn content<'a>(contents: &'a Contents, name: &str) -> Option<&'a [u8]> {
     contents.iter().find(|(known, _)| known == name).map(|(_, content)| content.as_slice())
 }
 
+/// The corosync.conf of a pack that has been found good.
+pub(crate) fn corosync_conf(packed: &[u8]) -> String {
+    let contents = unpack(packed).unwrap_or_default();
+    String::from_utf8_lossy(content(&contents, "corosync.conf").unwrap_or_default()).into_owned()
+}
+
 fn check_version(context: &mut Context<'_>, contents: &Contents) -> Outcome {
     let text = content(contents, "version.txt").map(String::from_utf8_lossy);
     let version: u32 = text

@@ -3,7 +3,7 @@
 mod acl;
 mod alert;
 mod alert_config;
-mod backup;
+pub(crate) mod backup;
 pub(crate) mod booth;
 mod checkpoint;
 pub(crate) mod cluster;

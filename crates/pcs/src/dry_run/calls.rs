@@ -97,6 +97,18 @@ fn data(call: &Call) -> Value {
     serde_json::from_str(field(call, "data_json")).unwrap_or_default()
 }
 
+/// The only field of a restore. Readers of forms take none that is no text.
+fn tarball(call: &Call) -> Vec<u8> {
+    let Body::Text(_, form) = &call.body else { return Vec::new() };
+    let encoded = form.trim_start_matches("tarball=").replace('+', " ");
+    let mut parts = encoded.split('%');
+    let mut bytes = parts.next().unwrap_or_default().as_bytes().to_vec();
+    for (code, rest) in parts.filter_map(|part| part.split_at_checked(2)) {
+        bytes.extend(u8::from_str_radix(code, 16).ok().into_iter().chain(rest.bytes()));
+    }
+    bytes
+}
+
 fn only_reads(call: &Call) -> bool {
     READING.contains(&call.path.split('?').next().unwrap_or_default())
 }
@@ -112,7 +124,9 @@ fn harmless(call: &Call) -> Call {
         "remote/check_sbd" => {
             ("check_sbd", form(&[("watchdog", ""), ("device_list", field(call, "device_list"))]))
         }
-        "remote/put_file" | "remote/set_corosync_conf" => ("get_corosync_conf", Body::None),
+        "remote/config_restore" | "remote/put_file" | "remote/set_corosync_conf" => {
+            ("get_corosync_conf", Body::None)
+        }
         "remote/set_sbd_config" => ("get_sbd_config", Body::None),
         "remote/booth_set_config" => {
             let data = data(call);
@@ -215,9 +229,9 @@ fn sentences(call: &Call, found: Option<&str>) -> Vec<String> {
             format!("The manager forgets {}.", simulate::what_if::list(&names))
         }
         "remote/config_restore" => {
-            "The CIB, corosync.conf, the keys and the permissions are replaced by those of the backup; \
-             their lines show with --local."
-                .to_string()
+            let conf = crate::cmd::backup::corosync_conf(&tarball(call));
+            let rest = "The CIB, the keys and the permissions are replaced by those of the backup.";
+            return vec![change(&place("corosync_conf"), found, &conf), rest.to_string()];
         }
         path => match PLAIN.iter().find(|(known, _)| *known == path) {
             Some((_, sentence)) => sentence.to_string(),

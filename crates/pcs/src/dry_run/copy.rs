@@ -24,7 +24,10 @@ pub(super) struct Copy<'a> {
 fn trial_of(cib: Document) -> Result<Trial, String> {
     // Who may read only a part gets it without a version, and a part cannot be judged.
     if cib.attr(cib.root(), "epoch").is_none() {
-        return Err("you may read only a part of the configuration".into());
+        return Err(
+            "you may read only a part of the configuration. Nor is it checked whether you may change it"
+                .into(),
+        );
     }
     Trial::new(cib, sys::clock::now_s(), Zone::Local(sys::clock::utc_offset_s))
 }
@@ -182,6 +185,13 @@ impl<'a> Copy<'a> {
                 Event::TicketInStandby(ticket, true) => others.ticket_standby.push(ticket),
                 Event::TicketInStandby(ticket, false) => others.ticket_activate.push(ticket),
             }
+        }
+        if !joining.is_empty() || events.contains(&Event::Quorum) {
+            // Until a DC is chosen, the CIB knows nothing of the nodes that wait for the others.
+            let ring = QuorumState::here();
+            let is_waiting = |name: &String| ring.as_ref().is_some_and(|ring| ring.has(name));
+            let away = cluster.nodes.iter().filter(|node| !node.online).map(|node| node.name.to_string());
+            joining.extend(away.filter(is_waiting));
         }
         // Who has left is not lost when the rest is killed, and starts as a node of another cluster.
         joining.retain(|node| !leaving.contains(node));

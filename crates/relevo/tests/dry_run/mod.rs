@@ -82,7 +82,7 @@ fn every_command_that_does_more_than_change_the_cib_is_in_the_script() {
 }
 
 fn state(c: &Cluster) -> [String; 3] {
-    c.run("nodo1", "pcs status wait");
+    c.run("nodo1", "pcs cluster cib | grep -q dc-uuid && pcs status wait");
     std::thread::scope(|scope| {
         HOSTS
             .map(|host| scope.spawn(move || c.run(host, &format!("({STATE})")).1))

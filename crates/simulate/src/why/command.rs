@@ -62,6 +62,8 @@ fn parse(words: Vec<OsString>) -> Result<Args, Failure> {
     Ok(args)
 }
 
+const UNLED: &str = "No node leads the cluster yet, so all count as offline, also those that were started. Next: pcs status\n";
+
 fn run(args: &Args, live: Live<'_>) -> Result<String, Failure> {
     if args.help {
         return Ok(HELP.to_string());
@@ -75,10 +77,16 @@ fn run(args: &Args, live: Live<'_>) -> Result<String, Failure> {
         ..Options::default()
     };
     let decision = schedule(&cib, &options).map_err(|error| Failure(ExitCode::DATAERR, error.to_string()))?;
+    let is_unled = args.file.is_none() && cib.attr(cib.root(), "dc-uuid").is_none();
+    let note = if is_unled && decision.cluster.nodes.iter().all(|node| !node.online) { UNLED } else { "" };
     match &args.resource {
         Some(id) => {
             let answers = explain(&decision, id).ok_or_else(|| unknown(&decision, id))?;
-            Ok(if args.json { json_of(&answers) } else { long(&answers) + &displaced(&decision, Some(id)) })
+            Ok(if args.json {
+                json_of(&answers)
+            } else {
+                note.to_string() + &long(&answers) + &displaced(&decision, Some(id))
+            })
         }
         None => {
             let answers = explain_all(&decision);
@@ -86,7 +94,7 @@ fn run(args: &Args, live: Live<'_>) -> Result<String, Failure> {
             Ok(if args.json {
                 json_of(&answers)
             } else {
-                short(&decision, &answers) + &protection.unwrap_or_default()
+                note.to_string() + &short(&decision, &answers) + &protection.unwrap_or_default()
             })
         }
     }
