@@ -70,8 +70,8 @@ fn outages() -> Vec<failover::Outage> {
     for entry in picture::story::entries().unwrap_or_default() {
         let effect = teller.follow(&entry);
         match &entry.event {
-            story::Event::Lost { node, .. } if !effect.ran.is_empty() => {
-                missing = effect.ran;
+            story::Event::Lost { node, .. } if !effect.missing.is_empty() => {
+                missing = effect.missing;
                 let at = crate::events::time(entry.at_ms);
                 found.push(failover::Outage { node: node.clone(), at, resource: String::new(), away_ms: 0 });
             }
@@ -118,8 +118,8 @@ fn after_pcs(cib: &xml::Document, words: &[String]) -> Result<xml::Document, Str
         if said.contains("'-f' is not supported") {
             let command = words.join(" ");
             return Err(format!(
-                "'pcs {command}' does more than change the configuration, so it cannot be tried on a copy. What happens \
-                 without a node: relevo what-if --node-down NODE"
+                "'pcs {command}' does more than change the configuration, so it cannot be tried on a copy. Next: pcs \
+                 {command} --dry-run"
             ));
         }
         return Err(format!("pcs {}: {said}", words.join(" ")));
