@@ -15,9 +15,10 @@ use crate::run::{root, side_by_side, target, without_package};
 /// has one lab at a time. The longest come first, or the last one would run alone. What is not named here may use all
 /// processors and runs alone.
 const LABS: &[&str] = &[
+    "relevo/page_actions",
+    "relevo/mixed",
     "corosync/knet",
     "relevo/page",
-    "relevo/page_actions",
     "relevo/ring",
     "relevo/fenced_faults",
     "relevo/cluster",

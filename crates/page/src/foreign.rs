@@ -168,6 +168,10 @@ const SENTENCES: &[(&str, &str)] = &[
     ),
     ("{}, which {} needs, is not installed on {}", "{}, que {} necesita, no está instalado en {}"),
     ("{} lacks what {} needs: {}", "A {} le falta lo que {} necesita: {}"),
+    (
+        "{} is not promoted on {}, because of a move or ban by hand",
+        "Un traslado o veto manual impide promover {} en {}",
+    ),
     ("{} is kept off {} by a move or ban by hand", "Un traslado o veto manual aleja {} de {}"),
     ("{} is held on {} by a move by hand", "Un traslado manual retiene {} en {}"),
     (

@@ -184,11 +184,7 @@ impl Metrics {
                 all.add("ha_cluster_pacemaker_location_constraints", &pairs, number(&constraint.score));
             }
         }
-        let is_off = |(name, value): &(String, String)| {
-            matches!(name.as_str(), "stonith-enabled" | "fencing-enabled")
-                && value.eq_ignore_ascii_case("false")
-        };
-        all.add("ha_cluster_pacemaker_stonith_enabled", &[], flag(!picture.properties.iter().any(is_off)));
+        all.add("ha_cluster_pacemaker_stonith_enabled", &[], flag(!picture.is_fencing_off));
         all.nodes(state);
         if let Some(resources) = state.child("resources") {
             all.resources(resources, "", "");

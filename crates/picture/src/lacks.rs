@@ -76,9 +76,5 @@ fn may_run(picture: &Picture, id: &str, around: &[&str], node: &str) -> bool {
         _ => false,
     });
     let (against, wishes): (Vec<_>, Vec<_>) = own.partition(|rule| rule.is_against());
-    let is_opt_in = picture
-        .properties
-        .iter()
-        .any(|(name, value)| name == "symmetric-cluster" && value.eq_ignore_ascii_case("false"));
-    !against.iter().any(|rule| rule.score.contains("INF")) && (!is_opt_in || !wishes.is_empty())
+    !against.iter().any(|rule| rule.score.contains("INF")) && (!picture.is_opt_in || !wishes.is_empty())
 }

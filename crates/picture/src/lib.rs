@@ -43,6 +43,12 @@ pub struct Picture {
     pub votes: Option<Votes>,
     /// The cluster leaves everything as it is.
     pub is_maintenance: bool,
+    /// This and the next as the scheduler has them: `properties` has them as they are written, which may be `no` or `0`.
+    #[serde(skip)]
+    pub is_fencing_off: bool,
+    /// Resources run only where a constraint lets them (`symmetric-cluster`).
+    #[serde(skip)]
+    pub is_opt_in: bool,
     pub nodes: Vec<Node>,
     /// In the order of the configuration; what is inside of others is inside of them here too.
     pub resources: Vec<Resource>,
@@ -203,6 +209,8 @@ impl Picture {
                 && outside.votes.is_none_or(|votes| votes.is_quorate),
             votes: outside.votes,
             is_maintenance: cluster.config.maintenance,
+            is_fencing_off: !cluster.config.fencing_enabled,
+            is_opt_in: !cluster.config.symmetric,
             nodes: nodes::all(&cluster, &outside.hosts),
             resources: resources::all(&cluster),
             constraints: constraints::all(configuration),
@@ -214,7 +222,7 @@ impl Picture {
             properties: pairs(section(configuration, "crm_config"), "cluster_property_set"),
             resource_defaults: pairs(section(configuration, "rsc_defaults"), "meta_attributes"),
             operation_defaults: pairs(section(configuration, "op_defaults"), "meta_attributes"),
-            access: access(configuration, cluster.option("enable-acl").eq_ignore_ascii_case("true")),
+            access: access(configuration, cluster.config.options.is_on("enable-acl")),
         };
         let mut displaced = Vec::new();
         if resources::wants_reasons(&picture.resources) || warnings::may_be_displaced(&picture) {

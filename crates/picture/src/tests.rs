@@ -33,6 +33,23 @@ fn picture() -> Picture {
     Picture::new(&cib, &Outside { now_s: 1_000, ..Outside::default() }).unwrap()
 }
 
+/// The metric and the page say that fencing is on or off; the scheduler takes more words for "off" than one.
+#[test]
+fn fencing_is_off_when_the_scheduler_takes_it_so() {
+    let is_off = |value: &str| {
+        let cib = Document::parse(&CIB.replace("value='false'", &format!("value='{value}'"))).unwrap();
+        Picture::new(&Arc::new(cib), &Outside::default()).unwrap().is_fencing_off
+    };
+    assert_eq!(["false", "no", "0", "true", "flase"].map(is_off), [true, true, true, false, false]);
+}
+
+#[test]
+fn a_ban_of_the_promoted_role_is_told_as_that() {
+    let cib = Document::parse(&CIB.replace("rsc='lone' node='n1'", "rsc='lone' role='Promoted' node='n1'"));
+    let warnings = Picture::new(&Arc::new(cib.unwrap()), &Outside::default()).unwrap().warnings;
+    assert!(warnings.iter().any(|one| one.text.starts_with("lone is not promoted on n1")), "{warnings:?}");
+}
+
 #[test]
 fn resources_are_as_the_configuration_has_them() {
     let picture = picture();

@@ -104,7 +104,9 @@ pub(crate) fn all(picture: &Picture, cluster: &Cluster, fencing: &Known) -> Vec<
     for constraint in picture.constraints.iter().filter(|constraint| constraint.is_left_over) {
         let Kind::Location { resource, node, .. } = &constraint.kind else { continue };
         let node = node.clone().unwrap_or_else(|| "its node".into());
-        let text = if constraint.is_against() {
+        let text = if constraint.is_against() && matches!(resource.word.as_str(), "Promoted" | "Master") {
+            format!("{} is not promoted on {node}, because of a move or ban by hand", resource.id)
+        } else if constraint.is_against() {
             format!("{} is kept off {node} by a move or ban by hand", resource.id)
         } else {
             format!("{} is held on {node} by a move by hand", resource.id)

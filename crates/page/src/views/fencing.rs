@@ -12,9 +12,7 @@ pub(super) fn render(picture: &Picture, view: &View, viewer: &Viewer) -> Markup 
         picture.primitives().into_iter().map(|(one, _)| one).filter(|one| one.is_fence_device).collect();
     let events: Vec<&Event> =
         picture.events.iter().filter(|event| matches!(event.what, What::Fencing { .. })).collect();
-    let is_off = picture.properties.iter().any(|(name, value)| {
-        matches!(name.as_str(), "stonith-enabled" | "fencing-enabled") && value.eq_ignore_ascii_case("false")
-    });
+    let is_off = picture.is_fencing_off;
     let (switch, value) = ("stonith-enabled", if is_off { "true" } else { "false" });
     html! {
         div.title { h1 { (l.say("Fencing", "Aislamiento")) } (act(viewer, view, "device-create", &[])) }

@@ -218,6 +218,8 @@ fn unusable(cluster: &Cluster, node: NodeIx) -> Option<Reason> {
     Some(if n.unclean {
         let fix = format!("pcs stonith confirm {name}   (only when it is powered off for certain)");
         Reason::new("unclean", "in an unknown state and to be fenced", Some(fix))
+    } else if n.is_remote && !n.online {
+        Reason::new("offline", "offline", None)
     } else if n.shutdown {
         Reason::new("shutdown", "leaving the cluster", None)
     } else if !n.online {
