@@ -18,6 +18,12 @@ const SENTENCES: &[(&str, &str)] = &[
     ("it is disabled (target-role=Stopped)", "está apagado (target-role=Stopped)"),
     ("it failed there migration-threshold times", "ha fallado allí migration-threshold veces"),
     ("it failed there migration-threshold times ({})", "ha fallado allí migration-threshold veces ({})"),
+    ("it failed on {} migration-threshold times", "ha fallado en {} migration-threshold veces"),
+    ("it failed on {} migration-threshold times ({})", "ha fallado en {} migration-threshold veces ({})"),
+    (
+        "it failed on {} in a way that will not pass by itself",
+        "falló en {} de un modo que no se arregla solo",
+    ),
     ("it is blocked after a failure", "está bloqueado tras un fallo"),
     ("it is no longer configured", "ya no está configurado"),
     ("its state there could not be found out", "no se pudo averiguar su estado allí"),
@@ -89,6 +95,12 @@ const SENTENCES: &[(&str, &str)] = &[
         "falló allí de un modo que no se arregla solo ({})",
     ),
     ("a stop failed there ({})", "allí falló una parada ({})"),
+    (
+        "it failed on {} in a way that will not pass by itself ({})",
+        "falló en {} de un modo que no se arregla solo ({})",
+    ),
+    ("a stop failed on {} ({})", "en {} falló una parada ({})"),
+    ("a stop failed on {}", "en {} falló una parada"),
     // How the cluster is protected.
     (
         "Nothing keeps services from running twice: fencing is off, and there is no fence device",

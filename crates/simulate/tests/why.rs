@@ -190,6 +190,14 @@ fn failures_point_to_cleanup() {
 }
 
 #[test]
+fn a_line_that_stands_alone_names_the_node_of_a_failure() {
+    let constraints = r#"<rsc_location id="l" rsc="web" node="beta" score="-5"/>"#;
+    let decision = decide(&Setup { failures: "INFINITY", constraints, ..PLAIN });
+    let reason = obstacle_now(&decision, "web").expect("a reason");
+    assert_eq!(reason.text, "it failed on alpha migration-threshold times");
+}
+
+#[test]
 fn when_no_node_can_be_used_all_of_them_are_meant() {
     let standby = |id: &str| {
         format!(

@@ -144,7 +144,14 @@ fn ban(answer: &Answer) -> Option<Reason> {
         .filter(|place| place.unusable.is_none() && place.score.is_some_and(|score| score < 0));
     let mut dislikes = shunned
         .filter_map(|place| place.steps.iter().rfind(|step| step.to.unwrap_or(0) < step.from.unwrap_or(0)));
-    bans.next().or_else(|| dislikes.next()).map(|step| step.reason.clone())
+    let reason = bans.next().or_else(|| dislikes.next())?.reason.clone();
+    // The line stands alone, without the node that a trail has above it.
+    let has_it = |place: &&Place| place.steps.iter().any(|step| step.reason.text == reason.text);
+    let nodes: Vec<&str> = answer.nodes.iter().filter(has_it).map(|place| place.node.as_str()).collect();
+    Some(Reason {
+        text: reason.text.replace("failed there", &format!("failed on {}", nodes.join(", "))),
+        ..reason
+    })
 }
 
 /// Whether a ban is a rule that somebody made to last.
