@@ -68,38 +68,45 @@ pub fn write_document(path: &Path, content: &Document) -> Result<(), Error> {
     let fault = |e: std::io::Error| Error::File { path: path.display().to_string(), cause: e.to_string() };
     // A link stays one: what it leads to is written.
     let path = &std::fs::canonicalize(path).unwrap_or_else(|_| path.to_path_buf());
-    let mut name = path.as_os_str().to_os_string();
-    name.push(".new");
-    let temporary = PathBuf::from(name);
+    let beside = |ending: &str| {
+        let mut name = path.as_os_str().to_os_string();
+        name.push(ending);
+        PathBuf::from(name)
+    };
+    let temporary = beside(".new");
     let mode = std::fs::metadata(path).map_or(0o600, |old| old.permissions().mode());
     let _ = std::fs::remove_file(&temporary);
     let mut options = std::fs::OpenOptions::new();
     let new = options.write(true).create_new(true).mode(mode & 0o7777).open(&temporary);
     let text = content.to_pretty();
     let old = std::fs::OpenOptions::new().write(true).open(path).ok();
-    let written = new
-        .and_then(|mut file| file.write_all(text.as_bytes()))
-        .and_then(|()| std::fs::rename(&temporary, path));
+    // With another name it is somebody's copy.
+    let old = old.filter(|old| old.metadata().is_ok_and(|old| old.is_file() && old.nlink() == 1));
+    let aside = beside(".new.former");
+    let _ = std::fs::remove_file(&aside);
+    let written = new.and_then(|mut file| file.write_all(text.as_bytes())).and_then(|()| {
+        // Not every file system has links; the former file cannot come back there.
+        let _ = old.as_ref().map(|_| std::fs::hard_link(path, &aside));
+        std::fs::rename(&temporary, path)
+    });
+    if let (Ok(()), Some(old)) = (&written, old) {
+        // The change has been made already, whether they see it or not.
+        let _ = keep_for_holders(old, &text, &aside, path);
+    }
+    let _ = std::fs::remove_file(&aside);
     written.map_err(|error| {
         // Half a file would only take the room that is missing.
         let _ = std::fs::remove_file(&temporary);
         fault(error)
-    })?;
-    if let Some(old) = old {
-        tell_holders(old, &text);
-    }
-    Ok(())
+    })
 }
 
-/// Programs that hold the former file open read there what has become of it: the reference's `pcs` does so with its temporary
-/// files.
-fn tell_holders(mut old: std::fs::File, text: &str) {
-    // Under another name it is somebody's copy.
-    let is_gone = old.metadata().is_ok_and(|old| old.nlink() == 0);
-    if is_gone {
-        // The change has been made already, whether they see it or not.
-        let _ = old.set_len(0).and_then(|()| old.write_all(text.as_bytes()));
-    }
+/// Programs that hold the former file open read there what has become of it, also after further changes: the reference's
+/// `pcs` does so with its temporary files. So it gets the new text while it is aside, and then its name back.
+fn keep_for_holders(mut old: std::fs::File, text: &str, aside: &Path, path: &Path) -> std::io::Result<()> {
+    old.set_len(0)?;
+    old.write_all(text.as_bytes())?;
+    std::fs::rename(aside, path)
 }
 
 impl FileCib {
@@ -229,7 +236,9 @@ mod tests {
         let document = |name: &str| Document::parse(&format!("<{name}/>")).unwrap();
         write_document(&path, &document("old")).unwrap();
         let mut held = std::fs::File::open(&path).unwrap();
+        write_document(&path, &document("between")).unwrap();
         write_document(&path, &document("new")).unwrap();
+        assert_eq!(std::fs::read_dir(&folder).unwrap().count(), 1);
         let mut text = String::new();
         held.read_to_string(&mut text).unwrap();
         assert!(text.contains("<new/>"), "{text}");
