@@ -1,4 +1,4 @@
-//! How long commands take on a running cluster, process start included.
+//! How long commands take on a running cluster and on files, process start included.
 
 use std::path::Path;
 
@@ -19,24 +19,86 @@ const COMMANDS: &[&str] = &[
     "pcs resource create D ocf:heartbeat:Dummy",
 ];
 
+/// What comes after `pcs -f FILE`.
+const ON_FILES: &[&str] = &[
+    "resource create ip ocf:heartbeat:IPaddr2 ip=172.31.0.101",
+    "resource update r1 ip=172.31.0.102",
+    "constraint order r1 then r2",
+    "resource delete r1",
+    "config",
+];
+
+/// How many resources the files have.
+const SIZES: [usize; 2] = [3, 1000];
+
+/// A command, and what undoes it before the next round.
+struct Case {
+    what: String,
+    command: String,
+    undo: String,
+}
+
+fn cases() -> Vec<Case> {
+    let live = COMMANDS.iter().map(|command| Case {
+        what: format!("`{command}`"),
+        command: command.to_string(),
+        undo: if command.contains(" create ") { "pcs resource delete D" } else { ":" }.into(),
+    });
+    let on_files = SIZES.iter().flat_map(|size| {
+        ON_FILES.iter().map(move |words| Case {
+            what: format!("`pcs -f FILE {words}`, {size} resources"),
+            command: format!("pcs -f /tmp/{size}.xml {words}"),
+            undo: format!("cp /tmp/{size}.first /tmp/{size}.xml"),
+        })
+    });
+    live.chain(on_files).collect()
+}
+
+/// A script that writes a file with so many addresses, each with the operations that pcs gives it and a constraint.
+fn file_of(size: usize) -> String {
+    let op = |name: &str, interval: &str| {
+        format!("<op id='r$i-{name}' name='{name}' interval='{interval}' timeout='20s'/>")
+    };
+    let operations = [op("monitor", "10s"), op("start", "0s"), op("stop", "0s")].concat();
+    format!(
+        r#"{{
+echo "<cib validate-with='pacemaker-3.9' crm_feature_set='3.16.2' admin_epoch='0' epoch='1' num_updates='0'>"
+echo "<configuration><crm_config/><nodes><node id='1' uname='nodo1.example.com'/></nodes><resources>"
+for i in $(seq {size}); do
+  echo "<primitive id='r$i' class='ocf' provider='heartbeat' type='IPaddr2'><instance_attributes id='r$i-options'>"
+  echo "<nvpair id='r$i-ip' name='ip' value='172.31.$((1 + i / 200)).$((1 + i % 200))'/></instance_attributes>"
+  echo "<operations>{operations}</operations></primitive>"
+done
+echo "</resources><constraints>"
+for i in $(seq {size}); do echo "<rsc_location id='l$i' rsc='r$i' node='nodo1.example.com' score='10'/>"; done
+echo "</constraints></configuration><status/></cib>"
+}} | tee /tmp/{size}.first > /tmp/{size}.xml"#
+    )
+}
+
 /// Runs the commands on both stacks.
 pub fn run(program: &Path) -> Result<Table, String> {
     let ours = measure(program, Stack::Relevo)?;
     let theirs = measure(program, Stack::Reference)?;
-    let rows = COMMANDS.iter().zip(ours.into_iter().zip(theirs));
+    let rows = cases().into_iter().zip(ours.into_iter().zip(theirs));
     let rows = rows
-        .map(|(what, (ours, theirs))| Row { what: format!("`{what}`"), ours, theirs, more_is_better: false })
+        .map(|(case, (ours, theirs))| Row { what: case.what, ours, theirs, more_is_better: false })
         .collect();
     Ok(Table { title: format!("Commands ({ROUNDS} rounds; whole process)"), unit: "ms", rows })
 }
 
 fn measure(program: &Path, stack: Stack) -> Result<Vec<Vec<f64>>, String> {
     let cluster = Cluster::up(program, stack)?;
+    for size in SIZES {
+        cluster.must("nodo1", &file_of(size))?;
+    }
     cluster.settle()?;
-    let clock = median(time(&cluster, ":")?);
-    let of =
-        |command: &&str| Ok(time(&cluster, command)?.into_iter().map(|ms| (ms - clock).max(0.0)).collect());
-    COMMANDS.iter().map(of).collect()
+    let clock = median(time(&cluster, ":", ":")?);
+    let of = |case: &Case| {
+        let times = time(&cluster, &case.command, &case.undo)?;
+        Ok(times.into_iter().map(|ms| (ms - clock).max(0.0)).collect())
+    };
+    cases().iter().map(of).collect()
 }
 
 /// The shell starts a program to read the clock; how long that takes is no part of a command.
@@ -46,12 +108,10 @@ fn median(mut times: Vec<f64>) -> f64 {
 }
 
 /// Times in the host itself, so that the way into it does not count.
-fn time(cluster: &Cluster, command: &str) -> Result<Vec<f64>, String> {
-    let clean =
-        if command.contains(" create ") { "pcs resource delete D >/dev/null 2>&1 || exit 1" } else { ":" };
+fn time(cluster: &Cluster, command: &str, undo: &str) -> Result<Vec<f64>, String> {
     let script = format!(
         "i=0; while [ $i -lt {ROUNDS} ]; do a=$(date +%s%N); {command} >/dev/null 2>&1; s=$?; b=$(date +%s%N); \
-         [ $s -eq 0 ] || exit 1; echo $((b - a)); {clean}; i=$((i + 1)); done"
+         [ $s -eq 0 ] || exit 1; echo $((b - a)); {undo} >/dev/null 2>&1 || exit 1; i=$((i + 1)); done"
     );
     let text = cluster.must("nodo1", &script)?;
     let times: Vec<f64> =
