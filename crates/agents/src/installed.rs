@@ -28,8 +28,7 @@ impl Installed {
         }
         let mut paths = directories.iter().map(|directory| directory.join(provider).join(name));
         let packaged = paths.find(|path| path.is_file()).map(Installed::Packaged);
-        let own = || find(provider, name).filter(|_| has_own(directories)).map(Installed::Own);
-        packaged.or_else(own)
+        packaged.or_else(|| own(directories, provider, name).map(Installed::Own))
     }
 
     /// The program, without the action that it shall take.
@@ -63,6 +62,16 @@ pub fn all(directories: &[PathBuf]) -> BTreeSet<(String, String)> {
         }
     }
     found
+}
+
+/// Our agent of that name, whether or not a package has one too.
+pub fn own(directories: &[PathBuf], provider: &str, name: &str) -> Option<&'static Agent> {
+    find(provider, name).filter(|_| has_own(directories))
+}
+
+/// The administrator prefers the packaged agents to our own: `RELEVO_AGENTS=packaged` in the environment.
+pub fn prefers_packaged() -> bool {
+    std::env::var_os("RELEVO_AGENTS").is_some_and(|choice| choice == "packaged")
 }
 
 fn has_own(directories: &[PathBuf]) -> bool {

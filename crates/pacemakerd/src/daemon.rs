@@ -28,7 +28,7 @@ use crate::log::Log;
 use crate::missed::{self, Gap, Told};
 use crate::policy::{Decision, Policy};
 use crate::recording::Recording;
-use crate::runner::{Runner, own_agents, prefers_packaged};
+use crate::runner::{Runner, own_agents};
 use crate::saver::Saver;
 use crate::settings::{EMERGENCY_KEYS, Settings, end_host, is_on_host};
 use crate::story::{self, Story};
@@ -532,7 +532,7 @@ fn facts(settings: &Settings, uuid: String) -> manager::Config {
         start_state: settings.text("node_start_state").map(str::to_string),
         action_limit: settings.text("node_action_limit").map(str::to_string),
         processors: std::thread::available_parallelism().map_or(1, usize::from),
-        agents: (!prefers_packaged()).then(own_agents),
+        agents: (!agents::installed::prefers_packaged()).then(own_agents),
     }
 }
 

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::path::Path;
 
+use agents::installed::prefers_packaged;
 use executor::{Finish, FinishStatus, Operation};
 use manager::{META_DATA, OwnAgents};
 use sys::child::{Child, ChildExit};
@@ -155,11 +156,6 @@ impl Runner {
             let _ = entry.child.signal_group(SIGKILL);
         }
     }
-}
-
-/// The administrator prefers the packaged agents to our own: `RELEVO_AGENTS=packaged` in the daemon's environment.
-pub fn prefers_packaged() -> bool {
-    std::env::var_os("RELEVO_AGENTS").is_some_and(|choice| choice == "packaged")
 }
 
 /// The agents of this program, for the manager.

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::time::Duration;
 
-use agents::installed::Installed;
+use agents::installed::{self, Installed};
 use agents::{Agent, Outcome, Parameters};
 
 use super::{AgentName, Library};
@@ -88,7 +88,8 @@ impl Library {
     pub fn validate(&self, name: &AgentName, resource: &str, options: &BTreeMap<String, String>) -> Verdict {
         let (mut command, input) = match name.class.as_str() {
             "ocf" => match self.ocf_agent(name) {
-                Some(Installed::Own(agent)) => return own(agent, name, resource, options),
+                Some(Installed::Own(agent)) => return own(agent, &parameters(name, resource, options)),
+                Some(_) if self.stand_in_agrees(name, resource, options) => return Ok(String::new()),
                 Some(agent @ Installed::Packaged(_)) => (ocf(&agent, name, resource, options), String::new()),
                 None => return Ok(String::new()),
             },
@@ -111,6 +112,16 @@ impl Library {
         let spoken =
             if text.is_empty() { run(&mut command, input, Heard::Output)?.text } else { String::new() };
         Err(if text.is_empty() { lines(&spoken) } else { text })
+    }
+
+    /// Whether the manager will run an agent of ours in the place of the packaged one, and ours finds nothing to say. Where
+    /// it does, the packaged one is asked all the same: its words are those that people and scripts know.
+    fn stand_in_agrees(&self, name: &AgentName, resource: &str, options: &BTreeMap<String, String>) -> bool {
+        let ours = installed::own(&self.dirs.ocf, name.provider.as_deref().unwrap_or_default(), &name.kind);
+        let parameters = parameters(name, resource, options);
+        let ours =
+            ours.filter(|agent| !installed::prefers_packaged() && (agent.is_instant)("start", &parameters));
+        ours.is_some_and(|agent| own(agent, &parameters).is_ok_and(|said| said.is_empty()))
     }
 }
 
@@ -138,15 +149,17 @@ fn ocf(agent: &Installed, name: &AgentName, resource: &str, options: &BTreeMap<S
     command
 }
 
-/// Ours need no process.
-fn own(agent: &Agent, name: &AgentName, resource: &str, options: &BTreeMap<String, String>) -> Verdict {
+fn parameters(name: &AgentName, resource: &str, options: &BTreeMap<String, String>) -> Parameters {
     let options = options.iter().map(|(name, value)| (name.clone(), value.clone()));
-    let parameters =
-        Parameters::new(resource, options).of_provider(name.provider.as_deref().unwrap_or_default());
-    if let Some(reason) = (agent.foreign)(&parameters) {
+    Parameters::new(resource, options).of_provider(name.provider.as_deref().unwrap_or_default())
+}
+
+/// Ours need no process.
+fn own(agent: &Agent, parameters: &Parameters) -> Verdict {
+    if let Some(reason) = (agent.foreign)(parameters) {
         return Err(format!("{REASON}{reason}"));
     }
-    let Outcome { exit, reason } = (agent.run)("validate-all", &parameters);
+    let Outcome { exit, reason } = (agent.run)("validate-all", parameters);
     let text = if reason.is_empty() { reason } else { format!("{REASON}{reason}") };
     if exit == base::OcfExit::OK { Ok(text) } else { Err(text) }
 }
