@@ -30,7 +30,7 @@ mod whereabouts;
 pub mod xml;
 
 pub use protection::{Protection, notices, protection};
-pub use rule_state::rule_state;
+pub use rule_state::{rule_state, state_of_rule};
 pub use sections::{sections, status_text};
 pub use unserved::{Unserved, unserved};
 pub use whereabouts::{Whereabouts, instances};

@@ -3,7 +3,7 @@
 use base::ExitCode;
 use scheduler::iso8601::Time;
 use scheduler::rules::{self, Verdict};
-use xml::Document;
+use xml::{Document, Element};
 
 /// In words, and as exit status of `crm_rule`; or why it cannot be told. Only rules with one date in them can be:
 /// whether the others pass depends on the node or the resource.
@@ -21,6 +21,17 @@ pub fn rule_state(
     if named.next().is_some() {
         return Err((ExitCode::MULTIPLE, "Found more than one rule with matching ID"));
     }
+    state_of_rule(rule, when)
+}
+
+/// As [`rule_state`], for who has the rule at hand.
+///
+/// # Errors
+/// The status and the reason.
+pub fn state_of_rule(
+    rule: Element<'_>,
+    when: Time,
+) -> Result<(&'static str, ExitCode), (ExitCode, &'static str)> {
     let mut dates = rule.descendants().filter(|e| e.name() == "date_expression");
     let Some(date) = dates.next() else {
         return Err((ExitCode::UNIMPLEMENTED, "Rule does not have a date expression"));
@@ -35,7 +46,7 @@ pub fn rule_state(
         let why = "Rule must either not use date_spec, or use date_spec with years=";
         return Err((ExitCode::UNIMPLEMENTED, why));
     }
-    match rules::evaluate_date(doc, date.id(), when) {
+    match rules::evaluate_date(rule.document(), date.id(), when) {
         Verdict::Satisfied if by_spec => Ok(("satisfies conditions", ExitCode::OK)),
         Verdict::Satisfied => Ok(("is still in effect", ExitCode::OK)),
         Verdict::Expired => Ok(("is expired", ExitCode::EXPIRED)),

@@ -69,6 +69,10 @@ pub fn absent(doc: &Document, what: &str, id: &str) -> String {
 /// The element of the configuration that has this id. The name of a guest node is one too: the cluster makes a resource
 /// of that name for the connection to it.
 pub fn find<'a>(doc: &'a Document, id: &str) -> Option<Element<'a>> {
+    // Most ids that are looked for are new ones.
+    if !doc.may_have_value(id) {
+        return None;
+    }
     let top = doc.child(doc.root(), "configuration").unwrap_or(doc.root());
     // Ids first: nearly all elements are told apart by them.
     doc.element(top).descendants().find(|element| {

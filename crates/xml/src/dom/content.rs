@@ -22,6 +22,15 @@ impl Document {
         all.map(|attribute| (self.names.letters(attribute.name), self.text.get(attribute.value)))
     }
 
+    /// False when no attribute has this value; that is known far sooner than by a walk through the tree. A value that has
+    /// been replaced or removed may still count.
+    pub fn may_have_value(&self, value: &str) -> bool {
+        let is_it = |entry: &Attribute| {
+            entry.value.len as usize == value.len() && self.text.get(entry.value) == value
+        };
+        self.attributes.parts().any(|part| part.iter().any(is_it))
+    }
+
     /// Sets an attribute: in place when it exists, at the end when it is new.
     pub fn set_attr(&mut self, id: NodeId, name: &str, value: &str) {
         if !self.node(id).name.is_element() {

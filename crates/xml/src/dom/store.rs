@@ -102,6 +102,10 @@ impl<B: Block> Store<B> {
         self.border = len;
     }
 
+    pub(super) fn parts(&self) -> impl Iterator<Item = &B> {
+        self.shared.as_deref().into_iter().chain([&self.own])
+    }
+
     fn is_own(&self, span: Span) -> bool {
         span.start as usize >= self.border
     }

@@ -373,3 +373,13 @@ proptest! {
         prop_assert_eq!(doc.text.len(), bytes);
     }
 }
+
+#[test]
+fn values_are_known_in_what_copies_share_and_in_their_own() {
+    let mut doc = Document::parse("<a x='old'><b id='kept'/></a>").unwrap();
+    doc.share();
+    let mut copy = doc.clone();
+    copy.set_attr(copy.root(), "x", "new");
+    assert!(copy.may_have_value("kept") && copy.may_have_value("new"));
+    assert!(!doc.may_have_value("new") && !copy.may_have_value("kep") && !copy.may_have_value("x"));
+}

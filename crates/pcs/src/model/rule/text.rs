@@ -52,7 +52,7 @@ impl Dates {
             return Effect::Unknown;
         }
         let now = Zone::Local(sys::clock::utc_offset_s).time(sys::clock::now_s());
-        match status::rule_state(rule.document(), rule.attr("id").unwrap_or_default(), now) {
+        match status::state_of_rule(rule, now) {
             Ok((_, ExitCode::OK)) => Effect::InEffect,
             Ok((_, ExitCode::EXPIRED)) => Effect::Expired,
             Ok((_, ExitCode::NOT_YET_IN_EFFECT)) => Effect::NotYet,
@@ -72,9 +72,9 @@ fn attributes(element: Element<'_>) -> Vec<String> {
 /// Lines that describe a rule and what is in it; `with_ids` shows ids.
 pub fn lines(rule: Element<'_>, with_ids: bool, indent: usize, dates: Dates) -> Vec<String> {
     let pad = " ".repeat(indent);
-    let id = |element: Element<'_>| match element.attr("id").filter(|_| with_ids) {
-        Some(id) => format!(" (id: {id})"),
-        None => String::new(),
+    let id = |element: Element<'_>| match with_ids {
+        true => format!(" (id: {})", element.attr("id").unwrap_or_default()),
+        false => String::new(),
     };
     let label = dates.effect(rule).label();
     let head =
@@ -163,7 +163,7 @@ pub fn json(part: Element<'_>, dates: Dates) -> Json {
     let expressions: Vec<Json> =
         if kind == "RULE" { part.children().map(|inner| json(inner, dates)).collect() } else { Vec::new() };
     Json::map([
-        ("id", part.attr("id").into()),
+        ("id", part.attr("id").unwrap_or_default().into()),
         ("type", kind.into()),
         ("in_effect", state.word().into()),
         ("options", options(part)),
