@@ -108,7 +108,8 @@ impl fmt::Display for Json {
             Json::List(items) => {
                 f.write_str("[")?;
                 for (at, item) in items.iter().enumerate() {
-                    write!(f, "{}{item}", if at > 0 { ", " } else { "" })?;
+                    f.write_str(if at > 0 { ", " } else { "" })?;
+                    item.fmt(f)?;
                 }
                 f.write_str("]")
             }
@@ -117,7 +118,8 @@ impl fmt::Display for Json {
                 for (at, (name, value)) in members.iter().enumerate() {
                     f.write_str(if at > 0 { ", " } else { "" })?;
                     write_text(f, name)?;
-                    write!(f, ": {value}")?;
+                    f.write_str(": ")?;
+                    value.fmt(f)?;
                 }
                 f.write_str("}")
             }
@@ -128,6 +130,10 @@ impl fmt::Display for Json {
 fn write_text(f: &mut fmt::Formatter<'_>, text: &str) -> fmt::Result {
     let is_special = |c: char| !(' '..='~').contains(&c) || matches!(c, '"' | '\\');
     f.write_str("\"")?;
+    // Nearly all texts have nothing special in them, which their bytes show at once.
+    if !text.bytes().any(|byte| is_special(char::from(byte))) {
+        return f.write_str(text).and_then(|()| f.write_str("\""));
+    }
     for part in text.split_inclusive(is_special) {
         // Only the last one of a part can be special.
         let plain = part.strip_suffix(is_special).unwrap_or(part);

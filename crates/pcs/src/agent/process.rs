@@ -163,3 +163,32 @@ fn own(agent: &Agent, parameters: &Parameters) -> Verdict {
     let text = if reason.is_empty() { reason } else { format!("{REASON}{reason}") };
     if exit == base::OcfExit::OK { Ok(text) } else { Err(text) }
 }
+
+#[cfg(test)]
+mod tests {
+    use std::os::unix::fs::PermissionsExt;
+
+    use super::*;
+    use crate::context::AgentDirs;
+
+    #[test]
+    fn the_packaged_agent_is_asked_only_when_ours_does_not_agree() {
+        let top = std::env::temp_dir().join(format!("relevo-opinion-{}", std::process::id()));
+        let script = top.join("heartbeat/IPaddr2");
+        std::fs::create_dir_all(top.join("heartbeat")).unwrap();
+        std::fs::write(&script, "#!/bin/sh\necho packaged >&2; exit 6\n").unwrap();
+        std::fs::set_permissions(&script, std::fs::Permissions::from_mode(0o755)).unwrap();
+        let ocf = vec![top.clone(), installed::DIRECTORY.into()];
+        let library = Library::new(&AgentDirs { ocf, ..AgentDirs::default() });
+        let ask = |name: &str, value: &str| {
+            let options = [("ip", "192.0.2.9"), ("nic", "lo"), ("cidr_netmask", "24"), (name, value)];
+            let options = options.into_iter().map(|(name, value)| (name.into(), value.into())).collect();
+            library.validate(&library.resolve("ocf:heartbeat:IPaddr2").unwrap(), "A", &options)
+        };
+        assert_eq!(ask("arp_count", "3"), Ok(String::new()));
+        for (name, value) in [("ip", "192.0.2.999"), ("nic", "nothing0"), ("lvs_support", "true")] {
+            assert_eq!(ask(name, value), Err("packaged".into()), "{name}");
+        }
+        std::fs::remove_dir_all(top).unwrap();
+    }
+}

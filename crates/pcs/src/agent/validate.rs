@@ -48,10 +48,15 @@ pub fn instance_attributes(
             issues.push(Issue::new(format!("{name} cannot be empty")));
         }
     }
+    let kind = if metadata.name.class == "stonith" { "stonith" } else { "resource" };
+    // The manager tells a fence device itself what to do; another word there would override it for every call.
+    let is_overriding = kind == "stonith" && given.value("action").is_some_and(|action| !action.is_empty());
+    let overriding = is_overriding
+        .then(|| Issue::forceable(deprecation(kind, "action", &["pcmk_off_action", "pcmk_reboot_action"])));
     if !metadata.exists {
+        issues.extend(overriding);
         return issues;
     }
-    let kind = if metadata.name.class == "stonith" { "stonith" } else { "resource" };
     let current = resource.map(|(_, current)| current);
     unknown_names(metadata, given, current, kind, &mut issues);
     old_names(metadata, given, kind, &mut issues);
@@ -64,6 +69,7 @@ pub fn instance_attributes(
         }
     }
     missing_names(metadata, given, &after, resource.is_some(), kind, &mut issues);
+    issues.extend(overriding);
     not_unique(metadata, given, resource.map(|(id, _)| id), doc, &mut issues);
     issues
 }
@@ -107,21 +113,21 @@ pub fn invalid_options<'a>(
 /// Parameters of old still work; who gives one is told the name of today.
 fn old_names(metadata: &Metadata, given: &Pairs, kind: &str, issues: &mut Vec<Issue>) {
     let is_given = |name: &str| given.value(name).is_some_and(|value| !value.is_empty());
-    for parameter in metadata.parameters.iter().filter(|p| p.deprecated && is_given(&p.name)) {
-        let successors = if parameter.deprecated_by.is_empty() {
-            String::new()
-        } else {
-            format!(", use {} instead", quoted_list(&parameter.deprecated_by))
-        };
-        let text = format!(
-            "{kind} option '{}' is deprecated and might be removed in a future release, therefore it should not be \
-             used{successors}",
-            parameter.name
-        );
-        // The manager tells a fence device itself what to do; another word there would override it for every call.
-        let is_overriding = kind == "stonith" && parameter.name == "action";
-        issues.push(if is_overriding { Issue::forceable(text) } else { Issue::warning(text) });
+    let old = metadata.parameters.iter().filter(|p| p.deprecated && is_given(&p.name));
+    for parameter in old.filter(|p| kind != "stonith" || p.name != "action") {
+        issues.push(Issue::warning(deprecation(kind, &parameter.name, &parameter.deprecated_by)));
     }
+}
+
+fn deprecation(kind: &str, name: &str, successors: &[impl AsRef<str>]) -> String {
+    let instead = match successors {
+        [] => String::new(),
+        _ => format!(", use {} instead", quoted_list(successors)),
+    };
+    format!(
+        "{kind} option '{name}' is deprecated and might be removed in a future release, therefore it should not be \
+         used{instead}"
+    )
 }
 
 fn missing_names(

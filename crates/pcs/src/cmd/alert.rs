@@ -107,13 +107,10 @@ fn find(doc: &Document, element: &str, id: &str) -> Option<NodeId> {
 }
 
 /// An id that was chosen, or else a free one.
-fn new_id(doc: &Document, given: &Given, what: &str, default: &str) -> Result<String, Failure> {
-    let Some(chosen) = given.own.value("id") else { return Ok(id::unique(doc, default)) };
-    let mut issues: Vec<Issue> = id::faults(what, chosen).into_iter().map(Issue::new).collect();
-    if id::exists(doc, chosen) {
-        issues.push(Issue::new(format!("'{chosen}' already exists")));
-    }
-    if issues.is_empty() { Ok(chosen.to_string()) } else { Err(Failure::Issues(issues)) }
+fn new_id(doc: &Document, given: &Given, what: &str, default: &str, issues: &mut Issues) -> String {
+    let Some(chosen) = given.own.value("id") else { return id::unique(doc, default) };
+    issues.0.extend(id::faults_of_new(doc, what, chosen).into_iter().map(Issue::new));
+    chosen.to_string()
 }
 
 fn write(doc: &mut Document, element: NodeId, given: &Given) {
@@ -135,8 +132,10 @@ fn create(context: &mut Context<'_>, words: &[String]) -> Outcome {
     }
     let given = parse(words, &["id", "description", "path"])?;
     required(&given, "path")?;
-    context.change(|_, doc| {
-        let alert_id = new_id(doc, &given, "alert-id", "alert")?;
+    context.change(|context, doc| {
+        let mut issues = Issues::default();
+        let alert_id = new_id(doc, &given, "alert-id", "alert", &mut issues);
+        context.settle(issues)?;
         let alerts = section(doc, "alerts");
         let alert = doc.append_with(alerts, "alert", &[("id", &alert_id)]);
         write(doc, alert, &given);
@@ -165,16 +164,13 @@ fn delete(context: &mut Context<'_>, words: &[String], element: &str, what: &str
     }
     context.change(|context, doc| {
         let mut issues = Issues::default();
-        let mut found = Vec::new();
         for id in words {
             match find(doc, element, id) {
-                Some(node) => found.push(node),
+                Some(node) => doc.remove(node),
                 None => issues.push(Issue::new(id::absent(doc, what, id))),
             }
         }
-        context.settle(issues)?;
-        found.into_iter().for_each(|node| doc.remove(node));
-        Ok(())
+        context.settle(issues)
     })
 }
 
@@ -201,8 +197,8 @@ fn add_recipient(context: &mut Context<'_>, words: &[String]) -> Outcome {
             find(doc, "alert", alert_id).ok_or_else(|| Failure::Error(id::absent(doc, "alert", alert_id)))?;
         let mut issues = Issues::default();
         check_value(doc.element(alert), None, given.own.value("value").unwrap_or_default(), &mut issues);
+        let recipient_id = new_id(doc, &given, "recipient-id", &format!("{alert_id}-recipient"), &mut issues);
         context.settle(issues)?;
-        let recipient_id = new_id(doc, &given, "recipient-id", &format!("{alert_id}-recipient"))?;
         let recipient = doc.append_with(alert, "recipient", &[("id", &recipient_id)]);
         write(doc, recipient, &given);
         Ok(())

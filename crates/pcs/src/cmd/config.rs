@@ -52,17 +52,24 @@ pub(super) fn cib_lines(context: &Context<'_>, doc: &Document) -> Vec<String> {
         .or_else(|| nodes::conf_totem(&context.paths.corosync_conf, "cluster_name"))
         .unwrap_or_default();
     lines.push(format!("Cluster Name: {name}"));
-    let engine = nodes::in_corosync_conf(&context.paths.corosync_conf).unwrap_or_default();
-    for (title, names) in [("Corosync Nodes:", engine), ("Pacemaker Nodes:", nodes::members(doc))] {
-        lines.push(title.into());
-        lines.extend((!names.is_empty()).then(|| format!(" {}", names.join(" "))));
-    }
+    lines.extend(node_lines(context, doc));
     for (title, part) in parts(doc) {
         if !part.is_empty() {
             lines.push(String::new());
             lines.extend((!title.is_empty()).then(|| title.to_string()));
             lines.extend(part);
         }
+    }
+    lines
+}
+
+/// The nodes that the engine and the manager are configured with.
+pub(super) fn node_lines(context: &Context<'_>, doc: &Document) -> Vec<String> {
+    let engine = nodes::in_corosync_conf(&context.paths.corosync_conf).unwrap_or_default();
+    let mut lines = Vec::new();
+    for (title, names) in [("Corosync Nodes:", engine), ("Pacemaker Nodes:", nodes::members(doc))] {
+        lines.push(title.into());
+        lines.extend((!names.is_empty()).then(|| format!(" {}", names.join(" "))));
     }
     lines
 }

@@ -257,15 +257,17 @@ fn update(context: &mut Context<'_>, words: &[String], section_name: &str) -> Ou
         }
         let rule = sets(doc, section_name).first().and_then(|set| set.child("rule"));
         context.warn(OVERRIDDEN);
+        if ids.is_empty() && pairs.iter().all(|(_, value)| value.is_empty()) {
+            return Ok(());
+        }
         warn_of_names(context, section_name, rule, &pairs);
         let owner = section(doc, section_name);
         let set = match doc.child(owner, "meta_attributes") {
             Some(set) => set,
-            None if pairs.iter().all(|(_, v)| v.is_empty()) => return Ok(()),
             None => nvset::append(doc, owner, "meta_attributes", &[]),
         };
         for (name, value) in pairs.iter() {
-            nvset::set_pair(doc, set, name, value);
+            nvset::set_brief_pair(doc, set, name, value);
         }
         Ok(())
     })
@@ -311,7 +313,7 @@ fn create(context: &mut Context<'_>, words: &[String], section_name: &str) -> Ou
         }
         context.warn(OVERRIDDEN);
         for (name, value) in meta.iter() {
-            nvset::set_pair(doc, set, name, value);
+            nvset::set_brief_pair(doc, set, name, value);
         }
         Ok(())
     })
@@ -329,7 +331,7 @@ fn update_set(context: &mut Context<'_>, words: &[String], section_name: &str) -
         let set = found.ok_or_else(|| Failure::issue(no_set(doc, section_name, wanted)))?;
         warn_of_names(context, section_name, doc.element(set).child("rule"), &pairs);
         context.warn(OVERRIDDEN);
-        pairs.iter().for_each(|(name, value)| nvset::set_pair(doc, set, name, value));
+        pairs.iter().for_each(|(name, value)| nvset::set_brief_pair(doc, set, name, value));
         Ok(())
     })
 }

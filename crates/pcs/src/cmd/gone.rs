@@ -1,10 +1,11 @@
 //! What a removal took along: elements that meant nothing without it, and places that named it.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, HashSet};
 
 use xml::{Document, Element};
 
 use crate::context::Context;
+use crate::model::{find, removal};
 
 /// What messages call the elements that people know.
 fn kind(element: Element<'_>) -> Option<&'static str> {
@@ -17,6 +18,7 @@ fn kind(element: Element<'_>) -> Option<&'static str> {
         "rsc_colocation" => "Colocation constraint",
         "rsc_order" => "Order constraint",
         "rsc_ticket" => "Ticket constraint",
+        "rule" if element.parent()?.name() == "rsc_location" => "Rule",
         "resource_set" => "Resource set",
         "tag" => "Tag",
         "fencing-level" => "Fencing level",
@@ -26,24 +28,16 @@ fn kind(element: Element<'_>) -> Option<&'static str> {
     })
 }
 
-fn known(doc: &Document) -> BTreeMap<&str, Element<'_>> {
+fn known(doc: &Document) -> impl Iterator<Item = (&str, Element<'_>)> {
     let configuration = doc.root_element().child("configuration");
     let all =
         configuration.into_iter().flat_map(Element::descendants).filter(|element| kind(*element).is_some());
-    all.filter_map(|element| Some((element.attr("id")?, element))).collect()
+    all.filter_map(|element| Some((element.attr("id")?, element)))
 }
 
-/// Elements that name this one: what it is in, and what refers to it.
-fn naming<'a>(all: &BTreeMap<&'a str, Element<'a>>, element: Element<'a>) -> Vec<Element<'a>> {
-    let id = element.attr("id");
-    let refers = |other: &Element<'a>| match other.name() {
-        "resource_set" | "tag" => other.children().any(|member| member.attr("id") == id),
-        "fencing-level" => {
-            id.is_some_and(|id| other.attr("devices").is_some_and(|all| all.split(',').any(|d| d == id)))
-        }
-        _ => element.parent().is_some_and(|parent| parent.id() == other.id()),
-    };
-    all.values().copied().filter(refers).collect()
+/// Ids that an element names: of what is in it, and of what it refers to.
+fn named(place: Element<'_>) -> impl Iterator<Item = &str> {
+    place.children().filter_map(|member| member.attr("id")).chain(removal::devices(place))
 }
 
 fn list(found: &BTreeMap<&str, BTreeSet<&str>>, indent: &str) -> String {
@@ -58,38 +52,35 @@ fn list(found: &BTreeMap<&str, BTreeSet<&str>>, indent: &str) -> String {
 
 /// What is in one configuration and not in the next one.
 pub(super) struct Gone<'a> {
-    old: BTreeMap<&'a str, Element<'a>>,
-    new: BTreeMap<&'a str, Element<'a>>,
+    gone: BTreeMap<&'a str, Element<'a>>,
+    /// What is in both, as it was.
+    stayed: Vec<(&'a str, Element<'a>)>,
 }
 
 impl<'a> Gone<'a> {
     pub(super) fn between(before: &'a Document, after: &'a Document) -> Self {
-        Gone { old: known(before), new: known(after) }
+        let left: HashSet<&str> = known(after).map(|(id, _)| id).collect();
+        let (stayed, gone): (Vec<_>, Vec<_>) = known(before).partition(|(id, _)| left.contains(id));
+        Gone { gone: gone.into_iter().collect(), stayed }
     }
 
-    fn all(&self) -> impl Iterator<Item = (&'a str, Element<'a>)> {
-        self.old.iter().filter(|(id, _)| !self.new.contains_key(**id)).map(|(id, element)| (*id, *element))
-    }
-
-    /// Ids of the resources among it.
+    /// Ids of the resources among it that can run on: fence devices leave nothing behind.
     pub(super) fn resources(&self) -> Vec<String> {
-        let resources = self.all().filter(|(_, element)| crate::model::find::is_resource(element.name()));
-        resources.map(|(id, _)| id.to_string()).collect()
+        let runs = |element: Element<'_>| find::is_resource(element.name()) && !find::is_stonith(element);
+        self.gone.iter().filter(|(_, element)| runs(**element)).map(|(id, _)| id.to_string()).collect()
     }
 }
 
 /// Says what went besides the elements of these ids, and from where they were taken.
 pub(super) fn tell(context: &mut Context<'_>, went: &Gone<'_>, asked: &[String]) {
-    let Gone { old, new } = went;
     let is_asked = |id: &str| asked.iter().any(|word| word == id);
-    // A constraint is not known without its sets.
-    let belongs = |element: Element<'_>| {
-        element.name() == "resource_set"
-            && element.parent().and_then(|constraint| constraint.attr("id")).is_some_and(is_asked)
+    // A constraint is not known without its sets and rules.
+    let belongs = |element: Element<'_>| match element.name() {
+        "resource_set" => element.parent().and_then(|constraint| constraint.attr("id")).is_some_and(is_asked),
+        name => name == "rule",
     };
-    let gone: Vec<(&str, Element<'_>)> = went.all().filter(|(_, element)| !belongs(*element)).collect();
     let mut dependants: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
-    for (id, element) in gone.iter().filter(|(id, _)| !is_asked(id)) {
+    for (id, element) in went.gone.iter().filter(|(id, element)| !is_asked(id) && !belongs(**element)) {
         dependants.entry(kind(*element).unwrap_or_default()).or_default().insert(id);
     }
     let count: usize = dependants.values().map(BTreeSet::len).sum();
@@ -97,18 +88,21 @@ pub(super) fn tell(context: &mut Context<'_>, went: &Gone<'_>, asked: &[String])
         let plural = if count == 1 { "" } else { "s" };
         context.info(format!("Removing dependant element{plural}:{}", list(&dependants, "  ")));
     }
+    let mut places: BTreeMap<&str, BTreeMap<&str, BTreeSet<&str>>> = BTreeMap::new();
+    for (place_id, place) in &went.stayed {
+        for id in named(*place).filter(|id| went.gone.contains_key(id)) {
+            places
+                .entry(id)
+                .or_default()
+                .entry(kind(*place).unwrap_or_default())
+                .or_default()
+                .insert(place_id);
+        }
+    }
     let mut references = String::new();
-    for (id, element) in gone {
-        let mut from: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
-        for place in naming(old, element) {
-            if let Some(place_id) = place.attr("id").filter(|place_id| new.contains_key(place_id)) {
-                from.entry(kind(place).unwrap_or_default()).or_default().insert(place_id);
-            }
-        }
-        if !from.is_empty() {
-            let kind = kind(element).unwrap_or_default();
-            references.push_str(&format!("\n  {kind} '{id}' from:{}", list(&from, "    ")));
-        }
+    for (id, from) in places {
+        let kind = went.gone.get(id).and_then(|element| kind(*element)).unwrap_or_default();
+        references.push_str(&format!("\n  {kind} '{id}' from:{}", list(&from, "    ")));
     }
     if !references.is_empty() {
         context.info(format!("Removing references:{references}"));

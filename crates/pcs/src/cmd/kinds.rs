@@ -20,7 +20,8 @@ pub(super) fn devices_only(context: &mut Context<'_>, ids: &[String], instead: &
 fn refuse(context: &mut Context<'_>, ids: &[String], devices: bool, what: &str, instead: &str) -> Outcome {
     let doc = context.load()?;
     let is_wrong = |id: &String| {
-        find::resource(&doc, id).is_some_and(|node| find::is_stonith(doc.element(node)) == devices)
+        let meant = find::resource_or_tagged(&doc, id).unwrap_or_default();
+        meant.into_iter().any(|node| find::is_stonith(doc.element(node)) == devices)
     };
     if !ids.iter().any(is_wrong) {
         return Ok(());

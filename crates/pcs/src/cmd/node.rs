@@ -1,10 +1,10 @@
 //! `pcs node`: standby, maintenance, attributes.
 
-use xml::Document;
+use xml::{Document, Element};
 
 use super::node_config;
 use crate::context::Context;
-use crate::model::{nodes, nvset};
+use crate::model::{id, nodes, nvset};
 use crate::report::{Failure, Issue, Message, Outcome, nearest};
 use crate::router::Command;
 use crate::words;
@@ -146,6 +146,10 @@ fn attribute(context: &mut Context<'_>, words: &[String]) -> Outcome {
     };
     let pairs = words::pairs(pairs)?;
     context.change(|context, doc| {
+        // A remote node or a guest gets its entry with its first attribute.
+        if pairs.iter().any(|(_, value)| !value.is_empty()) && nodes::names(doc).contains(node) {
+            node_or_new(doc, node);
+        }
         let Some(element) = nodes::by_name(doc, node) else {
             let name = pairs.iter().next().map_or("", |(name, _)| name);
             context.message(Message::Error(format!(
@@ -157,16 +161,57 @@ fn attribute(context: &mut Context<'_>, words: &[String]) -> Outcome {
             return Err(Failure::Exit(1));
         };
         for (name, value) in pairs.iter() {
-            let is_there = nvset::value(doc.element(element), "instance_attributes", name).is_some();
-            if value.is_empty() && !is_there && !context.force() {
+            let found = pairs_named(doc.element(element), name);
+            if value.is_empty() && found.is_empty() && !context.force() {
                 context
                     .message(Message::Error(format!("attribute: '{name}' doesn't exist for node: '{node}'")));
                 return Err(Failure::Exit(NO_ATTRIBUTE));
             }
-            nodes::set_attribute(doc, element, name, value);
+            let set = match found.as_slice() {
+                [] if value.is_empty() => None,
+                [] => Some(usual_set(doc, element)),
+                [pair] => doc.parent(pair.id()),
+                _ => {
+                    let text = ambiguous(name, &found);
+                    return Err(Failure::Error(format!(
+                        "unable to set attribute {name}\ncrm_attribute: {text}\n"
+                    )));
+                }
+            };
+            set.into_iter().for_each(|set| nvset::set_pair(doc, set, name, value));
         }
         Ok(())
     })
+}
+
+/// The attributes of this name in all sets of a node.
+fn pairs_named<'a>(node: Element<'a>, name: &str) -> Vec<Element<'a>> {
+    let all = node.children_named("instance_attributes").flat_map(Element::children);
+    all.filter(|pair| pair.name() == "nvpair" && pair.attr("name") == Some(name)).collect()
+}
+
+/// What `crm_attribute` says of a name that several sets have.
+fn ambiguous(name: &str, pairs: &[Element<'_>]) -> String {
+    let line = |pair: &Element<'_>| {
+        let text = |name: &str| pair.attr(name).unwrap_or_default();
+        format!("\n  Value: {} \t(id={})", text("value"), text("id"))
+    };
+    format!(
+        "Please choose from one of the matches below and supply the 'id' with --attr-id\nMultiple attributes match \
+         name={name}{}",
+        pairs.iter().map(line).collect::<String>()
+    )
+}
+
+/// The set for new attributes, as with `crm_attribute`: other sets may hold only under a rule.
+fn usual_set(doc: &mut Document, node: xml::NodeId) -> xml::NodeId {
+    let wanted = id::sanitize(&format!("nodes-{}", doc.attr(node, "id").unwrap_or_default()));
+    let found =
+        doc.element(node).children_named("instance_attributes").find(|set| set.attr("id") == Some(&wanted));
+    match found.map(Element::id) {
+        Some(set) => set,
+        None => nvset::append_with_id(doc, node, "instance_attributes", &id::unique(doc, &wanted), &[]),
+    }
 }
 
 fn utilization(context: &mut Context<'_>, words: &[String]) -> Outcome {
@@ -183,12 +228,12 @@ fn utilization(context: &mut Context<'_>, words: &[String]) -> Outcome {
     context.change(|_, doc| {
         let element = nodes::by_name(doc, node)
             .ok_or_else(|| Failure::Error(format!("Unable to find a node: {node}")))?;
-        check_utilization(pairs.iter())?;
-        let list: Vec<(&str, &str)> = pairs.iter().collect();
+        let list = pairs.sorted();
+        check_utilization(&list)?;
         let removes_only = list.iter().all(|(_, value)| value.is_empty());
         if doc.child(element, "utilization").is_none() && !removes_only {
             let id = format!("nodes-{}-utilization", doc.attr(element, "id").unwrap_or_default());
-            let id = crate::model::id::unique(doc, &id);
+            let id = id::unique(doc, &id);
             nvset::append_with_id(doc, element, "utilization", &id, &[]);
         }
         nvset::update(doc, element, "utilization", &list);
@@ -200,7 +245,7 @@ fn utilization(context: &mut Context<'_>, words: &[String]) -> Outcome {
 ///
 /// # Errors
 /// Naming the first value that is none.
-pub fn check_utilization<'a>(pairs: impl Iterator<Item = (&'a str, &'a str)>) -> Outcome {
+pub fn check_utilization(pairs: &[(&str, &str)]) -> Outcome {
     for (name, value) in pairs {
         if !value.is_empty() && value.parse::<i64>().is_err() {
             return Err(Failure::Error(format!(

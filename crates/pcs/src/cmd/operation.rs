@@ -48,39 +48,39 @@ pub(super) fn add(context: &mut Context<'_>, words: &[String]) -> Outcome {
     let [resource, action, rest @ ..] = words else { return Err(Failure::USAGE) };
     let options = words::pairs(rest)?;
     context.change(|context, doc| {
-        if let Some(found) = find::resource(doc, resource).filter(|found| doc.name(*found) == "primitive") {
-            let agent = AgentName::of(doc.element(found));
-            if let Err(error) = Library::new(&context.paths.agents).metadata(&agent) {
-                context.warn(error.to_string());
-            }
-        }
-        insert(context, doc, resource, action, &options, true, None).map(|_| ())
+        let found = find::resource(doc, resource)
+            .filter(|found| doc.name(*found) == "primitive")
+            .ok_or_else(|| Failure::Error(format!("Unable to find resource: {resource}")))?;
+        let agent = AgentName::of(doc.element(found));
+        let metadata = Library::new(&context.paths.agents).metadata(&agent).unwrap_or_else(|error| {
+            context.warn(error.to_string());
+            Metadata::unknown(&agent)
+        });
+        insert(context, doc, (found, &metadata), action, &options, true, None).map(|_| ())
     })
 }
 
-/// Adds one operation. `strict` refuses a second operation of the same name without `--force`.
+/// Adds one operation to a primitive with this agent. `strict` refuses a second operation of the same name without `--force`.
 ///
 /// # Errors
-/// For unknown resources and options, or when there is such an operation already.
+/// For unknown options, or when there is such an operation already.
 pub fn insert(
     context: &mut Context<'_>,
     doc: &mut Document,
-    resource: &str,
+    (found, metadata): (NodeId, &Metadata),
     action: &str,
     options: &Pairs,
     strict: bool,
     before: Option<NodeId>,
 ) -> Result<NodeId, Failure> {
-    let found = find::resource(doc, resource)
-        .filter(|r| doc.name(*r) == "primitive")
-        .ok_or_else(|| Failure::Error(format!("Unable to find resource: {resource}")))?;
+    let resource = &doc.attr(found, "id").unwrap_or_default().to_string();
     if action.contains('=') {
         return Err(Failure::Error(format!("{action} does not appear to be a valid operation action")));
     }
     if options.value("on-fail") == Some("demote") {
         schema::require(context, doc, schema::DEMOTE, schema::UPGRADED_OLD)?;
     }
-    let options = &check(context, doc.element(found), action, options)?;
+    let options = &check(context, metadata, action, options)?;
     let interval = options.value("interval").unwrap_or(default_interval(action)).to_string();
     let operations = match doc.child(found, "operations") {
         Some(operations) => operations,
@@ -126,13 +126,10 @@ pub fn insert(
 /// The options in their usual spelling; what is wrong is shown without the closing line.
 fn check(
     context: &mut Context<'_>,
-    resource: xml::Element<'_>,
+    metadata: &Metadata,
     action: &str,
     options: &Pairs,
 ) -> Result<Pairs, Failure> {
-    let name = AgentName::of(resource);
-    let metadata =
-        Library::new(&context.paths.agents).metadata(&name).unwrap_or_else(|_| Metadata::unknown(&name));
     if options.has("name") {
         context.deprecated(
             "Specifying an operation name with 'name=<value>' syntax is deprecated and might be removed in a future \
@@ -144,7 +141,7 @@ fn check(
         checked.set("name", action);
     }
     let mut issues = Vec::new();
-    agent::check_operation(&metadata, &mut checked, &mut issues);
+    agent::check_operation(metadata, &mut checked, &mut issues);
     // The agent may be on other nodes only: nobody here knows the names of its operations.
     issues.retain(|issue| metadata.exists || !issue.forceable);
     let valid = context.settle(Issues(issues));

@@ -315,24 +315,24 @@ pub(super) fn apply(context: &mut Context<'_>, pairs: &[(&str, &str)]) -> Outcom
         let mut issues = check(pairs, &present, &set_id);
         let times = pairs.iter().filter(|(name, _)| name.ends_with("-watchdog-timeout"));
         issues.0.extend(times.filter_map(|(_, value)| sbd::local::against_watchdog_timeout(context, value)));
-        context.settle(issues)?;
-        for (name, value) in pairs {
-            nvset::set_pair(doc, set, name, value);
-        }
         // Which of the names is used makes no difference to the nodes.
         let switches = pairs.iter().filter(|(name, _)| matches!(*name, "fencing-enabled" | "stonith-enabled"));
         for (name, value) in switches.filter(|(_, value)| !value.is_empty() && !words::is_true(value)) {
-            context.warn(format!(
+            issues.push(Issue::warning(format!(
                 "Setting property {name} to {value} leaves the cluster with no enabled means to fence nodes, resulting in \
                  the cluster not being able to recover from certain failure conditions"
-            ));
+            )));
         }
+        context.settle(issues)?;
+        pairs.iter().for_each(|(name, value)| nvset::set_brief_pair(doc, set, name, value));
         Ok(())
     })
 }
 
 fn check(pairs: &[(&str, &str)], present: &[(String, String)], set_id: &str) -> Issues {
-    let mut issues = Issues::default();
+    let changeable =
+        pairs.iter().filter_map(|(name, _)| Property::find(name)).filter(|found| !found.is_read_only());
+    let mut issues = Issues(changeable.filter_map(deprecated).collect());
     let absent: Vec<&str> = pairs
         .iter()
         .filter(|(name, value)| value.is_empty() && !present.iter().any(|(n, _)| n == name))
@@ -349,13 +349,11 @@ fn check(pairs: &[(&str, &str)], present: &[(String, String)], set_id: &str) -> 
         issues.push(Issue::forceable(text).meant(first, present.iter().map(|(n, _)| n.as_str())));
     }
     let (mut unknown, mut banned): (Vec<&str>, Vec<&str>) = (Vec::new(), Vec::new());
-    let mut older = Vec::new();
     for (name, value) in pairs {
         match Property::find(name) {
             Some(property) if property.is_read_only() => banned.push(name),
-            Some(property) => older.extend(deprecated(property)),
             None if !value.is_empty() => unknown.push(name),
-            None => {}
+            _ => {}
         }
     }
     issues.0.extend(invalid(&unknown));
@@ -364,10 +362,9 @@ fn check(pairs: &[(&str, &str)], present: &[(String, String)], set_id: &str) -> 
         issues
             .push(Issue::new("This command cannot be used for renaming a cluster, use 'pcs cluster rename'"));
     }
-    issues.0.extend(older);
     for (name, value) in pairs.iter().filter(|(_, value)| !value.is_empty()) {
-        if let Some(property) = Property::find(name) {
-            issues.0.extend(check_value(name, value, property.kind));
+        if let Some(property) = Property::find(name).filter(|property| !property.is_read_only()) {
+            issues.0.extend(check_value(name, value, property));
         }
     }
     issues
@@ -391,11 +388,11 @@ fn deprecated(property: &Property) -> Option<Issue> {
     )))
 }
 
-fn check_value(name: &str, value: &str, kind: Kind) -> Option<Issue> {
+fn check_value(name: &str, value: &str, property: &Property) -> Option<Issue> {
     let wrong =
         |hint: &str| Some(Issue::forceable(format!("'{value}' is not a valid {name} value, use {hint}")));
     let interval = "time interval (e.g. 1, 2s, 3m, 4h, ...)";
-    match kind {
+    match property.kind {
         Kind::Boolean if !is_boolean(value) => {
             wrong("a pacemaker boolean value: '0', '1', 'false', 'n', 'no', 'off', 'on', 'true', 'y', 'yes'")
         }
@@ -406,16 +403,23 @@ fn check_value(name: &str, value: &str, kind: Kind) -> Option<Issue> {
         Kind::Percentage if !is_percentage(value) => {
             wrong("a non-negative integer followed by '%' (e.g. 0%, 50%, 200%, ...)")
         }
-        Kind::Time if seconds(value).is_none() => wrong(interval),
+        Kind::Time if seconds(value).is_none() && !is_duration(value) => {
+            wrong("time interval (e.g. 1, 2s, 3m, 4h, PT1H2M3S, ...)")
+        }
         // Negative values mean twice the watchdog's own time.
         Kind::Watchdog if seconds(value.strip_prefix('-').unwrap_or(value)).is_none() => {
             wrong(interval).map(|issue| Issue { forceable: false, ..issue })
         }
         Kind::OneOf(allowed) if !allowed.contains(&value) => {
-            wrong(&quoted_list(allowed)).map(|issue| issue.meant(value, allowed.iter().copied()))
+            wrong(&quoted_list(property.choices().unwrap_or_default()))
+                .map(|issue| issue.meant(value, allowed.iter().copied()))
         }
         _ => None,
     }
+}
+
+fn is_duration(value: &str) -> bool {
+    value.starts_with('P') && base::parse_interval_ms(value).is_some()
 }
 
 fn is_percentage(value: &str) -> bool {

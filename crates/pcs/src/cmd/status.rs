@@ -344,11 +344,8 @@ fn warnings(overview: &Overview, has_sbd: bool) -> Vec<String> {
     found
 }
 
-/// Lines about these resources, without the title of the list, which is for longer displays.
+/// Lines about these resources, or about all, without the title of the list, which is for longer displays.
 fn resource_lines(overview: &Overview, ids: Vec<String>, node: Option<&str>, hide: bool) -> Vec<String> {
-    if ids.is_empty() {
-        return Vec::new();
-    }
     let show = shown(|show| {
         show.inactive = !hide;
         show.only_rscs = ids;
@@ -384,22 +381,14 @@ fn shown_resources(context: &mut Context<'_>, words: &[String], stonith: bool) -
         other => Failure::Error(format!("unable to get cluster status from crm_mon\n{other}\n")),
     })?;
     let hide = context.options.has("--hide-inactive");
-    let all = find::all(&overview.cib);
-    let ids = |wanted: &dyn Fn(bool) -> bool| -> Vec<String> {
-        let own = all.iter().filter(|resource| wanted(find::is_stonith(**resource)));
-        own.filter_map(|resource| resource.attr("id").map(str::to_string)).collect()
-    };
-    let wanted = match id {
-        Some(id) => named(&overview, id)?,
-        None => ids(&|is_device| is_device == stonith),
-    };
-    let lines = resource_lines(&overview, wanted, node, hide);
+    let wanted = id.map(|id| named(&overview, id)).transpose()?.unwrap_or_default();
+    let mut lines = resource_lines(&overview, wanted, node, hide);
     // Nothing of this kind is one thing, nothing at all another.
-    let is_filtered = hide || node.is_some();
+    let is_all_hidden = lines.is_empty() && (hide || node.is_some());
+    lines.retain(|line| id.is_some() || line.contains("stonith:") == stonith);
     if !lines.is_empty() {
         context.lines(&lines);
-    } else if id.is_some() || is_filtered && resource_lines(&overview, ids(&|_| true), node, hide).is_empty()
-    {
+    } else if id.is_some() || is_all_hidden {
         context.output("No active resources");
     } else if stonith {
         context.output("NO stonith devices configured");
@@ -510,14 +499,7 @@ fn node_list(context: &mut Context<'_>, words: &[String]) -> Outcome {
         [] => {}
         [which] if which == "config" => {
             let doc = context.load()?;
-            let shown = |names: &[String]| names.iter().map(|n| format!(" {n}")).collect::<String>();
-            let engine = nodes::in_corosync_conf(&context.paths.corosync_conf).unwrap_or_default();
-            let lines = [
-                "Corosync Nodes:".to_string(),
-                shown(&engine),
-                "Pacemaker Nodes:".to_string(),
-                shown(&nodes::members(&doc)),
-            ];
+            let lines = super::config::node_lines(context, &doc);
             context.lines(&lines);
             return Ok(());
         }

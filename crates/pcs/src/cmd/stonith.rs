@@ -172,7 +172,9 @@ fn delete(context: &mut Context<'_>, words: &[String]) -> Outcome {
             "This command cannot remove {noun}: {list}. Use 'pcs resource remove' instead."
         )));
     }
-    context.settle(fencing_left(&doc, words))?;
+    let mut issues = fencing_left(&doc, words);
+    issues.0.extend(resource::unchecked_if_refused(context, &doc, words, &issues.0));
+    context.settle(issues)?;
     remove_all(context, words, "stonith resource")
 }
 

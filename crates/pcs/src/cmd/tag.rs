@@ -123,19 +123,23 @@ fn repeated<'a>(ids: &[&'a str]) -> Vec<&'a str> {
     found
 }
 
-/// The complaints about ids that cannot be added.
+fn not_unique(ids: &[&str], verb: &str) -> Option<Issue> {
+    let twice = repeated(ids);
+    let text = || format!("Ids to {verb} must be unique, duplicate ids: {}", quoted_list(&twice));
+    (!twice.is_empty()).then(|| Issue::new(text()))
+}
+
+/// The complaints about ids that are no resources.
+fn not_resources(doc: &Document, ids: &[&str]) -> Vec<Issue> {
+    ids.iter().filter_map(|id| existing_or(doc, id, ANY)).collect()
+}
+
+/// The complaints about ids that cannot be added to a tag that is there.
 fn check_new(doc: &Document, new: &[&str], issues: &mut Issues) {
-    let twice = repeated(new);
-    if !twice.is_empty() {
-        issues.push(Issue::new(format!("Ids to add must be unique, duplicate ids: {}", quoted_list(twice))));
-        return;
-    }
-    for new in new {
-        if let Some(missing) = existing_or(doc, new, ANY) {
-            let is_other = id::exists(doc, new);
-            issues.push(if is_other { Issue::new(format!("'{new}' is not a {ANY}")) } else { missing });
-        }
-    }
+    issues.0.extend(not_unique(new, "add"));
+    let mut seen = BTreeSet::new();
+    let once: Vec<&str> = new.iter().copied().filter(|id| seen.insert(*id)).collect();
+    issues.0.extend(not_resources(doc, &once));
 }
 
 fn create(context: &mut Context<'_>, words: &[String]) -> Outcome {
@@ -146,15 +150,12 @@ fn create(context: &mut Context<'_>, words: &[String]) -> Outcome {
     let members: Vec<&str> = members.iter().map(String::as_str).collect();
     context.change(|context, doc| {
         let mut issues = Issues::default();
-        issues.0.extend(id::faults("id", tag).into_iter().map(Issue::new));
-        if id::exists(doc, tag) {
-            issues.push(Issue::new(format!("'{tag}' already exists")));
-        }
+        issues.0.extend(id::faults_of_new(doc, "id", tag).into_iter().map(Issue::new));
         if members.contains(&tag.as_str()) {
             issues.push(Issue::new("Tag cannot contain itself"));
-        } else {
-            check_new(doc, &members, &mut issues);
         }
+        issues.0.extend(not_resources(doc, &members));
+        issues.0.extend(not_unique(&members, "add"));
         context.settle(issues)?;
         let tags = section(doc, "tags");
         let element = doc.append_with(tags, "tag", &[("id", tag)]);
@@ -171,23 +172,26 @@ fn delete(context: &mut Context<'_>, words: &[String]) -> Outcome {
     }
     context.change(|context, doc| {
         let mut issues = Issues::default();
-        let mut found = Vec::new();
+        let mut found = BTreeSet::new();
         let top = constraints(doc);
         for tag in words {
-            match find(doc, tag) {
-                Ok(node) => found.push(node),
-                Err(issue) => issues.push(issue),
-            }
-            let names_tag =
-                |c: &xml::Element<'_>| c.attrs().any(|(name, value)| name != "id" && value == tag);
-            let users: Vec<&str> =
-                doc.element(top).children().filter(names_tag).filter_map(|c| c.attr("id")).collect();
+            let all = doc.element(top).children();
+            let users: Vec<&str> = all
+                .filter(|one| super::constraint::mentions(*one, tag))
+                .filter_map(|one| one.attr("id"))
+                .collect();
             if !users.is_empty() {
                 let noun = if users.len() == 1 { "constraint" } else { "constraints" };
                 issues.push(Issue::new(format!(
                     "Tag '{tag}' cannot be removed because it is referenced in {noun} {}",
                     quoted_list(users)
                 )));
+            }
+        }
+        for tag in words {
+            match find(doc, tag) {
+                Ok(node) => drop(found.insert(node)),
+                Err(issue) => issues.push(issue),
             }
         }
         context.settle(issues)?;
@@ -227,6 +231,10 @@ fn update(context: &mut Context<'_>, words: &[String]) -> Outcome {
         let member = |doc: &Document, id: &str| {
             doc.element(element).children().find(|m| m.attr("id") == Some(id)).map(|m| m.id())
         };
+        let anchor = before.as_deref().or(after.as_deref());
+        if let Some(id) = anchor.filter(|_| new.is_empty()) {
+            issues.push(Issue::new(format!("Cannot specify adjacent id '{id}' without ids to add")));
+        }
         let mut both: Vec<&str> = new.iter().copied().filter(|id| gone.contains(id)).collect();
         both.sort_unstable();
         both.dedup();
@@ -237,12 +245,6 @@ fn update(context: &mut Context<'_>, words: &[String]) -> Outcome {
             issues.push(Issue::new(text));
         }
         check_new(doc, &new, &mut issues);
-        let twice = repeated(&gone);
-        if !twice.is_empty() {
-            let list = quoted_list(twice);
-            issues.push(Issue::new(format!("Ids to remove must be unique, duplicate ids: {list}")));
-        }
-        let anchor = before.as_deref().or(after.as_deref());
         // Who names a place for them moves members that are there already.
         if !present.is_empty() && anchor.is_none() {
             let noun = if present.len() == 1 { "id" } else { "ids" };
@@ -250,6 +252,7 @@ fn update(context: &mut Context<'_>, words: &[String]) -> Outcome {
                 format!("Cannot add reference {noun} already in the tag '{tag}': {}", quoted_list(present));
             issues.push(Issue::new(text));
         }
+        issues.0.extend(not_unique(&gone, "remove"));
         if !absent.is_empty() {
             let noun = if absent.len() == 1 { "id" } else { "ids" };
             issues.push(Issue::new(format!("Tag '{tag}' does not contain {noun}: {}", quoted_list(absent))));

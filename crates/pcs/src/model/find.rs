@@ -1,5 +1,7 @@
 //! Sections of the configuration and the resources in them.
 
+use std::collections::HashMap;
+
 use xml::{Document, Element, NodeId};
 
 /// Elements that are resources.
@@ -47,6 +49,22 @@ pub fn resource(doc: &Document, id: &str) -> Option<NodeId> {
     let top = doc.root_element().path(&["configuration", "resources"])?;
     // Few elements have the id, and commands look for many resources.
     top.descendants().find(|e| e.attr("id") == Some(id) && is_resource(e.name())).map(Element::id)
+}
+
+/// All resources by their ids, for who looks for many.
+pub fn by_id(doc: &Document) -> HashMap<&str, NodeId> {
+    all(doc).into_iter().filter_map(|resource| Some((resource.attr("id")?, resource.id()))).collect()
+}
+
+/// The resource with this id, or those that have the tag of this id. `None` when it is neither.
+pub fn resource_or_tagged(doc: &Document, id: &str) -> Option<Vec<NodeId>> {
+    if let Some(node) = resource(doc, id) {
+        return Some(vec![node]);
+    }
+    let tags = doc.root_element().path(&["configuration", "tags"])?;
+    let tag = tags.children().find(|tag| tag.attr("id") == Some(id))?;
+    let by_id = by_id(doc);
+    Some(tag.children().filter_map(|member| by_id.get(member.attr("id")?).copied()).collect())
 }
 
 /// Ids of all resources.

@@ -8,6 +8,7 @@ pub mod id;
 pub mod nodes;
 pub mod nvset;
 pub mod quorum_state;
+pub mod removal;
 pub mod role;
 pub mod rule;
 pub mod sbd;

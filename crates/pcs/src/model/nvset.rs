@@ -30,32 +30,54 @@ pub fn append_with_id(
     set
 }
 
+/// Meta attributes of something that is being made. An empty value is one here, which hides a default.
+pub fn first_meta(doc: &mut Document, owner: NodeId, pairs: &[(&str, &str)]) {
+    if !pairs.is_empty() {
+        let set = append(doc, owner, "meta_attributes", &[]);
+        pairs.iter().for_each(|(name, value)| add_pair(doc, set, name, value, name));
+    }
+}
+
+/// So many characters of its name are in the id of a property, of a default, and of what `resource meta` adds.
+const BRIEF_NAME_CHARS: usize = 20;
+
 /// Sets, changes, or (empty value) removes one pair.
 pub fn set_pair(doc: &mut Document, set: NodeId, name: &str, value: &str) {
+    put_pair(doc, set, name, value, name);
+}
+
+/// The same where ids are kept short.
+pub fn set_brief_pair(doc: &mut Document, set: NodeId, name: &str, value: &str) {
+    put_pair(doc, set, name, value, &name.chars().take(BRIEF_NAME_CHARS).collect::<String>());
+}
+
+fn put_pair(doc: &mut Document, set: NodeId, name: &str, value: &str, end_of_id: &str) {
     let found =
         doc.element(set).children_named("nvpair").find(|p| p.attr("name") == Some(name)).map(Element::id);
     match found {
         Some(pair) if value.is_empty() => doc.remove(pair),
         Some(pair) => doc.set_attr(pair, "value", value),
         None if value.is_empty() => {}
-        None => add_pair(doc, set, name, value),
+        None => add_pair(doc, set, name, value, end_of_id),
     }
 }
 
 /// Adds a pair that is not there yet, whatever its value.
-pub fn add_pair(doc: &mut Document, set: NodeId, name: &str, value: &str) {
+fn add_pair(doc: &mut Document, set: NodeId, name: &str, value: &str, end_of_id: &str) {
     let set_id = doc.attr(set, "id").unwrap_or_default().to_string();
-    let pair_id = id::unique(doc, &id::sanitize(&format!("{set_id}-{name}")));
+    let pair_id = id::unique(doc, &id::sanitize(&format!("{set_id}-{end_of_id}")));
     doc.append_with(set, "nvpair", &[("id", &pair_id), ("name", name), ("value", value)]);
+}
+
+/// The owner's first set of this kind; it is made at the end when one of these pairs has a value to be stored.
+pub fn set_for(doc: &mut Document, owner: NodeId, kind: &str, pairs: &[(&str, &str)]) -> Option<NodeId> {
+    let is_needed = pairs.iter().any(|(_, value)| !value.is_empty());
+    doc.child(owner, kind).or_else(|| is_needed.then(|| append(doc, owner, kind, &[])))
 }
 
 /// Changes the owner's first set of this kind, making it at the end when a value is to be stored.
 pub fn update(doc: &mut Document, owner: NodeId, kind: &str, pairs: &[(&str, &str)]) {
-    let set = match doc.child(owner, kind) {
-        Some(set) => set,
-        None if pairs.iter().all(|(_, value)| value.is_empty()) => return,
-        None => append(doc, owner, kind, &[]),
-    };
+    let Some(set) = set_for(doc, owner, kind, pairs) else { return };
     for (name, value) in pairs {
         set_pair(doc, set, name, value);
     }
@@ -103,20 +125,30 @@ pub fn pairs(set: Element<'_>) -> Vec<(String, String)> {
 
 /// Pairs of a set for programs: in ascending order of their ids, which is nearly that of their names.
 pub fn in_order(set: Element<'_>) -> Vec<(&str, &str)> {
+    by_id(set).into_iter().filter_map(|pair| Some((pair.attr("name")?, pair.attr("value")?))).collect()
+}
+
+/// A pair with an empty id has been added for the display, and comes last.
+fn by_id(set: Element<'_>) -> Vec<Element<'_>> {
     let mut pairs: Vec<Element<'_>> = set.children_named("nvpair").collect();
-    pairs.sort_by_key(|pair| pair.attr("id"));
-    pairs.into_iter().filter_map(|pair| Some((pair.attr("name")?, pair.attr("value")?))).collect()
+    pairs.sort_by_key(|pair| (pair.attr("id") == Some(""), pair.attr("id")));
+    pairs
+}
+
+/// The first line about a set: a title, its id, and its other attributes.
+pub fn heading(set: Element<'_>, title: &str) -> String {
+    let mut options: Vec<String> =
+        set.attrs().filter(|(name, _)| *name != "id").map(|(name, value)| show(name, value)).collect();
+    options.sort();
+    let id = set.attr("id").filter(|id| !id.is_empty()).map(str::to_string);
+    [format!("{title}:")].into_iter().chain(id).chain(options).collect::<Vec<_>>().join(" ")
 }
 
 /// A set under a title: its pairs (or only the one of a name), and its rule.
 pub fn lines(set: Element<'_>, title: &str, with_ids: bool, only: Option<&str>, dates: Dates) -> Vec<String> {
     let rule = set.child("rule");
     let state = rule.map_or("", |rule| dates.effect(rule).label());
-    let mut options: Vec<String> =
-        set.attrs().filter(|(name, _)| *name != "id").map(|(name, value)| show(name, value)).collect();
-    options.sort();
-    let head = [format!("{title}{state}: {}", set.attr("id").unwrap_or_default())];
-    let mut lines = vec![head.into_iter().chain(options).collect::<Vec<_>>().join(" ")];
+    let mut lines = vec![heading(set, &format!("{title}{state}"))];
     let mut all: Vec<Element<'_>> = set.children_named("nvpair").collect();
     all.sort_by_key(|pair| (pair.attr("name"), pair.attr("value")));
     for pair in all.into_iter().filter(|pair| only.is_none() || pair.attr("name") == only) {
@@ -148,8 +180,7 @@ pub fn json(set: Element<'_>) -> Json {
 /// The same for who wants to know which rules are in effect.
 pub fn json_with(set: Element<'_>, dates: Dates) -> Json {
     let text = |element: Element<'_>, name: &str| Json::from(element.attr(name).unwrap_or_default());
-    let mut pairs: Vec<Element<'_>> = set.children_named("nvpair").collect();
-    pairs.sort_by_key(|pair| pair.attr("id"));
+    let pairs = by_id(set);
     let pair = |pair: Element<'_>| {
         Json::map([("id", text(pair, "id")), ("name", text(pair, "name")), ("value", text(pair, "value"))])
     };

@@ -1,6 +1,8 @@
 //! Answers of pcs 0.12.3 to commands that its own tests do not have, on a configuration with a bit of everything
 //! (`answers.xml`). `answers.txt` has a command after `$`, its exit status after `=`, then what it wrote: `>` to standard
 //! output, `!` to standard error, and `-` and `+` for elements that went from the configuration and came into it.
+//! `answers-grown.*` are the same for a configuration that pcs would not have written so: with several sets of a kind, masters,
+//! fence devices in groups and clones, and tags and permissions that name constraints.
 
 use std::collections::BTreeSet;
 
@@ -8,8 +10,11 @@ use xml::{Document, Element};
 
 use crate::machine::Machine;
 
-const ANSWERS: &str = include_str!("../answers.txt");
-const CONFIGURATION: &str = include_str!("../answers.xml");
+/// Answers, and the configuration that they are about.
+const ANSWERS: [(&str, &str); 2] = [
+    (include_str!("../answers.txt"), include_str!("../answers.xml")),
+    (include_str!("../answers-grown.txt"), include_str!("../answers-grown.xml")),
+];
 
 /// Each element in a line of its own, with its attributes sorted.
 fn elements(text: &str) -> BTreeSet<String> {
@@ -23,10 +28,10 @@ fn elements(text: &str) -> BTreeSet<String> {
     configuration.descendants().map(line).collect()
 }
 
-fn answer(machine: &Machine, command: &str) -> String {
+fn answer(machine: &Machine, configuration: &str, command: &str) -> String {
     let words: Vec<String> = command.split('|').map(str::to_string).collect();
-    let (status, output, errors, after) = machine.on_configuration(CONFIGURATION, &words);
-    let (old, new) = (elements(CONFIGURATION), elements(&after));
+    let (status, output, errors, after) = machine.on_configuration(configuration, &words);
+    let (old, new) = (elements(configuration), elements(&after));
     let mut lines = vec![format!("= {status}")];
     lines.extend(output.lines().map(|line| format!("> {}", line.trim_end())));
     lines.extend(errors.lines().map(|line| format!("! {}", line.trim_end())));
@@ -40,10 +45,11 @@ fn answers_are_those_of_the_reference() {
     let Some(suite) = crate::suite() else { return };
     let machine = Machine::new(&suite, "answers");
     let mut wrong = Vec::new();
-    for call in ANSWERS.split("$ ").skip(1) {
+    let calls = ANSWERS.map(|(answers, about)| answers.split("$ ").skip(1).map(move |call| (call, about)));
+    for (call, configuration) in calls.into_iter().flatten() {
         let (command, expected) = call.split_once('\n').unwrap();
-        let got = answer(&machine, command);
-        if got != expected.trim_end() {
+        let got = answer(&machine, configuration, command);
+        if !got.lines().map(str::trim_end).eq(expected.trim_end().lines().map(str::trim_end)) {
             wrong.push(format!("── {command}\n{}\n── but\n{got}", expected.trim_end()));
         }
     }

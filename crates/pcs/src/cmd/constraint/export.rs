@@ -185,7 +185,7 @@ fn command(context: &mut Context<'_>, constraint: Element<'_>) -> Result<Vec<Str
         _ => false,
     };
     let odd = own.iter().map(|(name, _)| *name).find(|name| unsupported(name));
-    let odd = odd.or(constraint.attr("node-attribute").map(|_| "node-attribute"));
+    let odd = constraint.attr("node-attribute").map(|_| "node-attribute").or(odd);
     if let Some(name) = odd {
         return missing(format!("Option '{name}'"));
     }

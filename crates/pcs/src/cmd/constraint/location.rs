@@ -184,26 +184,14 @@ pub(super) fn delete(context: &mut Context<'_>, words: &[String]) -> Outcome {
         return Err(Failure::USAGE);
     }
     crate::words::unique(words)?;
-    context.change(|_, doc| {
-        let all = of_kind(doc, "rsc_location");
-        let known: Vec<(&str, xml::NodeId)> =
-            all.iter().filter_map(|c| Some((c.attr("id")?, c.id()))).collect();
-        let missing: Vec<&String> =
-            words.iter().filter(|word| !known.iter().any(|(id, _)| id == word)).collect();
-        if !missing.is_empty() {
-            return Err(Failure::usage(format!(
-                "Unable to find location constraints: {}",
-                quoted_list(missing)
-            )));
-        }
-        let found: Vec<_> = known
-            .into_iter()
-            .filter(|(id, _)| words.iter().any(|word| word == id))
-            .map(|(_, node)| node)
-            .collect();
-        found.into_iter().for_each(|constraint| doc.remove(constraint));
-        Ok(())
-    })
+    let doc = context.load()?;
+    let all = of_kind(&doc, "rsc_location");
+    let is_missing = |word: &&String| !all.iter().any(|constraint| constraint.attr("id") == Some(word));
+    let missing: Vec<&String> = words.iter().filter(is_missing).collect();
+    if !missing.is_empty() {
+        return Err(Failure::usage(format!("Unable to find location constraints: {}", quoted_list(missing))));
+    }
+    super::remove(context, &doc, words)
 }
 
 const RULE_OPTIONS: &[&str] =
@@ -260,7 +248,12 @@ fn check_rule_options(doc: &Document, options: &Pairs, issues: &mut Issues) {
     if options.has("score") && options.has("score-attribute") {
         issues.push(Issue::new("Only one of rule options 'score' and 'score-attribute' can be used"));
     }
-    super::chosen_id(doc, "rule id", options.value("id"), issues);
+    let id = options.value("id");
+    super::chosen_id(doc, "rule id", id, issues);
+    let is_free = |id: &&str| id::faults_of_new(doc, "", id).is_empty();
+    if let Some(id) = id.filter(|id| options.value("constraint-id") == Some(id)).filter(is_free) {
+        issues.push(Issue::new(format!("'{id}' already exists")));
+    }
     if let Some(score) = options.value("score").filter(|score| !is_score(score)) {
         issues.push(Issue::new(format!("invalid score '{score}', use integer or INFINITY or -INFINITY")));
     }

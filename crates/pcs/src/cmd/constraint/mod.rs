@@ -16,7 +16,7 @@ use xml::{Document, Element, NodeId};
 
 use crate::cmd::gone::{self, Gone};
 use crate::context::Context;
-use crate::model::{constraints, find, id, resource_ids};
+use crate::model::{find, id, removal, resource_ids};
 use crate::report::{Failure, Issue, Issues, Outcome, nearest, quoted_list};
 use crate::router::Command;
 use crate::words;
@@ -208,7 +208,7 @@ fn is_set(constraint: Element<'_>) -> bool {
 }
 
 /// Does a constraint speak of this resource?
-fn mentions(constraint: Element<'_>, resource: &str) -> bool {
+pub(super) fn mentions(constraint: Element<'_>, resource: &str) -> bool {
     ["rsc", "with-rsc", "first", "then"].iter().any(|name| constraint.attr(name) == Some(resource))
         || constraint.descendants().any(|e| e.name() == "resource_ref" && e.attr("id") == Some(resource))
 }
@@ -245,8 +245,7 @@ fn delete(context: &mut Context<'_>, words: &[String]) -> Outcome {
     }
     words::unique(words)?;
     let before = context.load()?;
-    let mut after = before.clone();
-    let missing: Vec<&String> = words.iter().filter(|id| !delete_one(&mut after, id)).collect();
+    let missing: Vec<&String> = words.iter().filter(|id| constraint_or_rule(&before, id).is_none()).collect();
     if let Some(first) = missing.first() {
         let known = constraint_ids(&before);
         let near = nearest(first, known.iter().map(String::as_str));
@@ -254,8 +253,16 @@ fn delete(context: &mut Context<'_>, words: &[String]) -> Outcome {
         let list = quoted_list(missing);
         return Err(Failure::Error(format!("Unable to find constraints or constraint rules: {list}{hint}")));
     }
-    gone::tell(context, &Gone::between(&before, &after), words);
-    context.save(&before, &after)
+    remove(context, &before, words)
+}
+
+/// Removes constraints and rules with what names them; a constraint goes with its last rule.
+fn remove(context: &mut Context<'_>, before: &Document, ids: &[String]) -> Outcome {
+    let nodes: Vec<NodeId> = ids.iter().filter_map(|id| constraint_or_rule(before, id)).collect();
+    let mut after = before.clone();
+    removal::remove(&mut after, &nodes);
+    gone::tell(context, &Gone::between(before, &after), ids);
+    context.save(before, &after)
 }
 
 fn constraint_ids(doc: &Document) -> Vec<String> {
@@ -266,23 +273,10 @@ fn constraint_ids(doc: &Document) -> Vec<String> {
         .collect()
 }
 
-/// Removes a constraint, or a rule; a constraint goes with its last rule.
-fn delete_one(doc: &mut Document, id: &str) -> bool {
-    let top = constraints(doc);
-    let Some(found) = doc.find_id(top, id) else { return false };
-    if KINDS.contains(&doc.name(found)) {
-        doc.remove(found);
-        return true;
-    }
-    if doc.name(found) != "rule" {
-        return false;
-    }
-    let owner = doc.parent(found);
-    doc.remove(found);
-    if let Some(owner) = owner.filter(|o| doc.name(*o) == "rsc_location" && doc.child(*o, "rule").is_none()) {
-        doc.remove(owner);
-    }
-    true
+fn constraint_or_rule(doc: &Document, id: &str) -> Option<NodeId> {
+    let top = doc.root_element().path(&["configuration", "constraints"])?;
+    let is_removable = |element: &Element<'_>| KINDS.contains(&element.name()) || element.name() == "rule";
+    top.descendants().find(|element| element.attr("id") == Some(id) && is_removable(element)).map(Element::id)
 }
 
 /// A resource that a constraint may name: it exists and no clone or bundle is around it.

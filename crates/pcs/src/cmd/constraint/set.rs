@@ -6,6 +6,7 @@ use super::of_kind;
 use super::order::same_group;
 use super::show::refuse_doubles;
 use super::ticket::LOSS_POLICIES;
+use crate::check::{Check, Force};
 use crate::context::Context;
 use crate::model::{constraints, id, role, schema};
 use crate::report::{Failure, Issue, Issues, Outcome, quoted_list};
@@ -20,9 +21,6 @@ struct Set {
 pub(super) fn order(context: &mut Context<'_>, words: &[String]) -> Outcome {
     let (sets, mut options) = parse(words)?;
     plainly(context, |issues| check_constraint(&options, &["id", "kind", "symmetrical"], issues))?;
-    let mut issues = Issues::default();
-    check_options(&sets, &["action", "require-all", "role", "sequential"], &mut issues);
-    context.settle(issues)?;
     if let Some(kind) = options.value("kind").map(role::capitalize) {
         options.set("kind", &kind);
     }
@@ -48,9 +46,6 @@ pub(super) fn order(context: &mut Context<'_>, words: &[String]) -> Outcome {
 pub(super) fn colocation(context: &mut Context<'_>, words: &[String]) -> Outcome {
     let (sets, mut options) = parse(words)?;
     plainly(context, |issues| check_constraint(&options, &["id", "influence", "score"], issues))?;
-    let mut issues = Issues::default();
-    check_options(&sets, &["action", "require-all", "role", "sequential"], &mut issues);
-    context.settle(issues)?;
     if !options.has("score") {
         options.set("score", "INFINITY");
     }
@@ -67,7 +62,6 @@ pub(super) fn colocation(context: &mut Context<'_>, words: &[String]) -> Outcome
 pub(super) fn ticket(context: &mut Context<'_>, words: &[String]) -> Outcome {
     let (sets, options) = parse(words)?;
     let mut issues = Issues::default();
-    check_options(&sets, &["action", "require-all", "role", "sequential"], &mut issues);
     check_constraint(&options, &["id", "loss-policy", "ticket"], &mut issues);
     if options.value("ticket").is_none_or(str::is_empty) {
         issues.push(Issue::new("required option 'ticket' is missing"));
@@ -110,22 +104,20 @@ const KINDS: &[&str] = &["Optional", "Mandatory", "Serialize"];
 const ROLES: &[&str] = &["Promoted", "Started", "Stopped", "Unpromoted"];
 const BOOLEAN: &str = "a boolean value: '0', '1', 'false', 'true'";
 
-fn check_options(sets: &[Set], allowed: &[&str], issues: &mut Issues) {
-    for (name, value) in sets.iter().flat_map(|set| set.options.iter()) {
-        let (fits, hint) = match name {
-            "sequential" | "require-all" => (is_boolean(value), BOOLEAN.to_string()),
-            "action" => (ACTIONS.contains(&value), quoted_list(ACTIONS)),
-            "role" => (role::ALL.contains(&role::capitalize(value).as_str()), quoted_list(ROLES)),
-            _ => {
-                let list = quoted_list(allowed);
-                issues.push(Issue::new(format!("invalid set option '{name}', allowed options are: {list}")));
-                continue;
-            }
-        };
-        if !fits {
-            issues.push(Issue::new(format!("'{value}' is not a valid {name} value, use {hint}")));
-        }
-    }
+fn check_set(context: &mut Context<'_>, doc: &Document, set: &Set) -> Outcome {
+    let mut issues = Issues::default();
+    let mut check = Check::new(&set.options, "set", &mut issues);
+    check.names(&["action", "require-all", "role", "sequential"], Force::No);
+    check.choice("action", ACTIONS, Force::No);
+    check.value("require-all", BOOLEAN, Force::No, is_boolean);
+    check.value("role", &quoted_list(ROLES), Force::No, |role| role::ALL.contains(&role));
+    check.value("sequential", BOOLEAN, Force::No, is_boolean);
+    context.settle(issues)?;
+    set.resources.iter().try_for_each(|resource| {
+        let mut issues = Issues::default();
+        super::check_resources(doc, [resource.as_str()].into_iter(), &mut issues);
+        context.settle(issues)
+    })
 }
 
 fn check_constraint(options: &Pairs, allowed: &[&str], issues: &mut Issues) {
@@ -173,10 +165,8 @@ fn write(
     sets: &[Set],
     options: &Pairs,
 ) -> Outcome {
-    let mut issues = Issues::default();
-    super::check_resources(doc, sets.iter().flat_map(|set| &set.resources).map(String::as_str), &mut issues);
-    context.settle(issues)?;
     plainly(context, |issues| super::chosen_id(doc, "constraint id", options.value("id"), issues))?;
+    sets.iter().try_for_each(|set| check_set(context, doc, set))?;
     let constraint_id = match options.value("id") {
         Some(given) => given.to_string(),
         None => id::unique(doc, &format!("{prefix}_{}", initials(sets))),
@@ -193,7 +183,7 @@ fn write(
         let node = doc.append(constraint, "resource_set");
         for (name, value) in set.options.iter() {
             let value = match name {
-                "role" => role::for_cib(&role::capitalize(value), new_roles).to_string(),
+                "role" => role::for_cib(value, new_roles).to_string(),
                 _ => value.to_string(),
             };
             doc.set_attr(node, name, &value);

@@ -121,7 +121,9 @@ pub(super) fn one(constraint: Element<'_>, with_ids: bool, dates: Dates) -> Vec<
         pairs.extend(given(constraint, &["node-attribute"]));
         vec![format!("{}{}", sentence(constraint), id(constraint, " (id: ", ")"))]
     };
-    lines.extend(indented(line(&pairs)));
+    // A colocation has the line for its options even when it has none.
+    lines
+        .extend(indented(line(&pairs).or_else(|| (constraint.name() == "rsc_colocation").then(String::new))));
     let has_lifetime = matches!(constraint.name(), "rsc_location" | "rsc_colocation");
     let lifetime = constraint.child("lifetime").filter(|_| has_lifetime);
     for (title, owner) in [("Rules:", Some(constraint)), ("Lifetime:", lifetime)] {

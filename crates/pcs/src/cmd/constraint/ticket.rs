@@ -27,8 +27,13 @@ pub(super) fn add(context: &mut Context<'_>, words: &[String]) -> Outcome {
         let text = format!("invalid option '{wrong}', allowed options are: 'id', 'loss-policy'");
         return Err(Failure::issue(Issue::new(text)));
     }
-    let policy = options.value("loss-policy");
-    if let Some(wrong) = policy.filter(|policy| !LOSS_POLICIES.contains(policy)) {
+    if ticket.is_empty() {
+        return Err(Failure::issue(Issue::new("required option 'ticket' is missing")));
+    }
+    let policy = options.value("loss-policy").map(str::to_lowercase);
+    let policy = policy.as_deref();
+    if policy.is_some_and(|policy| !LOSS_POLICIES.contains(&policy)) {
+        let wrong = options.value("loss-policy").unwrap_or_default();
         let text = format!("'{wrong}' is not a valid loss-policy value, use {}", quoted_list(LOSS_POLICIES));
         return Err(Failure::issue(Issue::new(text)));
     }

@@ -157,8 +157,9 @@ impl Wanted {
         let bundle_id = doc.attr(bundle, "id").unwrap_or_default().to_string();
         let given: Vec<&str> =
             self.ports.iter().chain(&self.storage).filter_map(|map| map.value("id")).collect();
-        if !self.network.is_empty() || !self.ports.is_empty() {
-            let network = part(doc, bundle, "network");
+        let has_options = self.network.iter().any(|(_, value)| !value.is_empty());
+        if has_options || !self.ports.is_empty() || doc.child(bundle, "network").is_some() {
+            let network = find::child_or_new(doc, bundle, "network");
             write_options(doc, network, &self.network);
             for map in &self.ports {
                 let suffix = map.value("port").or(map.value("range")).unwrap_or_default();
@@ -173,7 +174,7 @@ impl Wanted {
             }
         }
         if !self.storage.is_empty() {
-            let storage = part(doc, bundle, "storage");
+            let storage = find::child_or_new(doc, bundle, "storage");
             for map in &self.storage {
                 write_map(doc, storage, "storage-mapping", map, &format!("{bundle_id}-storage-map"), &given);
             }
@@ -188,23 +189,6 @@ fn check_id(doc: &Document, map: &Pairs, what: &str, issues: &mut Issues) {
 
 fn container(bundle: Element<'_>) -> Option<Element<'_>> {
     bundle.children().find(|part| CONTAINERS.contains(&part.name()))
-}
-
-/// Parts of a bundle in the order that the schema wants.
-const ORDER: &[&str] = &["network", "storage", "primitive"];
-
-/// A part of the bundle, made in its place when missing.
-fn part(doc: &mut Document, bundle: NodeId, name: &str) -> NodeId {
-    if let Some(found) = doc.child(bundle, name) {
-        return found;
-    }
-    let new = doc.append(bundle, name);
-    let later = ORDER.iter().skip_while(|part| **part != name).skip(1);
-    let next = later.copied().find_map(|later| doc.child(bundle, later));
-    if next.is_some() {
-        doc.move_to(new, bundle, next);
-    }
-    new
 }
 
 fn write_options(doc: &mut Document, element: NodeId, options: &Pairs) {
@@ -289,7 +273,7 @@ pub(super) fn create(context: &mut Context<'_>, words: &[String]) -> Outcome {
         let bundle = doc.append_with(top, "bundle", &[("id", bundle_id)]);
         doc.append(bundle, kind);
         wanted.write(doc, bundle);
-        nvset::update(doc, bundle, "meta_attributes", &wanted.meta.sorted());
+        nvset::first_meta(doc, bundle, &wanted.meta.sorted());
         disable(doc, bundle, context);
         Ok(())
     })
@@ -341,7 +325,7 @@ pub(super) fn update(context: &mut Context<'_>, words: &[String]) -> Outcome {
         let mut issues = Issues::default();
         check_container_update(doc.element(bundle), &wanted, &mut issues);
         check_reachable(doc.element(bundle), &wanted.network, &mut issues);
-        wanted.check_network(true, &mut issues);
+        wanted.check_network(doc.child(bundle, "network").is_some(), &mut issues);
         wanted.check_maps(doc, &mut issues);
         let mut removed = Vec::new();
         for (name, label, ids) in [
@@ -352,6 +336,11 @@ pub(super) fn update(context: &mut Context<'_>, words: &[String]) -> Outcome {
             for wanted in ids {
                 match maps().find(|map| map.attr("id") == Some(wanted)) {
                     Some(map) => removed.push(map.id()),
+                    None if id::find(doc, wanted).is_some_and(|found| found.name() == name) => {
+                        let text =
+                            format!("{name} '{wanted}' exists but does not belong to bundle '{bundle_id}'");
+                        issues.push(Issue::new(text));
+                    }
                     None if id::exists(doc, wanted) => {
                         issues.push(Issue::new(id::absent(doc, label, wanted)))
                     }
@@ -447,6 +436,15 @@ mod tests {
         let (doc, _) = run(&doc, "resource bundle reset B container image=j").unwrap();
         let text = doc.to_text();
         assert!(text.contains("<docker image=\"j\"/><network/><storage/>"), "{text}");
+    }
+
+    /// As pcs 0.12.3 does it.
+    #[test]
+    fn later_storage_comes_last() {
+        let doc = cib(&format!("<bundle id='B'><docker image='i'/>{}</bundle>", crate::testing::dummy("A")));
+        let line = "resource bundle update B storage-map add source-dir=/a target-dir=/b --force";
+        let text = run(&doc, line).unwrap().0.to_text();
+        assert!(text.contains("</storage></bundle>"), "{text}");
     }
 
     /// As pcs 0.12.3 does it.

@@ -1,5 +1,7 @@
 //! Clones.
 
+use std::collections::BTreeMap;
+
 use xml::{Document, NodeId};
 
 use super::{change_and_wait, change_then_show};
@@ -34,10 +36,12 @@ fn make(context: &mut Context<'_>, words: &[String], promotable: bool) -> Outcom
         }
         let (clone_id, meta) = read(context, rest, promotable)?;
         check_clone_options(context, doc, node, &meta)?;
+        let clone = wrap(doc, node, clone_id)?;
         if meta.iter().any(|(name, value)| !value.is_empty() && (!promotable || name != "promotable")) {
             context.warn("Meta attributes of clone are not validated");
         }
-        wrap(doc, node, clone_id, &meta).map(|_| ())
+        nvset::update(doc, clone, "meta_attributes", &meta.sorted());
+        Ok(())
     })
 }
 
@@ -89,16 +93,22 @@ pub(super) fn check_clone_options(
 /// What speaks against options of a clone in the agents of the resources that it has.
 pub(super) fn unfit_inside(context: &Context<'_>, doc: &Document, node: NodeId, meta: &Pairs) -> Vec<Issue> {
     let library = Library::new(&context.paths.agents);
+    // Agents take their time, and only an option that is about them needs their word.
+    let is_asked = meta.value("promotable").is_some_and(words::is_true);
+    let mut known = BTreeMap::new();
     let mut issues = Vec::new();
     for primitive in find::primitives_in(doc, node) {
         let element = doc.element(primitive);
         let name = AgentName::of(element);
-        let group =
-            element.parent().filter(|outer| outer.name() == "group").and_then(|group| group.attr("id"));
+        // A member that is cloned by itself leaves its group.
+        let group = element.parent().filter(|outer| outer.name() == "group" && primitive != node);
+        let group = group.and_then(|group| group.attr("id"));
         let place = group.map(|id| format!(" in group '{id}'")).unwrap_or_default();
         let owner = format!(" of resource '{}'{place}", element.attr("id").unwrap_or_default());
-        let metadata = library.metadata(&name).unwrap_or_else(|_| Metadata::unknown(&name));
-        issues.extend(unfit(&metadata, meta, &owner));
+        let metadata = known.entry(name).or_insert_with_key(|name| {
+            is_asked.then(|| library.metadata(name).ok()).flatten().unwrap_or_else(|| Metadata::unknown(name))
+        });
+        issues.extend(unfit(metadata, meta, &owner));
     }
     issues
 }
@@ -139,12 +149,7 @@ pub(super) fn unfit(metadata: &Metadata, meta: &Pairs, owner: &str) -> Vec<Issue
 ///
 /// # Errors
 /// When the chosen id is malformed or taken.
-pub(super) fn wrap(
-    doc: &mut Document,
-    node: NodeId,
-    clone_id: Option<&str>,
-    meta: &Pairs,
-) -> Result<NodeId, Failure> {
+pub(super) fn wrap(doc: &mut Document, node: NodeId, clone_id: Option<&str>) -> Result<NodeId, Failure> {
     let inner_id = doc.attr(node, "id").unwrap_or_default().to_string();
     let clone_id = match clone_id {
         Some(given) => {
@@ -177,9 +182,6 @@ pub(super) fn wrap(
                 doc.set_attr(constraint, attribute, &clone_id);
             }
         }
-    }
-    if !meta.is_empty() {
-        nvset::append(doc, clone, "meta_attributes", &meta.iter().collect::<Vec<_>>());
     }
     Ok(clone)
 }

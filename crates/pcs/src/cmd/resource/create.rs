@@ -5,7 +5,7 @@ use xml::{Document, NodeId};
 use super::create_words::{self, Place};
 use super::opinion;
 use super::{change_and_wait, clone, missing};
-use crate::agent::{self, Library, Metadata};
+use crate::agent::{self, AgentError, AgentName, Library, Metadata};
 use crate::cmd::cluster::remote::{address_in_use, guest_conflicts};
 use crate::context::Context;
 use crate::model::{find, id, nodes, nvset, resources, role, schema};
@@ -46,21 +46,37 @@ pub(super) fn create(context: &mut Context<'_>, words: &[String]) -> Outcome {
             "This command does not accept stonith resource. Use 'pcs stonith create' command instead.",
         )));
     }
-    change_and_wait(context, std::slice::from_ref(resource_id), |context, doc| {
-        let metadata = metadata(context, agent)?;
-        if let Place::Clone { meta, .. } = &place {
-            let issues = clone::unfit(&metadata, meta, "");
-            context.settle(Issues(issues))?;
-        }
-        if new.operations.iter().any(|operation| operation.value("on-fail") == Some("demote")) {
-            schema::require(context, doc, schema::DEMOTE, schema::UPGRADED)?;
-        }
-        let issues = remote_by_hand(doc, &new, &metadata.name);
-        context.settle(issues)?;
-        let earlier = check_place(context, doc, &place)?;
-        let primitive = insert(context, doc, &new, &metadata, earlier)?;
-        put(context, doc, primitive, &place)
+    let library = Library::new(&context.paths.agents);
+    std::thread::scope(|scope| {
+        // The agent describes itself while the configuration is read.
+        let mut asked = Some(scope.spawn(|| look_up(&library, agent)));
+        change_and_wait(context, std::slice::from_ref(resource_id), |context, doc| {
+            let found = asked.take().and_then(|asked| asked.join().ok());
+            let metadata = accept(context, agent, found.unwrap_or_else(|| look_up(&library, agent)))?;
+            add_in_place(context, doc, &new, &metadata, &place)
+        })
     })
+}
+
+fn add_in_place(
+    context: &mut Context<'_>,
+    doc: &mut Document,
+    new: &NewPrimitive,
+    metadata: &Metadata,
+    place: &Place,
+) -> Outcome {
+    if let Place::Clone { meta, .. } = place {
+        let issues = clone::unfit(metadata, meta, "");
+        context.settle(Issues(issues))?;
+    }
+    if new.operations.iter().any(|operation| operation.value("on-fail") == Some("demote")) {
+        schema::require(context, doc, schema::DEMOTE, schema::UPGRADED)?;
+    }
+    let issues = remote_by_hand(doc, new, &metadata.name);
+    context.settle(issues)?;
+    let earlier = check_place(context, doc, place)?;
+    let primitive = insert(context, doc, new, metadata, earlier)?;
+    put(context, doc, primitive, place)
 }
 
 /// What can be said about the place before the resource is looked at. What does not end the command is returned.
@@ -94,7 +110,7 @@ fn check_place(context: &mut Context<'_>, doc: &Document, place: &Place) -> Resu
 }
 
 /// Connections to remote nodes and guests are made by commands of their own, which prepare the nodes as well.
-fn remote_by_hand(doc: &Document, new: &NewPrimitive, agent: &agent::AgentName) -> Issues {
+fn remote_by_hand(doc: &Document, new: &NewPrimitive, agent: &AgentName) -> Issues {
     let mut issues = Issues::default();
     let by_hand = |what: &str, command: &str| {
         Issue::forceable(format!(
@@ -120,35 +136,37 @@ fn remote_by_hand(doc: &Document, new: &NewPrimitive, agent: &agent::AgentName) 
 /// # Errors
 /// When there is no such agent.
 pub(crate) fn metadata(context: &mut Context<'_>, agent: &str) -> Result<Metadata, Failure> {
-    let library = Library::new(&context.paths.agents);
-    if !agent.contains(':')
-        && let Ok(name) = library.resolve(agent)
-    {
+    let found = look_up(&Library::new(&context.paths.agents), agent);
+    accept(context, agent, found)
+}
+
+/// An agent's full name, and what it says of itself.
+type Found = Result<(AgentName, Result<Metadata, AgentError>), AgentError>;
+
+fn look_up(library: &Library, agent: &str) -> Found {
+    let name = library.resolve(agent)?;
+    let metadata = library.metadata(&name);
+    Ok((name, metadata))
+}
+
+fn accept(context: &mut Context<'_>, agent: &str, found: Found) -> Result<Metadata, Failure> {
+    if let (Ok((name, _)), false) = (&found, agent.contains(':')) {
         context.info(format!("Assumed agent name '{name}' (deduced from '{agent}')"));
     }
-    let result = library.resolve(agent).and_then(|name| match library.metadata(&name) {
-        Ok(found) => Ok((name, Ok(found))),
-        Err(error) if error.forceable() => Ok((name, Err(error))),
-        Err(error) => Err(error),
-    });
-    let issue = match result {
+    let error = match found {
         Ok((_, Ok(metadata))) => return Ok(metadata),
-        Ok((name, Err(error))) if context.force() => {
+        Ok((name, Err(error))) if error.forceable() && context.force() => {
             context.warn(error.to_string());
             return Ok(Metadata::unknown(&name));
         }
-        Ok((_, Err(error))) => Issue {
-            near: error.near().map(str::to_string),
-            next: error.next().map(str::to_string),
-            ..Issue::forceable(error.to_string())
-        },
-        Err(error) => Issue {
-            near: error.near().map(str::to_string),
-            next: error.next().map(str::to_string),
-            ..Issue::new(error.to_string())
-        },
+        Ok((_, Err(error))) | Err(error) => error,
     };
-    Err(Failure::issue(issue))
+    Err(Failure::issue(Issue {
+        near: error.near().map(str::to_string),
+        next: error.next().map(str::to_string),
+        forceable: error.forceable(),
+        ..Issue::new(error.to_string())
+    }))
 }
 
 /// Checks a new primitive and appends it to the resources.
@@ -223,11 +241,7 @@ fn insert(
     if !new.options.is_empty() {
         nvset::append(doc, primitive, "instance_attributes", &new.options.sorted());
     }
-    if !new.meta.is_empty() {
-        let set = nvset::append(doc, primitive, "meta_attributes", &[]);
-        // An empty value is one, which hides a default.
-        new.meta.sorted().into_iter().for_each(|(name, value)| nvset::add_pair(doc, set, name, value));
-    }
+    nvset::first_meta(doc, primitive, &new.meta.sorted());
     write_operations(doc, primitive, operations)?;
     if new.disabled {
         nvset::set_meta(doc, primitive, "target-role", "Stopped");
@@ -276,7 +290,8 @@ fn put(context: &mut Context<'_>, doc: &mut Document, primitive: NodeId, place: 
     match place {
         Place::Top => Ok(()),
         Place::Clone { id: clone_id, meta } => {
-            let clone = super::clone::wrap(doc, primitive, clone_id.as_deref(), meta)?;
+            let clone = super::clone::wrap(doc, primitive, clone_id.as_deref())?;
+            nvset::first_meta(doc, clone, &meta.sorted());
             if context.options.has("--disabled") {
                 nvset::set_meta(doc, clone, "target-role", "Stopped");
             }
@@ -344,7 +359,6 @@ fn put_in_bundle(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::agent::AgentName;
     use crate::testing::cib;
 
     fn ipaddr2() -> Metadata {

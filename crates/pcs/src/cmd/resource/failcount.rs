@@ -29,7 +29,12 @@ pub(super) fn show(context: &mut Context<'_>, words: &[String]) -> Outcome {
             continue;
         }
         let infinity = i64::from(base::INFINITY);
-        let count = if value == "INFINITY" { infinity } else { value.parse().unwrap_or(0) };
+        let count = match value {
+            // The time of a failure counts nothing, and still tells of one.
+            _ if name.starts_with(LAST_FAILURE) => 0,
+            value if value.eq_ignore_ascii_case("INFINITY") => infinity,
+            value => value.parse().unwrap_or(1),
+        };
         let detail = is_full.then(|| (operation.to_string(), ms));
         let sum = counts.entry((resource.into(), node.into(), detail)).or_default();
         *sum = sum.saturating_add(count).min(infinity);
@@ -84,10 +89,13 @@ fn attributes(doc: &Document) -> impl Iterator<Item = (&str, &str, &str)> {
     })
 }
 
-/// Resource, operation and interval of `fail-count-RESOURCE#OPERATION_INTERVAL`.
+const LAST_FAILURE: &str = "last-failure-";
+
+/// Resource, operation and interval of `fail-count-RESOURCE#OPERATION_INTERVAL`. Instances of a clone count together.
 fn counter(name: &str) -> Option<(&str, &str, u64)> {
-    let rest = name.strip_prefix("fail-count-")?;
+    let rest = name.strip_prefix("fail-count-").or(name.strip_prefix(LAST_FAILURE))?;
     let (resource, rest) = rest.split_once('#').unwrap_or((rest, ""));
+    let resource = resource.split_once(':').map_or(resource, |(resource, _)| resource);
     let (operation, interval) = rest.rsplit_once('_').unwrap_or((rest, "0"));
     Some((resource, operation, interval.parse().ok()?))
 }

@@ -18,17 +18,8 @@ fn targets(doc: &Document, ids: &[String]) -> (Vec<NodeId>, Issues) {
     let mut issues = Issues::default();
     let mut found = Vec::new();
     for id in ids {
-        if let Some(node) = find::resource(doc, id) {
-            found.push(node);
-            continue;
-        }
-        let tag = doc
-            .root_element()
-            .path(&["configuration", "tags"])
-            .and_then(|tags| tags.children().find(|t| t.attr("id") == Some(id)));
-        match tag {
-            Some(tag) => found
-                .extend(tag.children().filter_map(|r| r.attr("id")).filter_map(|r| find::resource(doc, r))),
+        match find::resource_or_tagged(doc, id) {
+            Some(nodes) => found.extend(nodes),
             None => issues.push(missing(doc, id, ANY_OR_TAG)),
         }
     }
@@ -41,25 +32,16 @@ fn all_targets(context: &mut Context<'_>, doc: &Document, ids: &[String]) -> Res
     context.settle(issues).map(|()| found)
 }
 
-/// A resource with the clone or bundle around it and what is in it.
-fn family(doc: &Document, node: NodeId) -> Vec<NodeId> {
-    let mut all = vec![node];
-    let inner = |node: NodeId| {
-        doc.element(node)
-            .descendants()
-            .filter(|e| find::is_resource(e.name()) && e.id() != node)
-            .map(xml::Element::id)
-            .collect::<Vec<_>>()
-    };
-    match doc.name(node) {
-        "primitive" | "group" => {
-            if let Some(outer) = find::wrapper(doc, node) {
-                all.push(outer);
-            }
+/// A clone or a bundle together with the resource that it holds, whichever of the two is named; else the resource alone.
+fn pair(doc: &Document, node: NodeId) -> Vec<NodeId> {
+    let wraps = |node: &NodeId| matches!(doc.name(*node), "clone" | "master" | "bundle");
+    match Some(node).filter(wraps).or(doc.parent(node).filter(wraps)) {
+        Some(outer) => {
+            let inner = doc.element(outer).children().filter(|inner| find::is_resource(inner.name()));
+            [outer].into_iter().chain(inner.map(xml::Element::id)).collect()
         }
-        _ => all.extend(inner(node)),
+        None => vec![node],
     }
-    all
 }
 
 pub(crate) fn enable(context: &mut Context<'_>, words: &[String]) -> Outcome {
@@ -68,7 +50,7 @@ pub(crate) fn enable(context: &mut Context<'_>, words: &[String]) -> Outcome {
     }
     change_and_wait(context, words, |context, doc| {
         let (found, mut issues) = targets(doc, words);
-        let parts: BTreeSet<NodeId> = found.into_iter().flat_map(|node| family(doc, node)).collect();
+        let parts: BTreeSet<NodeId> = found.into_iter().flat_map(|node| pair(doc, node)).collect();
         issues.0.extend(unmanaged(doc, &parts));
         context.settle(issues)?;
         parts.into_iter().for_each(|part| nvset::set_meta(doc, part, "target-role", ""));
@@ -78,16 +60,18 @@ pub(crate) fn enable(context: &mut Context<'_>, words: &[String]) -> Outcome {
 
 /// The cluster neither starts nor stops these, whatever is written down.
 pub(super) fn unmanaged<'a>(doc: &Document, nodes: impl IntoIterator<Item = &'a NodeId>) -> Vec<Issue> {
+    let defaults = doc.root_element().path(&["configuration", "rsc_defaults"]);
     // What is nearest to the resource decides.
+    let switch = |primitive: NodeId, name: &str| {
+        let around = std::iter::successors(Some(doc.element(primitive)), |inner| inner.parent());
+        let mut owners = around.take_while(|owner| find::is_resource(owner.name())).chain(defaults);
+        owners.find_map(|owner| nvset::value(owner, "meta_attributes", name)).map(words::is_true)
+    };
+    let is_all_left = crate::cmd::property::value(doc, "maintenance-mode").is_some_and(words::is_true);
     let is_managed = |primitive: NodeId| {
-        let mut at = Some(doc.element(primitive));
-        while let Some(element) = at.filter(|element| find::is_resource(element.name())) {
-            if let Some(value) = nvset::value(element, "meta_attributes", "is-managed") {
-                return words::is_true(value);
-            }
-            at = element.parent();
-        }
-        true
+        !is_all_left
+            && switch(primitive, "is-managed") != Some(false)
+            && switch(primitive, "maintenance") != Some(true)
     };
     let is_left_alone =
         |node: &&NodeId| find::primitives_in(doc, **node).into_iter().any(|primitive| !is_managed(primitive));
@@ -124,7 +108,8 @@ pub(crate) fn manage(context: &mut Context<'_>, words: &[String]) -> Outcome {
     let monitors = context.options.has("--monitor");
     context.change(|context, doc| {
         for node in all_targets(context, doc, words)? {
-            let mut parts = family(doc, node);
+            let mut parts = pair(doc, node);
+            parts.extend(find::wrapper(doc, node));
             // In a group that is not managed, none of its members is.
             parts.extend(doc.parent(node).filter(|outer| doc.name(*outer) == "group"));
             parts.extend(find::primitives_in(doc, node));
@@ -221,7 +206,9 @@ pub(crate) fn meta(context: &mut Context<'_>, words: &[String]) -> Outcome {
             issues.0.extend(super::clone::unfit_inside(context, doc, node, &pairs));
         }
         context.settle(issues)?;
-        nvset::update(doc, node, "meta_attributes", &pairs.iter().collect::<Vec<_>>());
+        if let Some(set) = nvset::set_for(doc, node, "meta_attributes", &pairs.sorted()) {
+            pairs.iter().for_each(|(name, value)| nvset::set_brief_pair(doc, set, name, value));
+        }
         Ok(())
     })
 }
@@ -274,7 +261,7 @@ pub(super) fn utilization(context: &mut Context<'_>, words: &[String]) -> Outcom
     let Some((resource_id, rest)) = words.split_first().filter(|(_, rest)| !rest.is_empty()) else {
         let wanted = words.first();
         if let Some(id) = wanted
-            && find::resource(&doc, id).is_none()
+            && find::resource(&doc, id).is_none_or(|node| doc.name(node) != "primitive")
         {
             return Err(Failure::Error(format!("Unable to find a resource: {id}")));
         }
@@ -282,7 +269,8 @@ pub(super) fn utilization(context: &mut Context<'_>, words: &[String]) -> Outcom
         for resource in find::all(&doc).into_iter().filter(|r| r.name() == "primitive") {
             let id = resource.attr("id").unwrap_or_default();
             let pairs: Vec<String> = resource
-                .children_named("utilization")
+                .child("utilization")
+                .into_iter()
                 .flat_map(nvset::pairs)
                 .map(|(n, v)| format!("{n}={v}"))
                 .collect();
@@ -300,8 +288,8 @@ pub(super) fn utilization(context: &mut Context<'_>, words: &[String]) -> Outcom
             .filter(|r| doc.name(*r) == "primitive")
             .ok_or_else(|| Failure::Error(format!("Unable to find a resource: {resource_id}")))?;
         let pairs = words::pairs(rest)?;
-        crate::cmd::node::check_utilization(pairs.iter())?;
-        nvset::update(doc, node, "utilization", &pairs.iter().collect::<Vec<_>>());
+        crate::cmd::node::check_utilization(&pairs.sorted())?;
+        nvset::update(doc, node, "utilization", &pairs.sorted());
         Ok(())
     })
 }
@@ -324,6 +312,15 @@ mod tests {
         let (doc, _) = run(&doc, "resource enable A").unwrap();
         assert_eq!(role(&doc, "C"), None);
         assert!(run(&doc, "resource disable nope A").is_err());
+    }
+
+    /// As pcs 0.12.3 writes them.
+    #[test]
+    fn new_utilization_is_sorted() {
+        for owner in ["resource utilization A", "node utilization nodo1.example.com"] {
+            let text = run(&cib(&dummy("A")), &format!("{owner} ram=9 cpu=1")).unwrap().0.to_text();
+            assert!(text.contains("name=\"cpu\" value=\"1\"/><nvpair "), "{text}");
+        }
     }
 
     #[test]

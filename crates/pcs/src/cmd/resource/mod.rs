@@ -35,7 +35,7 @@ pub(crate) use create::{NewPrimitive, add_primitive, metadata};
 pub(crate) use create_words::operations;
 pub(crate) use history::{cleanup, refresh};
 pub(crate) use meta::{disable, enable, manage, meta, unmanage};
-pub(crate) use remove::{NOT_STOPPED, delete, not_checked, remove_all};
+pub(crate) use remove::{NOT_STOPPED, delete, not_checked, remove_all, unchecked_if_refused};
 pub(crate) use restart::restart;
 pub(crate) use update::update as update_resource;
 
@@ -598,15 +598,12 @@ fn guest_by_hand(context: &mut Context<'_>, doc: &Document, node: NodeId, meta: 
     if current == Some(given) {
         return Ok(());
     }
-    let is_guest = current.is_some();
-    let (doing, command) = match given {
-        "" if !is_guest => return Ok(()),
-        "" => ("removing", "remove-guest"),
-        _ => ("creating", "add-guest"),
-    };
+    let (doing, command) =
+        if given.is_empty() { ("removing", "remove-guest") } else { ("creating", "add-guest") };
     let mut issues = Issues::default();
     issues.push(Issue::forceable(format!(
         "this command is not sufficient for {doing} a guest node, use 'pcs cluster node {command}'"
     )));
+    super::cluster::remote::guest_conflicts(doc, given, meta.value("remote-addr"), &mut issues);
     context.settle(issues)
 }

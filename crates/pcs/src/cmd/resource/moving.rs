@@ -21,14 +21,10 @@ struct Request {
     lifetime: Option<String>,
 }
 
-fn parse(context: &mut Context<'_>, words: &[String], verb: &str) -> Result<Request, Failure> {
+fn parse(words: &[String], verb: &str) -> Result<Request, Failure> {
     let Some((resource, rest)) = words.split_first() else {
         return Err(Failure::usage(format!("must specify a resource to {verb}")));
     };
-    let doc = context.load()?;
-    if find::resource(&doc, resource).is_some_and(|node| find::is_stonith(doc.element(node))) {
-        return Err(Failure::issue(Issue::new("This command does not accept stonith resource.")));
-    }
     let mut request = Request { resource: resource.clone(), node: None, lifetime: None };
     for word in rest {
         if let Some(lifetime) = word.strip_prefix("lifetime=") {
@@ -92,10 +88,11 @@ fn check(context: &mut Context<'_>, doc: &Document, request: &Request, verb: Ver
     if let Some(issue) = existing_or(doc, &request.resource, ANY) {
         issues.push(issue);
     }
-    if let Some(resource) = find::resource(doc, &request.resource)
-        && let Some(issue) = misplaced(doc, resource, verb, promoted_only(context))
-    {
-        issues.push(issue);
+    if let Some(resource) = find::resource(doc, &request.resource) {
+        if find::is_stonith(doc.element(resource)) {
+            issues.push(Issue::new("This command does not accept stonith resource."));
+        }
+        issues.0.extend(misplaced(doc, resource, verb, promoted_only(context)));
     }
     if let Some(node) = &request.node
         && !nodes::names(doc).contains(node)
@@ -161,7 +158,7 @@ fn ban_warning(context: &mut Context<'_>, id: &str, resource: &str, node: &str) 
     let what = if promoted_only(context) { "being promoted" } else { "running" };
     context.warn(format!(
         "Creating location constraint '{id}' with a score of -INFINITY for resource {resource} on {node}.\n\
-         \tThis will prevent {resource} from {what} on {node} until the constraint is removed\n\
+         \tThis will prevent {resource} from {what} on {node} until the constraint is removed.\n\
          \tThis will be the case even if {node} is the last node in the cluster"
     ));
 }
@@ -194,7 +191,6 @@ fn constrain(context: &mut Context<'_>, request: &Request, banned: bool) -> Outc
                     Some(node) => node.clone(),
                     None => match current_node(doc, &request.resource, verb) {
                         Ok(node) => node,
-                        Err(failure) if banned => return Err(failure),
                         Err(failure) => return context.plainly(Err(failure)),
                     },
                 };
@@ -237,12 +233,12 @@ fn finish(
 }
 
 pub(super) fn ban(context: &mut Context<'_>, words: &[String]) -> Outcome {
-    let request = parse(context, words, "ban")?;
+    let request = parse(words, "ban")?;
     constrain(context, &request, true)
 }
 
 pub(super) fn move_with_constraint(context: &mut Context<'_>, words: &[String]) -> Outcome {
-    let request = parse(context, words, "move")?;
+    let request = parse(words, "move")?;
     if context.options.wait().is_some() {
         context.deprecated(super::WAIT);
     }
@@ -255,7 +251,7 @@ pub(super) fn clear(context: &mut Context<'_>, words: &[String]) -> Outcome {
     if words.is_empty() {
         return Err(Failure::usage("must specify a resource to clear"));
     }
-    let request = parse(context, words, "clear")?;
+    let request = parse(words, "clear")?;
     let wait = context.wait_limit()?;
     let expired = context.options.has("--expired");
     let removed = context.change(|context, doc| {
@@ -274,7 +270,7 @@ pub(super) fn clear(context: &mut Context<'_>, words: &[String]) -> Outcome {
 
 /// Moves and removes the constraint again. With a lifetime, the constraint stays and ends by itself.
 pub(super) fn move_resource(context: &mut Context<'_>, words: &[String]) -> Outcome {
-    let request = parse(context, words, "move")?;
+    let request = parse(words, "move")?;
     if request.lifetime.is_some() {
         return constrain(context, &request, false);
     }

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use xml::{Document, Element, NodeId};
 
-use super::{ANY, missing};
+use super::missing;
 use crate::agent::AgentName;
 use crate::context::Context;
 use crate::model::find;
@@ -245,7 +245,9 @@ impl Printer<'_> {
 pub(super) fn show(context: &mut Context<'_>, words: &[String]) -> Outcome {
     let [id] = words else { return Err(Failure::USAGE) };
     let doc = context.load()?;
-    let node = find::resource(&doc, id).ok_or_else(|| Failure::issue(missing(&doc, id, ANY)))?;
+    let Some(node) = find::resource(&doc, id) else {
+        return context.plainly(Err(Failure::issue(missing(&doc, id, "resource"))));
+    };
     if find::is_stonith(doc.element(node)) {
         return Err(Failure::issue(Issue::new("This command does not accept stonith resource.")));
     }

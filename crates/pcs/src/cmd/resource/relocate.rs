@@ -39,6 +39,7 @@ fn loose(doc: &Document, wanted: &[String]) -> Result<Document, Failure> {
 fn plan(doc: &Document, wanted: &[String]) -> Result<Plan, Failure> {
     let forecast = Forecast::of(&loose(doc, wanted)?)?;
     let mut moves: Vec<(String, String, bool)> = Vec::new();
+    let by_id = find::by_id(doc);
     for action in forecast.actions() {
         let is_promotion = match action.attr("operation") {
             Some("start" | "migrate_from") => false,
@@ -48,13 +49,13 @@ fn plan(doc: &Document, wanted: &[String]) -> Result<Plan, Failure> {
         let instance =
             action.child("primitive").and_then(|primitive| primitive.attr("id")).unwrap_or_default();
         let name = instance.split(':').next().unwrap_or_default();
-        let (Some(resource), Some(node)) = (find::resource(doc, name), action.attr("on_node")) else {
+        let (Some(resource), Some(node)) = (by_id.get(name).copied(), action.attr("on_node")) else {
             continue;
         };
         // A clone or bundle has a place of its own, a member of a group as well.
         let outer = find::wrapper(doc, resource).unwrap_or(resource);
         let is_wanted = wanted.is_empty()
-            || wanted.iter().filter_map(|id| find::resource(doc, id)).any(|chosen| {
+            || wanted.iter().filter_map(|id| by_id.get(id.as_str()).copied()).any(|chosen| {
                 chosen == outer || chosen == resource || find::primitives_in(doc, chosen).contains(&resource)
             });
         let found = (doc.attr(outer, "id").unwrap_or(name).to_string(), node.to_string(), is_promotion);

@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 use xml::{Document, Element, NodeId};
 
 use crate::cmd::gone::{self, Gone};
-use crate::cmd::puppet;
+use crate::cmd::{kinds, puppet};
 use crate::context::Context;
-use crate::model::{constraints, find, nvset, resource_ids, state};
+use crate::model::{constraints, find, nvset, removal, resource_ids, state};
 use crate::report::{Failure, Issue, Issues, Outcome, Weight, nearest, quoted_list};
 use crate::words;
 
@@ -27,26 +27,46 @@ pub(super) fn remove(context: &mut Context<'_>, words: &[String]) -> Outcome {
             quoted_list(devices)
         )));
     }
-    if words.iter().all(|id| find::resource(&doc, id).is_some()) {
-        let nodes = words.iter().filter_map(|id| find::resource(&doc, id));
-        let connections = nodes.flat_map(|node| find::primitives_in(&doc, node));
-        let mut issues: Vec<Issue> = connections.filter_map(|node| connection(doc.element(node))).collect();
+    if let Some(nodes) = words.iter().map(|id| find::resource(&doc, id)).collect::<Option<Vec<_>>>() {
+        let parts: Vec<Element<'_>> = nodes
+            .iter()
+            .flat_map(|node| find::primitives_in(&doc, *node))
+            .map(|part| doc.element(part))
+            .collect();
+        let mut issues: Vec<Issue> = parts.iter().copied().filter_map(connection).collect();
         if context.force() || context.store.is_live() {
             // As pcs 0.11 has it. The command that is named needs an answer of the host, which may never have existed.
             issues.iter_mut().for_each(|issue| issue.weight = Weight::Warning);
-        } else if !issues.is_empty() {
-            let mut after = doc.clone();
-            for id in words {
-                if let Some(node) = find::resource(&after, id) {
-                    delete(&mut after, node);
-                }
-            }
+        }
+        // A group or a clone takes the fence devices in it along.
+        let inner = parts.iter().filter(|part| find::is_stonith(**part)).filter_map(|part| part.attr("id"));
+        let inner: Vec<String> = inner.map(str::to_string).filter(|id| !words.contains(id)).collect();
+        if !inner.is_empty() {
+            issues.extend(kinds::fencing_left(&doc, &inner).0);
+        }
+        if let Some(unchecked) = unchecked_if_refused(context, &doc, words, &issues) {
             context.warn(NOT_STOPPED);
-            issues.push(Issue::warning(not_checked(&Gone::between(&doc, &after).resources())));
+            issues.push(unchecked);
         }
         context.settle(Issues(issues))?;
     }
     remove_all(context, words, "resource")
+}
+
+/// The warning of a removal from a copy of the configuration, which is given even when these issues end it.
+pub(crate) fn unchecked_if_refused(
+    context: &Context<'_>,
+    doc: &Document,
+    ids: &[String],
+    issues: &[Issue],
+) -> Option<Issue> {
+    if context.store.is_live() || !issues.iter().any(|issue| issue.stops(context.force())) {
+        return None;
+    }
+    let mut after = doc.clone();
+    removal::remove(&mut after, &ids.iter().filter_map(|id| find::resource(doc, id)).collect::<Vec<_>>());
+    let resources = Gone::between(doc, &after).resources();
+    (!resources.is_empty()).then(|| Issue::warning(not_checked(&resources)))
 }
 
 /// Remote nodes and guests go with the command that also clears their hosts.
@@ -87,18 +107,19 @@ pub fn remove_all(context: &mut Context<'_>, words: &[String], noun: &str) -> Ou
     }
     let (before, after) = context.change(|_, doc| {
         let before = doc.clone();
-        for resource in words {
-            // It may have gone with the one before.
-            if let Some(node) = find::resource(doc, resource) {
-                delete(doc, node);
-            }
-        }
+        let nodes: Vec<NodeId> = words.iter().filter_map(|id| find::resource(doc, id)).collect();
+        removal::remove(doc, &nodes);
         Ok((before, doc.clone()))
     })?;
     let went = Gone::between(&before, &after);
-    if !context.store.is_live() && noun == "resource" {
-        context.warn(NOT_STOPPED);
-        context.warn(not_checked(&went.resources()));
+    if !context.store.is_live() {
+        if noun == "resource" {
+            context.warn(NOT_STOPPED);
+        }
+        let resources = went.resources();
+        if !resources.is_empty() {
+            context.warn(not_checked(&resources));
+        }
     }
     gone::tell(context, &went, words);
     Ok(())
@@ -170,23 +191,7 @@ fn stop(context: &mut Context<'_>, doc: &Document, resources: &[String]) -> Outc
 
 /// Removes a resource; what becomes empty around it goes as well.
 pub(crate) fn delete(doc: &mut Document, node: NodeId) {
-    let inside: Vec<String> = doc
-        .element(node)
-        .descendants()
-        .filter(|e| find::is_resource(e.name()))
-        .filter_map(|e| e.attr("id").map(str::to_string))
-        .collect();
-    for id in &inside {
-        drop_mentions(doc, id);
-    }
-    let outer = doc.parent(node);
-    doc.remove(node);
-    if let Some(outer) = outer.filter(|o| find::is_resource(doc.name(*o))) {
-        let left = doc.element(outer).children().any(|c| find::is_resource(c.name()));
-        if !left && doc.name(outer) != "bundle" {
-            delete(doc, outer);
-        }
-    }
+    removal::remove(doc, &[node]);
 }
 
 /// Removes what refers to a resource or tag: constraints, set members, tags, permissions, fencing levels. Returns what

@@ -95,6 +95,14 @@ fn update_clone(context: &mut Context<'_>, doc: &mut Document, node: NodeId, giv
     if given.operations.iter().any(|operation| !operation.is_empty()) {
         return Err(Failure::error("op settings must be changed on base resource, not the clone"));
     }
+    if let Some(device) = doc.element(node).children().find(|inner| find::is_stonith(*inner)) {
+        let useless = context.settle(Issues(vec![Issue::forceable(format!(
+            "No need to clone stonith resource '{}', any node can use a stonith resource (unless specifically banned) \
+             regardless of whether the stonith resource is running on that node or not",
+            device.attr("id").unwrap_or_default()
+        ))]));
+        context.plainly(useless)?;
+    }
     let all: Vec<&str> = given.options.iter().chain(&given.meta).copied().collect();
     let meta = words::pairs(&all)?;
     clone::check_clone_options(context, doc, node, &meta)?;
@@ -117,7 +125,7 @@ fn update_primitive(
     given: &Given<'_>,
 ) -> Outcome {
     let options = last(&given.options);
-    check_options(context, doc, node, &options)?;
+    let metadata = check_options(context, doc, node, &options)?;
     nvset::update(doc, node, "instance_attributes", &options.iter().collect::<Vec<_>>());
     let meta = words::pairs(&given.meta)?;
     super::guest_by_hand(context, doc, node, &meta)?;
@@ -138,13 +146,19 @@ fn update_primitive(
         }
         // A name alone changes nothing.
         if !options.is_empty() {
-            update_operation(context, doc, node, action, &last(options))?;
+            update_operation(context, doc, node, &metadata, action, &last(options))?;
         }
     }
     Ok(())
 }
 
-fn check_options(context: &mut Context<'_>, doc: &Document, node: NodeId, options: &Pairs) -> Outcome {
+/// Gives what the agent says of itself, for the checks that follow.
+fn check_options(
+    context: &mut Context<'_>,
+    doc: &Document,
+    node: NodeId,
+    options: &Pairs,
+) -> Result<Metadata, Failure> {
     let element = doc.element(node);
     let name = agent::AgentName::of(element);
     // Here problems are shown without the closing line.
@@ -152,10 +166,10 @@ fn check_options(context: &mut Context<'_>, doc: &Document, node: NodeId, option
         Ok(metadata) => metadata,
         Err(error) => {
             let known = context.settle(Issues(vec![Issue::forceable(error.to_string())]));
-            return context.plainly(known);
+            return context.plainly(known).map(|()| Metadata::unknown(&name));
         }
     };
-    let before: Options = element.children_named("instance_attributes").flat_map(nvset::pairs).collect();
+    let before: Options = element.child("instance_attributes").into_iter().flat_map(nvset::pairs).collect();
     let id = element.attr("id").unwrap_or_default();
     let mut issues = Issues(agent::instance_attributes(&metadata, options, Some((id, &before)), doc));
     if !issues.0.iter().any(|issue| issue.stops(context.force())) {
@@ -165,7 +179,7 @@ fn check_options(context: &mut Context<'_>, doc: &Document, node: NodeId, option
         issues.0.extend(opinion::ask(context, &metadata, id, Some(&before), &after).0);
     }
     let fits = context.settle(issues);
-    context.plainly(fits)
+    context.plainly(fits).map(|()| metadata)
 }
 
 /// Replaces the operation of this name and role, with what is given now, or adds one.
@@ -173,10 +187,10 @@ fn update_operation(
     context: &mut Context<'_>,
     doc: &mut Document,
     node: NodeId,
+    metadata: &Metadata,
     action: &str,
     given: &Pairs,
 ) -> Outcome {
-    let resource = doc.attr(node, "id").unwrap_or_default().to_string();
     let wanted = given.value("role").map(role::primary).unwrap_or_default().to_string();
     let found = doc
         .element(node)
@@ -188,7 +202,7 @@ fn update_operation(
     if let Some(old) = found {
         doc.remove(old);
     }
-    operation::insert(context, doc, &resource, action, given, false, before).map(|_| ())
+    operation::insert(context, doc, (node, metadata), action, given, false, before).map(|_| ())
 }
 
 #[cfg(test)]

@@ -12,7 +12,7 @@ use xml::{Document, Element};
 use crate::context::Context;
 use crate::export::Format;
 use crate::model::find;
-use crate::report::{Failure, Outcome, nearest};
+use crate::report::{Failure, Outcome, nearest, quoted_list};
 
 /// The configuration that is to be shown: with the values of secrets, if asked for.
 ///
@@ -39,6 +39,17 @@ pub(super) fn config(context: &mut Context<'_>, words: &[String]) -> Outcome {
         context.output(text);
     }
     Ok(())
+}
+
+/// What `<master>` says by its name is shown as a clone says it: by an option, which has no id.
+fn with_promotable(doc: &Document) -> Document {
+    let mut shown = doc.clone();
+    for master in find::all(doc).into_iter().filter(|resource| resource.name() == "master").map(Element::id) {
+        let set = shown.child(master, "meta_attributes");
+        let set = set.unwrap_or_else(|| shown.append_with(master, "meta_attributes", &[("id", "")]));
+        shown.append_with(set, "nvpair", &[("id", ""), ("name", "promotable"), ("value", "true")]);
+    }
+    shown
 }
 
 /// Resources by kind.
@@ -78,7 +89,7 @@ impl<'a> Chosen<'a> {
         Chosen {
             primitives: all.iter().copied().filter(is_shown).collect(),
             groups: of(&["group"]),
-            clones: of(&["clone", "master"]),
+            clones: [of(&["clone"]), of(&["master"])].concat(),
             bundles: of(&["bundle"]),
             named: Vec::new(),
             are_devices: stonith,
@@ -112,7 +123,11 @@ impl<'a> Chosen<'a> {
     }
 
     fn is_listed(&self, element: Element<'_>) -> bool {
-        if self.named.is_empty() { !is_inner(element) } else { self.named.contains(&id(element)) }
+        if self.named.is_empty() {
+            self.are_devices || !is_inner(element)
+        } else {
+            self.named.contains(&id(element))
+        }
     }
 }
 
@@ -127,6 +142,7 @@ pub fn show(
     stonith: bool,
     format: Format,
 ) -> Result<String, Failure> {
+    let doc = &with_promotable(doc);
     let mut chosen = Chosen::all(doc, stonith);
     if !words.is_empty() {
         let what = if stonith { "stonith device" } else { "resource" };
@@ -149,6 +165,9 @@ pub fn show(
             ));
         }
     }
+    if format != Format::Json {
+        name_further_sets(context, &mut chosen);
+    }
     Ok(match format {
         Format::Text => text::lines(&chosen).join("\n"),
         Format::Json => json::all(&chosen).to_string(),
@@ -156,7 +175,26 @@ pub fn show(
     })
 }
 
+/// Kinds of sets that a resource may have, with their titles.
+const SETS: [(&str, &str); 3] = [
+    ("instance_attributes", "Attributes"),
+    ("meta_attributes", "Meta Attributes"),
+    ("utilization", "Utilization"),
+];
+
+/// Text and commands have the first set of each kind only; the others count in the cluster all the same.
+fn name_further_sets(context: &mut Context<'_>, chosen: &mut Chosen<'_>) {
+    let resources = chosen.lists().into_iter().flat_map(|list| list.iter());
+    let sets = resources
+        .flat_map(|resource| SETS.iter().flat_map(|(kind, _)| resource.children_named(kind).skip(1)));
+    let ids: Vec<&str> = sets.filter_map(|set| set.attr("id")).collect();
+    if !ids.is_empty() {
+        context
+            .info(format!("Hint: try: --output-format=json, which also has the sets {}", quoted_list(ids)));
+    }
+}
+
 /// All resources as lines of a longer display.
 pub fn config_lines(doc: &Document, stonith: bool) -> Vec<String> {
-    text::lines(&Chosen::all(doc, stonith))
+    text::lines(&Chosen::all(&with_promotable(doc), stonith))
 }

@@ -63,47 +63,25 @@ fn operation_lines(operation: Element<'_>) -> [String; 2] {
     [format!("{name}: {}", id(operation)), format!("  {}", shown(&pairs))]
 }
 
-/// The sets of a resource: options, meta attributes, utilization.
+/// The first set of each kind that a resource has: options, meta attributes, utilization.
 fn set_lines(element: Element<'_>) -> Vec<String> {
     let mut lines = Vec::new();
-    // What `<master>` says by its name, a clone says by an option.
-    let mut promotable = (element.name() == "master").then(|| ("promotable".to_string(), "true".to_string()));
-    if element.name() == "master" && element.child("meta_attributes").is_none() {
-        lines.extend(["Meta Attributes: ".to_string(), "  promotable=true".to_string()]);
-        promotable = None;
-    }
-    for (kind, title) in [
-        ("instance_attributes", "Attributes"),
-        ("meta_attributes", "Meta Attributes"),
-        ("utilization", "Utilization"),
-    ] {
-        for set in element.children_named(kind) {
-            let mut pairs = nvset::pairs(set);
-            if kind == "meta_attributes"
-                && let Some(pair) = promotable.take()
-                && !pairs.iter().any(|(name, _)| *name == pair.0)
-            {
-                pairs.push(pair);
-                pairs.sort();
-            }
-            let (secrets, plain): (Vec<_>, Vec<_>) = pairs
-                .into_iter()
-                .partition(|(_, value)| kind == "instance_attributes" && hidden(value).is_some());
-            let rule = set.child("rule");
-            if plain.is_empty() && secrets.is_empty() && rule.is_none() {
-                continue;
-            }
-            lines.push(format!("{title}: {}", id(set)));
-            lines.extend(plain.iter().map(|(name, value)| format!("  {}", nvset::show(name, value))));
-            if !secrets.is_empty() {
-                lines.push(format!("  Secret {title}:"));
-                lines.extend(secrets.iter().map(|(name, value)| match hidden(value).flatten() {
-                    Some(value) => format!("    {}", nvset::show(name, value)),
-                    None => format!("    {}", nvset::quote(name, "= ")),
-                }));
-            }
-            lines.extend(rule.into_iter().flat_map(|rule| rule::lines(rule, false, 2, Dates::AsWritten)));
+    for (kind, title) in super::SETS {
+        let Some(set) = element.child(kind).filter(|set| set.child("nvpair").is_some()) else { continue };
+        let (secrets, plain): (Vec<_>, Vec<_>) = nvset::pairs(set)
+            .into_iter()
+            .partition(|(_, value)| kind == "instance_attributes" && hidden(value).is_some());
+        lines.push(nvset::heading(set, title));
+        lines.extend(plain.iter().map(|(name, value)| format!("  {}", nvset::show(name, value))));
+        if !secrets.is_empty() {
+            lines.push(format!("  Secret {title}:"));
+            lines.extend(secrets.iter().map(|(name, value)| match hidden(value).flatten() {
+                Some(value) => format!("    {}", nvset::show(name, value)),
+                None => format!("    {}", nvset::quote(name, "= ")),
+            }));
         }
+        let rule = set.child("rule");
+        lines.extend(rule.into_iter().flat_map(|rule| rule::lines(rule, false, 2, Dates::AsWritten)));
     }
     lines
 }
