@@ -47,8 +47,8 @@ fn cases() -> Vec<Case> {
     let on_files = SIZES.iter().flat_map(|size| {
         ON_FILES.iter().map(move |words| Case {
             what: format!("`pcs -f FILE {words}`, {size} resources"),
-            command: format!("pcs -f /tmp/{size}.xml {words}"),
-            undo: format!("cp /tmp/{size}.first /tmp/{size}.xml"),
+            command: format!("pcs -f /run/{size}.xml {words}"),
+            undo: format!("cp /run/{size}.first /run/{size}.xml"),
         })
     });
     live.chain(on_files).collect()
@@ -62,7 +62,7 @@ fn file_of(size: usize) -> String {
     let operations = [op("monitor", "10s"), op("start", "0s"), op("stop", "0s")].concat();
     format!(
         r#"{{
-echo "<cib validate-with='pacemaker-3.9' crm_feature_set='3.16.2' admin_epoch='0' epoch='1' num_updates='0'>"
+echo "<cib validate-with='pacemaker-3.9' crm_feature_set='3.16.0' admin_epoch='0' epoch='1' num_updates='0'>"
 echo "<configuration><crm_config/><nodes><node id='1' uname='nodo1.example.com'/></nodes><resources>"
 for i in $(seq {size}); do
   echo "<primitive id='r$i' class='ocf' provider='heartbeat' type='IPaddr2'><instance_attributes id='r$i-options'>"
@@ -72,7 +72,7 @@ done
 echo "</resources><constraints>"
 for i in $(seq {size}); do echo "<rsc_location id='l$i' rsc='r$i' node='nodo1.example.com' score='10'/>"; done
 echo "</constraints></configuration><status/></cib>"
-}} | tee /tmp/{size}.first > /tmp/{size}.xml"#
+}} | tee /run/{size}.first > /run/{size}.xml"#
     )
 }
 
@@ -110,7 +110,7 @@ fn median(mut times: Vec<f64>) -> f64 {
 /// Times in the host itself, so that the way into it does not count.
 fn time(cluster: &Cluster, command: &str, undo: &str) -> Result<Vec<f64>, String> {
     let script = format!(
-        "i=0; while [ $i -lt {ROUNDS} ]; do a=$(date +%s%N); {command} >/dev/null 2>&1; s=$?; b=$(date +%s%N); \
+        "i=0; while [ $i -lt {ROUNDS} ]; do a=$(date +%s%N); {command} >/dev/null; s=$?; b=$(date +%s%N); \
          [ $s -eq 0 ] || exit 1; echo $((b - a)); {undo} >/dev/null 2>&1 || exit 1; i=$((i + 1)); done"
     );
     let text = cluster.must("nodo1", &script)?;
