@@ -116,7 +116,9 @@ impl FileCib {
     /// When it cannot be read or is no XML.
     pub fn open(path: PathBuf, client: &str) -> Result<FileCib, Error> {
         let state = state(&path);
-        let (content, packed) = read(&path)?;
+        let (mut content, packed) = read(&path)?;
+        // A change copies it several times, and compares the copies.
+        content.share();
         Ok(FileCib { path, client: client.to_string(), content, acts_for: acting_user(), packed, state })
     }
 

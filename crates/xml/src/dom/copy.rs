@@ -132,7 +132,15 @@ impl Document {
             && self.name(node) == other.name(other_node)
             && self.text(node) == other.text(other_node)
             && self.attributes_of(node).len() == other.attributes_of(other_node).len()
-            && self.attrs(node).eq(other.attrs(other_node))
+            && (self.shares_attrs(node, other, other_node) || self.attrs(node).eq(other.attrs(other_node)))
+    }
+
+    /// Copies that share the attributes of an element need not read them to know that they are the same.
+    fn shares_attrs(&self, node: NodeId, other: &Document, other_node: NodeId) -> bool {
+        let place = self.node(node).content;
+        place == other.node(other_node).content
+            && self.attributes.shares(&other.attributes, place)
+            && self.attributes_of(node).iter().all(|entry| self.text.shares(&other.text, entry.value))
     }
 
     fn copy_shallow(

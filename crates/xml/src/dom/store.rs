@@ -106,6 +106,12 @@ impl<B: Block> Store<B> {
         self.shared.as_deref().into_iter().chain([&self.own])
     }
 
+    /// Whether both have this span in one and the same memory.
+    pub(super) fn shares(&self, other: &Self, span: Span) -> bool {
+        let both = self.shared.as_ref().zip(other.shared.as_ref());
+        !self.is_own(span) && both.is_some_and(|(ours, theirs)| Arc::ptr_eq(ours, theirs))
+    }
+
     fn is_own(&self, span: Span) -> bool {
         span.start as usize >= self.border
     }

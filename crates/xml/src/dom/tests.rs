@@ -383,3 +383,21 @@ fn values_are_known_in_what_copies_share_and_in_their_own() {
     assert!(copy.may_have_value("kept") && copy.may_have_value("new"));
     assert!(!doc.may_have_value("new") && !copy.may_have_value("kep") && !copy.may_have_value("x"));
 }
+
+#[test]
+fn copies_that_share_are_told_apart_by_what_each_has_changed() {
+    let mut doc = Document::parse("<a x='1' y='2'><b x='1'/></a>").unwrap();
+    doc.share();
+    let is_same = |one: &Document, other: &Document| one.is_same(one.root(), other, other.root());
+    // Both changes take the same place, each in the own part of its copy.
+    let [one, other] = ["3", "4"].map(|value| {
+        let mut copy = doc.clone();
+        copy.set_attr(copy.root(), "y", value);
+        copy
+    });
+    assert!(is_same(&doc, &doc.clone()) && is_same(&one, &one.clone()));
+    assert!(!is_same(&one, &other) && !is_same(&doc, &one));
+    let mut stranger = Document::parse("<a x='5' y='6'><b x='5'/></a>").unwrap();
+    stranger.share();
+    assert!(!is_same(&doc, &stranger));
+}
