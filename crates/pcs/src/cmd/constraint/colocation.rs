@@ -147,29 +147,25 @@ fn line(constraint: Element<'_>) -> String {
 
 pub(super) fn delete(context: &mut Context<'_>, words: &[String]) -> Outcome {
     let [first, second] = words else { return Err(Failure::USAGE) };
-    context.change(|context, doc| {
-        let top = constraints(doc);
-        let mut found = false;
-        for constraint in doc.child_elements(top) {
-            let ends = (doc.attr(constraint, "rsc"), doc.attr(constraint, "with-rsc"));
-            if doc.name(constraint) == "rsc_colocation"
-                && (ends == (Some(first), Some(second)) || ends == (Some(second), Some(first)))
-            {
-                if ends != (Some(first), Some(second)) {
-                    context.deprecated(
-                        "Removing colocation constraint with interchanged source resource id and target resource id. \
-                         This behavior is deprecated and will be removed.",
-                    );
-                }
-                doc.remove(constraint);
-                found = true;
+    let doc = context.load()?;
+    let mut ids = Vec::new();
+    for constraint in super::of_kind(&doc, "rsc_colocation") {
+        let ends = (constraint.attr("rsc"), constraint.attr("with-rsc"));
+        if ends != (Some(first), Some(second)) {
+            if ends != (Some(second), Some(first)) {
+                continue;
             }
+            context.deprecated(
+                "Removing colocation constraint with interchanged source resource id and target resource id. This \
+                 behavior is deprecated and will be removed.",
+            );
         }
-        if found {
-            return Ok(());
-        }
-        Err(Failure::usage(format!(
+        ids.extend(constraint.attr("id").map(str::to_string));
+    }
+    if ids.is_empty() {
+        return Err(Failure::usage(format!(
             "Unable to find colocation constraint with source resource '{first}' and target resource '{second}'"
-        )))
-    })
+        )));
+    }
+    super::remove(context, &ids)
 }

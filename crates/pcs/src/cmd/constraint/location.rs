@@ -191,7 +191,7 @@ pub(super) fn delete(context: &mut Context<'_>, words: &[String]) -> Outcome {
     if !missing.is_empty() {
         return Err(Failure::usage(format!("Unable to find location constraints: {}", quoted_list(missing))));
     }
-    super::remove(context, &doc, words)
+    super::remove(context, words)
 }
 
 const RULE_OPTIONS: &[&str] =
@@ -237,8 +237,13 @@ fn by_rule(context: &mut Context<'_>, resource: &str, words: &[String]) -> Outco
         let attributes = rule_attributes(doc, &options);
         let list: Vec<(&str, &str)> = attributes.iter().map(|(n, v)| (*n, v.as_str())).collect();
         rule::build(doc, element, options.value("id"), &list, &condition);
-        let own = described(doc.element(element));
-        let same = |c: &Element<'_>| c.id() != element && c.child("rule").is_some() && described(*c) == own;
+        let (about, rules) = described(doc.element(element));
+        let same = |other: &Element<'_>| {
+            let (other_about, other_rules) = described(*other);
+            other.id() != element
+                && other_about == about
+                && other_rules.iter().any(|rule| rules.contains(rule))
+        };
         let doubles: Vec<_> = of_kind(doc, "rsc_location").into_iter().filter(same).collect();
         refuse_doubles(context, &doubles)
     })
@@ -280,9 +285,7 @@ fn rule_attributes(doc: &Document, options: &Pairs) -> Vec<(&'static str, String
 /// What a constraint with rules is about, however its ids are.
 fn described(constraint: Element<'_>) -> (Option<&str>, Vec<String>) {
     let resource = constraint.attr("rsc").or(constraint.attr("rsc-pattern"));
-    let mut rules: Vec<String> = constraint.children_named("rule").map(rule::string).collect();
-    rules.sort();
-    (resource, rules)
+    (resource, constraint.children_named("rule").map(rule::string).collect())
 }
 
 /// An id of the user's choice that is well-formed and free.

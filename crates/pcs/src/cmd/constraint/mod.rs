@@ -253,16 +253,18 @@ fn delete(context: &mut Context<'_>, words: &[String]) -> Outcome {
         let list = quoted_list(missing);
         return Err(Failure::Error(format!("Unable to find constraints or constraint rules: {list}{hint}")));
     }
-    remove(context, &before, words)
+    remove(context, words)
 }
 
 /// Removes constraints and rules with what names them; a constraint goes with its last rule.
-fn remove(context: &mut Context<'_>, before: &Document, ids: &[String]) -> Outcome {
-    let nodes: Vec<NodeId> = ids.iter().filter_map(|id| constraint_or_rule(before, id)).collect();
-    let mut after = before.clone();
-    removal::remove(&mut after, &nodes);
-    gone::tell(context, &Gone::between(before, &after), ids);
-    context.save(before, &after)
+fn remove(context: &mut Context<'_>, ids: &[String]) -> Outcome {
+    context.change(|context, doc| {
+        let before = doc.clone();
+        let nodes: Vec<NodeId> = ids.iter().filter_map(|id| constraint_or_rule(doc, id)).collect();
+        removal::remove(doc, &nodes);
+        gone::tell(context, &Gone::between(&before, doc), ids);
+        Ok(())
+    })
 }
 
 fn constraint_ids(doc: &Document) -> Vec<String> {

@@ -25,6 +25,7 @@ pub(super) fn order(context: &mut Context<'_>, words: &[String]) -> Outcome {
         options.set("kind", &kind);
     }
     context.change(|context, doc| {
+        check_in_turn(context, doc, &sets, &options)?;
         for set in &sets {
             let members = &set.resources;
             let crowded = members
@@ -53,21 +54,42 @@ pub(super) fn colocation(context: &mut Context<'_>, words: &[String]) -> Outcome
         if options.has("influence") {
             schema::require(context, doc, schema::INFLUENCE, schema::UPGRADED)?;
         }
+        check_in_turn(context, doc, &sets, &options)?;
         write(context, doc, "rsc_colocation", "colocation_set", &sets, &options)
     })?;
     advise(context, &sets);
     Ok(())
 }
 
+/// Unlike the other kinds it takes roles and policies in any case of letters, and says all that is wrong at once.
 pub(super) fn ticket(context: &mut Context<'_>, words: &[String]) -> Outcome {
-    let (sets, options) = parse(words)?;
-    let mut issues = Issues::default();
-    check_constraint(&options, &["id", "loss-policy", "ticket"], &mut issues);
-    if options.value("ticket").is_none_or(str::is_empty) {
-        issues.push(Issue::new("required option 'ticket' is missing"));
+    let (mut sets, mut options) = parse(words)?;
+    for set in &mut sets {
+        if let Some(role) = set.options.value("role").map(role::capitalize) {
+            set.options.set("role", &role);
+        }
     }
-    context.settle(issues)?;
-    context.change(|context, doc| write(context, doc, "rsc_ticket", "ticket_set", &sets, &options))
+    if let Some(policy) = options.value("loss-policy").map(str::to_lowercase) {
+        options.set("loss-policy", &policy);
+    }
+    context.change(|context, doc| {
+        let mut issues = Issues::default();
+        let named = sets.iter().flat_map(|set| &set.resources).map(String::as_str);
+        super::check_resources(doc, named.filter(|name| !id::exists(doc, name)), &mut issues);
+        context.settle(issues)?;
+        let mut issues = Issues::default();
+        for set in &sets {
+            super::check_resources(doc, set.resources.iter().map(String::as_str), &mut issues);
+            check_options(set, &mut issues);
+        }
+        if options.value("ticket").is_none_or(str::is_empty) {
+            issues.push(Issue::new("required option 'ticket' is missing"));
+        }
+        check_constraint(&options, &["id", "loss-policy", "ticket"], &mut issues);
+        super::chosen_id(doc, "constraint id", options.value("id"), &mut issues);
+        context.settle(issues)?;
+        write(context, doc, "rsc_ticket", "ticket_set", &sets, &options)
+    })
 }
 
 /// One resource has nothing to be in order or together with.
@@ -104,20 +126,29 @@ const KINDS: &[&str] = &["Optional", "Mandatory", "Serialize"];
 const ROLES: &[&str] = &["Promoted", "Started", "Stopped", "Unpromoted"];
 const BOOLEAN: &str = "a boolean value: '0', '1', 'false', 'true'";
 
-fn check_set(context: &mut Context<'_>, doc: &Document, set: &Set) -> Outcome {
-    let mut issues = Issues::default();
-    let mut check = Check::new(&set.options, "set", &mut issues);
+fn check_options(set: &Set, issues: &mut Issues) {
+    let mut check = Check::new(&set.options, "set", issues);
     check.names(&["action", "require-all", "role", "sequential"], Force::No);
     check.choice("action", ACTIONS, Force::No);
     check.value("require-all", BOOLEAN, Force::No, is_boolean);
     check.value("role", &quoted_list(ROLES), Force::No, |role| role::ALL.contains(&role));
     check.value("sequential", BOOLEAN, Force::No, is_boolean);
-    context.settle(issues)?;
-    set.resources.iter().try_for_each(|resource| {
+}
+
+/// Checks the id, then each set's options and resources, and ends at the first that is wrong.
+fn check_in_turn(context: &mut Context<'_>, doc: &Document, sets: &[Set], options: &Pairs) -> Outcome {
+    plainly(context, |issues| super::chosen_id(doc, "constraint id", options.value("id"), issues))?;
+    for set in sets {
         let mut issues = Issues::default();
-        super::check_resources(doc, [resource.as_str()].into_iter(), &mut issues);
-        context.settle(issues)
-    })
+        check_options(set, &mut issues);
+        context.settle(issues)?;
+        for resource in &set.resources {
+            let mut issues = Issues::default();
+            super::check_resources(doc, [resource.as_str()].into_iter(), &mut issues);
+            context.settle(issues)?;
+        }
+    }
+    Ok(())
 }
 
 fn check_constraint(options: &Pairs, allowed: &[&str], issues: &mut Issues) {
@@ -165,8 +196,6 @@ fn write(
     sets: &[Set],
     options: &Pairs,
 ) -> Outcome {
-    plainly(context, |issues| super::chosen_id(doc, "constraint id", options.value("id"), issues))?;
-    sets.iter().try_for_each(|set| check_set(context, doc, set))?;
     let constraint_id = match options.value("id") {
         Some(given) => given.to_string(),
         None => id::unique(doc, &format!("{prefix}_{}", initials(sets))),

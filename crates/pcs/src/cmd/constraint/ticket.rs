@@ -55,8 +55,7 @@ pub(super) fn add(context: &mut Context<'_>, words: &[String]) -> Outcome {
         };
         let doubles: Vec<_> = of_kind(doc, "rsc_ticket").into_iter().filter(same).collect();
         refuse_doubles(context, &doubles)?;
-        let suffix =
-            given_role.as_deref().map(|role| format!("-{}", role::primary(role))).unwrap_or_default();
+        let suffix = stored.map(|role| format!("-{role}")).unwrap_or_default();
         let constraint_id = match options.value("id") {
             Some(given) => given.to_string(),
             None => id::unique(doc, &id::sanitize(&format!("ticket-{ticket}-{resource}{suffix}"))),
@@ -94,6 +93,15 @@ pub(super) fn delete(context: &mut Context<'_>, words: &[String]) -> Outcome {
 #[cfg(test)]
 mod tests {
     use crate::testing::{cib, dummy, run};
+
+    /// As pcs 0.12.3 does it.
+    #[test]
+    fn the_id_has_the_role_as_it_is_stored() {
+        let text = cib(&dummy("A")).to_text().replace("pacemaker-3.9", "pacemaker-3.2");
+        let (doc, _) =
+            run(&xml::Document::parse(&text).unwrap(), "constraint ticket add T promoted A").unwrap();
+        assert!(doc.to_text().contains("id=\"ticket-T-A-Master\""), "{}", doc.to_text());
+    }
 
     #[test]
     fn tickets_are_tied_and_released() {
