@@ -6,6 +6,7 @@ use super::of_kind;
 use super::order::same_group;
 use super::show::refuse_doubles;
 use super::ticket::LOSS_POLICIES;
+use crate::check::{Check, Force};
 use crate::context::Context;
 use crate::model::{constraints, id, role, schema};
 use crate::report::{Failure, Issue, Issues, Outcome, quoted_list};
@@ -20,13 +21,11 @@ struct Set {
 pub(super) fn order(context: &mut Context<'_>, words: &[String]) -> Outcome {
     let (sets, mut options) = parse(words)?;
     plainly(context, |issues| check_constraint(&options, &["id", "kind", "symmetrical"], issues))?;
-    let mut issues = Issues::default();
-    check_options(&sets, &["action", "require-all", "role", "sequential"], &mut issues);
-    context.settle(issues)?;
     if let Some(kind) = options.value("kind").map(role::capitalize) {
         options.set("kind", &kind);
     }
     context.change(|context, doc| {
+        check_in_turn(context, doc, &sets, &options)?;
         for set in &sets {
             let members = &set.resources;
             let crowded = members
@@ -48,9 +47,6 @@ pub(super) fn order(context: &mut Context<'_>, words: &[String]) -> Outcome {
 pub(super) fn colocation(context: &mut Context<'_>, words: &[String]) -> Outcome {
     let (sets, mut options) = parse(words)?;
     plainly(context, |issues| check_constraint(&options, &["id", "influence", "score"], issues))?;
-    let mut issues = Issues::default();
-    check_options(&sets, &["action", "require-all", "role", "sequential"], &mut issues);
-    context.settle(issues)?;
     if !options.has("score") {
         options.set("score", "INFINITY");
     }
@@ -58,22 +54,42 @@ pub(super) fn colocation(context: &mut Context<'_>, words: &[String]) -> Outcome
         if options.has("influence") {
             schema::require(context, doc, schema::INFLUENCE, schema::UPGRADED)?;
         }
+        check_in_turn(context, doc, &sets, &options)?;
         write(context, doc, "rsc_colocation", "colocation_set", &sets, &options)
     })?;
     advise(context, &sets);
     Ok(())
 }
 
+/// Unlike the other kinds it takes roles and policies in any case of letters, and says all that is wrong at once.
 pub(super) fn ticket(context: &mut Context<'_>, words: &[String]) -> Outcome {
-    let (sets, options) = parse(words)?;
-    let mut issues = Issues::default();
-    check_options(&sets, &["action", "require-all", "role", "sequential"], &mut issues);
-    check_constraint(&options, &["id", "loss-policy", "ticket"], &mut issues);
-    if options.value("ticket").is_none_or(str::is_empty) {
-        issues.push(Issue::new("required option 'ticket' is missing"));
+    let (mut sets, mut options) = parse(words)?;
+    for set in &mut sets {
+        if let Some(role) = set.options.value("role").map(role::capitalize) {
+            set.options.set("role", &role);
+        }
     }
-    context.settle(issues)?;
-    context.change(|context, doc| write(context, doc, "rsc_ticket", "ticket_set", &sets, &options))
+    if let Some(policy) = options.value("loss-policy").map(str::to_lowercase) {
+        options.set("loss-policy", &policy);
+    }
+    context.change(|context, doc| {
+        let mut issues = Issues::default();
+        let named = sets.iter().flat_map(|set| &set.resources).map(String::as_str);
+        super::check_resources(doc, named.filter(|name| !id::exists(doc, name)), &mut issues);
+        context.settle(issues)?;
+        let mut issues = Issues::default();
+        for set in &sets {
+            super::check_resources(doc, set.resources.iter().map(String::as_str), &mut issues);
+            check_options(set, &mut issues);
+        }
+        if options.value("ticket").is_none_or(str::is_empty) {
+            issues.push(Issue::new("required option 'ticket' is missing"));
+        }
+        check_constraint(&options, &["id", "loss-policy", "ticket"], &mut issues);
+        super::chosen_id(doc, "constraint id", options.value("id"), &mut issues);
+        context.settle(issues)?;
+        write(context, doc, "rsc_ticket", "ticket_set", &sets, &options)
+    })
 }
 
 /// One resource has nothing to be in order or together with.
@@ -110,22 +126,29 @@ const KINDS: &[&str] = &["Optional", "Mandatory", "Serialize"];
 const ROLES: &[&str] = &["Promoted", "Started", "Stopped", "Unpromoted"];
 const BOOLEAN: &str = "a boolean value: '0', '1', 'false', 'true'";
 
-fn check_options(sets: &[Set], allowed: &[&str], issues: &mut Issues) {
-    for (name, value) in sets.iter().flat_map(|set| set.options.iter()) {
-        let (fits, hint) = match name {
-            "sequential" | "require-all" => (is_boolean(value), BOOLEAN.to_string()),
-            "action" => (ACTIONS.contains(&value), quoted_list(ACTIONS)),
-            "role" => (role::ALL.contains(&role::capitalize(value).as_str()), quoted_list(ROLES)),
-            _ => {
-                let list = quoted_list(allowed);
-                issues.push(Issue::new(format!("invalid set option '{name}', allowed options are: {list}")));
-                continue;
-            }
-        };
-        if !fits {
-            issues.push(Issue::new(format!("'{value}' is not a valid {name} value, use {hint}")));
+fn check_options(set: &Set, issues: &mut Issues) {
+    let mut check = Check::new(&set.options, "set", issues);
+    check.names(&["action", "require-all", "role", "sequential"], Force::No);
+    check.choice("action", ACTIONS, Force::No);
+    check.value("require-all", BOOLEAN, Force::No, is_boolean);
+    check.value("role", &quoted_list(ROLES), Force::No, |role| role::ALL.contains(&role));
+    check.value("sequential", BOOLEAN, Force::No, is_boolean);
+}
+
+/// Checks the id, then each set's options and resources, and ends at the first that is wrong.
+fn check_in_turn(context: &mut Context<'_>, doc: &Document, sets: &[Set], options: &Pairs) -> Outcome {
+    plainly(context, |issues| super::chosen_id(doc, "constraint id", options.value("id"), issues))?;
+    for set in sets {
+        let mut issues = Issues::default();
+        check_options(set, &mut issues);
+        context.settle(issues)?;
+        for resource in &set.resources {
+            let mut issues = Issues::default();
+            super::check_resources(doc, [resource.as_str()].into_iter(), &mut issues);
+            context.settle(issues)?;
         }
     }
+    Ok(())
 }
 
 fn check_constraint(options: &Pairs, allowed: &[&str], issues: &mut Issues) {
@@ -173,10 +196,6 @@ fn write(
     sets: &[Set],
     options: &Pairs,
 ) -> Outcome {
-    let mut issues = Issues::default();
-    super::check_resources(doc, sets.iter().flat_map(|set| &set.resources).map(String::as_str), &mut issues);
-    context.settle(issues)?;
-    plainly(context, |issues| super::chosen_id(doc, "constraint id", options.value("id"), issues))?;
     let constraint_id = match options.value("id") {
         Some(given) => given.to_string(),
         None => id::unique(doc, &format!("{prefix}_{}", initials(sets))),
@@ -193,7 +212,7 @@ fn write(
         let node = doc.append(constraint, "resource_set");
         for (name, value) in set.options.iter() {
             let value = match name {
-                "role" => role::for_cib(&role::capitalize(value), new_roles).to_string(),
+                "role" => role::for_cib(value, new_roles).to_string(),
                 _ => value.to_string(),
             };
             doc.set_attr(node, name, &value);

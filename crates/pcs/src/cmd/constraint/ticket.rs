@@ -27,8 +27,13 @@ pub(super) fn add(context: &mut Context<'_>, words: &[String]) -> Outcome {
         let text = format!("invalid option '{wrong}', allowed options are: 'id', 'loss-policy'");
         return Err(Failure::issue(Issue::new(text)));
     }
-    let policy = options.value("loss-policy");
-    if let Some(wrong) = policy.filter(|policy| !LOSS_POLICIES.contains(policy)) {
+    if ticket.is_empty() {
+        return Err(Failure::issue(Issue::new("required option 'ticket' is missing")));
+    }
+    let policy = options.value("loss-policy").map(str::to_lowercase);
+    let policy = policy.as_deref();
+    if policy.is_some_and(|policy| !LOSS_POLICIES.contains(&policy)) {
+        let wrong = options.value("loss-policy").unwrap_or_default();
         let text = format!("'{wrong}' is not a valid loss-policy value, use {}", quoted_list(LOSS_POLICIES));
         return Err(Failure::issue(Issue::new(text)));
     }
@@ -50,8 +55,7 @@ pub(super) fn add(context: &mut Context<'_>, words: &[String]) -> Outcome {
         };
         let doubles: Vec<_> = of_kind(doc, "rsc_ticket").into_iter().filter(same).collect();
         refuse_doubles(context, &doubles)?;
-        let suffix =
-            given_role.as_deref().map(|role| format!("-{}", role::primary(role))).unwrap_or_default();
+        let suffix = stored.map(|role| format!("-{role}")).unwrap_or_default();
         let constraint_id = match options.value("id") {
             Some(given) => given.to_string(),
             None => id::unique(doc, &id::sanitize(&format!("ticket-{ticket}-{resource}{suffix}"))),
@@ -89,6 +93,15 @@ pub(super) fn delete(context: &mut Context<'_>, words: &[String]) -> Outcome {
 #[cfg(test)]
 mod tests {
     use crate::testing::{cib, dummy, run};
+
+    /// As pcs 0.12.3 does it.
+    #[test]
+    fn the_id_has_the_role_as_it_is_stored() {
+        let text = cib(&dummy("A")).to_text().replace("pacemaker-3.9", "pacemaker-3.2");
+        let (doc, _) =
+            run(&xml::Document::parse(&text).unwrap(), "constraint ticket add T promoted A").unwrap();
+        assert!(doc.to_text().contains("id=\"ticket-T-A-Master\""), "{}", doc.to_text());
+    }
 
     #[test]
     fn tickets_are_tied_and_released() {
