@@ -169,6 +169,18 @@ fn resources_that_move_are_still_there() {
     }
 }
 
+/// In a set whose rule does not hold, the new value would not count.
+#[test]
+fn a_new_attribute_goes_into_the_usual_set() {
+    let desk = Desk::new("sets");
+    let ruled = "<crm_config><cluster_property_set id='past'><rule id='r' score='0'>\
+        <date_expression id='d' operation='lt' end='2001-01-01'/></rule></cluster_property_set></crm_config>";
+    std::fs::write(desk.0.join("cib.xml"), CIB.replace("<crm_config/>", ruled)).unwrap();
+    desk.ok(None, "crm_attribute --name maintenance-mode --update true");
+    let set = desk.ok(None, "cibadmin --query --xpath //cluster_property_set[nvpair]");
+    assert!(set.contains("id=\"cib-bootstrap-options\""), "{set}");
+}
+
 #[test]
 fn a_difference_is_taken_from_standard_input() {
     let desk = Desk::new("diff");

@@ -26,6 +26,11 @@ fn refuse(context: &mut Context<'_>, ids: &[String], devices: bool, what: &str, 
     if !ids.iter().any(is_wrong) {
         return Ok(());
     }
+    // A tag that has both kinds has no command of its own.
+    if ids.iter().filter(|id| is_wrong(id)).all(|id| find::resource(&doc, id).is_none()) {
+        context.warn(format!("The tag has {what} too, and this command changes them as well"));
+        return Ok(());
+    }
     if !instead.is_empty() && puppet::reads(context) {
         context.deprecated(format!("Use '{instead}': this command is not for {what}"));
         return Ok(());
@@ -78,6 +83,14 @@ mod tests {
         assert!(run(&doc, "stonith disable F").is_err());
         let (doc, _) = run(&doc, "stonith disable F --force").unwrap();
         assert!(run(&doc, "stonith delete F").is_ok());
+    }
+
+    #[test]
+    fn a_tag_may_have_both_kinds() {
+        let doc = cib(&format!("{}<primitive id='F' class='stonith' type='fence_x'/>", dummy("A")));
+        let (doc, _) = run(&doc, "tag create T A F").unwrap();
+        let (doc, _) = run(&doc, "resource unmanage T").unwrap();
+        assert_eq!(doc.to_text().matches("name=\"is-managed\"").count(), 2);
     }
 
     #[test]

@@ -201,17 +201,12 @@ impl Target<'_> {
             Some(owner) => owner,
             None => self.new_owner(after, before)?,
         };
-        let existing = after
-            .element(owner)
-            .children()
-            .find(|s| s.name() == self.kind() && self.set.is_none_or(|wanted| s.attr("id") == Some(wanted)));
-        let set = match existing.map(|s| s.id()) {
-            Some(set) => set,
-            None => {
-                let id = self.set.map_or_else(|| self.new_set_id(after, owner), str::to_string);
-                after.append_with(owner, self.kind(), &[("id", &id)])
-            }
-        };
+        // Not just any set: another one may hold only by a rule, or be outranked.
+        let set_id = self.set.map_or_else(|| self.new_set_id(after, owner), str::to_string);
+        let existing =
+            after.element(owner).children_named(self.kind()).find(|set| set.attr("id") == Some(&set_id));
+        let set = existing.map(|set| set.id());
+        let set = set.unwrap_or_else(|| after.append_with(owner, self.kind(), &[("id", &set_id)]));
         let id = format!("{}-{}", after.attr(set, "id").unwrap_or_default(), sanitize(name));
         after.append_with(set, "nvpair", &[("id", self.id.unwrap_or(&id)), ("name", name), ("value", value)]);
         Ok(())

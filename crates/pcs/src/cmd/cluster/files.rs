@@ -42,8 +42,9 @@ pub(super) fn scope_text(context: &mut Context<'_>, given: Option<&str>) -> Resu
     let doc = context.load()?;
     let node = match &scope {
         None => doc.root(),
-        Some(scope) => cib::section_path(&doc, Some(scope))
-            .ok_or_else(|| Failure::Error(format!("unable to get cib, there is no section '{scope}'")))?,
+        Some(scope) => cib::section_path(&doc, Some(scope)).ok_or_else(|| {
+            Failure::Error(format!("unable to get cib, scope '{scope}' not present in cib"))
+        })?,
     };
     Ok(doc.node_to_pretty(node))
 }

@@ -61,14 +61,9 @@ pub(super) fn colocation(context: &mut Context<'_>, words: &[String]) -> Outcome
     Ok(())
 }
 
-/// Unlike the other kinds it takes roles and policies in any case of letters, and says all that is wrong at once.
+/// Unlike the other kinds it says all that is wrong at once.
 pub(super) fn ticket(context: &mut Context<'_>, words: &[String]) -> Outcome {
-    let (mut sets, mut options) = parse(words)?;
-    for set in &mut sets {
-        if let Some(role) = set.options.value("role").map(role::capitalize) {
-            set.options.set("role", &role);
-        }
-    }
+    let (sets, mut options) = parse(words)?;
     if let Some(policy) = options.value("loss-policy").map(str::to_lowercase) {
         options.set("loss-policy", &policy);
     }
@@ -112,7 +107,10 @@ fn parse(words: &[String]) -> Result<(Vec<Set>, Pairs), Failure> {
     let mut sets = Vec::new();
     for part in head.split(|w| w == "set") {
         let resources: Vec<String> = part.iter().take_while(|w| !w.contains('=')).cloned().collect();
-        let options = pairs(part.get(resources.len()..).unwrap_or_default())?;
+        let mut options = pairs(part.get(resources.len()..).unwrap_or_default())?;
+        if let Some(role) = options.value("role").map(role::capitalize) {
+            options.set("role", &role);
+        }
         if resources.is_empty() {
             return Err(Failure::USAGE);
         }
@@ -243,4 +241,16 @@ fn initials(sets: &[Set]) -> String {
         .take(3)
         .flat_map(|r| r.chars().next().into_iter().chain(r.chars().last()))
         .collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::testing::{cib, dummy, run};
+
+    #[test]
+    fn a_role_may_be_written_in_small_letters() {
+        let doc = cib(&[dummy("A"), dummy("B")].concat());
+        let (doc, _) = run(&doc, "constraint colocation set A B role=started").unwrap();
+        assert!(doc.to_text().contains("role=\"Started\""), "{}", doc.to_text());
+    }
 }

@@ -47,6 +47,7 @@ pub(super) fn create(context: &mut Context<'_>, words: &[String]) -> Outcome {
         )));
     }
     let library = Library::new(&context.paths.agents);
+    #[allow(clippy::disallowed_methods, reason = "the other thread only reads the description")]
     std::thread::scope(|scope| {
         // The agent describes itself while the configuration is read.
         let mut asked = Some(scope.spawn(|| look_up(&library, agent)));
