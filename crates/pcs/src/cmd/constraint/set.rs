@@ -108,7 +108,9 @@ fn parse(words: &[String]) -> Result<(Vec<Set>, Pairs), Failure> {
     for part in head.split(|w| w == "set") {
         let resources: Vec<String> = part.iter().take_while(|w| !w.contains('=')).cloned().collect();
         let mut options = pairs(part.get(resources.len()..).unwrap_or_default())?;
-        if let Some(role) = options.value("role").map(role::capitalize) {
+        if let Some(role) =
+            options.value("role").map(role::capitalize).filter(|role| role::ALL.contains(&&**role))
+        {
             options.set("role", &role);
         }
         if resources.is_empty() {
