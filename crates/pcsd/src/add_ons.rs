@@ -9,7 +9,8 @@ use serde_json::{Value, json};
 use crate::auth::User;
 use crate::command;
 use crate::files;
-use crate::remote::{Answer, CIB, Place, data, has_unit, systemctl};
+use crate::remote::{Answer, CIB, Place, data};
+use crate::services::{self, has_unit, systemctl};
 
 const LIMIT: Duration = Duration::from_secs(60);
 /// The certificate of the server of quorum devices, if this host is one.
@@ -142,11 +143,7 @@ pub async fn sbd_settings(user: &User) -> Value {
 async fn check_sbd(form: &HashMap<String, String>, user: &User) -> Answer {
     use std::os::unix::fs::FileTypeExt;
     let is_there = has_unit("sbd");
-    let mut all = json!({"sbd": {
-        "installed": is_there,
-        "enabled": is_there && systemctl("is-enabled", "sbd").await,
-        "running": is_there && systemctl("is-active", "sbd").await,
-    }});
+    let mut all = json!({"sbd": services::states(&["sbd"]).await.pop()});
     // Without the program there is nobody to ask.
     if let Some(watchdog) = form.get("watchdog").filter(|path| is_there && !path.is_empty()) {
         let listed = pcs(user, &["stonith", "sbd", "watchdog", "list_json"], "").await;

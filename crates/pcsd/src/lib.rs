@@ -34,6 +34,7 @@ mod remote;
 mod run_pcs;
 mod scene;
 pub mod server;
+pub mod services;
 mod sessions;
 pub mod settings;
 mod status;

@@ -12,6 +12,7 @@ use crate::certificate::Greeting;
 use crate::command::{self, Ended};
 use crate::forward::{self, Question, Reply};
 use crate::library::{self, End, Order};
+use crate::services::{self, has_unit, systemctl};
 use crate::{access, add_ons, changes, files, known_hosts, overview, permissions, status, sync};
 
 /// Time for what starts, stops or destroys a cluster on this node.
@@ -382,13 +383,6 @@ async fn manage_services(actions: &Value) -> Value {
     json!({ "actions": results })
 }
 
-/// Whether the service manager knows the service.
-pub fn has_unit(name: &str) -> bool {
-    let folders =
-        ["/etc/systemd/system", "/run/systemd/system", "/usr/lib/systemd/system", "/lib/systemd/system"];
-    folders.iter().any(|folder| Path::new(folder).join(format!("{name}.service")).exists())
-}
-
 async fn pcs(user: &User, words: &[&str], all: bool) -> Ended {
     let mut arguments = words.to_vec();
     if all {
@@ -518,31 +512,13 @@ pub async fn daemons() -> Value {
 }
 
 async fn check_host() -> Value {
-    let mut services = Map::new();
-    for name in SERVICES {
-        let version = VERSIONS.iter().find(|(known, _)| *known == name).map(|(_, version)| *version);
-        let unit = if name == "qdevice" { "corosync-qdevice" } else { name };
-        let installed = version.is_some() || has_unit(unit);
-        let (enabled, running) = if installed {
-            (systemctl("is-enabled", unit).await, systemctl("is-active", unit).await)
-        } else {
-            (false, false)
-        };
-        let info =
-            json!({"installed": installed, "enabled": enabled, "running": running, "version": version});
-        services.insert(name.to_string(), info);
+    let units = SERVICES.map(|name| if name == "qdevice" { "corosync-qdevice" } else { name });
+    let mut all = Map::new();
+    for (name, mut state) in SERVICES.into_iter().zip(services::states(&units).await) {
+        state["version"] =
+            VERSIONS.iter().find(|(known, _)| *known == name).map(|(_, version)| *version).into();
+        all.insert(name.to_string(), state);
     }
     let exists = Path::new(COROSYNC_CONF).exists() || Path::new(CIB).exists();
-    json!({"services": services, "cluster_configuration_exists": exists})
-}
-
-pub async fn systemctl(question: &str, service: &str) -> bool {
-    let status = tokio::process::Command::new("systemctl")
-        .args([question, "--quiet", service])
-        .stdin(std::process::Stdio::null())
-        .stdout(std::process::Stdio::null())
-        .stderr(std::process::Stdio::null())
-        .kill_on_drop(true)
-        .status();
-    matches!(tokio::time::timeout(SHORT, status).await, Ok(Ok(status)) if status.success())
+    json!({"services": all, "cluster_configuration_exists": exists})
 }

@@ -8,7 +8,7 @@ use xml::{Document, Element};
 
 use crate::auth::User;
 use crate::entities::Scene;
-use crate::{add_ons, command, remote};
+use crate::{add_ons, command};
 
 const LIMIT: Duration = Duration::from_secs(20);
 
@@ -111,17 +111,8 @@ pub async fn of_node(user: &User, name: &str, with_operations: bool) -> Value {
 
 /// Which services of a cluster there are on this host, and how they stand.
 async fn services() -> Value {
-    let mut all = serde_json::Map::new();
-    for name in ["pacemaker", "corosync", "pcsd", "pacemaker_remote", "sbd"] {
-        let installed = matches!(name, "pacemaker" | "corosync" | "pcsd") || remote::has_unit(name);
-        let (running, enabled) = if installed {
-            tokio::join!(remote::systemctl("is-active", name), remote::systemctl("is-enabled", name))
-        } else {
-            (false, false)
-        };
-        all.insert(name.into(), json!({"installed": installed, "running": running, "enabled": enabled}));
-    }
-    Value::Object(all)
+    let names = ["pacemaker", "corosync", "pcsd", "pacemaker_remote", "sbd"];
+    Value::Object(names.map(String::from).into_iter().zip(crate::services::states(&names).await).collect())
 }
 
 /// `2 days, 03:04:05`

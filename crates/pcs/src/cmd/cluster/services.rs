@@ -303,14 +303,20 @@ pub(super) fn destroy(context: &mut Context<'_>, words: &[String]) -> Outcome {
         return destroy_all(context);
     }
     context.info("Shutting down pacemaker/corosync services...");
-    for name in ["pacemaker", member::SERVICE, "corosync"] {
-        // What does not run need not be stopped.
+    let installed = |names: &[&'static str]| -> Vec<&str> {
+        names.iter().copied().filter(|name| pcsd::services::has_unit(name)).collect()
+    };
+    let all = installed(&["corosync", member::SERVICE, "pacemaker", "sbd"]);
+    let at_boot = ask("is-enabled", &all);
+    for name in installed(&["pacemaker", member::SERVICE, "corosync"]) {
+        // What does not stop is killed next.
         let _ = systemctl("stop", name);
     }
     context.info("Killing any remaining services...");
     program::kill(DAEMONS);
-    for name in ["corosync", member::SERVICE, "pacemaker", "sbd"] {
-        // What is not installed is not enabled.
+    // systemd reads all its units anew after each of these, also when nothing changes.
+    for (name, _) in all.iter().zip(at_boot.which("disabled")).filter(|(_, is_disabled)| !is_disabled) {
+        // Without a configuration it will not start, whatever comes of this.
         let _ = systemctl("disable", name);
     }
     context.info("Removing all cluster configuration files...");
