@@ -39,6 +39,37 @@ fn is_attribute_name(name: &str) -> bool {
     name.bytes().next().is_some_and(is_first) && name.bytes().all(is_next) && name != "xmlns"
 }
 
+/// The element that stands for an action in the transition's XML.
+fn element_of(action: &Action) -> &'static str {
+    match &*action.task {
+        "stonith" if action.is(af::PSEUDO) => "pseudo_event",
+        "stonith" | "do_shutdown" | "clear_failcount" | "lrm_delete" => "crm_event",
+        _ if action.is(af::PSEUDO) => "pseudo_event",
+        _ => "rsc_op",
+    }
+}
+
+/// The id by which the transition names a resource, and that of its instance where that is another.
+fn ids_of(resource: &Resource) -> (&Str, Option<&Str>) {
+    match &resource.history_id {
+        Some(history) if resource.is(rf::REMOVED) => (history, Some(&resource.id)),
+        history if !resource.is(rf::UNIQUE) => (
+            &resource.xml_id,
+            Some(history.as_ref().filter(|h| **h != resource.xml_id).unwrap_or(&resource.id)),
+        ),
+        _ => (&resource.id, None),
+    }
+}
+
+/// A call of a primitive's agent that a transition has.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct AgentCall<'a> {
+    pub operation: &'a str,
+    /// With the number of its instance only in a clone whose instances differ.
+    pub resource: &'a str,
+    pub node: &'a str,
+}
+
 /// Number that transitions have until the manager gives them one.
 const TRANSITION_ID: &str = "1";
 
@@ -355,6 +386,16 @@ impl Cluster {
         }
     }
 
+    /// What agents are called for in a transition, in its order.
+    pub fn agent_calls<'a>(&'a self, graph: &'a Graph) -> impl Iterator<Item = AgentCall<'a>> {
+        let actions = graph.actions.iter().map(|action| &self.actions[*action]);
+        actions.filter(|action| element_of(action) == "rsc_op").filter_map(|action| {
+            let resource = Some(&self.rscs[action.rsc?]).filter(|r| r.variant == Variant::Primitive)?;
+            let node = &self.nodes[action.node?].name;
+            Some(AgentCall { operation: &action.task, resource: ids_of(resource).0, node })
+        })
+    }
+
     // XML
 
     /// The transition as the manager's `<transition_graph>`.
@@ -396,23 +437,11 @@ impl Cluster {
 
     fn action_xml(&self, doc: &mut Document, parent: NodeId, action: ActIx) -> NodeId {
         let a = &self.actions[action];
-        let (mut with_node, mut mode) = (true, None);
-        let element = match &*a.task {
-            "stonith" if a.is(af::PSEUDO) => "pseudo_event",
-            "stonith" | "do_shutdown" | "clear_failcount" => "crm_event",
-            "lrm_delete" => {
-                mode = Some("cib");
-                "crm_event"
-            }
-            _ if a.is(af::PSEUDO) => {
-                with_node = false;
-                "pseudo_event"
-            }
-            _ => "rsc_op",
-        };
+        let element = element_of(a);
+        let with_node = element != "pseudo_event" || a.task == "stonith";
         let out = doc.append(parent, element);
-        if let Some(mode) = mode {
-            doc.set_attr(out, "mode", mode);
+        if a.task == "lrm_delete" {
+            doc.set_attr(out, "mode", "cib");
         }
         doc.set_attr(out, "id", &self.action_number(action).to_string());
         doc.set_attr(out, "operation", &a.task);
@@ -479,17 +508,10 @@ impl Cluster {
             doc.set_attr(element, "shutdown-lock", &r.lock_time.to_string());
         }
         let out = doc.append(element, r.variant.element());
-        match &r.history_id {
-            Some(history) if r.is(rf::REMOVED) => {
-                doc.set_attr(out, "id", history);
-                doc.set_attr(out, "long-id", &r.id);
-            }
-            history if !r.is(rf::UNIQUE) => {
-                doc.set_attr(out, "id", &r.xml_id);
-                let long = history.as_ref().filter(|h| **h != r.xml_id).unwrap_or(&r.id);
-                doc.set_attr(out, "long-id", long);
-            }
-            _ => doc.set_attr(out, "id", &r.id),
+        let (id, long_id) = ids_of(r);
+        doc.set_attr(out, "id", id);
+        if let Some(long_id) = long_id {
+            doc.set_attr(out, "long-id", long_id);
         }
         for name in ["class", "provider", "type"] {
             if let Some(value) = r.meta.get(name) {

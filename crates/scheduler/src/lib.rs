@@ -45,6 +45,6 @@ pub use cluster_options::{ClusterOptions, FIRST_SET};
 pub use decide::{Decision, Error, check_input, schedule, schedule_shared};
 pub use deep::with_deep_stack;
 pub use devices::{FenceDevice, fence_devices};
-pub use graph::Graph;
+pub use graph::{AgentCall, Graph};
 pub use model::*;
 pub use trail::Step;

@@ -1,38 +1,46 @@
 //! What the cluster would do with a configuration, before it gets it.
 
 use scheduler::iso8601::Zone;
+use scheduler::{AgentCall, Decision};
 use simulate::{record, sim};
-use xml::{Document, Element};
+use xml::Document;
 
 use crate::report::Failure;
 
-pub(super) struct Forecast {
-    /// What crm_simulate says of it.
-    pub text: String,
-    graph: Document,
-}
+pub(super) struct Forecast(Decision);
 
 impl Forecast {
     pub fn of(cib: &Document) -> Result<Forecast, Failure> {
-        let request = sim::Request {
-            now_s: sys::clock::now_s(),
-            zone: Zone::Local(sys::clock::utc_offset_s),
-            process: true,
-            simulate: true,
-            ..sim::Request::default()
-        };
-        let failed = |why: String| Failure::Error(format!("cannot simulate it: {why}"));
-        let run = sim::run(cib, &request).map_err(|error| failed(error.to_string()))?;
-        let text = status::tree::text(&record::text(&run.parts));
-        let (cluster, graph) = run.decided.ok_or_else(|| failed("there was no decision".into()))?;
-        Ok(Forecast { text, graph: cluster.graph_xml(&graph) })
+        let (options, _) = sim::options(cib, &request());
+        scheduler::schedule(cib, &options).map(Forecast).map_err(|error| failed(&error))
     }
 
-    /// The actions on resources. What an action waits for is named in it as well; that is no action of its own.
-    pub fn actions(&self) -> impl Iterator<Item = Element<'_>> {
-        let is_input =
-            |element: &Element<'_>| element.parent().is_some_and(|parent| parent.name() == "trigger");
-        let all = self.graph.root_element().descendants();
-        all.filter(move |element| element.name() == "rsc_op" && !is_input(element))
+    /// The actions on resources.
+    pub fn actions(&self) -> impl Iterator<Item = AgentCall<'_>> {
+        self.0.cluster.agent_calls(&self.0.graph)
     }
+}
+
+/// What crm_simulate says of it: the state and what would be done.
+pub(super) fn summary(cib: &Document) -> Result<String, Failure> {
+    text(cib, &request())
+}
+
+/// The same with each step, and the state after the last one.
+pub(super) fn simulation(cib: &Document) -> Result<String, Failure> {
+    text(cib, &sim::Request { simulate: true, ..request() })
+}
+
+fn text(cib: &Document, request: &sim::Request) -> Result<String, Failure> {
+    let run = sim::run(cib, request).map_err(|error| failed(&error))?;
+    Ok(status::tree::text(&record::text(&run.parts)).trim_end().to_string())
+}
+
+fn request() -> sim::Request {
+    let zone = Zone::Local(sys::clock::utc_offset_s);
+    sim::Request { now_s: sys::clock::now_s(), zone, process: true, ..sim::Request::default() }
+}
+
+fn failed(error: &scheduler::Error) -> Failure {
+    Failure::Error(format!("cannot simulate it: {error}"))
 }

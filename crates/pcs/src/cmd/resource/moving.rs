@@ -418,11 +418,8 @@ impl Journey<'_> {
 /// Resources that the cluster would start, stop or give another role now.
 fn touched(doc: &Document) -> Result<Vec<String>, Failure> {
     let forecast = Forecast::of(doc)?;
-    let is_noticed =
-        |action: &xml::Element<'_>| OPERATIONS.contains(&action.attr("operation").unwrap_or_default());
-    let ids = forecast.actions().filter(is_noticed);
-    let ids = ids.filter_map(|action| action.child("primitive")?.attr("id").map(str::to_string));
-    let all: std::collections::BTreeSet<String> = ids.collect();
+    let noticed = forecast.actions().filter(|action| OPERATIONS.contains(&action.operation));
+    let all: std::collections::BTreeSet<String> = noticed.map(|action| action.resource.to_string()).collect();
     Ok(all.into_iter().collect())
 }
 

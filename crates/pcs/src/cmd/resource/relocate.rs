@@ -1,8 +1,10 @@
 //! `pcs resource relocate`: resources go where they would be if nothing held them where they are.
 
+use std::collections::HashSet;
+
 use xml::{Document, NodeId};
 
-use super::forecast::Forecast;
+use super::forecast::{self, Forecast};
 use crate::context::{Context, Wait};
 use crate::model::{constraints, find, id, nvset, role};
 use crate::report::{Failure, Message, Outcome};
@@ -10,12 +12,8 @@ use crate::report::{Failure, Message, Outcome};
 /// How the ids of constraints begin that are there only meanwhile.
 const PREFIX: &str = "pcs-relocate-";
 
-/// What the cluster would do, and what it says about it.
-struct Plan {
-    text: String,
-    /// Resource for a constraint, node, and whether it is about the promoted role.
-    moves: Vec<(String, String, bool)>,
-}
+/// Resource for a constraint, node, and whether it is about the promoted role.
+type Move = (String, String, bool);
 
 /// The configuration with nothing that holds these resources in their places; all of them if none is named.
 fn loose(doc: &Document, wanted: &[String]) -> Result<Document, Failure> {
@@ -29,56 +27,51 @@ fn loose(doc: &Document, wanted: &[String]) -> Result<Document, Failure> {
         };
         wanted.iter().map(one).collect::<Result<_, _>>()?
     };
+    // A primitive in a chosen group may have been chosen itself as well.
     let inner = chosen.iter().flat_map(|node| find::primitives_in(doc, *node));
-    for node in chosen.iter().copied().chain(inner) {
+    let mut seen = HashSet::new();
+    for node in chosen.iter().copied().chain(inner).filter(|node| seen.insert(*node)) {
         nvset::set_meta(&mut loose, node, "resource-stickiness", "0");
     }
     Ok(loose)
 }
 
-fn plan(doc: &Document, wanted: &[String]) -> Result<Plan, Failure> {
+fn plan(doc: &Document, wanted: &[String]) -> Result<Vec<Move>, Failure> {
     let forecast = Forecast::of(&loose(doc, wanted)?)?;
-    let mut moves: Vec<(String, String, bool)> = Vec::new();
     let by_id = find::by_id(doc);
+    let named = wanted.iter().filter_map(|id| by_id.get(id.as_str()).copied());
+    let chosen: HashSet<NodeId> =
+        named.flat_map(|node| find::primitives_in(doc, node).into_iter().chain([node])).collect();
+    let (mut moves, mut seen, mut promoted) = (Vec::new(), HashSet::new(), HashSet::new());
     for action in forecast.actions() {
-        let is_promotion = match action.attr("operation") {
-            Some("start" | "migrate_from") => false,
-            Some("promote") => true,
+        let is_promotion = match action.operation {
+            "start" | "migrate_from" => false,
+            "promote" => true,
             _ => continue,
         };
-        let instance =
-            action.child("primitive").and_then(|primitive| primitive.attr("id")).unwrap_or_default();
-        let name = instance.split(':').next().unwrap_or_default();
-        let (Some(resource), Some(node)) = (by_id.get(name).copied(), action.attr("on_node")) else {
-            continue;
-        };
+        let name = action.resource.split(':').next().unwrap_or_default();
+        let Some(resource) = by_id.get(name).copied() else { continue };
         // A clone or bundle has a place of its own, a member of a group as well.
         let outer = find::wrapper(doc, resource).unwrap_or(resource);
-        let is_wanted = wanted.is_empty()
-            || wanted.iter().filter_map(|id| by_id.get(id.as_str()).copied()).any(|chosen| {
-                chosen == outer || chosen == resource || find::primitives_in(doc, chosen).contains(&resource)
-            });
-        let found = (doc.attr(outer, "id").unwrap_or(name).to_string(), node.to_string(), is_promotion);
-        if is_wanted && !moves.contains(&found) {
-            moves.push(found);
+        let is_wanted = wanted.is_empty() || chosen.contains(&outer) || chosen.contains(&resource);
+        let id = doc.attr(outer, "id").unwrap_or(name);
+        if is_wanted && seen.insert((id, action.node, is_promotion)) {
+            moves.push((id.to_string(), action.node.to_string(), is_promotion));
+            promoted.extend(is_promotion.then_some(id));
         }
     }
     // Who is promoted somewhere is started there as well.
-    let promoted: Vec<String> = moves.iter().filter(|(_, _, is)| *is).map(|(id, ..)| id.clone()).collect();
-    moves.retain(|(id, _, is_promotion)| *is_promotion || !promoted.contains(id));
-    Ok(Plan { text: forecast.text, moves })
+    moves.retain(|(id, _, is_promotion)| *is_promotion || !promoted.contains(id.as_str()));
+    Ok(moves)
 }
 
 pub(super) fn show(context: &mut Context<'_>, _: &[String]) -> Outcome {
-    let doc = context.load()?;
-    let text = plan(&doc, &[])?.text;
-    // What would be done one after the other, and the state after it, is more than was asked for.
-    let end = text.find("\nExecuting Cluster Transition").unwrap_or(text.len());
-    context.output(text.get(..end).unwrap_or(&text).trim_end());
+    let text = forecast::summary(&loose(&context.load()?, &[])?)?;
+    context.output(text);
     Ok(())
 }
 
-fn put(context: &mut Context<'_>, doc: &mut Document, moves: &[(String, String, bool)]) {
+fn put(context: &mut Context<'_>, doc: &mut Document, moves: &[Move]) {
     let top = constraints(doc);
     let new_names = role::new_names(doc);
     for (resource, node, is_promotion) in moves {
@@ -109,7 +102,7 @@ fn remove(context: &mut Context<'_>, doc: &mut Document) {
 pub(super) fn dry_run(context: &mut Context<'_>, words: &[String]) -> Outcome {
     crate::cmd::kinds::resources_only(context, words, "")?;
     let mut doc = context.load()?;
-    let moves = plan(&doc, words)?.moves;
+    let moves = plan(&doc, words)?;
     if moves.is_empty() {
         return Ok(());
     }
@@ -123,7 +116,7 @@ pub(super) fn run(context: &mut Context<'_>, words: &[String]) -> Outcome {
     crate::cmd::kinds::resources_only(context, words, "")?;
     context.need_live()?;
     let before = context.load()?;
-    let moves = plan(&before, words)?.moves;
+    let moves = plan(&before, words)?;
     if moves.is_empty() {
         return Ok(());
     }

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use xml::Document;
 
-use super::forecast::Forecast;
+use super::forecast::{self, Forecast};
 use super::meta;
 use crate::context::Context;
 use crate::model::find;
@@ -15,24 +15,19 @@ pub(super) const OPERATIONS: &[&str] = &["start", "stop", "promote", "demote", "
 
 /// What disabling would do beyond what was asked for.
 struct Effect {
-    /// What crm_simulate says of it.
-    text: String,
+    /// The configuration with the resources disabled.
+    after: Document,
     others: BTreeSet<String>,
 }
 
 /// `is_strict`: other resources must not even move.
-fn effect(after: &Document, asked: &[xml::NodeId], is_strict: bool) -> Result<Effect, Failure> {
+fn others(after: &Document, asked: &[xml::NodeId], is_strict: bool) -> Result<BTreeSet<String>, Failure> {
     let forecast = Forecast::of(after)?;
     // How often each resource is stopped and not started again, or demoted and not promoted again.
     let mut balance: BTreeMap<String, [i32; 2]> = BTreeMap::new();
-    for action in forecast.actions() {
-        let operation = action.attr("operation").unwrap_or_default();
-        let resource = action.child("primitive").and_then(|primitive| primitive.attr("id"));
-        let Some(resource) = resource.filter(|_| OPERATIONS.contains(&operation)) else {
-            continue;
-        };
-        let [stopped, demoted] = balance.entry(resource.to_string()).or_default();
-        match operation {
+    for action in forecast.actions().filter(|action| OPERATIONS.contains(&action.operation)) {
+        let [stopped, demoted] = balance.entry(action.resource.to_string()).or_default();
+        match action.operation {
             "stop" => *stopped += 1,
             "start" => *stopped -= 1,
             "demote" => *demoted += 1,
@@ -47,7 +42,7 @@ fn effect(after: &Document, asked: &[xml::NodeId], is_strict: bool) -> Result<Ef
         .collect();
     let is_hit = |balance: &[i32; 2]| is_strict || balance.iter().any(|count| *count > 0);
     let others = balance.into_iter().filter(|(id, balance)| !own.contains(id.as_str()) && is_hit(balance));
-    Ok(Effect { text: forecast.text, others: others.map(|(id, _)| id).collect() })
+    Ok(others.map(|(id, _)| id).collect())
 }
 
 /// `pcs resource disable` with its options.
@@ -95,21 +90,21 @@ fn tried(context: &mut Context<'_>, words: &[String]) -> Result<Effect, Failure>
     context.need_live()?;
     let mut doc = context.load()?;
     let asked = meta::set_disabled(context, &mut doc, words)?;
-    effect(&doc, &asked, !context.options.has("--no-strict"))
+    Ok(Effect { others: others(&doc, &asked, !context.options.has("--no-strict"))?, after: doc })
 }
 
 fn simulate(context: &mut Context<'_>, words: &[String]) -> Outcome {
-    let Effect { text, others } = tried(context, words)?;
+    let Effect { after, others } = tried(context, words)?;
     if context.options.has("--brief") {
         context.lines(&others.into_iter().collect::<Vec<_>>());
     } else {
-        context.output(text.trim_end());
+        context.output(forecast::simulation(&after)?);
     }
     Ok(())
 }
 
 fn safely(context: &mut Context<'_>, words: &[String]) -> Outcome {
-    let Effect { text, others } = tried(context, words)?;
+    let Effect { after, others } = tried(context, words)?;
     if others.is_empty() {
         return meta::disable(context, words);
     }
@@ -123,7 +118,7 @@ fn safely(context: &mut Context<'_>, words: &[String]) -> Outcome {
     ));
     context.message(Message::Error(issue.text()));
     if !context.options.has("--brief") {
-        context.info(format!("\nSimulation result:\n{}", text.trim_end()));
+        context.info(format!("\nSimulation result:\n{}", forecast::simulation(&after)?));
     }
     context.message(Message::Error(crate::report::CLOSING.into()));
     Err(Failure::Exit(1))
@@ -171,9 +166,9 @@ mod tests {
         let mut doc = pair(constraint);
         let node = find::resource(&doc, "A").unwrap();
         crate::model::nvset::set_meta(&mut doc, node, "target-role", "Stopped");
-        let found = effect(&doc, &[node], true).unwrap();
-        assert!(found.text.contains("Stop       A"), "{}", found.text);
-        found.others.into_iter().collect()
+        let text = forecast::simulation(&doc).unwrap();
+        assert!(text.contains("Stop       A"), "{text}");
+        super::others(&doc, &[node], true).unwrap().into_iter().collect()
     }
 
     #[test]
