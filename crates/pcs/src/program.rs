@@ -1,7 +1,9 @@
 //! Programs of other packages: called by name, with what they answered. A dry run starts only those that read.
 
 use std::io::{ErrorKind, Read};
+use std::os::unix::fs::MetadataExt;
 use std::os::unix::process::ExitStatusExt;
+use std::path::PathBuf;
 use std::process::{Child, Command, ExitStatus, Output, Stdio};
 use std::time::{Duration, Instant};
 
@@ -64,8 +66,18 @@ impl Ended {
 
 /// Whether a program can be called.
 pub fn is_installed(name: &str) -> bool {
+    place(name).is_some()
+}
+
+/// Whether a program that we have as well is installed from another package.
+pub(crate) fn is_foreign(name: &str) -> bool {
+    let identity = |path: PathBuf| std::fs::metadata(path).ok().map(|file| (file.dev(), file.ino()));
+    place(name).is_some_and(|path| identity(path) != identity(sys::child::own_program()))
+}
+
+fn place(name: &str) -> Option<PathBuf> {
     let path = std::env::var_os("PATH").unwrap_or_default();
-    std::env::split_paths(&path).any(|folder| folder.join(name).is_file())
+    std::env::split_paths(&path).map(|folder| folder.join(name)).find(|path| path.is_file())
 }
 
 fn only_reads(words: &[String]) -> bool {

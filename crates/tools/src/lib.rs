@@ -27,7 +27,7 @@ mod shadow;
 mod state;
 mod stonith;
 mod ticket;
-mod verify;
+pub mod verify;
 mod what_if;
 
 use std::ffi::OsString;

@@ -34,7 +34,7 @@ const VERIFY: Tool = Tool {
     ],
 };
 
-pub fn crm_verify(arguments: Vec<OsString>) -> i32 {
+pub(crate) fn crm_verify(arguments: Vec<OsString>) -> i32 {
     let command = command_line("crm_verify", &arguments);
     start(&VERIFY, arguments, |parsed| verify(parsed, &command))
 }
@@ -78,33 +78,42 @@ fn source(parsed: &Parsed) -> Result<Document, ExitCode> {
 }
 
 /// What was found, as lines, and what it comes to.
-struct Found {
-    lines: Vec<String>,
+#[derive(Debug, Default)]
+pub struct Found {
+    pub lines: Vec<String>,
     has_errors: bool,
     has_warnings: bool,
 }
 
 fn check(doc: &Document, verbose: usize) -> Found {
-    let mut found = Found { lines: Vec::new(), has_errors: false, has_warnings: false };
-    if let Err(faults) = cib::schema::validate(doc) {
-        found.has_errors = true;
-        found.lines.extend(faults.iter().map(|fault| format!("error: {fault}")));
-    } else {
-        match scheduler::schedule(doc, &session::options()) {
-            Ok(decision) => found.take(&decision.cluster.messages, verbose),
-            Err(error) => {
-                found.has_errors = true;
-                found.lines.push(format!("error: {error}"));
-            }
-        }
+    match cib::schema::validate(doc) {
+        Ok(()) => of_conforming(doc, verbose),
+        Err(faults) => Found::faults(&faults).closed(),
     }
-    if found.has_errors {
-        found.lines.push("error: CIB did not pass schema validation".into());
+}
+
+/// What the scheduler finds in a configuration that conforms to its schema.
+pub fn of_conforming(doc: &Document, verbose: usize) -> Found {
+    let mut found = Found::default();
+    match scheduler::schedule(doc, &session::options()) {
+        Ok(decision) => found.take(&decision.cluster.messages, verbose),
+        Err(error) => found = Found::faults(&[error]),
     }
-    found
+    found.closed()
 }
 
 impl Found {
+    fn faults(faults: &[impl std::fmt::Display]) -> Found {
+        let lines = faults.iter().map(|fault| format!("error: {fault}")).collect();
+        Found { lines, has_errors: true, has_warnings: false }
+    }
+
+    /// With the last line of the reference, which speaks of the schema after any error.
+    fn closed(mut self) -> Found {
+        self.lines.extend(self.has_errors.then(|| "error: CIB did not pass schema validation".into()));
+        self
+    }
+
     fn take(&mut self, messages: &[scheduler::Message], verbose: usize) {
         for message in messages {
             let word = match message.level {
@@ -121,7 +130,7 @@ impl Found {
     }
 
     /// The verdict in a line; `None` when there is nothing to say.
-    fn verdict(&self) -> Option<&'static str> {
+    pub fn verdict(&self) -> Option<&'static str> {
         match (self.has_errors, self.has_warnings) {
             (true, _) => Some("Configuration invalid"),
             (_, true) => Some("Configuration may need attention"),

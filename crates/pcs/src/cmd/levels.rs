@@ -195,21 +195,25 @@ fn missing_devices(doc: &Document, devices: &[&str]) -> Option<String> {
     (!missing.is_empty()).then(|| format!("Stonith resource(s) {} do not exist", quoted_list(missing)))
 }
 
-/// Whether the devices and nodes of all levels exist.
 fn verify(context: &mut Context<'_>, _: &[String]) -> Outcome {
-    let doc = context.load()?;
+    let issues = faults(&context.load()?);
+    context.settle(issues)
+}
+
+/// Devices and nodes that levels name and that do not exist.
+pub(super) fn faults(doc: &Document) -> Issues {
     let levels = doc.root_element().path(&["configuration", "fencing-topology"]);
     let all = || levels.into_iter().flat_map(|list| list.children_named("fencing-level"));
     let devices: BTreeSet<&str> =
         all().filter_map(|l| l.attr("devices")).flat_map(|d| d.split(',')).collect();
     let mut issues = Issues::default();
-    issues.0.extend(missing_devices(&doc, &Vec::from_iter(devices)).map(Issue::new));
-    let known = crate::model::nodes::names(&doc);
+    issues.0.extend(missing_devices(doc, &Vec::from_iter(devices)).map(Issue::new));
+    let known = crate::model::nodes::names(doc);
     let targets: BTreeSet<&str> = all().filter_map(|l| l.attr("target")).collect();
     for node in targets.into_iter().filter(|node| !known.iter().any(|name| name == node)) {
-        issues.push(super::node::unknown_node(&doc, node));
+        issues.push(super::node::unknown_node(doc, node));
     }
-    context.settle(issues)
+    issues
 }
 
 /// Which levels are meant; what is not given may be anything.

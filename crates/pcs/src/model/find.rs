@@ -67,6 +67,28 @@ pub fn resource_or_tagged(doc: &Document, id: &str) -> Option<Vec<NodeId>> {
     Some(tag.children().filter_map(|member| by_id.get(member.attr("id")?).copied()).collect())
 }
 
+/// Kinds of containers that pcs knows.
+pub const CONTAINERS: &[&str] = &["docker", "podman"];
+
+/// The part of a bundle that describes its containers, if they are of a known kind.
+pub fn container(bundle: Element<'_>) -> Option<Element<'_>> {
+    bundle.children().find(|part| CONTAINERS.contains(&part.name()))
+}
+
+/// What is said of a bundle with containers of another kind.
+pub fn unsupported(bundle: Element<'_>) -> Option<String> {
+    let (id, known) = (bundle.attr("id").unwrap_or_default(), crate::report::quoted_list(CONTAINERS));
+    let text =
+        || format!("Bundle '{id}' uses unsupported container type. Supported container types are: {known}");
+    container(bundle).is_none().then(text)
+}
+
+/// The same for all bundles.
+pub fn unsupported_bundles(doc: &Document) -> impl Iterator<Item = String> {
+    let top = doc.root_element().path(&["configuration", "resources"]);
+    top.into_iter().flat_map(|top| top.children_named("bundle")).filter_map(unsupported)
+}
+
 /// Ids of all resources.
 pub fn resource_ids(doc: &Document) -> Vec<String> {
     all(doc).into_iter().filter_map(|e| e.attr("id").map(str::to_string)).collect()

@@ -1,7 +1,5 @@
 //! The configuration as a whole: CIB and corosync.conf.
 
-use std::process::Command;
-
 use xml::Document;
 
 use super::services::members;
@@ -10,7 +8,7 @@ use super::spread::Progress;
 use crate::cmd::host::{call_all, load, timeout};
 use crate::context::Context;
 use crate::remote::{Body, Host};
-use crate::report::{Failure, Issue, Message, Outcome};
+use crate::report::{Failure, Message, Outcome};
 
 /// Sections that `scope` may name.
 const SCOPES: &[&str] = &[
@@ -273,35 +271,4 @@ pub(super) fn auth(context: &mut Context<'_>, words: &[String]) -> Outcome {
         context,
         &["host".to_string(), "auth".to_string()].into_iter().chain(names).collect::<Vec<_>>(),
     )
-}
-
-pub(super) fn verify(context: &mut Context<'_>, words: &[String]) -> Outcome {
-    if !words.is_empty() {
-        return Err(Failure::USAGE);
-    }
-    let doc = context.load()?;
-    if let Err(faults) = cib::schema::validate(&doc) {
-        let list: Vec<String> = faults.iter().map(ToString::to_string).collect();
-        return Err(Failure::issue(Issue::new(format!("invalid cib:\n{}", list.join("\n")))));
-    }
-    let mut verify = Command::new("crm_verify");
-    let is_full = context.options.has("--full");
-    if is_full {
-        verify.args(["-V", "-V"]);
-    }
-    verify.arg("--live-check");
-    context.store.place().hand_on(&mut verify);
-    let output =
-        crate::program::output(&mut verify).map_err(|e| Failure::Error(format!("crm_verify: {e}")))?;
-    if output.status.success() {
-        return Ok(());
-    }
-    // The tool names its own option for more.
-    let text = String::from_utf8_lossy(&output.stderr);
-    let (advice, mut lines): (Vec<&str>, Vec<&str>) =
-        text.trim().lines().partition(|line| line.contains("-V") && line.contains("more detail"));
-    if !advice.is_empty() && !is_full {
-        lines.extend(["", "", "Use --full for more details."]);
-    }
-    Err(Failure::issue(Issue::new(format!("invalid cib:\n{}", lines.join("\n")))))
 }

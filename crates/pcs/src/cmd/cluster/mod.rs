@@ -18,6 +18,7 @@ mod shown;
 pub(crate) mod spread;
 mod started;
 mod uidgid;
+mod verify;
 
 use crate::router::Command;
 
@@ -340,7 +341,7 @@ pub const COMMANDS: &[Command] = &[
         synopsis: "[--full] [-f <filename>]",
         about: "Check the configuration for errors.",
         options: &["-f", "--full"],
-        run: files::verify,
+        run: verify::verify,
     },
     Command {
         path: "cluster destroy",

@@ -5,11 +5,11 @@ use xml::{Document, Element, NodeId};
 use super::change_and_wait;
 use crate::check::{Check, Force, is_port, number};
 use crate::context::Context;
+use crate::model::find::{CONTAINERS, container};
 use crate::model::{find, id, nvset};
 use crate::report::{Failure, Issue, Issues, Outcome};
 use crate::words::{Pairs, groups, joined, pairs};
 
-const CONTAINERS: &[&str] = &["docker", "podman"];
 const CONTAINER_OPTIONS: &[&str] =
     &["image", "network", "options", "promoted-max", "replicas", "replicas-per-host", "run-command"];
 const NETWORK_OPTIONS: &[&str] = &["control-port", "host-interface", "host-netmask", "ip-range-start"];
@@ -185,10 +185,6 @@ impl Wanted {
 fn check_id(doc: &Document, map: &Pairs, what: &str, issues: &mut Issues) {
     let Some(given) = map.value("id") else { return };
     issues.0.extend(id::faults_of_new(doc, what, given).into_iter().map(Issue::new));
-}
-
-fn container(bundle: Element<'_>) -> Option<Element<'_>> {
-    bundle.children().find(|part| CONTAINERS.contains(&part.name()))
 }
 
 fn write_options(doc: &mut Document, element: NodeId, options: &Pairs) {

@@ -12,7 +12,7 @@ pub(super) fn all(context: &mut Context<'_>, chosen: &Chosen<'_>) -> String {
     let mut out: Vec<String> = Vec::new();
     let mut in_bundles = Vec::new();
     for bundle in &chosen.bundles {
-        if parts::container(*bundle).is_none() {
+        if find::container(*bundle).is_none() {
             context.warn(format!(
                 "Bundle resource '{}' uses unsupported container type, therefore pcs is unable to create it. The \
                  resource will be omitted.",
@@ -105,7 +105,7 @@ fn create_primitive(element: Element<'_>, bundle: Option<&str>) -> Vec<String> {
 }
 
 fn create_bundle(bundle: Element<'_>) -> Vec<String> {
-    let Some(container) = parts::container(bundle) else { return Vec::new() };
+    let Some(container) = find::container(bundle) else { return Vec::new() };
     let mut options = vec![
         format!("container {}", container.name()),
         format!("  {}", pairs(parts::container_options(container))),

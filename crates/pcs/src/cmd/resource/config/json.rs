@@ -4,7 +4,7 @@ use xml::Element;
 
 use super::{Chosen, id, members, parts};
 use crate::export::Json;
-use crate::model::{nvset, role};
+use crate::model::{find, nvset, role};
 use crate::words::is_true;
 
 pub(super) fn all(chosen: &Chosen<'_>) -> Json {
@@ -84,7 +84,7 @@ fn group(element: Element<'_>) -> Json {
 }
 
 fn bundle(element: Element<'_>) -> Json {
-    let container = parts::container(element);
+    let container = find::container(element);
     let options = container.map_or(Json::Null, |container| {
         let number = |name: &str| Json::number(container.attr(name));
         Json::map([

@@ -157,13 +157,12 @@ pub fn show(
             return Err(Failure::Error(format!("No {what} found")));
         }
     }
-    for bundle in chosen.bundles.iter().filter(|bundle| parts::container(**bundle).is_none()) {
-        if format != Format::Cmd {
-            context.warn(format!(
-                "Bundle '{}' uses unsupported container type. Supported container types are: 'docker', 'podman'",
-                id(*bundle)
-            ));
-        }
+    if format != Format::Cmd {
+        chosen
+            .bundles
+            .iter()
+            .filter_map(|bundle| find::unsupported(*bundle))
+            .for_each(|text| context.warn(text));
     }
     if format != Format::Json {
         name_further_sets(context, &mut chosen);

@@ -36,14 +36,6 @@ pub(super) fn operation(op: Element<'_>) -> Pairs {
     pairs
 }
 
-/// Programs that run containers and that pcs can configure.
-const CONTAINERS: &[&str] = &["docker", "podman"];
-
-/// The element of a bundle that says how its containers run.
-pub(super) fn container(bundle: Element<'_>) -> Option<Element<'_>> {
-    bundle.children().find(|part| CONTAINERS.contains(&part.name()))
-}
-
 pub(super) fn container_options(container: Element<'_>) -> Pairs {
     let mut pairs = given(container, &["image", "replicas", "replicas-per-host"]);
     // Older schemas have another name for it.

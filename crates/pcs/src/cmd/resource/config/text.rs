@@ -5,7 +5,7 @@ use xml::Element;
 use super::{Chosen, id, members, parts};
 use crate::model::rule::Dates;
 use crate::model::secrets::hidden;
-use crate::model::{nvset, role, rule};
+use crate::model::{find, nvset, role, rule};
 
 pub(super) fn lines(chosen: &Chosen<'_>) -> Vec<String> {
     let lists = [&chosen.primitives, &chosen.groups, &chosen.clones, &chosen.bundles];
@@ -88,7 +88,7 @@ fn set_lines(element: Element<'_>) -> Vec<String> {
 
 fn bundle_lines(bundle: Element<'_>) -> Vec<String> {
     let mut lines = Vec::new();
-    if let Some(container) = parts::container(bundle) {
+    if let Some(container) = find::container(bundle) {
         let options = shown(&parts::container_options(container));
         lines.push(format!("{}: {options}", role::capitalize(container.name())));
     }
