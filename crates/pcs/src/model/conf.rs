@@ -141,6 +141,28 @@ impl Section {
         &mut self.sections[at]
     }
 
+    /// Makes one of sections that the engine reads as one, with the later of two values: what is removed from it is gone.
+    pub fn unite(&mut self) {
+        for section in std::mem::take(&mut self.sections) {
+            match self.sections.iter_mut().find(|earlier| earlier.goes_on_in(&section)) {
+                Some(earlier) => {
+                    section.attributes().for_each(|(name, value)| earlier.set(name, value));
+                    earlier.sections.extend(section.sections);
+                }
+                None => self.sections.push(section),
+            }
+        }
+        self.sections.iter_mut().for_each(Section::unite);
+    }
+
+    fn goes_on_in(&self, later: &Section) -> bool {
+        let is_same_link =
+            self.value("linknumber").unwrap_or("0") == later.value("linknumber").unwrap_or("0");
+        let is_single =
+            ["totem", "interface", "quorum", "device", "net", "heuristics"].contains(&&*self.name);
+        self.name == later.name && is_single && is_same_link
+    }
+
     /// Takes out sections with nothing in them.
     pub fn prune(&mut self) {
         self.sections.iter_mut().for_each(Section::prune);

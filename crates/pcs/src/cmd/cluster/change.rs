@@ -9,7 +9,7 @@ use crate::report::{Failure, Issue, Issues, Outcome};
 use crate::words::{Pairs, groups, joined, pairs};
 
 /// Options of the transport that running engines do not change.
-const FIXED: &[&str] = &["ip_version", "link_mode", "netmtu"];
+const FIXED: &[&str] = &["ip_version", "netmtu"];
 
 /// Options by kind, as the command line has them.
 struct Options {

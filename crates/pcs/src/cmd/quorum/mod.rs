@@ -56,7 +56,9 @@ pub(crate) fn read(context: &Context<'_>) -> Result<Section, Failure> {
         Failure::Error(format!("Unable to read Corosync configuration '{}': {reason}", path.display()))
     })?;
     let unreadable = |error| Failure::issue(Issue::new(format!("Unable to parse corosync config: {error}")));
-    Section::parse(&text).map_err(unreadable)
+    let mut conf = Section::parse(&text).map_err(unreadable)?;
+    conf.unite();
+    Ok(conf)
 }
 
 /// Changes the file that the options name, or that of all nodes of this cluster. Where this node knows no other, only its
@@ -67,7 +69,7 @@ pub(super) fn change(
 ) -> Outcome {
     let mut conf = read(context)?;
     let when = change(context, &mut conf)?;
-    settle(&mut conf);
+    conf.prune();
     if context.options.value("--corosync_conf").is_none() {
         if push(context, &conf, when)? {
             return Ok(());
@@ -86,7 +88,7 @@ pub(super) fn change(
     save(context, &conf)
 }
 
-/// What follows from any change.
+/// What follows from a change of the quorum.
 fn settle(conf: &mut Section) {
     update_two_node(conf);
     conf.prune();
@@ -153,8 +155,10 @@ fn update(context: &mut Context<'_>, words: &[String]) -> Outcome {
         check_options(&given, Some(conf), &mut issues);
         context.settle(issues)?;
         let quorum = conf.ensure("quorum");
+        let broke_ties = quorum.value("auto_tie_breaker") == Some("1");
         given.sorted().into_iter().for_each(|(name, value)| quorum.set(name, value));
-        if given.has("auto_tie_breaker") && context.options.value("--corosync_conf").is_none() {
+        update_two_node(conf);
+        if broke_ties && context.options.value("--corosync_conf").is_none() {
             let mut issues = Issues::default();
             sbd::check_quorum(context, conf, &mut issues);
             context.settle(issues)?;
