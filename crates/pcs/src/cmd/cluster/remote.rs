@@ -191,6 +191,10 @@ pub(super) fn add_remote(context: &mut Context<'_>, words: &[String]) -> Outcome
             issues.push(taken(name));
         }
         context.settle(issues)?;
+        if id::exists(doc, name) {
+            return Err(Failure::issue(taken(name)));
+        }
+        id::validate("resource name", name).map_err(|text| Failure::issue(Issue::new(text)))?;
         let primitive = add_primitive(context, doc, &new, &agent)?;
         let mut options = new.options.clone();
         options.set("server", &address);
@@ -314,6 +318,18 @@ pub(super) fn remove_remote(context: &mut Context<'_>, words: &[String]) -> Outc
 #[cfg(test)]
 mod tests {
     use crate::testing::{cib, dummy, run};
+
+    #[test]
+    fn a_remote_node_needs_a_free_and_valid_id() {
+        for (name, told) in [("A", "'A' already exists"), ("1x", "invalid resource name '1x'")] {
+            let said =
+                run(&cib(&dummy("A")), &format!("cluster node add-remote {name} 127.0.0.9")).unwrap_err();
+            assert!(
+                matches!(&said, super::Failure::Issues(all) if all[0].message.starts_with(told)),
+                "{said:?}"
+            );
+        }
+    }
 
     #[test]
     fn a_resource_becomes_a_guest_and_back() {
