@@ -6,6 +6,10 @@
 
 #[path = "daemon/many.rs"]
 mod many;
+#[path = "daemon/odd.rs"]
+mod odd;
+#[path = "daemon/stand_in.rs"]
+mod stand_in;
 
 use std::io::{Read, Write};
 use std::os::unix::net::UnixStream;
@@ -64,6 +68,7 @@ const TESTS: &[(&str, Test)] = &[
     ("files_and_settings", files_and_settings),
     ("all_nodes_learn_the_tokens", all_nodes_learn_the_tokens),
     ("many_nodes_are_called_side_by_side", many::nodes_are_called_side_by_side),
+    ("odd_clusters_are_changed_with_care", odd::all),
 ];
 
 struct Desk {

@@ -1,7 +1,9 @@
-//! What pcs 0.12.3 refuses although its recorded calls do not show it. The file stays as it was.
+//! What pcs 0.12.3 refuses although its recorded calls do not show it, and what it makes of an odd corosync.conf.
 
 #![allow(clippy::unwrap_used, reason = "a test says what it expects by panicking")]
 #![allow(clippy::disallowed_methods, reason = "tests make their own files")]
+
+use std::path::Path;
 
 use pcs::context::Paths;
 use pcs::report::Kept;
@@ -13,10 +15,58 @@ const CIB: &str = "<cib validate-with='pacemaker-3.9' epoch='1' num_updates='0' 
     <nodes/><resources><group id='G'><primitive id='A' class='ocf' provider='pacemaker' type='Dummy'/></group></resources>\
     <constraints><rsc_location id='l' rsc='G' node='n1' score='-INFINITY'/></constraints></configuration><status/></cib>";
 
+/// The status of a command on a file with this content, and what it said.
+fn run(path: &Path, content: &str, line: &str) -> (i32, String) {
+    std::fs::write(path, content).unwrap();
+    let option = if content == CIB { "-f" } else { "--corosync_conf" };
+    let words = [option, path.to_str().unwrap()].into_iter().chain(line.split(' '));
+    let paths = Paths { known_hosts: path.with_extension("hosts"), ..Paths::default() };
+    let mut kept = Kept::default();
+    let status = pcs::run(&words.map(str::to_string).collect::<Vec<_>>(), paths, &mut kept);
+    (status, format!("{:?}", kept.0))
+}
+
+#[test]
+fn a_change_does_what_it_says_and_no_more() {
+    let path = std::env::temp_dir().join(format!("relevo-changes-{}", std::process::id()));
+    let pair = CONF.split_once("device {").unwrap().0.to_string() + "}\n";
+    let twice =
+        format!("{CONF}totem {{\ntoken: 9000\n}}\ntotem {{\njoin: 70\n}}\nquorum {{\nwait_for_all: 1\n}}\n");
+    let multicast = CONF.replace("knet", "udp\ninterface {\nmcastaddr: 239.1.1.1\n}");
+    for (content, line, there, gone) in [
+        (&pair, "cluster config update totem token=5000", "token: 5000", "two_node"),
+        (&pair, "cluster config uuid generate", "cluster_uuid", "two_node"),
+        (&pair, "quorum update wait_for_all=1", "two_node: 1", "device"),
+        (&twice, "quorum device remove", "wait_for_all: 1", "device"),
+        (&twice, "cluster config update totem token=", "join: 70", "token"),
+        (&multicast, "cluster link update 0 options broadcast=1 mcastaddr=", "broadcast: yes", "mcastaddr"),
+        (&multicast, "cluster link update 0 options broadcast=0 mcastaddr=", "udp", "interface"),
+        (
+            &pair,
+            "cluster setup c n addr=127.0.0.1 transport udp link broadcast=1 --overwrite",
+            "broadcast: yes",
+            "n2",
+        ),
+    ] {
+        let (status, said) = run(&path, content, line);
+        let after = std::fs::read_to_string(&path).unwrap();
+        assert!(status == 0 && after.contains(there) && !after.contains(gone), "{line}\n{said}\n{after}");
+    }
+    // The command that is shown can be given.
+    let broadcast = CONF.replace("knet", "udp\ninterface {\nlinknumber: 0\nbroadcast: yes\n}");
+    let said = run(&path, &broadcast, "cluster config show --output-format=cmd").1;
+    assert!(said.contains("broadcast=1") && !said.contains("linknumber"), "{said}");
+    std::fs::remove_file(path).unwrap();
+}
+
 #[test]
 fn nothing_is_changed_by_what_is_refused() {
     let path = std::env::temp_dir().join(format!("relevo-refusals-{}", std::process::id()));
     let strange = CONF.replace("knet", "iba");
+    let of_ipv4 = CONF.replace("knet", "knet\nip_version: ipv4");
+    let pinged =
+        CONF.replace("knet", "knet\ninterface {\nknet_ping_interval: 500\nknet_ping_timeout: 900\n}");
+    let broadcast = CONF.replace("knet", "udp\ninterface {\nbroadcast: yes\n}");
     for (content, line, told) in [
         (CIB, "resource group add H A", "Unable to move resource 'A' as it would leave group 'G' empty."),
         (CIB, "resource delete A --no-stop", "Only one of '--no-stop', '-f' can be used"),
@@ -24,15 +74,22 @@ fn nothing_is_changed_by_what_is_refused() {
         (CONF, "quorum device update heuristics exec_a=${X}", "invalid option value"),
         (CONF, "cluster setup c n{ addr=127.0.0.1 --overwrite", "node name"),
         (CONF, "cluster setup c n addr=127.0.0.1 --overwrite --start", "Cannot specify any of '--enable'"),
+        (
+            CONF,
+            "cluster setup c n addr=::1 transport udp --overwrite",
+            "because the link uses IPv4 addresses",
+        ),
+        (CONF, "cluster link update 0 n1=::1", "Using both IPv4 and IPv6 on one link is not allowed"),
+        (&of_ipv4, "cluster link add n1=::1 n2=::2", "Address '::1' cannot be used in the link because"),
+        (CONF, "cluster link update 0 options ping_interval=500", "'ping_timeout' must be specified as well"),
+        (&pinged, "cluster link update 0 options ping_timeout=", "'ping_timeout' must be specified as well"),
+        (&pinged, "cluster link update 0 options ping_interval=199", "greater than or equal to 200"),
+        (&broadcast, "cluster link update 0 options mcastaddr=239.1.1.1", "'broadcast' must be disabled"),
+        (CONF, "quorum device update heuristics exec_a.b=/bin/true --force", "may contain a-z A-Z 0-9 /_-"),
+        (CONF, "quorum device update model a:b=c --force", "invalid quorum device model option 'a:b',"),
         (&strange, "cluster config update totem token=5000", "Transport 'iba' currently configured"),
     ] {
-        std::fs::write(&path, content).unwrap();
-        let option = if content == CIB { "-f" } else { "--corosync_conf" };
-        let words = [option, path.to_str().unwrap()].into_iter().chain(line.split(' '));
-        let paths = Paths { known_hosts: path.with_extension("hosts"), ..Paths::default() };
-        let mut kept = Kept::default();
-        let status = pcs::run(&words.map(str::to_string).collect::<Vec<_>>(), paths, &mut kept);
-        let said = format!("{:?}", kept.0);
+        let (status, said) = run(&path, content, line);
         assert!(status == 1 && said.contains(told), "{line}\n{said}");
         assert_eq!(std::fs::read_to_string(&path).unwrap(), content, "{line}");
     }

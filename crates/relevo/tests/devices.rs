@@ -276,8 +276,23 @@ fn booth_is_served_and_asked() {
     assert_eq!(c.ok("nodo3", "pcs booth start"), "booth@booth started\n");
     assert_eq!(c.ok("nodo3", "pcs booth enable"), "booth@booth enabled\n");
     assert_eq!(c.ok("nodo3", "systemctl is-active booth@booth"), "active\n");
+    let (status, text) = c.run("nodo3", "pcs booth destroy");
+    assert!(status == 1 && text.contains("it is running in") && text.contains("it is enabled in"), "{text}");
     assert_eq!(c.ok("nodo3", "pcs booth stop"), "booth@booth stopped\n");
     assert_eq!(c.ok("nodo3", "pcs booth disable"), "booth@booth disabled\n");
+    // The key that goes is the one that the configuration names.
+    c.ok("nodo3", "cd /etc/booth && cp booth.key own.key && sed -i s/booth.key/own.key/ booth.conf");
+    c.ok(
+        "nodo3",
+        "pcs booth destroy && cd /etc/booth && test ! -e own.key -a ! -e booth.conf -a -e booth.key",
+    );
+    // Files that are named are sent, both of them.
+    let files = "--name other --booth-conf /run/other.conf --booth-key /run/other.key";
+    c.ok(
+        "nodo1",
+        &format!("pcs booth setup sites 10.0.0.1 10.0.0.2 10.0.0.3 {files} && pcs booth sync {files}"),
+    );
+    assert_eq!(c.ok("nodo2", "md5sum < /etc/booth/other.key"), c.ok("nodo1", "md5sum < /run/other.key"));
 
     let (status, text) = c.run("nodo1", "pcs booth ticket grant gold");
     assert!(
@@ -375,7 +390,10 @@ fn files_come_and_go_with_the_cluster() {
     c.ok("nodo1", "pcs cluster setup far nodo4 --start --wait");
     call(&c, "manage_clusters.add_existing_cluster", r#"{"node_name": "nodo4"}"#);
     c.ok("nodo1", "pcs dr set-recovery-site nodo4");
-    c.ok("nodo1", "pcs cluster node add nodo3");
+    c.ok("nodo3", "echo '<cib admin_epoch=\"9\"/>' > /var/lib/pacemaker/cib/cib.xml");
+    c.refused("pcs cluster node add nodo3", "configuration files have been found");
+    c.ok("nodo1", "pcs cluster node add nodo3 --force");
+    c.ok("nodo3", "test ! -e /var/lib/pacemaker/cib/cib.xml");
     let files =
         "cd /var/lib/pcsd && grep -c far pcs_settings.conf && cat pcs_settings.conf disaster-recovery";
     assert_eq!(c.ok("nodo3", files), c.ok("nodo1", files));

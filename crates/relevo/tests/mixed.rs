@@ -224,6 +224,10 @@ fn remote_nodes_are_prepared_and_released() {
     c.ok("nodo1", "pcs cluster node remove-remote nodo3.example.com");
     c.ok("nodo3", "test ! -e /etc/pacemaker/authkey && grep -q stop /run/asked");
     assert!(!c.ok("nodo1", "cibadmin -Q -o configuration").contains("nodo3"));
+    // The key that is to be copied to a host that was left out must be there.
+    c.ok("nodo1", "rm /etc/pacemaker/authkey && pcs cluster node add-remote away 172.31.0.99 --skip-offline");
+    assert_eq!(c.ok("nodo1", key), c.ok("nodo2", key));
+    c.ok("nodo1", "pcs cluster node remove-remote away --skip-offline");
     // A guest without its connection would take its resource down: that must be wanted.
     c.refused("pcs cluster node add-guest nodo3.example.com vm", "'vm' itself would stop");
 

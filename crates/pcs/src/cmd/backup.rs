@@ -12,8 +12,9 @@ use bzip2::read::BzDecoder;
 use bzip2::write::BzEncoder;
 use serde_json::Value;
 
+use super::cluster::push::{self, Nameless};
 use super::cluster::services::ask;
-use super::host::{call_all, load, timeout};
+use super::host::{call_all, timeout};
 use crate::context::{Context, Paths};
 use crate::dry_run;
 use crate::files::{self, PUBLIC, SECRET};
@@ -324,9 +325,10 @@ fn restore_everywhere(context: &mut Context<'_>, packed: &[u8], contents: &Conte
     let text = String::from_utf8_lossy(content(contents, "corosync.conf").unwrap_or_default());
     let conf = Section::parse(&text)
         .map_err(|why| Failure::Error(format!("Unable to parse corosync config in the tarball: {why}")))?;
-    let known = load(context)?;
-    let names = conf.all("nodelist").flat_map(|list| list.all("node")).filter_map(|node| node.value("name"));
-    let hosts: Vec<Host> = names.map(|name| known.find(name)).collect();
+    if let Some(omitted) = push::check_names(&conf, Nameless::Omitted) {
+        context.message(omitted.to_message());
+    }
+    let hosts = push::named(context, &conf)?;
     if hosts.is_empty() {
         return Err(Failure::error("no nodes found in the tarball"));
     }

@@ -9,8 +9,9 @@ use rustls_pki_types::pem::PemObject;
 use rustls_pki_types::{CertificateDer, PrivateKeyDer};
 use serde_json::{Value, json};
 
-use super::cluster::{push, setup};
-use super::host::{load, timeout};
+use super::cluster::push::{self, Nameless, Skip};
+use super::cluster::setup;
+use super::host::{load, not_known, timeout};
 use super::quorum;
 use crate::context::Context;
 use crate::files::{self, SECRET};
@@ -78,13 +79,11 @@ fn authkey(context: &mut Context<'_>, words: &[String]) -> Outcome {
         ))]))?;
     }
     let conf = quorum::read(context)?;
-    let all = push::hosts(context, &conf)?;
-    let online = push::online(context, &all)?;
-    if online.is_empty() {
-        return Err(Failure::issue(Issue::new(
-            "Unable to perform operation on any available node/host, therefore it is not possible to continue",
-        )));
-    }
+    let all = push::hosts(context, &conf, Nameless::Refused)?;
+    // A node with the old key drops out of the cluster, and of one that is not known nobody can tell that it is off.
+    let unknown = all.iter().filter(|host| host.token.is_empty());
+    context.settle(Issues(unknown.map(|host| not_known(&host.name)).collect()))?;
+    let online = push::online(context, &all, Skip::Absent)?;
     context
         .info(format!("Sending 'corosync authkey' to {}", quoted_list(online.iter().map(|host| &host.name))));
     let file = json!({"data": STANDARD.encode(key), "type": "corosync_authkey", "rewrite_existing": true});
@@ -140,8 +139,8 @@ fn sync_certificates(context: &mut Context<'_>, _: &[String]) -> Outcome {
         std::fs::read_to_string(&path).map_err(|error| Failure::Error(files::reason(&error, &path)))
     };
     let (certificate, key) = (read("pcsd.crt")?, read("pcsd.key")?);
-    let all = push::hosts(context, &conf)?;
-    let online = push::online(context, &all)?;
+    let all = push::hosts(context, &conf, Nameless::Omitted)?;
+    let online = push::online(context, &all, Skip::Failing)?;
     let names = quoted_list(online.iter().map(|host| &host.name));
     context.info(format!("Synchronizing pcsd SSL certificates on node(s) {names}..."));
     let body = Body::Form(vec![("ssl_cert".into(), certificate), ("ssl_key".into(), key)]);
@@ -229,19 +228,17 @@ pub(super) fn with_token(context: &mut Context<'_>, hosts: Vec<Host>, path: &str
     for host in hosts {
         known.hosts.insert(host.name.clone(), Host { token: token.clone(), ..host });
     }
-    // A mistake shows at once, not with the next command.
+    // A mistake shows at once, not with the next command. It is no failure: the hosts may be told the token later.
     let new: Vec<Host> = known.hosts.values().filter(|host| host.token == token).cloned().collect();
     let limit = timeout(context);
-    let mut errors = Vec::new();
     super::host::call_all(context, &new, "remote/check_auth", &Body::None, limit, |context, name, reply| {
         match reply {
             Ok(_) => context.info(format!("{name}: Authorized")),
-            Err(error) => errors.push(error.to_string()),
+            Err(error) => context.warn(error.to_string()),
         }
     })?;
     known.save(&context.paths.known_hosts).map_err(Failure::Error)?;
-    super::host::share(context, &known, &new)?;
-    if errors.is_empty() { Ok(()) } else { Err(Failure::Error(errors.join("\n"))) }
+    super::host::share(context, &known, &[])
 }
 
 #[cfg(test)]

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use crate::context::Context;
 use crate::remote::{Body, Call, Fleet, Host, KnownHosts, News, PORT, ReplyError};
-use crate::report::{Failure, Message, Outcome};
+use crate::report::{Failure, Issue, Message, Outcome};
 use crate::router::Command;
 use crate::words::pairs;
 
@@ -23,7 +23,7 @@ pub const COMMANDS: &[Command] = &[
     Command {
         path: "host deauth",
         synopsis: "[<host name>]...",
-        about: "Forget the tokens of hosts, without a name of all hosts.",
+        about: "Forget the tokens of hosts, without a name of all hosts. In a cluster all its nodes forget them.",
         options: &[],
         run: deauth,
     },
@@ -31,6 +31,13 @@ pub const COMMANDS: &[Command] = &[
 
 pub(super) fn load(context: &Context<'_>) -> Result<KnownHosts, Failure> {
     KnownHosts::load(&context.paths.known_hosts).map_err(Failure::Error)
+}
+
+/// The refusal of a host without a token.
+pub(super) fn not_known(name: &str) -> Issue {
+    Issue::new(format!(
+        "Host '{name}' is not known to pcs, try to authenticate the host using 'pcs host auth {name}' command"
+    ))
 }
 
 /// Says that no hosts are known, to those who need them.
@@ -95,25 +102,28 @@ fn auth(context: &mut Context<'_>, words: &[String]) -> Outcome {
     if !new.is_empty() {
         known.hosts.extend(new.iter().map(|host| (host.name.clone(), host.clone())));
         known.save(&context.paths.known_hosts).map_err(Failure::Error)?;
-        share(context, &known, &new)?;
+        share(context, &known, &[])?;
     }
     if failed { Err(Failure::Exit(1)) } else { Ok(()) }
 }
 
-/// In a cluster, all its members learn the new tokens: any of them can be asked for the next command.
-pub(super) fn share(context: &mut Context<'_>, known: &KnownHosts, new: &[Host]) -> Outcome {
+/// In a cluster, all its members learn the tokens, and forget those that are `gone`: any of them can be asked for the next
+/// command.
+pub(super) fn share(context: &mut Context<'_>, known: &KnownHosts, gone: &[String]) -> Outcome {
     let Some(members) = crate::model::nodes::in_corosync_conf(&context.paths.corosync_conf) else {
         return Ok(());
     };
     let targets: Vec<Host> = members.iter().filter_map(|name| known.hosts.get(name)).cloned().collect();
-    let body = known_hosts_body(new);
+    let kept: Vec<Host> = known.hosts.values().filter(|host| !gone.contains(&host.name)).cloned().collect();
+    let body = known_hosts_body(&kept, gone);
     let calls = targets.into_iter().map(|host| Call {
         host,
         path: "remote/known_hosts_change".into(),
         body: body.clone(),
         timeout: timeout(context),
     });
-    let mut failed: Vec<String> = Vec::new();
+    let mut failed: Vec<String> =
+        members.iter().filter(|name| !known.hosts.contains_key(*name)).cloned().collect();
     fleet()?.run(calls.collect(), |host, reply| {
         if reply.is_err() {
             failed.push(host.name.clone());
@@ -121,18 +131,19 @@ pub(super) fn share(context: &mut Context<'_>, known: &KnownHosts, new: &[Host])
     });
     if !failed.is_empty() {
         let list = crate::report::quoted_list(&failed);
+        let verb = if gone.is_empty() { "auth" } else { "deauth" };
         context.warn(format!(
-            "Unable to synchronize and save known-hosts on nodes: {list}. Run 'pcs host auth' there."
+            "Unable to synchronize and save known-hosts on nodes: {list}. Run 'pcs host {verb}' there."
         ));
     }
     Ok(())
 }
 
 /// Form of `known_hosts_change`.
-pub(super) fn known_hosts_body(hosts: &[Host]) -> Body {
+pub(super) fn known_hosts_body(hosts: &[Host], gone: &[String]) -> Body {
     let add: serde_json::Map<String, serde_json::Value> =
         hosts.iter().map(|host| (host.name.clone(), host.to_json())).collect();
-    let json = serde_json::json!({"known_hosts_add": add, "known_hosts_remove": {}});
+    let json = serde_json::json!({"known_hosts_add": add, "known_hosts_remove": gone});
     Body::Form(vec![("data_json".into(), json.to_string())])
 }
 
@@ -224,18 +235,18 @@ fn ask(question: &str, shown: bool) -> Result<String, Failure> {
 }
 
 fn deauth(context: &mut Context<'_>, words: &[String]) -> Outcome {
-    let mut known = load(context)?;
-    if words.is_empty() {
-        known.hosts.clear();
-    } else {
-        let missing: Vec<&String> = words.iter().filter(|w| !known.hosts.contains_key(*w)).collect();
-        if !missing.is_empty() {
-            let list = crate::report::quoted_list(missing);
-            return Err(Failure::Error(format!("Following hosts were not found: {list}")));
-        }
-        known.hosts.retain(|name, _| !words.contains(name));
+    let known = load(context)?;
+    let missing: Vec<&String> = words.iter().filter(|w| !known.hosts.contains_key(*w)).collect();
+    if !missing.is_empty() {
+        let list = crate::report::quoted_list(missing);
+        return Err(Failure::Error(format!("Following hosts were not found: {list}")));
     }
-    known.save(&context.paths.known_hosts).map_err(Failure::Error)
+    let gone: Vec<String> =
+        if words.is_empty() { known.hosts.keys().cloned().collect() } else { words.to_vec() };
+    let mut left = known.clone();
+    left.hosts.retain(|name, _| !gone.contains(name));
+    left.save(&context.paths.known_hosts).map_err(Failure::Error)?;
+    if gone.is_empty() { Ok(()) } else { share(context, &known, &gone) }
 }
 
 /// Makes the same call to several hosts; answers by name.

@@ -4,8 +4,10 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use serde_json::{Value, json};
 
-use super::cluster::{push, services, setup};
-use super::host::{call_all, load, timeout};
+use super::cluster::push::{self, Nameless, Skip};
+use super::cluster::{naming, services, setup};
+use super::host::{call_all, load, not_known, timeout};
+use super::quorum;
 use crate::context::Context;
 use crate::files;
 use crate::model::conf::Section;
@@ -117,16 +119,14 @@ fn set(context: &mut Context<'_>, words: &[String]) -> Outcome {
     if context.paths.known_hosts.with_file_name(FILE).exists() {
         issues.push(Issue::new("Disaster-recovery already configured"));
     }
+    naming::refuse_files(context)?;
     let own = services::members(context)?;
+    issues.0.extend(push::check_names(&quorum::read(context)?, Nameless::Refused));
     if own.contains(node) {
         issues.push(Issue::new(format!("Node '{node}' is part of local cluster")));
     }
     let known = load(context)?;
-    let unknown = |name: &String| {
-        Issue::new(format!(
-            "Host '{name}' is not known to pcs, try to authenticate the host using 'pcs host auth {name}' command"
-        ))
-    };
+    let unknown = |name: &String| not_known(name);
     issues.0.extend(own.iter().chain([node]).filter(|name| !known.hosts.contains_key(*name)).map(unknown));
     context.settle(issues)?;
     let limit = timeout(context);
@@ -139,8 +139,8 @@ fn set(context: &mut Context<'_>, words: &[String]) -> Outcome {
     };
     let conf = Section::parse(&text)
         .map_err(|why| Failure::Error(format!("Unable to parse corosync config of '{node}': {why}")))?;
-    let names = conf.all("nodelist").flat_map(|list| list.all("node")).filter_map(|node| node.value("name"));
-    let others: Vec<String> = names.map(str::to_string).collect();
+    let others: Vec<String> =
+        push::hosts(context, &conf, Nameless::Refused)?.into_iter().map(|host| host.name).collect();
     let missing = others.iter().filter(|name| !known.hosts.contains_key(*name)).map(unknown);
     context.settle(Issues(missing.collect()))?;
     // The other site first: when it fails there, this one is not bound to anything.
@@ -200,7 +200,7 @@ fn destroy(context: &mut Context<'_>, _: &[String]) -> Outcome {
     let known = load(context)?;
     let names = others.into_iter().flat_map(|site| site.nodes).chain(services::members(context)?);
     let hosts: Vec<Host> = names.map(|name| known.find(&name)).collect();
-    let online = push::online(context, &hosts)?;
+    let online = push::online(context, &hosts, Skip::Failing)?;
     let data = json!({"pcs disaster-recovery config": { "type": KIND }});
     setup::files(context, &online, "remote/remove_file", &data, "successful removal of the file")?;
     if online.len() < hosts.len() {

@@ -219,6 +219,15 @@ fn sentences(call: &Call, found: Option<&str>) -> Vec<String> {
             change(&paths.sbd_settings.display().to_string(), found, field(call, "config"))
         }
         "remote/cluster_stop" => crate::program::done("stop", field(call, "component")),
+        "remote/known_hosts_change" if data["known_hosts_remove"].get(0).is_some() => {
+            let names: Vec<String> =
+                data["known_hosts_remove"].as_array().into_iter().flatten().map(text).collect();
+            format!(
+                "{} loses the tokens of {}.",
+                paths.known_hosts.display(),
+                simulate::what_if::list(&names)
+            )
+        }
         "remote/known_hosts_change" => {
             let names = data["known_hosts_add"].as_object().into_iter().flat_map(Map::keys);
             let names = simulate::what_if::list(&names.cloned().collect::<Vec<_>>());

@@ -170,6 +170,7 @@ impl<'a> Copy<'a> {
                 Event::Leaves(node) => leaving.extend(named(&node)),
                 Event::Lost(node) => lost.extend(named(&node)),
                 Event::Confirmed(node) => others.node_down.extend(Some(node).filter(is_known)),
+                Event::Added(node) => leaving.retain(|name| *name != node),
                 Event::FewerVotes => {}
                 Event::Quorum => {
                     let mut cib = trial.cib().clone();

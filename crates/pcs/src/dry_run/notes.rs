@@ -24,6 +24,8 @@ pub(crate) enum Event {
     Lost(Option<String>),
     /// Somebody vouches that it is off.
     Confirmed(String),
+    /// It has left any other cluster to be a member of this one.
+    Added(String),
     /// The votes of the nodes that leave go with them.
     FewerVotes,
     Quorum,

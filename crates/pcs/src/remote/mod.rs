@@ -10,7 +10,7 @@
 //! | `GET /remote/check_auth?check_auth_only=1` | | 200 when the token is good, 401 otherwise |
 //! | `GET /remote/check_host` | | JSON `{"services": {"pacemaker": {"installed", "enabled", "running", "version"}, "corosync", "pcsd", …}, "cluster_configuration_exists": bool}` |
 //! | `GET /remote/cluster_destroy` | | text |
-//! | `POST /remote/known_hosts_change` | `data_json` = `{"known_hosts_add": {name: {"dest_list": [{"addr", "port"}], "token"}}, "known_hosts_remove": {}}` | 200 |
+//! | `POST /remote/known_hosts_change` | `data_json` = `{"known_hosts_add": {name: {"dest_list": [{"addr", "port"}], "token"}}, "known_hosts_remove": [name]}` | 200 |
 //! | `POST /remote/remove_file` | `data_json` = `{"pcsd settings": {"type": "pcsd_settings"}}` | JSON `{"files": {name: {"code": "deleted" or "not_found", "message"}}}` |
 //! | `POST /remote/put_file` | `data_json` = `{name: {"type": "corosync_authkey" or "pcmk_remote_authkey", "data": base64, "rewrite_existing": true}}`, or `{"corosync.conf": {"type": "corosync_conf", "data": text}}` | JSON `{"files": {name: {"code": "written" or "rewritten" or "same_content", "message"}}}` |
 //! | `GET /remote/cluster_start`, `/remote/cluster_enable`, `/remote/cluster_disable` | | text that is shown after the node's name |

@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 
 use xml::{Document, Element};
 
+use super::cluster::services;
 use super::resource::{NewPrimitive, add_primitive, metadata, remove_all};
 use crate::check::{Check, Force};
 use crate::context::Context;
@@ -190,19 +191,17 @@ fn setup(context: &mut Context<'_>, words: &[String]) -> Outcome {
 fn destroy(context: &mut Context<'_>, _: &[String]) -> Outcome {
     context.need_live()?;
     let place = Files::of(context)?;
-    // An arbitrator has no configuration in which booth could be.
-    if context.paths.cib_dir.join("cib.xml").exists() {
-        let doc = context.load()?;
-        if let Some(user) = sites_of(&doc, &place.config).first().and_then(|found| found.attr("id")) {
-            let text = format!("booth instance '{}' is used in cluster resource '{user}'", place.name);
-            return Err(Failure::issue(Issue::new(text)));
+    need_unused(context, &place)?;
+    let key = match place.read() {
+        Ok(booth) => key_file(context, &booth),
+        Err(Failure::Issues(found)) => {
+            context.settle(Issues(found.into_iter().map(|i| Issue { forceable: true, ..i }).collect()))?;
+            // Which key it had cannot be told, and the one of its name may be that of another configuration.
+            None
         }
-    }
-    if let Err(failure) = place.read() {
-        let Failure::Issues(found) = failure else { return Err(failure) };
-        context.settle(Issues(found.into_iter().map(|i| Issue { forceable: true, ..i }).collect()))?;
-    }
-    for path in [&place.key, &place.config] {
+        Err(other) => return Err(other),
+    };
+    for path in key.iter().chain([&place.config]) {
         if let Err(error) = files::remove(path)
             && error.kind() != std::io::ErrorKind::NotFound
         {
@@ -211,6 +210,44 @@ fn destroy(context: &mut Context<'_>, _: &[String]) -> Outcome {
         }
     }
     Ok(())
+}
+
+/// Refuses a configuration with which booth runs, or is to run.
+fn need_unused(context: &mut Context<'_>, place: &Files) -> Outcome {
+    let used = |how: &str, verb: &str| Issue {
+        next: Some(format!("pcs booth {verb} --name {}", place.name)),
+        ..Issue::new(format!("booth instance '{}' is used {how}", place.name))
+    };
+    let mut issues = Issues::default();
+    // An arbitrator has no configuration in which booth could be.
+    if context.paths.cib_dir.join("cib.xml").exists() {
+        let doc = context.load()?;
+        if let Some(user) = sites_of(&doc, &place.config).first().and_then(|found| found.attr("id")) {
+            issues.push(used(&format!("in cluster resource '{user}'"), "remove"));
+        }
+    }
+    let service = format!("booth@{}", place.name);
+    for (answer, state, verb) in [("active", "running", "stop"), ("enabled", "enabled", "disable")] {
+        if services::ask(&format!("is-{answer}"), &[&service]).which(answer) == [true] {
+            issues.push(used(&format!("- it is {state} in service manager"), verb));
+        }
+    }
+    context.settle(issues)
+}
+
+/// The key that a configuration names, if it is where keys belong.
+fn key_file(context: &mut Context<'_>, booth: &Booth) -> Option<PathBuf> {
+    let path = Path::new(booth.value("authfile")?);
+    let folder = context.paths.booth_dir.clone();
+    if path.file_name().is_some() && path.parent() == Some(&folder) {
+        return Some(path.into());
+    }
+    context.warn(format!(
+        "Booth key '{}' is outside of supported booth config directory '{}', ignoring the file",
+        path.display(),
+        folder.display()
+    ));
+    None
 }
 
 fn config(context: &mut Context<'_>, words: &[String]) -> Outcome {

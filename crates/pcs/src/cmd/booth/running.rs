@@ -1,17 +1,18 @@
 //! Booth at work: its service, its tickets, and its files on the other nodes. The program `booth` asks and orders the
 //! daemons of all sites.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use serde_json::{Value, json};
 use xml::Element;
 
-use super::{Files, sites_of, unreadable, unwritable};
+use super::{Files, key_file, sites_of, unreadable, unwritable};
+use crate::cmd::cluster::push::{self, Nameless, Skip};
+use crate::cmd::cluster::services;
 use crate::cmd::cluster::setup::remote_text;
 use crate::cmd::cluster::spread::spread;
-use crate::cmd::cluster::{push, services};
 use crate::cmd::host::{call_all, load, timeout};
 use crate::cmd::{quorum, resource};
 use crate::context::Context;
@@ -254,18 +255,18 @@ fn status(context: &mut Context<'_>, _: &[String]) -> Outcome {
     Ok(())
 }
 
-/// The key that a configuration names, if it is where keys belong: the name of its file, and what is in it.
-fn key(context: &mut Context<'_>, booth: &Booth) -> Result<Option<(String, Vec<u8>)>, Failure> {
-    let Some(path) = booth.value("authfile").map(Path::new) else { return Ok(None) };
-    let folder = context.paths.booth_dir.clone();
-    let Some(name) = path.file_name().filter(|_| path.parent() == Some(&folder)) else {
-        context.warn(format!(
-            "Booth key '{}' is outside of supported booth config directory '{}', ignoring the file",
-            path.display(),
-            folder.display()
-        ));
+/// The key of a configuration: the name of its file, and what is in it.
+fn key(
+    context: &mut Context<'_>,
+    booth: &Booth,
+    place: &Files,
+) -> Result<Option<(String, Vec<u8>)>, Failure> {
+    let named =
+        if place.given { booth.value("authfile").map(PathBuf::from) } else { key_file(context, booth) };
+    let Some((named, name)) = named.as_ref().and_then(|path| Some((path, path.file_name()?))) else {
         return Ok(None);
     };
+    let path = if place.given { &place.key } else { named };
     let content = std::fs::read(path).map_err(|error| {
         Failure::issue(Issue::new(format!(
             "Unable to read Booth key '{}': {}",
@@ -282,7 +283,7 @@ fn with_key(context: &mut Context<'_>, place: &Files) -> Result<Value, Failure> 
     let text = std::fs::read_to_string(&place.config)
         .map_err(|error| Failure::issue(Issue::new(unreadable(&error, &place.config))))?;
     let mut data = json!({"config": {"name": format!("{}.conf", place.name), "data": text}});
-    if let Some((name, key)) = key(context, &booth)? {
+    if let Some((name, key)) = key(context, &booth, place)? {
         data["authfile"] = json!({"name": name, "data": STANDARD.encode(key)});
     }
     Ok(data)
@@ -304,8 +305,8 @@ fn sync(context: &mut Context<'_>, _: &[String]) -> Outcome {
     let place = Files::of(context)?;
     let data = with_key(context, &place)?;
     let conf = quorum::read(context)?;
-    let hosts = push::hosts(context, &conf)?;
-    let hosts = push::online(context, &hosts)?;
+    let hosts = push::hosts(context, &conf, Nameless::Omitted)?;
+    let hosts = push::online(context, &hosts, Skip::Failing)?;
     context.info(SENDING);
     let body = Body::Form(vec![("data_json".into(), data.to_string())]);
     let desc = named(&place.name);
@@ -316,24 +317,36 @@ fn sync(context: &mut Context<'_>, _: &[String]) -> Outcome {
         .finish("The booth configuration is on", THEN)
 }
 
-/// Gives hosts that join the cluster all configurations of booth with their keys.
-pub(crate) fn send_all(context: &mut Context<'_>, hosts: &[Host]) -> Outcome {
+/// All configurations of booth with their keys, for hosts that join the cluster. With `--force` those are left out that
+/// cannot be read.
+pub(crate) fn all_files(context: &mut Context<'_>, issues: &mut Issues) -> Result<Vec<Value>, Failure> {
     let folder = std::fs::read_dir(&context.paths.booth_dir);
     let mut paths: Vec<_> = folder.into_iter().flatten().flatten().map(|entry| entry.path()).collect();
-    paths.retain(|path| path.extension().is_some_and(|end| end == "conf"));
+    paths.retain(|path| path.extension().is_some_and(|end| end == "conf") && path.is_file());
     paths.sort();
     let mut list = Vec::new();
-    for path in paths {
-        let text = std::fs::read_to_string(&path);
-        let text = text.map_err(|error| Failure::issue(Issue::new(unreadable(&error, &path))))?;
-        if let Ok(booth) = Booth::parse(&text)
-            && let Some((name, key)) = key(context, &booth)?
-        {
-            list.push(json!({"name": name, "data": STANDARD.encode(key), "is_authfile": true}));
+    for config in paths {
+        let name = config.file_stem().unwrap_or_default().to_string_lossy().into_owned();
+        let place = Files { name, key: config.with_extension("key"), config, given: false };
+        let data = match with_key(context, &place) {
+            Ok(data) => data,
+            Err(Failure::Issues(found)) => {
+                issues.0.extend(found.into_iter().map(|issue| Issue { forceable: true, ..issue }));
+                continue;
+            }
+            Err(other) => return Err(other),
+        };
+        for (part, is_key) in [("authfile", true), ("config", false)] {
+            let told =
+                |file: &Value| json!({"name": file["name"], "data": file["data"], "is_authfile": is_key});
+            list.extend(data.get(part).map(told));
         }
-        let name = path.file_name().map(|name| name.to_string_lossy().into_owned());
-        list.push(json!({"name": name, "data": text, "is_authfile": false}));
     }
+    Ok(list)
+}
+
+/// Gives them these files.
+pub(crate) fn send_all(context: &mut Context<'_>, hosts: &[Host], list: Vec<Value>) -> Outcome {
     if list.is_empty() {
         return Ok(());
     }

@@ -3,7 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, ToSocketAddrs};
 
+use super::members::transport;
 use super::rules::{self, LINKS_MAX, Purpose, Transport};
+use crate::model::conf::Section;
 use crate::report::{Issue, Issues, did_you_mean, quoted_list};
 use crate::words::Pairs;
 
@@ -50,8 +52,19 @@ impl Plan {
                 quoted_list(TRANSPORTS)
             )));
         }
+        let used = only_version(&self.transport, self.transport_options.value("ip_version"));
+        for (link, address) in self.nodes.iter().flat_map(|node| node.addresses.iter().enumerate()) {
+            check_version(address, used, Some(&link.to_string()), &mut issues);
+        }
         self.check_nodes(&mut issues);
         let count = self.nodes.iter().map(|node| node.addresses.len()).max().unwrap_or(0);
+        let is_mixed = |link: &usize| {
+            mixes_versions(self.nodes.iter().filter_map(|node| node.addresses.get(*link)).map(String::as_str))
+        };
+        let mixed: Vec<String> = (0..count).filter(is_mixed).map(|link| link.to_string()).collect();
+        if !mixed.is_empty() {
+            issues.push(Issue::new(format!("{MIXED} on link(s): {}", quoted_list(mixed))));
+        }
         rules::links(&self.links, &self.transport, count, &mut issues);
         let transport =
             Transport { own: &self.transport_options, compression: &self.compression, crypto: &self.crypto };
@@ -80,7 +93,6 @@ impl Plan {
         for node in self.nodes.iter().filter(|node| node.name.contains(['{', '}', '\n', '\r'])) {
             issues.push(Issue::new(format!("'{}' is not a valid node name value", node.name.escape_debug())));
         }
-        self.check_ip_versions(issues);
         let all = || self.nodes.iter().flat_map(|node| &node.addresses).map(String::as_str);
         let unsafe_ones = all().filter(|a| a.contains(|c: char| c.is_whitespace() || "{}".contains(c)));
         issues.0.extend(
@@ -131,36 +143,6 @@ impl Plan {
         issues.push(Issue::new(format!("All nodes must have the same number of addresses{parts}")));
     }
 
-    /// A link carries one version of IP.
-    fn check_ip_versions(&self, issues: &mut Issues) {
-        let links = self.nodes.iter().map(|node| node.addresses.len()).max().unwrap_or(0);
-        let mut mixed = Vec::new();
-        for link in 0..links {
-            let of_link = self.nodes.iter().filter_map(|node| node.addresses.get(link));
-            let literal: Vec<IpAddr> = of_link.filter_map(|address| address.parse().ok()).collect();
-            let (old, new): (Vec<IpAddr>, Vec<IpAddr>) = literal.into_iter().partition(IpAddr::is_ipv4);
-            let (wrong, used) = match self.transport_options.value("ip_version") {
-                Some("ipv4") => (&new, "IPv4"),
-                Some("ipv6") => (&old, "IPv6"),
-                _ => (&Vec::new(), ""),
-            };
-            for address in wrong {
-                issues.push(Issue::new(format!(
-                    "Address '{address}' cannot be used in link '{link}' because the link uses {used} addresses"
-                )));
-            }
-            if !old.is_empty() && !new.is_empty() {
-                mixed.push(link.to_string());
-            }
-        }
-        if !mixed.is_empty() {
-            let list = quoted_list(mixed);
-            issues.push(Issue::new(format!(
-                "Using both IPv4 and IPv6 on one link is not allowed; please, use either IPv4 or IPv6 on link(s): {list}"
-            )));
-        }
-    }
-
     /// Links with their numbers, in that order; who has none gets the lowest that is free.
     fn numbered_links(&self) -> Vec<(String, &Pairs)> {
         let is_free = |number: &String, all: &[(String, &Pairs)]| {
@@ -206,8 +188,13 @@ impl Plan {
             line(&mut out, "cluster_uuid", uuid);
         }
         for (number, link) in self.numbered_links() {
+            let mut lines = interface(&number, link, self.transport == "knet");
+            lines.retain(|(_, value)| !value.is_empty());
+            // The number alone says nothing.
+            if lines.len() == 1 {
+                continue;
+            }
             out.push_str("\n    interface {\n");
-            let lines = interface(&number, link, self.transport == "knet");
             out.extend(lines.iter().map(|(key, value)| format!("        {key}: {value}\n")));
             out.push_str("    }\n");
         }
@@ -236,18 +223,61 @@ impl Plan {
     }
 }
 
-/// Lines of a section `interface`: the options of a link.
+/// Lines of a section `interface`: the options of a link. One with an empty value is not to be there.
 pub(super) fn interface(number: &str, link: &Pairs, is_knet: bool) -> Vec<(String, String)> {
     let mut lines: Vec<(String, String)> = vec![("linknumber".into(), number.to_string())];
     for (key, value) in link.iter().filter(|(key, _)| *key != "linknumber") {
         let key = if is_knet && key != "mcastport" { format!("knet_{key}") } else { key.to_string() };
+        // The engine takes anything but "yes" for no.
+        let value = match (key.as_str(), value) {
+            ("broadcast", "1") => "yes",
+            ("broadcast", _) => "",
+            _ => value,
+        };
         lines.push((key, value.to_string()));
     }
     lines.sort();
     lines
 }
 
-/// What speaks against the addresses of one link, by node.
+/// The version of IP of an address; a name may stand for either.
+pub(super) fn version_of(address: &str) -> Option<&'static str> {
+    address.parse::<IpAddr>().ok().map(|address| if address.is_ipv4() { "IPv4" } else { "IPv6" })
+}
+
+/// The version of IP to which the option `ip_version`, or the transport without it, holds all links.
+fn only_version(transport: &str, option: Option<&str>) -> Option<&'static str> {
+    match (option, transport) {
+        (Some("ipv4"), _) | (None, "udp") => Some("IPv4"),
+        (Some("ipv6"), _) => Some("IPv6"),
+        _ => None,
+    }
+}
+
+/// The same for a cluster that exists.
+pub(super) fn ip_version(conf: &Section) -> Option<&'static str> {
+    only_version(transport(conf), conf.all("totem").find_map(|totem| totem.value("ip_version")))
+}
+
+/// Refuses an address of another version than its link uses. A new link has no number yet.
+pub(super) fn check_version(address: &str, used: Option<&str>, link: Option<&str>, issues: &mut Issues) {
+    if let Some(used) = used.filter(|used| version_of(address).is_some_and(|own| own != *used)) {
+        let link = link.map_or("the link".to_string(), |number| format!("link '{number}'"));
+        issues.push(Issue::new(format!(
+            "Address '{address}' cannot be used in {link} because the link uses {used} addresses"
+        )));
+    }
+}
+
+pub(super) const MIXED: &str =
+    "Using both IPv4 and IPv6 on one link is not allowed; please, use either IPv4 or IPv6";
+
+/// A link carries one version of IP.
+pub(super) fn mixes_versions<'a>(addresses: impl Iterator<Item = &'a str>) -> bool {
+    addresses.filter_map(version_of).collect::<BTreeSet<_>>().len() > 1
+}
+
+/// What speaks against the addresses of one link by themselves, by node.
 pub(super) fn check_link(given: &Pairs, issues: &mut Issues) {
     let node =
         |(name, address): (&str, &str)| Node { name: name.into(), addresses: vec![address.to_string()] };

@@ -1,9 +1,10 @@
 //! `pcs cluster link`: more or fewer links between the nodes, and their options.
 
-use super::conf::{addresses, interface};
-use super::members::{links, nodes};
+use super::conf::{MIXED, addresses, check_link, check_version, interface, ip_version, mixes_versions};
+use super::members::{links, nodes, of_remotes, transport};
 use super::push::{self, When};
 use super::rules::{self, LINKS_MAX, Purpose};
+use super::shown::link_options;
 use crate::cmd::quorum;
 use crate::context::Context;
 use crate::model::conf::Section;
@@ -19,12 +20,15 @@ fn parse(words: &[String]) -> Result<(Pairs, Pairs), Failure> {
     Ok((pairs(&nodes)?, pairs(&joined(&found, "options"))?))
 }
 
-fn transport(conf: &Section) -> &str {
-    conf.all("totem").filter_map(|totem| totem.value("transport")).last().unwrap_or("knet")
-}
-
-/// What speaks against these addresses of a link. `link`: the one whose addresses they replace.
-fn check_addresses(conf: &Section, given: &Pairs, link: Option<&str>, issues: &mut Issues) {
+/// What speaks against these addresses of a link. `link`: the one whose addresses they replace. `others`: those of
+/// remote nodes.
+fn check_addresses(
+    conf: &Section,
+    given: &Pairs,
+    link: Option<&str>,
+    others: &[String],
+    issues: &mut Issues,
+) {
     let names: Vec<&str> = nodes(conf).filter_map(|node| node.value("name")).collect();
     let unknown = given.iter().filter(|(name, _)| !names.contains(name));
     issues.0.extend(unknown.map(|(name, _)| {
@@ -40,7 +44,7 @@ fn check_addresses(conf: &Section, given: &Pairs, link: Option<&str>, issues: &m
     let used = nodes(conf).flat_map(|node| {
         node.attributes().filter(|(key, _)| stays(node, key)).map(|(_, value)| value).collect::<Vec<_>>()
     });
-    let used: Vec<&str> = used.collect();
+    let used: Vec<&str> = used.chain(others.iter().map(String::as_str)).collect();
     let taken: Vec<&str> = given.iter().map(|(_, address)| address).filter(|a| used.contains(a)).collect();
     if !taken.is_empty() {
         let (plural, is) = if taken.len() == 1 { ("", "is") } else { ("es", "are") };
@@ -49,7 +53,14 @@ fn check_addresses(conf: &Section, given: &Pairs, link: Option<&str>, issues: &m
             quoted_list(taken)
         )));
     }
-    super::conf::check_link(given, issues);
+    given.iter().for_each(|(_, address)| check_version(address, ip_version(conf), link, issues));
+    check_link(given, issues);
+    let on_link = nodes(conf).filter_map(|node| {
+        node.value("name").and_then(|name| given.value(name)).or_else(|| node.value(own.as_deref()?))
+    });
+    if mixes_versions(on_link) {
+        issues.push(Issue::new(MIXED));
+    }
 }
 
 pub(super) fn add(context: &mut Context<'_>, words: &[String]) -> Outcome {
@@ -79,7 +90,11 @@ pub(super) fn add(context: &mut Context<'_>, words: &[String]) -> Outcome {
             addresses(0)
         ))
     }));
-    check_addresses(&conf, &given, None, &mut issues);
+    // A file that is only tried out belongs to no running cluster.
+    let remotes =
+        if context.options.has("--corosync_conf") { Vec::new() } else { of_remotes(context, &mut issues) };
+    let others: Vec<String> = remotes.into_iter().map(|node| node.address).collect();
+    check_addresses(&conf, &given, None, &others, &mut issues);
     rules::link_knet(&options, Purpose::NewCluster, &mut issues);
     if let Some(number) =
         options.value("linknumber").filter(|n| used.iter().any(|link| link.to_string() == **n))
@@ -90,11 +105,7 @@ pub(super) fn add(context: &mut Context<'_>, words: &[String]) -> Outcome {
     let free = (0..LINKS_MAX).find(|link| !used.contains(link)).unwrap_or_default().to_string();
     let number = options.take("linknumber").unwrap_or(free);
     set_addresses(&mut conf, &number, &given);
-    if !options.is_empty() {
-        let mut section = Section::new("interface");
-        interface(&number, &options, true).iter().for_each(|(name, value)| section.set(name, value));
-        conf.ensure("totem").sections.push(section);
-    }
+    set_options(&mut conf, &number, &options);
     finish(context, &conf, When::AtOnce)
 }
 
@@ -112,6 +123,20 @@ fn set_addresses(conf: &mut Section, link: &str, given: &Pairs) {
 /// Whether a section has the options of this link; without a number it is the first one's.
 fn is_of(section: &Section, link: &str) -> bool {
     section.name == "interface" && section.value("linknumber").unwrap_or("0") == link
+}
+
+/// Changes the options of a link. It has a section only while there are any.
+fn set_options(conf: &mut Section, link: &str, options: &Pairs) {
+    let lines = interface(link, options, transport(conf) == "knet");
+    let totem = conf.ensure("totem");
+    if !totem.sections.iter().any(|section| is_of(section, link)) {
+        totem.sections.push(Section::new("interface"));
+    }
+    for section in totem.sections.iter_mut().filter(|section| is_of(section, link)) {
+        lines.iter().for_each(|(name, value)| section.set(name, value));
+    }
+    let is_bare = |section: &Section| section.attributes().all(|(name, _)| name == "linknumber");
+    totem.sections.retain(|section| !(is_of(section, link) && is_bare(section)));
 }
 
 pub(super) fn remove(context: &mut Context<'_>, words: &[String]) -> Outcome {
@@ -185,21 +210,15 @@ pub(super) fn update(context: &mut Context<'_>, words: &[String]) -> Outcome {
         true => rules::link_knet(&options, Purpose::Change, &mut issues),
         false => rules::link_udp(&options, Purpose::Change, &mut issues),
     }
-    check_addresses(&conf, &given, Some(link), &mut issues);
+    if !options.is_empty() {
+        set_options(&mut conf, link, &options);
+        let sections = conf.all("totem").flat_map(|totem| &totem.sections).filter(|inner| is_of(inner, link));
+        rules::together(&Pairs(sections.flat_map(link_options).collect()), is_knet, &mut issues);
+    }
+    // The cluster is stopped, and shows nobody its remote nodes.
+    check_addresses(&conf, &given, Some(link), &[], &mut issues);
     context.settle(issues)?;
     set_addresses(&mut conf, link, &given);
-    if !options.is_empty() {
-        let totem = conf.ensure("totem");
-        if !totem.sections.iter().any(|section| is_of(section, link)) {
-            let mut section = Section::new("interface");
-            section.set("linknumber", link);
-            totem.sections.push(section);
-        }
-        let of_link = totem.sections.iter_mut().filter(|section| is_of(section, link));
-        for section in of_link {
-            interface(link, &options, is_knet).iter().for_each(|(name, value)| section.set(name, value));
-        }
-    }
     finish(context, &conf, When::Stopped)
 }
 

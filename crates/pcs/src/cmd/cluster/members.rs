@@ -5,18 +5,19 @@ use std::collections::BTreeSet;
 use base64::Engine;
 use serde_json::{Value, json};
 
-use super::conf::{Node, Plan, addresses};
-use super::push;
-use super::setup::{check_hosts, files, host_states, remote_text, step};
+use super::conf::{Node, Plan, addresses, check_version, ip_version, version_of};
+use super::push::{self, Nameless, Skip};
+use super::setup::{check_hosts, destroy, files, host_states, remote_text, step};
 use super::{services, started};
 use crate::cmd::booth::running;
-use crate::cmd::host::{call_all, known_hosts_body, load, timeout};
+use crate::cmd::host::{call_all, known_hosts_body, load, not_known, timeout};
 use crate::cmd::qdevice::member;
 use crate::cmd::quorum;
 use crate::cmd::{recovery, sbd};
 use crate::context::Context;
+use crate::dry_run::{self, Event};
 use crate::model::conf::Section;
-use crate::model::nodes::remotes;
+use crate::model::nodes::{Remote, remotes};
 use crate::model::quorum_state::QuorumState;
 use crate::remote::{Body, Host, ReplyError};
 use crate::report::{Failure, Issue, Issues, Outcome, quoted_list};
@@ -51,6 +52,21 @@ fn parse(words: &[String]) -> Result<New, Failure> {
 
 pub(super) fn nodes(conf: &Section) -> impl Iterator<Item = &Section> {
     conf.all("nodelist").flat_map(|list| list.all("node"))
+}
+
+pub(super) fn transport(conf: &Section) -> &str {
+    conf.all("totem").filter_map(|totem| totem.value("transport")).last().unwrap_or("knet")
+}
+
+/// Names and addresses of the remote and guest nodes: members may not have them.
+pub(super) fn of_remotes(context: &mut Context<'_>, issues: &mut Issues) -> Vec<Remote> {
+    context.load().map(|cib| remotes(&cib)).unwrap_or_else(|_| {
+        issues.push(Issue::forceable(
+            "Unable to load CIB to get guest and remote nodes from it, those nodes cannot be considered in \
+             configuration validation",
+        ));
+        Vec::new()
+    })
 }
 
 /// Numbers of the links that the nodes have.
@@ -94,13 +110,17 @@ fn check_new(conf: &Section, used: &[String], new: &New) -> Issues {
         )));
     }
     // The rest is as for a new cluster of this node alone.
-    let transport = conf.all("totem").filter_map(|totem| totem.value("transport")).last().unwrap_or("knet");
     let alone = Plan {
         nodes: vec![Node { name: new.name.clone(), addresses: new.addresses.clone() }],
-        transport: transport.to_string(),
+        transport: transport(conf).to_string(),
         ..Plan::default()
     };
     if new.addresses.len() == wanted {
+        for (link, address) in links(conf).into_iter().zip(&new.addresses) {
+            let of_others = nodes(conf).find_map(|node| version_of(node.value(&format!("ring{link}_addr"))?));
+            let used = of_others.or_else(|| ip_version(conf));
+            check_version(address, used, Some(&link.to_string()), &mut issues);
+        }
         alone.check_nodes(&mut issues);
     }
     issues
@@ -175,10 +195,7 @@ pub(super) fn add(context: &mut Context<'_>, words: &[String]) -> Outcome {
     let mut issues = Issues::default();
     let host = known.hosts.get(&new.name).cloned();
     match &host {
-        None => issues.push(Issue::new(format!(
-            "Host '{0}' is not known to pcs, try to authenticate the host using 'pcs host auth {0}' command",
-            new.name
-        ))),
+        None => issues.push(not_known(&new.name)),
         Some(host) if new.addresses.is_empty() => {
             context
                 .info(format!("No addresses specified for host '{}', using '{}'", host.name, host.address));
@@ -186,18 +203,10 @@ pub(super) fn add(context: &mut Context<'_>, words: &[String]) -> Outcome {
         }
         Some(_) => {}
     }
-    let used = match context.load() {
-        Ok(cib) => remotes(&cib).into_iter().flat_map(|node| [node.name, node.address]).collect(),
-        Err(_) => {
-            issues.push(Issue::forceable(
-                "Unable to load CIB to get guest and remote nodes from it, those nodes cannot be considered in \
-                 configuration validation",
-            ));
-            Vec::new()
-        }
-    };
+    let used: Vec<String> =
+        of_remotes(context, &mut issues).into_iter().flat_map(|node| [node.name, node.address]).collect();
     issues.0.extend(check_new(&conf, &used, &new).0);
-    let joining = sbd::Joining::of(context, &new.name, new.watchdog.as_ref(), &new.devices, &mut issues);
+    let joining = sbd::Joining::of(context, &new.name, new.watchdog.as_ref(), &new.devices, &mut issues)?;
     if joining.is_none() {
         check_without_sbd(&new, &mut issues);
     }
@@ -211,7 +220,7 @@ pub(super) fn add(context: &mut Context<'_>, words: &[String]) -> Outcome {
             ..Issue::new(format!("Host '{}' is not known to pcs", server.name))
         });
     }
-    let members = push::hosts(context, &conf)?;
+    let members = push::hosts(context, &conf, Nameless::Refused)?;
     let Some(host) = host else { return context.settle(issues) };
     let new_hosts = [host];
     let states = host_states(context, &new_hosts, &mut issues)?;
@@ -219,18 +228,23 @@ pub(super) fn add(context: &mut Context<'_>, words: &[String]) -> Outcome {
     if let Some(joining) = &joining {
         joining.check(context, &new_hosts, &mut issues)?;
     }
+    let of_booth = running::all_files(context, &mut issues)?;
     context.settle(issues)?;
-    super::naming::refuse_files(context)?;
-    let members = push::online(context, &members)?;
+    let keys = common_files(context)?;
+    // Also for those that are away now: the node is to reach them when they are back.
+    let tokens: Vec<Host> =
+        members.iter().chain(&new_hosts).filter(|host| !host.token.is_empty()).cloned().collect();
+    let members = push::online(context, &members, Skip::Absent)?;
     insert(&mut conf, &new);
     let must_stop = sbd::add_tie_breaker(context, &mut conf);
     if must_stop {
         push::ensure_stopped(context, &members)?;
     }
 
-    // In corosync.conf comes last: from then on the node counts as a member.
-    let all: Vec<Host> = members.iter().chain(&new_hosts).cloned().collect();
-    step(context, &new_hosts, "remote/known_hosts_change", &known_hosts_body(&all), |_, _, _| {})?;
+    // A CIB that the host has of another cluster would replace the one of this cluster, if its version is higher.
+    destroy(context, &new_hosts)?;
+    dry_run::expect(Event::Added(new.name.clone()));
+    step(context, &new_hosts, "remote/known_hosts_change", &known_hosts_body(&tokens, &[]), |_, _, _| {})?;
     if let Some(server) = &device_server {
         const ABSENT: &str = "the node is in no corosync.conf yet. Mend that, then run this command again";
         member::certify(context, server, &member::cluster_name(&conf), &new_hosts, ABSENT)?;
@@ -239,13 +253,14 @@ pub(super) fn add(context: &mut Context<'_>, words: &[String]) -> Outcome {
         Some(joining) => joining.set_up(context, &new_hosts)?,
         None => disable_sbd(context, &new_hosts)?,
     }
-    running::send_all(context, &new_hosts)?;
-    let keys = common_files(context)?;
+    running::send_all(context, &new_hosts, of_booth)?;
     if let Some(list) = keys.as_object().filter(|keys| !keys.is_empty()) {
         let shown = list.keys().map(|name| name.replace("pacemaker_remote", "pacemaker"));
         context.info(format!("Sending {} to '{}'", quoted_list(shown), new.name));
         files(context, &new_hosts, "remote/put_file", &keys, "successful distribution of the file")?;
     }
+    // In corosync.conf comes last: from then on the node counts as a member.
+    let all: Vec<Host> = members.iter().chain(&new_hosts).cloned().collect();
     push::distribute(context, &conf, &all)?;
     if !must_stop {
         push::reload(context, &members)?;
@@ -323,12 +338,24 @@ fn check_tie_breaker(conf: &Section, leaving: &[String]) -> Option<Issue> {
     })
 }
 
+/// Members that were skipped count the votes of the removed node until they get the new file.
+fn left_behind(names: &[&String]) -> Option<Issue> {
+    let plural = if names.len() == 1 { "" } else { "s" };
+    (!names.is_empty()).then(|| {
+        Issue::warning(format!(
+            "Remaining cluster node{plural} {} could not be reached, run 'pcs cluster sync' on any currently online node \
+             once the unreachable one{plural} become available",
+            quoted_list(names)
+        ))
+    })
+}
+
 pub(super) fn remove(context: &mut Context<'_>, words: &[String]) -> Outcome {
     if words.is_empty() {
         return Err(Failure::USAGE);
     }
     let mut conf = quorum::read(context)?;
-    let members = push::hosts(context, &conf)?;
+    let members = push::hosts(context, &conf, Nameless::Refused)?;
     let mut issues = Issues::default();
     let names = || members.iter().map(|host| host.name.as_str());
     for word in words.iter().filter(|word| !names().any(|name| name == word.as_str())) {
@@ -346,12 +373,14 @@ pub(super) fn remove(context: &mut Context<'_>, words: &[String]) -> Outcome {
     }
     context.settle(issues)?;
     super::naming::refuse_files(context)?;
-    let online = push::online(context, &members)?;
+    let online = push::answering(context, &members, Skip::Absent)?;
     let staying: Vec<Host> = online.iter().filter(|host| !is_leaving(host)).cloned().collect();
     if staying.is_empty() {
         return Err(Failure::issue(Issue::new("Unable to connect to any remaining cluster node")));
     }
     let mut issues = Issues::default();
+    let away = members.iter().filter(|host| !is_leaving(host) && !online.contains(host));
+    issues.0.extend(left_behind(&away.map(|host| &host.name).collect::<Vec<_>>()));
     let names: Vec<&str> = words.iter().map(String::as_str).collect();
     match quorum_without(context, &names, &online)? {
         Loss::No => {}
@@ -372,7 +401,7 @@ pub(super) fn remove(context: &mut Context<'_>, words: &[String]) -> Outcome {
     quorum::update_two_node(&mut conf);
     let must_stop = sbd::add_tie_breaker(context, &mut conf);
     if must_stop {
-        push::ensure_stopped(context, &online)?;
+        push::ensure_stopped(context, &staying)?;
     }
 
     // Who has not answered before would only be waited for again.
@@ -523,6 +552,10 @@ mod tests {
                 "Node address '127.0.0.3' is already used by existing nodes; please, use other address",
                 "Cluster is not configured to use SBD, cannot specify SBD option(s) 'device' for node 'n3'",
             ]
+        );
+        assert_eq!(
+            said("n2 addr=127.0.0.2 addr=::1"),
+            ["Address '::1' cannot be used in link '2' because the link uses IPv4 addresses"]
         );
         assert_eq!(said("guest addr=127.0.0.2 addr=127.0.1.2").len(), 1);
         assert!(parse(&["n2".to_string(), "adr=1".to_string()]).is_err());

@@ -6,7 +6,7 @@ use serde_json::Value;
 
 use super::conf::check_name;
 use super::members::nodes;
-use super::push::{self, When};
+use super::push::{self, Nameless, Skip, When};
 use super::setup::remote_text;
 use crate::cmd::host::{call_all, timeout};
 use crate::cmd::quorum;
@@ -17,7 +17,7 @@ use crate::remote::{Body, Host};
 use crate::report::{Failure, Issue, Issues, Message, Outcome};
 
 /// Whoever names a file does not expect a change on all nodes.
-pub(super) fn refuse_files(context: &Context<'_>) -> Outcome {
+pub(crate) fn refuse_files(context: &Context<'_>) -> Outcome {
     match ["--corosync_conf", "-f"].into_iter().find(|name| context.options.has(name)) {
         Some(option) => {
             Err(Failure::usage(format!("Specified option '{option}' is not supported in this command")))
@@ -35,8 +35,8 @@ pub(super) fn cluster(context: &mut Context<'_>, words: &[String]) -> Outcome {
     context.settle(issues)?;
     let mut conf = quorum::read(context)?;
     warn_of_locks(context);
-    let all = push::hosts(context, &conf)?;
-    let online = push::online(context, &all)?;
+    let all = push::hosts(context, &conf, Nameless::Refused)?;
+    let online = push::online(context, &all, Skip::Failing)?;
     push::ensure_stopped(context, &online)?;
     // The manager takes the new name from the engine at its next start, unless it has one.
     forget_everywhere(context, &online)?;

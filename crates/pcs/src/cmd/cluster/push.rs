@@ -2,13 +2,15 @@
 
 use serde_json::Value;
 
+use super::members::nodes;
+use super::naming::refuse_files;
 use super::setup::remote_text;
 use super::spread::spread;
 use crate::cmd::host::{call_all, load, timeout};
 use crate::context::Context;
 use crate::model::conf::Section;
 use crate::remote::{Body, Host, Reply, ReplyError};
-use crate::report::{Failure, Issue, Issues, Message, Outcome, Weight};
+use crate::report::{Failure, Issue, Issues, Message, Outcome};
 
 /// When a change can take effect.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -19,29 +21,92 @@ pub(crate) enum When {
     Stopped,
 }
 
-/// Nodes of a configuration, as far as it names them.
-pub(crate) fn hosts(context: &Context<'_>, conf: &Section) -> Result<Vec<Host>, Failure> {
-    let known = load(context)?;
-    let nodes = conf.all("nodelist").flat_map(|list| list.all("node"));
-    Ok(nodes.filter_map(|node| node.value("name")).map(|name| known.find(name)).collect())
+/// What becomes of nodes without a name, which nobody can call.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Nameless {
+    /// The cluster would fall apart if they did not get the change.
+    Refused,
+    Omitted,
 }
 
-/// Those of the nodes that answer. The others end the command, unless the user lets them be skipped.
-pub(crate) fn online(context: &mut Context<'_>, hosts: &[Host]) -> Result<Vec<Host>, Failure> {
+/// Whom `--skip-offline` leaves out.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Skip {
+    /// Whoever fails, also by refusing the token.
+    Failing,
+    /// Those that do not answer or are not known. One that refuses its token is up, and would run on with what it has.
+    Absent,
+}
+
+/// Nodes of a configuration, as far as it names them.
+pub(crate) fn named(context: &Context<'_>, conf: &Section) -> Result<Vec<Host>, Failure> {
+    let known = load(context)?;
+    Ok(nodes(conf).filter_map(|node| node.value("name")).map(|name| known.find(name)).collect())
+}
+
+/// What is to be said of nodes without a name, if there are any.
+pub(crate) fn check_names(conf: &Section, nameless: Nameless) -> Option<Issue> {
+    let text = |then: &str| {
+        format!(
+            "Some nodes are missing names in corosync.conf, {then}. Edit corosync.conf and make sure all nodes have their \
+             name set."
+        )
+    };
+    nodes(conf).any(|node| node.value("name").is_none_or(str::is_empty)).then(|| match nameless {
+        Nameless::Refused => Issue::new(text("unable to continue")),
+        Nameless::Omitted => Issue::warning(text("those nodes were omitted")),
+    })
+}
+
+/// The nodes for a command that is meant for all of them: at least one.
+pub(crate) fn hosts(
+    context: &mut Context<'_>,
+    conf: &Section,
+    nameless: Nameless,
+) -> Result<Vec<Host>, Failure> {
+    let found = named(context, conf)?;
+    let mut issues = Issues(check_names(conf, nameless).into_iter().collect());
+    if found.is_empty() {
+        issues.push(Issue::new("No nodes found in corosync.conf"));
+    }
+    context.settle(issues).map(|()| found)
+}
+
+/// Those of the hosts that answer, maybe none. The others end the command, unless the user lets them be skipped.
+pub(crate) fn answering(context: &mut Context<'_>, hosts: &[Host], skip: Skip) -> Result<Vec<Host>, Failure> {
     let skips = context.options.has("--skip-offline");
     let mut issues = Issues::default();
-    let mut found = Vec::new();
     let limit = timeout(context);
-    call_all(context, hosts, "remote/check_auth", &Body::None, limit, |_, name, reply| match reply {
-        Ok(_) => found.extend(hosts.iter().find(|host| host.name == name).cloned()),
-        Err(error) if skips => issues.push(Issue::warning(remote_text(error))),
-        Err(error) => {
-            issues.push(Issue::new(format!("{}, use --skip-offline to override", remote_text(error))));
-        }
-    })?;
-    context.settle(issues)?;
-    // In their order, not in that of the answers.
-    Ok(hosts.iter().filter(|host| found.contains(host)).cloned().collect())
+    let replies = call_all(context, hosts, "remote/check_auth", &Body::None, limit, |_, _, _| {})?;
+    let mut found = Vec::new();
+    for host in hosts {
+        let Some(Err(error)) = replies.get(&host.name) else {
+            found.push(host.clone());
+            continue;
+        };
+        let is_absent = host.token.is_empty() || matches!(error, ReplyError::Unreachable { .. });
+        let text = remote_text(error);
+        issues.push(match (is_absent || skip == Skip::Failing, skips) {
+            (true, true) => Issue::warning(text),
+            (true, false) => Issue::new(format!("{text}, use --skip-offline to override")),
+            (false, _) => Issue::new(text),
+        });
+    }
+    context.settle(issues).map(|()| found)
+}
+
+/// The same for the nodes that are about to be changed: with none of them nothing would be done.
+pub(crate) fn online(context: &mut Context<'_>, hosts: &[Host], skip: Skip) -> Result<Vec<Host>, Failure> {
+    refuse_files(context)?;
+    let found = answering(context, hosts, skip)?;
+    if found.is_empty() { Err(on_no_node()) } else { Ok(found) }
+}
+
+/// How a command ends that no node has carried out.
+pub(crate) fn on_no_node() -> Failure {
+    Failure::issue(Issue::new(
+        "Unable to perform operation on any available node/host, therefore it is not possible to continue",
+    ))
 }
 
 /// Makes sure that the engine runs on none of the nodes.
@@ -69,12 +134,6 @@ pub(crate) fn ensure_stopped(context: &mut Context<'_>, hosts: &[Host]) -> Outco
 
 /// Writes the file on all these nodes.
 pub(crate) fn distribute(context: &mut Context<'_>, conf: &Section, hosts: &[Host]) -> Outcome {
-    if super::members::nodes(conf).any(|node| node.value("name").is_none()) {
-        context.warn(
-            "Some nodes are missing names in corosync.conf, those nodes were omitted. Edit corosync.conf and make sure all \
-             nodes have their name set.",
-        );
-    }
     context.info("Sending updated corosync.conf to nodes...");
     let body = Body::Form(vec![("corosync_conf".into(), conf.checked_text()?)]);
     let told = |context: &mut Context<'_>, name: &str, _: &str| context.info(format!("{name}: Succeeded"));
@@ -150,18 +209,16 @@ pub(crate) fn reload(context: &mut Context<'_>, hosts: &[Host]) -> Outcome {
         "The nodes have the new corosync.conf, and run with the old one. If it is faulty, a node that restarts will not \
          rejoin: see 'corosync -t', mend it, then run 'pcs cluster sync' and 'pcs cluster reload corosync'",
     );
-    let text =
-        "Unable to perform operation on any available node/host, therefore it is not possible to continue";
-    Err(Failure::issue(Issue { weight: Weight::Fault, ..Issue::new(text) }))
+    Err(on_no_node())
 }
 
 /// Gives a changed configuration to its cluster. False: this node knows no other, so only its own file can be written.
 pub(crate) fn push(context: &mut Context<'_>, conf: &Section, when: When) -> Result<bool, Failure> {
-    let all = hosts(context, conf)?;
-    if all.iter().all(|host| host.token.is_empty()) {
+    if named(context, conf)?.iter().all(|host| host.token.is_empty()) {
         return Ok(false);
     }
-    let online = online(context, &all)?;
+    let all = hosts(context, conf, Nameless::Refused)?;
+    let online = online(context, &all, Skip::Failing)?;
     if when == When::Stopped {
         ensure_stopped(context, &online)?;
     }

@@ -4,8 +4,9 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use serde_json::{Value, json};
 
+use super::members;
+use super::push::{self, Nameless, Skip};
 use super::setup::{files, host_states, random_bytes, step};
-use super::{members, push};
 use crate::cmd::host::load;
 use crate::cmd::quorum;
 use crate::context::Context;
@@ -74,29 +75,24 @@ fn check(name: &str, state: &Value, issues: &mut Issues) {
 
 /// Gives a host the cluster's key and starts its service.
 pub(super) fn prepare(context: &mut Context<'_>, name: &str) -> Outcome {
-    let skips = context.options.has("--skip-offline");
-    let mut new: Vec<Host> = host(context, name)?.into_iter().collect();
+    let new: Vec<Host> = host(context, name)?.into_iter().collect();
+    let new = push::answering(context, &new, Skip::Absent)?;
     let mut issues = Issues::default();
     let states = host_states(context, &new, &mut issues)?;
-    if skips {
-        issues.0.drain(..).for_each(|issue| context.warn(issue.message));
-    }
     states.iter().for_each(|(name, state)| check(name, state, &mut issues));
     context.settle(issues)?;
-    new.retain(|host| states.contains_key(&host.name));
     if new.is_empty() {
         context.warn(format!(
             "'{name}' was left out: give it the file /etc/pacemaker/authkey of this host, and start {SERVICE} there"
         ));
-        return Ok(());
     }
     let (key, targets) = match std::fs::read(&context.paths.pacemaker_authkey) {
         Ok(key) => (key, new.clone()),
         Err(error) if error.kind() == std::io::ErrorKind::NotFound => {
             // Whoever connects the node must have it as well.
             let conf = quorum::read(context)?;
-            let members = push::hosts(context, &conf)?;
-            let members = push::online(context, &members)?;
+            let members = push::hosts(context, &conf, Nameless::Omitted)?;
+            let members = push::online(context, &members, Skip::Failing)?;
             (random_bytes::<KEY_BYTES>()?.to_vec(), members.into_iter().chain(new.clone()).collect())
         }
         Err(error) => {
@@ -104,6 +100,9 @@ pub(super) fn prepare(context: &mut Context<'_>, name: &str) -> Outcome {
             return Err(Failure::Error(crate::files::reason(&error, &path)));
         }
     };
+    if targets.is_empty() {
+        return Ok(());
+    }
     let key = json!({"pacemaker_remote authkey": {
         "data": STANDARD.encode(key), "type": "pcmk_remote_authkey", "rewrite_existing": true,
     }});
@@ -112,7 +111,7 @@ pub(super) fn prepare(context: &mut Context<'_>, name: &str) -> Outcome {
         quoted_list(targets.iter().map(|host| &host.name))
     ));
     files(context, &targets, "remote/put_file", &key, "successful distribution of the file")?;
-    service(context, &new, ["start", "enable"])
+    if new.is_empty() { Ok(()) } else { service(context, &new, ["start", "enable"]) }
 }
 
 /// Takes the key and the service from hosts that are no remote nodes any more.
@@ -121,7 +120,7 @@ pub(super) fn release(context: &mut Context<'_>, names: &[String]) -> Outcome {
     for name in names {
         hosts.extend(host(context, name)?);
     }
-    let hosts = push::online(context, &hosts)?;
+    let hosts = push::answering(context, &hosts, Skip::Failing)?;
     if hosts.is_empty() {
         return Ok(());
     }

@@ -40,6 +40,9 @@ const LINK_KNET: &[&str] = &[
 /// Most links of one node.
 pub(super) const LINKS_MAX: usize = 8;
 
+/// The clock of libknet ticks no faster, and a node that has it refuses shorter times.
+const PING_MIN_MS: u64 = 200;
+
 /// Options of the transport, by kind.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Transport<'a> {
@@ -175,9 +178,12 @@ pub(super) fn link_knet(link: &Pairs, purpose: Purpose, issues: &mut Issues) {
     let mut check = named(link, &names, "link", purpose, issues);
     in_range(&mut check, "link_priority", 255);
     check.port("mcastport");
-    ["ping_interval", "ping_precision", "ping_timeout", "pong_count"]
-        .iter()
-        .for_each(|name| check.not_negative(name));
+    let long_enough = format!("an integer greater than or equal to {PING_MIN_MS}");
+    let is_long_enough = |value: &str| number(value).is_some_and(|ms| ms >= PING_MIN_MS);
+    check.value("ping_interval", &long_enough, Force::No, is_long_enough);
+    check.not_negative("ping_precision");
+    check.value("ping_timeout", &long_enough, Force::No, is_long_enough);
+    check.not_negative("pong_count");
     check.choice("transport", &["sctp", "udp"], Force::No);
     if link.value("transport") == Some("sctp") {
         issues.push(Issue::deprecation(
@@ -186,10 +192,8 @@ pub(super) fn link_knet(link: &Pairs, purpose: Purpose, issues: &mut Issues) {
         ));
     }
     if is_new {
-        let mut check = Check::new(link, "link", issues);
-        in_range(&mut check, "linknumber", LINKS_MAX as u64 - 1);
-        check.depends("ping_interval", "ping_timeout");
-        check.depends("ping_timeout", "ping_interval");
+        in_range(&mut Check::new(link, "link", issues), "linknumber", LINKS_MAX as u64 - 1);
+        together(link, true, issues);
     }
 }
 
@@ -202,7 +206,18 @@ pub(super) fn link_udp(link: &Pairs, purpose: Purpose, issues: &mut Issues) {
     check.value("mcastaddr", "an IP address", Force::No, is_address);
     check.port("mcastport");
     in_range(&mut check, "ttl", 255);
-    if link.value("broadcast") == Some("1") && link.has("mcastaddr") {
+    if purpose == Purpose::NewCluster {
+        together(link, false, issues);
+    }
+}
+
+/// Options that need or exclude each other, among all that a link is to have.
+pub(super) fn together(link: &Pairs, is_knet: bool, issues: &mut Issues) {
+    if is_knet {
+        let mut check = Check::new(link, "link", issues);
+        check.depends("ping_interval", "ping_timeout");
+        check.depends("ping_timeout", "ping_interval");
+    } else if link.value("broadcast") == Some("1") && link.has("mcastaddr") {
         issues.push(Issue::new(
             "If link option 'mcastaddr' is enabled, link option 'broadcast' must be disabled",
         ));
@@ -224,7 +239,7 @@ mod tests {
     #[test]
     fn links_that_cannot_be() {
         assert_eq!(said(&[&["linknumber=1", "mcastport=5405"]], "knet", 2), Vec::<String>::new());
-        let wrong = said(&[&["linknumber=1"], &["linknumber=1", "ping_interval=5"]], "knet", 1);
+        let wrong = said(&[&["linknumber=1"], &["linknumber=1", "ping_interval=500"]], "knet", 1);
         assert_eq!(
             wrong,
             [

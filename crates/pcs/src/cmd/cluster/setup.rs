@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 use super::conf::{Node, Plan};
 use super::spread::spread;
 use super::started;
-use crate::cmd::host::{call_all, known_hosts_body, load, timeout};
+use crate::cmd::host::{call_all, known_hosts_body, load, not_known, timeout};
 use crate::context::Context;
 use crate::remote::{Body, Host, ReplyError};
 use crate::report::{Failure, Issue, Issues, Message, Outcome, quoted_list};
@@ -35,7 +35,10 @@ pub(super) fn setup(context: &mut Context<'_>, words: &[String]) -> Outcome {
         match known.hosts.get(&node.name) {
             Some(host) => {
                 if node.addresses.is_empty() {
-                    context.info(format!("No addresses specified for host '{}', using '{}'", node.name, host.address));
+                    context.info(format!(
+                        "No addresses specified for host '{}', using '{}'",
+                        node.name, host.address
+                    ));
                     node.addresses.push(host.address.clone());
                 }
                 hosts.push(host.clone());
@@ -46,10 +49,7 @@ pub(super) fn setup(context: &mut Context<'_>, words: &[String]) -> Outcome {
                     node.addresses.push(node.name.clone());
                 }
             }
-            None => issues.push(Issue::new(format!(
-                "Host '{0}' is not known to pcs, try to authenticate the host using 'pcs host auth {0}' command",
-                node.name
-            ))),
+            None => issues.push(not_known(&node.name)),
         }
     }
     if context.options.wait().is_some() && !context.options.has("--start") {
@@ -111,6 +111,9 @@ fn parse(name: &str, words: &[String]) -> Result<Plan, Failure> {
     plan.totem = words::pairs(&joined(&found, "totem"))?;
     plan.quorum = words::pairs(&joined(&found, "quorum"))?;
     let transport = joined(&found, "transport");
+    if transport.is_empty() && found.iter().any(|(keyword, _)| *keyword == "transport") {
+        return Err(Failure::usage("Transport type not defined"));
+    }
     if let Some((kind, options)) = transport.split_first() {
         if kind.contains('=') {
             return Err(Failure::usage("Transport type not specified".to_string()));
@@ -265,13 +268,18 @@ pub(super) fn check_hosts(states: &BTreeMap<String, Value>, force: bool, issues:
     }
 }
 
-fn carry_out(context: &mut Context<'_>, plan: &Plan, hosts: &[Host]) -> Outcome {
-    let names = quoted_list(hosts.iter().map(|h| &h.name));
-    context.info(format!("Destroying cluster on hosts: {names}..."));
+/// Takes from hosts all that they have of a cluster.
+pub(super) fn destroy(context: &mut Context<'_>, hosts: &[Host]) -> Outcome {
+    context.info(format!("Destroying cluster on hosts: {}...", quoted_list(hosts.iter().map(|h| &h.name))));
     step(context, hosts, "remote/cluster_destroy", &Body::None, |c, name, _| {
         c.info(format!("{name}: Successfully destroyed cluster"));
-    })?;
-    step(context, hosts, "remote/known_hosts_change", &known_hosts_body(hosts), |_, _, _| {})?;
+    })
+}
+
+fn carry_out(context: &mut Context<'_>, plan: &Plan, hosts: &[Host]) -> Outcome {
+    let names = quoted_list(hosts.iter().map(|h| &h.name));
+    destroy(context, hosts)?;
+    step(context, hosts, "remote/known_hosts_change", &known_hosts_body(hosts, &[]), |_, _, _| {})?;
     context.info(format!("Requesting remove 'pcsd settings' from {names}"));
     let remove = json!({"pcsd settings": {"type": "pcsd_settings"}});
     files(context, hosts, "remote/remove_file", &remove, "successful removal of the file")?;
@@ -385,7 +393,7 @@ mod tests {
         assert_eq!(plan.links.len(), 1);
         assert_eq!(plan.crypto.value("cipher"), Some("none"));
         assert_eq!(plan.totem.value("token"), Some("5000"));
-        for wrong in ["addr=1 n1", "n1 n1", "n1 adr=1", "transport udp"] {
+        for wrong in ["addr=1 n1", "n1 n1", "n1 adr=1", "transport udp", "n1 transport"] {
             assert!(parse("c", &words(wrong)).is_err(), "{wrong}");
         }
     }

@@ -66,6 +66,15 @@ fn named(section: Option<&Section>, names: &[(&str, &str)]) -> Options {
     names.iter().filter_map(value).collect()
 }
 
+/// The options of a section `interface`, as commands take them.
+pub(super) fn link_options(section: &Section) -> Options {
+    let mut options = named(Some(section), LINK);
+    if options.remove("broadcast").is_some_and(|value| value == "yes") {
+        options.insert("broadcast".into(), "1".into());
+    }
+    options
+}
+
 impl<'a> Shown<'a> {
     fn new(conf: &'a Section) -> Shown<'a> {
         let totem = conf.all("totem").next();
@@ -79,8 +88,12 @@ impl<'a> Shown<'a> {
                 .collect(),
         });
         let links = totem.into_iter().flat_map(|totem| totem.all("interface")).map(|link| {
-            let mut options = named(Some(link), LINK);
-            let number = options.entry("linknumber".into()).or_insert_with(|| "0".into()).clone();
+            let mut options = link_options(link);
+            let number = options.remove("linknumber").unwrap_or_else(|| "0".into());
+            // The other transports have one link, and their commands take no number.
+            if text("transport").is_none_or(|kind| kind == "knet") {
+                options.insert("linknumber".into(), number.clone());
+            }
             (number, options)
         });
         let elsewhere = |name: &str| {

@@ -2,7 +2,7 @@
 
 use super::{WITHOUT_DEVICE, read, save, settle};
 use crate::check::{Check, Force};
-use crate::cmd::cluster::push::{self, When};
+use crate::cmd::cluster::push::{self, Nameless, Skip, When};
 use crate::cmd::qdevice::certificates;
 use crate::cmd::qdevice::member::{self, Verb, device};
 use crate::cmd::sbd;
@@ -117,6 +117,9 @@ impl Device {
         if is_net {
             check_net(model, node_ids, removable, issues);
         }
+        check_letters(model, "quorum device model", issues);
+        check_letters(&self.generic, "quorum device", issues);
+        check_letters(&self.heuristics, "heuristics", issues);
         let mut generic = Check::new(&self.generic, "quorum device", issues);
         generic.names(&["sync_timeout", "timeout"], Force::Yes);
         let mut generic = generic.removable_if(removable);
@@ -143,6 +146,23 @@ impl Device {
                 issues.push(Issue::new(format!("{name} cannot be empty, use a command to be run")));
             }
         }
+    }
+}
+
+/// Whether corosync.conf can have this as the name of an option or a section. A dot would lead to another option.
+fn is_name(name: &str) -> bool {
+    !name.is_empty() && name.chars().all(|c| c.is_ascii_alphanumeric() || "/_-".contains(c))
+}
+
+/// Unknown options may be forced, but none that the file cannot hold.
+fn check_letters(options: &Pairs, kind: &str, issues: &mut Issues) {
+    let wrong: Vec<&str> = options.iter().map(|(name, _)| name).filter(|name| !is_name(name)).collect();
+    if !wrong.is_empty() {
+        let plural = if wrong.len() == 1 { "" } else { "s:" };
+        issues.push(Issue::new(format!(
+            "invalid {kind} option{plural} {}, {kind} options may contain a-z A-Z 0-9 /_- characters only",
+            quoted_list(wrong)
+        )));
     }
 }
 
@@ -233,7 +253,8 @@ fn insert(
     let mut issues = Issues::default();
     let is_net = model == "net";
     if !is_net {
-        issues.push(Issue::forceable(format!("'{model}' is not a valid model value, use 'net'")));
+        let text = format!("'{model}' is not a valid model value, use 'net'");
+        issues.push(Issue { forceable: is_name(model), ..Issue::new(text) });
     }
     wanted.check(options, is_net, &node_ids(conf), false, &mut issues);
     context.settle(issues)?;
@@ -263,8 +284,10 @@ fn members(context: &mut Context<'_>, conf: &Section) -> Result<Option<Vec<Host>
     if context.options.value("--corosync_conf").is_some() {
         return Ok(None);
     }
-    let all = push::hosts(context, conf)?;
-    push::online(context, &all).map(Some)
+    // Certificates and services come before the file: they must not be changed for one that cannot be written.
+    conf.checked_text()?;
+    let all = push::hosts(context, conf, Nameless::Refused)?;
+    push::online(context, &all, Skip::Failing).map(Some)
 }
 
 /// Gives the members a configuration that they take over at once, if they run.
@@ -301,7 +324,7 @@ fn add_device(context: &mut Context<'_>, words: &[String]) -> Outcome {
 
 /// Says what to do for members that were skipped: with the file alone they would lack the device's vote.
 fn left_out(context: &mut Context<'_>, conf: &Section, hosts: &[Host]) -> Outcome {
-    let all = push::hosts(context, conf)?;
+    let all = push::named(context, conf)?;
     let absent: Vec<&String> =
         all.iter().filter(|host| !hosts.contains(host)).map(|host| &host.name).collect();
     if let (false, Some(server)) = (absent.is_empty(), member::server(context, conf)?) {

@@ -69,7 +69,7 @@ pub(in crate::cmd) fn against_watchdog_timeout(context: &Context<'_>, value: &st
     })
 }
 
-fn read(context: &Context<'_>) -> Result<String, Failure> {
+pub(super) fn read(context: &Context<'_>) -> Result<String, Failure> {
     let path = &context.paths.sbd_settings;
     std::fs::read_to_string(path).map_err(|error| {
         let reason = files::reason(&error, path);

@@ -7,14 +7,14 @@ use serde_json::Value;
 
 pub(super) mod local;
 
-use super::cluster::push;
+use super::cluster::push::{self, Nameless, Skip};
 use super::cluster::setup::remote_text;
 use super::cluster::spread::spread;
 use super::host::{call_all, timeout};
 use super::kinds::fencing_left_without_sbd;
 use super::qdevice::member::device;
 use super::quorum;
-use crate::check::{Check, Force};
+use crate::check::{Check, Force, number};
 use crate::context::Context;
 use crate::model::conf::Section;
 use crate::model::sbd;
@@ -201,6 +201,10 @@ impl Wanted {
         let own = Pairs(own);
         let mut check = Check::new(&own, "", issues);
         check.names(OPTIONS, Force::Yes);
+        // SBD takes 1 for yes.
+        let is_delay = |value: &str| matches!(value, "yes" | "no") || number(value).is_some_and(|s| s > 1);
+        check.value("SBD_DELAY_START", "'yes', 'no' or an integer greater than 1", Force::Yes, is_delay);
+        check.choice("SBD_STARTMODE", &["always", "clean"], Force::Yes);
         check.not_negative("SBD_WATCHDOG_TIMEOUT");
         let actions = timeout_actions();
         let actions: Vec<&str> = actions.iter().map(String::as_str).collect();
@@ -351,32 +355,34 @@ fn switch(context: &mut Context<'_>, hosts: &[Host], is_on: bool, then: &str) ->
 }
 
 /// A change of the cluster's properties. All nodes make it: those of a cluster that is stopped have only their own files.
+/// When none does, SBD must stay as it is: the cluster would take a lost node for off that no watchdog resets.
 fn property(context: &mut Context<'_>, hosts: &[Host], path: &str) -> Outcome {
     let limit = timeout(context);
-    call_all(context, hosts, path, &Body::None, limit, |context, _, reply| {
+    let replies = call_all(context, hosts, path, &Body::None, limit, |context, _, reply| {
         if let Err(error) = reply {
             context.warn(remote_text(error));
         }
-    })
-    .map(drop)
+    })?;
+    if replies.values().any(Result::is_ok) { Ok(()) } else { Err(push::on_no_node()) }
 }
 
 fn enable(context: &mut Context<'_>, words: &[String]) -> Outcome {
     const THEN: &str = "SBD works when all nodes have it. Mend that, then run this command again";
     let wanted = Wanted::parse(words)?;
     let mut conf = quorum::read(context)?;
-    let hosts = push::hosts(context, &conf)?;
+    let hosts = push::hosts(context, &conf, Nameless::Omitted)?;
     let names: Vec<&str> = hosts.iter().map(|host| host.name.as_str()).collect();
     let mut issues = Issues::default();
     wanted.check(&names, &mut issues);
     context.settle(issues)?;
-    let hosts = push::online(context, &hosts)?;
+    let hosts = push::online(context, &hosts, Skip::Absent)?;
     context.warn(UNTRIED);
     let mut issues = Issues::default();
     check_hosts(context, &hosts, &wanted, &mut issues)?;
     context.settle(issues)?;
     if !wanted.has_devices() && lacks_tie_breaker(&conf) {
         context.warn(TIE_BREAKER);
+        context.settle(Issues(push::check_names(&conf, Nameless::Refused).into_iter().collect()))?;
         push::ensure_stopped(context, &hosts)?;
         conf.ensure("quorum").set("auto_tie_breaker", "1");
         quorum::update_two_node(&mut conf);
@@ -393,11 +399,13 @@ fn enable(context: &mut Context<'_>, words: &[String]) -> Outcome {
 
 fn disable(context: &mut Context<'_>, _: &[String]) -> Outcome {
     let conf = quorum::read(context)?;
-    let hosts = push::hosts(context, &conf)?;
-    let hosts = push::online(context, &hosts)?;
-    // A cluster that is stopped shows nobody its devices.
+    let hosts = push::hosts(context, &conf, Nameless::Omitted)?;
+    let hosts = push::online(context, &hosts, Skip::Absent)?;
     if let Ok(cib) = context.load() {
         context.settle(fencing_left_without_sbd(&cib))?;
+    } else if let Ok(stored) = manager_client::read_document(&context.paths.cib_dir.join("cib.xml")) {
+        // Only a warning: a cluster that is stopped can be given no other device first.
+        fencing_left_without_sbd(&stored).0.into_iter().for_each(|issue| context.warn(issue.message));
     }
     property(context, &hosts, "remote/set_stonith_watchdog_timeout_to_zero")?;
     switch(context, &hosts, false, "mend that, then run this command again")?;
@@ -419,11 +427,11 @@ impl Joining {
         watchdog: Option<&String>,
         devices: &[String],
         issues: &mut Issues,
-    ) -> Option<Joining> {
+    ) -> Result<Option<Joining>, Failure> {
         if !local::is_enabled() {
-            return None;
+            return Ok(None);
         }
-        let common = local::settings(context);
+        let common = sbd::parse(&local::read(context)?);
         if !sbd::devices(&common).is_empty() {
             let missing = format!(
                 "Cluster uses SBD with shared storage so SBD devices must be specified for all nodes, no device specified for \
@@ -436,7 +444,7 @@ impl Joining {
             )));
         }
         let wanted = Wanted { watchdog: watchdog.cloned(), devices: devices.to_vec(), ..Wanted::default() };
-        Some(Joining { common, wanted })
+        Ok(Some(Joining { common, wanted }))
     }
 
     pub(super) fn check(&self, context: &mut Context<'_>, hosts: &[Host], issues: &mut Issues) -> Outcome {
@@ -459,7 +467,7 @@ impl Joining {
 
 fn status(context: &mut Context<'_>, _: &[String]) -> Outcome {
     let conf = quorum::read(context)?;
-    let hosts = push::hosts(context, &conf)?;
+    let hosts = push::hosts(context, &conf, Nameless::Omitted)?;
     // Neither a watchdog nor a disk is to be looked at.
     let body = form([("watchdog", String::new()), ("device_list", "[]".into())]);
     let mut lines = Vec::new();
@@ -498,7 +506,7 @@ fn line(name: &str, told: &Value) -> String {
 
 fn config(context: &mut Context<'_>, _: &[String]) -> Outcome {
     let conf = quorum::read(context)?;
-    let hosts = push::hosts(context, &conf)?;
+    let hosts = push::hosts(context, &conf, Nameless::Omitted)?;
     let limit = timeout(context);
     let replies =
         call_all(context, &hosts, "remote/get_sbd_config", &Body::None, limit, |context, name, reply| {
