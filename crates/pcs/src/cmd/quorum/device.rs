@@ -254,7 +254,8 @@ fn insert(
     let is_net = model == "net";
     if !is_net {
         let text = format!("'{model}' is not a valid model value, use 'net'");
-        issues.push(Issue { forceable: is_name(model), ..Issue::new(text) });
+        // Its options stand in a section of its name.
+        issues.push(Issue { forceable: is_name(model) || options.is_empty(), ..Issue::new(text) });
     }
     wanted.check(options, is_net, &node_ids(conf), false, &mut issues);
     context.settle(issues)?;
