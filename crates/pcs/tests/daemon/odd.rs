@@ -168,8 +168,11 @@ fn no_node_is_passed_over_silently(desk: &Desk) {
     hosts.run("quorum update wait_for_all=1 --skip-offline", 0, "Unable to authenticate to n3");
     let hosts = Hosts::new(desk, CONF, [Well, Well, Off, Well]);
     hosts.run("cluster node remove n2 --skip-offline", 0, "Remaining cluster node 'n3' could not be reached");
-    hosts.run("host deauth n3", 0, "known-hosts on nodes: 'n3'");
+    let mut known = KnownHosts::load(&hosts.paths.known_hosts).unwrap();
+    known.hosts.get_mut("n3").unwrap().token.clear();
+    known.save(&hosts.paths.known_hosts).unwrap();
     hosts.refused("cluster authkey corosync --skip-offline", "Host 'n3' is not known to pcs");
+    hosts.run("host deauth n4", 0, "known-hosts on nodes: 'n3'");
 }
 
 fn a_trial_file_changes_no_node(desk: &Desk) {
