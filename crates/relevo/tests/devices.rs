@@ -208,6 +208,9 @@ fn sbd_is_set_up_on_all_nodes() {
     // Who joins gets it too, and who leaves is rid of it.
     refused("pcs cluster node add nodo3", "nodo3: Required cluster services not installed: 'sbd'");
     c.ok("nodo3", SBD);
+    c.ok("nodo1", "cp /etc/default/sbd /run/kept && rm /etc/default/sbd");
+    refused("pcs cluster node add nodo3 watchdog=/dev/mock", "Unable to get SBD configuration");
+    c.ok("nodo1", "cp /run/kept /etc/default/sbd");
     refused(
         "pcs cluster node add nodo3 watchdog=/dev/mock device=/dev/a",
         "not configured to use SBD with shared storage",
@@ -225,6 +228,8 @@ fn sbd_is_set_up_on_all_nodes() {
     c.ok("nodo1", "pcs stonith sbd disable --force");
     assert!(c.ok("nodo2", "cibadmin -Q").contains("name=\"stonith-watchdog-timeout\" value=\"0\""));
     assert_eq!(c.run("nodo2", "systemctl is-enabled sbd").1, "disabled\n");
+    let text = c.ok("nodo1", "pcs cluster stop --all && pcs stonith sbd disable");
+    assert!(text.contains("Warning: Requested action leaves the cluster with no enabled means"), "{text}");
 
     // What is done on one host.
     c.ok("nodo1", "rm /var/log/sbd-calls");

@@ -157,6 +157,11 @@ fn no_node_is_passed_over_silently(desk: &Desk) {
         );
     }
     hosts.run("stonith sbd status", 0, "missing names in corosync.conf, those nodes were omitted");
+    let pack = hosts.paths.cib_dir.join("pack.tar.bz2");
+    std::fs::write(hosts.paths.cib_dir.join("cib.xml"), "<cib/>").unwrap();
+    hosts.run(&format!("config backup {}", pack.display()), 0, "");
+    // It fails later, as these nodes do not tell which services run.
+    hosts.run(&format!("config restore {}", pack.display()), 1, "those nodes were omitted");
     let hosts = Hosts::new(desk, "totem {\ncluster_name: c\n}\n", [Well; 4]);
     of_sbd.iter().for_each(|line| hosts.refused(line, "No nodes found in corosync.conf"));
 
