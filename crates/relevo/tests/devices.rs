@@ -208,6 +208,9 @@ fn sbd_is_set_up_on_all_nodes() {
     // Who joins gets it too, and who leaves is rid of it.
     refused("pcs cluster node add nodo3", "nodo3: Required cluster services not installed: 'sbd'");
     c.ok("nodo3", SBD);
+    c.ok("nodo1", "cp /etc/default/sbd /run/kept && rm /etc/default/sbd");
+    refused("pcs cluster node add nodo3 watchdog=/dev/mock", "Unable to get SBD configuration");
+    c.ok("nodo1", "cp /run/kept /etc/default/sbd");
     refused(
         "pcs cluster node add nodo3 watchdog=/dev/mock device=/dev/a",
         "not configured to use SBD with shared storage",
@@ -225,6 +228,8 @@ fn sbd_is_set_up_on_all_nodes() {
     c.ok("nodo1", "pcs stonith sbd disable --force");
     assert!(c.ok("nodo2", "cibadmin -Q").contains("name=\"stonith-watchdog-timeout\" value=\"0\""));
     assert_eq!(c.run("nodo2", "systemctl is-enabled sbd").1, "disabled\n");
+    let text = c.ok("nodo1", "pcs cluster stop --all && pcs stonith sbd disable");
+    assert!(text.contains("Warning: Requested action leaves the cluster with no enabled means"), "{text}");
 
     // What is done on one host.
     c.ok("nodo1", "rm /var/log/sbd-calls");
@@ -276,8 +281,23 @@ fn booth_is_served_and_asked() {
     assert_eq!(c.ok("nodo3", "pcs booth start"), "booth@booth started\n");
     assert_eq!(c.ok("nodo3", "pcs booth enable"), "booth@booth enabled\n");
     assert_eq!(c.ok("nodo3", "systemctl is-active booth@booth"), "active\n");
+    let (status, text) = c.run("nodo3", "pcs booth destroy");
+    assert!(status == 1 && text.contains("it is running in") && text.contains("it is enabled in"), "{text}");
     assert_eq!(c.ok("nodo3", "pcs booth stop"), "booth@booth stopped\n");
     assert_eq!(c.ok("nodo3", "pcs booth disable"), "booth@booth disabled\n");
+    // The key that goes is the one that the configuration names.
+    c.ok("nodo3", "cd /etc/booth && cp booth.key own.key && sed -i s/booth.key/own.key/ booth.conf");
+    c.ok(
+        "nodo3",
+        "pcs booth destroy && cd /etc/booth && test ! -e own.key -a ! -e booth.conf -a -e booth.key",
+    );
+    // Files that are named are sent, both of them.
+    let files = "--name other --booth-conf /run/other.conf --booth-key /run/other.key";
+    c.ok(
+        "nodo1",
+        &format!("pcs booth setup sites 10.0.0.1 10.0.0.2 10.0.0.3 {files} && pcs booth sync {files}"),
+    );
+    assert_eq!(c.ok("nodo2", "md5sum < /etc/booth/other.key"), c.ok("nodo1", "md5sum < /run/other.key"));
 
     let (status, text) = c.run("nodo1", "pcs booth ticket grant gold");
     assert!(
@@ -375,7 +395,10 @@ fn files_come_and_go_with_the_cluster() {
     c.ok("nodo1", "pcs cluster setup far nodo4 --start --wait");
     call(&c, "manage_clusters.add_existing_cluster", r#"{"node_name": "nodo4"}"#);
     c.ok("nodo1", "pcs dr set-recovery-site nodo4");
-    c.ok("nodo1", "pcs cluster node add nodo3");
+    c.ok("nodo3", "echo '<cib admin_epoch=\"9\"/>' > /var/lib/pacemaker/cib/cib.xml");
+    c.refused("pcs cluster node add nodo3", "configuration files have been found");
+    c.ok("nodo1", "pcs cluster node add nodo3 --force");
+    c.ok("nodo3", "test ! -e /var/lib/pacemaker/cib/cib.xml");
     let files =
         "cd /var/lib/pcsd && grep -c far pcs_settings.conf && cat pcs_settings.conf disaster-recovery";
     assert_eq!(c.ok("nodo3", files), c.ok("nodo1", files));
