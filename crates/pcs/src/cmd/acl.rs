@@ -187,7 +187,11 @@ fn config(context: &mut Context<'_>, _: &[String]) -> Outcome {
     }
     for role in acls(&doc).filter(|e| e.name() == ROLE.0) {
         lines.push(format!("Role: {}", role.attr("id").unwrap_or_default()));
-        lines.extend(role.attr("description").map(|text| format!("  Description: {text}")));
+        lines.extend(
+            role.attr("description")
+                .filter(|text| !text.is_empty())
+                .map(|text| format!("  Description: {text}")),
+        );
         for permission in role.children_named(PERMISSION.0) {
             let text = |name: &str| permission.attr(name).unwrap_or_default();
             let scope = SCOPES.iter().rev().find_map(|(word, attribute)| {
@@ -239,18 +243,14 @@ fn write(doc: &mut Document, role: NodeId, permissions: &[(String, String, &str)
     }
 }
 
-fn check_new(doc: &Document, kind: Kind, new: &str) -> Result<(), String> {
-    id::validate(kind.1, new)?;
-    if id::exists(doc, new) { Err(format!("'{new}' already exists")) } else { Ok(()) }
-}
-
 fn create_role(context: &mut Context<'_>, words: &[String]) -> Outcome {
     let [role_id, rest @ ..] = words else { return Err(Failure::USAGE) };
     let description =
         rest.first().and_then(|w| w.strip_prefix("description=")).filter(|text| !text.is_empty());
     let wanted = permissions(rest.get(usize::from(description.is_some())..).unwrap_or_default())?;
     context.change(|context, doc| {
-        let mut issues = Issues(check_new(doc, ROLE, role_id).err().map(Issue::new).into_iter().collect());
+        let mut issues =
+            Issues(id::faults_of_new(doc, ROLE.1, role_id).into_iter().map(Issue::new).collect());
         check(doc, &wanted, &mut issues);
         context.settle(issues)?;
         let acls = section(doc, "acls");
@@ -276,7 +276,7 @@ fn add_permissions(context: &mut Context<'_>, words: &[String]) -> Outcome {
             if id::exists(doc, role_id) {
                 return Err(Failure::Error(id::absent(doc, ROLE.1, role_id)));
             }
-            issues.0.extend(check_new(doc, ROLE, role_id).err().map(Issue::new));
+            issues.0.extend(id::faults_of_new(doc, ROLE.1, role_id).into_iter().map(Issue::new));
         }
         check(doc, &wanted, &mut issues);
         context.settle(issues)?;
@@ -304,7 +304,7 @@ fn create_holder(context: &mut Context<'_>, words: &[String], kind: Kind) -> Out
         // Names of users are those of the system: they need not differ from ids.
         let taken = match kind {
             USER => found(doc, &[USER], name).map(|_| format!("'{name}' already exists")),
-            _ => check_new(doc, kind, name).err(),
+            _ => id::faults_of_new(doc, kind.1, name).into_iter().next(),
         };
         all_errors(context, taken.into_iter().collect())?;
         let wrong: Vec<String> = roles.iter().filter_map(|role| find(doc, &[ROLE], role).err()).collect();
@@ -432,6 +432,8 @@ mod tests {
         ] {
             assert!(run(&doc, &format!("acl {wrong}")).is_err(), "{wrong}");
         }
+        let both = run(&doc, "acl role create 1a#").unwrap_err();
+        assert!(matches!(&both, crate::report::Failure::Issues(all) if all.len() == 2), "{both:?}");
         let (doc, _) = run(&doc, "acl role delete r").unwrap();
         assert!(!doc.to_text().contains("<role "), "{}", doc.to_text());
     }

@@ -93,11 +93,11 @@ fn parse(words: &[String], allowed: &[&str]) -> Result<Given, Failure> {
     Ok(Given { own, options: pairs(&joined(&parts, "options"))?, meta: pairs(&joined(&parts, "meta"))? })
 }
 
-fn required(given: &Given, name: &str) -> Outcome {
-    match given.own.value(name) {
-        Some(value) if !value.is_empty() => Ok(()),
-        _ => Err(Failure::issue(Issue::new(format!("required option '{name}' is missing")))),
-    }
+fn required(given: &Given, name: &str) -> Issues {
+    let is_missing = given.own.value(name).is_none_or(str::is_empty);
+    Issues(
+        is_missing.then(|| Issue::new(format!("required option '{name}' is missing"))).into_iter().collect(),
+    )
 }
 
 fn find(doc: &Document, element: &str, id: &str) -> Option<NodeId> {
@@ -108,7 +108,9 @@ fn find(doc: &Document, element: &str, id: &str) -> Option<NodeId> {
 
 /// An id that was chosen, or else a free one.
 fn new_id(doc: &Document, given: &Given, what: &str, default: &str, issues: &mut Issues) -> String {
-    let Some(chosen) = given.own.value("id") else { return id::unique(doc, default) };
+    let Some(chosen) = given.own.value("id").filter(|id| !id.is_empty()) else {
+        return id::unique(doc, default);
+    };
     issues.0.extend(id::faults_of_new(doc, what, chosen).into_iter().map(Issue::new));
     chosen.to_string()
 }
@@ -131,9 +133,8 @@ fn create(context: &mut Context<'_>, words: &[String]) -> Outcome {
         return Err(Failure::USAGE);
     }
     let given = parse(words, &["id", "description", "path"])?;
-    required(&given, "path")?;
     context.change(|context, doc| {
-        let mut issues = Issues::default();
+        let mut issues = required(&given, "path");
         let alert_id = new_id(doc, &given, "alert-id", "alert", &mut issues);
         context.settle(issues)?;
         let alerts = section(doc, "alerts");
@@ -191,11 +192,10 @@ fn add_recipient(context: &mut Context<'_>, words: &[String]) -> Outcome {
         return Err(Failure::USAGE);
     }
     let given = parse(rest, &["id", "description", "value"])?;
-    required(&given, "value")?;
     context.change(|context, doc| {
         let alert =
             find(doc, "alert", alert_id).ok_or_else(|| Failure::Error(id::absent(doc, "alert", alert_id)))?;
-        let mut issues = Issues::default();
+        let mut issues = required(&given, "value");
         check_value(doc.element(alert), None, given.own.value("value").unwrap_or_default(), &mut issues);
         let recipient_id = new_id(doc, &given, "recipient-id", &format!("{alert_id}-recipient"), &mut issues);
         context.settle(issues)?;
@@ -253,5 +253,14 @@ mod tests {
         let (doc, _) = run(&doc, "alert recipient remove alert-recipient").unwrap();
         let (doc, _) = run(&doc, "alert delete alert").unwrap();
         assert!(!doc.to_text().contains("<alert "));
+    }
+
+    #[test]
+    fn an_empty_id_leaves_the_choice_to_the_program() {
+        let (doc, _) = run(&cib(""), "alert create path=/x id=").unwrap();
+        let (doc, _) = run(&doc, "alert recipient add alert value=me id=").unwrap();
+        assert!(doc.to_text().contains("<recipient id=\"alert-recipient\""));
+        let both = run(&doc, "alert create id=alert").unwrap_err();
+        assert!(matches!(&both, crate::report::Failure::Issues(all) if all.len() == 2), "{both:?}");
     }
 }

@@ -325,6 +325,7 @@ fn update_set(context: &mut Context<'_>, words: &[String], section_name: &str) -
     if !first.is_empty() {
         return Err(Failure::USAGE);
     }
+    words::each_once(&rest)?;
     let pairs = words::pairs(&joined(&rest, "meta"))?;
     context.change(|context, doc| {
         let found = sets(doc, section_name).iter().find(|s| s.attr("id") == Some(wanted)).map(|s| s.id());
@@ -357,6 +358,7 @@ fn delete(context: &mut Context<'_>, words: &[String], section_name: &str) -> Ou
             }
         }
         context.settle(issues)?;
+        found.sort_unstable();
         found.dedup();
         found.into_iter().for_each(|set| doc.remove(set));
         Ok(())
@@ -384,6 +386,7 @@ mod tests {
             lines(&doc, "op_defaults", false, false, Dates::Judged).contains(&"  timeout=9s".to_string())
         );
         assert!(run(&doc, &format!("{set} update nope meta a=b")).is_err());
+        assert!(run(&doc, &format!("{set} update op_defaults-meta_attributes meta a=b meta c=d")).is_err());
         assert!(run(&doc, &format!("{set} remove op_defaults-meta_attributes")).is_ok());
     }
 }

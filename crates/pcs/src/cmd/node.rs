@@ -146,8 +146,11 @@ fn attribute(context: &mut Context<'_>, words: &[String]) -> Outcome {
     };
     let pairs = words::pairs(pairs)?;
     context.change(|context, doc| {
+        let known = nodes::names(doc);
+        // The cluster tells no capitals from small letters in the names of nodes.
+        let node = known.iter().find(|name| name.eq_ignore_ascii_case(node)).unwrap_or(node);
         // A remote node or a guest gets its entry with its first attribute.
-        if pairs.iter().any(|(_, value)| !value.is_empty()) && nodes::names(doc).contains(node) {
+        if pairs.iter().any(|(_, value)| !value.is_empty()) && known.contains(node) {
             node_or_new(doc, node);
         }
         let Some(element) = nodes::by_name(doc, node) else {
@@ -155,7 +158,7 @@ fn attribute(context: &mut Context<'_>, words: &[String]) -> Outcome {
             context.message(Message::Error(format!(
                 "unable to set attribute {name}\ncrm_attribute: Could not map name={node} to a UUID\n"
             )));
-            if let Some(near) = nearest(node, nodes::names(doc).iter().map(String::as_str)) {
+            if let Some(near) = nearest(node, known.iter().map(String::as_str)) {
                 context.info(format!("Hint: did you mean '{near}'?"));
             }
             return Err(Failure::Exit(1));
@@ -225,20 +228,28 @@ fn utilization(context: &mut Context<'_>, words: &[String]) -> Outcome {
     let doc = context.load()?;
     node_config::warn_of_placement(context, &doc);
     let pairs = words::pairs(pairs)?;
-    context.change(|_, doc| {
-        let element = nodes::by_name(doc, node)
-            .ok_or_else(|| Failure::Error(format!("Unable to find a node: {node}")))?;
-        let list = pairs.sorted();
-        check_utilization(&list)?;
-        let removes_only = list.iter().all(|(_, value)| value.is_empty());
-        if doc.child(element, "utilization").is_none() && !removes_only {
-            let id = format!("nodes-{}-utilization", doc.attr(element, "id").unwrap_or_default());
-            let id = id::unique(doc, &id);
-            nvset::append_with_id(doc, element, "utilization", &id, &[]);
-        }
-        nvset::update(doc, element, "utilization", &list);
-        Ok(())
-    })
+    context.change(|context, doc| set_utilization(doc, node, &pairs.sorted(), context.store.is_live()))
+}
+
+fn set_utilization(doc: &mut Document, node: &str, pairs: &[(&str, &str)], is_live: bool) -> Outcome {
+    // A running cluster knows remote nodes and guests before they have an entry.
+    let has_entry = nodes::by_name(doc, node).is_some();
+    if !(has_entry || is_live && nodes::everywhere(doc).iter().any(|name| name == node)) {
+        return Err(Failure::Error(format!("Unable to find a node: {node}")));
+    }
+    check_utilization(pairs)?;
+    let removes_only = pairs.iter().all(|(_, value)| value.is_empty());
+    if removes_only && !has_entry {
+        return Ok(());
+    }
+    let element = node_or_new(doc, node);
+    if doc.child(element, "utilization").is_none() && !removes_only {
+        let id = format!("nodes-{}-utilization", doc.attr(element, "id").unwrap_or_default());
+        let id = id::unique(doc, &id);
+        nvset::append_with_id(doc, element, "utilization", &id, &[]);
+    }
+    nvset::update(doc, element, "utilization", pairs);
+    Ok(())
 }
 
 /// Utilization values are integers.
@@ -288,9 +299,24 @@ mod tests {
 
     #[test]
     fn attributes_are_shown() {
-        let (doc, _) = run(&cib(""), "node attribute nodo1.example.com b=2 a=1").unwrap();
+        let (doc, _) = run(&cib(""), "node attribute NODO1.example.com b=2 a=1").unwrap();
         let (_, messages) = run(&doc, "node attribute").unwrap();
         let text = "Node: nodo1.example.com\n  Attributes: nodes-1\n    a=1\n    b=2";
         assert_eq!(messages, [Message::Output(text.into())]);
+    }
+
+    #[test]
+    fn a_remote_node_gets_its_entry_with_its_utilization() {
+        let mut doc = cib("<primitive id='far' class='ocf' provider='pacemaker' type='remote'/>");
+        assert!(set_utilization(&mut doc, "far", &[("cpu", "2")], false).is_err());
+        assert!(set_utilization(&mut doc, "near", &[("cpu", "2")], true).is_err());
+        set_utilization(&mut doc, "far", &[("cpu", "")], true).unwrap();
+        assert_eq!(nodes::by_name(&doc, "far"), None);
+        set_utilization(&mut doc, "far", &[("cpu", "2")], true).unwrap();
+        let node = doc.element(nodes::by_name(&doc, "far").unwrap());
+        assert_eq!(
+            (node.attr("type"), nvset::value(node, "utilization", "cpu")),
+            (Some("remote"), Some("2"))
+        );
     }
 }

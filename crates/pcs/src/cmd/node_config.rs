@@ -48,7 +48,10 @@ pub(super) fn show(context: &mut Context<'_>, words: &[String], kind: &str) -> O
 
 /// Says that utilization does not count, unless the placement strategy is one that counts it.
 pub(super) fn warn_of_placement(context: &mut Context<'_>, doc: &Document) {
-    if matches!(super::property::value(doc, "placement-strategy"), None | Some("default")) {
+    if !matches!(
+        super::property::value(doc, "placement-strategy"),
+        Some("balanced" | "minimal" | "utilization")
+    ) {
         context.warn(
             "Utilization attributes configuration has no effect until cluster property option 'placement-strategy' \
              is set to one of the values: 'balanced', 'minimal', 'utilization'",

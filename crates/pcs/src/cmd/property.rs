@@ -1,5 +1,7 @@
 //! `pcs property`: options of the cluster as a whole.
 
+use std::collections::BTreeSet;
+
 use manager_client::properties::{Kind, PROPERTIES, Property, Use};
 use xml::{Document, Element, NodeId};
 
@@ -97,10 +99,8 @@ fn config(context: &mut Context<'_>, words: &[String]) -> Outcome {
         Format::Cmd => {
             let pairs = set.map(nvset::in_order).unwrap_or_default().into_iter();
             let is_own = |(name, _): &(&str, &str)| !Property::find(name).is_some_and(Property::is_read_only);
-            let mut own: Vec<(&str, &str)> = pairs.filter(is_own).collect();
-            own.sort_unstable();
             let options: Vec<String> =
-                own.into_iter().map(|pair| format!("  {}", export::pairs([pair]))).collect();
+                pairs.filter(is_own).map(|pair| format!("  {}", export::pairs([pair]))).collect();
             let head = ["pcs property set --force --".to_string()];
             if options.is_empty() { String::new() } else { export::command(&[&head[..], &options].concat()) }
         }
@@ -295,14 +295,10 @@ fn unset(context: &mut Context<'_>, words: &[String]) -> Outcome {
     if words.is_empty() {
         return Err(Failure::USAGE);
     }
-    let mut names: Vec<&str> = words.iter().map(String::as_str).collect();
-    names.sort_unstable();
-    let twice: Vec<&str> =
-        names.windows(2).filter(|w| w.first() == w.last()).filter_map(|w| w.first().copied()).collect();
-    if !twice.is_empty() && !context.force() {
-        let plural = if twice.len() == 1 { "argument" } else { "arguments" };
-        return Err(Failure::usage(format!("duplicate {plural}: {}", quoted_list(twice))));
+    if !context.force() {
+        words::unique(words)?;
     }
+    let names: BTreeSet<&str> = words.iter().map(String::as_str).collect();
     let list: Vec<(&str, &str)> = names.into_iter().map(|n| (n, "")).collect();
     apply(context, &list)
 }
@@ -313,20 +309,32 @@ pub(super) fn apply(context: &mut Context<'_>, pairs: &[(&str, &str)]) -> Outcom
         let set_id = doc.attr(set, "id").unwrap_or(SET).to_string();
         let present = nvset::pairs(doc.element(set));
         let mut issues = check(pairs, &present, &set_id);
-        let times = pairs.iter().filter(|(name, _)| name.ends_with("-watchdog-timeout"));
-        issues.0.extend(times.filter_map(|(_, value)| sbd::local::against_watchdog_timeout(context, value)));
+        let is_changed = |name: &str, value: &str| !value.is_empty() || present.iter().any(|(known, _)| known == name);
+        let is_time = |name: &str| Property::find(name).is_some_and(|found| matches!(found.kind, Kind::Watchdog));
+        let times = pairs.iter().filter(|(name, value)| is_time(name) && is_changed(name, value));
+        issues.0.extend(times.filter_map(|(_, value)| against_sbd(context, value)));
         // Which of the names is used makes no difference to the nodes.
         let switches = pairs.iter().filter(|(name, _)| matches!(*name, "fencing-enabled" | "stonith-enabled"));
-        for (name, value) in switches.filter(|(_, value)| !value.is_empty() && !words::is_true(value)) {
+        for (name, value) in switches.filter(|(_, value)| is_boolean(value) && !words::is_true(value)) {
             issues.push(Issue::warning(format!(
                 "Setting property {name} to {value} leaves the cluster with no enabled means to fence nodes, resulting in \
                  the cluster not being able to recover from certain failure conditions"
             )));
         }
+        if pairs.iter().any(|(name, _)| *name == "cluster-name") {
+            issues.push(Issue::new("This command cannot be used for renaming a cluster, use 'pcs cluster rename'"));
+        }
         context.settle(issues)?;
         pairs.iter().for_each(|(name, value)| nvset::set_brief_pair(doc, set, name, value));
         Ok(())
     })
+}
+
+/// What SBD has against a time for the watchdog. A negative one stands for a time that is long enough.
+fn against_sbd(context: &Context<'_>, value: &str) -> Option<Issue> {
+    let is_negative = value.strip_prefix('-').and_then(seconds).is_some_and(|seconds| seconds > 0);
+    let long_enough = u32::MAX.to_string();
+    sbd::local::against_watchdog_timeout(context, if is_negative { &long_enough } else { value })
 }
 
 fn check(pairs: &[(&str, &str)], present: &[(String, String)], set_id: &str) -> Issues {
@@ -358,10 +366,6 @@ fn check(pairs: &[(&str, &str)], present: &[(String, String)], set_id: &str) -> 
     }
     issues.0.extend(invalid(&unknown));
     issues.0.extend(invalid(&banned).map(|issue| Issue { forceable: false, ..issue }));
-    if banned.contains(&"cluster-name") {
-        issues
-            .push(Issue::new("This command cannot be used for renaming a cluster, use 'pcs cluster rename'"));
-    }
     for (name, value) in pairs.iter().filter(|(_, value)| !value.is_empty()) {
         if let Some(property) = Property::find(name).filter(|property| !property.is_read_only()) {
             issues.0.extend(check_value(name, value, property));
@@ -399,7 +403,7 @@ fn check_value(name: &str, value: &str, property: &Property) -> Option<Issue> {
         Kind::Integer | Kind::Score if !words::is_score(value) => {
             wrong("an integer or INFINITY or -INFINITY")
         }
-        Kind::Number if crate::check::number(value).is_none() => wrong("a non-negative integer"),
+        Kind::Number if !is_positive(value) => wrong("a positive integer or INFINITY"),
         Kind::Percentage if !is_percentage(value) => {
             wrong("a non-negative integer followed by '%' (e.g. 0%, 50%, 200%, ...)")
         }
@@ -416,6 +420,10 @@ fn check_value(name: &str, value: &str, property: &Property) -> Option<Issue> {
         }
         _ => None,
     }
+}
+
+fn is_positive(value: &str) -> bool {
+    matches!(value, "INFINITY" | "+INFINITY") || crate::check::number(value).is_some_and(|number| number > 0)
 }
 
 fn is_duration(value: &str) -> bool {
@@ -459,10 +467,37 @@ mod tests {
             "property set batch-limit=abc",
             "property set cluster-delay=1x",
             "property set have-watchdog=true --force",
+            "property set cluster-ipc-limit=0",
             "property unset nope",
             "property set no-quorum-policy=perhaps",
         ] {
             assert!(matches!(run(&cib(""), line), Err(Failure::Issues(_))), "{line}");
         }
+    }
+
+    #[test]
+    fn a_property_that_is_there_twice_goes_altogether() {
+        let pair = |id: &str| format!("<nvpair id='{id}' name='maintenance-mode' value='true'/>");
+        let set = format!("options\">{}{}</cluster_property_set>", pair("a"), pair("b"));
+        let doc = Document::parse(&cib("").to_text().replace("options\"/>", &set)).unwrap();
+        assert_eq!(value(&doc, "maintenance-mode"), Some("true"));
+        let (doc, _) = run(&doc, "property unset maintenance-mode").unwrap();
+        assert_eq!(value(&doc, "maintenance-mode"), None);
+    }
+
+    #[test]
+    fn only_a_no_switches_fencing_off() {
+        let warns = |value: &str| {
+            let (_, said) = run(&cib(""), &format!("property set fencing-enabled={value} --force")).unwrap();
+            format!("{said:?}").contains("no enabled means to fence")
+        };
+        assert!(warns("off") && !warns("maybe"));
+    }
+
+    #[test]
+    fn a_negative_time_for_the_watchdog_needs_sbd_as_any_other_does() {
+        let refusal =
+            |time: &str| run(&cib(""), &format!("property set fencing-watchdog-timeout={time}")).err();
+        assert_eq!(refusal("-1"), refusal("1h"));
     }
 }

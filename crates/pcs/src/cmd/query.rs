@@ -194,10 +194,8 @@ impl<'a> Wanted<'a> {
         if also.iter().any(|word| word != "unique" && word != "promotable") || also.len() > 2 {
             return Err(Failure::USAGE);
         }
-        let kind = kind.as_str();
-        if !KINDS.contains(&kind) {
-            return Err(invalid("resource type", kind, KINDS));
-        }
+        let known = KINDS.iter().copied().find(|known| known.eq_ignore_ascii_case(kind));
+        let kind = known.ok_or_else(|| invalid("resource type", kind, KINDS))?;
         let (unique, promotable) = (has("unique"), has("promotable"));
         if unique && !matches!(kind, "clone" | "bundle") {
             return Err(Failure::usage(format!("type '{kind}' cannot be unique")));
@@ -292,9 +290,9 @@ impl<'a> Test<'a> {
         };
         let share = |keyword: &str| match one(keyword)? {
             None => Ok(None),
-            Some("all") => Ok(Some(Share::All)),
-            Some("any") => Ok(Some(Share::Any)),
-            Some("none") => Ok(Some(Share::None)),
+            Some(word) if word.eq_ignore_ascii_case("all") => Ok(Some(Share::All)),
+            Some(word) if word.eq_ignore_ascii_case("any") => Ok(Some(Share::Any)),
+            Some(word) if word.eq_ignore_ascii_case("none") => Ok(Some(Share::None)),
             Some(other) => Err(invalid(keyword, other, &["all", "any", "none"])),
         };
         let (name, value) = match state.as_slice() {
@@ -320,7 +318,8 @@ type Condition<'a> = (&'static str, Option<&'a str>);
 fn fulfils(element: Element<'_>, (attribute, value): Condition<'_>) -> bool {
     // A primitive says what it should be, not that it is disabled.
     if attribute == "disabled" && element.name() == "resource" {
-        return (element.attr("target_role") == Some("Stopped")) == (value == Some("true"));
+        let is_stopped = element.attr("target_role").is_some_and(|role| role.eq_ignore_ascii_case("Stopped"));
+        return is_stopped == (value == Some("true"));
     }
     element.attr(attribute).is_some_and(|own| value.is_none_or(|value| own == value))
 }
@@ -540,7 +539,7 @@ mod tests {
         let state = Document::parse(
             "<pacemaker-result><resources><clone id='C' multi_state='true'>\
              <group id='G:0'><resource id='A' role='Started'><node name='n1'/></resource>\
-             <resource id='B' role='Stopped'/></group></clone></resources></pacemaker-result>",
+             <resource id='B' role='Stopped' target_role='stopped'/></group></clone></resources></pacemaker-result>",
         )
         .unwrap();
         let all = entries(&state);
@@ -554,6 +553,9 @@ mod tests {
         assert_eq!(is("C", "started members any"), Ok(true));
         assert_eq!(is("A", "started on-node n1"), Ok(true));
         assert!(is("A", "started members any").is_err());
+        // The cluster takes a role in small letters, and other tools write it so.
+        assert_eq!((is("B", "disabled"), is("B", "enabled")), (Ok(true), Ok(false)));
+        assert_eq!(is("C", "started members ANY"), Ok(true));
         assert_eq!(query("B").container("clone"), Ok(Some("C")));
         assert_eq!(query("C").get("get-type"), Ok("clone promotable".into()));
         assert_eq!(query("B").get("get-index-in-group"), Ok("1".into()));

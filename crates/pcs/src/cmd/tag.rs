@@ -10,7 +10,7 @@ use crate::export::{self, Format, Json, word};
 use crate::model::{constraints, id, section};
 use crate::report::{Failure, Issue, Issues, Outcome, quoted_list};
 use crate::router::Command;
-use crate::words::{groups, joined};
+use crate::words::{each_once, groups, joined};
 
 pub const COMMANDS: &[Command] = &[
     Command {
@@ -207,7 +207,8 @@ fn update(context: &mut Context<'_>, words: &[String]) -> Outcome {
     if !first.is_empty() {
         return Err(Failure::USAGE);
     }
-    if new.is_empty() && gone.is_empty() {
+    each_once(&parts)?;
+    if parts.is_empty() || parts.iter().any(|(_, ids)| ids.is_empty()) {
         return Err(Failure::Usage {
             message: None,
             hint: Some("Specify at least one id for 'add' or 'remove' arguments.".into()),
@@ -319,6 +320,9 @@ mod tests {
             "update T remove B",
             "update T remove A C",
             "update A add B",
+            "update T add remove A",
+            "update T add B remove",
+            "update T add B remove A remove C",
             "delete U",
         ] {
             assert!(run(&doc, &format!("tag {wrong}")).is_err(), "{wrong}");

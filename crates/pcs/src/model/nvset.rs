@@ -46,8 +46,11 @@ pub fn set_pair(doc: &mut Document, set: NodeId, name: &str, value: &str) {
     put_pair(doc, set, name, value, name);
 }
 
-/// The same where ids are kept short.
+/// The same where ids are kept short. Further pairs of the name, which other tools may have left, go.
 pub fn set_brief_pair(doc: &mut Document, set: NodeId, name: &str, value: &str) {
+    let named = doc.element(set).children_named("nvpair").filter(|pair| pair.attr("name") == Some(name));
+    let further: Vec<NodeId> = named.skip(1).map(Element::id).collect();
+    further.into_iter().for_each(|pair| doc.remove(pair));
     put_pair(doc, set, name, value, &name.chars().take(BRIEF_NAME_CHARS).collect::<String>());
 }
 
