@@ -38,7 +38,6 @@ impl Warning {
                 | "clocks"
                 | "displaced"
                 | "last-vote"
-                | "left-over"
                 | "network"
                 | "no-quorum"
                 | "no-survivor"

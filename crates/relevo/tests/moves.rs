@@ -34,8 +34,17 @@ fn waiting_tells_the_truth_and_moves_are_those_of_the_reference() {
     c.ok("nodo1", "pcs resource ban d nodo1.example.com --wait=30");
     let (status, text) = c.run("nodo1", "pcs resource ban d nodo2.example.com --wait=30");
     assert_eq!((status, bans(&c)), (1, 2), "{text}");
+    let shown = c.ok("nodo1", "pcs status --full");
+    assert!(
+        shown.contains("move constraints are still in place: 'd'\n") && !shown.contains("\nerror: "),
+        "{shown}"
+    );
+    assert!(shown.contains("\nTickets:\n\nPCSD Status:\n"), "{shown}");
+    assert_eq!(c.ok("nodo1", "pcs status corosync").trim(), c.ok("nodo1", "corosync-quorumtool -l").trim());
     c.ok("nodo1", "pcs resource clear d --wait=30");
     assert_eq!(bans(&c), 0);
+    c.ok("nodo1", "pcs cluster uidgid add uid=nobody");
+    assert!(c.ok("nodo1", "pcs config").contains("\nUID/GID: uid=nobody gid="));
 
     // Where one instance is promoted, that one is meant.
     c.ok("nodo1", "pcs resource create s ocf:pacemaker:Stateful promotable --wait=30");

@@ -99,7 +99,7 @@ fn view(context: &mut Context<'_>, words: &[String]) -> Outcome {
     let [number] = words else { return Err(Failure::USAGE) };
     let doc = read(context, number)
         .map_err(|reason| Failure::Error(format!("unable to read the checkpoint: {reason}")))?;
-    let lines = cib_lines(context, &doc);
+    let lines = cib_lines(&doc);
     context.lines(&lines);
     Ok(())
 }
@@ -118,7 +118,7 @@ fn diff(context: &mut Context<'_>, words: &[String]) -> Outcome {
                 .map_err(|reason| format!("unable to read checkpoint '{number}': {reason}")),
         };
         match doc {
-            Ok(doc) => texts.push(cib_lines(context, &doc).join("\n") + "\n"),
+            Ok(doc) => texts.push(cib_lines(&doc).join("\n") + "\n"),
             Err(fault) => faults.push(fault),
         }
     }
@@ -191,7 +191,11 @@ mod tests {
             .filter_map(|message| if let Message::Output(text) = message { Some(text) } else { None })
             .collect();
         assert!(said[0].starts_with("checkpoint 7: date 20") && !said[0].contains('\n'), "{said:?}");
-        assert!(said[1].starts_with("Differences between checkpoint 7 (-) and live configuration (+):\n"));
+        assert!(
+            said[1].starts_with(
+                "Differences between checkpoint 7 (-) and live configuration (+):\n  Resources:\n"
+            )
+        );
         assert!(
             said[1].contains("\n-   Resource: A ") && said[1].contains("\n+   Resource: B "),
             "{}",

@@ -31,8 +31,16 @@ fn show(context: &mut Context<'_>, words: &[String]) -> Outcome {
         return Err(Failure::USAGE);
     }
     let doc = resource::config::shown(context)?;
-    let mut lines = cib_lines(context, &doc);
-    if context.store.is_live() {
+    let mut lines = vec![format!("Cluster Name: {}", cluster_name(context, &doc))];
+    lines.extend(node_lines(context, &doc));
+    let parts = cib_lines(&doc);
+    lines.extend((!parts.is_empty()).then(String::new));
+    lines.extend(parts);
+    if context.store.is_live() && !context.options.has("--corosync_conf") {
+        // Who may not read these files is shown the rest.
+        lines.extend(super::cluster::uidgid::lines(&context.paths.uidgid_dir).unwrap_or_default());
+    }
+    if has_engine_conf(context) {
         let text = std::fs::read_to_string(&context.paths.corosync_conf).unwrap_or_default();
         let quorum: Vec<String> = conf::Section::parse(&text).iter().flat_map(quorum::lines).collect();
         if !quorum.is_empty() {
@@ -44,21 +52,25 @@ fn show(context: &mut Context<'_>, words: &[String]) -> Outcome {
     Ok(())
 }
 
+/// Whether corosync.conf belongs to the configuration that is shown. A file may be that of another cluster.
+fn has_engine_conf(context: &Context<'_>) -> bool {
+    context.store.is_live() || context.options.has("--corosync_conf")
+}
+
+/// The name that the engine has; the property is only a copy of it, which may be out of date.
+pub(super) fn cluster_name(context: &Context<'_>, doc: &Document) -> String {
+    let engine = nodes::conf_totem(&context.paths.corosync_conf, "cluster_name");
+    let copy = property::value(doc, "cluster-name").map(str::to_string);
+    if has_engine_conf(context) { engine.or(copy) } else { copy.or(engine) }.unwrap_or_default()
+}
+
 /// A whole configuration of the manager.
-pub(super) fn cib_lines(context: &Context<'_>, doc: &Document) -> Vec<String> {
+pub(super) fn cib_lines(doc: &Document) -> Vec<String> {
     let mut lines = Vec::new();
-    let name = property::value(doc, "cluster-name")
-        .map(str::to_string)
-        .or_else(|| nodes::conf_totem(&context.paths.corosync_conf, "cluster_name"))
-        .unwrap_or_default();
-    lines.push(format!("Cluster Name: {name}"));
-    lines.extend(node_lines(context, doc));
-    for (title, part) in parts(doc) {
-        if !part.is_empty() {
-            lines.push(String::new());
-            lines.extend((!title.is_empty()).then(|| title.to_string()));
-            lines.extend(part);
-        }
+    for (title, part) in parts(doc).into_iter().filter(|(_, part)| !part.is_empty()) {
+        lines.extend((!lines.is_empty()).then(String::new));
+        lines.extend((!title.is_empty()).then(|| title.to_string()));
+        lines.extend(part);
     }
     lines
 }
@@ -105,7 +117,9 @@ fn expected_votes(context: &mut Context<'_>, words: &[String]) -> Outcome {
 
 #[cfg(test)]
 mod tests {
-    use crate::report::Message;
+    use crate::context::{Context, Paths};
+    use crate::report::{Kept, Message};
+    use crate::store::MemoryStore;
     use crate::testing::{cib, run};
 
     /// As pcs 0.12.3 does it.
@@ -133,5 +147,29 @@ mod tests {
         };
         assert!(shown("config").contains("Rule: score=1 (id: r)"), "{}", shown("config"));
         assert!(shown("constraint config --all").contains("Rule (expired): score=1"));
+    }
+
+    #[test]
+    fn the_engines_files_are_part_of_it() {
+        let folder = std::env::temp_dir().join(format!("relevo-config-{}", std::process::id()));
+        std::fs::create_dir_all(&folder).unwrap();
+        let conf = folder.join("corosync.conf");
+        std::fs::write(&conf, "totem {\n cluster_name: new\n}\nquorum {\n wait_for_all: 1\n}\n").unwrap();
+        let (doc, _) = run(&cib(""), "property set batch-limit=1").unwrap();
+        let text = doc.to_text().replace("name=\"batch-limit\"", "name=\"cluster-name\"");
+        let mut said = Kept::default();
+        let words = ["--corosync_conf".to_string(), conf.display().to_string()];
+        let mut context = Context {
+            options: crate::options::split(&words, &mut said).unwrap().0,
+            paths: Paths { corosync_conf: conf, ..Paths::default() },
+            store: Box::new(MemoryStore(xml::Document::parse(&text).unwrap())),
+            sink: &mut said,
+            command: "",
+        };
+        super::show(&mut context, &[]).unwrap();
+        drop(context);
+        std::fs::remove_dir_all(&folder).unwrap();
+        let [Message::Output(text)] = said.0.as_slice() else { panic!("{said:?}") };
+        assert!(text.starts_with("Cluster Name: new\n") && text.ends_with("wait_for_all: 1"), "{text}");
     }
 }

@@ -236,11 +236,7 @@ fn ticket_add(context: &mut Context<'_>, words: &[String]) -> Outcome {
         options.set("mode", &mode.to_lowercase());
     }
     let mut issues = Issues::default();
-    if name.is_empty() || name.len() > 63 || !name.chars().all(|c| c.is_ascii_alphanumeric() || c == '-') {
-        let text =
-            format!("booth ticket name '{name}' is not valid, use up to 63 alphanumeric characters or dash");
-        issues.push(Issue::new(text));
-    }
+    issues.0.extend(wrong_ticket_name(name));
     if booth.has_ticket(name) {
         issues.push(Issue::new(format!("booth ticket name '{name}' already exists in configuration")));
     }
@@ -248,6 +244,14 @@ fn ticket_add(context: &mut Context<'_>, words: &[String]) -> Outcome {
     context.settle(issues)?;
     booth.add_ticket(name, &options.sorted());
     place.write(&booth)
+}
+
+/// The complaint about a name that no ticket can have.
+pub(super) fn wrong_ticket_name(name: &str) -> Option<Issue> {
+    let fits = (1..=63).contains(&name.len()) && name.chars().all(|c| c.is_ascii_alphanumeric() || c == '-');
+    let text =
+        format!("booth ticket name '{name}' is not valid, use up to 63 alphanumeric characters or dash");
+    (!fits).then(|| Issue::new(text))
 }
 
 fn check_ticket(options: &Pairs, issues: &mut Issues) {

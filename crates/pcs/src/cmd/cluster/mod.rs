@@ -17,7 +17,7 @@ pub(crate) mod setup;
 mod shown;
 pub(crate) mod spread;
 mod started;
-mod uidgid;
+pub(super) mod uidgid;
 
 use crate::router::Command;
 

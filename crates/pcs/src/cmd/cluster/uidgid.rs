@@ -32,13 +32,16 @@ fn all(folder: &Path) -> Result<Vec<(Pair, PathBuf)>, Failure> {
     Ok(found)
 }
 
+/// A line for each file.
+pub(in crate::cmd) fn lines(folder: &Path) -> Result<Vec<String>, Failure> {
+    Ok(all(folder)?.into_iter().map(|((uid, gid), _)| format!("UID/GID: uid={uid} gid={gid}")).collect())
+}
+
 pub(super) fn list(context: &mut Context<'_>, _: &[String]) -> Outcome {
-    let found = all(&context.paths.uidgid_dir)?;
-    if found.is_empty() {
+    let lines = lines(&context.paths.uidgid_dir)?;
+    if lines.is_empty() {
         context.info("No uidgids configured");
     }
-    let lines: Vec<String> =
-        found.into_iter().map(|((uid, gid), _)| format!("UID/GID: uid={uid} gid={gid}")).collect();
     context.lines(&lines);
     Ok(())
 }

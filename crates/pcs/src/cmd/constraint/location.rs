@@ -92,6 +92,9 @@ pub(super) fn add(context: &mut Context<'_>, words: &[String]) -> Outcome {
             continue;
         };
         match name {
+            _ if value.is_empty() => {
+                return Err(Failure::usage(format!("value of '{name}' option is empty")));
+            }
             "score" => score = value.to_string(),
             "resource-discovery" => options.push((name.to_string(), value.to_string())),
             _ if context.force() => options.push((name.to_string(), value.to_string())),
@@ -226,12 +229,19 @@ fn by_rule(context: &mut Context<'_>, resource: &str, words: &[String]) -> Outco
         let Some(condition) = condition else { return Err(Failure::USAGE) };
         let constraint_id = match options.value("constraint-id") {
             Some(given) => given.to_string(),
-            None => id::unique(doc, &id::sanitize(&format!("location-{value}"))),
+            None => {
+                let base = id::sanitize(&format!("location-{value}"));
+                // The rule's id is not in the configuration yet, and is taken all the same.
+                let mut candidates =
+                    [base.clone()].into_iter().chain((1u32..).map(|n| format!("{base}-{n}")));
+                let is_free = |id: &String| !id::exists(doc, id) && options.value("id") != Some(id);
+                candidates.find(is_free).unwrap_or_default()
+            }
         };
         let top = constraints(doc);
         let attribute = if kind == "regexp" { "rsc-pattern" } else { "rsc" };
         let element = doc.append_with(top, "rsc_location", &[("id", &constraint_id), (attribute, value)]);
-        if let Some(discovery) = options.value("resource-discovery") {
+        if let Some(discovery) = options.value("resource-discovery").filter(|given| !given.is_empty()) {
             doc.set_attr(element, "resource-discovery", discovery);
         }
         let attributes = rule_attributes(doc, &options);
@@ -274,18 +284,18 @@ fn rule_attributes(doc: &Document, options: &Pairs) -> Vec<(&'static str, String
     if let Some(role) = options.value("role") {
         attributes.push(("role", role::for_cib(&role::capitalize(role), role::new_names(doc)).to_string()));
     }
-    let scores = ["score", "score-attribute"];
-    attributes.extend(scores.into_iter().filter_map(|name| Some((name, options.value(name)?.to_string()))));
-    if !scores.iter().any(|name| options.has(name)) {
-        attributes.push(("score", "INFINITY".to_string()));
-    }
+    // An empty name of an attribute would make a rule that never counts.
+    attributes.push(match options.value("score-attribute").filter(|name| !name.is_empty()) {
+        Some(name) => ("score-attribute", name.to_string()),
+        None => ("score", options.value("score").unwrap_or("INFINITY").to_string()),
+    });
     attributes
 }
 
 /// What a constraint with rules is about, however its ids are.
-fn described(constraint: Element<'_>) -> (Option<&str>, Vec<String>) {
-    let resource = constraint.attr("rsc").or(constraint.attr("rsc-pattern"));
-    (resource, constraint.children_named("rule").map(rule::string).collect())
+fn described(constraint: Element<'_>) -> ([Option<&str>; 2], Vec<String>) {
+    let about = ["rsc", "rsc-pattern"].map(|name| constraint.attr(name));
+    (about, constraint.children_named("rule").map(rule::meaning).collect())
 }
 
 /// An id of the user's choice that is well-formed and free.

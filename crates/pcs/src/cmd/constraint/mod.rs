@@ -213,6 +213,14 @@ pub(super) fn mentions(constraint: Element<'_>, resource: &str) -> bool {
         || constraint.descendants().any(|e| e.name() == "resource_ref" && e.attr("id") == Some(resource))
 }
 
+/// Resources that a move or a ban by hand still holds.
+pub(super) fn moved_resources(doc: &Document) -> BTreeSet<&str> {
+    let is_by_hand = |c: &Element<'_>| c.attr("id").is_some_and(|id| id.starts_with("cli-"));
+    let in_force =
+        of_kind(doc, "rsc_location").into_iter().filter(is_by_hand).filter(|c| !text::is_expired(*c));
+    in_force.filter_map(|constraint| constraint.attr("rsc")).collect()
+}
+
 fn references(context: &mut Context<'_>, words: &[String]) -> Outcome {
     if words.is_empty() {
         return Err(Failure::USAGE);
@@ -277,8 +285,9 @@ fn constraint_ids(doc: &Document) -> Vec<String> {
 
 fn constraint_or_rule(doc: &Document, id: &str) -> Option<NodeId> {
     let top = doc.root_element().path(&["configuration", "constraints"])?;
-    let is_removable = |element: &Element<'_>| KINDS.contains(&element.name()) || element.name() == "rule";
-    top.descendants().find(|element| element.attr("id") == Some(id) && is_removable(element)).map(Element::id)
+    // Without a rule inside a rule, the outer one would mean something else.
+    let rules = top.children_named("rsc_location").flat_map(|location| location.children_named("rule"));
+    top.children().chain(rules).find(|element| element.attr("id") == Some(id)).map(Element::id)
 }
 
 /// A resource that a constraint may name: it exists and no clone or bundle is around it.
@@ -408,6 +417,7 @@ Order Constraints:
             "constraint location S prefers nodo1.example.com",
             "constraint location A prefers nodo1.example.com=abc",
             "constraint location A prefers",
+            "constraint location add l A n resource-discovery= --force",
             "constraint order A B",
             "constraint order A then NOPE",
             "constraint colocation add A with Nope S-clone",
@@ -439,5 +449,38 @@ Order Constraints:
         assert!(run(&doc, "constraint order A then B").is_err());
         let (doc, _) = run(&doc, "constraint order A then B --force").unwrap();
         assert_eq!(of_kind(&doc, "rsc_order").len(), 2);
+    }
+
+    #[test]
+    fn ids_that_differ_in_case_are_other_resources() {
+        let doc = cib(&["A", "a", "B"].map(dummy).concat());
+        let (doc, _) = run(&doc, "constraint order A then B").unwrap();
+        assert!(run(&doc, "constraint order a then B").is_ok());
+    }
+
+    #[test]
+    fn a_rule_counts_as_a_whole_however_it_is_spelled() {
+        let (doc, _) =
+            run(&three(), "constraint location A rule x eq 1 and (defined y or defined z)").unwrap();
+        let is_taken = |words: &str| run(&doc, &format!("constraint location {words}")).is_ok();
+        assert!(!is_taken("A rule (defined z or defined y) and x eq string 1"));
+        assert!(doc.to_text().contains("\"location-A-rule-rule\""));
+        assert!(run(&doc, "constraint delete location-A-rule-rule").is_err());
+        assert!(is_taken("A rule x eq integer 1 and (defined y or defined z)"));
+        assert!(is_taken("A rule x eq 1 or (defined y and defined z)"));
+        assert!(is_taken("regexp%A rule x eq 1 and (defined y or defined z)"));
+    }
+
+    #[test]
+    fn a_constraint_leaves_the_chosen_id_to_its_rule() {
+        let (doc, _) = run(&three(), "constraint location A rule id=location-A defined x").unwrap();
+        assert_eq!(constraint_ids(&doc), ["location-A-1"]);
+    }
+
+    #[test]
+    fn an_empty_option_of_a_rule_is_none() {
+        let line = "constraint location A rule score-attribute= resource-discovery= defined x --force";
+        let text = run(&three(), line).unwrap().0.to_text();
+        assert!(text.contains("score=\"INFINITY\"") && !text.contains("=\"\""), "{text}");
     }
 }

@@ -1,5 +1,7 @@
 //! Ordering constraints: one action waits for another.
 
+use std::collections::BTreeSet;
+
 use xml::{Document, Element};
 
 use super::location::fresh_id;
@@ -50,9 +52,7 @@ fn add(
     let before = context.load()?;
     check_resource(context, &before, first)?;
     check_resource(context, &before, then)?;
-    if same_group(&before, first, then) {
-        return Err(Failure::error("Cannot create an order constraint for resources in the same group"));
-    }
+    refuse_one_group(&before, [first, then])?;
     let mut symmetrical = None;
     let mut options: Vec<(&str, String)> = Vec::new();
     for word in words {
@@ -150,8 +150,9 @@ fn write(
     }
     doc.set_attr(element, "id", &constraint_id);
     let normal = |c: Element<'_>| {
-        let text = |name: &str, default: &str| c.attr(name).unwrap_or(default).to_lowercase();
-        (text("first", ""), text("then", ""), text("first-action", "start"), text("then-action", "start"))
+        let resource = |name: &str| c.attr(name).unwrap_or_default().to_string();
+        let action = |name: &str| c.attr(name).unwrap_or("start").to_lowercase();
+        (resource("first"), resource("then"), action("first-action"), action("then-action"))
     };
     let own = normal(doc.element(element));
     let doubles: Vec<String> = of_kind(doc, "rsc_order")
@@ -192,10 +193,13 @@ fn line(constraint: Element<'_>) -> String {
 }
 
 /// Members of one group are ordered already.
-pub(super) fn same_group(doc: &Document, a: &str, b: &str) -> bool {
-    let group =
-        |id: &str| find::resource(doc, id).and_then(|r| doc.parent(r)).filter(|p| doc.name(*p) == "group");
-    group(a).is_some_and(|g| group(b) == Some(g))
+pub(super) fn refuse_one_group<'a>(doc: &Document, resources: impl IntoIterator<Item = &'a str>) -> Outcome {
+    let outers = resources.into_iter().filter_map(|id| doc.parent(find::resource(doc, id)?));
+    let mut seen = BTreeSet::new();
+    if outers.filter(|outer| doc.name(*outer) == "group").all(|group| seen.insert(group)) {
+        return Ok(());
+    }
+    Err(Failure::error("Cannot create an order constraint for resources in the same group"))
 }
 
 pub(super) fn delete(context: &mut Context<'_>, words: &[String]) -> Outcome {

@@ -1,11 +1,13 @@
 //! Constraints over sets of resources.
 
+use std::collections::BTreeSet;
+
 use xml::{Document, Element};
 
 use super::of_kind;
-use super::order::same_group;
+use super::order::refuse_one_group;
 use super::show::refuse_doubles;
-use super::ticket::LOSS_POLICIES;
+use super::ticket::{check_name, check_policy};
 use crate::check::{Check, Force};
 use crate::context::Context;
 use crate::model::{constraints, id, role, schema};
@@ -20,24 +22,17 @@ struct Set {
 
 pub(super) fn order(context: &mut Context<'_>, words: &[String]) -> Outcome {
     let (sets, mut options) = parse(words)?;
-    plainly(context, |issues| check_constraint(&options, &["id", "kind", "symmetrical"], issues))?;
+    check_names_then_values(context, &options, &["id", "kind", "symmetrical"])?;
     if let Some(kind) = options.value("kind").map(role::capitalize) {
         options.set("kind", &kind);
     }
+    if let Some(symmetrical) = options.value("symmetrical").map(str::to_lowercase) {
+        options.set("symmetrical", &symmetrical);
+    }
     context.change(|context, doc| {
         check_in_turn(context, doc, &sets, &options)?;
-        for set in &sets {
-            let members = &set.resources;
-            let crowded = members
-                .iter()
-                .enumerate()
-                .any(|(i, a)| members.iter().skip(i + 1).any(|b| same_group(doc, a, b)));
-            if crowded {
-                return Err(Failure::error(
-                    "Cannot create an order constraint for resources in the same group",
-                ));
-            }
-        }
+        let named: BTreeSet<&str> = sets.iter().flat_map(|set| &set.resources).map(String::as_str).collect();
+        refuse_one_group(doc, named)?;
         write(context, doc, "rsc_order", "order_set", &sets, &options)
     })?;
     advise(context, &sets);
@@ -46,7 +41,7 @@ pub(super) fn order(context: &mut Context<'_>, words: &[String]) -> Outcome {
 
 pub(super) fn colocation(context: &mut Context<'_>, words: &[String]) -> Outcome {
     let (sets, mut options) = parse(words)?;
-    plainly(context, |issues| check_constraint(&options, &["id", "influence", "score"], issues))?;
+    check_names_then_values(context, &options, &["id", "influence", "score"])?;
     if !options.has("score") {
         options.set("score", "INFINITY");
     }
@@ -63,8 +58,9 @@ pub(super) fn colocation(context: &mut Context<'_>, words: &[String]) -> Outcome
 
 /// Unlike the other kinds it says all that is wrong at once.
 pub(super) fn ticket(context: &mut Context<'_>, words: &[String]) -> Outcome {
-    let (sets, mut options) = parse(words)?;
-    if let Some(policy) = options.value("loss-policy").map(str::to_lowercase) {
+    let (sets, given) = parse(words)?;
+    let mut options = given.clone();
+    if let Some(policy) = given.value("loss-policy").map(str::to_lowercase) {
         options.set("loss-policy", &policy);
     }
     context.change(|context, doc| {
@@ -77,11 +73,10 @@ pub(super) fn ticket(context: &mut Context<'_>, words: &[String]) -> Outcome {
             super::check_resources(doc, set.resources.iter().map(String::as_str), &mut issues);
             check_options(set, &mut issues);
         }
-        if options.value("ticket").is_none_or(str::is_empty) {
-            issues.push(Issue::new("required option 'ticket' is missing"));
-        }
-        check_constraint(&options, &["id", "loss-policy", "ticket"], &mut issues);
+        check_name(options.value("ticket").unwrap_or_default(), &mut issues);
+        Check::new(&given, "", &mut issues).names(&["id", "loss-policy", "ticket"], Force::No);
         super::chosen_id(doc, "constraint id", options.value("id"), &mut issues);
+        check_policy(&given, &mut issues);
         context.settle(issues)?;
         write(context, doc, "rsc_ticket", "ticket_set", &sets, &options)
     })
@@ -104,10 +99,14 @@ fn parse(words: &[String]) -> Result<(Vec<Set>, Pairs), Failure> {
         Some(at) => (words.get(..at).unwrap_or_default(), words.get(at + 1..).unwrap_or_default()),
         None => (words, &[] as &[String]),
     };
+    if tail.iter().any(|word| word == "setoptions") {
+        return Err(Failure::usage("Keyword 'setoptions' may be mentioned at most once"));
+    }
     let mut sets = Vec::new();
     for part in head.split(|w| w == "set") {
-        let resources: Vec<String> = part.iter().take_while(|w| !w.contains('=')).cloned().collect();
-        let mut options = pairs(part.get(resources.len()..).unwrap_or_default())?;
+        let (options, resources): (Vec<String>, Vec<String>) =
+            part.iter().cloned().partition(|w| w.contains('='));
+        let mut options = pairs(&options)?;
         if let Some(role) =
             options.value("role").map(role::capitalize).filter(|role| role::ALL.contains(&&**role))
         {
@@ -126,13 +125,18 @@ const KINDS: &[&str] = &["Optional", "Mandatory", "Serialize"];
 const ROLES: &[&str] = &["Promoted", "Started", "Stopped", "Unpromoted"];
 const BOOLEAN: &str = "a boolean value: '0', '1', 'false', 'true'";
 
+/// The schema knows fewer words for yes and no than the cluster does.
+fn is_schema_boolean(value: &str) -> bool {
+    matches!(value, "0" | "1" | "false" | "true")
+}
+
 fn check_options(set: &Set, issues: &mut Issues) {
     let mut check = Check::new(&set.options, "set", issues);
     check.names(&["action", "require-all", "role", "sequential"], Force::No);
     check.choice("action", ACTIONS, Force::No);
-    check.value("require-all", BOOLEAN, Force::No, is_boolean);
+    check.value("require-all", BOOLEAN, Force::No, is_schema_boolean);
     check.value("role", &quoted_list(ROLES), Force::No, |role| role::ALL.contains(&role));
-    check.value("sequential", BOOLEAN, Force::No, is_boolean);
+    check.value("sequential", BOOLEAN, Force::No, is_schema_boolean);
 }
 
 /// Checks the id, then each set's options and resources, and ends at the first that is wrong.
@@ -151,30 +155,22 @@ fn check_in_turn(context: &mut Context<'_>, doc: &Document, sets: &[Set], option
     Ok(())
 }
 
-fn check_constraint(options: &Pairs, allowed: &[&str], issues: &mut Issues) {
-    for (name, value) in options.iter() {
-        let (fits, hint) = match name {
-            _ if !allowed.contains(&name) => {
-                let list = quoted_list(allowed);
-                issues.push(Issue::new(format!("invalid option '{name}', allowed options are: {list}")));
-                continue;
-            }
-            "score" if !is_score(value) => {
-                issues.push(Issue::new(format!(
-                    "invalid score '{value}', use integer or INFINITY or -INFINITY"
-                )));
-                continue;
-            }
-            "kind" => (KINDS.contains(&role::capitalize(value).as_str()), quoted_list(KINDS)),
-            "symmetrical" => (is_boolean(value), quoted_list(["0", "1", "false", "true"])),
-            "influence" => (is_boolean(value), BOOLEAN.to_string()),
-            "loss-policy" => (LOSS_POLICIES.contains(&value), quoted_list(LOSS_POLICIES)),
-            _ => continue,
-        };
-        if !fits {
-            issues.push(Issue::new(format!("'{value}' is not a valid {name} value, use {hint}")));
+/// The options of an order or a colocation as a whole.
+fn check_names_then_values(context: &mut Context<'_>, options: &Pairs, allowed: &[&str]) -> Outcome {
+    plainly(context, |issues| Check::new(options, "", issues).names(allowed, Force::No))?;
+    plainly(context, |issues| {
+        if let Some(wrong) = options.value("score").filter(|score| !is_score(score)) {
+            issues.push(Issue::new(format!("invalid score '{wrong}', use integer or INFINITY or -INFINITY")));
         }
-    }
+        let mut check = Check::new(options, "", issues);
+        check.value("kind", &quoted_list(KINDS), Force::No, |kind| {
+            KINDS.contains(&role::capitalize(kind).as_str())
+        });
+        check.value("symmetrical", "'0', '1', 'false', 'true'", Force::No, |value| {
+            is_schema_boolean(&value.to_lowercase())
+        });
+        check.value("influence", BOOLEAN, Force::No, is_boolean);
+    })
 }
 
 /// Checks, and says what is wrong without the closing line.
@@ -247,6 +243,7 @@ fn initials(sets: &[Set]) -> String {
 
 #[cfg(test)]
 mod tests {
+    use crate::report::Failure;
     use crate::testing::{cib, dummy, run};
 
     #[test]
@@ -254,5 +251,28 @@ mod tests {
         let doc = cib(&[dummy("A"), dummy("B")].concat());
         let (doc, _) = run(&doc, "constraint colocation set A B role=started").unwrap();
         assert!(doc.to_text().contains("role=\"Started\""), "{}", doc.to_text());
+    }
+
+    #[test]
+    fn members_of_a_group_are_not_ordered_from_set_to_set() {
+        let doc = cib(&format!("<group id='G'>{}{}</group>{}", dummy("A"), dummy("B"), dummy("C")));
+        assert_eq!(
+            run(&doc, "constraint order set B C set A").unwrap_err(),
+            Failure::error("Cannot create an order constraint for resources in the same group")
+        );
+        assert!(run(&doc, "constraint order set A action=stop set C set A").is_ok());
+    }
+
+    #[test]
+    fn options_are_written_as_the_schema_wants_them() {
+        let doc = cib(&[dummy("A"), dummy("B")].concat());
+        let (after, _) =
+            run(&doc, "constraint order set A sequential=false B setoptions symmetrical=False").unwrap();
+        assert!(
+            cib::schema::validate(&after).is_ok() && after.to_text().contains("<resource_ref id=\"B\"/>")
+        );
+        for wrong in ["sequential=no", "require-all=True", "setoptions symmetrical=off"] {
+            assert!(run(&doc, &format!("constraint order set A B {wrong}")).is_err(), "{wrong}");
+        }
     }
 }

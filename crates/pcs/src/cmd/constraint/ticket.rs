@@ -2,14 +2,29 @@
 
 use super::show::refuse_doubles;
 use super::{check_resources, chosen_id, of_kind};
+use crate::check::{Check, Force};
 use crate::context::Context;
 use crate::model::{constraints, find, id, role};
 use crate::report::{Failure, Issue, Issues, Outcome, quoted_list};
-use crate::words::pairs;
+use crate::words::{Pairs, pairs};
 
 /// What happens when the ticket is lost.
-pub(super) const LOSS_POLICIES: &[&str] = &["fence", "stop", "freeze", "demote"];
+const LOSS_POLICIES: &[&str] = &["fence", "stop", "freeze", "demote"];
 const ROLES: &[&str] = &["Promoted", "Started", "Stopped", "Unpromoted"];
+
+/// A resource would wait for ever for a ticket that booth cannot have.
+pub(super) fn check_name(ticket: &str, issues: &mut Issues) {
+    if ticket.is_empty() {
+        issues.push(Issue::new("required option 'ticket' is missing"));
+    } else {
+        issues.0.extend(crate::cmd::booth::wrong_ticket_name(ticket));
+    }
+}
+
+pub(super) fn check_policy(options: &Pairs, issues: &mut Issues) {
+    let is_known = |given: &str| LOSS_POLICIES.contains(&given.to_lowercase().as_str());
+    Check::new(options, "", issues).value("loss-policy", &quoted_list(LOSS_POLICIES), Force::No, is_known);
+}
 
 pub(super) fn add(context: &mut Context<'_>, words: &[String]) -> Outcome {
     let count = words.iter().take_while(|word| !word.contains('=')).count();
@@ -23,29 +38,25 @@ pub(super) fn add(context: &mut Context<'_>, words: &[String]) -> Outcome {
         }
     };
     let options = pairs(options)?;
-    if let Some((wrong, _)) = options.iter().find(|(name, _)| !matches!(*name, "id" | "loss-policy")) {
-        let text = format!("invalid option '{wrong}', allowed options are: 'id', 'loss-policy'");
-        return Err(Failure::issue(Issue::new(text)));
-    }
-    if ticket.is_empty() {
-        return Err(Failure::issue(Issue::new("required option 'ticket' is missing")));
+    if options.has("rsc-role") {
+        return Err(Failure::usage(
+            "Resource role must not be specified among options, specify it before resource id",
+        ));
     }
     let policy = options.value("loss-policy").map(str::to_lowercase);
     let policy = policy.as_deref();
-    if policy.is_some_and(|policy| !LOSS_POLICIES.contains(&policy)) {
-        let wrong = options.value("loss-policy").unwrap_or_default();
-        let text = format!("'{wrong}' is not a valid loss-policy value, use {}", quoted_list(LOSS_POLICIES));
-        return Err(Failure::issue(Issue::new(text)));
-    }
-    if let Some(wrong) = given_role.as_deref().filter(|role| !role::ALL.contains(role)) {
-        let given = names.get(1).map_or(wrong, String::as_str);
-        let text = format!("'{given}' is not a valid role value, use {}", quoted_list(ROLES));
-        return Err(Failure::issue(Issue::new(text)));
-    }
     context.change(|context, doc| {
         let mut issues = Issues::default();
         check_resources(doc, [resource.as_str()].into_iter(), &mut issues);
+        check_name(ticket, &mut issues);
+        Check::new(&options, "", &mut issues).names(&["id", "loss-policy"], Force::No);
         chosen_id(doc, "constraint id", options.value("id"), &mut issues);
+        if let Some(wrong) = given_role.as_deref().filter(|role| !role::ALL.contains(role)) {
+            let given = names.get(1).map_or(wrong, String::as_str);
+            issues
+                .push(Issue::new(format!("'{given}' is not a valid role value, use {}", quoted_list(ROLES))));
+        }
+        check_policy(&options, &mut issues);
         context.settle(issues)?;
         let stored = given_role.as_deref().map(|role| role::for_cib(role, role::new_names(doc)));
         let same = |c: &xml::Element<'_>| {
@@ -92,6 +103,7 @@ pub(super) fn delete(context: &mut Context<'_>, words: &[String]) -> Outcome {
 
 #[cfg(test)]
 mod tests {
+    use crate::report::Failure;
     use crate::testing::{cib, dummy, run};
 
     /// As pcs 0.12.3 does it.
@@ -120,5 +132,24 @@ mod tests {
         let (doc, _) = run(&doc, "constraint ticket delete T A").unwrap();
         let (doc, _) = run(&doc, "constraint ticket remove T B").unwrap();
         assert!(!doc.to_text().contains("rsc_ticket"));
+    }
+
+    #[test]
+    fn all_that_is_wrong_is_said_and_so_is_a_name_that_booth_refuses() {
+        let faults = |line: &str| match run(&cib(&dummy("A")), line) {
+            Err(Failure::Issues(all)) => all.into_iter().map(|issue| issue.message).collect::<Vec<_>>(),
+            other => panic!("{line}: {:?}", other.map(|(_, said)| said)),
+        };
+        let name = "booth ticket name 'T_1' is not valid, use up to 63 alphanumeric characters or dash";
+        assert_eq!(faults("constraint ticket set A setoptions ticket=T_1"), [name]);
+        assert_eq!(
+            faults("constraint ticket add T_1 nope y=1 x=1 id=A"),
+            [
+                "'nope' does not exist",
+                name,
+                "invalid options: 'x', 'y', allowed options are: 'id', 'loss-policy'",
+                "'A' already exists"
+            ]
+        );
     }
 }

@@ -1,20 +1,19 @@
 //! `pcs status`: the state of the cluster.
 
-use manager_client::{Error, LostChanges, Overview};
+mod warnings;
+
+use manager_client::{Error, Overview};
 use scheduler::iso8601::Zone;
 use scheduler::{Cluster, Options};
 use status::{Outside, Sections, Show, tree};
 
 use super::cluster::services::{ask, members};
 use super::host::{call_all, load, timeout};
-use super::qdevice::member;
-use super::quorum;
 use crate::context::{Context, Wait};
-use crate::model::{find, nodes, nvset};
+use crate::model::find;
 use crate::remote::{Body, Host};
-use crate::report::{Failure, Issue, Outcome, nearest, quoted_list};
+use crate::report::{Failure, Issue, Outcome, nearest};
 use crate::router::Command;
-use crate::words::is_true;
 
 pub const COMMANDS: &[Command] = &[
     Command {
@@ -65,7 +64,7 @@ pub const COMMANDS: &[Command] = &[
         synopsis: "",
         about: "Show the members as the engine sees them.",
         options: &[],
-        run: votes,
+        run: ring,
     },
     Command {
         path: "status xml",
@@ -175,40 +174,35 @@ fn full(context: &mut Context<'_>, words: &[String]) -> Outcome {
         show.implicit = detail;
         show.failed_detail = detail;
         show.description = detail;
+        show.feature_set = detail;
         show.pending = true;
     });
     let mut sections = Sections::MON;
     if detail {
-        sections = Sections { operations: false, options: false, bans: true, ..Sections::ALL };
+        sections = Sections { operations: false, options: false, tickets: false, ..Sections::ALL };
     }
-    let mut lines = Vec::new();
-    if let Some(name) = cluster_name(context, &overview) {
-        lines.push(format!("Cluster name: {name}"));
-    }
+    let mut lines = vec![format!("Cluster name: {}", super::config::cluster_name(context, &overview.cib))];
     let daemons = daemons.map(|[active, enabled]| {
         active.which("active").into_iter().zip(enabled.which("enabled")).collect::<Vec<_>>()
     });
     let has_sbd = daemons.as_ref().and_then(|all| all.last()).is_some_and(|(is_active, _)| *is_active);
-    let mut warnings = warnings(&overview, has_sbd);
-    if context.store.is_live() {
-        // What is said of the fencing that lacks it need not be said of the device as well, and what keeps everything from
-        // running not of each resource.
-        let is_all_down = warnings.iter().any(|warning| warning.starts_with("Services do not start"));
-        let is_said = |line: &String| {
-            if is_all_down && line.contains(simulate::why::WITHOUT_DEVICES) {
-                return true;
-            }
-            let device = line.split(" does not run").next().unwrap_or_default();
-            warnings.iter().any(|warning| warning.contains(&format!(" {device} does not work (")))
-        };
+    let mut cluster = unpack(&overview);
+    let fencing = status::fencing::known(overview.fence_history("pcs"));
+    let mut warnings = warnings::of_configuration(&overview.cib, has_sbd);
+    if overview.manager.is_some() {
+        warnings.extend(status::unserved(&overview.cib).iter().map(ToString::to_string));
+        warnings.extend(status::notices(&cluster, || fencing.clone()));
+    }
+    let items = status::sections(&mut cluster, &show, &sections, &Outside { fencing, ..Outside::default() });
+    // The list of bans has needed them already.
+    if !sections.bans {
+        cluster.unpack_constraints();
+    }
+    warnings.extend(warnings::errors(&overview.cib, &cluster));
+    if let Some(daemons) = &daemons {
         // The services of the cluster stand first.
-        let is_started = daemons.iter().flatten().take(2).all(|(_, is_enabled)| *is_enabled);
-        let stays_off = if is_started { None } else { context.local_node().ok() };
-        let others = advice(&overview.cib, picture::live::votes(), stays_off);
-        let others: Vec<String> = others.into_iter().filter(|line| !is_said(line)).collect();
-        warnings.extend(others);
-        warnings.extend(silent_device(context));
-        warnings.extend(manager_client::lost_changes().iter().map(lost_changes));
+        let is_started = daemons.iter().take(2).all(|(_, is_enabled)| *is_enabled);
+        warnings.extend(warnings::of_running_cluster(context, &overview.cib, is_started, &warnings));
     }
     if !warnings.is_empty() {
         lines.push(String::new());
@@ -216,12 +210,10 @@ fn full(context: &mut Context<'_>, words: &[String]) -> Outcome {
         lines.extend(warnings);
         lines.push(String::new());
     }
-    let outside =
-        Outside { fencing: status::fencing::known(overview.fence_history("pcs")), ..Outside::default() };
-    let items = status::sections(&mut unpack(&overview), &show, &sections, &outside);
     lines.push(format!("{}{}", manager_line(&overview), tree::text(&items).trim_end()));
-    if detail && context.store.is_live() {
-        lines.push(String::new());
+    if detail {
+        lines.extend([String::new(), "Tickets:".into()]);
+        lines.extend(cluster.tickets.iter().map(|ticket| ticket_line(&cluster, ticket)));
         lines.extend(daemon_lines(context)?);
     }
     if let Some(daemons) = daemons {
@@ -240,108 +232,23 @@ fn full(context: &mut Context<'_>, words: &[String]) -> Outcome {
     Ok(())
 }
 
-/// Why resources that should run do not, with the command that would change it, those with one cause together; then what
-/// will go wrong when the next node fails.
-fn advice(cib: &xml::Document, votes: Option<picture::Votes>, stays_off: Option<String>) -> Vec<String> {
-    let zone = Zone::Local(sys::clock::utc_offset_s);
-    let now_s = sys::clock::now_s();
-    let outside = picture::Outside { now_s, zone, votes, stays_off, ..picture::Outside::default() };
-    let Ok(picture) = picture::Picture::new(&std::sync::Arc::new(cib.clone()), &outside) else {
-        return Vec::new();
+/// A ticket with all that is recorded of it.
+fn ticket_line(cluster: &Cluster, ticket: &scheduler::Ticket) -> String {
+    let detail = |name: &str, value: &str| match (name, value.parse()) {
+        ("last-granted" | "expires", Ok(at_s)) => {
+            format!("{name}={}", status::time_text(at_s, cluster.opts.zone))
+        }
+        _ => format!("{name}={value}"),
     };
-    // What keeps everything from running is said once.
-    let is_own = |reason: &picture::Reason| picture.has_quorum || !reason.text.contains("has no quorum");
-    let causes: Vec<_> = picture.causes().into_iter().filter(|cause| is_own(cause.reason)).collect();
-    let line = |picture::Cause { reason, stopped, following }: &picture::Cause<'_>| {
-        // The command names the first of several.
-        let is_enough = |fix: &&String| stopped.len() == 1 || stopped.iter().all(|id| !fix.contains(id));
-        let next = reason.fix.as_ref().filter(is_enough);
-        let ids: Vec<&str> = stopped.iter().chain(following).copied().collect();
-        let verb = if ids.len() == 1 { "does" } else { "do" };
-        let next = next.map(|fix| format!(". Next: {fix}")).unwrap_or_default();
-        format!("{} {verb} not run: {}{next}", ids.join(", "), reason.text)
-    };
-    // A command that was named for what does not run need not be named again.
-    let is_new = |warning: &&picture::Warning| {
-        warning.fix.is_none() || causes.iter().all(|cause| cause.reason.fix != warning.fix)
-    };
-    let foreseen: Vec<_> =
-        picture.warnings.iter().filter(|warning| warning.is_for_status()).filter(is_new).collect();
-    let foreseen = foreseen.into_iter().map(|warning| match &warning.fix {
-        Some(fix) => format!("{}. Next: {fix}", warning.text),
-        None => warning.text.clone(),
-    });
-    causes.iter().map(line).chain(foreseen).collect()
-}
-
-fn cluster_name(context: &Context<'_>, overview: &Overview) -> Option<String> {
-    super::property::value(&overview.cib, "cluster-name")
-        .map(str::to_string)
-        .or_else(|| nodes::conf_totem(&context.paths.corosync_conf, "cluster_name"))
-}
-
-fn lost_changes(lost: &LostChanges) -> String {
-    let LostChanges { file, show_command, apply_command } = lost;
-    format!(
-        "Changes made on this node gave way to the configuration of others after a split; to see them: {show_command}; \
-         to make them now: {apply_command}; then delete {file}"
-    )
-}
-
-/// A quorum device that does not vote for this node is missed when the next node is.
-fn silent_device(context: &Context<'_>) -> Option<String> {
-    let conf = quorum::read(context).ok()?;
-    member::device(&conf)?;
-    let votes = clients::VoteQuorum::open().ok()?.info(0).ok()?;
-    (votes.flags & clients::info_flags::DEVICE_CAST_VOTE == 0)
-        .then(|| "The quorum device does not vote for this node. Next: pcs quorum device status".to_string())
-}
-
-/// What an administrator should put right.
-fn warnings(overview: &Overview, has_sbd: bool) -> Vec<String> {
-    let mut found = Vec::new();
-    let switch = |name| super::property::value(&overview.cib, name);
-    let enabled = switch("fencing-enabled").or(switch("stonith-enabled")).is_none_or(is_true);
-    let devices: Vec<_> = find::all(&overview.cib).into_iter().filter(|r| find::is_stonith(*r)).collect();
-    if enabled && devices.is_empty() && !has_sbd {
-        found.push("No stonith devices and stonith-enabled is not false".to_string());
-    }
-    let with = |name: &str, value: Option<&str>| {
-        let is_so = |device: &&xml::Element<'_>| {
-            // A poison pill knows no other way.
-            if name == "method" && device.attr("type") == Some("fence_sbd") {
-                return false;
-            }
-            let own = nvset::value(**device, "instance_attributes", name).filter(|own| !own.is_empty());
-            own.is_some_and(|own| value.is_none_or(|value| own == value))
-        };
-        let ids: Vec<&str> = devices.iter().filter(is_so).filter_map(|device| device.attr("id")).collect();
-        (!ids.is_empty()).then(|| quoted_list(ids))
-    };
-    found.extend(with("action", None).map(|list| {
-        format!(
-            "Following stonith devices have the 'action' option set, it is recommended to set 'pcmk_off_action', \
-             'pcmk_reboot_action' instead: {list}"
-        )
-    }));
-    found.extend(with("method", Some("cycle")).map(|list| {
-        format!(
-            "Following stonith devices have the 'method' option set to 'cycle' which is potentially dangerous, please \
-             consider using 'onoff': {list}"
-        )
-    }));
-    if overview.manager.is_some() {
-        found.extend(status::unserved(&overview.cib).iter().map(ToString::to_string));
-        let history = || status::fencing::known(overview.fence_history("pcs"));
-        found.extend(status::notices(&unpack(overview), history));
-    }
-    if cib::schema::validate(&overview.cib).is_err() {
-        found.push(
-            "The configuration does not conform to its schema, and changes are refused (see 'pcs cluster verify')"
-                .to_string(),
-        );
-    }
-    found
+    let details: Vec<String> = ticket
+        .state
+        .iter()
+        .filter(|(name, _)| &***name != "id")
+        .map(|(name, value)| detail(name, value))
+        .collect();
+    let details = if details.is_empty() { String::new() } else { format!("\t({})", details.join(", ")) };
+    let state = if ticket.granted { "granted" } else { "revoked" };
+    format!("  {}\t{state}{}{details}", ticket.id, if ticket.standby { " [standby]" } else { "" })
 }
 
 /// Lines about these resources, or about all, without the title of the list, which is for longer displays.
@@ -450,18 +357,18 @@ fn cluster(context: &mut Context<'_>, words: &[String]) -> Outcome {
     let text = format!("{}{}", manager_line(&overview), tree::text(&items));
     let mut lines = vec!["Cluster Status:".to_string()];
     lines.extend(text.lines().filter(|l| !l.is_empty()).map(|l| format!(" {l}")));
-    if context.store.is_live() {
-        lines.push(String::new());
-        lines.extend(daemon_lines(context)?);
-    }
+    lines.extend(daemon_lines(context)?);
     context.lines(&lines);
     Ok(())
 }
 
-/// `PCSD Status:` with a line per node.
+/// `PCSD Status:` with a line per node, after an empty one. A file has no daemons, and a remote node does not know them.
 fn daemon_lines(context: &mut Context<'_>) -> Result<Vec<String>, Failure> {
-    let names = members(context)?;
-    let mut lines = vec!["PCSD Status:".to_string()];
+    let Some(mut names) = members(context).ok().filter(|_| context.store.is_live()) else {
+        return Ok(Vec::new());
+    };
+    names.sort();
+    let mut lines = vec![String::new(), "PCSD Status:".to_string()];
     lines.extend(reachability(context, &names)?.into_iter().map(|line| format!("  {line}")));
     Ok(lines)
 }
@@ -517,7 +424,8 @@ fn node_list(context: &mut Context<'_>, words: &[String]) -> Outcome {
     let mut lines = Vec::new();
     for (title, is_remote) in [("Pacemaker Nodes:", false), ("Pacemaker Remote Nodes:", true)] {
         lines.push(title.to_string());
-        lines.extend(by_state(cluster.nodes.iter().filter(|node| node.is_remote == is_remote)));
+        let listed = cluster.node_order.iter().map(|node| &cluster.nodes[*node]);
+        lines.extend(by_state(listed.filter(|node| node.is_remote == is_remote)));
     }
     context.lines(&lines);
     Ok(())
@@ -540,8 +448,7 @@ fn by_state<'a>(nodes: impl Iterator<Item = &'a scheduler::Node>) -> Vec<String>
             group.push(&node.name);
         }
     }
-    let line = |(title, mut names): (&str, Vec<&str>)| {
-        names.sort_unstable();
+    let line = |(title, names): (&str, Vec<&str>)| {
         format!(" {title}:{}", names.iter().map(|name| format!(" {name}")).collect::<String>())
     };
     titles.into_iter().zip(groups).map(line).collect()
@@ -552,7 +459,7 @@ fn engine_nodes(context: &mut Context<'_>) -> Result<Vec<String>, Failure> {
     context.need_live()?;
     let output = crate::program::output(&mut std::process::Command::new("corosync-cmapctl"));
     let text = output.map(|output| String::from_utf8_lossy(&output.stdout).into_owned()).unwrap_or_default();
-    let all = nodes::in_corosync_conf(&context.paths.corosync_conf).unwrap_or_default();
+    let all = members(context)?;
     let members = members_of(&text);
     let (mut online, mut offline): (Vec<String>, Vec<String>) =
         all.into_iter().partition(|name| members.contains(&name.as_str()));
@@ -581,17 +488,30 @@ fn members_of(keys: &str) -> Vec<&str> {
 }
 
 fn votes(context: &mut Context<'_>, words: &[String]) -> Outcome {
+    show_quorum_tool(context, words, "-p", |why| format!("Unable to get quorum status: {why}"))
+}
+
+fn ring(context: &mut Context<'_>, words: &[String]) -> Outcome {
+    show_quorum_tool(context, words, "-l", |why| format!("corosync not running\nHint: it failed with: {why}"))
+}
+
+fn show_quorum_tool(
+    context: &mut Context<'_>,
+    words: &[String],
+    option: &str,
+    failure: fn(&str) -> String,
+) -> Outcome {
     if !words.is_empty() {
         return Err(Failure::USAGE);
     }
     context.need_live()?;
-    let output = crate::program::output(std::process::Command::new("corosync-quorumtool").arg("-p"))
-        .map_err(|e| Failure::Error(format!("Unable to get quorum status: corosync-quorumtool: {e}")))?;
+    let output = crate::program::output(std::process::Command::new("corosync-quorumtool").arg(option))
+        .map_err(|e| Failure::Error(failure(&format!("corosync-quorumtool: {e}"))))?;
     let text = String::from_utf8_lossy(&output.stdout).into_owned();
     // The tool leaves with 2 when there is no quorum: that is an answer too.
     if !matches!(output.status.code(), Some(0 | 2)) {
         let why = String::from_utf8_lossy(&output.stderr).trim().to_string();
-        return Err(Failure::Error(format!("Unable to get quorum status: {why}{}", text.trim())));
+        return Err(Failure::Error(failure(&format!("{why}{}", text.trim()))));
     }
     context.output(text.trim_end());
     Ok(())
@@ -643,6 +563,10 @@ pub(super) fn state_document(context: &Context<'_>) -> Result<xml::Document, Fai
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::context::Paths;
+    use crate::report::{Kept, Message};
+    use crate::store::FileStore;
+    use crate::testing::cib;
 
     #[test]
     fn members_are_read_from_the_engines_keys() {
@@ -652,35 +576,56 @@ mod tests {
         assert_eq!(members_of(keys), ["n1"]);
     }
 
+    /// What a command prints about a file with these nodes and this status.
+    fn printed(nodes: &str, status: &str, line: &str) -> String {
+        let text = cib("").to_text().replace("</nodes>", &format!("{nodes}</nodes>"));
+        let text = text.replace("<status/>", &format!("<status>{status}</status>"));
+        run_on_file(&xml::Document::parse(&text).unwrap(), line)
+    }
+
     #[test]
-    fn what_does_not_run_has_its_reason_once_for_each_cause() {
-        let ban = |id: &str| {
-            let nodes = ["1", "2"].map(|n| {
-                format!("<rsc_location id='cli-ban-{id}-{n}' rsc='{id}' node='n{n}' score='-INFINITY'/>")
-            });
-            nodes.concat()
-        };
-        let state = |n: &str| {
-            format!(
-                "<node_state id='{n}' uname='n{n}' in_ccm='true' crmd='online' join='member' expected='member'/>"
-            )
-        };
-        let text = format!(
-            "<cib crm_feature_set='3.16.1' have-quorum='1' dc-uuid='1'><configuration><crm_config><cluster_property_set id='o'>\
-             <nvpair id='s' name='stonith-enabled' value='false'/></cluster_property_set></crm_config>\
-             <nodes><node id='1' uname='n1'/><node id='2' uname='n2'/></nodes><resources>\
-             <primitive id='a' class='ocf' provider='pacemaker' type='Dummy'/><primitive id='off' class='ocf' provider='pacemaker' \
-             type='Dummy'><meta_attributes id='m'><nvpair id='m1' name='target-role' value='Stopped'/></meta_attributes></primitive>\
-             </resources><constraints>{}</constraints></configuration><status>{}{}</status></cib>",
-            ban("a"),
-            state("1"),
-            state("2")
-        );
-        let lines = advice(&xml::Document::parse(&text).unwrap(), None, None);
-        assert_eq!(lines.len(), 1, "{lines:?}");
+    fn nodes_are_listed_by_their_numbers() {
+        let text = printed("<node id='10' uname='nodo10.example.com'/>", "", "status nodes");
         assert!(
-            lines[0].starts_with("a does not run: ") && lines[0].ends_with("Next: pcs resource clear a"),
-            "{lines:?}"
+            text.contains(" Offline: nodo1.example.com nodo2.example.com nodo10.example.com\n"),
+            "{text}"
         );
+    }
+
+    #[test]
+    fn the_full_status_has_a_name_and_ends_with_the_tickets() {
+        let text = printed("", "", "status --full");
+        assert!(text.starts_with("Cluster name: \n") && text.ends_with("\n\nTickets:"), "{text}");
+        let state = "<tickets><ticket_state id='T' granted='true' owner='1'/></tickets>";
+        let text = printed("", state, "status --full");
+        assert!(text.ends_with("\n\nTickets:\n  T\tgranted\t(granted=true, owner=1)"), "{text}");
+    }
+
+    #[test]
+    fn what_the_cluster_ignores_is_among_the_warnings() {
+        let order = "<constraints><rsc_order id='o' first='o' then='o'/></constraints>";
+        let doc = xml::Document::parse(&cib("").to_text().replace("<constraints/>", order)).unwrap();
+        for line in ["status", "status --full"] {
+            let text = run_on_file(&doc, line);
+            let errors: Vec<&str> = text.lines().filter(|line| line.starts_with("error: ")).collect();
+            assert_eq!(errors, ["error: Ignoring constraint 'o' because 'o' is not a valid resource or tag"]);
+        }
+    }
+
+    /// The state is read from the store's place, so it needs a real file.
+    fn run_on_file(doc: &xml::Document, line: &str) -> String {
+        let name = format!("relevo-status-{}-{:?}.xml", std::process::id(), std::thread::current().id());
+        let file = std::env::temp_dir().join(name);
+        std::fs::write(&file, doc.to_text()).unwrap();
+        let words: Vec<String> = line.split(' ').map(str::to_string).collect();
+        let mut said = Kept::default();
+        let (options, words) = crate::options::split(&words, &mut said).unwrap();
+        let paths = Paths { corosync_conf: "/nonexistent".into(), ..Paths::default() };
+        let store = Box::new(FileStore::new(manager_client::Place::File(file.clone())));
+        let outcome =
+            crate::router::run(&mut Context { options, paths, store, sink: &mut said, command: "" }, &words);
+        std::fs::remove_file(&file).unwrap();
+        assert_eq!(outcome, Ok(()));
+        said.0.iter().filter_map(Message::text_for_programs).collect()
     }
 }

@@ -34,7 +34,8 @@ pub fn check(condition: &Condition, allowed: Allowed) -> Issues {
     let mut issues = Issues::default();
     let mut forbidden = Vec::new();
     walk(condition, allowed, &mut issues, &mut forbidden);
-    forbidden.dedup();
+    let mut said = std::collections::BTreeSet::new();
+    forbidden.retain(|words| said.insert(*words));
     for words in forbidden {
         issues.push(Issue::new(format!("{words} cannot be used in a rule in this command")));
     }
@@ -53,7 +54,9 @@ fn walk(condition: &Condition, allowed: Allowed, issues: &mut Issues, forbidden:
         Condition::Compare { kind, value, .. } => {
             let (valid, name, hint) = match kind.as_deref() {
                 Some("integer") => (value.parse::<i64>().is_ok(), "integer", "an integer"),
-                Some("number") => (value.parse::<f64>().is_ok(), "number", "a floating-point number"),
+                Some("number") => {
+                    (value.parse().is_ok_and(f64::is_finite), "number", "a floating-point number")
+                }
                 Some("version") => {
                     let is_part = |part: &str| !part.is_empty() && part.chars().all(|c| c.is_ascii_digit());
                     (value.split('.').all(is_part), "version", "a version number (e.g. 1, 1.2, 1.23.45, ...)")
@@ -146,7 +149,7 @@ fn check_duration(parts: &[DatePart], issues: &mut Issues) {
 fn check_parts(parts: &[DatePart], issues: &mut Issues) {
     for (name, limits) in DATE_PARTS {
         let Some(value) = last(parts, name) else { continue };
-        let number = |text: &str| text.parse::<u32>().ok();
+        let number = |text: &str| text.parse::<u32>().ok().filter(|_| !text.starts_with('+'));
         let fits = |number: u32| limits.is_none_or(|(low, high)| (low..=high).contains(&number));
         let valid = match value.split_once('-') {
             None => number(value).is_some_and(fits),
@@ -186,11 +189,12 @@ mod tests {
         );
         assert_eq!(said("date in_range 2026-01-01 to duration x=1 days=0", all).len(), 2);
         assert_eq!(said("a eq integer x and b gt version 1.2 and c eq number 1.5", all).len(), 1);
+        assert_eq!(said("a eq number nan or a eq number inf or date-spec hours=+1", all).len(), 3);
         assert!(said("resource ::Dummy and op monitor and date-spec hours=1-2", all).is_empty());
     }
 
     #[test]
     fn conditions_where_they_have_no_sense() {
-        assert_eq!(said("a eq b and defined c and resource ::D and op monitor", Allowed::default()).len(), 3);
+        assert_eq!(said("a eq b and resource ::D and defined c and op monitor", Allowed::default()).len(), 3);
     }
 }

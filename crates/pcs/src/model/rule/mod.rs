@@ -9,7 +9,7 @@ use xml::{Document, NodeId};
 use super::{id, role};
 pub use check::{Allowed, check};
 pub use parse::{ParseError, parse};
-pub use text::{Dates, Effect, json, lines, string};
+pub use text::{Dates, Effect, json, lines, meaning, string};
 
 /// `months=3`.
 pub type DatePart = (String, String);

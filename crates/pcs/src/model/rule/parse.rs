@@ -19,12 +19,17 @@ pub struct ParseError {
 
 impl std::fmt::Display for ParseError {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        let column = self.at + 1;
+        let before: String = self.text.chars().take(self.at).collect();
+        let breaks = before.matches('\n').count();
+        let width = before.rsplit('\n').next().unwrap_or_default().chars().count();
         write!(
             f,
-            "'{text}' is not a valid rule expression, parse error near or after line 1 column {column}\n  {text}\n  {}^",
-            "-".repeat(self.at),
-            text = self.text
+            "'{}' is not a valid rule expression, parse error near or after line {} column {}\n  {}\n  {}^",
+            self.text,
+            breaks + 1,
+            width + 1,
+            self.text.split('\n').nth(breaks).unwrap_or_default(),
+            "-".repeat(width),
         )
     }
 }
@@ -66,7 +71,8 @@ pub fn parse(text: &str) -> Result<Condition, ParseError> {
     match condition {
         Some(condition) if rest.is_none() => Ok(condition),
         _ => {
-            let wrong = parser.furthest.max(parser.at);
+            // Where a beginning is a rule by itself, the fault is what follows it.
+            let wrong = if condition.is_some() { parser.at } else { parser.furthest };
             let at = tokens.get(wrong).map_or(text.chars().count(), |(column, _)| *column);
             Err(ParseError { text: text.to_string(), at })
         }
@@ -127,7 +133,11 @@ impl<'a> Parser<'a> {
         let mut left = self.one()?;
         let mut last = None;
         while let Some(word) = self.one_of(&["and", "or"]) {
-            let right = self.one()?;
+            let operator_at = self.at - 1;
+            let Some(right) = self.one() else {
+                self.at = operator_at;
+                break;
+            };
             left = match (left, word) {
                 // A chain of one operator is one list.
                 (Condition::All(mut parts), "and") if last == Some("and") => {
@@ -150,14 +160,17 @@ impl<'a> Parser<'a> {
         if self.peek() != Some("(") {
             return self.simple();
         }
-        self.depth += 1;
-        if self.depth > MAX_DEPTH {
+        self.furthest = self.at;
+        if self.depth == MAX_DEPTH {
             return None;
         }
         self.at += 1;
-        let inner = self.chain()?;
-        self.keyword(")")?;
+        self.depth += 1;
+        let inner = self.chain();
         self.depth -= 1;
+        let inner = inner?;
+        self.furthest = self.at;
+        self.keyword(")")?;
         Some(inner)
     }
 
@@ -226,10 +239,8 @@ impl<'a> Parser<'a> {
     fn compare(&mut self) -> Option<Condition> {
         let attribute = self.word()?;
         let operation = self.one_of(COMPARISONS)?.to_string();
-        // A word like "string" is a type only when a value follows.
-        let next = self.tokens.get(self.at + 1).map(|(_, word)| *word);
-        let has_type = next.is_some_and(|word| !matches!(word, ")" | "and" | "or"));
-        let kind = if has_type { self.one_of(TYPES).map(str::to_string) } else { None };
+        // A word like "integer" is always a type: at the end, the value has been forgotten.
+        let kind = self.one_of(TYPES).map(str::to_string);
         Some(Condition::Compare { attribute, operation, kind, value: self.word()? })
     }
 
@@ -282,6 +293,16 @@ mod tests {
     fn errors_name_the_place() {
         let text = parse("bad=option #uname eq").unwrap_err().to_string();
         assert!(text.contains("column 12\n  bad=option #uname eq\n  -----------^"), "{text}");
+        for (wrong, place) in [
+            ("a gt integer", "line 1 column 13\n"),
+            ("a eq 1 and b", "line 1 column 8\n"),
+            ("(a eq 1 or b eq) and defined c", "line 1 column 9\n"),
+            ("a eq 1 and (b eq 2 or c", "line 1 column 8\n"),
+            ("a eq 1\nand b eq 2 c", "line 2 column 12\n  and b eq 2 c\n  -----------^"),
+        ] {
+            let text = parse(wrong).unwrap_err().to_string();
+            assert!(text.contains(place), "{text}");
+        }
         for wrong in
             ["", "a", "a equals b", "(a eq b", "a eq b)", "date-spec", "date in_range a b", "resource x:y"]
         {

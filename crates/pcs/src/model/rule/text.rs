@@ -134,6 +134,22 @@ pub fn string(part: Element<'_>) -> String {
     }
 }
 
+/// A text that two rules share when they differ only in the order of their conditions, or in naming the type `string`.
+pub fn meaning(part: Element<'_>) -> String {
+    let attr = |name: &str| part.attr(name).unwrap_or_default();
+    match (part.name(), part.attr("value")) {
+        ("rule", _) => {
+            let mut all: Vec<String> = part.children().map(|inner| format!("({})", meaning(inner))).collect();
+            all.sort();
+            all.join(part.attr("boolean-op").unwrap_or("and"))
+        }
+        ("expression", Some(value)) => {
+            [attr("attribute"), attr("operation"), part.attr("type").unwrap_or("string"), value].join(" ")
+        }
+        _ => string(part),
+    }
+}
+
 /// Attributes of a part of a rule as programs read them.
 fn options(part: Element<'_>) -> Json {
     let Json::Map(mut all) = nvset::attributes(part) else { return Json::Null };
