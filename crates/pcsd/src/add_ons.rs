@@ -114,7 +114,8 @@ async fn service(verb: &str, name: &str, shown: &str) -> Answer {
 /// starts with, if it does not run.
 async fn watchdog_timeout(user: &User, value: &str) -> Answer {
     let property = format!("stonith-watchdog-timeout={value}");
-    let words = ["property", "set", "--force", &property];
+    // The option's newer name counts before the one that every manager knows.
+    let words = ["property", "set", "--force", "fencing-watchdog-timeout=", &property];
     let runs = systemctl("is-active", "pacemaker").await;
     if !runs && !std::path::Path::new(CIB).exists() {
         return Answer::ok("OK");

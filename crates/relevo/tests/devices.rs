@@ -175,7 +175,7 @@ fn sbd_is_set_up_on_all_nodes() {
     refused(ENABLE, "nodo1: corosync is running");
     assert_eq!(c.run("nodo2", "ls /etc/default/sbd").0, 2);
 
-    c.ok("nodo1", "pcs property set stonith-watchdog-timeout=30 --force");
+    c.ok("nodo1", "pcs property set stonith-watchdog-timeout=30 fencing-watchdog-timeout=30 --force");
     c.ok("nodo1", "pcs cluster stop --all");
     let text = c.ok("nodo1", ENABLE);
     assert!(text.contains("nodo2: sbd enabled\n") && text.contains("Cluster restart is required"), "{text}");
@@ -200,7 +200,7 @@ fn sbd_is_set_up_on_all_nodes() {
     );
 
     c.ok("nodo1", "pcs cluster start --all --wait");
-    assert!(!c.ok("nodo1", "cibadmin -Q").contains("stonith-watchdog-timeout"));
+    assert!(!c.ok("nodo1", "cibadmin -Q").contains("-watchdog-timeout"));
     c.ok("nodo2", "systemctl start sbd");
     let text = c.ok("nodo1", "pcs stonith sbd status");
     assert!(text.contains("nodo1: YES | YES |  NO") && text.contains("nodo2: YES | YES | YES"), "{text}");
