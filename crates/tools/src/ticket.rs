@@ -5,6 +5,7 @@ use std::ffi::OsString;
 use base::ExitCode;
 use cib::{Operation, options as flags};
 use manager_client::Change;
+use scheduler::iso8601::Zone;
 use xml::{Document, Element, NodeId};
 
 use crate::options::{Parsed, Tool, Value, opt, start};
@@ -153,26 +154,9 @@ fn list(doc: &Document, only: Option<&str>, command: &str) -> Result<(), ExitCod
         existing(doc, ticket)?;
     }
     let shown = || states(doc).filter(|state| only.is_none_or(|id| state.attr("id") == Some(id)));
-    let status = |state: &Element<'_>| if is_true(state.attr("granted")) { "granted" } else { "revoked" };
-    let others = |state: &Element<'_>| -> Vec<(String, String)> {
-        let own = state.attrs().filter(|(name, _)| !matches!(*name, "id" | "standby"));
-        own.map(|(name, value)| (name.to_string(), value.to_string())).collect()
-    };
-    let line = |state: Element<'_>| {
-        let id = state.attr("id").unwrap_or_default();
-        let standby = if is_true(state.attr("standby")) { " [standby]" } else { "" };
-        match command {
-            "raw" => format!("{id}\n"),
-            "info" => format!("{id}\t{}{standby}\n", status(&state)),
-            _ => {
-                let mut details = vec![format!("standby={}", state.attr("standby").unwrap_or("false"))];
-                details.extend(others(&state).into_iter().map(|(name, value)| format!("{name}={value}")));
-                format!("{id}\t{}\t({})\n", status(&state), details.join(", "))
-            }
-        }
-    };
+    let zone = session::options().zone;
     answer(
-        || shown().map(line).collect(),
+        || shown().map(|state| line(state, command, zone) + "\n").collect(),
         |answer, root| {
             let list = answer.append(root, "tickets");
             for state in shown() {
@@ -181,15 +165,42 @@ fn list(doc: &Document, only: Option<&str>, command: &str) -> Result<(), ExitCod
                 let at = answer.append_with(
                     list,
                     "ticket",
-                    &[("id", id), ("status", status(&state)), ("standby", standby)],
+                    &[("id", id), ("status", status(state)), ("standby", standby)],
                 );
-                for (name, value) in others(&state) {
-                    answer.set_attr(at, &name, &value);
+                for (name, value) in details(state, zone).filter(|(name, _)| *name != "standby") {
+                    answer.set_attr(at, name, &value);
                 }
             }
         },
     );
     Ok(())
+}
+
+fn status(state: Element<'_>) -> &'static str {
+    if is_true(state.attr("granted")) { "granted" } else { "revoked" }
+}
+
+/// The attributes of a ticket, with dates in the place of seconds.
+fn details<'a>(state: Element<'a>, zone: Zone) -> impl Iterator<Item = (&'a str, String)> {
+    state.attrs().filter(|(name, _)| *name != "id").map(move |(name, value)| match (name, value.parse()) {
+        ("last-granted" | "expires", Ok(epoch_s)) => (name, status::time_text(epoch_s, zone)),
+        _ => (name, value.to_string()),
+    })
+}
+
+fn line(state: Element<'_>, command: &str, zone: Zone) -> String {
+    let id = state.attr("id").unwrap_or_default();
+    let standby = if is_true(state.attr("standby")) { " [standby]" } else { "" };
+    let start = format!("{id}\t{}{standby}", status(state));
+    let granted_at = details(state, zone).find(|(name, _)| *name == "last-granted");
+    let all: Vec<String> = details(state, zone).map(|(name, value)| format!("{name}={value}")).collect();
+    match (command, granted_at) {
+        ("raw", _) => id.to_string(),
+        ("details", None) if !all.is_empty() => format!("{start}\t({})", all.join(", ")),
+        ("details", Some(_)) => format!("{start} \t({})", all.join(", ")),
+        (_, Some((_, date))) => format!("{start} last-granted=\"{date}\""),
+        (_, None) => start,
+    }
 }
 
 fn query(doc: &Document, ticket: &str) -> Result<(), ExitCode> {
@@ -300,4 +311,26 @@ fn forget(doc: &Document, ticket: &str) -> Result<(), ExitCode> {
         out(&format!("Cleaned up {ticket}"));
     }
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The forms are those of Pacemaker 3.0.
+    #[test]
+    fn tickets_are_listed_with_what_they_have_and_with_dates() {
+        let shown = |attributes: &str, command| {
+            let doc = Document::parse(&format!("<ticket_state id='T' {attributes}/>")).unwrap();
+            line(doc.root_element(), command, Zone::Fixed(0))
+        };
+        assert_eq!(shown("granted='false'", "details"), "T\trevoked\t(granted=false)");
+        assert_eq!(shown("standby='true'", "details"), "T\trevoked [standby]\t(standby=true)");
+        let granted = "granted='true' last-granted='1000000000'";
+        assert_eq!(shown(granted, "info"), "T\tgranted last-granted=\"Sun Sep  9 01:46:40 2001\"");
+        assert_eq!(
+            shown(granted, "details"),
+            "T\tgranted \t(granted=true, last-granted=Sun Sep  9 01:46:40 2001)"
+        );
+    }
 }
