@@ -65,6 +65,11 @@ fn auth(context: &mut Context<'_>, words: &[String]) -> Outcome {
     if let Some(path) = context.options.value("--token").map(str::to_string) {
         return super::daemon::with_token(context, wanted, &path);
     }
+    log_in(context, &wanted)
+}
+
+/// Gets new tokens for these hosts, with a user's name and password.
+pub(super) fn log_in(context: &mut Context<'_>, wanted: &[Host]) -> Outcome {
     let mut known = load(context)?;
     let (user, password) = credentials(context)?;
     let form = vec![("username".to_string(), user), ("password".to_string(), password)];
@@ -115,7 +120,7 @@ pub(super) fn share(context: &mut Context<'_>, known: &KnownHosts, gone: &[Strin
     };
     let targets: Vec<Host> = members.iter().filter_map(|name| known.hosts.get(name)).cloned().collect();
     let kept: Vec<Host> = known.hosts.values().filter(|host| !gone.contains(&host.name)).cloned().collect();
-    let body = known_hosts_body(&kept, gone);
+    let body = known_hosts_body(known, &kept, gone);
     let calls = targets.into_iter().map(|host| Call {
         host,
         path: "remote/known_hosts_change".into(),
@@ -140,9 +145,9 @@ pub(super) fn share(context: &mut Context<'_>, known: &KnownHosts, gone: &[Strin
 }
 
 /// Form of `known_hosts_change`.
-pub(super) fn known_hosts_body(hosts: &[Host], gone: &[String]) -> Body {
+pub(super) fn known_hosts_body(known: &KnownHosts, hosts: &[Host], gone: &[String]) -> Body {
     let add: serde_json::Map<String, serde_json::Value> =
-        hosts.iter().map(|host| (host.name.clone(), host.to_json())).collect();
+        hosts.iter().map(|host| (host.name.clone(), known.entry(host))).collect();
     let json = serde_json::json!({"known_hosts_add": add, "known_hosts_remove": gone});
     Body::Form(vec![("data_json".into(), json.to_string())])
 }

@@ -189,7 +189,7 @@ impl<'a> Copy<'a> {
         }
         if !joining.is_empty() || events.contains(&Event::Quorum) {
             // Until a DC is chosen, the CIB knows nothing of the nodes that wait for the others.
-            let ring = QuorumState::here();
+            let ring = QuorumState::here().unwrap_or_default();
             let is_waiting = |name: &String| ring.as_ref().is_some_and(|ring| ring.has(name));
             let away = cluster.nodes.iter().filter(|node| !node.online).map(|node| node.name.to_string());
             joining.extend(away.filter(is_waiting));
@@ -215,5 +215,7 @@ impl<'a> Copy<'a> {
 
 /// The engine here knows the votes.
 fn keeps_quorum(without: &[String]) -> bool {
-    QuorumState::here().is_none_or(|state| !state.is_lost_without(|node| without.contains(&node.name)))
+    QuorumState::here()
+        .unwrap_or_default()
+        .is_none_or(|state| !state.is_lost_without(|node| without.contains(&node.name)))
 }

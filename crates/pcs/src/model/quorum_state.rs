@@ -1,5 +1,7 @@
 //! What `corosync-quorumtool -p -s` prints, as far as it tells whether some nodes can be missed.
 
+const TOOL: &str = "corosync-quorumtool";
+
 /// Votes of a partition.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct QuorumState {
@@ -18,11 +20,22 @@ pub struct Voter {
 }
 
 impl QuorumState {
-    /// As the engine of this node has it.
-    pub fn here() -> Option<QuorumState> {
-        let told =
-            crate::program::output(std::process::Command::new("corosync-quorumtool").args(["-p", "-s"]));
-        QuorumState::parse(&String::from_utf8_lossy(&told.ok()?.stdout))
+    /// As the engine of this node has it; nothing when it does not run.
+    ///
+    /// # Errors
+    /// Why it cannot be told.
+    pub fn here() -> Result<Option<QuorumState>, String> {
+        let told = crate::program::output(std::process::Command::new(TOOL).args(["-p", "-s"]));
+        let told = told.map_err(|error| format!("{TOOL}: {error}"))?;
+        QuorumState::read(&String::from_utf8_lossy(&told.stdout), &String::from_utf8_lossy(&told.stderr))
+    }
+
+    fn read(stdout: &str, stderr: &str) -> Result<Option<QuorumState>, String> {
+        if [stdout, stderr].iter().any(|text| text.contains("Cannot initialize")) {
+            return Ok(None);
+        }
+        let why = stderr.lines().next().unwrap_or("its answer is not understood");
+        QuorumState::parse(stdout).map(Some).ok_or_else(|| format!("{TOOL}: {why}"))
     }
 
     /// Nothing when the engine does not run, or speaks of something else.
@@ -75,6 +88,14 @@ mod tests {
                          Flags:            Quorate \n\nMembership information\n----------------------\n    Nodeid      \
                          Votes    Qdevice Name\n         1          1         NR n1 (local)\n         2          1         \
                          NR n2\n         3          1         NR n3\n";
+
+    #[test]
+    fn only_an_engine_that_does_not_run_has_no_quorum_to_lose() {
+        assert!(matches!(QuorumState::read("", "Cannot initialize CMAP service\n"), Ok(None)));
+        assert!(
+            QuorumState::read("", "Unable to get node 1 info\n").is_err_and(|why| why.contains("node 1"))
+        );
+    }
 
     #[test]
     fn one_of_three_can_be_missed() {

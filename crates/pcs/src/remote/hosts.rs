@@ -36,6 +36,8 @@ pub struct KnownHosts {
     /// Counts up with every change: the newer file wins when nodes compare.
     pub data_version: u64,
     pub hosts: BTreeMap<String, Host>,
+    /// The entries of hosts with several addresses. We call the first address; the others are kept for pcs, which tries them.
+    further: BTreeMap<String, Vec<Value>>,
 }
 
 /// Only version of the format.
@@ -62,7 +64,7 @@ impl KnownHosts {
         let value: Value = serde_json::from_str(text).map_err(|e| wrong(&e.to_string()))?;
         let mut found = KnownHosts {
             data_version: value.get("data_version").and_then(Value::as_u64).unwrap_or(0),
-            hosts: BTreeMap::new(),
+            ..KnownHosts::default()
         };
         let hosts =
             value.get("known_hosts").and_then(Value::as_object).ok_or_else(|| wrong("no known_hosts"))?;
@@ -72,6 +74,8 @@ impl KnownHosts {
             let address = destination.get("addr").and_then(Value::as_str).ok_or_else(|| wrong("no addr"))?;
             let port = destination.get("port").and_then(Value::as_u64).unwrap_or(PORT.into());
             let token = host.get("token").and_then(Value::as_str).unwrap_or_default();
+            let all = host["dest_list"].as_array().filter(|all| all.len() > 1);
+            found.further.extend(all.map(|all| (name.clone(), all.clone())));
             found.hosts.insert(
                 name.clone(),
                 Host {
@@ -85,9 +89,20 @@ impl KnownHosts {
         Ok(found)
     }
 
+    /// What stands for a host in the file, and in calls.
+    pub fn entry(&self, host: &Host) -> Value {
+        let mut entry = host.to_json();
+        // A host that was given another address has only that.
+        if let Some(all) = self.further.get(&host.name).filter(|all| all.first() == entry["dest_list"].get(0))
+        {
+            entry["dest_list"] = all.clone().into();
+        }
+        entry
+    }
+
     pub fn to_text(&self) -> String {
         let hosts: Map<String, Value> =
-            self.hosts.iter().map(|(name, host)| (name.clone(), host.to_json())).collect();
+            self.hosts.iter().map(|(name, host)| (name.clone(), self.entry(host))).collect();
         let value = json!({
             "format_version": FORMAT_VERSION,
             "data_version": self.data_version,
@@ -135,10 +150,19 @@ mod tests {
 
     #[test]
     fn round_trip() {
-        let mut known = KnownHosts { data_version: 3, hosts: BTreeMap::new() };
+        let mut known = KnownHosts { data_version: 3, ..KnownHosts::default() };
         let host = Host { name: "n1".into(), address: "10.0.0.1".into(), port: 2224, token: "t".into() };
         known.hosts.insert("n1".into(), host);
         assert_eq!(KnownHosts::parse(&known.to_text()), Ok(known));
+    }
+
+    #[test]
+    fn further_addresses_stay_until_the_host_gets_another_one() {
+        let text = r#"{"known_hosts": {"a": {"token": "t", "dest_list": [{"addr": "x", "port": 1}, {"addr": "y", "port": 2}]}}}"#;
+        let mut known = KnownHosts::parse(text).unwrap();
+        assert!(known.to_text().contains("\"y\""));
+        known.hosts.insert("a".into(), Host::unknown("a"));
+        assert!(!known.to_text().contains("\"y\""));
     }
 
     #[test]

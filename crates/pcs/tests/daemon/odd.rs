@@ -116,6 +116,8 @@ pub fn all(desk: &Desk) {
     a_trial_file_changes_no_node(desk);
     sbd_stays_while_the_cluster_counts_on_it(desk);
     all_nodes_know_the_same_hosts(desk);
+    only_who_lacks_a_token_is_asked_for_one(desk);
+    a_broken_file_is_not_spread(desk);
     only_some_options_need_a_stop(desk);
     a_link_takes_no_address_of_a_remote_node(desk);
 }
@@ -182,7 +184,10 @@ fn no_node_is_passed_over_silently(desk: &Desk) {
 
 fn a_trial_file_changes_no_node(desk: &Desk) {
     let hosts = Hosts::new(desk, CONF, [Well; 4]);
-    for line in ["stonith sbd enable", "cluster authkey corosync", "dr set-recovery-site n4"] {
+    for line in ["stonith sbd enable", "cluster authkey corosync", "dr set-recovery-site n4"]
+        .into_iter()
+        .chain(["cluster sync", "cluster stop --all", "cluster destroy --all --yes"])
+    {
         let line = format!("{line} --corosync_conf={}", hosts.paths.corosync_conf.display());
         hosts.refused(&line, "'--corosync_conf' is not supported");
     }
@@ -198,6 +203,21 @@ fn sbd_stays_while_the_cluster_counts_on_it(desk: &Desk) {
     hosts.refused("stonith sbd enable SBD_STARTMODE=never", "use 'always', 'clean', use --force");
     let hosts = Hosts::new(desk, CONF, [fails, Well, fails, Well]);
     hosts.run("stonith sbd disable --force", 0, "n3: sbd disabled");
+}
+
+fn only_who_lacks_a_token_is_asked_for_one(desk: &Desk) {
+    let hosts = Hosts::new(desk, CONF, [Well; 4]);
+    hosts.run("cluster auth", 0, "n3: Already authorized");
+    assert!(hosts.got("n1", "auth").is_none() && hosts.got("n1", "known_hosts_change").is_some());
+    let hosts = Hosts::new(desk, CONF, [Well, Well, Fails("check_auth"), Well]);
+    hosts.run("cluster auth -u hacluster -p x", 0, "Nodes to authorize: n3");
+    assert!(hosts.got("n1", "auth").is_none() && hosts.got("n3", "auth").is_some());
+}
+
+fn a_broken_file_is_not_spread(desk: &Desk) {
+    Hosts::new(desk, CONF, [Well; 4]).run("cluster sync", 0, "please reload corosync");
+    Hosts::new(desk, &format!("{CONF}logging {{\n"), [Well; 4])
+        .refused("cluster sync", "Unable to parse corosync config");
 }
 
 fn all_nodes_know_the_same_hosts(desk: &Desk) {

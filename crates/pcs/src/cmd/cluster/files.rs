@@ -2,10 +2,14 @@
 
 use xml::Document;
 
-use super::services::members;
+use super::members::nodes;
+use super::naming::refuse_files;
+use super::push::{self, Nameless};
+use super::rules::LINKS_MAX;
 use super::setup::remote_text;
 use super::spread::Progress;
-use crate::cmd::host::{call_all, load, timeout};
+use crate::cmd::host::{self, call_all, load, timeout};
+use crate::cmd::quorum;
 use crate::context::Context;
 use crate::remote::{Body, Host};
 use crate::report::{Failure, Message, Outcome};
@@ -214,11 +218,13 @@ pub(super) fn sync(context: &mut Context<'_>, words: &[String]) -> Outcome {
     if !words.is_empty() {
         return Err(Failure::USAGE);
     }
+    refuse_files(context)?;
     let text = std::fs::read_to_string(&context.paths.corosync_conf).map_err(|e| {
         Failure::Error(format!("Unable to read {}: {e}", context.paths.corosync_conf.display()))
     })?;
-    let known = load(context)?;
-    let hosts: Vec<Host> = members(context)?.iter().map(|name| known.find(name)).collect();
+    // No engine would start with a file that cannot be read.
+    let conf = quorum::read(context)?;
+    let hosts = push::hosts(context, &conf, Nameless::Omitted)?;
     let limit = timeout(context);
     let body = Body::Form(vec![("corosync_conf".into(), text)]);
     let mut progress = Progress::default();
@@ -242,7 +248,12 @@ pub(super) fn sync(context: &mut Context<'_>, words: &[String]) -> Outcome {
             }
         },
     )?;
-    progress.finish("This node's corosync.conf is on", "mend that, then run 'pcs cluster sync' again")
+    progress.finish("This node's corosync.conf is on", "mend that, then run 'pcs cluster sync' again")?;
+    context.warn(
+        "Corosync configuration has been synchronized, please reload corosync daemon using 'pcs cluster reload corosync' \
+         command.",
+    );
+    Ok(())
 }
 
 pub(super) fn reload(context: &mut Context<'_>, _: &[String]) -> Outcome {
@@ -261,14 +272,30 @@ pub(super) fn auth(context: &mut Context<'_>, words: &[String]) -> Outcome {
             ),
         });
     }
-    let known = load(context)?;
-    let names: Vec<String> = members(context)?
-        .iter()
-        .map(|name| known.find(name))
-        .flat_map(|host| [host.name, format!("addr=[{}]:{}", host.address, host.port)])
-        .collect();
-    crate::router::run(
-        context,
-        &["host".to_string(), "auth".to_string()].into_iter().chain(names).collect::<Vec<_>>(),
-    )
+    let conf = quorum::read(context)?;
+    let all = push::hosts(context, &conf, Nameless::Omitted)?;
+    let (known, mut wanted): (Vec<Host>, Vec<Host>) =
+        all.into_iter().partition(|host| !host.token.is_empty());
+    for host in &mut wanted {
+        context.info(format!("{}: Not authorized", host.name));
+        // The name of a node need not be one that can be looked up.
+        let node = nodes(&conf).find(|node| node.value("name") == Some(&host.name));
+        let mut addresses = (0..LINKS_MAX).filter_map(|link| node?.value(&format!("ring{link}_addr")));
+        host.address = addresses.next().unwrap_or(&host.name).to_string();
+    }
+    let limit = timeout(context);
+    call_all(context, &known, "remote/check_auth", &Body::None, limit, |context, name, reply| match reply {
+        Ok(_) => context.info(format!("{name}: Already authorized")),
+        Err(error) => {
+            context.info(remote_text(error));
+            wanted.extend(known.iter().find(|host| host.name == name).cloned());
+        }
+    })?;
+    if wanted.is_empty() {
+        let known = load(context)?;
+        return host::share(context, &known, &[]);
+    }
+    let names: Vec<&str> = wanted.iter().map(|host| host.name.as_str()).collect();
+    context.output(format!("Nodes to authorize: {}", names.join(", ")));
+    host::log_in(context, &wanted)
 }

@@ -244,7 +244,8 @@ pub(super) fn add(context: &mut Context<'_>, words: &[String]) -> Outcome {
     // A CIB that the host has of another cluster would replace the one of this cluster, if its version is higher.
     destroy(context, &new_hosts)?;
     dry_run::expect(Event::Added(new.name.clone()));
-    step(context, &new_hosts, "remote/known_hosts_change", &known_hosts_body(&tokens, &[]), |_, _, _| {})?;
+    let tokens = known_hosts_body(&load(context)?, &tokens, &[]);
+    step(context, &new_hosts, "remote/known_hosts_change", &tokens, |_, _, _| {})?;
     if let Some(server) = &device_server {
         const ABSENT: &str = "the node is in no corosync.conf yet. Mend that, then run this command again";
         member::certify(context, server, &member::cluster_name(&conf), &new_hosts, ABSENT)?;

@@ -4,6 +4,7 @@ use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
 use super::members::{Loss, quorum_without};
+use super::naming::refuse_files;
 use super::started;
 use crate::cmd::host::{call_all, load, timeout};
 use crate::cmd::qdevice::{certificates, member};
@@ -192,6 +193,7 @@ pub(super) fn start(context: &mut Context<'_>, words: &[String]) -> Outcome {
 }
 
 pub(super) fn stop(context: &mut Context<'_>, words: &[String]) -> Outcome {
+    refuse_files(context)?;
     let hosts = match target(context, words)? {
         Target::Local => return stop_here(context),
         Target::Nodes(hosts) => hosts,
@@ -232,12 +234,21 @@ fn keep_quorum(context: &mut Context<'_>, hosts: &[Host]) -> Outcome {
     }
 }
 
+fn keep_quorum_here() -> Outcome {
+    match QuorumState::here() {
+        Ok(Some(state)) if state.is_lost_without(|node| node.is_local) => {
+            Err(Failure::error("Stopping the node will cause a loss of the quorum, use --force to override"))
+        }
+        Ok(_) => Ok(()),
+        Err(why) => Err(Failure::Error(format!(
+            "Unable to determine whether stopping the node will cause a loss of the quorum, use --force to override\n{why}"
+        ))),
+    }
+}
+
 fn stop_here(context: &mut Context<'_>) -> Outcome {
-    let is_lost = QuorumState::here().is_some_and(|state| state.is_lost_without(|node| node.is_local));
-    if is_lost && !context.force() {
-        return Err(Failure::error(
-            "Stopping the node will cause a loss of the quorum, use --force to override",
-        ));
+    if !context.force() {
+        keep_quorum_here()?;
     }
     let (manager, engine) = (context.options.has("--pacemaker"), context.options.has("--corosync"));
     let both = manager == engine;
@@ -288,6 +299,8 @@ const DAEMONS: &[&str] = &[
     "pacemaker-based",
     "pacemaker-schedulerd",
     "pacemaker-remoted",
+    "dlm_controld",
+    "gfs_controld",
     "corosync-qdevice",
     "corosync",
 ];
@@ -296,6 +309,7 @@ pub(super) fn destroy(context: &mut Context<'_>, words: &[String]) -> Outcome {
     if !words.is_empty() {
         return Err(Failure::USAGE);
     }
+    refuse_files(context)?;
     if !confirmed(context)? {
         return Ok(());
     }
@@ -320,8 +334,7 @@ pub(super) fn destroy(context: &mut Context<'_>, words: &[String]) -> Outcome {
         let _ = systemctl("disable", name);
     }
     context.info("Removing all cluster configuration files...");
-    remove_files(context);
-    Ok(())
+    remove_files(context)
 }
 
 /// On a terminal the user is asked first.
@@ -381,7 +394,13 @@ fn release_remotes(context: &mut Context<'_>) {
     }
 }
 
-fn remove_files(context: &Context<'_>) {
+/// What stays behind would come back to life in the next cluster of this host.
+fn remove_files(context: &Context<'_>) -> Outcome {
+    let mut left = Vec::new();
+    let mut remove = |path: &std::path::Path| match files::remove(path) {
+        Err(error) if error.kind() != std::io::ErrorKind::NotFound => left.push(files::reason(&error, path)),
+        _ => {}
+    };
     let _ = certificates::forget(&context.paths.qdevice_certificates);
     let sites = context.paths.known_hosts.with_file_name(recovery::FILE);
     for path in [
@@ -390,15 +409,16 @@ fn remove_files(context: &Context<'_>) {
         &context.paths.pacemaker_authkey,
         &sites,
     ] {
-        let _ = files::remove(path);
+        remove(path);
     }
     let state = context.paths.cib_dir.parent().map(std::path::Path::to_path_buf);
     for dir in [Some(context.paths.cib_dir.clone()), state.map(|s| s.join("pengine"))].into_iter().flatten() {
         let is_stale = |entry: &std::fs::DirEntry| {
             let name = entry.file_name();
             let name = name.to_string_lossy();
-            ["cib-", "cib.", "core.", "cts.", "hostcache"].iter().any(|p| name.starts_with(p))
-                || (name.starts_with("pe") && name.ends_with(".bz2"))
+            let is_named = ["cib-", "cib.", "core.", "cts.", "hostcache"].iter().any(|p| name.starts_with(p))
+                || (name.starts_with("pe") && name.ends_with(".bz2"));
+            is_named && !entry.file_type().is_ok_and(|kind| kind.is_dir())
         };
         let stale: Vec<_> =
             std::fs::read_dir(&dir).into_iter().flatten().flatten().filter(is_stale).collect();
@@ -409,7 +429,14 @@ fn remove_files(context: &Context<'_>) {
             continue;
         }
         for entry in stale {
-            let _ = files::remove(&entry.path());
+            remove(&entry.path());
         }
+    }
+    match left.first() {
+        None => Ok(()),
+        Some(first) => Err(Failure::Error(format!(
+            "Unable to remove {} of the cluster's files: {first}\nHint: mend that, then: pcs cluster destroy",
+            left.len()
+        ))),
     }
 }

@@ -279,7 +279,8 @@ pub(super) fn destroy(context: &mut Context<'_>, hosts: &[Host]) -> Outcome {
 fn carry_out(context: &mut Context<'_>, plan: &Plan, hosts: &[Host]) -> Outcome {
     let names = quoted_list(hosts.iter().map(|h| &h.name));
     destroy(context, hosts)?;
-    step(context, hosts, "remote/known_hosts_change", &known_hosts_body(hosts, &[]), |_, _, _| {})?;
+    let tokens = known_hosts_body(&load(context)?, hosts, &[]);
+    step(context, hosts, "remote/known_hosts_change", &tokens, |_, _, _| {})?;
     context.info(format!("Requesting remove 'pcsd settings' from {names}"));
     let remove = json!({"pcsd settings": {"type": "pcsd_settings"}});
     files(context, hosts, "remote/remove_file", &remove, "successful removal of the file")?;

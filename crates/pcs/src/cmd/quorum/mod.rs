@@ -208,7 +208,9 @@ fn unblock(context: &mut Context<'_>, words: &[String]) -> Outcome {
     if waits.and_then(|value| value.as_u64()) != Some(1) {
         return Err(Failure::error("cluster is not waiting for nodes to establish quorum"));
     }
-    let state = QuorumState::here().ok_or_else(|| Failure::error("unable to check quorum status"))?;
+    let state = QuorumState::here()
+        .unwrap_or_default()
+        .ok_or_else(|| Failure::error("unable to check quorum status"))?;
     let all = super::cluster::services::members(context)?;
     let absent: Vec<String> = all.into_iter().filter(|name| !state.has(name)).collect();
     if absent.is_empty() {
