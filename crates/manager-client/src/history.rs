@@ -86,7 +86,7 @@ pub fn histories(cib: &Document, resources: Option<&[String]>, node: Option<&str
                     provider: history.attr("provider").map(str::to_string),
                     kind: text("type"),
                 },
-                failed: !failures.is_empty() || has_fail_count(state, base),
+                failed: !failures.is_empty() || has_fail_count(state, id) || has_fail_count(state, base),
                 failures,
                 is_away,
             });
@@ -159,7 +159,10 @@ pub fn forget_counts(
     history: &History,
     operation: Option<FailedOperation<'_>>,
 ) -> Result<(), Error> {
-    attributes.forget_failures(Some(base_id(&history.resource.id)), operation, Some(&history.node))
+    // Instances of a globally unique clone count under their own names, the others under the common one.
+    let id = history.resource.id.as_str();
+    let mut names = std::iter::once(id).chain(Some(base_id(id)).filter(|base| *base != id));
+    names.try_for_each(|name| attributes.forget_failures(Some(name), operation, Some(&history.node)))
 }
 
 /// Makes the node of a history forget the failures of one operation, or of all. Where it failed, the node forgets all that
