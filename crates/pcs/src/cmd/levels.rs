@@ -9,7 +9,7 @@ use crate::context::Context;
 use crate::model::{find, id, section};
 use crate::report::{Failure, Issue, Issues, Outcome, quoted_list};
 use crate::router::Command;
-use crate::words::{groups, joined, typed};
+use crate::words::{groups, joined, pair, typed};
 
 /// Highest level.
 const MOST: u32 = 9;
@@ -69,7 +69,7 @@ fn target_attributes(target: &str) -> Result<Vec<(&'static str, String)>, Failur
     Ok(match kind {
         "regexp" => vec![("target-pattern", value.to_string())],
         "attrib" => {
-            let (name, value) = value.split_once('=').unwrap_or((value, ""));
+            let (name, value) = pair(value)?;
             vec![("target-value", value.to_string()), ("target-attribute", name.to_string())]
         }
         _ => vec![("target", value.to_string())],
@@ -362,6 +362,7 @@ mod tests {
         assert!(run(&doc, "stonith level add 1 nodo1.example.com F").is_err());
         assert!(run(&doc, "stonith level add 12 nodo1.example.com F").is_err());
         assert!(run(&doc, "stonith level add 1 nodo9 F").is_err());
+        assert!(run(&doc, "stonith level add 1 attrib%rack F").is_err());
         let (doc, _) = run(&doc, "stonith level delete 1").unwrap();
         assert!(level_lines(&doc).is_empty());
     }
