@@ -2,7 +2,7 @@
 
 use xml::{Document, Element, NodeId};
 
-use super::change_and_wait;
+use super::{change_and_show, change_and_wait};
 use crate::check::{Check, Force, is_port, number};
 use crate::context::Context;
 use crate::model::{find, id, nvset};
@@ -225,8 +225,8 @@ fn write_map(
     write_options(doc, map, options);
 }
 
-/// The bundle to change, whose containers we know how to configure.
-fn find_bundle(doc: &Document, bundle_id: &str) -> Result<NodeId, Failure> {
+/// The bundle to change. If its containers are to change too, they must be of a kind that we know how to configure.
+fn find_bundle(doc: &Document, bundle_id: &str, with_containers: bool) -> Result<NodeId, Failure> {
     let found = find::resource(doc, bundle_id).filter(|node| doc.name(*node) == "bundle");
     let bundle = found.ok_or_else(|| {
         Failure::Error(match id::exists(doc, bundle_id) {
@@ -234,7 +234,7 @@ fn find_bundle(doc: &Document, bundle_id: &str) -> Result<NodeId, Failure> {
             false => format!("bundle '{bundle_id}' does not exist"),
         })
     })?;
-    if container(doc.element(bundle)).is_none() {
+    if with_containers && container(doc.element(bundle)).is_none() {
         return Err(Failure::issue(Issue::new(format!(
             "Bundle '{bundle_id}' uses unsupported container type, therefore it is not possible to set its container \
              options. Supported container types are: 'docker', 'podman'"
@@ -285,7 +285,7 @@ pub(super) fn reset(context: &mut Context<'_>, words: &[String]) -> Outcome {
     let found = split(rest)?;
     let wanted = Wanted::new(&found, &joined(&found, "container"))?;
     change_and_wait(context, std::slice::from_ref(bundle_id), |context, doc| {
-        let bundle = find_bundle(doc, bundle_id)?;
+        let bundle = find_bundle(doc, bundle_id, true)?;
         clear(doc, bundle);
         let mut issues = Issues::default();
         wanted.check_container(&mut issues);
@@ -320,8 +320,8 @@ fn clear(doc: &mut Document, bundle: NodeId) {
 pub(super) fn update(context: &mut Context<'_>, words: &[String]) -> Outcome {
     let [bundle_id, rest @ ..] = words else { return Err(Failure::USAGE) };
     let wanted = Wanted::update(&split(rest)?)?;
-    change_and_wait(context, std::slice::from_ref(bundle_id), |context, doc| {
-        let bundle = find_bundle(doc, bundle_id)?;
+    change_and_show(context, std::slice::from_ref(bundle_id), |context, doc| {
+        let bundle = find_bundle(doc, bundle_id, !wanted.container.is_empty())?;
         let mut issues = Issues::default();
         check_container_update(doc.element(bundle), &wanted, &mut issues);
         check_reachable(doc.element(bundle), &wanted.network, &mut issues);
@@ -436,6 +436,13 @@ mod tests {
         let (doc, _) = run(&doc, "resource bundle reset B container image=j").unwrap();
         let text = doc.to_text();
         assert!(text.contains("<docker image=\"j\"/><network/><storage/>"), "{text}");
+    }
+
+    #[test]
+    fn containers_of_an_unknown_kind_keep_only_their_own_options_from_changing() {
+        let doc = cib("<bundle id='B'><rkt image='i'/></bundle>");
+        assert!(run(&doc, "resource bundle update B network control-port=99").is_ok());
+        assert!(run(&doc, "resource bundle update B container replicas=2").is_err());
     }
 
     /// As pcs 0.12.3 does it.
