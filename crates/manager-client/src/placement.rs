@@ -1,7 +1,7 @@
 //! Constraints that move a resource: `cli-ban-…` and `cli-prefer-…`, with or without an end.
 //! (crm_resource(8): --move, --ban, --clear.)
 
-use scheduler::iso8601::{Duration, Time};
+use scheduler::iso8601::{Duration, Time, Zone};
 use xml::{Document, NodeId};
 
 /// A move of one resource.
@@ -129,21 +129,32 @@ fn place_of(doc: &Document, constraint: NodeId) -> Option<&str> {
     })
 }
 
-/// Removes bans and preferences whose end has passed; `now` is ISO 8601 in UTC ("2026-11-22 17:25:57Z").
-pub fn clear_expired(doc: &mut Document, resource: Option<&str>, now: &str) -> Vec<String> {
+/// Removes bans and preferences whose end has passed: all, or those of a resource, of a node, of the promoted role.
+pub fn clear_expired(
+    doc: &mut Document,
+    resource: Option<&str>,
+    node: Option<&str>,
+    promoted_only: bool,
+    now_s: i64,
+) -> Vec<String> {
+    let now = Zone::Local(sys::clock::utc_offset_s).time(now_s);
     let top = constraints(doc);
     let mut removed = Vec::new();
     for constraint in doc.child_elements(top) {
         let id = doc.attr(constraint, "id").unwrap_or_default().to_string();
-        if !id.starts_with("cli-") || resource.is_some_and(|r| doc.attr(constraint, "rsc") != Some(r)) {
+        let is_meant = id.starts_with("cli-")
+            && resource.is_none_or(|resource| doc.attr(constraint, "rsc") == Some(resource))
+            && node.is_none_or(|node| place_of(doc, constraint) == Some(node))
+            && (!promoted_only || matches!(doc.attr(constraint, "role"), Some("Promoted" | "Master")));
+        if !is_meant {
             continue;
         }
         let end = doc
             .child(constraint, "rule")
             .and_then(|rule| doc.child(rule, "date_expression"))
             .and_then(|date| doc.attr(date, "end"));
-        // Both are written in one form, so their order as texts is their order in time.
-        if end.is_some_and(|end| end <= now) {
+        // Pacemaker's tools write the end in the local time of their node.
+        if end.and_then(|end| Time::parse(end, now).ok()).is_some_and(|end| end.epoch() <= now_s) {
             doc.remove(constraint);
             removed.push(id);
         }
@@ -197,8 +208,15 @@ mod tests {
             "<rsc_location id=\"cli-ban-A-on-n1\" rsc=\"A\" role=\"Started\" node=\"n1\" score=\"-INFINITY\"/>"
         ));
         assert!(text.contains("operation=\"lt\" end=\"2026-11-22 17:25:57Z\""));
-        assert!(clear_expired(&mut doc.clone(), None, "2026-11-22 17:25:56Z").is_empty());
-        assert_eq!(clear_expired(&mut doc.clone(), Some("A"), end), ["cli-prefer-A"]);
+        let end_s = 1_795_368_357;
+        assert!(clear_expired(&mut doc.clone(), None, None, false, end_s - 1).is_empty());
+        assert_eq!(clear_expired(&mut doc.clone(), Some("A"), Some("n2"), false, end_s), ["cli-prefer-A"]);
+        assert!(clear_expired(&mut doc.clone(), Some("A"), Some("n1"), false, end_s).is_empty());
+        assert!(clear_expired(&mut doc.clone(), Some("A"), None, true, end_s).is_empty());
+        let mut west = doc.clone();
+        prefer(&mut west, &at("n2", Some("2026-11-22 12:25:57 -05:00")));
+        assert!(clear_expired(&mut west, None, None, false, end_s - 1).is_empty());
+        assert_eq!(clear_expired(&mut west, None, None, false, end_s), ["cli-prefer-A"]);
         assert_eq!(clear(&mut doc.clone(), "A", Some("n2")), ["cli-prefer-A"]);
         assert_eq!(clear(&mut doc, "A", None), ["cli-ban-A-on-n1", "cli-prefer-A"]);
         assert!(clear(&mut doc, "A", None).is_empty());

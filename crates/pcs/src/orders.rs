@@ -84,6 +84,20 @@ impl Memory {
         manager_client::forget_failures(&mut self.attributes, &mut self.controller, history, operation)
     }
 
+    /// Fail counts alone, also those of which no history tells: of a resource or of all, on a node or on all.
+    pub(crate) fn forget_counts(
+        &mut self,
+        resource: Option<&str>,
+        operation: Option<FailedOperation<'_>>,
+        node: Option<&str>,
+    ) -> Result<(), Error> {
+        let (what, place) = (resource.unwrap_or("all resources"), node.unwrap_or("all nodes"));
+        if instead(|| format!("The fail counts of {what} on {place} are forgotten.")) {
+            return Ok(());
+        }
+        self.attributes.forget_failures(resource, operation, node)
+    }
+
     pub(crate) fn forget(&mut self, history: &History) -> Result<(), Error> {
         let History { resource, node, .. } = history;
         if instead(|| {

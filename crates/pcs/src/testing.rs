@@ -4,8 +4,8 @@ use xml::Document;
 
 use crate::context::{Context, Paths};
 use crate::options;
-use crate::report::{Failure, Kept, Message};
-use crate::store::MemoryStore;
+use crate::report::{Failure, Kept, Message, Outcome};
+use crate::store::{MemoryStore, Store};
 
 /// A CIB of two nodes with these resources.
 pub(crate) fn cib(resources: &str) -> Document {
@@ -25,28 +25,25 @@ pub(crate) fn dummy(id: &str) -> String {
 
 /// Runs one command line on a CIB: the CIB afterwards and the messages.
 pub(crate) fn run(doc: &Document, line: &str) -> Result<(Document, Vec<Message>), Failure> {
-    let words: Vec<String> = line.split_whitespace().map(str::to_string).collect();
-    let mut kept = Kept::default();
-    let (options, words) = options::split(&words, &mut kept).map_err(Failure::Error)?;
     let mut store = Shared(doc.clone());
+    let (outcome, said) = run_on(&mut store, Paths::default(), line);
+    outcome.map(|()| (store.0, said))
+}
+
+/// The same on any store: how it ended, and the messages.
+pub(crate) fn run_on(store: &mut dyn Store, paths: Paths, line: &str) -> (Outcome, Vec<Message>) {
+    let words: Vec<String> = line.split_whitespace().map(str::to_string).collect();
     let mut sink = Kept::default();
-    {
-        let mut context = Context {
-            options,
-            paths: Paths::default(),
-            store: Box::new(&mut store),
-            sink: &mut sink,
-            command: "",
-        };
-        crate::router::run(&mut context, &words)?;
-    }
-    kept.0.extend(sink.0);
-    Ok((store.0, kept.0))
+    let outcome = options::split(&words, &mut sink).map_err(Failure::Error).and_then(|(options, words)| {
+        let mut context = Context { options, paths, store: Box::new(store), sink: &mut sink, command: "" };
+        crate::router::run(&mut context, &words)
+    });
+    (outcome, sink.0)
 }
 
 struct Shared(Document);
 
-impl crate::store::Store for Shared {
+impl Store for Shared {
     fn load(&mut self) -> Result<Document, crate::store::StoreError> {
         MemoryStore(self.0.clone()).load()
     }

@@ -205,6 +205,12 @@ fn sbd_is_set_up_on_all_nodes() {
     let text = c.ok("nodo1", "pcs stonith sbd status");
     assert!(text.contains("nodo1: YES | YES |  NO") && text.contains("nodo2: YES | YES | YES"), "{text}");
     assert!(c.ok("nodo2", "pcs status").contains("  sbd: active/enabled\n"));
+    // While SBD works the cluster can do without its last device.
+    c.ok("nodo1", "pcs stonith create last fence_lab pcmk_host_list=nodo2");
+    c.ok("nodo2", "systemctl stop sbd");
+    refused("pcs stonith delete last", "no enabled means to fence nodes");
+    c.ok("nodo2", "systemctl start sbd");
+    c.ok("nodo1", "pcs stonith delete last");
     // Who joins gets it too, and who leaves is rid of it.
     refused("pcs cluster node add nodo3", "nodo3: Required cluster services not installed: 'sbd'");
     c.ok("nodo3", SBD);
@@ -356,7 +362,7 @@ fn restart_and_delete_tell_what_came_of_them() {
     c.refused("pcs resource delete E --no-stop", "Resource 'E' is not stopped");
     c.ok("nodo1", "pcs resource unmanage E");
     c.refused("pcs resource delete E", "'E' is unmanaged");
-    fails("pcs resource restart E", "Could not complete shutdown of E");
+    fails("pcs resource restart E", "Unmanaged resources cannot be restarted");
     c.ok("nodo1", "pcs resource manage E");
     assert!(c.ok("nodo1", "pcs resource delete E --force --future").contains("Stopping resource 'E'"));
 

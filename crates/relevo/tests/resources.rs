@@ -269,6 +269,25 @@ fn only_the_failures_that_are_named_are_forgotten() {
     c.until("nothing has failed", |c| failed(c) == [no, no]);
     c.until("both nodes have looked anew", |c| looks(c).iter().zip(&before).all(|(now, old)| now != old));
     assert_eq!(c.run("nodo1", "crm_resource --cleanup -r A --interval 10s").0, 64);
+
+    // Counts go that are kept under the name of an instance, and those of which no history tells.
+    let has = |c: &Cluster, text: &str| c.ok("nodo1", "cibadmin -Q -o status").contains(text);
+    c.ok("nodo1", "pcs resource create U ocf:pacemaker:Dummy clone meta globally-unique=true --wait");
+    let place = c.ok("nodo1", "crm_resource --locate -r U:1");
+    let node = place.trim().rsplit(' ').next().unwrap();
+    for (name, line) in [("U:1", "pcs resource cleanup U-clone"), ("gone", "pcs resource cleanup")] {
+        c.ok("nodo1", &format!("attrd_updater -N {node} -n 'fail-count-{name}#start_0' -U 1"));
+        c.until("it counts", |c| has(c, &format!("fail-count-{name}#")));
+        c.ok("nodo1", line);
+        c.until(line, |c| !has(c, &format!("fail-count-{name}#")));
+    }
+    // What was deleted while it ran is known by its history alone.
+    c.ok("nodo1", "pcs property set maintenance-mode=true && pcs resource delete B --force");
+    assert!(c.ok("nodo1", "pcs resource refresh B").contains("Cleaned up B on"));
+    let looks_again = format!("grep -q 'B was started here and is in no configuration any more' {LOG}");
+    c.until("its node looks anew", |c| {
+        ["nodo1", "nodo2"].iter().any(|node| c.run(node, &looks_again).0 == 0)
+    });
 }
 
 /// `crm_simulate` replays what the cluster has decided on.

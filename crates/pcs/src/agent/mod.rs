@@ -233,6 +233,11 @@ impl Library {
         found.map(ToString::to_string)
     }
 
+    /// Whether this is the name of an OCF agent that is not installed. No agent is run to find out.
+    pub fn lacks_ocf_agent(&self, name: &AgentName) -> bool {
+        name.class == "ocf" && self.ocf_agent(name).is_none()
+    }
+
     fn ocf_agent(&self, name: &AgentName) -> Option<Installed> {
         Installed::find(&self.dirs.ocf, name.provider.as_deref()?, &name.kind)
     }

@@ -1,8 +1,8 @@
 //! Resources and fence devices: commands for the one refuse the other, and something must be left that can fence.
 
-use xml::{Document, Element};
+use xml::{Document, Element, NodeId};
 
-use super::puppet;
+use super::{puppet, sbd};
 use crate::context::Context;
 use crate::model::{find, nvset};
 use crate::report::{Failure, Issue, Issues, Outcome};
@@ -45,15 +45,16 @@ const HELPERS: &[&str] = &["fence_heuristics_ping", "fence_kdump", "fence_sbd", 
 fn can_fence(element: &Element<'_>) -> bool {
     find::is_stonith(*element)
         && !HELPERS.contains(&element.attr("type").unwrap_or_default())
-        && nvset::value(*element, "meta_attributes", "target-role") != Some("Stopped")
+        && !nvset::value(*element, "meta_attributes", "target-role")
+            .is_some_and(|role| role.eq_ignore_ascii_case("stopped"))
 }
 
-/// The complaint when the last device that can fence is about to go.
-pub(super) fn fencing_left(doc: &Document, going: &[String]) -> Issues {
-    let devices: Vec<Element<'_>> = find::all(doc).into_iter().filter(can_fence).collect();
-    let stays = |device: &Element<'_>| !going.iter().any(|id| device.attr("id") == Some(id));
-    let is_last = !devices.is_empty() && !devices.iter().any(stays);
-    Issues(is_last.then(nobody_fences).into_iter().collect())
+/// The complaint when the last device that can fence is among these resources, and no SBD does it instead.
+pub(super) fn fencing_left(context: &mut Context<'_>, doc: &Document, going: &[NodeId]) -> Option<Issue> {
+    let is_last = going.iter().any(|node| can_fence(&doc.element(*node)))
+        && find::all(doc).into_iter().filter(can_fence).all(|device| going.contains(&device.id()));
+    // A copy of the configuration has no nodes to ask.
+    (is_last && !(context.store.is_live() && sbd::is_active(context))).then(nobody_fences)
 }
 
 /// The same when SBD is about to go, and there is no device.
@@ -78,9 +79,19 @@ mod tests {
     fn the_last_device_stays_unless_forced() {
         let device = |id: &str, kind: &str| format!("<primitive id='{id}' class='stonith' type='{kind}'/>");
         let doc = cib(&format!("{}{}", device("F", "fence_x"), device("K", "fence_kdump")));
-        assert_eq!(fencing_left(&doc, &["F".into()]).0.len(), 1);
-        assert!(fencing_left(&doc, &["K".into()]).0.is_empty());
-        assert!(run(&doc, "stonith disable F").is_err());
+        let (doc, _) = run(&doc, "tag create T F").unwrap();
+        assert!(run(&doc, "stonith disable K").is_ok());
+        for line in ["stonith disable F", "stonith disable T", "resource disable T", "stonith delete F"] {
+            assert!(
+                format!("{:?}", run(&doc, line).unwrap_err()).contains("no enabled means to fence"),
+                "{line}"
+            );
+        }
+        // A device that is out of service is no reserve, however that is spelled.
+        let spare = cib(&format!("{}{}", device("F", "fence_x"), device("G", "fence_x")));
+        assert!(run(&spare, "stonith delete F").is_ok());
+        let (spare, _) = run(&spare, "stonith meta G target-role=stopped").unwrap();
+        assert!(run(&spare, "stonith delete F").is_err());
         let (doc, _) = run(&doc, "stonith disable F --force").unwrap();
         assert!(run(&doc, "stonith delete F").is_ok());
     }

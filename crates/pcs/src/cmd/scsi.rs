@@ -12,7 +12,7 @@ use xml::{Document, Element, NodeId};
 
 use super::cluster::setup::remote_text;
 use super::host::{fleet, load, timeout};
-use super::resource::missing;
+use super::resource::{Standing, missing};
 use crate::context::Context;
 use crate::model::{find, nodes, nvset, state};
 use crate::remote::{Body, Call};
@@ -152,7 +152,7 @@ fn replace(
     id: &str,
     disks: &BTreeSet<String>,
 ) -> Result<Changed, Failure> {
-    let place = match state::running_on(doc, id).as_slice() {
+    let place = match Vec::from_iter(Standing::of(doc).working(id).started).as_slice() {
         [one] => one.clone(),
         [] => {
             let text = "is not running on any node, please use command 'pcs stonith update' instead";

@@ -7,7 +7,7 @@ use crate::agent::{AgentName, Library};
 use crate::context::Context;
 use crate::export::{Format, commands};
 use crate::model::find;
-use crate::report::{Failure, Issue, Outcome, quoted_list};
+use crate::report::{Failure, Issue, Issues, Outcome, quoted_list};
 use crate::router::Command;
 use crate::words::{self, groups, joined};
 
@@ -44,7 +44,7 @@ pub const COMMANDS: &[Command] = &[
     Command {
         path: "stonith delete",
         synopsis: "<stonith id>...",
-        about: "Stop and remove fence devices.",
+        about: "Remove fence devices.",
         options: &["-f", "--force"],
         run: delete,
     },
@@ -144,8 +144,6 @@ fn disable(context: &mut Context<'_>, words: &[String]) -> Outcome {
         return Err(Failure::usage("You must specify stonith resource(s) to disable"));
     }
     devices_only(context, words, "pcs resource disable")?;
-    let doc = context.load()?;
-    context.settle(fencing_left(&doc, words))?;
     resource::disable(context, words)
 }
 
@@ -172,7 +170,8 @@ fn delete(context: &mut Context<'_>, words: &[String]) -> Outcome {
             "This command cannot remove {noun}: {list}. Use 'pcs resource remove' instead."
         )));
     }
-    let mut issues = fencing_left(&doc, words);
+    let going: Vec<_> = words.iter().filter_map(|id| find::resource(&doc, id)).collect();
+    let mut issues = Issues(fencing_left(context, &doc, &going).into_iter().collect());
     issues.0.extend(resource::unchecked_if_refused(context, &doc, words, &issues.0));
     context.settle(issues)?;
     remove_all(context, words, "stonith resource")

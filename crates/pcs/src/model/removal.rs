@@ -21,6 +21,11 @@ pub fn remove(doc: &mut Document, asked: &[NodeId]) {
     outermost.into_iter().for_each(|node| doc.remove(node));
 }
 
+/// Whether a constraint, a tag, a permission or a fencing level names this element.
+pub fn is_named(doc: &Document, node: NodeId) -> bool {
+    doc.attr(node, "id").is_some_and(|id| referrers(doc).contains_key(id))
+}
+
 /// All that goes, and the devices that are left to the fencing levels that lose some.
 fn plan(doc: &Document, asked: &[NodeId]) -> (BTreeSet<NodeId>, BTreeMap<NodeId, String>) {
     let referrers = referrers(doc);

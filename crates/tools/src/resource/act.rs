@@ -147,10 +147,7 @@ pub(super) fn clear(parsed: &Parsed, id: Option<&str>) -> Result<(), ExitCode> {
     let mut after = before.clone();
     let removed = match id {
         Some(id) if !parsed.has("expired") => placement::clear(&mut after, id, node_option(parsed)),
-        _ => {
-            let now = jiff::Timestamp::now().strftime("%Y-%m-%d %H:%M:%SZ").to_string();
-            placement::clear_expired(&mut after, id, &now)
-        }
+        _ => placement::clear_expired(&mut after, id, node_option(parsed), false, sys::clock::now_s()),
     };
     cib.apply(&before, &after).map_err(connection)?;
     removed.iter().for_each(|id| out(&format!("Removing constraint: {id}")));

@@ -96,6 +96,25 @@ pub(crate) fn guest_conflicts(doc: &Document, name: &str, address: Option<&str>,
     }
 }
 
+/// What a node that is connected by hand shares with a full member of the running cluster: a guest's name, or an address.
+pub(crate) fn member_conflicts(
+    context: &Context<'_>,
+    guest: Option<&str>,
+    address: Option<&str>,
+) -> Vec<Issue> {
+    if !context.store.is_live() || guest.or(address).is_none() {
+        return Vec::new();
+    }
+    let members = remote_host::taken(context).unwrap_or_default();
+    let is_taken = |word: &&str| members.iter().any(|known| known == word);
+    let texts = guest
+        .filter(is_taken)
+        .map(name_in_use)
+        .into_iter()
+        .chain(address.filter(is_taken).map(address_in_use));
+    texts.map(Issue::new).collect()
+}
+
 fn name_in_use(name: &str) -> String {
     format!(
         "Cannot set name of the guest node to '{name}' because that ID already exists in the cluster configuration."
@@ -267,7 +286,7 @@ pub(super) fn remove_guest(context: &mut Context<'_>, words: &[String]) -> Outco
 }
 
 /// Lets the manager forget what it knows of nodes that are gone.
-fn forget(context: &mut Context<'_>, names: &[String]) -> Outcome {
+pub(crate) fn forget(context: &mut Context<'_>, names: &[String]) -> Outcome {
     let doc = context.load()?;
     let known = doc.root_element().descendants().filter(|e| matches!(e.name(), "node" | "node_state"));
     let known: Vec<&str> = known.filter_map(|node| node.attr("uname")).collect();

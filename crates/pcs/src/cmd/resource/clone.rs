@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use xml::{Document, NodeId};
 
-use super::{change_and_wait, change_then_show};
+use super::{change_and_show, change_then_show};
 use crate::agent::{AgentName, Library, Metadata};
 use crate::cmd::kinds::resources_only;
 use crate::context::Context;
@@ -23,7 +23,7 @@ pub(super) fn promotable(context: &mut Context<'_>, words: &[String]) -> Outcome
 fn make(context: &mut Context<'_>, words: &[String], promotable: bool) -> Outcome {
     let [resource_id, rest @ ..] = words else { return Err(Failure::USAGE) };
     resources_only(context, std::slice::from_ref(resource_id), "")?;
-    change_and_wait(context, std::slice::from_ref(resource_id), |context, doc| {
+    change_and_show(context, std::slice::from_ref(resource_id), |context, doc| {
         let node = find::resource(doc, resource_id)
             .filter(|r| matches!(doc.name(*r), "primitive" | "group"))
             .ok_or_else(|| Failure::Error(format!("unable to find group or resource: {resource_id}")))?;
@@ -36,6 +36,7 @@ fn make(context: &mut Context<'_>, words: &[String], promotable: bool) -> Outcom
         }
         let (clone_id, meta) = read(context, rest, promotable)?;
         check_clone_options(context, doc, node, &meta)?;
+        super::group::check_emptied(doc, None, &[node])?;
         let clone = wrap(doc, node, clone_id)?;
         if meta.iter().any(|(name, value)| !value.is_empty() && (!promotable || name != "promotable")) {
             context.warn("Meta attributes of clone are not validated");
@@ -105,10 +106,14 @@ pub(super) fn unfit_inside(context: &Context<'_>, doc: &Document, node: NodeId, 
         let group = group.and_then(|group| group.attr("id"));
         let place = group.map(|id| format!(" in group '{id}'")).unwrap_or_default();
         let owner = format!(" of resource '{}'{place}", element.attr("id").unwrap_or_default());
-        let metadata = known.entry(name).or_insert_with_key(|name| {
-            is_asked.then(|| library.metadata(name).ok()).flatten().unwrap_or_else(|| Metadata::unknown(name))
+        let described = known.entry(name).or_insert_with_key(|name| {
+            let is_needed = (is_asked && name.class == "ocf") || library.lacks_ocf_agent(name);
+            if is_needed { library.metadata(name) } else { Ok(Metadata::unknown(name)) }
         });
-        issues.extend(unfit(metadata, meta, &owner));
+        match described {
+            Ok(metadata) => issues.extend(unfit(metadata, meta, &owner)),
+            Err(error) => issues.push(Issue::forceable(error.to_string())),
+        }
     }
     issues
 }
@@ -202,7 +207,7 @@ pub(super) fn unclone(context: &mut Context<'_>, words: &[String]) -> Outcome {
         let top = resources(doc);
         if let Some(group) = doc.parent(node).filter(|outer| doc.name(*outer) == "group") {
             doc.move_to(node, top, None);
-            super::group::drop_if_empty(doc, group);
+            super::group::drop_if_empty(doc, group).into_iter().for_each(|line| context.info(line));
             return Ok(());
         }
         let clone_id = doc.attr(clone, "id").unwrap_or_default().to_string();
@@ -225,6 +230,16 @@ pub(super) fn unclone(context: &mut Context<'_>, words: &[String]) -> Outcome {
 #[cfg(test)]
 mod tests {
     use crate::testing::{cib, dummy, run};
+
+    /// As pcs 0.12.3 does it.
+    #[test]
+    fn nobody_knows_whether_a_missing_agent_can_be_cloned() {
+        let doc = cib("<primitive id='A' class='ocf' provider='none' type='None'/>");
+        assert!(run(&doc, "resource clone A").is_err());
+        let (doc, said) = run(&doc, "resource clone A --force").unwrap();
+        assert!(format!("{said:?}").contains("Agent 'ocf:none:None' is not installed"), "{said:?}");
+        assert!(run(&doc, "resource meta A-clone promotable=true").is_err());
+    }
 
     #[test]
     fn clone_and_unclone() {

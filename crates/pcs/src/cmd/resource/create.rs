@@ -6,7 +6,7 @@ use super::create_words::{self, Place};
 use super::opinion;
 use super::{change_and_wait, clone, missing};
 use crate::agent::{self, AgentError, AgentName, Library, Metadata};
-use crate::cmd::cluster::remote::{address_in_use, guest_conflicts};
+use crate::cmd::cluster::remote::{address_in_use, guest_conflicts, member_conflicts};
 use crate::context::Context;
 use crate::model::{find, id, nodes, nvset, resources, role, schema};
 use crate::report::{Failure, Issue, Issues, Message, Outcome};
@@ -73,7 +73,7 @@ fn add_in_place(
     if new.operations.iter().any(|operation| operation.value("on-fail") == Some("demote")) {
         schema::require(context, doc, schema::DEMOTE, schema::UPGRADED)?;
     }
-    let issues = remote_by_hand(doc, new, &metadata.name);
+    let issues = remote_by_hand(context, doc, new, &metadata.name);
     context.settle(issues)?;
     let earlier = check_place(context, doc, place)?;
     let primitive = insert(context, doc, new, metadata, earlier)?;
@@ -111,7 +111,7 @@ fn check_place(context: &mut Context<'_>, doc: &Document, place: &Place) -> Resu
 }
 
 /// Connections to remote nodes and guests are made by commands of their own, which prepare the nodes as well.
-fn remote_by_hand(doc: &Document, new: &NewPrimitive, agent: &AgentName) -> Issues {
+fn remote_by_hand(context: &Context<'_>, doc: &Document, new: &NewPrimitive, agent: &AgentName) -> Issues {
     let mut issues = Issues::default();
     let by_hand = |what: &str, command: &str| {
         Issue::forceable(format!(
@@ -124,10 +124,12 @@ fn remote_by_hand(doc: &Document, new: &NewPrimitive, agent: &AgentName) -> Issu
         if nodes::remotes(doc).iter().any(|node| node.address == address) {
             issues.push(Issue::new(address_in_use(address)));
         }
+        issues.0.extend(member_conflicts(context, None, Some(address)));
     }
     if let Some(name) = new.meta.value("remote-node") {
         issues.push(by_hand("guest node", "add-guest"));
         guest_conflicts(doc, name, new.meta.value("remote-addr"), &mut issues);
+        issues.0.extend(member_conflicts(context, Some(name), new.meta.value("remote-addr")));
     }
     issues
 }

@@ -2,9 +2,9 @@
 
 use xml::{Document, NodeId};
 
-use super::{change_and_wait, change_then_show, missing};
+use super::{change_and_show, change_then_show, missing};
 use crate::context::Context;
-use crate::model::{find, id, resources};
+use crate::model::{find, id, removal, resources};
 use crate::report::{Failure, Issue, Issues, Outcome, quoted_list};
 
 /// The group with this id, made at the end of the resources when there is none.
@@ -36,7 +36,7 @@ pub(super) fn add(context: &mut Context<'_>, words: &[String]) -> Outcome {
     if before.is_some() && after.is_some() {
         return Err(Failure::usage("you cannot specify both --before and --after"));
     }
-    change_and_wait(context, members, |context, doc| {
+    change_and_show(context, std::slice::from_ref(group_id), |context, doc| {
         let beside = before.as_deref().or(after.as_deref());
         if let Some(other) = beside.filter(|other| !id::exists(doc, other)) {
             return Err(Failure::issue(missing(doc, other, "")));
@@ -55,7 +55,7 @@ pub(super) fn add(context: &mut Context<'_>, words: &[String]) -> Outcome {
         context.settle(issues)?;
         let group = group_or_new(doc, group_id)?;
         let anchor = anchor(doc, before.as_deref(), after.as_deref(), &nodes);
-        check_emptied(doc, group, &nodes)?;
+        check_emptied(doc, Some(group), &nodes)?;
         for node in nodes {
             let old = doc.parent(node);
             doc.move_to(node, group, anchor);
@@ -67,17 +67,16 @@ pub(super) fn add(context: &mut Context<'_>, words: &[String]) -> Outcome {
     })
 }
 
-/// A group goes with its last member, and the constraints on it would go unnoticed.
-fn check_emptied(doc: &Document, target: NodeId, moved: &[NodeId]) -> Outcome {
+/// A group goes with its last member, and the constraints, tags and permissions that name it would go unnoticed.
+pub(super) fn check_emptied(doc: &Document, target: Option<NodeId>, moved: &[NodeId]) -> Outcome {
     let groups = moved.iter().filter_map(|node| doc.parent(*node));
-    for group in groups.filter(|group| *group != target && doc.name(*group) == "group") {
+    for group in groups.filter(|group| Some(*group) != target && doc.name(*group) == "group") {
         let members = find::primitives_in(doc, group);
         if !members.iter().all(|member| moved.contains(member)) {
             continue;
         }
-        let mut trial = doc.clone();
-        members.iter().for_each(|member| trial.remove(*member));
-        if !drop_if_empty(&mut trial, group).is_empty() {
+        let mut going = std::iter::once(group).chain(find::wrapper(doc, group));
+        if going.any(|node| removal::is_named(doc, node)) {
             let id = doc.attr(group, "id").unwrap_or_default();
             let plural = if members.len() == 1 { "" } else { "s" };
             return Err(Failure::issue(Issue::new(format!(
@@ -258,6 +257,18 @@ mod tests {
     use super::*;
     use crate::report::Message;
     use crate::testing::{cib, dummy, run};
+
+    #[test]
+    fn a_group_that_something_names_does_not_go_unnoticed() {
+        let doc = cib(&format!("<group id='G'>{}</group>{}", dummy("A"), dummy("B")));
+        for naming in ["tag create T G B", "constraint order G then B"] {
+            let (doc, _) = run(&doc, naming).unwrap();
+            for line in ["resource group add H A", "resource clone A --force"] {
+                let said = format!("{:?}", run(&doc, line).unwrap_err());
+                assert!(said.contains("would leave group 'G' empty"), "{naming}; {line}: {said}");
+            }
+        }
+    }
 
     #[test]
     fn members_come_and_go() {

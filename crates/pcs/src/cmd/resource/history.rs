@@ -1,8 +1,9 @@
 //! What the cluster remembers of resources: cleanup, refresh.
 
-use manager_client::{FailedOperation, History, histories};
+use manager_client::{FailedOperation, histories};
 use xml::Document;
 
+use super::Standing;
 use crate::context::Context;
 use crate::model::{find, nodes};
 use crate::orders::Memory;
@@ -52,19 +53,28 @@ impl Request {
         ms.map(Some).ok_or_else(|| Failure::issue(wrong()))
     }
 
-    /// The histories that are meant: of the resource with all that its group or clone holds; if strict, of it alone.
-    fn histories(&self, doc: &Document, is_strict: bool) -> Vec<History> {
-        let ids: Option<Vec<String>> = self.resource.as_ref().map(|id| {
-            let Some(mut at) = find::resource(doc, id) else { return Vec::new() };
-            while let Some(outer) =
-                doc.parent(at).filter(|outer| !is_strict && find::is_resource(doc.name(*outer)))
-            {
-                at = outer;
-            }
-            let all = find::primitives_in(doc, at).into_iter();
-            all.filter_map(|primitive| doc.attr(primitive, "id").map(str::to_string)).collect()
-        });
-        histories(doc, ids.as_deref(), self.node.as_deref())
+    /// The primitives that are meant, unless all are: the resource with all that its group or clone holds; if strict, it
+    /// alone. What only the nodes know by that name, such as a resource that was deleted while it ran, stands for itself.
+    /// `failed` begins the complaint about a name that nobody knows.
+    fn primitives(
+        &self,
+        doc: &Document,
+        is_strict: bool,
+        failed: &str,
+    ) -> Result<Option<Vec<String>>, Failure> {
+        let Some(id) = &self.resource else { return Ok(None) };
+        let Some(mut at) = find::resource(doc, id) else {
+            let alone = vec![id.clone()];
+            let is_known = !histories(doc, Some(&alone), None).is_empty();
+            return if is_known { Ok(Some(alone)) } else { Err(unknown(failed, id, doc)) };
+        };
+        while let Some(outer) =
+            doc.parent(at).filter(|outer| !is_strict && find::is_resource(doc.name(*outer)))
+        {
+            at = outer;
+        }
+        let all = find::primitives_in(doc, at).into_iter();
+        Ok(Some(all.filter_map(|primitive| doc.attr(primitive, "id").map(str::to_string)).collect()))
     }
 
     /// The only operation whose failures are to be forgotten, if one is named. It does not recur unless it has an interval.
@@ -92,26 +102,43 @@ pub(crate) fn cleanup(context: &mut Context<'_>, words: &[String]) -> Outcome {
     context.need_live()?;
     let request = Request::parse(words, &["node", "operation", "interval"])?;
     let doc = context.load()?;
-    if let Some(id) = request.resource.as_deref().filter(|id| find::resource(&doc, id).is_none()) {
-        return Err(unknown("Unable to forget failed operations of resource", id, &doc));
-    }
-    check_node(&doc, request.node.as_deref())?;
+    let failed = "Unable to forget failed operations of resource";
+    let ids = request.primitives(&doc, context.options.has("--strict"), failed)?;
+    let node = request.node.as_deref();
+    check_node(&doc, node)?;
     let operation = request.failed_operation()?;
-    let found = request.histories(&doc, context.options.has("--strict"));
+    let found = histories(&doc, ids.as_deref(), node);
     let mut memory = Memory::open("crm_resource", &context.store.place()).map_err(connection)?;
     for history in found.iter().filter(|h| h.failed) {
         memory.forget_failures(history, operation).map_err(connection)?;
     }
-    match request.resource {
+    match ids {
+        Some(ids) if found.is_empty() => return reset_counts(context, &mut memory, &ids, operation, node),
         Some(_) => {
             for history in found.iter() {
                 context.info(format!("Cleaned up {} on {}", history.resource.id, history.node));
             }
         }
         None => {
-            let place = request.node.map_or("all nodes".to_string(), |n| n);
-            context.info(format!("Cleaned up all resources on {place}"));
+            memory.forget_counts(None, operation, node).map_err(connection)?;
+            context.info(format!("Cleaned up all resources on {}", node.unwrap_or("all nodes")));
         }
+    }
+    Ok(())
+}
+
+/// Where no history is to be forgotten, as on a node that is away, failures may be counted all the same.
+fn reset_counts(
+    context: &mut Context<'_>,
+    memory: &mut Memory,
+    ids: &[String],
+    operation: Option<FailedOperation<'_>>,
+    node: Option<&str>,
+) -> Outcome {
+    for id in ids {
+        memory.forget_counts(Some(id), operation, node).map_err(connection)?;
+        let place = node.unwrap_or("all nodes");
+        context.info(format!("Reset the fail counts of {id} on {place}; there is no history to forget"));
     }
     Ok(())
 }
@@ -128,10 +155,8 @@ pub(super) fn check_node(doc: &Document, node: Option<&str>) -> Outcome {
 /// Operations of one refresh that a cluster takes without being slowed down.
 const REFRESH_OPERATIONS_MAX: usize = 100;
 
-/// Each resource is looked for on each node.
 fn ensure_quick(doc: &Document) -> Outcome {
-    let resources = find::all(doc).into_iter().filter(|resource| resource.name() == "primitive").count();
-    if resources * nodes::names(doc).len() <= REFRESH_OPERATIONS_MAX {
+    if Standing::of(doc).probes() <= REFRESH_OPERATIONS_MAX {
         return Ok(());
     }
     Err(Failure::issue(Issue::forceable(format!(
@@ -145,20 +170,22 @@ pub(crate) fn refresh(context: &mut Context<'_>, words: &[String]) -> Outcome {
     context.need_live()?;
     let request = Request::parse(words, &["node"])?;
     let doc = context.load()?;
-    if let Some(id) = request.resource.as_deref().filter(|id| find::resource(&doc, id).is_none()) {
-        return Err(unknown("Unable to delete history of resource", id, &doc));
-    }
+    let ids =
+        request.primitives(&doc, context.options.has("--strict"), "Unable to delete history of resource")?;
     check_node(&doc, request.node.as_deref())?;
     if request.resource.is_none() && request.node.is_none() && !context.force() {
         ensure_quick(&doc)?;
     }
-    let found = request.histories(&doc, context.options.has("--strict"));
+    let found = histories(&doc, ids.as_deref(), request.node.as_deref());
     let mut memory = Memory::open("crm_resource", &context.store.place()).map_err(connection)?;
-    if request.resource.is_none() {
+    let Some(ids) = ids else {
         context.info("Waiting for 1 reply from the controller");
         memory.forget_all(request.node.as_deref()).map_err(connection)?;
         context.info("... got reply (done)");
         return Ok(());
+    };
+    if found.is_empty() {
+        return reset_counts(context, &mut memory, &ids, None, request.node.as_deref());
     }
     for history in found.iter() {
         context.info(format!("Cleaned up {} on {}", history.resource.id, history.node));

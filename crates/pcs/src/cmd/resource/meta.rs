@@ -4,10 +4,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use xml::{Document, NodeId};
 
-use super::{ANY_OR_TAG, change_and_show, change_and_wait, missing};
+use super::{ANY_OR_TAG, Expected, Standing, change_and_expect, change_options, missing};
 use crate::check::{Check, Force};
-use crate::cmd::cluster::remote::guest_conflicts;
-use crate::cmd::kinds::resources_only;
+use crate::cmd::cluster::remote::{guest_conflicts, member_conflicts};
+use crate::cmd::kinds::{fencing_left, resources_only};
 use crate::context::Context;
 use crate::model::{find, id, nvset};
 use crate::report::{Failure, Issue, Issues, Outcome};
@@ -48,7 +48,7 @@ pub(crate) fn enable(context: &mut Context<'_>, words: &[String]) -> Outcome {
     if words.is_empty() {
         return Err(Failure::usage("You must specify resource(s) to enable"));
     }
-    change_and_wait(context, words, |context, doc| {
+    change_and_expect(context, words, Expected::Working, |context, doc| {
         let (found, mut issues) = targets(doc, words);
         let parts: BTreeSet<NodeId> = found.into_iter().flat_map(|node| pair(doc, node)).collect();
         issues.0.extend(unmanaged(doc, &parts));
@@ -60,32 +60,20 @@ pub(crate) fn enable(context: &mut Context<'_>, words: &[String]) -> Outcome {
 
 /// The cluster neither starts nor stops these, whatever is written down.
 pub(super) fn unmanaged<'a>(doc: &Document, nodes: impl IntoIterator<Item = &'a NodeId>) -> Vec<Issue> {
-    let defaults = doc.root_element().path(&["configuration", "rsc_defaults"]);
-    // What is nearest to the resource decides.
-    let switch = |primitive: NodeId, name: &str| {
-        let around = std::iter::successors(Some(doc.element(primitive)), |inner| inner.parent());
-        let mut owners = around.take_while(|owner| find::is_resource(owner.name())).chain(defaults);
-        owners.find_map(|owner| nvset::value(owner, "meta_attributes", name)).map(words::is_true)
-    };
-    let is_all_left = crate::cmd::property::value(doc, "maintenance-mode").is_some_and(words::is_true);
-    let is_managed = |primitive: NodeId| {
-        !is_all_left
-            && switch(primitive, "is-managed") != Some(false)
-            && switch(primitive, "maintenance") != Some(true)
-    };
-    let is_left_alone =
-        |node: &&NodeId| find::primitives_in(doc, **node).into_iter().any(|primitive| !is_managed(primitive));
-    let warning = |node: &NodeId| {
-        Issue::warning(format!("'{}' is unmanaged", doc.attr(*node, "id").unwrap_or_default()))
-    };
-    nodes.into_iter().filter(is_left_alone).map(warning).collect()
+    let standing = Standing::of(doc);
+    let ids = nodes.into_iter().filter_map(|node| doc.attr(*node, "id"));
+    ids.filter(|id| !standing.is_managed(id))
+        .map(|id| Issue::warning(format!("'{id}' is unmanaged")))
+        .collect()
 }
 
 pub(crate) fn disable(context: &mut Context<'_>, words: &[String]) -> Outcome {
     if words.is_empty() {
         return Err(Failure::usage("You must specify resource(s) to disable"));
     }
-    change_and_wait(context, words, |context, doc| set_disabled(context, doc, words).map(|_| ()))
+    change_and_expect(context, words, Expected::Stopped, |context, doc| {
+        set_disabled(context, doc, words).map(|_| ())
+    })
 }
 
 /// Writes it down, and says which resources were meant.
@@ -95,6 +83,7 @@ pub(super) fn set_disabled(
     words: &[String],
 ) -> Result<Vec<NodeId>, Failure> {
     let (found, mut issues) = targets(doc, words);
+    issues.0.extend(fencing_left(context, doc, &found));
     issues.0.extend(unmanaged(doc, &found));
     context.settle(issues)?;
     found.iter().for_each(|node| nvset::set_meta(doc, *node, "target-role", "Stopped"));
@@ -178,7 +167,7 @@ pub(crate) fn meta(context: &mut Context<'_>, words: &[String]) -> Outcome {
         return Err(Failure::USAGE);
     }
     let pairs = words::pairs(rest)?;
-    change_and_show(context, std::slice::from_ref(resource_id), |context, doc| {
+    change_options(context, resource_id, |context, doc| {
         let node = find::resource(doc, resource_id)
             .ok_or_else(|| Failure::Error(id::absent(doc, "resource", resource_id)))?;
         let is_device = find::is_stonith(doc.element(node));
@@ -201,6 +190,11 @@ pub(crate) fn meta(context: &mut Context<'_>, words: &[String]) -> Outcome {
             .map(|set| nvset::pairs(doc.element(set)).into_iter().collect());
         if !is_device {
             check_guest(doc, &pairs, &current.unwrap_or_default(), &mut issues);
+            issues.0.extend(member_conflicts(
+                context,
+                pairs.value("remote-node"),
+                pairs.value("remote-addr"),
+            ));
         }
         if doc.name(node) == "clone" {
             issues.0.extend(super::clone::unfit_inside(context, doc, node, &pairs));

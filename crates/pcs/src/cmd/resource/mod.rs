@@ -10,6 +10,8 @@ mod failcount;
 mod forecast;
 mod group;
 mod history;
+#[cfg(test)]
+mod live_tests;
 mod meta;
 mod moving;
 mod opinion;
@@ -19,9 +21,9 @@ mod remove;
 mod restart;
 mod safe;
 pub mod show;
+mod standing;
 mod update;
 
-use status::Whereabouts;
 use xml::{Document, NodeId};
 
 use super::kinds::resources_only;
@@ -37,9 +39,13 @@ pub(crate) use history::{cleanup, refresh};
 pub(crate) use meta::{disable, enable, manage, meta, unmanage};
 pub(crate) use remove::{NOT_STOPPED, delete, not_checked, remove_all, unchecked_if_refused};
 pub(crate) use restart::restart;
+pub(crate) use standing::Standing;
 pub(crate) use update::update as update_resource;
 
 const DEBUG: &[&str] = &["--force", "--full"];
+
+/// Operations that users notice.
+const OPERATIONS: &[&str] = &["start", "stop", "promote", "demote", "migrate_from", "migrate_to"];
 
 pub const COMMANDS: &[Command] = &[
     Command {
@@ -450,27 +456,67 @@ fn wait_limit(context: &mut Context<'_>) -> Result<Wait, Failure> {
     context.wait_limit()
 }
 
-/// Changes the configuration, then waits when asked. Fails unless each resource came to run, or to stand still if
-/// that is what the configuration says.
+/// What has to hold of resources after `--wait`, or else the command fails.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Expected {
+    Working,
+    Stopped,
+    /// The one or the other, as the options of each say.
+    AsConfigured,
+    /// It is only said where they are.
+    Nothing,
+}
+
+/// Changes the configuration, then waits when asked.
+fn change_and_expect(
+    context: &mut Context<'_>,
+    resources: &[String],
+    expected: Expected,
+    change: impl FnMut(&mut Context<'_>, &mut Document) -> Outcome,
+) -> Outcome {
+    let wait = wait_limit(context)?;
+    context.change(change)?;
+    wait_and_tell(context, resources, wait, expected)
+}
+
+/// The same for what is being made: it has to run, or to stand still if that is what its options say.
 pub(crate) fn change_and_wait(
     context: &mut Context<'_>,
     resources: &[String],
     change: impl FnMut(&mut Context<'_>, &mut Document) -> Outcome,
 ) -> Outcome {
-    let wait = wait_limit(context)?;
-    context.change(change)?;
-    wait_and_tell(context, resources, wait, true)
+    change_and_expect(context, resources, Expected::AsConfigured, change)
 }
 
-/// The same for changes that are not meant to start or stop anything: it only says where the resources are.
-pub(crate) fn change_and_show(
+/// The same for changes that are not meant to start or stop anything.
+fn change_and_show(
     context: &mut Context<'_>,
     resources: &[String],
     change: impl FnMut(&mut Context<'_>, &mut Document) -> Outcome,
 ) -> Outcome {
+    change_and_expect(context, resources, Expected::Nothing, change)
+}
+
+/// The same for the options of one resource. If it is no longer the guest node that it was, the manager forgets that node.
+fn change_options(
+    context: &mut Context<'_>,
+    resource: &String,
+    mut change: impl FnMut(&mut Context<'_>, &mut Document) -> Outcome,
+) -> Outcome {
+    let guest = |doc: &Document| {
+        let element = doc.element(find::resource(doc, resource)?);
+        nvset::value(element, "meta_attributes", "remote-node").map(str::to_string)
+    };
     let wait = wait_limit(context)?;
-    context.change(change)?;
-    wait_and_tell(context, resources, wait, false)
+    let gone = context.change(|context, doc| {
+        let before = guest(doc);
+        change(context, doc)?;
+        Ok(before.filter(|name| guest(doc).as_ref() != Some(name)))
+    })?;
+    if let Some(name) = gone.filter(|_| context.store.is_live()) {
+        super::cluster::remote::forget(context, &[name])?;
+    }
+    wait_and_tell(context, std::slice::from_ref(resource), wait, Expected::Nothing)
 }
 
 /// The same where a change that cannot be made is refused before `--wait` is looked at.
@@ -483,35 +529,48 @@ fn change_then_show(
         change(context, doc)?;
         wait_limit(context)
     })?;
-    wait_and_tell(context, resources, wait, false)
+    wait_and_tell(context, resources, wait, Expected::Nothing)
 }
 
 /// Waits, and says where the resources are then.
-fn wait_and_tell(context: &mut Context<'_>, resources: &[String], wait: Wait, strict: bool) -> Outcome {
+fn wait_and_tell(context: &mut Context<'_>, resources: &[String], wait: Wait, expected: Expected) -> Outcome {
     if wait == Wait::No {
         return Ok(());
     }
     context.settle_wait(wait)?;
     let doc = context.load()?;
+    let standing = Standing::of(&doc);
     let mut issues = Issues::default();
     for resource in resources.iter().flat_map(|id| members_of_tag(&doc, id)) {
-        let places = whereabouts(&doc, &resource);
-        let text = place_text(&doc, &resource, &places);
-        let is_as_wanted = places.active.is_empty() == is_disabled(&doc, &resource);
-        if places.active.is_empty() && !is_as_wanted {
-            let failure = crate::model::state::failure(&doc, &resource);
-            let reason = failure.map(|reason| format!("it failed: {reason}"));
-            if let Some(reason) = reason.or_else(|| obstacle(&doc, &resource)) {
-                context.info(format!("Hint: {reason}"));
-            }
+        let is_to_stop = match expected {
+            Expected::Working => false,
+            Expected::Stopped => true,
+            Expected::AsConfigured | Expected::Nothing => is_disabled(&doc, &resource),
+        };
+        let roles = if is_to_stop { standing.active(&resource) } else { standing.working(&resource) };
+        if roles.is_empty()
+            && !is_to_stop
+            && let Some(reason) = why_not(&doc, &standing, &resource)
+        {
+            context.info(format!("Hint: {reason}"));
         }
-        if !strict || is_as_wanted {
-            context.info(text);
+        if expected == Expected::Nothing || roles.is_empty() == is_to_stop {
+            context.info(roles.text(&resource));
         } else {
-            issues.push(Issue::new(text));
+            issues.push(Issue::new(roles.text(&resource)));
         }
     }
     context.settle(issues)
+}
+
+/// Why a resource does not work; of a group or a clone, why the first primitive in it does not.
+fn why_not(doc: &Document, standing: &Standing, resource: &str) -> Option<String> {
+    let parts = find::primitives_in(doc, find::resource(doc, resource)?);
+    let mut ids = parts.into_iter().filter_map(|part| doc.attr(part, "id"));
+    let part = ids.find(|id| standing.working(id).is_empty()).unwrap_or(resource);
+    let failure = crate::model::state::failure(doc, part).map(|reason| format!("it failed: {reason}"));
+    let reason = failure.or_else(|| obstacle(doc, part))?;
+    Some(if part == resource { reason } else { format!("{part}: {reason}") })
 }
 
 /// What keeps a resource from running, and the command that would change it.
@@ -540,7 +599,11 @@ fn is_disabled(doc: &Document, id: &str) -> bool {
     let mut at = find::resource(doc, id).map(|node| doc.element(node));
     while let Some(element) = at.filter(|element| find::is_resource(element.name())) {
         let role = nvset::value(element, "meta_attributes", "target-role");
-        if role.is_some_and(|role| role.eq_ignore_ascii_case("stopped")) {
+        let is_zero =
+            |name| nvset::value(element, "meta_attributes", name).is_some_and(|most| most.parse() == Ok(0));
+        let has_no_instances =
+            element.name() == "clone" && (is_zero("clone-max") || is_zero("clone-node-max"));
+        if has_no_instances || role.is_some_and(|role| role.eq_ignore_ascii_case("stopped")) {
             return true;
         }
         at = element.parent().filter(|around| around.name() != "group");
@@ -548,42 +611,11 @@ fn is_disabled(doc: &Document, id: &str) -> bool {
     false
 }
 
-/// Where a resource is. What is in a clone is where the clone is.
-pub(super) fn whereabouts(doc: &Document, resource: &str) -> Whereabouts {
-    let zone = scheduler::iso8601::Zone::Local(sys::clock::utc_offset_s);
-    let options = scheduler::Options { now_s: sys::clock::now_s(), zone, ..Default::default() };
-    let clone = clone_around(doc, resource).and_then(|clone| doc.attr(clone, "id"));
-    Whereabouts::of(&scheduler::Cluster::unpack(doc, &options), clone.unwrap_or(resource))
-}
-
-/// The clone that has only this resource in it.
-fn clone_around(doc: &Document, resource: &str) -> Option<NodeId> {
-    let outer = doc.parent(find::resource(doc, resource)?)?;
-    matches!(doc.name(outer), "clone" | "master").then_some(outer)
-}
-
 /// Whether the clone lets instances be promoted.
 pub(super) fn is_promotable(doc: &Document, clone: NodeId) -> bool {
     doc.name(clone) == "master"
         || (doc.name(clone) == "clone"
             && nvset::value(doc.element(clone), "meta_attributes", "promotable").is_some_and(is_true))
-}
-
-/// `resource 'A' is running on node 'n1'`; `… is promoted on node 'n1'; unpromoted on node 'n2'`.
-pub(super) fn place_text(doc: &Document, resource: &str, places: &Whereabouts) -> String {
-    if places.active.is_empty() {
-        return format!("resource '{resource}' is not running on any node");
-    }
-    let clone = clone_around(doc, resource).or_else(|| find::resource(doc, resource));
-    let (promoted, others): (Vec<&String>, Vec<&String>) =
-        places.active.iter().partition(|node| places.promoted.contains(node));
-    let other = if clone.is_some_and(|clone| is_promotable(doc, clone)) { "unpromoted" } else { "running" };
-    let part = |(what, nodes): (&str, Vec<&String>)| {
-        let noun = if nodes.len() == 1 { "node" } else { "nodes" };
-        (!nodes.is_empty()).then(|| format!("{what} on {noun} {}", crate::report::quoted_list(nodes)))
-    };
-    let parts: Vec<String> = [("promoted", promoted), (other, others)].into_iter().filter_map(part).collect();
-    format!("resource '{resource}' is {}", parts.join("; "))
 }
 
 /// A meta attribute alone makes no guest node, nor removes one: the command for that prepares the node as well.

@@ -7,12 +7,11 @@ use status::Whereabouts;
 use xml::{Document, NodeId};
 
 use super::forecast::Forecast;
-use super::safe::OPERATIONS;
-use super::{ANY, existing_or, is_promotable, place_text, whereabouts};
+use super::standing::Roles;
+use super::{ANY, OPERATIONS, Standing, existing_or, is_promotable};
 use crate::context::{Context, Wait};
-use crate::model::{find, nodes, nvset, state};
+use crate::model::{find, nodes};
 use crate::report::{Failure, Issue, Issues, Outcome};
-use crate::words::is_true;
 
 /// What the words of a move say.
 struct Request {
@@ -125,7 +124,9 @@ fn role(context: &Context<'_>, doc: &Document) -> Option<&'static str> {
 
 /// The node that is meant when none is named.
 fn current_node(doc: &Document, resource: &str, verb: Verb) -> Result<String, Failure> {
-    let places = whereabouts(doc, resource);
+    let roles = Standing::of(doc).active(resource);
+    let active = roles.nodes().into_iter().map(str::to_string).collect();
+    let places = Whereabouts { active, promoted: roles.promoted.into_iter().collect() };
     if let Some(node) = places.meant() {
         return Ok(node.to_string());
     }
@@ -140,14 +141,22 @@ fn current_node(doc: &Document, resource: &str, verb: Verb) -> Result<String, Fa
     })))
 }
 
-/// Refuses to move a resource to where it is.
-fn ensure_elsewhere(doc: &Document, resource: &str, node: &str) -> Outcome {
-    if whereabouts(doc, resource).meant() == Some(node) {
-        return Err(Failure::Error(format!(
-            "cannot move resource '{resource}'\nit is on node '{node}' already"
-        )));
+/// Refuses to move a resource to where it is, and what is in several places. Of a clone any instance may come; once one
+/// is promoted, that is meant.
+fn ensure_elsewhere(doc: &Document, resource: &str, node: &str, promoted_only: bool) -> Outcome {
+    let roles = Standing::of(doc).active(resource);
+    let is_of_role = promoted_only || !roles.promoted.is_empty();
+    let is_clone =
+        find::resource(doc, resource).is_some_and(|found| matches!(doc.name(found), "clone" | "master"));
+    match Vec::from_iter(if is_of_role { roles.serving() } else { roles.nodes() }).as_slice() {
+        [only] if *only == node => {
+            Err(Failure::Error(format!("cannot move resource '{resource}'\nit is on node '{node}' already")))
+        }
+        [_, _, ..] if is_of_role || !is_clone => Err(Failure::Error(format!(
+            "more than one instance of resource '{resource}' is running, thus the resource cannot be moved"
+        ))),
+        _ => Ok(()),
     }
-    Ok(())
 }
 
 fn ban_warning(context: &mut Context<'_>, id: &str, resource: &str, node: &str) {
@@ -163,15 +172,18 @@ fn ban_warning(context: &mut Context<'_>, id: &str, resource: &str, node: &str) 
 fn constrain(context: &mut Context<'_>, request: &Request, banned: bool) -> Outcome {
     let wait = context.wait_limit()?;
     let end = until(request.lifetime.as_deref())?;
-    let mut left = None;
+    let (mut left, mut before) = (None, Roles::default());
     let verb = if banned { Verb::Ban } else { Verb::Move };
     context.change(|context, doc| {
         check(context, doc, request, verb)?;
+        if wait != Wait::No {
+            before = Standing::of(doc).working(&request.resource);
+        }
         let role = role(context, doc);
         let place = |node| Placement { resource: &request.resource, node, role, until: end.as_deref() };
         match (&request.node, banned) {
             (Some(node), false) => {
-                let elsewhere = ensure_elsewhere(doc, &request.resource, node);
+                let elsewhere = ensure_elsewhere(doc, &request.resource, node, role.is_some());
                 context.plainly(elsewhere)?;
                 placement::bring(doc, &place(node));
                 if end.is_none() {
@@ -200,11 +212,21 @@ fn constrain(context: &mut Context<'_>, request: &Request, banned: bool) -> Outc
         }
         Ok(())
     })?;
-    finish(context, wait, &request.resource, |places| match (&left, &request.node) {
-        (Some(left), _) => !places.is_empty() && !places.contains(left),
-        (None, Some(node)) => places.contains(node),
-        (None, None) => true,
+    let promoted_only = promoted_only(context);
+    // Nobody expects it to run if it did not before.
+    finish(context, wait, &request.resource, |after| match left.filter(|_| banned) {
+        Some(left) => {
+            let places = if promoted_only { after.serving() } else { after.nodes() };
+            !places.contains(left.as_str()) && (before.is_empty() || !after.serving().is_empty())
+        }
+        None => before.is_empty() || has_moved(&before, after, request.node.as_deref()),
     })
+}
+
+/// Whether a resource is of use in another place than before: on that node, if one was named.
+fn has_moved(before: &Roles, after: &Roles, to: Option<&str>) -> bool {
+    let places = after.serving();
+    !places.is_empty() && to.is_none_or(|to| places.contains(to)) && before != after
 }
 
 /// Waits if asked to, tells where the resource is, and fails unless that is what was wanted.
@@ -212,19 +234,17 @@ fn finish(
     context: &mut Context<'_>,
     wait: Wait,
     resource: &str,
-    is_wanted: impl FnOnce(&[String]) -> bool,
+    is_wanted: impl FnOnce(&Roles) -> bool,
 ) -> Outcome {
     if wait == Wait::No {
         return Ok(());
     }
     context.settle_wait(wait)?;
-    let doc = context.load()?;
-    let places = whereabouts(&doc, resource);
-    let text = place_text(&doc, resource, &places);
-    if !is_wanted(places.nodes(promoted_only(context))) {
-        return Err(Failure::issue(Issue::new(text)));
+    let roles = Standing::of(&context.load()?).working(resource);
+    if !is_wanted(&roles) {
+        return Err(Failure::issue(Issue::new(roles.text(resource))));
     }
-    context.info(text);
+    context.info(roles.text(resource));
     Ok(())
 }
 
@@ -253,8 +273,14 @@ pub(super) fn clear(context: &mut Context<'_>, words: &[String]) -> Outcome {
     let removed = context.change(|context, doc| {
         check(context, doc, &request, Verb::Clear)?;
         if expired {
-            let now = jiff::Timestamp::now().strftime("%Y-%m-%d %H:%M:%SZ").to_string();
-            return Ok(placement::clear_expired(doc, Some(&request.resource), &now));
+            let (resource, node) = (Some(request.resource.as_str()), request.node.as_deref());
+            return Ok(placement::clear_expired(
+                doc,
+                resource,
+                node,
+                promoted_only(context),
+                sys::clock::now_s(),
+            ));
         }
         Ok(placement::clear(doc, &request.resource, request.node.as_deref()))
     })?;
@@ -284,13 +310,13 @@ pub(super) fn move_resource(context: &mut Context<'_>, words: &[String]) -> Outc
     let before = context.load()?;
     check(context, &before, &request, Verb::Move)?;
     let resource = request.resource.as_str();
-    ensure_movable(&before, resource)?;
+    let from = movable(&before, resource)?;
     let mut moved = before.clone();
     let role = role(context, &before);
     let place = |node| Placement { resource, node, role, until: None };
     let constraint = match &request.node {
         Some(node) => {
-            ensure_elsewhere(&before, resource, node)?;
+            ensure_elsewhere(&before, resource, node, role.is_some())?;
             placement::bring(&mut moved, &place(node))
         }
         None => placement::ban(&mut moved, &place(&current_node(&before, resource, Verb::Move)?)),
@@ -299,7 +325,7 @@ pub(super) fn move_resource(context: &mut Context<'_>, words: &[String]) -> Outc
         resource,
         to: request.node.as_deref(),
         constraint,
-        from: whereabouts(&before, resource),
+        from,
         is_strict: context.options.has("--strict"),
     };
     journey.try_out(&moved)?;
@@ -316,14 +342,7 @@ pub(super) fn move_resource(context: &mut Context<'_>, words: &[String]) -> Outc
         Ok(())
     })?;
     context.info(format!("Location constraint created to move resource '{resource}' has been removed"));
-    context.settle_wait(wait)?;
-    let after = context.load()?;
-    let text = place_text(&after, resource, &whereabouts(&after, resource));
-    if !journey.is_done(&after) {
-        return Err(Failure::issue(Issue::new(text)));
-    }
-    context.info(text);
-    Ok(())
+    finish(context, wait, resource, |after| has_moved(&journey.from, after, journey.to))
 }
 
 /// A move that leaves no constraint behind.
@@ -332,23 +351,15 @@ struct Journey<'a> {
     to: Option<&'a str>,
     /// Id of the constraint that moves it.
     constraint: String,
-    from: Whereabouts,
+    from: Roles,
     /// Other resources must not notice.
     is_strict: bool,
 }
 
 impl Journey<'_> {
-    /// Where the resource is of use: what can be promoted is that where it is promoted.
-    fn places<'p>(&self, whereabouts: &'p Whereabouts) -> &'p [String] {
-        whereabouts.nodes(!self.from.promoted.is_empty())
-    }
-
     /// Whether this state is what was asked for.
     fn is_done(&self, doc: &Document) -> bool {
-        let now = whereabouts(doc, self.resource);
-        let places = self.places(&now);
-        let is_there = self.to.is_none_or(|to| places.iter().any(|node| node == to));
-        !places.is_empty() && is_there && now != self.from
+        has_moved(&self.from, &Standing::of(doc).working(self.resource), self.to)
     }
 
     fn release(&self, doc: &mut Document) {
@@ -365,9 +376,9 @@ impl Journey<'_> {
         if self.is_strict {
             return Ok(touched(&released)?.is_empty());
         }
-        let now = whereabouts(doc, self.resource);
-        let later = whereabouts(&settled(&released)?, self.resource);
-        Ok(self.places(&now) == self.places(&later))
+        let now = Standing::of(doc).working(self.resource);
+        let later = Standing::of(&settled(&released)?).working(self.resource);
+        Ok(now.serving() == later.serving())
     }
 
     /// Refuses what would not come to a good end, before anything is changed.
@@ -426,19 +437,19 @@ fn touched(doc: &Document) -> Result<Vec<String>, Failure> {
     Ok(all.into_iter().collect())
 }
 
-fn ensure_movable(doc: &Document, resource: &str) -> Outcome {
-    let unmanaged = find::resource(doc, resource)
-        .and_then(|r| nvset::value(doc.element(r), "meta_attributes", "is-managed"))
-        .is_some_and(|v| !is_true(v));
-    if unmanaged {
+/// Where a resource is that can be moved from there.
+fn movable(doc: &Document, resource: &str) -> Result<Roles, Failure> {
+    let standing = Standing::of(doc);
+    if !standing.is_managed(resource) {
         return Err(Failure::Error(format!("'{resource}' is unmanaged")));
     }
-    if state::running_on(doc, resource).is_empty() {
+    let roles = standing.working(resource);
+    if roles.serving().is_empty() {
         return Err(Failure::Error(format!(
             "It is not possible to move resource '{resource}' as it is not running at the moment"
         )));
     }
-    Ok(())
+    Ok(roles)
 }
 
 /// The configuration and state once the cluster has done all that it would do now.

@@ -1,13 +1,14 @@
 //! `pcs resource delete`: a resource with everything that refers to it.
 
-use std::collections::BTreeMap;
+use std::collections::BTreeSet;
 
 use xml::{Document, Element, NodeId};
 
+use super::Standing;
 use crate::cmd::gone::{self, Gone};
 use crate::cmd::{kinds, puppet};
 use crate::context::Context;
-use crate::model::{constraints, find, nvset, removal, resource_ids, state};
+use crate::model::{constraints, find, nvset, removal, resource_ids};
 use crate::report::{Failure, Issue, Issues, Outcome, Weight, nearest, quoted_list};
 use crate::words;
 
@@ -39,11 +40,8 @@ pub(super) fn remove(context: &mut Context<'_>, words: &[String]) -> Outcome {
             issues.iter_mut().for_each(|issue| issue.weight = Weight::Warning);
         }
         // A group or a clone takes the fence devices in it along.
-        let inner = parts.iter().filter(|part| find::is_stonith(**part)).filter_map(|part| part.attr("id"));
-        let inner: Vec<String> = inner.map(str::to_string).filter(|id| !words.contains(id)).collect();
-        if !inner.is_empty() {
-            issues.extend(kinds::fencing_left(&doc, &inner).0);
-        }
+        let inner = parts.iter().filter(|part| !devices.iter().any(|id| part.attr("id") == Some(id)));
+        issues.extend(kinds::fencing_left(context, &doc, &inner.map(|part| part.id()).collect::<Vec<_>>()));
         if let Some(unchecked) = unchecked_if_refused(context, &doc, words, &issues) {
             context.warn(NOT_STOPPED);
             issues.push(unchecked);
@@ -141,34 +139,38 @@ pub(crate) fn not_checked(ids: &[String]) -> String {
 /// Longest time for the resources to stop, in seconds; then the user decides about `--force`.
 const STOP_LIMIT_S: u64 = 3600;
 
-/// The parts of these resources that run.
-fn running<'a>(doc: &'a Document, resources: &[String]) -> BTreeMap<&'a str, NodeId> {
-    let parts = resources
-        .iter()
-        .filter_map(|id| find::resource(doc, id))
-        .flat_map(|node| find::primitives_in(doc, node));
-    let named = parts.filter_map(|part| Some((doc.attr(part, "id")?, part)));
-    named.filter(|(id, _)| !state::running_on(doc, id).is_empty()).collect()
+/// These resources and all that are in them.
+fn with_inner<'a>(doc: &'a Document, resources: &'a [String]) -> impl Iterator<Item = Element<'a>> {
+    let named = resources.iter().filter_map(|id| find::resource(doc, id));
+    named.flat_map(|node| doc.element(node).descendants()).filter(|part| find::is_resource(part.name()))
+}
+
+/// Those of them that have not stopped. Fence devices need not: they leave nothing behind.
+fn running<'a>(doc: &'a Document, resources: &'a [String]) -> BTreeSet<&'a str> {
+    let standing = Standing::of(doc);
+    let ids =
+        with_inner(doc, resources).filter(|part| !find::is_stonith(*part)).filter_map(|part| part.attr("id"));
+    ids.filter(|id| !standing.active(id).is_empty()).collect()
 }
 
 /// Stops what runs, unless the options say otherwise. What runs on is removed by force only.
 fn stop(context: &mut Context<'_>, doc: &Document, resources: &[String]) -> Outcome {
-    let parts = running(doc, resources);
-    if parts.is_empty() {
+    if running(doc, resources).is_empty() {
         return Ok(());
     }
     let skips = context.options.has("--no-stop") || (context.force() && !context.options.has("--future"));
     if !skips {
-        let unmanaged = super::meta::unmanaged(doc, parts.values()).into_iter();
-        context.settle(Issues(unmanaged.map(|issue| Issue::forceable(issue.message)).collect()))?;
-        let plural = if parts.len() == 1 { "" } else { "s" };
-        context.info(format!("Stopping resource{plural} {}", quoted_list(parts.keys())));
-        context.change(|_, doc| {
-            for id in parts.keys() {
-                if let Some(node) = find::resource(doc, id) {
-                    nvset::set_meta(doc, node, "target-role", "Stopped");
-                }
-            }
+        context.change(|context, doc| {
+            // Also those that stand still: one of them may start when another has stopped.
+            let parts =
+                with_inner(doc, resources).filter(|part| matches!(part.name(), "primitive" | "bundle"));
+            let parts: BTreeSet<NodeId> = parts.map(Element::id).collect();
+            let unmanaged = super::meta::unmanaged(doc, &parts).into_iter();
+            context.settle(Issues(unmanaged.map(|issue| Issue::forceable(issue.message)).collect()))?;
+            let plural = if parts.len() == 1 { "" } else { "s" };
+            let ids = quoted_list(parts.iter().filter_map(|part| doc.attr(*part, "id")));
+            context.info(format!("Stopping resource{plural} {ids}"));
+            parts.into_iter().for_each(|part| nvset::set_meta(doc, part, "target-role", "Stopped"));
             Ok(())
         })?;
         if let Err(error) = context.store.wait_idle(Some(STOP_LIMIT_S)) {
@@ -185,7 +187,7 @@ fn stop(context: &mut Context<'_>, doc: &Document, resources: &[String]) -> Outc
     context.settle(Issues(vec![Issue::forceable(format!(
         "Resource{plural} {} {are} not stopped, removing unstopped resources can lead to orphaned resources being present \
          in the cluster.",
-        quoted_list(left.keys())
+        quoted_list(left)
     ))]))
 }
 

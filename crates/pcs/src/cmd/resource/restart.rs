@@ -1,12 +1,16 @@
 //! `pcs resource restart`: stopped and started again, everywhere or, of a clone, on one node.
 
-use manager_client::placement::{self, Placement};
-use xml::{Document, NodeId};
+use std::collections::{BTreeMap, BTreeSet};
 
+use manager_client::placement::{self, Placement};
+use xml::{Document, Element, NodeId};
+
+use super::Standing;
 use super::history::check_node;
+use super::standing::Instance;
 use crate::context::{Context, Wait};
-use crate::model::{find, id, nvset, resource_ids, state};
-use crate::report::{Failure, Issue, Outcome, did_you_mean};
+use crate::model::{find, id, nvset, resource_ids};
+use crate::report::{Failure, Issue, Outcome, did_you_mean, quoted_list};
 
 /// Longest time for the stop, and for the start, in seconds, unless given.
 const LIMIT_S: u64 = 3600;
@@ -24,39 +28,105 @@ pub(crate) fn restart(context: &mut Context<'_>, words: &[String]) -> Outcome {
         Wait::No | Wait::Forever => LIMIT_S,
     };
     let doc = context.load()?;
-    let found = doc.element(meant(context, &doc, named, node)?);
-    let resource = found.attr("id").unwrap_or_default();
-    if active(&doc, resource, node) == 0 {
-        let place = node.map_or("anywhere".to_string(), |node| format!("on {node}"));
-        return Err(unable(
-            resource,
-            &format!(
-                "crm_resource: {resource} is not running {place} and so cannot be restarted\nError performing operation: \
-             No such device or address"
-            ),
-        ));
-    }
-    let role = nvset::value(found, "meta_attributes", "target-role").unwrap_or_default();
-    let ban = context.change(|_, doc| {
-        if node.is_none() {
-            set_role(doc, resource, "Stopped");
-        }
-        Ok(node.map(|node| placement::ban(doc, &Placement { resource, node, role: None, until: None })))
-    })?;
-    let stopped = complete(context, resource, "shutdown", limit, |now| active(now, resource, node));
+    let found = meant(context, &doc, named, node)?;
+    let resource = doc.attr(found, "id").unwrap_or_default();
+    let before = Standing::of(&doc);
+    ensure_restartable(context, &before, resource, node)?;
+    let lasting = lasting(&doc, &before);
+    let hold = context.change(|_, doc| Ok(Hold::apply(doc, resource, node)))?;
+    let stopped = complete(context, resource, "shutdown", limit, |now| {
+        // What fails to stop is unmanaged from then on, and still counts.
+        let spared: Vec<Instance<'_>> =
+            before.instances(resource, node).filter(|one| !one.is_managed).collect();
+        now.instances(resource, node)
+            .filter(|one| !spared.contains(one))
+            .map(|one| one.id.to_string())
+            .collect()
+    });
     // Also after a failure: nobody has asked that it stay off.
-    context.change(|_, doc| {
-        match &ban {
-            Some(ban) => id::find(doc, ban).map(|ban| ban.id()).into_iter().for_each(|ban| doc.remove(ban)),
-            None => set_role(doc, resource, role),
-        }
+    context.change(|_, now| {
+        hold.lift(now, &doc);
         Ok(())
     })?;
     stopped?;
-    let before = active(&doc, resource, None);
-    complete(context, resource, "restart", limit, |now| before.saturating_sub(active(now, resource, None)))?;
+    // What needs the resource has stopped with it, and has to come back as well, on whichever node.
+    complete(context, resource, "restart", limit, |now| {
+        let counts = now.census();
+        let lacking = |(id, count): (&String, &usize)| {
+            std::iter::repeat_n(id.clone(), count.saturating_sub(counts.get(id).copied().unwrap_or(0)))
+        };
+        lasting.iter().flat_map(lacking).collect()
+    })?;
     context.info(format!("{named} successfully restarted"));
     Ok(())
+}
+
+/// How many instances of each primitive run and would go on to: what an earlier command is about to stop is not missed.
+fn lasting(doc: &Document, standing: &Standing) -> BTreeMap<String, usize> {
+    let mut counts = standing.census();
+    let zone = scheduler::iso8601::Zone::Local(sys::clock::utc_offset_s);
+    if let Ok(at_rest) = simulate::what_if::at_rest(doc.clone(), sys::clock::now_s(), zone) {
+        let later = Standing::of(&at_rest).census();
+        counts.iter_mut().for_each(|(id, count)| *count = later.get(id).copied().unwrap_or(0).min(*count));
+    }
+    counts
+}
+
+/// Something of the resource has to run there, under the cluster's control.
+fn ensure_restartable(
+    context: &mut Context<'_>,
+    standing: &Standing,
+    resource: &str,
+    node: Option<&str>,
+) -> Outcome {
+    let (managed, others): (Vec<_>, Vec<_>) =
+        standing.instances(resource, node).partition(|one| one.is_managed);
+    if !managed.is_empty() {
+        for Instance { id, node, .. } in others {
+            context.warn(format!("'{id}' is unmanaged on {node}, and is not restarted there"));
+        }
+        return Ok(());
+    }
+    let place = node.map_or("anywhere".to_string(), |node| format!("on {node}"));
+    let (why, error) = match others.is_empty() {
+        true => (
+            format!("{resource} is not running {place} and so cannot be restarted"),
+            "No such device or address",
+        ),
+        false => ("Unmanaged resources cannot be restarted.".into(), "Resource temporarily unavailable"),
+    };
+    Err(unable(resource, &format!("crm_resource: {why}\nError performing operation: {error}")))
+}
+
+/// What keeps a resource stopped for the moment: the ids of the elements that were written for that.
+struct Hold(Vec<String>);
+
+impl Hold {
+    fn apply(doc: &mut Document, resource: &str, node: Option<&str>) -> Hold {
+        if let Some(node) = node {
+            return Hold(vec![placement::ban(doc, &Placement { resource, node, role: None, until: None })]);
+        }
+        let Some(found) = find::resource(doc, resource) else { return Hold(Vec::new()) };
+        nvset::update(doc, found, "meta_attributes", &[("target-role", "Stopped")]);
+        // What is said of a member counts before what is said of its group or clone.
+        let all = doc.element(found).descendants().filter(|part| find::is_resource(part.name()));
+        let pairs = all.flat_map(|part| part.children_named("meta_attributes")).flat_map(Element::children);
+        let roles: Vec<NodeId> =
+            pairs.filter(|pair| pair.attr("name") == Some("target-role")).map(Element::id).collect();
+        roles.iter().for_each(|pair| doc.set_attr(*pair, "value", "Stopped"));
+        Hold(roles.into_iter().filter_map(|pair| doc.attr(pair, "id")).map(str::to_string).collect())
+    }
+
+    /// Makes those elements what they were `before`.
+    fn lift(&self, doc: &mut Document, before: &Document) {
+        for written in &self.0 {
+            let Some(own) = id::find(doc, written).map(Element::id) else { continue };
+            match id::find(before, written) {
+                Some(old) => doc.overwrite(own, before, old.id()),
+                None => doc.remove(own),
+            }
+        }
+    }
 }
 
 /// What is restarted for this name: the resource, or the clone that it is in.
@@ -73,6 +143,9 @@ fn meant(
         );
         return Err(unable(named, &why));
     };
+    if find::is_stonith(doc.element(found)) {
+        return Err(Failure::issue(Issue::new("This command does not accept stonith resource.")));
+    }
     check_node(doc, node)?;
     if let Some(outer) = find::wrapper(doc, found) {
         context.warn(format!(
@@ -91,40 +164,29 @@ fn meant(
     ))))
 }
 
-/// In how many places the parts of a resource run, on one node or on all.
-fn active(doc: &Document, resource: &str, node: Option<&str>) -> usize {
-    let parts = find::resource(doc, resource).into_iter().flat_map(|found| find::primitives_in(doc, found));
-    let places = parts.filter_map(|part| doc.attr(part, "id")).flat_map(|id| state::running_on(doc, id));
-    places.filter(|place| node.is_none_or(|node| node == place)).count()
-}
-
-/// Waits until the cluster is at rest; what remains then will not come by waiting.
+/// Waits until the cluster is at rest; the instances that remain then will not come by waiting.
 fn complete(
     context: &mut Context<'_>,
     resource: &str,
     what: &str,
     limit_s: u64,
-    remaining: impl Fn(&Document) -> usize,
+    remaining: impl Fn(&Standing) -> Vec<String>,
 ) -> Outcome {
-    let why = match context.store.wait_idle(Some(limit_s)) {
-        Err(error) => error.to_string(),
-        Ok(()) => match remaining(&context.load()?) {
-            0 => return Ok(()),
-            count => format!("{count} resources remaining"),
-        },
+    let (why, first) = match context.store.wait_idle(Some(limit_s)) {
+        Err(error) => (error.to_string(), resource.to_string()),
+        Ok(()) => {
+            let left = remaining(&Standing::of(&context.load()?));
+            let Some(first) = left.first() else { return Ok(()) };
+            let names = quoted_list(BTreeSet::from_iter(&left));
+            (format!("{} resources remaining: {names}", left.len()), first.clone())
+        }
     };
     Err(unable(
         resource,
-        &format!("Could not complete {what} of {resource}, {why}\nHint: try: relevo why {resource}"),
+        &format!("Could not complete {what} of {resource}, {why}\nHint: try: relevo why {first}"),
     ))
 }
 
 fn unable(resource: &str, why: &str) -> Failure {
     Failure::Error(format!("Unable to restart resource '{resource}':\n{why}"))
-}
-
-fn set_role(doc: &mut Document, resource: &str, role: &str) {
-    if let Some(node) = find::resource(doc, resource) {
-        nvset::update(doc, node, "meta_attributes", &[("target-role", role)]);
-    }
 }

@@ -5,13 +5,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use xml::Document;
 
 use super::forecast::Forecast;
-use super::meta;
+use super::{Expected, OPERATIONS, change_and_expect, meta};
 use crate::context::Context;
 use crate::model::find;
 use crate::report::{Failure, Issue, Message, Outcome, quoted_list};
-
-/// Operations that users notice.
-pub(super) const OPERATIONS: &[&str] = &["start", "stop", "promote", "demote", "migrate_from", "migrate_to"];
 
 /// What disabling would do beyond what was asked for.
 struct Effect {
@@ -88,18 +85,22 @@ pub(super) fn safe_disable(context: &mut Context<'_>, words: &[String]) -> Outco
     if context.options.has("--simulate") { simulate(context, words) } else { safely(context, words) }
 }
 
-fn tried(context: &mut Context<'_>, words: &[String]) -> Result<Effect, Failure> {
+fn ensure_possible(context: &Context<'_>, words: &[String]) -> Outcome {
     if words.is_empty() {
         return Err(Failure::usage("You must specify resource(s) to disable"));
     }
-    context.need_live()?;
-    let mut doc = context.load()?;
-    let asked = meta::set_disabled(context, &mut doc, words)?;
-    effect(&doc, &asked, !context.options.has("--no-strict"))
+    context.need_live()
+}
+
+fn tried(context: &mut Context<'_>, doc: &mut Document, words: &[String]) -> Result<Effect, Failure> {
+    let asked = meta::set_disabled(context, doc, words)?;
+    effect(doc, &asked, !context.options.has("--no-strict"))
 }
 
 fn simulate(context: &mut Context<'_>, words: &[String]) -> Outcome {
-    let Effect { text, others } = tried(context, words)?;
+    ensure_possible(context, words)?;
+    let mut doc = context.load()?;
+    let Effect { text, others } = tried(context, &mut doc, words)?;
     if context.options.has("--brief") {
         context.lines(&others.into_iter().collect::<Vec<_>>());
     } else {
@@ -109,9 +110,17 @@ fn simulate(context: &mut Context<'_>, words: &[String]) -> Outcome {
 }
 
 fn safely(context: &mut Context<'_>, words: &[String]) -> Outcome {
-    let Effect { text, others } = tried(context, words)?;
+    ensure_possible(context, words)?;
+    // What is saved is the very configuration that was tried.
+    change_and_expect(context, words, Expected::Stopped, |context, doc| {
+        disable_if_harmless(context, doc, words)
+    })
+}
+
+fn disable_if_harmless(context: &mut Context<'_>, doc: &mut Document, words: &[String]) -> Outcome {
+    let Effect { text, others } = tried(context, doc, words)?;
     if others.is_empty() {
-        return meta::disable(context, words);
+        return Ok(());
     }
     let noun = |count: usize| if count == 1 { "resource" } else { "resources" };
     let these = if others.len() == 1 { "this" } else { "these" };

@@ -3,7 +3,7 @@
 use xml::{Document, Element, NodeId};
 
 use super::opinion::{self, Options};
-use super::{change_and_show, clone};
+use super::{change_options, clone};
 use crate::agent::{self, Library, Metadata};
 use crate::cmd::{operation, puppet};
 use crate::context::Context;
@@ -59,7 +59,7 @@ pub(crate) fn update(context: &mut Context<'_>, words: &[String]) -> Outcome {
         return Err(Failure::USAGE);
     }
     let given = Given::read(rest);
-    change_and_show(context, std::slice::from_ref(resource_id), |context, doc| {
+    change_options(context, resource_id, |context, doc| {
         let node = find::resource(doc, resource_id).ok_or_else(|| absent(doc, resource_id))?;
         match doc.name(node) {
             "primitive" => update_primitive(context, doc, node, &given)?,

@@ -457,12 +457,13 @@ impl Joining {
     }
 }
 
-fn status(context: &mut Context<'_>, _: &[String]) -> Outcome {
+/// What each node says of its SBD; null for one that does not answer.
+fn states(context: &mut Context<'_>) -> Result<Vec<(String, Value)>, Failure> {
     let conf = quorum::read(context)?;
     let hosts = push::hosts(context, &conf)?;
     // Neither a watchdog nor a disk is to be looked at.
     let body = form([("watchdog", String::new()), ("device_list", "[]".into())]);
-    let mut lines = Vec::new();
+    let mut states = Vec::new();
     let limit = timeout(context);
     call_all(context, &hosts, "remote/check_sbd", &body, limit, |context, name, reply| {
         let told = match reply {
@@ -475,8 +476,19 @@ fn status(context: &mut Context<'_>, _: &[String]) -> Outcome {
         if told.is_null() {
             context.warn(format!("Unable to get status of SBD from node '{name}'"));
         }
-        lines.push(line(name, &told));
+        states.push((name.to_string(), told));
     })?;
+    Ok(states)
+}
+
+/// Whether SBD runs on some node, and will after its next boot too.
+pub(super) fn is_active(context: &mut Context<'_>) -> bool {
+    let is_on = |(_, told): &(String, Value)| told["enabled"] == true && told["running"] == true;
+    states(context).is_ok_and(|states| states.iter().any(is_on))
+}
+
+fn status(context: &mut Context<'_>, _: &[String]) -> Outcome {
+    let lines: Vec<String> = states(context)?.iter().map(|(name, told)| line(name, told)).collect();
     if lines.is_empty() {
         return Err(Failure::error("Unable to get SBD status from any node."));
     }

@@ -1,0 +1,179 @@
+//! How resources stand, as the scheduler reads it from the CIB: the same that `pcs status` shows.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use scheduler::{Cluster, NodeIx, Role, RscIx, Variant, rf};
+use xml::Document;
+
+use crate::report::quoted_list;
+
+pub(crate) struct Standing(Cluster);
+
+/// The nodes on which a resource is, by its role there.
+#[derive(Debug, Default, PartialEq, Eq)]
+pub(crate) struct Roles {
+    pub promoted: BTreeSet<String>,
+    /// Of a resource that has no roles.
+    pub started: BTreeSet<String>,
+    pub unpromoted: BTreeSet<String>,
+}
+
+impl Roles {
+    pub fn nodes(&self) -> BTreeSet<&str> {
+        self.serving().into_iter().chain(self.unpromoted.iter().map(String::as_str)).collect()
+    }
+
+    /// Where it is of use: what can be promoted is that only where it is promoted.
+    pub fn serving(&self) -> BTreeSet<&str> {
+        self.promoted.iter().chain(&self.started).map(String::as_str).collect()
+    }
+
+    pub fn is_empty(&self) -> bool {
+        *self == Roles::default()
+    }
+
+    /// `resource 'A' is running on node 'n1'`; `… is promoted on node 'n1'; unpromoted on node 'n2'`.
+    pub fn text(&self, resource: &str) -> String {
+        if self.is_empty() {
+            return format!("resource '{resource}' is not running on any node");
+        }
+        let part = |(what, nodes): (&str, &BTreeSet<String>)| {
+            let noun = if nodes.len() == 1 { "node" } else { "nodes" };
+            (!nodes.is_empty()).then(|| format!("{what} on {noun} {}", quoted_list(nodes)))
+        };
+        let all =
+            [("promoted", &self.promoted), ("running", &self.started), ("unpromoted", &self.unpromoted)];
+        format!(
+            "resource '{resource}' is {}",
+            all.into_iter().filter_map(part).collect::<Vec<_>>().join("; ")
+        )
+    }
+}
+
+/// A primitive, or an instance of one, on a node where it has not stopped.
+#[derive(PartialEq, Eq)]
+pub(super) struct Instance<'a> {
+    pub id: &'a str,
+    pub node: &'a str,
+    pub is_managed: bool,
+}
+
+impl Standing {
+    pub fn of(doc: &Document) -> Standing {
+        let zone = scheduler::iso8601::Zone::Local(sys::clock::utc_offset_s);
+        let options = scheduler::Options { now_s: sys::clock::now_s(), zone, ..Default::default() };
+        let mut cluster = Cluster::unpack(doc, &options);
+        // Of all constraints only these have a say in it: the loss of a ticket may freeze a resource.
+        if doc.root_element().path(&["configuration", "constraints", "rsc_ticket"]).is_some() {
+            cluster.unpack_constraints();
+        }
+        Standing(cluster)
+    }
+
+    /// What has this id in the configuration: in a clone, each instance of it.
+    fn named(&self, id: &str) -> Vec<RscIx> {
+        self.0.rscs.indices().filter(|rsc| &*self.0.rscs[*rsc].xml_id == id).collect()
+    }
+
+    /// The primitives in these resources; with `last_only`, of a group only the member that starts last.
+    fn primitives(&self, resources: &[RscIx], last_only: bool) -> Vec<RscIx> {
+        let inside = |rsc: &RscIx| {
+            let resource = &self.0.rscs[*rsc];
+            match (resource.variant, resource.children.last()) {
+                (Variant::Primitive, _) => vec![*rsc],
+                (Variant::Group, Some(last)) if last_only => vec![*last],
+                _ => self.primitives(&resource.children, last_only),
+            }
+        };
+        resources.iter().flat_map(inside).collect()
+    }
+
+    fn places(&self, primitives: Vec<RscIx>) -> impl Iterator<Item = (RscIx, NodeIx)> {
+        primitives
+            .into_iter()
+            .flat_map(|rsc| self.0.rscs[rsc].active_nodes.iter().map(move |node| (rsc, *node)))
+    }
+
+    fn roles(&self, places: impl Iterator<Item = (RscIx, NodeIx)>) -> Roles {
+        let mut roles = Roles::default();
+        for (rsc, node) in places {
+            let nodes = match self.0.rscs[rsc].role {
+                Role::Promoted => &mut roles.promoted,
+                _ if self.0.rscs[self.0.top_of(rsc, false)].is(rf::PROMOTABLE) => &mut roles.unpromoted,
+                _ => &mut roles.started,
+            };
+            nodes.insert(self.0.node_name(node).to_string());
+        }
+        roles
+    }
+
+    /// Where any part of a resource has not stopped: also one that has failed, that is starting, or whose node is lost and
+    /// not fenced yet. A bundle is where its containers are.
+    pub fn active(&self, id: &str) -> Roles {
+        let named = self.named(id);
+        let is_bundle = named.iter().any(|rsc| self.0.rscs[*rsc].variant == Variant::Bundle);
+        let places = self.places(self.primitives(&named, false));
+        self.roles(places.filter(|(_, node)| !(is_bundle && self.0.is_bundle_node(*node))))
+    }
+
+    /// Where a resource does its work: it has not failed, nor is it changing its role. A group works where its last member
+    /// does.
+    pub fn working(&self, id: &str) -> Roles {
+        let is_sound = |(rsc, _): &(RscIx, NodeIx)| {
+            let resource = &self.0.rscs[*rsc];
+            let is_changing =
+                resource.pending_action.as_deref().is_some_and(|name| super::OPERATIONS.contains(&name));
+            !resource.is(rf::FAILED) && !is_changing
+        };
+        self.roles(self.places(self.primitives(&self.named(id), true)).filter(is_sound))
+    }
+
+    /// Whether the cluster starts and stops all of a resource. Options, maintenance of the cluster or of a node, and a failure
+    /// that blocks all keep it from that.
+    pub fn is_managed(&self, id: &str) -> bool {
+        let is_around = |rsc: &RscIx| {
+            let top = &self.0.rscs[self.0.top_of(*rsc, true)];
+            !matches!(top.variant, Variant::Clone | Variant::Bundle) || top.is(rf::MANAGED)
+        };
+        // Instances that a clone has had once and no longer may have count while they run.
+        let counts =
+            |rsc: &RscIx| !self.0.rscs[*rsc].is(rf::REMOVED) || !self.0.rscs[*rsc].active_nodes.is_empty();
+        let parts = self.primitives(&self.named(id), false);
+        parts.into_iter().filter(counts).all(|rsc| self.0.rscs[rsc].is(rf::MANAGED) && is_around(&rsc))
+    }
+
+    fn instances_in(&self, resources: &[RscIx]) -> Vec<Instance<'_>> {
+        let instance = |(rsc, node): (RscIx, NodeIx)| {
+            let resource = &self.0.rscs[rsc];
+            Instance {
+                id: &resource.xml_id,
+                node: self.0.node_name(node),
+                is_managed: resource.is(rf::MANAGED),
+            }
+        };
+        self.places(self.primitives(resources, false)).map(instance).collect()
+    }
+
+    /// Of a resource, on one node or on all.
+    pub(super) fn instances(&self, id: &str, node: Option<&str>) -> impl Iterator<Item = Instance<'_>> {
+        self.instances_in(&self.named(id))
+            .into_iter()
+            .filter(move |one| node.is_none_or(|node| node == one.node))
+    }
+
+    /// In how many places each primitive of the configuration is.
+    pub(super) fn census(&self) -> BTreeMap<String, usize> {
+        let configured: Vec<RscIx> =
+            self.0.top.iter().copied().filter(|rsc| !self.0.rscs[*rsc].is(rf::REMOVED)).collect();
+        let mut counts = BTreeMap::new();
+        for instance in self.instances_in(&configured) {
+            *counts.entry(instance.id.to_string()).or_default() += 1;
+        }
+        counts
+    }
+
+    /// How many operations it takes to look for each instance of each resource on each node.
+    pub(super) fn probes(&self) -> usize {
+        status::sections::counts(&self.0).0 * self.0.nodes.len()
+    }
+}
