@@ -5,22 +5,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use xml::Document;
 
 use super::forecast::{self, Forecast};
-use super::meta;
+use super::{Expected, OPERATIONS, change_and_expect, meta};
 use crate::context::Context;
 use crate::model::find;
 use crate::report::{Failure, Issue, Message, Outcome, quoted_list};
 
-/// Operations that users notice.
-pub(super) const OPERATIONS: &[&str] = &["start", "stop", "promote", "demote", "migrate_from", "migrate_to"];
-
-/// What disabling would do beyond what was asked for.
-struct Effect {
-    /// The configuration with the resources disabled.
-    after: Document,
-    others: BTreeSet<String>,
-}
-
-/// `is_strict`: other resources must not even move.
+/// The resources that disabling would affect beyond those asked for. `is_strict`: other resources must not even move.
 fn others(after: &Document, asked: &[xml::NodeId], is_strict: bool) -> Result<BTreeSet<String>, Failure> {
     let forecast = Forecast::of(after)?;
     // How often each resource is stopped and not started again, or demoted and not promoted again.
@@ -83,30 +73,42 @@ pub(super) fn safe_disable(context: &mut Context<'_>, words: &[String]) -> Outco
     if context.options.has("--simulate") { simulate(context, words) } else { safely(context, words) }
 }
 
-fn tried(context: &mut Context<'_>, words: &[String]) -> Result<Effect, Failure> {
+fn ensure_possible(context: &Context<'_>, words: &[String]) -> Outcome {
     if words.is_empty() {
         return Err(Failure::usage("You must specify resource(s) to disable"));
     }
-    context.need_live()?;
-    let mut doc = context.load()?;
-    let asked = meta::set_disabled(context, &mut doc, words)?;
-    Ok(Effect { others: others(&doc, &asked, !context.options.has("--no-strict"))?, after: doc })
+    context.need_live()
+}
+
+fn tried(context: &mut Context<'_>, doc: &mut Document, words: &[String]) -> Result<BTreeSet<String>, Failure> {
+    let asked = meta::set_disabled(context, doc, words)?;
+    others(doc, &asked, !context.options.has("--no-strict"))
 }
 
 fn simulate(context: &mut Context<'_>, words: &[String]) -> Outcome {
-    let Effect { after, others } = tried(context, words)?;
+    ensure_possible(context, words)?;
+    let mut doc = context.load()?;
+    let others = tried(context, &mut doc, words)?;
     if context.options.has("--brief") {
         context.lines(&others.into_iter().collect::<Vec<_>>());
     } else {
-        context.output(forecast::simulation(&after)?);
+        context.output(forecast::simulation(&doc)?);
     }
     Ok(())
 }
 
 fn safely(context: &mut Context<'_>, words: &[String]) -> Outcome {
-    let Effect { after, others } = tried(context, words)?;
+    ensure_possible(context, words)?;
+    // What is saved is the very configuration that was tried.
+    change_and_expect(context, words, Expected::Stopped, |context, doc| {
+        disable_if_harmless(context, doc, words)
+    })
+}
+
+fn disable_if_harmless(context: &mut Context<'_>, doc: &mut Document, words: &[String]) -> Outcome {
+    let others = tried(context, doc, words)?;
     if others.is_empty() {
-        return meta::disable(context, words);
+        return Ok(());
     }
     let noun = |count: usize| if count == 1 { "resource" } else { "resources" };
     let these = if others.len() == 1 { "this" } else { "these" };
@@ -118,7 +120,7 @@ fn safely(context: &mut Context<'_>, words: &[String]) -> Outcome {
     ));
     context.message(Message::Error(issue.text()));
     if !context.options.has("--brief") {
-        context.info(format!("\nSimulation result:\n{}", forecast::simulation(&after)?));
+        context.info(format!("\nSimulation result:\n{}", forecast::simulation(doc)?));
     }
     context.message(Message::Error(crate::report::CLOSING.into()));
     Err(Failure::Exit(1))
