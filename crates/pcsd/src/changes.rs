@@ -416,8 +416,9 @@ fn device(form: &Form<'_>) -> Steps {
 
 fn removal(form: &Form<'_>) -> Steps {
     let flags = if form.is_forced() { json!(["FORCE"]) } else { json!([]) };
-    let one =
-        |(id, _): (&str, &str)| Step::Call("cib.remove_elements", json!({"ids": [id], "force_flags": flags}));
+    let one = |(id, _): (&str, &str)| {
+        Step::Call("cib.remove_elements", json!({"ids": [id], "force_flags": flags, "stop": true}))
+    };
     Ok(form.starting("resid-").into_iter().map(one).collect())
 }
 

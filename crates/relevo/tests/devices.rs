@@ -31,11 +31,29 @@ fn pair(name: &str, hosts: u8, programs: &[&str]) -> Option<Cluster> {
 
 /// A call of the first node's pcsd that must succeed, as programs of that host make it.
 fn call(c: &Cluster, name: &str, params: &str) -> String {
-    let task = format!(r#"{{"command_name": "{name}", "params": {params}, "options": {{}}}}"#);
-    let curl = "curl -s --unix-socket /run/pcsd.socket -H 'Content-Type: application/json'";
-    let text = c.ok("nodo1", &format!("{curl} -d '{task}' http://localhost/api/v2/task/run"));
+    let text = try_call(c, name, params);
     assert!(text.contains("\"SUCCESS\""), "{name}: {text}");
     text
+}
+
+fn try_call(c: &Cluster, name: &str, params: &str) -> String {
+    let task = format!(r#"{{"command_name": "{name}", "params": {params}, "options": {{}}}}"#);
+    let curl = "curl -s --unix-socket /run/pcsd.socket -H 'Content-Type: application/json'";
+    c.ok("nodo1", &format!("{curl} -d '{task}' http://localhost/api/v2/task/run"))
+}
+
+/// A program removes a resource in two steps, and neither does the other's work.
+fn programs_stop_before_they_remove(c: &Cluster) {
+    let (ids, stop) = (r#"{"ids": ["G"]}"#, r#"{"resource_or_tag_ids": ["G"]}"#);
+    c.ok("nodo1", "pcs property set stonith-enabled=false");
+    c.ok("nodo1", "pcs resource create D ocf:pacemaker:Dummy meta target-role=Started --group G --wait=60");
+    assert!(try_call(c, "cib.remove_elements", ids).contains("'D', 'G' are not stopped"));
+    c.ok("nodo1", "pcs resource unmanage D");
+    assert!(try_call(c, "resource.stop", stop).contains("RESOURCE_IS_UNMANAGED"));
+    c.ok("nodo1", "pcs resource manage D");
+    call(c, "resource.stop", stop);
+    c.ok("nodo1", "pcs status wait 60");
+    call(c, "cib.remove_elements", ids);
 }
 
 /// Whether all these nodes have quorum with so many votes.
@@ -397,6 +415,7 @@ fn files_come_and_go_with_the_cluster() {
     let Some(c) = pair("files", 4, &[]) else { return };
     assert!(call(&c, "quorum.status_text", "{}").contains("Quorate:"));
     call(&c, "cluster.reload_corosync_conf", "{}");
+    programs_stop_before_they_remove(&c);
     c.ok("nodo1", &format!("pcs cluster auth -u hacluster -p {PASSWORD}"));
     c.ok("nodo1", "pcs cluster setup far nodo4 --start --wait");
     call(&c, "manage_clusters.add_existing_cluster", r#"{"node_name": "nodo4"}"#);

@@ -1,5 +1,7 @@
 //! Resources, fence devices, tags, and what the cluster knows of them.
 
+use std::collections::BTreeSet;
+
 use serde_json::{Map, Value, json};
 
 use super::line::{Line, Options, Wait};
@@ -27,7 +29,7 @@ pub const CALLS: &[Call] = &[
     Call { name: "resource.move", access: Access::Write, run: change::<Move> },
     Call { name: "resource.move_autoclean", access: Access::Write, run: change::<MoveAutoclean> },
     Call { name: "resource.restart", access: Access::Write, run: change::<Restart> },
-    Call { name: "resource.stop", access: Access::Write, run: |s, params| switch(s, params, "disable") },
+    Call { name: "resource.stop", access: Access::Write, run: stop },
     Call { name: "resource.unmanage", access: Access::Write, run: change::<Unmanage> },
     Call { name: "resource.unmove_unban", access: Access::Write, run: change::<Clear> },
     Call { name: "resource.update_meta", access: Access::Write, run: change::<UpdateMeta> },
@@ -221,8 +223,35 @@ struct Switch {
 fn switch(session: &mut Session<'_>, params: Value, verb: &str) -> Answer {
     let wanted: Switch = read(session, params)?;
     let doc = load(session)?;
+    switch_in(session, &doc, wanted, verb)
+}
+
+/// Disables the primitives in resources, whatever their own options say, and refuses those that the cluster would not stop.
+fn stop(session: &mut Session<'_>, params: Value) -> Answer {
+    let mut wanted: Switch = read(session, params)?;
+    let doc = load(session)?;
+    let parts = |id: &String| match find::resource_or_tagged(&doc, id) {
+        Some(nodes) => {
+            let inner = nodes.into_iter().flat_map(|node| doc.element(node).descendants());
+            let parts = inner.filter(|part| matches!(part.name(), "primitive" | "bundle"));
+            parts.filter_map(|part| part.attr("id").map(str::to_string)).collect()
+        }
+        // The command says what is wrong with it.
+        None => vec![id.clone()],
+    };
+    let ids: BTreeSet<String> = wanted.resource_or_tag_ids.iter().flat_map(parts).collect();
+    let standing = resource::Standing::of(&doc);
+    let is_forced = wanted.force_flags.iter().any(|flag| flag == "FORCE");
+    if let Some(id) = ids.iter().find(|id| !is_forced && !standing.is_managed(id)) {
+        return Err(session.refuse(format!("'{id}' is unmanaged, use --force to override")));
+    }
+    wanted.resource_or_tag_ids = ids.into_iter().collect();
+    switch_in(session, &doc, wanted, "disable")
+}
+
+fn switch_in(session: &mut Session<'_>, doc: &xml::Document, wanted: Switch, verb: &str) -> Answer {
     let is_device =
-        |id: &String| find::resource(&doc, id).is_some_and(|node| find::is_stonith(doc.element(node)));
+        |id: &String| find::resource(doc, id).is_some_and(|node| find::is_stonith(doc.element(node)));
     let (devices, others): (Vec<String>, Vec<String>) =
         wanted.resource_or_tag_ids.into_iter().partition(is_device);
     for (topic, ids) in [("stonith", devices), ("resource", others)] {
@@ -261,6 +290,9 @@ struct Elements {
     ids: Vec<String>,
     #[serde(default)]
     force_flags: Vec<String>,
+    /// Ours alone, for `/remote/remove_resource`: what runs is stopped first, and not refused.
+    #[serde(default)]
+    stop: bool,
 }
 
 /// Removes constraints, resources, tags and whatever else has one of these ids.
@@ -294,7 +326,10 @@ fn remove_elements(session: &mut Session<'_>, params: Value) -> Answer {
         }
     }
     for (path, ids) in lines {
-        session.run(Line::to(path).words(ids).force(wanted.force_flags.clone()))?;
+        let is_no_stop = path == "resource delete" && !wanted.stop && session.store().is_live();
+        session.run(
+            Line::to(path).option("--no-stop", is_no_stop).words(ids).force(wanted.force_flags.clone()),
+        )?;
     }
     Ok(Value::Null)
 }

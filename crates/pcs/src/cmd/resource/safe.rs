@@ -80,7 +80,11 @@ fn ensure_possible(context: &Context<'_>, words: &[String]) -> Outcome {
     context.need_live()
 }
 
-fn tried(context: &mut Context<'_>, doc: &mut Document, words: &[String]) -> Result<BTreeSet<String>, Failure> {
+fn tried(
+    context: &mut Context<'_>,
+    doc: &mut Document,
+    words: &[String],
+) -> Result<BTreeSet<String>, Failure> {
     let asked = meta::set_disabled(context, doc, words)?;
     others(doc, &asked, !context.options.has("--no-strict"))
 }

@@ -1,13 +1,18 @@
 //! How resources stand, as the scheduler reads it from the CIB: the same that `pcs status` shows.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 
+use scheduler::text::Str;
 use scheduler::{Cluster, NodeIx, Role, RscIx, Variant, rf};
 use xml::Document;
 
 use crate::report::quoted_list;
 
-pub(crate) struct Standing(Cluster);
+pub(crate) struct Standing {
+    cluster: Cluster,
+    /// What has an id in the configuration: in a clone, each instance of it.
+    by_id: HashMap<Str, Vec<RscIx>>,
+}
 
 /// The nodes on which a resource is, by its role there.
 #[derive(Debug, Default, PartialEq, Eq)]
@@ -67,18 +72,21 @@ impl Standing {
         if doc.root_element().path(&["configuration", "constraints", "rsc_ticket"]).is_some() {
             cluster.unpack_constraints();
         }
-        Standing(cluster)
+        let mut by_id: HashMap<Str, Vec<RscIx>> = HashMap::new();
+        for rsc in cluster.rscs.indices() {
+            by_id.entry(cluster.rscs[rsc].xml_id.clone()).or_default().push(rsc);
+        }
+        Standing { cluster, by_id }
     }
 
-    /// What has this id in the configuration: in a clone, each instance of it.
-    fn named(&self, id: &str) -> Vec<RscIx> {
-        self.0.rscs.indices().filter(|rsc| &*self.0.rscs[*rsc].xml_id == id).collect()
+    fn named(&self, id: &str) -> &[RscIx] {
+        self.by_id.get(id).map_or(&[], Vec::as_slice)
     }
 
     /// The primitives in these resources; with `last_only`, of a group only the member that starts last.
     fn primitives(&self, resources: &[RscIx], last_only: bool) -> Vec<RscIx> {
         let inside = |rsc: &RscIx| {
-            let resource = &self.0.rscs[*rsc];
+            let resource = &self.cluster.rscs[*rsc];
             match (resource.variant, resource.children.last()) {
                 (Variant::Primitive, _) => vec![*rsc],
                 (Variant::Group, Some(last)) if last_only => vec![*last],
@@ -91,18 +99,20 @@ impl Standing {
     fn places(&self, primitives: Vec<RscIx>) -> impl Iterator<Item = (RscIx, NodeIx)> {
         primitives
             .into_iter()
-            .flat_map(|rsc| self.0.rscs[rsc].active_nodes.iter().map(move |node| (rsc, *node)))
+            .flat_map(|rsc| self.cluster.rscs[rsc].active_nodes.iter().map(move |node| (rsc, *node)))
     }
 
     fn roles(&self, places: impl Iterator<Item = (RscIx, NodeIx)>) -> Roles {
         let mut roles = Roles::default();
         for (rsc, node) in places {
-            let nodes = match self.0.rscs[rsc].role {
+            let nodes = match self.cluster.rscs[rsc].role {
                 Role::Promoted => &mut roles.promoted,
-                _ if self.0.rscs[self.0.top_of(rsc, false)].is(rf::PROMOTABLE) => &mut roles.unpromoted,
+                _ if self.cluster.rscs[self.cluster.top_of(rsc, false)].is(rf::PROMOTABLE) => {
+                    &mut roles.unpromoted
+                }
                 _ => &mut roles.started,
             };
-            nodes.insert(self.0.node_name(node).to_string());
+            nodes.insert(self.cluster.node_name(node).to_string());
         }
         roles
     }
@@ -111,43 +121,44 @@ impl Standing {
     /// not fenced yet. A bundle is where its containers are.
     pub fn active(&self, id: &str) -> Roles {
         let named = self.named(id);
-        let is_bundle = named.iter().any(|rsc| self.0.rscs[*rsc].variant == Variant::Bundle);
-        let places = self.places(self.primitives(&named, false));
-        self.roles(places.filter(|(_, node)| !(is_bundle && self.0.is_bundle_node(*node))))
+        let is_bundle = named.iter().any(|rsc| self.cluster.rscs[*rsc].variant == Variant::Bundle);
+        let places = self.places(self.primitives(named, false));
+        self.roles(places.filter(|(_, node)| !(is_bundle && self.cluster.is_bundle_node(*node))))
     }
 
     /// Where a resource does its work: it has not failed, nor is it changing its role. A group works where its last member
     /// does.
     pub fn working(&self, id: &str) -> Roles {
         let is_sound = |(rsc, _): &(RscIx, NodeIx)| {
-            let resource = &self.0.rscs[*rsc];
+            let resource = &self.cluster.rscs[*rsc];
             let is_changing =
                 resource.pending_action.as_deref().is_some_and(|name| super::OPERATIONS.contains(&name));
             !resource.is(rf::FAILED) && !is_changing
         };
-        self.roles(self.places(self.primitives(&self.named(id), true)).filter(is_sound))
+        self.roles(self.places(self.primitives(self.named(id), true)).filter(is_sound))
     }
 
     /// Whether the cluster starts and stops all of a resource. Options, maintenance of the cluster or of a node, and a failure
     /// that blocks all keep it from that.
     pub fn is_managed(&self, id: &str) -> bool {
         let is_around = |rsc: &RscIx| {
-            let top = &self.0.rscs[self.0.top_of(*rsc, true)];
+            let top = &self.cluster.rscs[self.cluster.top_of(*rsc, true)];
             !matches!(top.variant, Variant::Clone | Variant::Bundle) || top.is(rf::MANAGED)
         };
         // Instances that a clone has had once and no longer may have count while they run.
-        let counts =
-            |rsc: &RscIx| !self.0.rscs[*rsc].is(rf::REMOVED) || !self.0.rscs[*rsc].active_nodes.is_empty();
-        let parts = self.primitives(&self.named(id), false);
-        parts.into_iter().filter(counts).all(|rsc| self.0.rscs[rsc].is(rf::MANAGED) && is_around(&rsc))
+        let counts = |rsc: &RscIx| {
+            !self.cluster.rscs[*rsc].is(rf::REMOVED) || !self.cluster.rscs[*rsc].active_nodes.is_empty()
+        };
+        let parts = self.primitives(self.named(id), false);
+        parts.into_iter().filter(counts).all(|rsc| self.cluster.rscs[rsc].is(rf::MANAGED) && is_around(&rsc))
     }
 
     fn instances_in(&self, resources: &[RscIx]) -> Vec<Instance<'_>> {
         let instance = |(rsc, node): (RscIx, NodeIx)| {
-            let resource = &self.0.rscs[rsc];
+            let resource = &self.cluster.rscs[rsc];
             Instance {
                 id: &resource.xml_id,
-                node: self.0.node_name(node),
+                node: self.cluster.node_name(node),
                 is_managed: resource.is(rf::MANAGED),
             }
         };
@@ -156,7 +167,7 @@ impl Standing {
 
     /// Of a resource, on one node or on all.
     pub(super) fn instances(&self, id: &str, node: Option<&str>) -> impl Iterator<Item = Instance<'_>> {
-        self.instances_in(&self.named(id))
+        self.instances_in(self.named(id))
             .into_iter()
             .filter(move |one| node.is_none_or(|node| node == one.node))
     }
@@ -164,7 +175,7 @@ impl Standing {
     /// In how many places each primitive of the configuration is.
     pub(super) fn census(&self) -> BTreeMap<String, usize> {
         let configured: Vec<RscIx> =
-            self.0.top.iter().copied().filter(|rsc| !self.0.rscs[*rsc].is(rf::REMOVED)).collect();
+            self.cluster.top.iter().copied().filter(|rsc| !self.cluster.rscs[*rsc].is(rf::REMOVED)).collect();
         let mut counts = BTreeMap::new();
         for instance in self.instances_in(&configured) {
             *counts.entry(instance.id.to_string()).or_default() += 1;
@@ -174,6 +185,6 @@ impl Standing {
 
     /// How many operations it takes to look for each instance of each resource on each node.
     pub(super) fn probes(&self) -> usize {
-        status::sections::counts(&self.0).0 * self.0.nodes.len()
+        status::sections::counts(&self.cluster).0 * self.cluster.nodes.len()
     }
 }
