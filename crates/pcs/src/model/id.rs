@@ -1,5 +1,7 @@
 //! Ids: XML NCNames that are unique in the whole configuration.
 
+use std::collections::HashSet;
+
 use xml::{Document, Element};
 
 fn is_first(c: char) -> bool {
@@ -76,31 +78,74 @@ pub fn find<'a>(doc: &'a Document, id: &str) -> Option<Element<'a>> {
     let top = doc.child(doc.root(), "configuration").unwrap_or(doc.root());
     // Ids first: nearly all elements are told apart by them.
     doc.element(top).descendants().find(|element| {
-        if element.attr("id") == Some(id) {
-            return !matches!(element.name(), "resource_ref" | "obj_ref" | "role" | "acl_target");
-        }
-        element.attr("value") == Some(id) && element.attr("name") == Some("remote-node")
+        (element.attr("id") == Some(id) && !is_reference(*element))
+            || (element.attr("value") == Some(id) && names_guest(*element))
     })
+}
+
+fn is_reference(element: Element<'_>) -> bool {
+    matches!(element.name(), "resource_ref" | "obj_ref" | "role" | "acl_target")
+}
+
+fn names_guest(element: Element<'_>) -> bool {
+    element.attr("name") == Some("remote-node")
 }
 
 /// `base`, or `base-1`, `base-2` … when it is taken.
 pub fn unique(doc: &Document, base: &str) -> String {
-    if !exists(doc, base) {
-        return base.to_string();
-    }
-    let mut n = 1u64;
-    loop {
-        let candidate = format!("{base}-{n}");
-        if !exists(doc, &candidate) {
-            return candidate;
+    first_free(base, |id| exists(doc, id))
+}
+
+fn first_free(base: &str, is_taken: impl Fn(&str) -> bool) -> String {
+    let numbered = (1u64..).map(|n| format!("{base}-{n}"));
+    std::iter::once(base.to_string()).chain(numbered).find(|id| !is_taken(id)).unwrap_or_default()
+}
+
+/// Gives out ids as [`unique`] does, for who makes many elements and changes nothing else: the configuration is read once.
+#[derive(Debug, Default)]
+pub struct Supply {
+    given: usize,
+    taken: Option<HashSet<String>>,
+}
+
+/// So many searches of the configuration take as long as making a list of its ids.
+const SEARCHES_MAX: usize = 16;
+
+impl Supply {
+    pub fn unique(&mut self, doc: &Document, base: &str) -> String {
+        self.given += 1;
+        if self.given <= SEARCHES_MAX {
+            return unique(doc, base);
         }
-        n += 1;
+        let taken = self.taken.get_or_insert_with(|| {
+            let top = doc.child(doc.root(), "configuration").unwrap_or(doc.root());
+            let ids = doc.element(top).descendants().flat_map(|element| {
+                let guest = names_guest(element).then(|| element.attr("value")).flatten();
+                [element.attr("id").filter(|_| !is_reference(element)), guest]
+            });
+            ids.flatten().map(str::to_string).collect()
+        });
+        let id = first_free(base, |id| taken.contains(id));
+        taken.insert(id.clone());
+        id
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_supply_gives_what_a_search_would() {
+        let taken = "<a id='x'/><obj_ref id='x-1'/><nvpair id='x-20' name='remote-node' value='x-30'/>";
+        let mut doc = Document::parse(&format!("<configuration>{taken}</configuration>")).unwrap();
+        let mut supply = Supply::default();
+        for n in (1..40).filter(|n| ![20, 30].contains(n)) {
+            let (id, root) = (supply.unique(&doc, "x"), doc.root());
+            assert_eq!(id, format!("x-{n}"));
+            doc.append_with(root, "a", &[("id", &id)]);
+        }
+    }
 
     #[test]
     fn ids_are_checked_and_made_unique() {

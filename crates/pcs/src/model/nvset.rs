@@ -67,9 +67,12 @@ fn put_pair(doc: &mut Document, set: NodeId, name: &str, value: &str, end_of_id:
 
 /// Adds a pair that is not there yet, whatever its value.
 fn add_pair(doc: &mut Document, set: NodeId, name: &str, value: &str, end_of_id: &str) {
-    let set_id = doc.attr(set, "id").unwrap_or_default().to_string();
-    let pair_id = id::unique(doc, &id::sanitize(&format!("{set_id}-{end_of_id}")));
+    let pair_id = id::unique(doc, &pair_id(doc, set, end_of_id));
     doc.append_with(set, "nvpair", &[("id", &pair_id), ("name", name), ("value", value)]);
+}
+
+fn pair_id(doc: &Document, set: NodeId, end: &str) -> String {
+    id::sanitize(&format!("{}-{end}", doc.attr(set, "id").unwrap_or_default()))
 }
 
 /// The owner's first set of this kind; it is made at the end when one of these pairs has a value to be stored.
@@ -89,7 +92,46 @@ pub fn update(doc: &mut Document, owner: NodeId, kind: &str, pairs: &[(&str, &st
 /// Sets or (empty value) removes a meta attribute by which the cluster is told what to do with a resource. A new set
 /// for it comes first.
 pub fn set_meta(doc: &mut Document, owner: NodeId, name: &str, value: &str) {
-    update_first(doc, owner, "meta_attributes", &[(name, value)]);
+    set_meta_of_all(doc, [owner], name, value);
+}
+
+/// The same for many resources.
+pub fn set_meta_of_all(
+    doc: &mut Document,
+    owners: impl IntoIterator<Item = NodeId>,
+    name: &str,
+    value: &str,
+) {
+    const KIND: &str = "meta_attributes";
+    let mut ids = id::Supply::default();
+    for owner in owners {
+        let set = match doc.child(owner, KIND) {
+            Some(set) => set,
+            None if value.is_empty() => continue,
+            None => {
+                let owner_id = doc.attr(owner, "id").unwrap_or(doc.name(owner));
+                let set_id = ids.unique(doc, &format!("{owner_id}-{KIND}"));
+                let set = doc.append_with(owner, KIND, &[("id", &set_id)]);
+                put_first(doc, owner, set);
+                set
+            }
+        };
+        if value.is_empty()
+            || doc.element(set).children_named("nvpair").any(|pair| pair.attr("name") == Some(name))
+        {
+            set_pair(doc, set, name, value);
+        } else {
+            let pair_id = ids.unique(doc, &pair_id(doc, set, name));
+            doc.append_with(set, "nvpair", &[("id", &pair_id), ("name", name), ("value", value)]);
+        }
+    }
+}
+
+fn put_first(doc: &mut Document, owner: NodeId, set: NodeId) {
+    let first = doc.first_child(owner).filter(|first| *first != set);
+    if first.is_some() {
+        doc.move_to(set, owner, first);
+    }
 }
 
 /// As [`update`]; a new set comes first in its owner.
@@ -97,10 +139,7 @@ pub fn update_first(doc: &mut Document, owner: NodeId, kind: &str, pairs: &[(&st
     let is_new = doc.child(owner, kind).is_none();
     update(doc, owner, kind, pairs);
     if is_new && let Some(set) = doc.child(owner, kind) {
-        let first = doc.first_child(owner).filter(|first| *first != set);
-        if first.is_some() {
-            doc.move_to(set, owner, first);
-        }
+        put_first(doc, owner, set);
     }
 }
 

@@ -86,7 +86,7 @@ pub(super) fn set_disabled(
     issues.0.extend(fencing_left(context, doc, &found));
     issues.0.extend(unmanaged(doc, &found));
     context.settle(issues)?;
-    found.iter().for_each(|node| nvset::set_meta(doc, *node, "target-role", "Stopped"));
+    nvset::set_meta_of_all(doc, found.iter().copied(), "target-role", "Stopped");
     Ok(found)
 }
 
@@ -125,17 +125,17 @@ pub(crate) fn unmanage(context: &mut Context<'_>, words: &[String]) -> Outcome {
     }
     let monitors = context.options.has("--monitor");
     context.change(|context, doc| {
+        let mut parts = Vec::new();
         for node in all_targets(context, doc, words)? {
-            if doc.name(node) == "bundle" {
-                nvset::set_meta(doc, node, "is-managed", "false");
-            }
+            parts.extend((doc.name(node) == "bundle").then_some(node));
             for primitive in find::primitives_in(doc, node) {
-                nvset::set_meta(doc, primitive, "is-managed", "false");
+                parts.push(primitive);
                 if monitors {
                     set_monitors(doc, primitive, Some(false));
                 }
             }
         }
+        nvset::set_meta_of_all(doc, parts, "is-managed", "false");
         Ok(())
     })
 }

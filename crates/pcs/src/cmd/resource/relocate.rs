@@ -27,12 +27,8 @@ fn loose(doc: &Document, wanted: &[String]) -> Result<Document, Failure> {
         };
         wanted.iter().map(one).collect::<Result<_, _>>()?
     };
-    // A primitive in a chosen group may have been chosen itself as well.
     let inner = chosen.iter().flat_map(|node| find::primitives_in(doc, *node));
-    let mut seen = HashSet::new();
-    for node in chosen.iter().copied().chain(inner).filter(|node| seen.insert(*node)) {
-        nvset::set_meta(&mut loose, node, "resource-stickiness", "0");
-    }
+    nvset::set_meta_of_all(&mut loose, chosen.iter().copied().chain(inner), "resource-stickiness", "0");
     Ok(loose)
 }
 

@@ -170,7 +170,7 @@ fn stop(context: &mut Context<'_>, doc: &Document, resources: &[String]) -> Outc
             let plural = if parts.len() == 1 { "" } else { "s" };
             let ids = quoted_list(parts.iter().filter_map(|part| doc.attr(*part, "id")));
             context.info(format!("Stopping resource{plural} {ids}"));
-            parts.into_iter().for_each(|part| nvset::set_meta(doc, part, "target-role", "Stopped"));
+            nvset::set_meta_of_all(doc, parts, "target-role", "Stopped");
             Ok(())
         })?;
         if let Err(error) = context.store.wait_idle(Some(STOP_LIMIT_S)) {
