@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use serde_json::{Map, Value, json};
 
 use super::line::{Line, Options, Wait};
+use super::report::{FORCE, Report};
 use super::{Access, Answer, Call, Refused, Session, arguments, change, data, read};
 use crate::cmd::resource;
 use crate::library::Arguments;
@@ -241,9 +242,10 @@ fn stop(session: &mut Session<'_>, params: Value) -> Answer {
     };
     let ids: BTreeSet<String> = wanted.resource_or_tag_ids.iter().flat_map(parts).collect();
     let standing = resource::Standing::of(&doc);
-    let is_forced = wanted.force_flags.iter().any(|flag| flag == "FORCE");
+    let is_forced = wanted.force_flags.iter().any(|flag| flag == FORCE);
     if let Some(id) = ids.iter().find(|id| !is_forced && !standing.is_managed(id)) {
-        return Err(session.refuse(format!("'{id}' is unmanaged, use --force to override")));
+        (session.tell)(Report { force_code: Some(FORCE), ..Report::error(format!("'{id}' is unmanaged")) });
+        return Err(Refused);
     }
     wanted.resource_or_tag_ids = ids.into_iter().collect();
     switch_in(session, &doc, wanted, "disable")
