@@ -20,6 +20,8 @@ use crate::settings::{KnetSettings, Settings};
 
 /// How long a full send buffer is waited for, once per batch.
 const FULL_WAIT: core::time::Duration = core::time::Duration::from_millis(2);
+/// A packet of this size leaves at once: it travels and is decrypted while the next one is being encrypted.
+const PROMPT_BYTES: usize = 16 * 1024;
 /// Place of the destination in the header of a Totem packet.
 const TARGET: core::ops::Range<usize> = 9..13;
 /// MTU that a loop-back reports.
@@ -149,7 +151,8 @@ impl Links {
 
     // ---- sending
 
-    /// Takes one packet of the ring; it leaves with [`Links::flush`], in order. Members and everybody are the same here: the reference sends to all hosts that it reaches, too.
+    /// Takes one packet of the ring; a large one leaves at once, others with [`Links::flush`], all in order.
+    /// Members and everybody are the same here: the reference sends to all hosts that it reaches, too.
     pub(crate) fn send(&mut self, now: Instant, transmit: &Transmit) {
         // Without a way there is nobody who could miss the packet.
         let _ = match transmit.to {
@@ -165,6 +168,9 @@ impl Links {
                 self.core.send(now, Destination::Everybody, &transmit.bytes)
             }
         };
+        if transmit.bytes.len() >= PROMPT_BYTES {
+            self.flush(now);
+        }
     }
 
     /// Hands what the core wants to send to the system, in batches for each socket. What fails may make new
