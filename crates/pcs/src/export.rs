@@ -2,6 +2,8 @@
 
 use std::fmt;
 
+use smol_str::SmolStr;
+
 use crate::context::Context;
 use crate::report::Failure;
 
@@ -35,15 +37,15 @@ pub enum Json {
     Null,
     Bool(bool),
     Number(i64),
-    Text(String),
+    Text(SmolStr),
     List(Vec<Json>),
-    Map(Vec<(String, Json)>),
+    Map(Vec<(SmolStr, Json)>),
 }
 
 impl Json {
     /// An object with these members.
-    pub fn map<const N: usize>(members: [(&str, Json); N]) -> Json {
-        Json::Map(members.into_iter().map(|(name, value)| (name.to_string(), value)).collect())
+    pub fn map(members: impl IntoIterator<Item = (impl AsRef<str>, Json)>) -> Json {
+        Json::Map(members.into_iter().map(|(name, value)| (SmolStr::new(name), value)).collect())
     }
 
     pub fn list(items: impl IntoIterator<Item = Json>) -> Json {
@@ -88,7 +90,7 @@ impl Json {
 
 impl From<&str> for Json {
     fn from(text: &str) -> Json {
-        Json::Text(text.to_string())
+        Json::Text(text.into())
     }
 }
 
@@ -108,7 +110,9 @@ impl fmt::Display for Json {
             Json::List(items) => {
                 f.write_str("[")?;
                 for (at, item) in items.iter().enumerate() {
-                    f.write_str(if at > 0 { ", " } else { "" })?;
+                    if at > 0 {
+                        f.write_str(", ")?;
+                    }
                     item.fmt(f)?;
                 }
                 f.write_str("]")
@@ -116,7 +120,9 @@ impl fmt::Display for Json {
             Json::Map(members) => {
                 f.write_str("{")?;
                 for (at, (name, value)) in members.iter().enumerate() {
-                    f.write_str(if at > 0 { ", " } else { "" })?;
+                    if at > 0 {
+                        f.write_str(", ")?;
+                    }
                     write_text(f, name)?;
                     f.write_str(": ")?;
                     value.fmt(f)?;

@@ -1,7 +1,6 @@
 //! A document beside the tables.
 
-use std::collections::HashSet;
-
+use hashbrown::HashSet;
 use xml::{Document, Element, NodeKind};
 
 use super::datatypes::{Kind, blank_free};

@@ -109,7 +109,7 @@ fn json(alert: Element<'_>) -> Json {
         let names =
             select.child("select_attributes").into_iter().flat_map(|list| list.children_named("attribute"));
         members.push(("attributes_select".into(), Json::list(names.map(one))));
-        Json::Map(members)
+        Json::map(members)
     });
     Json::map([
         ("id", alert.attr("id").into()),

@@ -88,7 +88,7 @@ fn json(doc: &Document) -> Json {
             members.extend(names.iter().map(|(member, name)| ((*member).to_string(), text(name))));
             members.push(("index".to_string(), Json::Number(level.index)));
             members.push(("devices".to_string(), Json::list(devices(level).map(Json::from))));
-            Json::Map(members)
+            Json::map(members)
         }))
     };
     Json::map([

@@ -233,10 +233,10 @@ fn definition(context: &mut Context<'_>, _: &[String]) -> Outcome {
         members.extend(
             property.choices().map(|all| ("enum".to_string(), Json::list(all.into_iter().map(Json::from)))),
         );
-        (property.name.to_string(), Json::Map(members))
+        (property.name.to_string(), Json::map(members))
     };
     let all = PROPERTIES.iter().filter(|property| !property.is_hidden());
-    context.output(Json::Map(all.map(entry).collect()).to_string());
+    context.output(Json::map(all.map(entry)).to_string());
     Ok(())
 }
 

@@ -237,7 +237,7 @@ pub fn json_with(set: Element<'_>, dates: Dates) -> Json {
 /// Attributes of an element but its id.
 pub fn attributes(element: Element<'_>) -> Json {
     let all = element.attrs().filter(|(name, _)| *name != "id");
-    Json::Map(all.map(|(name, value)| (name.to_string(), value.into())).collect())
+    Json::map(all.map(|(name, value)| (name, value.into())))
 }
 
 /// `name=value`; either in quotes when it has blanks or `=`.

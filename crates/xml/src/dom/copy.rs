@@ -130,7 +130,7 @@ impl Document {
     pub(super) fn is_same_shallow(&self, node: NodeId, other: &Document, other_node: NodeId) -> bool {
         self.kind(node) == other.kind(other_node)
             && self.name(node) == other.name(other_node)
-            && self.text(node) == other.text(other_node)
+            && (self.kind(node) == NodeKind::Element || self.text(node) == other.text(other_node))
             && self.attributes_of(node).len() == other.attributes_of(other_node).len()
             && (self.shares_attrs(node, other, other_node) || self.attrs(node).eq(other.attrs(other_node)))
     }

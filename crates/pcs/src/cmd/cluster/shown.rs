@@ -191,9 +191,8 @@ impl<'a> Shown<'a> {
     }
 
     fn json(&self) -> Json {
-        let map = |options: &Options| {
-            Json::Map(options.iter().map(|(name, value)| (name.clone(), value.as_str().into())).collect())
-        };
+        let map =
+            |options: &Options| Json::map(options.iter().map(|(name, value)| (name, value.as_str().into())));
         let address = |(link, address): &(String, &str)| {
             let kind = match address.parse::<std::net::IpAddr>() {
                 Ok(std::net::IpAddr::V4(_)) => "IPv4",
@@ -219,14 +218,14 @@ impl<'a> Shown<'a> {
             };
             let mut pairs: Vec<(&String, &String)> = link.iter().collect();
             pairs.sort_by_cached_key(|(name, _)| in_file(name));
-            Json::Map(pairs.into_iter().map(|(name, value)| (name.clone(), value.as_str().into())).collect())
+            Json::map(pairs.into_iter().map(|(name, value)| (name, value.as_str().into())))
         };
         let links = self.links.iter().map(|(number, link)| (number.clone(), of_link(link)));
         let device = self.device.map_or(Json::Null, |device| {
             let all = |section: Option<&Section>, skip: &str| {
                 let pairs =
                     section.into_iter().flat_map(Section::attributes).filter(|(name, _)| *name != skip);
-                Json::Map(pairs.map(|(name, value)| (name.to_string(), value.into())).collect())
+                Json::map(pairs.map(|(name, value)| (name, value.into())))
             };
             let model = device.value("model").unwrap_or_default();
             Json::map([
@@ -245,7 +244,7 @@ impl<'a> Shown<'a> {
             (compression.2, group(compression)),
             (crypto.2, group(crypto)),
             ("nodes", Json::list(self.nodes.iter().map(node))),
-            ("links_options", Json::Map(links.collect())),
+            ("links_options", Json::map(links)),
             (quorum.2, group(quorum)),
             ("quorum_device", device),
         ])

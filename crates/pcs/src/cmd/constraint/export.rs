@@ -30,7 +30,7 @@ pub(super) fn json(doc: &Document, kinds: &[&str], with_expired: bool) -> Json {
         members.push((name.to_string(), Json::list(single.into_iter().map(one))));
         members.push((format!("{name}_set"), Json::list(sets.into_iter().map(with_sets))));
     }
-    Json::Map(members)
+    Json::map(members)
 }
 
 fn boolean(value: Option<&str>) -> Json {

@@ -155,7 +155,7 @@ fn options(part: Element<'_>) -> Json {
     let Json::Map(mut all) = nvset::attributes(part) else { return Json::Null };
     for (_, value) in all.iter_mut().filter(|(name, _)| name == "role") {
         if let Json::Text(given) = value {
-            *given = role::primary(given).to_string();
+            *given = role::primary(given).into();
         }
     }
     Json::Map(all)
