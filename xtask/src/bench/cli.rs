@@ -31,11 +31,21 @@ const ON_FILES: &[&str] = &[
 /// How many resources the files have.
 const SIZES: [usize; 2] = [3, 1000];
 
+/// Makes a resource to wait for. Dummy makes its state file when it starts; without a monitor that is the last thing
+/// that the cluster has to do.
+const AWAITED: &str = "pcs resource create W ocf:heartbeat:Dummy state=/run/W.state op monitor enabled=false --disabled \
+    && pcs constraint location W prefers nodo1.example.com";
+
+/// What the shell says of the moment at which the command was started, in ns.
+const SINCE_START: &str = "$a";
+
 /// A command, and what undoes it before the next round.
 struct Case {
     what: String,
     command: String,
     undo: String,
+    /// What the shell says of the moment from which the time counts, in ns.
+    since: &'static str,
 }
 
 fn cases() -> Vec<Case> {
@@ -43,15 +53,23 @@ fn cases() -> Vec<Case> {
         what: format!("`{command}`"),
         command: command.to_string(),
         undo: if command.contains(" create ") { "pcs resource delete D" } else { ":" }.into(),
+        since: SINCE_START,
     });
+    let waiting = Case {
+        what: "`pcs resource enable --wait`, from the start of the resource to the end of the command".into(),
+        command: "pcs resource enable W --wait".into(),
+        undo: "pcs resource disable W --wait".into(),
+        since: "$(date -r /run/W.state +%s%N)",
+    };
     let on_files = SIZES.iter().flat_map(|size| {
         ON_FILES.iter().map(move |words| Case {
             what: format!("`pcs -f FILE {words}`, {size} resources"),
             command: format!("pcs -f /run/{size}.xml {words}"),
             undo: format!("cp /run/{size}.first /run/{size}.xml"),
+            since: SINCE_START,
         })
     });
-    live.chain(on_files).collect()
+    live.chain([waiting]).chain(on_files).collect()
 }
 
 /// A script that writes a file with so many addresses, each with the operations that pcs gives it and a constraint.
@@ -92,10 +110,11 @@ fn measure(program: &Path, stack: Stack) -> Result<Vec<Vec<f64>>, String> {
     for size in SIZES {
         cluster.must("nodo1", &file_of(size))?;
     }
+    cluster.must("nodo1", AWAITED)?;
     cluster.settle()?;
-    let clock = median(time(&cluster, ":", ":")?);
+    let clock = median(time(&cluster, ":", ":", SINCE_START)?);
     let of = |case: &Case| {
-        let times = time(&cluster, &case.command, &case.undo)?;
+        let times = time(&cluster, &case.command, &case.undo, case.since)?;
         Ok(times.into_iter().map(|ms| (ms - clock).max(0.0)).collect())
     };
     cases().iter().map(of).collect()
@@ -108,10 +127,10 @@ fn median(mut times: Vec<f64>) -> f64 {
 }
 
 /// Times in the host itself, so that the way into it does not count.
-fn time(cluster: &Cluster, command: &str, undo: &str) -> Result<Vec<f64>, String> {
+fn time(cluster: &Cluster, command: &str, undo: &str, since: &str) -> Result<Vec<f64>, String> {
     let script = format!(
         "i=0; while [ $i -lt {ROUNDS} ]; do a=$(date +%s%N); {command} >/dev/null; s=$?; b=$(date +%s%N); \
-         [ $s -eq 0 ] || exit 1; echo $((b - a)); {undo} >/dev/null 2>&1 || exit 1; i=$((i + 1)); done"
+         [ $s -eq 0 ] || exit 1; echo $((b - {since})); {undo} >/dev/null 2>&1 || exit 1; i=$((i + 1)); done"
     );
     let text = cluster.must("nodo1", &script)?;
     let times: Vec<f64> =
