@@ -28,6 +28,9 @@ pub(crate) fn run(name: &str, plan: &str) -> Result<()> {
     sys::namespace::set_host_name(&host.full_name()).context(|| "cannot set the host's name".into())?;
     // Without a view of its own (not permitted in some containers) the machine's stays.
     let _ = sys::namespace::mount("proc", Path::new("/proc"), "");
+    // A new namespace inherits forwarding, which Docker and podman switch on. A node would then pass on pings for an
+    // address that it has given up, and a switch-over would seem to lose none. Some containers permit no change.
+    let _ = std::fs::write("/proc/sys/net/ipv4/ip_forward", "0");
     let listener =
         UnixListener::bind(SUPERVISOR_SOCKET).context(|| format!("cannot listen in {RUN_DIRECTORY}"))?;
     let _ = std::fs::set_permissions(SUPERVISOR_SOCKET, PermissionsExt::from_mode(0o600));

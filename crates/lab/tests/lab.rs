@@ -113,6 +113,7 @@ fn scenario(dir: &Path) {
     let lab = &lab.0;
     assert!(Lab::up(&options).unwrap_err().to_string().contains("up already"));
     hosts_are_apart(lab);
+    hosts_are_no_routers(lab);
     output_and_status_pass_through(lab);
     services_are_answered_for(lab);
     names_resolve(lab);
@@ -125,6 +126,11 @@ fn scenario(dir: &Path) {
     lab.down().unwrap();
     assert!(!dir.exists());
     assert!(lab.status().unwrap_err().to_string().contains("no lab is up"));
+}
+
+/// Also where the machine is one, as with Docker.
+fn hosts_are_no_routers(lab: &Lab) {
+    assert_eq!(lab.shell("nodo1", "cat /proc/sys/net/ipv4/ip_forward").unwrap().stdout, b"0\n");
 }
 
 /// The agent that cluster managers find in each host.
