@@ -1,7 +1,7 @@
 //! Coverage-guided fuzzing with libFuzzer, on the ordinary toolchain.
 
 use std::path::PathBuf;
-use std::process::Command;
+use std::process::{Command, Stdio};
 use std::sync::{Mutex, PoisonError};
 
 use crate::run::{processors, root, side_by_side};
@@ -45,7 +45,7 @@ const FLAGS: &str = "-Cpasses=sancov-module -Cllvm-args=-sanitizer-coverage-leve
 /// When it cannot be built, or a target found a crash, a hang or too much memory.
 pub fn fuzz(arguments: &[String]) -> Result<(), String> {
     let (names, seconds) = parse(arguments)?;
-    let program = build()?;
+    let program = build(Command::new("cargo"))?;
     eprintln!("\n▸ fuzz {} for {seconds} s each", names.join(" "));
     let found = Mutex::new(Vec::new());
     side_by_side(names, processors(), |name| {
@@ -80,12 +80,19 @@ fn host() -> Result<String, String> {
     line.map(str::to_string).ok_or_else(|| "rustc -vV names no host".to_string())
 }
 
-fn build() -> Result<PathBuf, String> {
+/// Builds the fuzzer with the processor time that nobody else wants. A failure shows when [`fuzz`] builds it again.
+pub fn build_meanwhile() {
+    let mut cargo = Command::new("chrt");
+    cargo.args(["--idle", "0", "cargo"]).stderr(Stdio::null());
+    let _ = build(cargo);
+}
+
+fn build(mut cargo: Command) -> Result<PathBuf, String> {
     let target = root().join("target/fuzz");
     let host = host()?;
     eprintln!("\n▸ building the fuzzer");
     // With --target, build scripts and macros are left without instrumentation.
-    let status = Command::new("cargo")
+    let status = cargo
         .args(["build", "--quiet", "--release", "--target", &host, "--target-dir"])
         .arg(&target)
         .current_dir(root().join("fuzz"))

@@ -87,16 +87,24 @@ const FUZZ_SECONDS: u64 = 10;
 pub fn test(arguments: &[String]) -> Result<(), String> {
     let is_quick = arguments.iter().any(|argument| argument == "--quick");
     let mut report = Report::default();
-    if run(&mut report, is_quick) && !is_quick {
-        report.step("random faults", soak);
-        report.step("starved machine", starve);
-        report.step("fuzzing", fuzz);
-    }
+    std::thread::scope(|scope| {
+        // Labs leave the processors idle for much of their time.
+        let mut building = None;
+        let before_labs = || building = Some(scope.spawn(crate::fuzz::build_meanwhile));
+        if run(&mut report, is_quick, before_labs) && !is_quick {
+            report.step("random faults", soak);
+            report.step("fuzzing", || {
+                let _ = building.map(std::thread::ScopedJoinHandle::join);
+                fuzz()
+            });
+            report.step("starved machine", starve);
+        }
+    });
     report.finish(!is_quick && std::env::var_os("CI").is_some())
 }
 
 /// What must pass before longer tests make sense.
-fn run(report: &mut Report, is_quick: bool) -> bool {
+fn run(report: &mut Report, is_quick: bool, before_labs: impl FnOnce()) -> bool {
     let clippy = ["clippy", "--workspace", "--all-targets", "--quiet", "--", "-D", "warnings"];
     let mut is_sound = report.step("dependencies", crate::edges::check);
     is_sound &= report.step("formatter", || command("cargo", &["fmt", "--all", "--check"]));
@@ -112,6 +120,7 @@ fn run(report: &mut Report, is_quick: bool) -> bool {
     if !is_quick {
         let sim = target().join("debug/sim").to_string_lossy().into_owned();
         is_sound &= report.step("simulated clusters", || command(&sim, &["--seeds", SIMULATIONS]));
+        before_labs();
         is_sound &= labs_and_packages(report, labs);
     }
     is_sound
