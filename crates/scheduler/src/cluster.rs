@@ -34,6 +34,8 @@ pub struct Options {
     pub utilization: bool,
     /// Record the trail: why each score changed.
     pub trail: bool,
+    /// Ids of resources that are to count as having no stickiness, with all that is in them.
+    pub loose: std::collections::HashSet<String>,
 }
 
 /// What to do when a partition has no quorum.

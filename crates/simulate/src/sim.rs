@@ -41,6 +41,8 @@ pub struct Request {
     pub xml: bool,
     /// Only scores, no status and summary.
     pub quiet: bool,
+    /// See [`Options::loose`].
+    pub loose: std::collections::HashSet<String>,
 }
 
 impl Request {
@@ -100,6 +102,7 @@ pub fn options(cib: &Document, request: &Request) -> (Options, Option<String>) {
         scores: request.scores,
         utilization: request.utilization,
         trail: false,
+        loose: request.loose.clone(),
     };
     (options, line)
 }

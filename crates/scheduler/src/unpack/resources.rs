@@ -378,9 +378,11 @@ impl Cluster {
             Some("stop_unexpected") => MultiplyActive::Unexpected,
             _ => MultiplyActive::Restart,
         };
+        let is_loose = std::iter::successors(Some(rsc), |inner| self.rscs[*inner].parent)
+            .any(|part| self.opts.loose.contains(&*self.rscs[part].xml_id));
         let r = &mut self.rscs[rsc];
         r.priority = priority;
-        r.stickiness = stickiness;
+        r.stickiness = if is_loose { 0 } else { stickiness };
         r.migration_threshold = if threshold < 0 { base::INFINITY } else { threshold };
         r.multiply_active = policy;
         r.failure_timeout_ms = interval_ms(meta.get("failure-timeout"));

@@ -1,5 +1,8 @@
 //! What the cluster would do with a configuration, before it gets it.
 
+use std::collections::HashSet;
+use std::sync::Arc;
+
 use scheduler::iso8601::Zone;
 use scheduler::{AgentCall, Decision};
 use simulate::{record, sim};
@@ -11,8 +14,14 @@ pub(super) struct Forecast(Decision);
 
 impl Forecast {
     pub fn of(cib: &Document) -> Result<Forecast, Failure> {
-        let (options, _) = sim::options(cib, &request());
-        scheduler::schedule(cib, &options).map(Forecast).map_err(|error| failed(&error))
+        Forecast::without_stickiness(Arc::new(cib.clone()), HashSet::new())
+    }
+
+    /// If nothing held the resources with these ids where they are.
+    pub fn without_stickiness(cib: Arc<Document>, loose: HashSet<String>) -> Result<Forecast, Failure> {
+        let (options, _) = sim::options(&cib, &request());
+        let decision = scheduler::schedule_shared(cib, &scheduler::Options { loose, ..options });
+        decision.map(Forecast).map_err(|error| failed(&error))
     }
 
     /// The actions on resources.
@@ -21,18 +30,18 @@ impl Forecast {
     }
 }
 
-/// What crm_simulate says of it: the state and what would be done.
-pub(super) fn summary(cib: &Document) -> Result<String, Failure> {
-    text(cib, &request())
+/// What crm_simulate says of it: the state, and what would be done if nothing held these resources where they are.
+pub(super) fn summary(cib: Document, loose: HashSet<String>) -> Result<String, Failure> {
+    text(cib, &sim::Request { loose, ..request() })
 }
 
-/// The same with each step, and the state after the last one.
+/// The state and what would be done, with each step and the state after the last one.
 pub(super) fn simulation(cib: &Document) -> Result<String, Failure> {
-    text(cib, &sim::Request { simulate: true, ..request() })
+    text(cib.clone(), &sim::Request { simulate: true, ..request() })
 }
 
-fn text(cib: &Document, request: &sim::Request) -> Result<String, Failure> {
-    let run = sim::run(cib, request).map_err(|error| failed(&error))?;
+fn text(cib: Document, request: &sim::Request) -> Result<String, Failure> {
+    let run = sim::run_shared(Arc::new(cib), request).map_err(|error| failed(&error))?;
     Ok(status::tree::text(&record::text(&run.parts)).trim_end().to_string())
 }
 

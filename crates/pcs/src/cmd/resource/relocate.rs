@@ -1,12 +1,13 @@
 //! `pcs resource relocate`: resources go where they would be if nothing held them where they are.
 
 use std::collections::HashSet;
+use std::sync::Arc;
 
 use xml::{Document, NodeId};
 
 use super::forecast::{self, Forecast};
 use crate::context::{Context, Wait};
-use crate::model::{constraints, find, id, nvset, role};
+use crate::model::{constraints, find, id, role};
 use crate::report::{Failure, Message, Outcome};
 
 /// How the ids of constraints begin that are there only meanwhile.
@@ -15,25 +16,21 @@ const PREFIX: &str = "pcs-relocate-";
 /// Resource for a constraint, node, and whether it is about the promoted role.
 type Move = (String, String, bool);
 
-/// The configuration with nothing that holds these resources in their places; all of them if none is named.
-fn loose(doc: &Document, wanted: &[String]) -> Result<Document, Failure> {
-    let mut loose = doc.clone();
-    let chosen: Vec<NodeId> = if wanted.is_empty() {
-        find::all(doc).into_iter().map(xml::Element::id).collect()
-    } else {
-        let one = |id: &String| {
-            find::resource(doc, id)
-                .ok_or_else(|| Failure::Error(format!("unable to find a resource/clone/group: {id}")))
-        };
-        wanted.iter().map(one).collect::<Result<_, _>>()?
-    };
-    let inner = chosen.iter().flat_map(|node| find::primitives_in(doc, *node));
-    nvset::set_meta_of_all(&mut loose, chosen.iter().copied().chain(inner), "resource-stickiness", "0");
-    Ok(loose)
+/// The ids of the resources that nothing is to hold in their places; all of them if none is named.
+fn loose(doc: &Document, wanted: &[String]) -> Result<HashSet<String>, Failure> {
+    if wanted.is_empty() {
+        let top = doc.root_element().path(&["configuration", "resources"]);
+        let outermost = top.into_iter().flat_map(xml::Element::children);
+        return Ok(outermost.filter_map(|resource| resource.attr("id")).map(str::to_string).collect());
+    }
+    match wanted.iter().find(|id| find::resource(doc, id).is_none()) {
+        Some(id) => Err(Failure::Error(format!("unable to find a resource/clone/group: {id}"))),
+        None => Ok(wanted.iter().cloned().collect()),
+    }
 }
 
-fn plan(doc: &Document, wanted: &[String]) -> Result<Vec<Move>, Failure> {
-    let forecast = Forecast::of(&loose(doc, wanted)?)?;
+fn plan(doc: &Arc<Document>, wanted: &[String]) -> Result<Vec<Move>, Failure> {
+    let forecast = Forecast::without_stickiness(Arc::clone(doc), loose(doc, wanted)?)?;
     let by_id = find::by_id(doc);
     let named = wanted.iter().filter_map(|id| by_id.get(id.as_str()).copied());
     let chosen: HashSet<NodeId> =
@@ -62,18 +59,20 @@ fn plan(doc: &Document, wanted: &[String]) -> Result<Vec<Move>, Failure> {
 }
 
 pub(super) fn show(context: &mut Context<'_>, _: &[String]) -> Outcome {
-    let text = forecast::summary(&loose(&context.load()?, &[])?)?;
-    context.output(text);
+    let doc = context.load()?;
+    let all = loose(&doc, &[])?;
+    context.output(forecast::summary(doc, all)?);
     Ok(())
 }
 
 fn put(context: &mut Context<'_>, doc: &mut Document, moves: &[Move]) {
     let top = constraints(doc);
     let new_names = role::new_names(doc);
+    let mut ids = id::Supply::default();
     for (resource, node, is_promotion) in moves {
         let role = if *is_promotion { " role=Promoted" } else { "" };
         context.info(format!("Creating location constraint: {resource} prefers {node}=INFINITY{role}"));
-        let new = id::unique(doc, &format!("{PREFIX}{resource}"));
+        let new = ids.unique(doc, &format!("{PREFIX}{resource}"));
         let attributes = [("id", new.as_str()), ("rsc", resource), ("score", "INFINITY"), ("node", node)];
         let constraint = doc.append_with(top, "rsc_location", &attributes);
         if *is_promotion {
@@ -97,11 +96,12 @@ fn remove(context: &mut Context<'_>, doc: &mut Document) {
 
 pub(super) fn dry_run(context: &mut Context<'_>, words: &[String]) -> Outcome {
     crate::cmd::kinds::resources_only(context, words, "")?;
-    let mut doc = context.load()?;
+    let doc = Arc::new(context.load()?);
     let moves = plan(&doc, words)?;
     if moves.is_empty() {
         return Ok(());
     }
+    let mut doc = Arc::unwrap_or_clone(doc);
     put(context, &mut doc, &moves);
     context.info("\nWaiting for resources to move...\n");
     remove(context, &mut doc);
@@ -111,12 +111,12 @@ pub(super) fn dry_run(context: &mut Context<'_>, words: &[String]) -> Outcome {
 pub(super) fn run(context: &mut Context<'_>, words: &[String]) -> Outcome {
     crate::cmd::kinds::resources_only(context, words, "")?;
     context.need_live()?;
-    let before = context.load()?;
+    let before = Arc::new(context.load()?);
     let moves = plan(&before, words)?;
     if moves.is_empty() {
         return Ok(());
     }
-    let mut moved = before.clone();
+    let mut moved = Document::clone(&before);
     put(context, &mut moved, &moves);
     context.save(&before, &moved)?;
     context.info("\nWaiting for resources to move...\n");
@@ -175,6 +175,21 @@ mod tests {
         assert!(!after.to_text().contains("pcs-relocate"));
         assert!(run(&stuck(), "resource relocate dry-run B").is_err());
         let (_, said) = run(&stuck(), "resource relocate show").unwrap();
-        assert!(format!("{said:?}").contains("Transition Summary"), "{said:?}");
+        assert!(format!("{said:?}").contains("nodo1.example.com -> nodo2.example.com"), "{said:?}");
+    }
+
+    #[test]
+    fn stickiness_holds_nothing_that_is_named_and_all_else() {
+        let moved =
+            |doc: &Document, line: &str| format!("{:?}", run(doc, line).unwrap().1).contains("A prefers");
+        // A later set with a higher score, which would win over a change of the first.
+        let set = "<meta_attributes id='m' score='9'><nvpair id='m-s' name='resource-stickiness' value='200'/>\
+            </meta_attributes></primitive>";
+        let doc = Document::parse(&stuck().to_text().replace("</primitive>", set)).unwrap();
+        assert!(moved(&doc, "resource relocate dry-run A"));
+        let (doc, _) = run(&doc, "resource group add G A").unwrap();
+        assert!(moved(&doc, "resource relocate dry-run G"));
+        let with_other = doc.to_text().replace("</resources>", &format!("{}</resources>", dummy("B")));
+        assert!(!moved(&Document::parse(&with_other).unwrap(), "resource relocate dry-run B"));
     }
 }
