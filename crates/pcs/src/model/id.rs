@@ -96,7 +96,8 @@ pub fn unique(doc: &Document, base: &str) -> String {
     first_free(base, |id| exists(doc, id))
 }
 
-fn first_free(base: &str, is_taken: impl Fn(&str) -> bool) -> String {
+/// `base`, or else the first of `base-1`, `base-2` … that is not taken.
+pub fn first_free(base: &str, is_taken: impl Fn(&str) -> bool) -> String {
     let numbered = (1u64..).map(|n| format!("{base}-{n}"));
     std::iter::once(base.to_string()).chain(numbered).find(|id| !is_taken(id)).unwrap_or_default()
 }

@@ -232,10 +232,7 @@ fn by_rule(context: &mut Context<'_>, resource: &str, words: &[String]) -> Outco
             None => {
                 let base = id::sanitize(&format!("location-{value}"));
                 // The rule's id is not in the configuration yet, and is taken all the same.
-                let mut candidates =
-                    [base.clone()].into_iter().chain((1u32..).map(|n| format!("{base}-{n}")));
-                let is_free = |id: &String| !id::exists(doc, id) && options.value("id") != Some(id);
-                candidates.find(is_free).unwrap_or_default()
+                id::first_free(&base, |id| id::exists(doc, id) || options.value("id") == Some(id))
             }
         };
         let top = constraints(doc);
