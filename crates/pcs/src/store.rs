@@ -142,6 +142,10 @@ impl FileStore {
         let path = self.place.path().unwrap_or_default().display().to_string();
         match error {
             manager_client::Error::File { cause, .. } => StoreError::File { path, cause: cause.clone() },
+            // The change is at fault, and not the file.
+            unfit if unfit.cib() == Some(base::CibError::SchemaValidation) => {
+                StoreError::Refused(unfit.explained())
+            }
             other => StoreError::File { path, cause: other.explained() },
         }
     }
@@ -214,6 +218,21 @@ mod tests {
         file.set_modified(time + std::time::Duration::from_secs(1)).unwrap();
         assert_ne!(store.load().unwrap().to_text(), before.to_text());
         std::fs::remove_file(path).unwrap();
+    }
+
+    #[test]
+    fn a_change_that_does_not_conform_is_refused_as_by_a_cluster() {
+        let path = std::env::temp_dir().join(format!("relevo-unfit-{}.xml", std::process::id()));
+        std::fs::write(&path, cib::empty_cib().to_text()).unwrap();
+        let mut store = FileStore::new(Place::File(path.clone()));
+        let before = store.load().unwrap();
+        let after = Document::parse(&before.to_text().replace("<nodes/>", "<nodes><odd/></nodes>")).unwrap();
+        let text = store.save(&before, &after).unwrap_err().to_string();
+        std::fs::remove_file(path).unwrap();
+        assert!(
+            text.starts_with("Unable to update cib\nUpdate does not conform") && text.contains("odd"),
+            "{text}"
+        );
     }
 
     #[test]

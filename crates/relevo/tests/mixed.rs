@@ -231,6 +231,14 @@ fn remote_nodes_are_prepared_and_released() {
     // A guest without its connection would take its resource down: that must be wanted.
     c.refused("pcs cluster node add-guest nodo3.example.com vm", "'vm' itself would stop");
 
+    // On a node of the cluster that service is a mistake, which the status shows.
+    let unit = "/run/systemd/system/pacemaker_remote.service";
+    c.ok("nodo1", &format!("printf '[Service]\\nExecStart=/bin/sleep 100\\n' > {unit}"));
+    assert!(!c.ok("nodo1", "pcs status").contains("pacemaker_remote"));
+    let text = c.ok("nodo1", "systemctl start pacemaker_remote && pcs status");
+    assert!(text.contains("\n  pacemaker_remote: active/disabled\n  pcsd: active/"), "{text}");
+    c.ok("nodo1", &format!("systemctl stop pacemaker_remote && rm {unit}"));
+
     // One silent daemon leaves no other node half stopped.
     c.ok("nodo2", "systemctl stop pcsd");
     let (status, text) = c.run("nodo1", "pcs cluster stop --all");

@@ -208,12 +208,12 @@ fn add_recipient(context: &mut Context<'_>, words: &[String]) -> Outcome {
 fn update_recipient(context: &mut Context<'_>, words: &[String]) -> Outcome {
     let [recipient_id, rest @ ..] = words else { return Err(Failure::USAGE) };
     let given = parse(rest, &["description", "value"])?;
-    if given.own.value("value") == Some("") {
-        return Err(Failure::issue(Issue::new("Recipient value '' is not valid.")));
-    }
     context.change(|context, doc| {
         let recipient = find(doc, "recipient", recipient_id)
             .ok_or_else(|| Failure::Error(id::absent(doc, "alert recipient", recipient_id)))?;
+        if given.own.value("value") == Some("") {
+            return Err(Failure::issue(Issue::new("Recipient value '' is not valid.")));
+        }
         let mut issues = Issues::default();
         if let (Some(value), Some(alert)) = (given.own.value("value"), doc.element(recipient).parent()) {
             check_value(alert, Some(recipient), value, &mut issues);

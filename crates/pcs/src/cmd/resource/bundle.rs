@@ -122,10 +122,21 @@ impl Wanted {
         });
     }
 
-    fn check_maps(&self, doc: &Document, issues: &mut Issues) {
+    fn check_maps(&self, doc: &Document, bundle_id: &str, issues: &mut Issues) {
+        // What the command itself makes is not in the configuration yet.
+        let mut made = vec![bundle_id.to_string()];
+        let mut check_id = |map: &Pairs, what: &str, issues: &mut Issues| {
+            let Some(given) = map.value("id") else { return };
+            let mut faults = id::faults_of_new(doc, what, given);
+            if faults.is_empty() && made.iter().any(|id| id == given) {
+                faults.push(format!("'{given}' already exists"));
+            }
+            made.push(given.to_string());
+            issues.0.extend(faults.into_iter().map(Issue::new));
+        };
         for map in &self.ports {
             Check::new(map, "port-map", issues).names(PORT_OPTIONS, Force::Yes);
-            check_id(doc, map, "port-map id", issues);
+            check_id(map, "port-map id", issues);
             let mut check = Check::new(map, "port-map", issues);
             check.depends("internal-port", "port");
             check.one_of(&["port", "range"]);
@@ -137,7 +148,7 @@ impl Wanted {
         }
         for map in &self.storage {
             Check::new(map, "storage-map", issues).names(STORAGE_OPTIONS, Force::Yes);
-            check_id(doc, map, "storage-map id", issues);
+            check_id(map, "storage-map id", issues);
             let mut check = Check::new(map, "storage-map", issues);
             check.one_of(&["source-dir", "source-dir-root"]);
             check.required(&["target-dir"]);
@@ -182,11 +193,6 @@ impl Wanted {
     }
 }
 
-fn check_id(doc: &Document, map: &Pairs, what: &str, issues: &mut Issues) {
-    let Some(given) = map.value("id") else { return };
-    issues.0.extend(id::faults_of_new(doc, what, given).into_iter().map(Issue::new));
-}
-
 fn write_options(doc: &mut Document, element: NodeId, options: &Pairs) {
     for (name, value) in options.iter() {
         if value.is_empty() {
@@ -199,10 +205,7 @@ fn write_options(doc: &mut Document, element: NodeId, options: &Pairs) {
 
 /// An id for a map without one: neither in the configuration nor among those that the command gives to other maps.
 fn free_id(doc: &Document, base: &str, given: &[&str]) -> String {
-    let base = id::sanitize(base);
-    let numbered = (1u32..).map(|number| format!("{base}-{number}"));
-    let is_free = |candidate: &String| !id::exists(doc, candidate) && !given.contains(&candidate.as_str());
-    [base.clone()].into_iter().chain(numbered).find(is_free).unwrap_or(base)
+    id::first_free(&id::sanitize(base), |id| id::exists(doc, id) || given.contains(&id))
 }
 
 fn write_map(
@@ -262,7 +265,7 @@ pub(super) fn create(context: &mut Context<'_>, words: &[String]) -> Outcome {
             issues.push(Issue::new(text));
         }
         wanted.check_network(false, &mut issues);
-        wanted.check_maps(doc, &mut issues);
+        wanted.check_maps(doc, bundle_id, &mut issues);
         wanted.check_meta(&mut issues);
         context.settle(issues)?;
         let top = find::resources(doc);
@@ -286,7 +289,7 @@ pub(super) fn reset(context: &mut Context<'_>, words: &[String]) -> Outcome {
         let mut issues = Issues::default();
         wanted.check_container(&mut issues);
         wanted.check_network(false, &mut issues);
-        wanted.check_maps(doc, &mut issues);
+        wanted.check_maps(doc, bundle_id, &mut issues);
         wanted.check_meta(&mut issues);
         context.settle(issues)?;
         wanted.write(doc, bundle);
@@ -322,7 +325,7 @@ pub(super) fn update(context: &mut Context<'_>, words: &[String]) -> Outcome {
         check_container_update(doc.element(bundle), &wanted, &mut issues);
         check_reachable(doc.element(bundle), &wanted.network, &mut issues);
         wanted.check_network(doc.child(bundle, "network").is_some(), &mut issues);
-        wanted.check_maps(doc, &mut issues);
+        wanted.check_maps(doc, bundle_id, &mut issues);
         let mut removed = Vec::new();
         for (name, label, ids) in [
             ("port-mapping", "port-map", &wanted.ports_removed),

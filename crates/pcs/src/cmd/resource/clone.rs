@@ -36,6 +36,7 @@ fn make(context: &mut Context<'_>, words: &[String], promotable: bool) -> Outcom
         }
         let (clone_id, meta) = read(context, rest, promotable)?;
         check_clone_options(context, doc, node, &meta)?;
+        clone_id.map_or(Ok(()), |given| check_id(doc, given))?;
         super::group::check_emptied(doc, None, &[node])?;
         let clone = wrap(doc, node, clone_id)?;
         if meta.iter().any(|(name, value)| !value.is_empty() && (!promotable || name != "promotable")) {
@@ -150,6 +151,16 @@ pub(super) fn unfit(metadata: &Metadata, meta: &Pairs, owner: &str) -> Vec<Issue
     ["globally-unique", "promotable"].into_iter().filter(is_wanted).filter(is_unfit).map(issue).collect()
 }
 
+fn check_id(doc: &Document, given: &str) -> Outcome {
+    if id::validate("id", given).is_err() {
+        return Err(Failure::Error(format!("invalid id '{given}'")));
+    }
+    if id::exists(doc, given) {
+        return Err(Failure::Error(format!("id '{given}' already exists")));
+    }
+    Ok(())
+}
+
 /// Puts a primitive or group into a new clone, which comes last. The only member of a group takes the group with it.
 ///
 /// # Errors
@@ -157,15 +168,7 @@ pub(super) fn unfit(metadata: &Metadata, meta: &Pairs, owner: &str) -> Vec<Issue
 pub(super) fn wrap(doc: &mut Document, node: NodeId, clone_id: Option<&str>) -> Result<NodeId, Failure> {
     let inner_id = doc.attr(node, "id").unwrap_or_default().to_string();
     let clone_id = match clone_id {
-        Some(given) => {
-            if id::validate("id", given).is_err() {
-                return Err(Failure::Error(format!("invalid id '{given}'")));
-            }
-            if id::exists(doc, given) {
-                return Err(Failure::Error(format!("id '{given}' already exists")));
-            }
-            given.to_string()
-        }
+        Some(given) => check_id(doc, given).map(|()| given.to_string())?,
         None => id::unique(doc, &format!("{inner_id}-clone")),
     };
     let group = doc.parent(node).filter(|p| doc.name(*p) == "group");

@@ -269,6 +269,37 @@ fn a_restart_stops_members_with_a_role_of_their_own_and_leaves_no_trace() {
 }
 
 #[test]
+fn a_restart_knows_the_names_that_the_cluster_makes_up() {
+    let bundle = "<bundle id='U'><podman image='i' replicas='2'/></bundle>";
+    let mut cluster = Played::with(&format!("<clone id='C'>{}</clone>{bundle}", dummy("A")));
+    cluster.refuses("resource restart A:1", "Cannot operate on clone resource instance 'A:1'");
+    cluster.refuses("resource restart U-podman-2", "Resource 'U-podman-2' not found");
+    cluster.refuses("resource restart o", "'o' is not a resource");
+    for (line, stops) in [("resource restart U-podman-0", 2), ("resource restart U-podman-0 n1", 1)] {
+        assert!(cluster.does(line).contains("Restarting 'U' instead"), "{line}");
+        assert_eq!(cluster.rests[0].matches("operation=\"stop\"").count(), stops, "{line}");
+    }
+}
+
+/// The texts are those of pcs 0.12.3 for the same lines.
+#[test]
+fn of_several_mistakes_the_same_is_named_as_by_the_reference() {
+    let mut cluster = Played::with(&format!("<group id='G'>{}</group>", dummy("A")));
+    cluster.does("constraint location G prefers n1");
+    let bundle = "resource bundle create U container podman image=i port-map port=80";
+    for (line, words) in [
+        ("alert recipient update none value=", "alert recipient 'none' does not exist"),
+        ("resource clone A o", "id 'o' already exists"),
+        ("resource status A=", "Unknown option 'A'"),
+        ("resource move-with-constraint G n1", "Error performing operation: Requested item already exists"),
+        (&format!("{bundle} id=U"), "'U' already exists"),
+        (&format!("{bundle} id=M storage-map id=M source-dir=/a target-dir=/b"), "'M' already exists"),
+    ] {
+        cluster.refuses(line, words);
+    }
+}
+
+#[test]
 fn not_even_force_gives_the_name_or_address_of_a_member_to_another_node() {
     let mut cluster = Played::with(&dummy("A"));
     cluster.corosync_conf = std::env::temp_dir().join(format!("pcs-members-{}.conf", std::process::id()));

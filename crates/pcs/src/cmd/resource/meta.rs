@@ -62,7 +62,8 @@ pub(crate) fn enable(context: &mut Context<'_>, words: &[String]) -> Outcome {
 pub(super) fn unmanaged<'a>(doc: &Document, nodes: impl IntoIterator<Item = &'a NodeId>) -> Vec<Issue> {
     let standing = Standing::of(doc);
     let ids = nodes.into_iter().filter_map(|node| doc.attr(*node, "id"));
-    ids.filter(|id| !standing.is_managed(id))
+    let mut told = BTreeSet::new();
+    ids.filter(|id| !standing.is_managed(id) && told.insert(*id))
         .map(|id| Issue::warning(format!("'{id}' is unmanaged")))
         .collect()
 }

@@ -149,9 +149,10 @@ fn ensure_elsewhere(doc: &Document, resource: &str, node: &str, promoted_only: b
     let is_clone =
         find::resource(doc, resource).is_some_and(|found| matches!(doc.name(found), "clone" | "master"));
     match Vec::from_iter(if is_of_role { roles.serving() } else { roles.nodes() }).as_slice() {
-        [only] if *only == node => {
-            Err(Failure::Error(format!("cannot move resource '{resource}'\nit is on node '{node}' already")))
-        }
+        [only] if *only == node => Err(Failure::Error(format!(
+            "cannot move resource '{resource}'\ncrm_resource: Error performing operation: Requested item already exists\n\
+                 it is on node '{node}' already"
+        ))),
         [_, _, ..] if is_of_role || !is_clone => Err(Failure::Error(format!(
             "more than one instance of resource '{resource}' is running, thus the resource cannot be moved"
         ))),

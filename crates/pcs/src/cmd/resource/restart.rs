@@ -136,22 +136,16 @@ fn meant(
     named: &str,
     node: Option<&str>,
 ) -> Result<NodeId, Failure> {
-    let Some(mut found) = find::resource(doc, named) else {
-        let near = did_you_mean(named, resource_ids(doc).iter().map(String::as_str));
-        let why = format!(
-            "crm_resource: Resource '{named}' not found{near}\nError performing operation: No such object"
-        );
-        return Err(unable(named, &why));
+    let mut found = match find::resource(doc, named) {
+        Some(found) => found,
+        None => bundle_of(context, doc, named)?,
     };
     if find::is_stonith(doc.element(found)) {
         return Err(Failure::issue(Issue::new("This command does not accept stonith resource.")));
     }
     check_node(doc, node)?;
     if let Some(outer) = find::wrapper(doc, found) {
-        context.warn(format!(
-            "Restarting '{}' instead...\n(If a resource is a clone or bundle, you must use the clone or bundle instead)",
-            doc.attr(outer, "id").unwrap_or_default()
-        ));
+        warn_instead(context, doc.attr(outer, "id").unwrap_or_default());
         found = outer;
     }
     let kind = match (node, doc.name(found)) {
@@ -162,6 +156,39 @@ fn meant(
     Err(Failure::issue(Issue::new(format!(
         "Can only restart on a specific node for a clone or bundle, '{named}' is a {kind}"
     ))))
+}
+
+/// For a name that no resource of the configuration has. The cluster makes up names for the parts of a bundle's replicas,
+/// which stand for the bundle, and for the instances of a clone, which cannot be restarted by name.
+fn bundle_of(context: &mut Context<'_>, doc: &Document, named: &str) -> Result<NodeId, Failure> {
+    if id::exists(doc, named) {
+        return Err(Failure::issue(Issue::new(id::absent(doc, "resource", named))));
+    }
+    let standing = Standing::of(doc);
+    let around = standing.outermost(named).and_then(|outer| Some((outer, find::resource(doc, outer)?)));
+    let (why, error) = match around {
+        Some((outer, bundle)) if doc.name(bundle) == "bundle" => {
+            warn_instead(context, outer);
+            return Ok(bundle);
+        }
+        Some((outer, _)) => (
+            format!("Cannot operate on clone resource instance '{named}'"),
+            format!(
+                "Invalid parameter\nHint: try, for the instance on one node: pcs resource restart {outer} NODE"
+            ),
+        ),
+        None => {
+            let near = did_you_mean(named, resource_ids(doc).iter().map(String::as_str));
+            (format!("Resource '{named}' not found{near}"), "No such object".to_string())
+        }
+    };
+    Err(unable(named, &format!("crm_resource: {why}\nError performing operation: {error}")))
+}
+
+fn warn_instead(context: &mut Context<'_>, outer: &str) {
+    context.warn(format!(
+        "Restarting '{outer}' instead...\n(If a resource is a clone or bundle, you must use the clone or bundle instead)"
+    ));
 }
 
 /// Waits until the cluster is at rest; the instances that remain then will not come by waiting.

@@ -83,6 +83,13 @@ impl Standing {
         self.by_id.get(id).map_or(&[], Vec::as_slice)
     }
 
+    /// The clone or bundle around what the cluster knows by this name, such as `A:1` or `B-podman-0`.
+    pub(super) fn outermost(&self, name: &str) -> Option<&str> {
+        let known = self.cluster.find_rsc(name)?;
+        let top = &self.cluster.rscs[self.cluster.top_of(known, true)];
+        matches!(top.variant, Variant::Clone | Variant::Bundle).then_some(&*top.id)
+    }
+
     /// The primitives in these resources; with `last_only`, of a group only the member that starts last.
     fn primitives(&self, resources: &[RscIx], last_only: bool) -> Vec<RscIx> {
         let inside = |rsc: &RscIx| {

@@ -163,7 +163,8 @@ fn full(context: &mut Context<'_>, words: &[String]) -> Outcome {
         return Err(Failure::USAGE);
     }
     // SBD comes last: where it is not installed it has no answer.
-    let names = ["corosync", "pacemaker", "pcsd", "sbd"];
+    let mut names = vec!["corosync", "pacemaker", "pacemaker_remote", "pcsd", "sbd"];
+    names.retain(|name| *name == "sbd" || pcsd::services::has_unit(name));
     let daemons = context.store.is_live().then(|| ["is-active", "is-enabled"].map(|what| ask(what, &names)));
     let overview = overview(context).map_err(|e| unavailable(&e))?;
     let detail = context.options.has("--full");
@@ -220,7 +221,7 @@ fn full(context: &mut Context<'_>, words: &[String]) -> Outcome {
         lines.push(String::new());
         lines.push("Daemon Status:".into());
         for (name, (is_active, is_enabled)) in names.iter().zip(daemons) {
-            if *name == "sbd" && !is_active && !is_enabled {
+            if matches!(*name, "pacemaker_remote" | "sbd") && !is_active && !is_enabled {
                 continue;
             }
             let active = if is_active { "active" } else { "inactive" };
@@ -273,9 +274,7 @@ fn shown_resources(context: &mut Context<'_>, words: &[String], stonith: bool) -
     let rest: Vec<&String> =
         words.iter().enumerate().filter(|(n, _)| Some(*n) != at).map(|(_, word)| word).collect();
     let options = crate::words::pairs(&rest)?;
-    if options.iter().any(|(name, _)| name != "node") {
-        return Err(Failure::USAGE);
-    }
+    crate::words::only(&options, &["node"])?;
     let node = options.value("node");
     if node == Some("") {
         return Err(Failure::error("missing value of 'node' option"));
@@ -456,6 +455,7 @@ fn by_state<'a>(nodes: impl Iterator<Item = &'a scheduler::Node>) -> Vec<String>
 
 /// Configured nodes by whether the engine has them in its ring.
 fn engine_nodes(context: &mut Context<'_>) -> Result<Vec<String>, Failure> {
+    super::cluster::naming::refuse_files(context)?;
     context.need_live()?;
     let output = crate::program::output(&mut std::process::Command::new("corosync-cmapctl"));
     let text = output.map(|output| String::from_utf8_lossy(&output.stdout).into_owned()).unwrap_or_default();
