@@ -197,6 +197,17 @@ exec /run/relevo/relevo systemctl "$@"
 X
 chmod +x /run/relevo/bin/systemctl"#;
 
+/// Service manager that says of the same service what `REMOTE` has.
+const RUNNING_REMOTE_SERVICE: &str = r#"touch /run/systemd/system/pacemaker_remote.service; mkdir /run/own
+cat > /run/own/systemctl <<'X'
+#!/bin/sh
+verb=$1; shift
+for unit; do
+    if [ $unit = pacemaker_remote ]; then echo $REMOTE; else /run/relevo/relevo systemctl $verb $unit; fi
+done
+X
+chmod +x /run/own/systemctl"#;
+
 #[test]
 fn remote_nodes_are_prepared_and_released() {
     let Some(c) = machines("remote", 3) else { return };
@@ -232,12 +243,11 @@ fn remote_nodes_are_prepared_and_released() {
     c.refused("pcs cluster node add-guest nodo3.example.com vm", "'vm' itself would stop");
 
     // On a node of the cluster that service is a mistake, which the status shows.
-    let unit = "/run/systemd/system/pacemaker_remote.service";
-    c.ok("nodo1", &format!("printf '[Service]\\nExecStart=/bin/sleep 100\\n' > {unit}"));
-    assert!(!c.ok("nodo1", "pcs status").contains("pacemaker_remote"));
-    let text = c.ok("nodo1", "systemctl start pacemaker_remote && pcs status");
+    c.ok("nodo1", RUNNING_REMOTE_SERVICE);
+    assert!(!c.ok("nodo1", "REMOTE=inactive PATH=/run/own:$PATH pcs status").contains("pacemaker_remote"));
+    let text = c.ok("nodo1", "REMOTE=active PATH=/run/own:$PATH pcs status");
     assert!(text.contains("\n  pacemaker_remote: active/disabled\n  pcsd: active/"), "{text}");
-    c.ok("nodo1", &format!("systemctl stop pacemaker_remote && rm {unit}"));
+    c.ok("nodo1", "rm /run/systemd/system/pacemaker_remote.service");
 
     // One silent daemon leaves no other node half stopped.
     c.ok("nodo2", "systemctl stop pcsd");
