@@ -455,7 +455,10 @@ fn by_state<'a>(nodes: impl Iterator<Item = &'a scheduler::Node>) -> Vec<String>
 
 /// Configured nodes by whether the engine has them in its ring.
 fn engine_nodes(context: &mut Context<'_>) -> Result<Vec<String>, Failure> {
-    super::cluster::naming::refuse_files(context)?;
+    // `--corosync_conf` stays allowed: it only tells which nodes there are.
+    if context.options.has("-f") {
+        return Err(Failure::usage("Specified option '-f' is not supported in this command"));
+    }
     context.need_live()?;
     let output = crate::program::output(&mut std::process::Command::new("corosync-cmapctl"));
     let text = output.map(|output| String::from_utf8_lossy(&output.stdout).into_owned()).unwrap_or_default();
