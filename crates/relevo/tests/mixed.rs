@@ -197,7 +197,7 @@ exec /run/relevo/relevo systemctl "$@"
 X
 chmod +x /run/relevo/bin/systemctl"#;
 
-/// Service manager that says of the same service what `REMOTE` has.
+/// A `systemctl` in `/run/own` that answers every question about pacemaker_remote with the variable `REMOTE`.
 const RUNNING_REMOTE_SERVICE: &str = r#"touch /run/systemd/system/pacemaker_remote.service; mkdir /run/own
 cat > /run/own/systemctl <<'X'
 #!/bin/sh
@@ -242,7 +242,10 @@ fn remote_nodes_are_prepared_and_released() {
     // A guest without its connection would take its resource down: that must be wanted.
     c.refused("pcs cluster node add-guest nodo3.example.com vm", "'vm' itself would stop");
 
-    // On a node of the cluster that service is a mistake, which the status shows.
+    let nodes = c.ok("nodo1", "pcs status nodes corosync --corosync_conf /etc/corosync/corosync.conf");
+    assert!(nodes.contains("Online: nodo1.example.com nodo2.example.com"), "{nodes}");
+
+    // pacemaker_remote must not run on a full node of the cluster, so the status shows it where it does.
     c.ok("nodo1", RUNNING_REMOTE_SERVICE);
     assert!(!c.ok("nodo1", "REMOTE=inactive PATH=/run/own:$PATH pcs status").contains("pacemaker_remote"));
     let text = c.ok("nodo1", "REMOTE=active PATH=/run/own:$PATH pcs status");
