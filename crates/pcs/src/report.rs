@@ -240,6 +240,14 @@ impl Failure {
         Failure::Usage { message: Some(message.into()), hint: None }
     }
 
+    /// For options that the command does not take, at least in this form.
+    pub fn unsupported(options: &[&str], hint: Option<&str>) -> Failure {
+        let (plural, is) = if options.len() == 1 { ("", "is") } else { ("s", "are") };
+        let list = quoted_list(options);
+        let message = format!("Specified option{plural} {list} {is} not supported in this command");
+        Failure::Usage { message: Some(message), hint: hint.map(str::to_string) }
+    }
+
     pub fn error(message: impl Into<String>) -> Failure {
         Failure::Error(message.into())
     }

@@ -248,13 +248,8 @@ fn check_options(context: &Context<'_>, command: &Command) -> Outcome {
     if wrong.is_empty() {
         return Ok(());
     }
-    let list = wrong.iter().map(|o| format!("'{o}'")).collect::<Vec<_>>().join(", ");
-    let (plural, is) = if wrong.len() == 1 { ("", "is") } else { ("s", "are") };
     let was_there = command.path == "stonith create" && wrong.iter().any(|name| PLACES.contains(name));
-    Err(Failure::Usage {
-        message: Some(format!("Specified option{plural} {list} {is} not supported in this command")),
-        hint: was_there.then(|| CHANGED.to_string()),
-    })
+    Err(Failure::unsupported(&wrong, was_there.then_some(CHANGED)))
 }
 
 /// Options by which fence devices had their place once.

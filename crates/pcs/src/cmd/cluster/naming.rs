@@ -19,9 +19,7 @@ use crate::report::{Failure, Issue, Issues, Message, Outcome};
 /// Whoever names a file does not expect a change on all nodes.
 pub(crate) fn refuse_files(context: &Context<'_>) -> Outcome {
     match ["--corosync_conf", "-f"].into_iter().find(|name| context.options.has(name)) {
-        Some(option) => {
-            Err(Failure::usage(format!("Specified option '{option}' is not supported in this command")))
-        }
+        Some(option) => Err(Failure::unsupported(&[option], None)),
         None => Ok(()),
     }
 }

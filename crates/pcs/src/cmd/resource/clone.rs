@@ -36,6 +36,7 @@ fn make(context: &mut Context<'_>, words: &[String], promotable: bool) -> Outcom
         }
         let (clone_id, meta) = read(context, rest, promotable)?;
         check_clone_options(context, doc, node, &meta)?;
+        // Scripts that read the error get the one about the id first, as from the reference.
         clone_id.map_or(Ok(()), |given| check_id(doc, given))?;
         super::group::check_emptied(doc, None, &[node])?;
         let clone = wrap(doc, node, clone_id)?;

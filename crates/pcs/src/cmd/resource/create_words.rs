@@ -4,7 +4,7 @@
 //! `--future` chooses the grammar in which they describe what they stand behind.
 
 use crate::context::Context;
-use crate::report::{Failure, quoted_list};
+use crate::report::Failure;
 use crate::words::{self, Pairs, joined, split};
 
 /// What is said behind one keyword, in the order of the line.
@@ -63,11 +63,7 @@ pub(super) fn read(context: &mut Context<'_>, words: &[String]) -> Result<Descri
     let unknown: Vec<&str> =
         PLACES.into_iter().zip(&given).filter(|(_, value)| value.is_some()).map(|(name, _)| name).collect();
     if !unknown.is_empty() {
-        let (plural, is) = if unknown.len() == 1 { ("", "is") } else { ("s", "are") };
-        let list = quoted_list(unknown);
-        return Err(Failure::usage(format!(
-            "Specified option{plural} {list} {is} not supported in this command"
-        )));
+        return Err(Failure::unsupported(&unknown, None));
     }
     read_future(&words)
 }

@@ -281,15 +281,16 @@ fn a_restart_knows_the_names_that_the_cluster_makes_up() {
     }
 }
 
-/// The texts are those of pcs 0.12.3 for the same lines.
+/// The texts are those that pcs 0.12.3 gives for mistakes of these kinds.
 #[test]
-fn of_several_mistakes_the_same_is_named_as_by_the_reference() {
+fn refusals_have_the_words_of_the_reference() {
     let mut cluster = Played::with(&format!("<group id='G'>{}</group>", dummy("A")));
     cluster.does("constraint location G prefers n1");
     let bundle = "resource bundle create U container podman image=i port-map port=80";
     for (line, words) in [
         ("alert recipient update none value=", "alert recipient 'none' does not exist"),
         ("resource clone A o", "id 'o' already exists"),
+        ("status nodes both -f cib.xml", "Specified option '-f' is not supported in this command"),
         ("resource status A=", "Unknown option 'A'"),
         ("resource move-with-constraint G n1", "Error performing operation: Requested item already exists"),
         (&format!("{bundle} id=U"), "'U' already exists"),

@@ -298,10 +298,7 @@ pub(super) fn move_resource(context: &mut Context<'_>, words: &[String]) -> Outc
         return constrain(context, &request, false);
     }
     if context.options.file().is_some() {
-        return Err(Failure::Usage {
-            message: Some("Specified option '-f' is not supported in this command".into()),
-            hint: Some(crate::router::CHANGED.into()),
-        });
+        return Err(Failure::unsupported(&["-f"], Some(crate::router::CHANGED)));
     }
     context.need_live()?;
     let wait = match context.wait_limit()? {

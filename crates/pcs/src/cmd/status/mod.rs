@@ -162,7 +162,8 @@ fn full(context: &mut Context<'_>, words: &[String]) -> Outcome {
     if !words.is_empty() {
         return Err(Failure::USAGE);
     }
-    // SBD comes last: where it is not installed it has no answer.
+    // systemctl stops answering at a service that is not installed. So SBD comes last, and pacemaker_remote is asked
+    // about only where it is installed.
     let mut names = vec!["corosync", "pacemaker", "pacemaker_remote", "pcsd", "sbd"];
     names.retain(|name| *name == "sbd" || pcsd::services::has_unit(name));
     let daemons = context.store.is_live().then(|| ["is-active", "is-enabled"].map(|what| ask(what, &names)));
@@ -457,7 +458,7 @@ fn by_state<'a>(nodes: impl Iterator<Item = &'a scheduler::Node>) -> Vec<String>
 fn engine_nodes(context: &mut Context<'_>) -> Result<Vec<String>, Failure> {
     // `--corosync_conf` stays allowed: it only tells which nodes there are.
     if context.options.has("-f") {
-        return Err(Failure::usage("Specified option '-f' is not supported in this command"));
+        return Err(Failure::unsupported(&["-f"], None));
     }
     context.need_live()?;
     let output = crate::program::output(&mut std::process::Command::new("corosync-cmapctl"));
