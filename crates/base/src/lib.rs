@@ -4,6 +4,7 @@
 
 mod exit;
 mod interval;
+mod limits;
 mod nearest;
 mod ocf;
 mod score;
@@ -11,10 +12,13 @@ mod secret;
 
 pub use exit::{CibError, ExitCode};
 pub use interval::{configured_interval_ms, parse_interval_ms, time_unit_ms};
+pub use limits::{MAX_FILE_BYTES, MAX_STREAM_BYTES};
 pub use nearest::nearest;
 pub use ocf::OcfExit;
 pub use score::{INFINITY, Score};
-pub use secret::{is_password_name, is_secret_name};
+pub use secret::{
+    HIDDEN_VALUE, is_password_name, is_secret_name, secret_name_regex, shown_argument, shown_value,
+};
 
 /// Feature set that we announce and write into histories: that of Pacemaker 2.1.5's interface.
 pub const CRM_FEATURE_SET: &str = "3.16.1";

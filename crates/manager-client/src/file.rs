@@ -1,6 +1,6 @@
 //! A configuration in a file: the same operations, on a file that nobody else changes.
 
-use std::io::{Read, Write};
+use std::io::Write;
 use std::os::unix::fs::{MetadataExt, OpenOptionsExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 
@@ -47,12 +47,9 @@ pub fn read_document(path: &Path) -> Result<Document, Error> {
 fn read(path: &Path) -> Result<(Document, bool), Error> {
     let fault = |cause: String| Error::File { path: path.display().to_string(), cause };
     let bytes = if path.as_os_str() == STANDARD_INPUT {
-        let mut bytes = Vec::new();
-        // One byte more than is accepted shows that it is too much.
-        let most = xml::MAX_BYTES as u64 + 1;
-        std::io::stdin().lock().take(most).read_to_end(&mut bytes).map(|_| bytes)
+        sys::file::read_stream(std::io::stdin().lock())
     } else {
-        std::fs::read(path)
+        sys::file::read_input(path)
     };
     let bytes = bytes.map_err(|e| fault(e.to_string()))?;
     let document = Document::parse_bytes(&bytes).map_err(|e| fault(e.to_string()))?;
@@ -228,6 +225,8 @@ fn groups_of(user: &str) -> String {
 
 #[cfg(test)]
 mod tests {
+    use std::io::Read;
+
     use super::*;
 
     #[test]

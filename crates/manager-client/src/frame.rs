@@ -14,7 +14,7 @@ const VERSION: u8 = 1;
 /// Texts longer than this are sent compressed, in bytes.
 const COMPRESS_FROM: usize = 128 * 1024 - HEADER_BYTES;
 /// Longest text accepted after decompression, in bytes.
-pub const MAX_TEXT_BYTES: usize = 256 << 20;
+pub const MAX_TEXT_BYTES: usize = base::MAX_STREAM_BYTES;
 
 /// Why bytes are no message.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]

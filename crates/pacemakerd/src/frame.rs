@@ -12,7 +12,7 @@ pub const PEER_HEADER_BYTES: usize = 592;
 /// Bytes before the text of a message to or from a client.
 pub const CLIENT_HEADER_BYTES: usize = 40;
 /// Most bytes that a compressed text may unfold to.
-pub const MAX_TEXT_BYTES: usize = 256 << 20;
+pub const MAX_TEXT_BYTES: usize = base::MAX_STREAM_BYTES;
 const NAME_BYTES: usize = 256;
 
 /// A client wants a response.

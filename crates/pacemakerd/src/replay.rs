@@ -35,7 +35,7 @@ pub fn main(args: Vec<OsString>) -> i32 {
         }
     };
     let complain = |cause: &dyn std::fmt::Display| eprintln!("relevo replay: {}: {cause}", file.display());
-    let bytes = match std::fs::read(file) {
+    let bytes = match sys::file::read_input(file) {
         Ok(bytes) => bytes,
         Err(error) => {
             complain(&error);

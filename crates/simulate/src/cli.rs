@@ -9,7 +9,7 @@ use scheduler::Level;
 use scheduler::iso8601::Zone;
 use status::tree;
 use std::ffi::OsString;
-use std::io::{Read, Write};
+use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use xml::Document;
@@ -389,13 +389,9 @@ fn load(source: &Source, live: Live<'_>) -> Result<Document, Failure> {
     let bytes = match source {
         Source::Live => return live().map_err(|error| Failure(ExitCode::DISCONNECT, error)),
         Source::File(path) => {
-            std::fs::read(path).map_err(|e| bad(format!("{}: {}", path.display(), reason(&e))))?
+            sys::file::read_input(path).map_err(|e| bad(format!("{}: {}", path.display(), reason(&e))))?
         }
-        Source::Pipe => {
-            let mut bytes = Vec::new();
-            std::io::stdin().lock().read_to_end(&mut bytes).map_err(|e| bad(reason(&e)))?;
-            bytes
-        }
+        Source::Pipe => sys::file::read_stream(std::io::stdin().lock()).map_err(|e| bad(reason(&e)))?,
     };
     let mut cib = Document::parse_bytes(&bytes).map_err(|e| bad(e.to_string()))?;
     cib::strip_text(&mut cib);
@@ -578,6 +574,8 @@ fn show(args: &Args, text: &str) -> Result<(), Failure> {
 
 #[cfg(test)]
 mod tests {
+    use std::io::Read;
+
     use super::*;
 
     fn parsed(words: &[&str]) -> Result<Args, Failure> {

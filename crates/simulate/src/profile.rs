@@ -53,7 +53,7 @@ fn record(name: &str, seconds: f64) -> Record {
 
 /// What the decisions on a file have to say.
 fn decide(file: &Path, repeat: u32, request: &Request) -> Result<Vec<Record>, String> {
-    let bytes = fs::read(file).map_err(|e| e.to_string())?;
+    let bytes = sys::file::read_input(file).map_err(|e| e.to_string())?;
     let mut cib = Document::parse_bytes(&bytes).map_err(|e| e.to_string())?;
     cib::schema::validate_upgradable(&cib)
         .map_err(|faults| faults.first().map(ToString::to_string).unwrap_or_default())?;

@@ -1,7 +1,7 @@
 //! What the commands that ask the scheduler share: the CIB that they ask about, the format of the answer, and how they
 //! fail.
 
-use std::io::{Read, Write};
+use std::io::Write;
 use std::path::Path;
 
 use base::ExitCode;
@@ -45,10 +45,9 @@ pub(crate) fn load(file: Option<&Path>, live: Live<'_>) -> Result<Document, Fail
     };
     let name = path.display();
     let read = if path.as_os_str() == "-" {
-        let mut bytes = Vec::new();
-        std::io::stdin().lock().read_to_end(&mut bytes).map(|_| bytes)
+        sys::file::read_stream(std::io::stdin().lock())
     } else {
-        std::fs::read(path)
+        sys::file::read_input(path)
     };
     let bytes = read.map_err(|error| Failure(ExitCode::NOINPUT, format!("cannot read {name}: {error}")))?;
     Document::parse_bytes(&bytes).map_err(|error| Failure(ExitCode::DATAERR, format!("{name}: {error}")))

@@ -4,9 +4,11 @@
 //! [`Errno`], which turns into `std::io::Error` by `into()`.
 
 pub mod accounts;
+pub mod arguments;
 pub mod child;
 pub mod clock;
 pub mod env_file;
+pub mod file;
 pub mod memory;
 pub mod names;
 pub mod namespace;

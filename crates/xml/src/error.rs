@@ -18,6 +18,9 @@ pub enum XmlError {
     /// More bytes than [`crate::MAX_BYTES`].
     #[error("the text has {0} bytes; at most {max} are accepted", max = crate::MAX_BYTES)]
     TooLarge(usize),
+    /// Compressed data that expand to more than [`base::MAX_STREAM_BYTES`].
+    #[error("the decompressed data exceed the limit of {} MiB; if they are a real CIB, decompress the file first", base::MAX_STREAM_BYTES >> 20)]
+    TooLargeDecompressed,
     /// The bytes cannot be made text: packed or encoded in a way that is unknown, or damaged.
     #[error("{0}")]
     Form(String),

@@ -4,11 +4,11 @@
 use std::borrow::Cow;
 use std::io::Read;
 
+use base::MAX_STREAM_BYTES;
 use encoding_rs::{Encoding, UTF_8, UTF_16BE, UTF_16LE};
 use lzma_rust2::XzReader;
 use yore::{CodePage, code_pages};
 
-use super::MAX_BYTES;
 use crate::XmlError;
 
 /// The declaration that names the encoding is looked for in so many bytes.
@@ -78,12 +78,12 @@ pub(super) fn unpacked(bytes: &[u8]) -> Result<Cow<'_, [u8]>, XmlError> {
 
 fn drain(packed: impl Read, packer: &str) -> Result<Vec<u8>, XmlError> {
     let mut out = Vec::new();
-    let limit = MAX_BYTES as u64 + 1;
+    let limit = MAX_STREAM_BYTES as u64 + 1;
     packed
         .take(limit)
         .read_to_end(&mut out)
         .map_err(|error| XmlError::Form(format!("the file's {packer} data are damaged: {error}")))?;
-    if out.len() > MAX_BYTES { Err(XmlError::TooLarge(out.len())) } else { Ok(out) }
+    if out.len() > MAX_STREAM_BYTES { Err(XmlError::TooLargeDecompressed) } else { Ok(out) }
 }
 
 /// How the text of a file is written.
@@ -275,5 +275,11 @@ mod tests {
             assert!(crate::is_packed(&packed));
             assert_eq!(name(&packed).unwrap(), NAME);
         }
+    }
+
+    #[test]
+    fn decompression_stops_at_the_limit() {
+        let error = super::drain(std::io::repeat(b' '), "gzip").unwrap_err();
+        assert!(error.to_string().contains("limit of 128 MiB"), "{error}");
     }
 }

@@ -14,7 +14,7 @@ use crate::{Document, NodeId, XmlError};
 /// Deepest nesting accepted. The deepest element of a valid CIB is about 15 levels down.
 pub const MAX_DEPTH: usize = 500;
 /// Largest text accepted, in bytes.
-pub const MAX_BYTES: usize = 1 << 30;
+pub const MAX_BYTES: usize = base::MAX_FILE_BYTES;
 
 impl Document {
     /// Parses one element with its content. White space between elements is dropped; comments stay.
