@@ -33,6 +33,7 @@ const LABS: &[&str] = &[
     "relevo/fencing",
     "lab/lab",
     "relevo/manager",
+    "relevo/detection",
     "relevo/access",
     "relevo/schema",
     "relevo/moves",

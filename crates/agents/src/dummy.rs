@@ -14,6 +14,7 @@ pub(crate) const OF_HEARTBEAT: Agent = Agent {
     metadata: || describe(("Dummy", "1.0"), &HEARTBEAT_PARAMETERS, &[]),
     run,
     foreign: |_| None,
+    is_stopped: |_| false,
     is_instant: |_, _| true,
 };
 
@@ -23,6 +24,7 @@ pub(crate) const OF_PACEMAKER: Agent = Agent {
     metadata: || describe(("Dummy", "1.1"), &PACEMAKER_PARAMETERS, &[("reload-agent", "20s", "", "")]),
     run,
     foreign,
+    is_stopped: |_| false,
     is_instant: |_, _| true,
 };
 

@@ -44,8 +44,18 @@ pub struct Agent {
     pub run: fn(&str, &Parameters) -> Outcome,
     /// Why these parameters are left to the packaged agent, if they are.
     pub foreign: fn(&Parameters) -> Option<String>,
+    /// Whether the resource is certainly stopped, even with parameters that are left to the packaged agent.
+    pub is_stopped: fn(&Parameters) -> bool,
     /// Whether an action never waits for anything: the executor may call it without a process.
     pub is_instant: fn(&str, &Parameters) -> bool,
+}
+
+impl Agent {
+    /// Whether this agent runs the action instead of the packaged one. Packaged agents validate their parameters even for
+    /// a stop, and a failed stop gets the node fenced, so a resource that is not running is always stopped here.
+    pub fn handles(&self, action: &str, parameters: &Parameters) -> bool {
+        (self.foreign)(parameters).is_none() || action == "stop" && (self.is_stopped)(parameters)
+    }
 }
 
 /// All agents.

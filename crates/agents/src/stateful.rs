@@ -18,6 +18,7 @@ pub(crate) const AGENT: Agent = Agent {
     foreign: |parameters| {
         parameters.text("envfile").map(|_| "envfile is for the packaged agent only".to_string())
     },
+    is_stopped: |_| false,
     is_instant: |_, _| false,
 };
 

@@ -23,7 +23,7 @@ use crate::stats::{Counters, Misses};
 use crate::transport::Transport;
 
 pub use background::{announce_ready, announce_service, background, is_background, withdraw_service};
-pub use start::{Options, StartError, check, read_config, start};
+pub use start::{Options, StartError, check, missing_address, read_config, start};
 
 /// Why the daemon ends, as the exit status of the reference.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

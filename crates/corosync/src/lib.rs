@@ -118,7 +118,7 @@ fn report(error: &StartError) -> i32 {
 fn test_config(options: &Options) -> i32 {
     let checked = daemon::read_config(&options.config_file).and_then(|map| {
         daemon::check(&map)?;
-        Ok(conf::misleading_keys(&map))
+        Ok(conf::misleading_keys(&map).into_iter().chain(daemon::missing_address(&map)).collect::<Vec<_>>())
     });
     match checked {
         Ok(notes) => {

@@ -1,6 +1,7 @@
 //! What the daemon does with the keys of its configuration: nodes, addresses, transport, times.
 
 mod knet;
+mod local;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
@@ -10,6 +11,8 @@ use engine::Map;
 use totem::{Timing, TimingSettings};
 
 pub use self::knet::{KnetSettings, LinkSettings};
+use self::local::{find_own, refuse_loopback};
+pub use self::local::{interface_of, scoped};
 
 /// UDP port when the configuration is silent.
 pub const DEFAULT_PORT: u16 = 5405;
@@ -96,6 +99,8 @@ pub struct Settings {
     /// Nice value when round robin is not wanted.
     pub nice: Option<i32>,
     pub state_dir: PathBuf,
+    /// By link: the interface after the `%` of a link-local address of this node.
+    pub zones: BTreeMap<u8, String>,
 }
 
 /// A configuration that cannot be used.
@@ -118,10 +123,11 @@ impl Settings {
         }
         let kind = map.text("totem.transport").unwrap_or("knet");
         let nodes = read_nodes(map, kind)?;
-        let position = find_own(&nodes, local, host_name)?;
+        let position = find_own(&nodes, local, host_name, kind == "knet")?;
         let Some(own) = nodes.get(position).cloned() else {
             return fail("No nodelist defined or our node is not in the nodelist");
         };
+        refuse_loopback(map, position, &nodes)?;
         let timing = read_timing(map, nodes.len())?;
         let usual_mtu = if kind == "knet" { KNET_MTU } else { DEFAULT_MTU };
         let net_mtu = map.u32("totem.netmtu").filter(|mtu| *mtu > 0).unwrap_or(usual_mtu);
@@ -145,7 +151,8 @@ impl Settings {
             block_unlisted: map.text("totem.block_unlisted_ips") != Some("no"),
             sched_rr: map.text("system.sched_rr") != Some("no"),
             nice: read_nice(map)?,
-            state_dir: PathBuf::from(map.text("system.state_dir").unwrap_or(DEFAULT_STATE_DIR)),
+            state_dir: state_dir(map, std::env::var_os("STATE_DIRECTORY")),
+            zones: own.links.keys().filter_map(|link| Some((*link, zone(map, position, *link)?))).collect(),
             nodes,
         })
     }
@@ -237,6 +244,24 @@ impl Settings {
     }
 }
 
+/// `from_systemd` is the value of `$STATE_DIRECTORY`.
+fn state_dir(map: &Map, from_systemd: Option<std::ffi::OsString>) -> PathBuf {
+    let configured = map.text("system.state_dir").map(PathBuf::from);
+    let inherited = from_systemd.filter(|path| !path.is_empty()).map(PathBuf::from);
+    configured.or(inherited).unwrap_or_else(|| DEFAULT_STATE_DIR.into())
+}
+
+fn zone(map: &Map, position: usize, link: u8) -> Option<String> {
+    let (_, zone) = map.text(&format!("nodelist.node.{position}.ring{link}_addr"))?.split_once('%')?;
+    Some(zone.to_owned())
+}
+
+/// The host in a `ringX_addr`. The zone of another node's link-local address names an interface of that node.
+#[must_use]
+pub fn without_zone(host: &str) -> &str {
+    host.split_once('%').map_or(host, |(address, _)| address)
+}
+
 fn read_timing(map: &Map, nodes: usize) -> Result<Timing, SettingsError> {
     let value = |name: &str| map.u32(&format!("totem.{name}"));
     let settings = TimingSettings {
@@ -257,7 +282,7 @@ fn read_timing(map: &Map, nodes: usize) -> Result<Timing, SettingsError> {
 fn read_nodes(map: &Map, transport: &str) -> Result<Vec<Node>, SettingsError> {
     let version = map.text("totem.ip_version").unwrap_or(if transport == "udp" { "ipv4" } else { "ipv6-4" });
     let addresses = map.with_prefix("nodelist.node.").filter(|(key, _)| key.ends_with("_addr"));
-    let hosts: Vec<_> = addresses.filter_map(|(key, _)| map.text(key)).collect();
+    let hosts: Vec<_> = addresses.filter_map(|(key, _)| map.text(key)).map(without_zone).collect();
     let found = sys::names::addresses(hosts)
         .map_err(|error| SettingsError(format!("Can't resolve names: {error}")))?;
     let mut nodes: Vec<Node> = Vec::new();
@@ -275,7 +300,7 @@ fn read_nodes(map: &Map, transport: &str) -> Result<Vec<Node>, SettingsError> {
                     "Transport {transport} supports only one link, but ring{link}_addr is set for a node"
                 ));
             }
-            links.insert(link, choose(&found, host, version)?);
+            links.insert(link, choose(&found, without_zone(host), version)?);
         }
         let Some(address) = links.values().next().copied() else {
             return fail(format!("Node {position} of the nodelist has no ring0_addr"));
@@ -342,23 +367,6 @@ fn choose(found: &sys::names::Addresses, host: &str, version: &str) -> Result<Ip
         _ => first(true).or_else(|| first(false)),
     };
     chosen.map_or_else(|| fail(format!("\"{host}\" has no address of family {version}")), Ok)
-}
-
-/// The own node: by host name if its address is local, else by address.
-fn find_own(nodes: &[Node], local: &[IpAddr], host_name: &str) -> Result<usize, SettingsError> {
-    let short = |name: &str| name.split('.').next().unwrap_or(name).to_owned();
-    let is_local = |node: &Node| node.links.values().any(|address| local.contains(address));
-    let named = |exact: bool| {
-        nodes.iter().position(|node| {
-            let Some(name) = &node.name else { return false };
-            let same = if exact { name == host_name } else { short(name) == short(host_name) };
-            same && is_local(node)
-        })
-    };
-    named(true).or_else(|| named(false)).or_else(|| nodes.iter().position(is_local)).map_or_else(
-        || fail("No address of the nodelist is configured on this host: check ring0_addr of the own node"),
-        Ok,
-    )
 }
 
 fn read_port(map: &Map) -> u16 {
@@ -448,6 +456,52 @@ mod tests {
         let mut all = vec![("totem.transport", "knet")];
         all.extend(extra);
         Settings::from_map(&map(&all), &local(1), "")
+    }
+
+    #[test]
+    fn knet_starts_before_its_address_is_configured() {
+        let own = |host: &str| {
+            Settings::from_map(&map(&[("totem.transport", "knet")]), &[], host).map(|s| s.nodeid)
+        };
+        assert_eq!((own("n2.example.com"), own("n2")), (Ok(2), Ok(2)));
+        assert!(own("elsewhere").is_err());
+    }
+
+    #[test]
+    fn a_loopback_address_is_refused_unless_the_other_nodes_are_local_too() {
+        let own = ("nodelist.node.0.ring0_addr", "127.0.1.1");
+        for transport in ["knet", "udpu"] {
+            let with = |other: &str| {
+                let keys = [own, ("nodelist.node.1.ring0_addr", other), ("totem.transport", transport)];
+                Settings::from_map(&map(&keys), &local(1), "n1")
+            };
+            let text = with("10.0.0.2").expect_err("the peer cannot reach it").0;
+            assert!(text.contains("127.0.1.1") && text.contains("loopback"), "{text}");
+            assert_eq!(with("127.0.1.2").expect("valid").nodeid, 1);
+        }
+    }
+
+    #[test]
+    fn only_the_own_zone_of_link_local_addresses_counts() {
+        let keys =
+            [("nodelist.node.0.ring0_addr", "fe80::1%eth7"), ("nodelist.node.1.ring0_addr", "fe80::2%other")];
+        let own: IpAddr = "fe80::1".parse().expect("an address");
+        let settings = Settings::from_map(&map(&keys), &[own], "").expect("valid");
+        assert_eq!((settings.address, settings.zones), (own, [(0, "eth7".to_owned())].into()));
+    }
+
+    #[test]
+    fn the_state_directory_comes_from_the_file_or_from_systemd() {
+        let (none, own) = (map(&[]), map(&[("system.state_dir", "/a")]));
+        assert_eq!(state_dir(&own, Some("/b".into())), PathBuf::from("/a"));
+        assert_eq!(state_dir(&none, Some("/b".into())), PathBuf::from("/b"));
+        assert_eq!(state_dir(&none, None), PathBuf::from("/var/lib/corosync"));
+    }
+
+    #[test]
+    fn the_default_ping_timeout_is_upstreams() {
+        let Transport::Knet(knet) = knet(&[]).expect("valid").transport else { panic!("knet") };
+        assert_eq!(knet.links[&0].config.ping_timeout.as_millis(), 1500);
     }
 
     #[test]

@@ -48,9 +48,9 @@ impl StateDir {
     /// wait for one, and a sequence that a power cut took is learnt from the others' joins.
     ///
     /// # Errors
-    /// When the file cannot be written: the ring must not be entered then.
+    /// When the file cannot be written.
     pub fn store_ring_seq(&self, seq: u64) -> io::Result<()> {
-        replace(&self.ring_file(), &seq.to_ne_bytes(), 0o600, false)
+        overwrite(&self.ring_file(), &seq.to_ne_bytes(), 0o600, false)
     }
 
     /// The stored barrier of expected_votes_tracking, 0 if there is none.
@@ -64,7 +64,7 @@ impl StateDir {
     /// # Errors
     /// When the file cannot be written.
     pub fn store_ev_tracking(&self, barrier: u32) -> io::Result<()> {
-        replace(&self.path.join("ev_tracking"), &barrier.to_ne_bytes(), 0o700, true)
+        overwrite(&self.path.join("ev_tracking"), &barrier.to_ne_bytes(), 0o700, true)
     }
 }
 
@@ -72,17 +72,15 @@ fn read_array<const N: usize>(path: &Path) -> Option<[u8; N]> {
     std::fs::read(path).ok()?.try_into().ok()
 }
 
-/// Replaces a file in one step, so that a crash leaves the old or the new content.
-fn replace(path: &Path, bytes: &[u8], mode: u32, durable: bool) -> io::Result<()> {
-    let temporary = path.with_extension("new");
-    let mut file =
-        std::fs::File::options().create(true).write(true).truncate(true).mode(mode).open(&temporary)?;
+/// Writes over the old content, which needs no free space on a full disk. The few bytes lie in one sector, so a crash
+/// leaves the old or the new number.
+fn overwrite(path: &Path, bytes: &[u8], mode: u32, durable: bool) -> io::Result<()> {
+    let mut file = std::fs::File::options().create(true).write(true).truncate(false).mode(mode).open(path)?;
     file.write_all(bytes)?;
+    file.set_len(bytes.len() as u64)?;
     if durable {
         file.sync_all()?;
     }
-    drop(file);
-    std::fs::rename(&temporary, path)?;
     match path.parent().filter(|_| durable) {
         Some(directory) => std::fs::File::open(directory)?.sync_all(),
         None => Ok(()),

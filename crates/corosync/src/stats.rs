@@ -2,9 +2,10 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
-use engine::{Client, Value};
+use clients::TimeoutReason;
+use engine::{Agreement, Client, Node, Value};
 use qb::ConnectionStats;
-use totem::{Instant, Totem};
+use totem::{Instant, TimeoutSource};
 
 /// Counters of the daemon itself.
 #[derive(Clone, Copy, Debug, Default)]
@@ -72,7 +73,8 @@ pub fn add_connection(
 
 /// All values of the statistics map.
 #[must_use]
-pub fn collect(ring: &Totem, counters: Counters, now: Instant) -> BTreeMap<String, Value> {
+pub fn collect(node: &Node, counters: Counters, now: Instant) -> BTreeMap<String, Value> {
+    let ring = &node.ring;
     let stats = ring.stats();
     let mut values: BTreeMap<String, Value> = BTreeMap::new();
     let mut put = |name: &str, value: Value| {
@@ -118,9 +120,20 @@ pub fn collect(ring: &Totem, counters: Counters, now: Instant) -> BTreeMap<Strin
     let room = u32::try_from(ring.room()).unwrap_or(u32::MAX);
     put("pg.msg_queue_avail", Value::from(room));
     put("pg.msg_reserved", Value::from(0u32));
-    let (token, consensus) = ring.timeouts();
-    put("relevo.token_ms", Value::from(ms(token)));
-    put("relevo.consensus_ms", Value::from(ms(consensus)));
+    let timeouts = ring.timeouts();
+    put("relevo.token_ms", Value::from(ms(timeouts.token)));
+    put("relevo.consensus_ms", Value::from(ms(timeouts.consensus)));
+    let reason = match (timeouts.source, node.engine.agreement()) {
+        (TimeoutSource::Configured, _) => TimeoutReason::Configured,
+        (TimeoutSource::Short, _) => TimeoutReason::VirtualIpsOnly,
+        (TimeoutSource::Default, _) if !ring.has_only_relevo_peers() => TimeoutReason::UpstreamMember,
+        (TimeoutSource::Default, Agreement::OtherClients) => TimeoutReason::OtherClients,
+        (TimeoutSource::Default, _) => TimeoutReason::Default,
+    };
+    put("relevo.timeout_reason", Value::from(reason.name()));
+    for (node, stall) in ring.longest_stalls() {
+        put(&format!("relevo.node{node}.longest_stall_ms"), Value::from(ms(stall)));
+    }
     put("relevo.interruption_ms", Value::from(ms(ring.interruption())));
     put("ipcs.global.active", Value::from(counters.connections));
     put("ipcs.global.closed", Value::from(counters.closed));

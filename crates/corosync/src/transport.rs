@@ -37,6 +37,8 @@ pub enum TransportError {
     Socket(#[from] io::Error),
     #[error("Cannot use the key for encryption: {0}")]
     Key(#[from] ::knet::KeyError),
+    #[error(transparent)]
+    Address(#[from] crate::settings::SettingsError),
 }
 
 /// What arrived in one turn.

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use totem::{Configuration, Level, RingId};
 
 use crate::output::{Client, Ctx, Message};
+use crate::short_timeouts::Agreement;
 use crate::wire::{CsError, Msg, RESPONSE_HEADER, View, length};
 
 mod requests;
@@ -80,6 +81,7 @@ pub(crate) struct Cpg {
     joinlists: Vec<(Process, Group)>,
     /// Who joined (true) or left while the nodes synchronise: what they list may be older. None: they do not.
     meanwhile: Option<BTreeMap<(Process, Group), bool>>,
+    agreement: Agreement,
 }
 
 /// A name field: length as u32, then 128 bytes from offset 8.
@@ -120,6 +122,19 @@ impl Cpg {
         self.left = self.old_members.iter().copied().filter(|id| !trans.contains(id)).collect();
         self.joinlists.clear();
         self.meanwhile = Some(BTreeMap::new());
+        self.update_agreement();
+    }
+
+    pub(crate) fn agreement(&self) -> Agreement {
+        self.agreement
+    }
+
+    fn update_agreement(&mut self) {
+        // A node that left and is back has new processes, which are listed at the end of the synchronisation.
+        let is_current = |node: &u32| self.meanwhile.is_none() || !self.left.contains(node);
+        let current = self.processes.iter().filter(|(process, _)| is_current(&process.node));
+        self.agreement =
+            Agreement::of(&self.members, current.map(|(process, group)| (process.node, &**group)));
     }
 
     pub(crate) fn sync_abort(&mut self) {
@@ -173,6 +188,7 @@ impl Cpg {
         self.hosts_up.clear();
         self.after_pause = false;
         self.take_joinlists(ctx);
+        self.update_agreement();
         for client in self.clients.keys() {
             ctx.event(*client, self.totem_event());
         }
@@ -237,12 +253,14 @@ impl Cpg {
                 if self.processes.insert((process, group.clone())) {
                     self.notify(ctx, &group, &[(process, REASON_JOIN)], &[]);
                 }
+                self.update_agreement();
             }
             1 => {
                 let process = Process { node: sender, pid: m.u32(152)? };
                 let group = name(m, 16)?;
                 self.note_change(process, &group, false);
                 self.leave(ctx, process, group, m.u32(160)?);
+                self.update_agreement();
             }
             2 => self.store_joinlist(sender, m)?,
             3 => {

@@ -12,6 +12,7 @@ mod node;
 mod output;
 mod quorum;
 mod reload;
+mod short_timeouts;
 mod sync;
 mod votequorum;
 mod wire;
@@ -26,6 +27,7 @@ pub use map::{KEY_MAX, KEY_MIN, Map, VALUE_MAX, Value, ValueType, check_key};
 pub use node::{Action, Node};
 pub use output::{Client, Counters, Message, Output, Service};
 pub use reload::{RELOAD_WARNING, config_prefixes};
+pub use short_timeouts::{Agreement, SHORT_TIMEOUTS_GROUP};
 pub use wire::CsError;
 
 use output::Ctx;
@@ -182,6 +184,12 @@ impl Engine {
     #[must_use]
     pub fn is_synchronising(&self) -> bool {
         self.sync.is_running()
+    }
+
+    /// Whether the members agree on the short timeouts.
+    #[must_use]
+    pub fn agreement(&self) -> Agreement {
+        self.cpg.agreement()
     }
 
     /// Next thing to do.

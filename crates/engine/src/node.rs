@@ -5,7 +5,7 @@ use std::collections::VecDeque;
 
 use totem::{Instant, Level, Note, SendError, Totem, Transmit};
 
-use crate::{Engine, Message, Output};
+use crate::{Agreement, Engine, Message, Output};
 
 /// Use of the send queue above which clients wait, and below which they go on, in percent.
 const QUEUE_HIGH_PERCENT: usize = 70;
@@ -44,6 +44,8 @@ pub struct Node {
     lagging: bool,
     /// What the driver was last told of the flow.
     stopped: bool,
+    /// What the ring was last told about the short timeouts.
+    agreement: Agreement,
 }
 
 impl Node {
@@ -57,6 +59,7 @@ impl Node {
             synchronising: false,
             lagging: false,
             stopped: false,
+            agreement: Agreement::default(),
         }
     }
 
@@ -79,6 +82,10 @@ impl Node {
             if !self.watch_queue(now) {
                 break;
             }
+        }
+        if self.agreement != self.engine.agreement() {
+            self.agreement = self.engine.agreement();
+            self.ring.allow_short_timeouts(self.agreement == Agreement::Agreed);
         }
         let stop = self.synchronising || self.backlogged || self.lagging;
         if stop != self.stopped {

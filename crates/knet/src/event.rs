@@ -67,7 +67,7 @@ pub enum Event {
 pub enum SendFailure {
     /// Larger than what the interface or the path takes, in bytes of the IP packet (0: not known).
     TooBig(usize),
-    /// Nobody listens there, or the host or network is unreachable.
+    /// The host reports that the port is closed.
     Refused,
     /// Anything else.
     Other,

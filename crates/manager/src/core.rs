@@ -20,6 +20,7 @@ use crate::floating::Floating;
 use crate::history::History;
 use crate::output::{Group, Log, Members, Output};
 use crate::results::Results;
+use crate::short_timeouts::ShortTimeouts;
 use crate::started::{Start, Started};
 
 /// A wall clock that has gone so much more or less than the monotonic one between two turns, in s, was set by somebody.
@@ -116,6 +117,7 @@ pub struct Manager {
     pub(crate) loopback: VecDeque<Document>,
     pub(crate) fences: Fences,
     pub(crate) floating: Floating,
+    pub(crate) short_timeouts: ShortTimeouts,
     pub(crate) results: Results,
     pub(crate) log: Log,
     pub(crate) outputs: VecDeque<Output>,
@@ -183,6 +185,7 @@ impl Manager {
             loopback: VecDeque::new(),
             fences: Fences::new(&identity, &config),
             floating: Floating::default(),
+            short_timeouts: ShortTimeouts::default(),
             results: Results::default(),
             log: Log::default(),
             outputs: VecDeque::new(),
@@ -221,6 +224,7 @@ impl Manager {
             self.fences.poll_timeout(),
             self.answers.poll_timeout(),
             self.results.poll_timeout(),
+            self.short_timeouts.poll_timeout(),
             self.alone.as_ref().and_then(Alone::poll_timeout),
         ];
         next.into_iter().flatten().min()
@@ -253,6 +257,9 @@ impl Manager {
         }
         if due(self.alone.as_ref().and_then(Alone::poll_timeout)) {
             self.handle_engine_lost(now);
+        }
+        if due(self.short_timeouts.poll_timeout()) {
+            self.schedule_deferred();
         }
         self.follow_configuration();
         self.look_for_strays();
@@ -289,6 +296,9 @@ impl Manager {
 
     pub(crate) fn handle_members(&mut self, now: Now, group: Group, members: &Members) {
         self.begin(now);
+        if !members.dead.is_empty() {
+            self.note_node_loss();
+        }
         match group {
             Group::Controller => {
                 self.note_members(members);
@@ -426,8 +436,7 @@ impl Manager {
             Wish::SyncFrom(node) => self.ask_for_cib(&node, Some(&BTreeSet::from([self.identity.id]))),
             Wish::Schedule(id) => {
                 self.attributes.set_writer(true);
-                let cib = self.controller.to_decide_on(id, &self.cib);
-                self.outputs.push_back(Output::Schedule { id, cib, now_s: self.now.wall_s });
+                self.schedule(id);
             }
             Wish::Attribute { node, name, value } => self.send_attribute(&node, &name, value.as_deref()),
             Wish::ClearFailures { resource, node, operation } => {

@@ -29,6 +29,7 @@ mod pacemakerd;
 pub mod recording;
 mod results;
 mod rights;
+mod short_timeouts;
 mod started;
 mod story;
 mod strays;

@@ -18,6 +18,7 @@ impl Manager {
             return;
         }
         self.options_read = Some(epochs);
+        self.review_short_timeouts();
         self.executor.set_places(self.agents_at_once(), self.now.ms, self.now.wall_s);
         self.alerts.configured = Alert::all(&self.cib, &RuleInput::at(self.moment()));
     }

@@ -1,35 +1,87 @@
 //! The kernel's word on the addresses of this host.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 use std::path::Path;
 
 use manager::Input;
 use sys::networkd;
-use sys::rtnl::{Change, Rtnl, Watcher};
+use sys::rtnl::{Address, Change, Rtnl};
 
 use crate::daemon::Daemon;
 
-/// Addresses that were taken away since the last call.
-#[derive(Debug, PartialEq, Eq)]
-pub enum Gone {
-    These(BTreeSet<IpAddr>),
-    /// Changes were missed, or a whole interface is gone.
-    Any,
+/// How long an interface must be free of changes before a vanished address is checked, in ms.
+const SETTLE_MS: u64 = 200;
+
+/// Virtual IPs that have vanished and wait for an early monitor.
+///
+/// A network restart takes all addresses from an interface for a moment. A start at that moment fails and bans the
+/// resource from the node, so the monitor runs early only when a start can succeed. Otherwise the recurring monitor finds
+/// the failure, as it does upstream.
+#[derive(Debug, Default)]
+pub struct Vanished(BTreeMap<u32, Interface>);
+
+#[derive(Debug, Default)]
+struct Interface {
+    removed: BTreeSet<IpAddr>,
+    /// Something else than a virtual IP has changed.
+    is_disturbed: bool,
+    due_ms: Option<u64>,
 }
 
-pub fn gone(watcher: &mut Watcher) -> Gone {
-    let mut gone = BTreeSet::new();
-    for change in watcher.changes().unwrap_or_default() {
-        match change {
+impl Vanished {
+    fn note(&mut self, now_ms: u64, change: &Change) {
+        let interface = match change {
             Change::AddressRemoved(address) => {
-                gone.insert(address.ip);
+                let interface = self.0.entry(address.index).or_default();
+                interface.removed.insert(address.ip);
+                Some(interface)
             }
-            Change::Lost | Change::LinkRemoved(_) => return Gone::Any,
-            Change::AddressAdded(_) | Change::Link(_) => {}
+            Change::AddressAdded(address) => self.0.get_mut(&address.index),
+            Change::Link(link) => {
+                let interface = self.0.entry(link.index).or_default();
+                interface.is_disturbed = true;
+                Some(interface)
+            }
+            Change::LinkRemoved(link) => return drop(self.0.remove(&link.index)),
+            Change::Lost => return self.0.clear(),
+        };
+        if let Some(interface) = interface {
+            interface.due_ms = Some(now_ms + SETTLE_MS);
         }
     }
-    Gone::These(gone)
+
+    pub fn poll_timeout(&self) -> Option<u64> {
+        self.0.values().filter_map(|interface| interface.due_ms).min()
+    }
+
+    /// The addresses of `held` to check now. `has_network` tells whether an interface is in the network of an address.
+    fn take_due(
+        &mut self,
+        now_ms: u64,
+        held: &BTreeSet<IpAddr>,
+        has_network: impl Fn(u32, IpAddr) -> bool,
+    ) -> BTreeSet<IpAddr> {
+        let mut due = BTreeSet::new();
+        self.0.retain(|index, interface| {
+            if interface.due_ms.take_if(|at| *at <= now_ms).is_none() {
+                return true;
+            }
+            interface.is_disturbed |= !interface.removed.is_subset(held);
+            interface.removed.retain(|ip| held.contains(ip));
+            let is_disturbed = interface.is_disturbed;
+            due.extend(interface.removed.extract_if(.., |ip| !is_disturbed || has_network(*index, *ip)));
+            !interface.removed.is_empty()
+        });
+        due
+    }
+}
+
+fn has_network(index: u32, ip: IpAddr) -> bool {
+    let Ok(mut kernel) = Rtnl::open() else { return false };
+    let covers = |own: &Address| own.index == index && agents::ipaddr2::contains(own.ip, own.prefix, ip);
+    kernel.links().is_ok_and(|links| links.iter().any(|link| link.index == index && link.is_up()))
+        && kernel.addresses().is_ok_and(|addresses| addresses.iter().any(covers))
 }
 
 /// How often it is looked whether the network manager still does what it did, in ms. Nobody is woken up for it.
@@ -69,9 +121,55 @@ impl Network {
 }
 
 impl Daemon {
+    pub(crate) fn note_address_changes(&mut self) {
+        let now_ms = sys::clock::monotonic_ms();
+        for change in self.watcher.as_mut().and_then(|watcher| watcher.changes().ok()).unwrap_or_default() {
+            self.vanished.note(now_ms, &change);
+        }
+    }
+
     pub(crate) fn look_at_network(&mut self, now_ms: u64) {
+        if self.vanished.poll_timeout().is_some_and(|at| at <= now_ms) {
+            let held = self.manager.floating().copied().collect();
+            let gone = self.vanished.take_due(now_ms, &held, has_network);
+            if !gone.is_empty() {
+                self.tell(Input::AddressesGone(Some(gone)));
+            }
+        }
         if let Some(file) = self.network.news(now_ms, self.manager.floating()) {
             self.tell(Input::NetworkForgets(file));
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const OWN: IpAddr = IpAddr::V4(std::net::Ipv4Addr::new(10, 1, 0, 1));
+    const VIP: IpAddr = IpAddr::V4(std::net::Ipv4Addr::new(10, 1, 0, 100));
+
+    fn address(ip: IpAddr) -> Address {
+        Address { index: 3, ip, prefix: 24, broadcast: None, label: String::new(), flags: 0 }
+    }
+
+    #[test]
+    fn an_address_that_is_deleted_alone_is_checked_soon() {
+        let (mut vanished, held) = (Vanished::default(), BTreeSet::from([VIP]));
+        vanished.note(0, &Change::AddressRemoved(address(VIP)));
+        assert!(vanished.take_due(SETTLE_MS - 1, &held, |_, _| false).is_empty());
+        assert_eq!(vanished.take_due(SETTLE_MS, &held, |_, _| false), held);
+        assert!(vanished.0.is_empty());
+    }
+
+    #[test]
+    fn during_a_network_restart_the_check_waits_for_the_network() {
+        let (mut vanished, held) = (Vanished::default(), BTreeSet::from([VIP]));
+        vanished.note(0, &Change::AddressRemoved(address(VIP)));
+        vanished.note(1, &Change::AddressRemoved(address(OWN)));
+        assert!(vanished.take_due(500, &held, |_, _| false).is_empty());
+        assert_eq!(vanished.poll_timeout(), None);
+        vanished.note(1_000, &Change::AddressAdded(address(OWN)));
+        assert_eq!(vanished.take_due(1_000 + SETTLE_MS, &held, |_, _| true), held);
     }
 }

@@ -18,7 +18,7 @@ use sys::rtnl::Watcher;
 use sys::signal::SignalFd;
 use xml::Document;
 
-use crate::addresses::{Gone, Network, gone};
+use crate::addresses::{Network, Vanished};
 use crate::alerts::Alerts;
 use crate::bus::{BusEvent, Member};
 use crate::endpoints::{Endpoints, SERVICES};
@@ -31,6 +31,7 @@ use crate::recording::Recording;
 use crate::runner::{Runner, own_agents};
 use crate::saver::Saver;
 use crate::settings::{EMERGENCY_KEYS, Settings, end_host, is_on_host};
+use crate::short_timeouts::ShortTimeouts;
 use crate::story::{self, Story};
 use crate::{debug, starts, turns};
 
@@ -87,8 +88,10 @@ pub struct Daemon {
     pub(crate) alerts: Alerts,
     pub(crate) policy: Policy,
     /// Without it (no netlink) lost addresses are noticed at the next monitor only.
-    watcher: Option<Watcher>,
+    pub(crate) watcher: Option<Watcher>,
+    pub(crate) vanished: Vanished,
     pub(crate) network: Network,
+    short_timeouts: ShortTimeouts,
     pub(crate) leave_at_ms: Option<u64>,
     /// When the node list is to be read again.
     pub(crate) learn_at_ms: Option<u64>,
@@ -183,7 +186,9 @@ impl Daemon {
             alerts: Alerts::default(),
             policy,
             watcher,
+            vanished: Vanished::default(),
             network: Network::default(),
+            short_timeouts: ShortTimeouts::default(),
             leave_at_ms: None,
             learn_at_ms: None,
             exit: None,
@@ -266,6 +271,8 @@ impl Daemon {
             self.leave_at_ms,
             self.learn_at_ms,
             self.alerts.poll_timeout(),
+            self.short_timeouts.poll_timeout(),
+            self.vanished.poll_timeout(),
             self.orphan.as_ref().and_then(crate::orphan::Orphan::poll_timeout),
         ];
         let wait = next.into_iter().flatten().min().map(|at| Duration::from_millis(at.saturating_sub(now)));
@@ -292,6 +299,7 @@ impl Daemon {
             self.exit = Some(self.exit_status());
         }
         self.look_at_network(now_ms);
+        self.short_timeouts.discard_events();
         self.tell(Input::Timeout);
         for index in 0..self.bus.len() {
             if let Err(error) = self.bus[index].flush() {
@@ -311,15 +319,7 @@ impl Daemon {
             TOKEN_QUORUM => self.quorum_events(),
             TOKEN_CFG => self.cfg_events(),
             TOKEN_POLICY => self.decisions(),
-            TOKEN_ADDRESSES => {
-                match self.watcher.as_mut().map(gone) {
-                    Some(Gone::These(gone)) if gone.is_empty() => {}
-                    Some(Gone::These(gone)) => self.tell(Input::AddressesGone(Some(gone))),
-                    Some(Gone::Any) => self.tell(Input::AddressesGone(None)),
-                    None => {}
-                }
-                self.pump();
-            }
+            TOKEN_ADDRESSES => self.note_address_changes(),
             TOKEN_SAVED => {
                 if let Some((number, kept)) = self.saver.told(&self.log) {
                     self.tell(Input::Saved { number, kept });
@@ -506,6 +506,7 @@ impl Daemon {
 
     fn poll_output(&mut self) -> Option<Output> {
         let output = self.manager.poll_output();
+        self.short_timeouts.follow(self.manager.wants_short_timeouts() && self.orphan.is_none());
         Recording::go_on(&mut self.recording, |recorder| recorder.output(output.as_ref()));
         self.log.debug(|| output.as_ref().and_then(debug::of_output));
         output

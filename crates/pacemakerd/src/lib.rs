@@ -31,6 +31,7 @@ mod saver;
 mod sbd;
 mod secrets;
 mod settings;
+mod short_timeouts;
 mod starts;
 mod story;
 mod turns;

@@ -176,8 +176,7 @@ fn instant(operation: &Operation) -> Option<(&'static agents::Agent, agents::Par
     let found = own_agent(agent)?;
     let provider = agent.provider.as_deref().unwrap_or("heartbeat");
     let parameters = agents::Parameters::new(resource, parameters.iter().cloned()).of_provider(provider);
-    ((found.is_instant)(name, &parameters) && (found.foreign)(&parameters).is_none())
-        .then_some((found, parameters))
+    ((found.is_instant)(name, &parameters) && found.handles(name, &parameters)).then_some((found, parameters))
 }
 
 fn not_started(program: &Path, error: &std::io::Error) -> Finish {

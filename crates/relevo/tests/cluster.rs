@@ -218,7 +218,7 @@ fn daemons_that_crash_leave_the_address_where_it_is() {
     assert!(c.has_address(&active), "{}", c.state());
     assert!(report.longest_gap_us() < 100_000, "the address was away: {report:?}");
 
-    // An address that somebody deletes is back within 100 ms.
+    // An address that somebody deletes is back within a second, long before the next monitor.
     let watch = c.lab.watch(&WatchOptions { seconds: 60, ..WatchOptions::default() }).unwrap();
     std::thread::sleep(Duration::from_millis(300));
     c.ok(&active, "ip addr del 172.31.0.100/16 dev eth0");

@@ -85,7 +85,8 @@ impl Node {
         let mut rules = totem::Config::new(id, timing);
         rules.announce = !options.strangers.contains(&id);
         rules.known_nodes = (1..=options.nodes).collect();
-        let ring = Totem::new(rules, stored_ring_seq, now);
+        let mut ring = Totem::new(rules, stored_ring_seq, now);
+        ring.allow_short_timeouts(options.short_timeouts);
         let mut node = Self {
             id,
             core: engine::Node::new(ring, engine),

@@ -29,6 +29,8 @@ pub struct Options {
     pub quorum: QuorumKind,
     /// Token timeout in the configuration, if it is not silent.
     pub token_ms: Option<u32>,
+    /// The short timeouts are permitted, as if all members had agreed on them.
+    pub short_timeouts: bool,
     pub send_join_ms: Option<u32>,
     pub loss_per_mille: u64,
     pub duplicate_per_mille: u64,
@@ -77,6 +79,7 @@ impl Options {
             strangers,
             quorum,
             token_ms: random.chance(300).then(|| 400 + u32::try_from(random.below(1200)).unwrap_or(0)),
+            short_timeouts: random.chance(750),
             send_join_ms: random.chance(200).then(|| u32::try_from(random.below(80)).unwrap_or(0)),
             loss_per_mille: if lossy { random.below(loss_max) } else { 0 },
             duplicate_per_mille: if random.chance(400) { random.below(60) } else { 0 },
@@ -102,6 +105,7 @@ impl Options {
             strangers: BTreeSet::new(),
             quorum: if nodes == 2 { QuorumKind::TwoNode } else { QuorumKind::Majority },
             token_ms: None,
+            short_timeouts: true,
             send_join_ms: None,
             loss_per_mille: 200,
             duplicate_per_mille: 0,
@@ -155,7 +159,8 @@ impl Options {
 
     /// How long everything may take to settle after the last fault.
     pub(crate) fn settle_limit(&self) -> Duration {
-        let longest_ms = if self.strangers.is_empty() { 600 } else { REFERENCE_TOKEN_MS };
+        let longest_ms =
+            if self.short_timeouts && self.strangers.is_empty() { 600 } else { REFERENCE_TOKEN_MS };
         let token_ms = u64::from(self.token_ms.unwrap_or(longest_ms)) + 650 * u64::from(self.nodes);
         Duration::from_millis(10 * token_ms + 5_000)
     }

@@ -9,8 +9,6 @@ use std::process::{Command, Stdio};
 
 use simulate::what_if::failover;
 
-/// What the nodes that are left may take to form a new ring once they agree, in ms.
-const FORMING_MS: u64 = 100;
 /// Outages on record that are told.
 const OUTAGES_MAX: usize = 10;
 
@@ -40,25 +38,10 @@ pub fn failover_time(arguments: Vec<OsString>) -> i32 {
     let facts = failover::Facts {
         live: &|| live("relevo failover-time"),
         keeps_quorum: &|lost| keeps_quorum(lost).ok(),
-        noticing_ms: &noticing_ms,
+        detection: &|| clients::Detection::read().ok().flatten(),
         outages: &outages,
     };
     failover::main(arguments, &facts)
-}
-
-/// What the engine takes at most until it knows that a node is gone, in ms: the token's time, and that for an agreement.
-fn noticing_ms() -> Option<u64> {
-    let own = || {
-        let mut statistics = clients::Cmap::open_map(clients::Map::Statistics).ok()?;
-        let mut number = |key: &str| statistics.find(key).ok()??.as_u64();
-        Some(number("stats.relevo.token_ms")? + number("stats.relevo.consensus_ms")?)
-    };
-    let other = || {
-        let mut map = clients::Cmap::open().ok()?;
-        let mut number = |key: &str| map.find(key).ok()??.as_u64();
-        Some(number("runtime.config.totem.token")? + number("runtime.config.totem.consensus")?)
-    };
-    own().or_else(other).map(|ms| ms + FORMING_MS)
 }
 
 /// What was away for longest when nodes were lost, the latest last.

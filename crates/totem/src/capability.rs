@@ -11,14 +11,16 @@ use std::collections::BTreeSet;
 
 use core::time::Duration;
 
+use crate::detection::JOINS_MISSED_MIN;
 use crate::pack::write_group_header;
 use crate::state::Totem;
 
-/// Group of the announcements.
-pub(crate) const GROUP: &[u8] = b"relevo";
-const VERSION: u8 = 1;
+/// Group of the announcements. The first releases used `relevo` and the mark 0x52, and always applied the short timeouts
+/// among themselves. The new values make both sides treat each other as upstream nodes during a rolling upgrade.
+pub(crate) const GROUP: &[u8] = b"relevo2";
+const VERSION: u8 = 2;
 /// `encapsulated` in the header of our joins. The reference sends 0 and looks at it in mcasts only.
-pub(crate) const JOIN_MARK: u8 = 0x52;
+pub(crate) const JOIN_MARK: u8 = 0x53;
 /// Bytes that may be under way in a ring of our own nodes.
 const WINDOW_BYTES: usize = 256 * 1024;
 /// Share of the window that one node may fill at one visit of the token, as in the reference.
@@ -27,7 +29,6 @@ const VISIT_SHARE: u32 = 3;
 /// never less than so many.
 const JOINS_MISSED: u32 = 16;
 const JOIN_INTERVAL_MIN: Duration = Duration::from_millis(5);
-const JOINS_MISSED_MIN: u32 = 4;
 /// Pause between two joins for each node that gets a copy: with many nodes the joins alone would else fill a processor.
 const JOIN_INTERVAL_PER_NODE: Duration = Duration::from_millis(3);
 
@@ -47,6 +48,12 @@ pub(crate) struct Kin {
     marked: BTreeSet<u32>,
 }
 
+/// The version, then the sender's longest stall in ms (little-endian).
+pub(crate) fn announcement(longest_stall: Duration) -> [u8; 5] {
+    let [a, b, c, d] = u32::try_from(longest_stall.as_millis()).unwrap_or(u32::MAX).to_le_bytes();
+    [VERSION, a, b, c, d]
+}
+
 impl Totem {
     /// A new ring: everybody announces itself again.
     pub(crate) fn announce_capability(&mut self) {
@@ -58,13 +65,15 @@ impl Totem {
             let queue = &mut self.queue_trans;
             let mut head = Vec::new();
             write_group_header(&mut head, GROUP);
-            self.packer.add(&head, &[&[VERSION]], |body| queue.push_back(body));
+            self.packer.add(&head, &[&announcement(self.stalls.own)], |body| queue.push_back(body));
+            self.stalls.announced = self.stalls.own;
         }
     }
 
     /// The configuration was handed out: what is heard from now on belongs to the new ring.
     pub(crate) fn forget_announcements(&mut self) {
         self.kin.announced.clear();
+        self.stalls.of_members.clear();
         self.kin.complete = false;
     }
 
@@ -83,7 +92,11 @@ impl Totem {
         self.kin.marked.contains(&node)
     }
 
-    pub(crate) fn take_announcement(&mut self, node: u32) {
+    pub(crate) fn take_announcement(&mut self, node: u32, payload: &[u8]) {
+        if let Some(stall_ms) = payload.get(1..).and_then(<[u8]>::first_chunk) {
+            let stall = Duration::from_millis(u64::from(u32::from_le_bytes(*stall_ms)));
+            self.stalls.of_members.insert(node, stall);
+        }
         self.kin.announced.insert(node);
         let complete = self.config.announce && self.memb.is_subset(&self.kin.announced);
         if complete && !self.kin.complete {
@@ -114,17 +127,11 @@ impl Totem {
         if self.kin.complete && self.config.widen_window { self.config.kin_visit_bytes } else { usize::MAX }
     }
 
-    /// How long the token may stay away.
-    pub(crate) fn token_timeout(&self) -> Duration {
-        let timing = &self.config.timing;
-        if self.gathers_kin() { self.with_patience(timing.kin_token, timing.token) } else { timing.token }
-    }
-
     /// How long a commit token may stay away. Who is asked to take it has just answered a join: one that does not pass it
     /// on is gone, or has heard of somebody else and says so.
     pub(crate) fn commit_timeout(&self) -> Duration {
-        if self.gathers_kin() {
-            (self.consensus_timeout() / COMMIT_SHARE).min(self.token_timeout())
+        if self.has_only_relevo_peers() {
+            (self.confirmation_time() / COMMIT_SHARE).min(self.token_timeout())
         } else {
             self.config.timing.token
         }
@@ -136,26 +143,16 @@ impl Totem {
         (percent > 0).then(|| self.token_timeout() * percent / 100)
     }
 
-    /// How long an answer to our joins is awaited.
-    pub(crate) fn consensus_timeout(&self) -> Duration {
-        let timing = &self.config.timing;
-        if !self.gathers_kin() {
-            return timing.consensus;
-        }
-        let joins = self.join_pause() * JOINS_MISSED_MIN;
-        self.with_patience(timing.kin_consensus.max(joins), timing.consensus).min(timing.consensus)
-    }
-
     /// Shortest pause between two joins.
-    fn join_pause(&self) -> Duration {
+    pub(crate) fn join_pause(&self) -> Duration {
         JOIN_INTERVAL_PER_NODE * u32::try_from(self.proc.len()).unwrap_or(u32::MAX)
     }
 
     /// Pause between two joins.
     pub(crate) fn join_interval(&self) -> Duration {
         let timing = &self.config.timing;
-        if self.gathers_kin() {
-            let consensus = self.consensus_timeout();
+        if self.has_only_relevo_peers() {
+            let consensus = self.confirmation_time();
             let often = (consensus / JOINS_MISSED).max(JOIN_INTERVAL_MIN).max(self.join_pause());
             often.min(consensus / JOINS_MISSED_MIN).min(timing.join.max(self.join_pause()))
         } else {
@@ -163,7 +160,9 @@ impl Totem {
         }
     }
 
-    pub(crate) fn gathers_kin(&self) -> bool {
+    /// True if no member or candidate is an upstream Corosync node.
+    #[must_use]
+    pub fn has_only_relevo_peers(&self) -> bool {
         self.are_kin(&self.proc)
     }
 

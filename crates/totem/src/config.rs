@@ -10,15 +10,14 @@ const HOLD_MIN_MS: u32 = TIMEOUT_MIN_MS * 8 / 10 - 10;
 /// Retransmissions of the token within our own short token timeout. Twice the reference's number:
 /// a ring that loses every fifth packet must not break.
 const OWN_RETRANSMITS: u32 = 8;
-/// Token timeout among our own nodes when the configuration is silent, in ms. With [`OWN_CONSENSUS_MS`] a lost node is
-/// out of the membership in three quarters of a second (the reference needs 3000 + 3600 ms), which
-/// leaves the rest of the second to those who act on it.
+/// The short token timeout, in ms: see [`Timing::short_token`]. With [`OWN_CONSENSUS_MS`] a failed node leaves the
+/// membership in 0.75 s.
 pub const OWN_TOKEN_MS: u32 = 500;
 /// More than so many nodes are given more time: a token that visits many has more places to be late at.
 const OWN_TOKEN_NODES: usize = 8;
 /// How much more for each further node, in ms (the reference: 650).
 const OWN_TOKEN_PER_NODE_MS: u32 = 50;
-/// Consensus timeout among our own nodes, in ms: sixteen joins remain unanswered in it.
+/// Confirmation time among Relevo peers, in ms: sixteen joins remain unanswered in it.
 pub const OWN_CONSENSUS_MS: u32 = 250;
 
 /// Default of [`Config::kin_visit_bytes`]: half a packet of 64 KB. Four times as much carries no more than a third
@@ -70,9 +69,12 @@ pub struct Timing {
     pub join: Duration,
     pub send_join: Duration,
     pub consensus: Duration,
-    /// Stands in for `token` where only nodes of our own kind are concerned.
-    pub kin_token: Duration,
-    /// Stands in for `consensus` there, where it is shorter.
+    /// The configuration sets `consensus`, so the whole of it is waited for among Relevo peers too.
+    pub is_consensus_configured: bool,
+    /// Replaces `token` while all members agree that a false failure verdict can do no damage. `None` if the
+    /// configuration sets a timeout.
+    pub short_token: Option<Duration>,
+    /// Among Relevo peers: how long a node that has been silent for the token timeout is given to answer a join.
     pub kin_consensus: Duration,
     /// Stand in for `token_retransmit` and `hold` in a ring of our own nodes only: at most what they are with
     /// nothing configured, since the token that comes to nobody is how a killed engine is noticed.
@@ -102,12 +104,12 @@ impl Timing {
         // Retransmissions are as frequent as the shorter timeout wants them: they accuse nobody.
         let further = u32::try_from(nodes.saturating_sub(OWN_TOKEN_NODES)).unwrap_or(u32::MAX);
         let own_token_ms = OWN_TOKEN_MS.saturating_add(further.saturating_mul(OWN_TOKEN_PER_NODE_MS));
-        let kin_token_ms = if own { own_token_ms } else { token_ms };
+        let shortest_token_ms = if own { own_token_ms } else { token_ms };
         let default_const = if own { OWN_RETRANSMITS } else { RETRANSMITS_BEFORE_LOSS };
         let loss_const = settings.token_retransmits_before_loss_const.unwrap_or(default_const);
         // As the reference computes them: token / (n + 0.2) and 0.8 × that − 10.
         let retransmit_ms =
-            settings.token_retransmit_ms.unwrap_or_else(|| retransmit_ms(kin_token_ms, loss_const));
+            settings.token_retransmit_ms.unwrap_or_else(|| retransmit_ms(shortest_token_ms, loss_const));
         let hold_ms = settings.hold_ms.unwrap_or_else(|| hold_ms(retransmit_ms));
         let is_derived = settings.token_retransmit_ms.is_none() && settings.hold_ms.is_none();
         let (kin_retransmit_ms, kin_hold_ms) = if is_derived {
@@ -126,15 +128,22 @@ impl Timing {
             join: ms(settings.join_ms.unwrap_or(JOIN_MS)),
             send_join: ms(settings.send_join_ms.unwrap_or(0)),
             consensus: ms(consensus_ms),
-            kin_token: ms(kin_token_ms),
-            kin_consensus: ms((kin_token_ms / 2).clamp(KIN_CONSENSUS_MIN_MS, OWN_CONSENSUS_MS)),
+            is_consensus_configured: settings.consensus_ms.is_some(),
+            short_token: own.then(|| ms(own_token_ms)),
+            kin_consensus: ms((shortest_token_ms / 2).clamp(KIN_CONSENSUS_MIN_MS, OWN_CONSENSUS_MS)),
             kin_retransmit: ms(kin_retransmit_ms),
             kin_hold: ms(kin_hold_ms),
             merge: ms(settings.merge_ms.unwrap_or(MERGE_MS)),
-            nudge: own.then(|| ms(kin_token_ms / 2)),
+            nudge: own.then(|| ms(shortest_token_ms / 2)),
         };
         timing.check(settings)?;
         Ok(timing)
+    }
+
+    /// The shortest token timeout that can come into force.
+    #[must_use]
+    pub fn shortest_token(&self) -> Duration {
+        self.short_token.unwrap_or(self.token)
     }
 
     /// Derived times may be shorter than what may be configured: a token below 126 ms is for rings
@@ -284,20 +293,19 @@ mod tests {
     }
 
     #[test]
-    fn silence_means_less_than_a_second() {
+    fn the_default_is_upstreams_and_the_short_timeouts_take_less_than_a_second() {
         let timing = Timing::derive(&TimingSettings::default(), 5).expect("valid");
-        assert!(timing.kin_token + timing.kin_consensus <= Duration::from_millis(800));
-        // With nodes of another kind their defaults hold.
+        assert!(timing.shortest_token() + timing.kin_consensus <= Duration::from_millis(800));
         assert_eq!((millis(timing.token), millis(timing.consensus)), (4950, 5940));
         let many = Timing::derive(&TimingSettings::default(), 32).expect("valid");
-        assert_eq!((millis(many.kin_token), millis(many.kin_hold)), (1700, millis(timing.kin_hold)));
+        assert_eq!((millis(many.shortest_token()), millis(many.kin_hold)), (1700, millis(timing.kin_hold)));
     }
 
     #[test]
     fn a_token_of_30_ms_leaves_45_ms_to_notice() {
         let settings = TimingSettings { token_ms: Some(30), ..TimingSettings::default() };
         let timing = Timing::derive(&settings, 2).expect("valid");
-        assert_eq!((millis(timing.kin_token), millis(timing.kin_consensus)), (30, 15));
+        assert_eq!((millis(timing.shortest_token()), millis(timing.kin_consensus)), (30, 15));
         assert!(timing.token_retransmit * 4 < timing.token && timing.hold < timing.token_retransmit);
         let explicit = TimingSettings { token_retransmit_ms: Some(20), ..settings };
         assert!(Timing::derive(&explicit, 2).is_err());

@@ -23,7 +23,7 @@ impl Totem {
     /// Others are being started, and each of them will call out: what we have heard so far is told together. True: the
     /// next join has its time. With sixteen nodes every one of them would else tell fifteen others of each that comes.
     pub(crate) fn awaits_callers(&mut self) -> bool {
-        let is_waiting = self.memb.is_empty() && self.proc.len() > 1 && self.gathers_kin();
+        let is_waiting = self.memb.is_empty() && self.proc.len() > 1 && self.has_only_relevo_peers();
         if !is_waiting || self.config.known_nodes.is_subset(&self.proc) {
             return false;
         }
@@ -35,14 +35,14 @@ impl Totem {
     }
 
     fn patience(&self) -> Duration {
-        ASSEMBLY.min(self.consensus_timeout() / CONSENSUS_SHARE)
+        ASSEMBLY.min(self.confirmation_time() / CONSENSUS_SHARE)
     }
 
     /// All who are here agree, and we are to form the ring. True: it waits a little for those who are being started.
     pub(crate) fn awaits_more(&mut self) -> bool {
         let known = &self.config.known_nodes;
         let is_first_ring = self.memb.is_empty();
-        if !is_first_ring || !self.gathers_kin() || known.is_subset(&self.proc) {
+        if !is_first_ring || !self.has_only_relevo_peers() || known.is_subset(&self.proc) {
             return false;
         }
         let patience = self.patience();
@@ -93,7 +93,7 @@ impl Totem {
 
     /// A way to another node has opened: tells it at once that we exist.
     pub(crate) fn call_out(&mut self) {
-        if self.state == State::Gather && self.gathers_kin() {
+        if self.state == State::Gather && self.has_only_relevo_peers() {
             self.send_join();
         }
         self.merge_due();

@@ -7,6 +7,7 @@
 
 mod capability;
 mod config;
+mod detection;
 mod event;
 mod formation;
 mod membership;
@@ -14,6 +15,7 @@ mod operational;
 mod pack;
 mod queue;
 mod recovery;
+mod stalls;
 mod state;
 mod time;
 mod timer;
@@ -24,6 +26,7 @@ pub mod wire;
 pub use config::{
     Config, OWN_CONSENSUS_MS, OWN_TOKEN_MS, TIMEOUT_MIN_MS, Timing, TimingError, TimingSettings,
 };
+pub use detection::{TimeoutSource, Timeouts};
 pub use event::{Configuration, Delivery, Destination, Event, Level, Note, SendError, Stats, Transmit};
 pub use pack::{MESSAGE_MAX, split, split_groups};
 pub use state::{State, Totem};

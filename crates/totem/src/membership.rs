@@ -31,6 +31,7 @@ impl Totem {
         if self.state != State::Gather {
             self.gather_since = self.now;
         }
+        let had_token = matches!(self.state, State::Operational | State::Recovery);
         self.state = State::Gather;
         self.held = false;
         self.send_join();
@@ -42,13 +43,14 @@ impl Totem {
             Timer::Hold,
             Timer::Pace,
             Timer::Nudge,
+            Timer::Heartbeat,
         ] {
             self.timers.stop(timer);
         }
         self.last_arrival = self.now;
         self.timers.stop(Timer::Assembly);
         self.timers.start(Timer::Join, self.now, self.join_interval());
-        self.timers.start(Timer::Consensus, self.now, self.consensus_timeout());
+        self.begin_consensus_round(had_token);
         self.stats.gather_entered += 1;
         self.note(Level::Debug, format!("entering GATHER state from {why}."));
     }
@@ -103,27 +105,29 @@ impl Totem {
         self.timers.stop_all();
     }
 
-    /// Less than half of our ring has answered: this side of a split will have no quorum, and must know it before the
-    /// others have their new ring, since they start what runs here.
-    fn is_on_smaller_side(&self) -> bool {
+    /// When the nodes that have not agreed are declared failed. If fewer than half have answered, this partition will have no
+    /// quorum. It must know that before the other partition has its new ring, because that one starts what runs here.
+    fn is_verdict_due(&self) -> bool {
         let candidates = self.candidates();
         let answered = candidates.intersection(&self.consensus).count();
-        let patience = self.consensus_timeout() / EARLIER_SHARE;
-        let is_time =
-            || self.timers.deadline(Timer::Consensus).is_some_and(|at| at <= self.now.after(patience));
-        self.state == State::Gather
-            && self.memb.len() > 2
-            && self.gathers_kin()
-            && (self.is_deserted() || 2 * answered < candidates.len() && is_time())
+        let is_minority = self.can_be_outvoted() && 2 * answered < candidates.len();
+        let lead = if is_minority { self.confirmation_time() / EARLIER_SHARE } else { Duration::ZERO };
+        self.verdict_at() <= self.now.after(lead)
+    }
+
+    fn can_be_outvoted(&self) -> bool {
+        self.memb.len() > 2 && self.has_only_relevo_peers()
     }
 
     /// Most of our ring have taken us for lost: they are about to form one with quorum, and there is nothing to wait for.
     fn is_deserted(&self) -> bool {
-        2 * self.accusers.intersection(&self.memb).count() > self.memb.len()
+        self.can_be_outvoted() && 2 * self.accusers.intersection(&self.memb).count() > self.memb.len()
     }
 
     pub(crate) fn join_due(&mut self) {
-        if self.is_on_smaller_side() {
+        let is_due =
+            || self.timers.is_running(Timer::Consensus) && !self.is_agreed() && self.is_verdict_due();
+        if self.state == State::Gather && (self.is_deserted() || is_due()) {
             return self.consensus_expired();
         }
         if matches!(self.state, State::Gather | State::Commit) {
@@ -135,6 +139,10 @@ impl Totem {
     pub(crate) fn consensus_expired(&mut self) {
         if self.state != State::Gather {
             return;
+        }
+        if !self.is_deserted() && !self.is_verdict_due() {
+            // A node that has not agreed was heard from since the timer was started.
+            return self.timers.start(Timer::Consensus, self.verdict_at(), Duration::ZERO);
         }
         self.stats.consensus_timeouts += 1;
         if self.is_agreed() {
@@ -156,7 +164,7 @@ impl Totem {
                 let text = format!(
                     "A processor failed, forming new configuration: token timed out ({}ms), waiting {}ms for consensus.",
                     self.token_timeout().as_millis(),
-                    self.consensus_timeout().as_millis()
+                    self.timeouts().consensus.as_millis()
                 );
                 self.note(Level::Notice, text);
                 self.enter_gather("The token was lost in the OPERATIONAL state");
@@ -253,6 +261,7 @@ impl Totem {
         if proc == self.proc && failed == self.failed {
             if sender != 0 {
                 self.consensus.insert(from);
+                self.update_consensus_timer();
             }
             return self.state == State::Gather && self.commit_if_agreed();
         }
@@ -281,6 +290,7 @@ impl Totem {
             && failed == self.failed
         {
             self.consensus.insert(from);
+            self.update_consensus_timer();
             self.commit_if_agreed();
         }
         true

@@ -61,6 +61,9 @@ impl Totem {
         self.state = State::Operational;
         self.unrest.note_ring(self.now);
         self.interruption = self.now.since(self.silent_since);
+        if left.is_empty() && joined.is_empty() {
+            self.note_stall(self.interruption);
+        }
         self.stats.operational_entered += 1;
         self.old = None;
         self.old_ring = self.ring;

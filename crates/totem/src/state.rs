@@ -8,9 +8,11 @@ use bytes::{Buf as _, Bytes};
 use crate::RingId;
 use crate::capability::{self, Kin};
 use crate::config::{Config, Timing};
+use crate::detection::Detector;
 use crate::event::{Configuration, Delivery, Destination, Event, Level, Note, SendError, Stats, Transmit};
 use crate::pack::{Assembler, Body, MESSAGE_MAX, Packer, group_and_body, total, write_group_header};
 use crate::queue::{SortQueue, Stored};
+use crate::stalls::Stalls;
 use crate::time::Instant;
 use crate::timer::{Timer, Timers};
 use crate::unrest::Unrest;
@@ -149,6 +151,8 @@ pub struct Totem {
     /// When this process went on after standing still for longer than the others wait for it.
     woke_at: Option<Instant>,
     pub(crate) unrest: Unrest,
+    pub(crate) detector: Detector,
+    pub(crate) stalls: Stalls,
     probe: Option<(u32, Instant)>,
     random: u64,
 }
@@ -239,6 +243,8 @@ impl Totem {
             stale_at: None,
             woke_at: None,
             unrest: Unrest::new(now),
+            detector: Detector::new(now),
+            stalls: Stalls::default(),
             probe: None,
             random,
             config,
@@ -265,16 +271,14 @@ impl Totem {
             format!("Process pause detected for {} ms, flushing membership messages.", gap.as_millis());
         self.note(Level::Notice, text);
         let token = self.token_timeout();
-        let again = [
-            (Timer::Token, token),
-            (Timer::Warning, self.token_warning().unwrap_or(token)),
-            (Timer::Consensus, self.consensus_timeout()),
-        ];
+        let again = [(Timer::Token, token), (Timer::Warning, self.token_warning().unwrap_or(token))];
         for (timer, after) in again {
             if self.timers.is_running(timer) {
                 self.timers.start(timer, now, after);
             }
         }
+        self.excuse_silence();
+        self.note_stall(gap);
         self.last_token_at = now;
         self.restart_pause_timer();
         if gap > self.token_timeout() {
@@ -289,7 +293,7 @@ impl Totem {
 
     /// True if the ring is likely to have broken because this process stood still.
     pub(crate) fn has_just_stood_still(&self) -> bool {
-        let recent = (self.token_timeout() + self.consensus_timeout()) * 2;
+        let recent = (self.token_timeout() + self.timeouts().consensus) * 2;
         self.woke_at.is_some_and(|at| self.now.since(at) <= recent)
     }
 
@@ -311,6 +315,10 @@ impl Totem {
             self.stats.rx_msg_dropped += 1;
             self.note(Level::Debug, "Received packet names unknown nodes, ignored.".to_owned());
             return;
+        }
+        // The token vouches for all members, so the ordinary traffic of a running ring need not be recorded.
+        if self.state != State::Operational || !matches!(packet, Packet::Mcast(_) | Packet::OrfToken(_)) {
+            self.note_heard(header.nodeid);
         }
         let stale = self.stale_at == Some(now);
         self.dispatch(header, packet, bytes, stale);
@@ -397,12 +405,13 @@ impl Totem {
             Timer::Pause => self.restart_pause_timer(),
             Timer::Nudge => self.nudge_due(),
             Timer::Probe => self.probe = None,
+            Timer::Heartbeat => self.heartbeat_due(),
             Timer::Assembly => self.form_first_ring(),
         }
     }
 
     fn restart_pause_timer(&mut self) {
-        self.timers.start(Timer::Pause, self.now, self.config.timing.kin_token / 5);
+        self.timers.start(Timer::Pause, self.now, self.config.timing.shortest_token() / 5);
     }
 
     /// The host of `node` says that nobody listens on its port (ICMP port unreachable). One report
@@ -511,12 +520,6 @@ impl Totem {
             && queue.iter().map(Body::len).sum::<usize>() + self.packer.len() < self.visit_bytes()
     }
 
-    /// The token and consensus timeouts that hold now: with the members and candidates of this moment.
-    #[must_use]
-    pub fn timeouts(&self) -> (Duration, Duration) {
-        (self.token_timeout(), self.consensus_timeout())
-    }
-
     /// True while the token goes round without pause, from one node to the next.
     #[must_use]
     pub fn is_rotating(&self) -> bool {
@@ -557,6 +560,7 @@ impl Totem {
     /// New times after a reload of the configuration.
     pub fn set_timing(&mut self, timing: Timing) {
         self.config.timing = timing;
+        self.extend_token_timer();
     }
 
     /// Nodes that may take part from now on; empty: anybody.
@@ -622,7 +626,7 @@ impl Totem {
             message.truncate(group.end);
             message.advance(group.start);
             if *message == *capability::GROUP {
-                self.take_announcement(header.nodeid);
+                self.take_announcement(header.nodeid, &payload);
                 continue;
             }
             let (nodeid, order) = (header.nodeid, header.order);
@@ -676,6 +680,7 @@ impl Totem {
     /// All counters start anew.
     pub fn clear_stats(&mut self) {
         self.stats = Stats::default();
+        self.stalls.own = Duration::ZERO;
     }
 
     /// Time since the token was here last.

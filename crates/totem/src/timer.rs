@@ -33,9 +33,11 @@ pub(crate) enum Timer {
     Assembly,
     /// A probe of a suspect node was not refuted or confirmed.
     Probe,
+    /// The token is late: tell the other members that this node is alive.
+    Heartbeat,
 }
 
-const COUNT: usize = 13;
+const COUNT: usize = 14;
 
 /// One deadline for each timer.
 #[derive(Debug, Default)]
@@ -50,6 +52,7 @@ const ALL: [Timer; COUNT] = [
     Timer::Pace,
     Timer::Retransmit,
     Timer::Nudge,
+    Timer::Heartbeat,
     Timer::SendJoin,
     Timer::Assembly,
     Timer::Join,

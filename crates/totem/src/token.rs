@@ -51,7 +51,7 @@ impl Totem {
 
     /// Nobody holds the token of a ring that is being formed: if it is late, it is lost.
     fn is_forming_with_kin(&self) -> bool {
-        matches!(self.state, State::Commit | State::Recovery) && self.gathers_kin()
+        matches!(self.state, State::Commit | State::Recovery) && self.has_only_relevo_peers()
     }
 
     pub(crate) fn token_late(&mut self) {
@@ -152,6 +152,7 @@ impl Totem {
             return;
         }
         self.note_visit();
+        self.announce_stall();
         self.watch_activity(&token);
         if self.state == State::Operational {
             self.release_messages(token.aru);
@@ -189,6 +190,12 @@ impl Totem {
     fn note_visit(&mut self) {
         const VISITS: u32 = 100;
         let interval = self.now.since(self.last_token_at);
+        if self.state == State::Operational {
+            // An upstream representative may hold the token for most of a retransmit time.
+            let timing = &self.config.timing;
+            let hold = if self.is_among_kin() { timing.kin_hold } else { timing.hold.max(timing.token / 4) };
+            self.note_stall(interval.saturating_sub(hold));
+        }
         let stats = &mut self.stats;
         stats.mean_token_interval = if stats.mean_token_interval.is_zero() {
             interval
@@ -265,6 +272,7 @@ impl Totem {
         }
         self.restart_token_timer();
         self.restart_retransmit_timer();
+        self.start_heartbeat_timer();
         if !forward {
             let timing = &self.config.timing;
             let hold = if self.is_among_kin() { timing.kin_hold } else { timing.hold };

@@ -69,7 +69,8 @@ mod tests {
         let timing = Timing::derive(&TimingSettings::default(), 5).expect("the defaults are valid");
         let mut at = Instant(1_000_000_000);
         let mut ring = Totem::new(Config::new(1, timing.clone()), 0, at);
-        let usual = timing.kin_token;
+        ring.allow_short_timeouts(true);
+        let usual = timing.shortest_token();
         assert_eq!(ring.token_timeout(), usual);
         for _ in 0..20 {
             ring.unrest.note_ring(at);

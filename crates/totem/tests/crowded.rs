@@ -54,7 +54,8 @@ impl Machine {
     fn start(&mut self, id: u32, now: Instant) {
         let timing = Timing::derive(&TimingSettings::default(), self.size as usize).unwrap();
         let known_nodes: BTreeSet<u32> = (1..=self.size).collect();
-        let ring = Totem::new(Config { known_nodes, ..Config::new(id, timing) }, 0, now);
+        let mut ring = Totem::new(Config { known_nodes, ..Config::new(id, timing) }, 0, now);
+        ring.allow_short_timeouts(true);
         self.nodes.insert(id, Node { ring, members: Vec::new(), inbox: VecDeque::new(), busy_until: now });
     }
 

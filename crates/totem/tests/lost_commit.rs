@@ -41,11 +41,11 @@ fn goes_while_others_commit(second: u32, after: Duration) -> Duration {
 }
 
 #[test]
-fn a_commit_token_that_nobody_takes_is_not_waited_for_long() {
+fn a_node_that_goes_during_a_commit_gets_the_token_timeout_once() {
     for second in 1..=NODES {
         for after_us in (0..=400).step_by(100) {
             let took = goes_while_others_commit(second, Duration::from_micros(after_us));
-            assert!(took < Duration::from_millis(450), "{second}, {after_us} µs: {took:?}");
+            assert!((500..850).contains(&took.as_millis()), "{second}, {after_us} µs: {took:?}");
         }
     }
 }

@@ -61,7 +61,9 @@ impl Net {
     fn start(&mut self, id: u32, nodes: usize) {
         let timing = Timing::derive(&TimingSettings::default(), nodes).unwrap();
         let stored = self.stored.get(&id).copied().unwrap_or(0);
-        self.nodes.insert(id, Totem::new(Config::new(id, timing), stored, self.now));
+        let mut node = Totem::new(Config::new(id, timing), stored, self.now);
+        node.allow_short_timeouts(true);
+        self.nodes.insert(id, node);
         self.logs.insert(id, Log::default());
         self.drain(id);
     }

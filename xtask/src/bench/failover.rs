@@ -41,19 +41,21 @@ fn measure(program: &Path, stack: Stack) -> Result<Vec<(&'static str, Vec<f64>)>
         kill.push(kill_ms(&cluster)?);
         cold.push(cold_ms(&cluster)?);
     }
-    let (fenced, second_level) = with_fencing(&cluster, stack)?;
+    let [fenced, short_token, second_level] = with_fencing(&cluster, stack)?;
     Ok(vec![
         ("planned switch-over (standby)", planned),
-        ("cable of the active node cut, nothing configured", cut),
-        ("power cut of the active node, nothing configured", kill),
+        ("cable of the active node cut, virtual IPs only", cut),
+        ("power cut of the active node, virtual IPs only", kill),
         ("cold start of both nodes until the address is there", cold),
-        ("power cut of the active node, its fence device takes 100 ms", fenced),
+        ("power cut of the active node, default timeouts, the fence device takes 100 ms", fenced),
+        ("the same with token: 500", short_token),
         ("the same, that device is dead and a second level takes over", second_level),
     ])
 }
 
-/// Power cuts with fence devices that take 100 ms: one that works, then one that fails before one that works.
-fn with_fencing(cluster: &Cluster, stack: Stack) -> Result<(Vec<f64>, Vec<f64>), String> {
+/// Power cuts with fence devices that take 100 ms: with the default timeouts, with `token: 500`, and then with a device that
+/// fails before one that works.
+fn with_fencing(cluster: &Cluster, stack: Stack) -> Result<[Vec<f64>; 3], String> {
     let all = "pcmk_host_list='nodo1.example.com nodo2.example.com'";
     let strip = |name: &str, words: &str| cluster.lab.strip(name, words).map_err(|error| error.to_string());
     cluster.settle()?;
@@ -70,6 +72,12 @@ fn with_fencing(cluster: &Cluster, stack: Stack) -> Result<(Vec<f64>, Vec<f64>),
     };
     let fenced = rounds("with fencing")?;
     cluster.settle()?;
+    for node in ["nodo1", "nodo2"] {
+        cluster.must(node, "sed -i 's/^totem {/&\\n  token: 500/' /etc/corosync/corosync.conf")?;
+    }
+    cluster.must("nodo1", "corosync-cfgtool -R")?;
+    let short_token = rounds("with token: 500")?;
+    cluster.settle()?;
     cluster.must("nodo1", &format!("pcs stonith create second fence_lab ip=strip-b {all}"))?;
     for node in ["nodo1", "nodo2"] {
         for (level, device) in [(1, "first"), (2, "second")] {
@@ -77,7 +85,7 @@ fn with_fencing(cluster: &Cluster, stack: Stack) -> Result<(Vec<f64>, Vec<f64>),
         }
     }
     strip("strip-a", "jammed")?;
-    Ok((fenced, rounds("with a dead device")?))
+    Ok([fenced, short_token, rounds("with a dead device")?])
 }
 
 fn active(cluster: &Cluster) -> Result<(&'static str, &'static str), String> {

@@ -33,7 +33,7 @@ pub fn announce_in_background(link: &Link, ip: IpAddr, count: u32, interval: Dur
 /// Sends announcements now. An interface that takes none (a loop-back, a lost right) needs none: the
 /// address itself is up.
 pub(super) fn send(link: &Link, ip: IpAddr, count: u32, interval: Duration) {
-    let Some(mac) = link.mac.get(..MAC_BYTES).and_then(|mac| <[u8; MAC_BYTES]>::try_from(mac).ok()) else {
+    let Ok(mac) = <[u8; MAC_BYTES]>::try_from(link.mac.as_slice()) else {
         return;
     };
     if link.is_loopback() {

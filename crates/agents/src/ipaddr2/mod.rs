@@ -8,6 +8,7 @@ mod config;
 mod describe;
 mod place;
 
+use std::net::IpAddr;
 use std::time::{Duration, Instant};
 
 use base::OcfExit;
@@ -17,6 +18,7 @@ use crate::{Agent, Outcome, Parameters};
 pub use announce::announce_in_background;
 use config::Config;
 use place::Place;
+pub use place::contains;
 
 pub const AGENT: Agent = Agent {
     name: "IPaddr2",
@@ -24,6 +26,7 @@ pub const AGENT: Agent = Agent {
     metadata: describe::describe,
     run,
     foreign,
+    is_stopped,
     is_instant,
 };
 
@@ -53,7 +56,9 @@ fn foreign(parameters: &Parameters) -> Option<String> {
     let usual = |name: &&&str| {
         matches!(parameters.text(name), None | Some("false" | "no" | "0" | "sourceip-sourceport"))
     };
-    if let Some(name) = FOREIGN.iter().find(|name| !usual(name)) {
+    let is_ipv4 = parameters.text("ip").is_some_and(|ip| !ip.contains(':'));
+    let applies = |name: &&&str| !(is_ipv4 && **name == "lvs_ipv6_addrlabel");
+    if let Some(name) = FOREIGN.iter().filter(applies).find(|name| !usual(name)) {
         return Some(format!("{name} is for the agent of the package resource-agents only"));
     }
     if parameters.number("CRM_meta_clone_max", 1) != Some(1) {
@@ -64,8 +69,36 @@ fn foreign(parameters: &Parameters) -> Option<String> {
         Ok(config) if config.ip.is_ipv6() && config.label.is_some() => {
             Some("a label on an IPv6 address".into())
         }
+        Ok(config) if is_on_infiniband(&config) => Some(
+            "an address on InfiniBand is announced by the agent of the package resource-agents only".into(),
+        ),
         Ok(_) => None,
         Err(reason) => Some(reason),
+    }
+}
+
+fn is_on_infiniband(config: &Config) -> bool {
+    /// Length of an IP-over-InfiniBand hardware address (RFC 4391).
+    const ADDRESS_BYTES: usize = 20;
+    let is_infiniband = |link: &Link| link.mac.len() == ADDRESS_BYTES;
+    let Ok(mut kernel) = Rtnl::open() else { return false };
+    kernel.links().is_ok_and(|links| links.iter().any(is_infiniband))
+        && place::find(&mut kernel, config).is_ok_and(|place| is_infiniband(&place.link))
+}
+
+/// True if no interface has the address, whatever the other parameters are.
+fn is_stopped(parameters: &Parameters) -> bool {
+    // With these the packaged agent uses another address or another network namespace.
+    if parameters.is_true("unique_clone_address", false) || parameters.text("network_namespace").is_some() {
+        return false;
+    }
+    let Some(text) = parameters.text("ip") else { return true };
+    match text.trim().parse::<IpAddr>() {
+        Ok(ip) => Rtnl::open()
+            .and_then(|mut kernel| kernel.addresses())
+            .is_ok_and(|all| all.iter().all(|a| a.ip != ip)),
+        // `ip address` lists canonical forms only, and the packaged agent looks for the parameter's text in that list.
+        Err(_) => true,
     }
 }
 
@@ -232,9 +265,24 @@ mod tests {
         let ip = ("ip", "10.0.0.1");
         let left = |name: &str, value: &str| foreign(&with(&[ip, (name, value)])).is_some();
         assert!(!left("lvs_support", "false") && left("lvs_support", "true"));
-        assert!(left("network_namespace", "blue") && left("lvs_ipv6_addrlabel", "true"));
+        assert!(left("network_namespace", "blue"));
+        assert!(!left("lvs_ipv6_addrlabel", "true"), "it means nothing for IPv4");
+        assert!(foreign(&with(&[("ip", "fd00::1"), ("lvs_ipv6_addrlabel", "true")])).is_some());
         assert!(!left("CRM_meta_clone_max", "1") && left("CRM_meta_clone_max", "2"));
         assert!(foreign(&with(&[("ip", "999.1.1.1")])).is_some());
+    }
+
+    #[test]
+    fn an_absent_address_is_stopped_here_whatever_the_parameters_are() {
+        for odd in
+            [("cidr_netmask", "99"), ("lvs_support", "true"), ("arp_count", "many"), ("ip", "999.1.1.1")]
+        {
+            let parameters = if odd.0 == "ip" { with(&[odd]) } else { with(&[("ip", "192.0.2.77"), odd]) };
+            assert!(AGENT.handles("stop", &parameters) && !AGENT.handles("start", &parameters), "{odd:?}");
+            assert_eq!(run("stop", &parameters).exit, OcfExit::OK);
+        }
+        assert!(!AGENT.handles("stop", &with(&[("ip", "127.0.0.1"), ("lvs_support", "true")])));
+        assert!(!AGENT.handles("stop", &with(&[("ip", "192.0.2.77"), ("network_namespace", "blue")])));
     }
 
     #[test]

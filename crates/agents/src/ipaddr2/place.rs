@@ -109,7 +109,7 @@ pub(super) fn forlorn(kernel: &mut Rtnl, config: &Config) -> Result<Option<Addre
 }
 
 /// Whether an address lies in a network.
-fn contains(network: IpAddr, prefix: u8, ip: IpAddr) -> bool {
+pub fn contains(network: IpAddr, prefix: u8, ip: IpAddr) -> bool {
     match (network, ip) {
         (IpAddr::V4(network), IpAddr::V4(ip)) => {
             let mask = u32::MAX.checked_shl(32 - u32::from(prefix.min(32))).unwrap_or(0);

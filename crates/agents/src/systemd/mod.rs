@@ -58,7 +58,7 @@ pub(super) enum State {
 impl State {
     pub fn read(text: &str) -> State {
         match text {
-            "active" | "reloading" => State::Running,
+            "active" | "reloading" | "refreshing" => State::Running,
             "activating" | "deactivating" => State::OnItsWay,
             _ => State::Stopped,
         }

@@ -174,9 +174,12 @@ impl Daemon {
 
     fn store_ring_seq(&mut self, seq: u64) {
         if let Err(error) = self.state.store_ring_seq(seq) {
-            let text = format!("Couldn't store new ring id {seq:x} to stable storage: {error}");
+            // Exiting would take this node out of the cluster just when another one has failed. After a restart the number
+            // is learnt from the joins of the other nodes.
+            let directory = self.settings.state_dir.display();
+            let text =
+                format!("Couldn't store new ring id {seq:x} to stable storage: {error}; check {directory}");
             self.logger.line(Level::Error, "MAIN", text);
-            self.exit = Some(Exit::StoreRingId);
         }
     }
 

@@ -1,6 +1,7 @@
 //! From the command line and the configuration file to a running daemon.
 
 use std::collections::BTreeMap;
+use std::io::Read as _;
 use std::net::IpAddr;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -101,11 +102,11 @@ pub fn read_config(path: &Path) -> Result<Map, StartError> {
 
 fn read_text(path: &Path) -> Result<String, StartError> {
     let fail = |source| StartError::Read { path: path.to_path_buf(), source };
-    let size = std::fs::metadata(path).map_err(fail)?.len();
-    if size > CONFIG_MAX_BYTES {
+    let mut bytes = Vec::new();
+    let file = std::fs::File::open(path).map_err(fail)?;
+    if file.take(CONFIG_MAX_BYTES + 1).read_to_end(&mut bytes).map_err(fail)? as u64 > CONFIG_MAX_BYTES {
         return Err(fail(std::io::Error::other("larger than 4 MiB")));
     }
-    let bytes = std::fs::read(path).map_err(fail)?;
     Ok(String::from_utf8_lossy(&bytes).into_owned())
 }
 
@@ -128,6 +129,24 @@ fn settings_of(map: &Map) -> Result<(Settings, u32), StartError> {
     let settings = Settings::from_map(map, &ips, &host_name())?;
     let index = local.iter().find(|(ip, _)| *ip == settings.address).map_or(0, |(_, index)| *index);
     Ok((settings, index))
+}
+
+/// A warning if none of the local node's addresses is configured on this host.
+#[must_use]
+pub fn missing_address(map: &Map) -> Option<String> {
+    late_address(&settings_of(map).ok()?.0)
+}
+
+fn late_address(settings: &Settings) -> Option<String> {
+    let local = local_addresses();
+    let own = settings.nodes.iter().find(|node| node.id == settings.nodeid)?;
+    let is_here = |address: &IpAddr| address.is_loopback() || local.iter().any(|(ip, _)| ip == address);
+    (!own.links.values().any(is_here)).then(|| {
+        format!(
+            "The address {} is not configured on this host; the node joins the cluster when it is",
+            own.address
+        )
+    })
 }
 
 /// Reads the configuration for a daemon that runs. Its transport stays what it is, so the nodes are read as that has
@@ -309,8 +328,14 @@ fn assemble(
     while let Some(note) = transport.poll_note() {
         logger.line(note.level, "TOTEM", note.text);
     }
-    let text = format!("The network interface [{}] is now up.", settings.address);
-    logger.line(Level::Notice, "TOTEM", text);
+    match late_address(&settings) {
+        Some(text) => logger.line(Level::Warning, "TOTEM", text),
+        None => logger.line(
+            Level::Notice,
+            "TOTEM",
+            format!("The network interface [{}] is now up.", settings.address),
+        ),
+    }
     settings.publish(map);
     let seed = sys::clock::realtime_ns() ^ u64::from(settings.nodeid);
     let ring_config = settings.ring_config(map, seed);

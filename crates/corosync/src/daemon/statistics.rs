@@ -17,7 +17,7 @@ impl Daemon {
         self.stats_at = now;
         self.counters.connections = u64::try_from(self.servers.connections()).unwrap_or(u64::MAX);
         self.counters.send_failures = self.transport.send_failures();
-        let mut values = stats::collect(&self.node.ring, self.counters, now);
+        let mut values = stats::collect(&self.node, self.counters, now);
         self.transport.add_stats(&mut values, now);
         self.misses.add(&mut values);
         for (client, pid, counters) in self.servers.stats() {

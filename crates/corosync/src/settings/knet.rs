@@ -165,10 +165,12 @@ fn read_link(
     let value = |name: &str| map.u32(&key(name)).filter(|value| *value > 0);
     let port = map.number(&key("mcastport")).and_then(|port| u16::try_from(port).ok());
     let port = port.filter(|port| *port > 0).unwrap_or(DEFAULT_PORT + u16::from(number));
-    let token_ms = u32::try_from(timing.kin_token.as_millis()).unwrap_or(u32::MAX);
+    let in_ms = |time: Duration| u32::try_from(time.as_millis()).unwrap_or(u32::MAX);
+    // Frequent pings do no harm, but the timeout is upstream's: a link with a longer round trip never comes up.
+    let (token_ms, shortest_token_ms) = (in_ms(timing.token), in_ms(timing.shortest_token()));
     let pong_count = value("knet_pong_count").unwrap_or(PONG_COUNT);
     let nodes = u32::try_from(nodes).unwrap_or(u32::MAX);
-    let derived_ms = token_ms / pong_count.saturating_mul(2).max(1);
+    let derived_ms = shortest_token_ms / pong_count.saturating_mul(2).max(1);
     let interval_ms =
         value("knet_ping_interval").unwrap_or(derived_ms.max(nodes.saturating_mul(PING_PER_NODE_MS))).max(1);
     let timeout_ms =

@@ -316,7 +316,10 @@ fn print_links(view: &StatusView, brief: bool) {
     for link in shown.links.iter().filter(|link| link.enabled).take(most) {
         let carrier = view.link_transports.get(&link.link).map_or("", String::as_str);
         println!("LINK ID {} {carrier}", link.link);
-        println!("\taddr\t= {}", link.source);
+        let interface =
+            link.source.parse().ok().and_then(|address| crate::settings::interface_of(address, None));
+        let zone = interface.map(|interface| format!("%{}", interface.name)).unwrap_or_default();
+        println!("\taddr\t= {}{zone}", link.source);
         let of = |status: &Option<NodeStatus>| {
             let found = status.as_ref().and_then(|s| s.links.iter().find(|l| l.link == link.link));
             found.map_or((false, false), |found| (found.enabled, found.connected))

@@ -12,7 +12,7 @@ use sys::udp::{Datagrams, SEGMENTS_MAX, SEND_BYTES_MAX};
 use totem::{Destination, Transmit};
 
 use super::{BATCH, BATCH_AFTER_PAUSE, Received, TransportError, tune};
-use crate::settings::{Node, Settings, Transport as Kind};
+use crate::settings::{Node, Settings, Transport as Kind, scoped};
 
 /// Largest datagram that is not cut into IP fragments on an ordinary network.
 const SEGMENT_BYTES_MAX: usize = 1472;
@@ -55,7 +55,8 @@ impl Sockets {
     /// # Errors
     /// When an address cannot be bound or the group cannot be joined.
     pub(crate) fn open(settings: &Settings, interface_index: u32) -> Result<Self, TransportError> {
-        let local = SocketAddr::new(settings.address, settings.port);
+        let zone = settings.zones.get(&0).map(String::as_str);
+        let local = scoped(SocketAddr::new(settings.address, settings.port), zone)?;
         let unicast = bind(local)?;
         sys::socket::set_receive_errors(&unicast, local.is_ipv6()).map_err(io::Error::from)?;
         let group = match &settings.transport {
@@ -65,7 +66,7 @@ impl Sockets {
                 let opened = if *broadcast {
                     open_broadcast(settings, address)
                 } else {
-                    open_group(settings, address, *ttl, interface_index)
+                    open_group(local, address, *ttl, interface_index)
                 };
                 Some(opened.map_err(|source| TransportError::Group { group: address, source })?)
             }
@@ -286,10 +287,10 @@ fn coalesce(socket: &Socket) {
     let _ = sys::udp::set_coalescing(socket);
 }
 
-fn open_group(settings: &Settings, group: SocketAddr, ttl: u8, interface_index: u32) -> io::Result<Group> {
-    let options = Multicast { group, interface: settings.address, interface_index, ttl, loopback: false };
+fn open_group(mut local: SocketAddr, group: SocketAddr, ttl: u8, interface_index: u32) -> io::Result<Group> {
+    let options = Multicast { group, interface: local.ip(), interface_index, ttl, loopback: false };
     let receiver = sys::socket::multicast_receiver(&options)?;
-    let local = SocketAddr::new(settings.address, settings.port.saturating_sub(1));
+    local.set_port(local.port().saturating_sub(1));
     let sender = sys::socket::multicast_sender(local, &options)?;
     tune(&receiver);
     coalesce(&receiver);

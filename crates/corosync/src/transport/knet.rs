@@ -16,7 +16,7 @@ use sys::{Errno, Interest, Poller};
 use totem::{Instant, Level, Note, Transmit};
 
 use super::{BATCH, BATCH_AFTER_PAUSE, Received, TransportError, tune};
-use crate::settings::{KnetSettings, Settings};
+use crate::settings::{KnetSettings, Settings, scoped};
 
 /// How long a full send buffer is waited for, once per batch.
 const FULL_WAIT: core::time::Duration = core::time::Duration::from_millis(2);
@@ -82,18 +82,19 @@ impl Links {
             has_new_way: false,
             notes: Vec::new(),
         };
-        links.open_ends(knet)?;
+        links.open_ends(settings, knet)?;
         Ok(links)
     }
 
     /// Opens and closes sockets until they are those of the settings.
-    fn open_ends(&mut self, knet: &KnetSettings) -> Result<(), TransportError> {
+    fn open_ends(&mut self, settings: &Settings, knet: &KnetSettings) -> Result<(), TransportError> {
         self.ends.retain(|number, end| knet.links.get(number).is_some_and(|link| link.local == end.local));
         for (number, link) in &knet.links {
             if self.ends.contains_key(number) {
                 continue;
             }
-            let end = End { local: link.local, socket: bind(link.local)? };
+            let zone = settings.zones.get(number).map(String::as_str);
+            let end = End { local: link.local, socket: bind(scoped(link.local, zone)?)? };
             self.poller.add(&end.socket, u64::from(*number), Interest::READ).map_err(io::Error::from)?;
             let text = format!(
                 "Configured link number {number}: local addr: {}, port={}",
@@ -119,7 +120,7 @@ impl Links {
         }
         self.core
             .reconfigure(now, knet.core_config(settings.nodeid, &settings.nodes, settings.block_unlisted));
-        let opened = self.open_ends(knet);
+        let opened = self.open_ends(settings, knet);
         self.flush(now);
         opened.map(|()| has_new_key)
     }
@@ -281,14 +282,13 @@ impl Links {
                 mtu = usize::try_from(error.info).unwrap_or(0);
                 continue;
             }
-            let refused = [Errno::CONNREFUSED, Errno::HOSTUNREACH, Errno::NETUNREACH, Errno::HOSTDOWN];
-            let Some(to) = error.destination.filter(|_| refused.contains(&error.errno)) else { continue };
+            // Only a closed port proves that the daemon is gone. "Host unreachable" comes from a failed ARP request, a
+            // router or a firewall, and may end before the token timeout does.
+            let Some(to) = error.destination.filter(|_| error.errno == Errno::CONNREFUSED) else { continue };
             let host =
                 self.core.links(now).into_iter().find(|status| status.link == link && status.peer == to);
             if let Some(status) = host {
-                if error.errno == Errno::CONNREFUSED {
-                    self.hosts_up.push(u32::from(status.host));
-                }
+                self.hosts_up.push(u32::from(status.host));
                 let content = Content::Beat;
                 self.core.handle_send_failure(now, status.host, link, content, SendFailure::Refused);
             }

@@ -9,7 +9,9 @@ use std::os::unix::fs::MetadataExt as _;
 use std::path::Path;
 use std::process::{Command, Stdio};
 
+use clients::Detection;
 use serde::{Deserialize, Serialize};
+use simulate::what_if::detection;
 use sys::networkd;
 use sys::rtnl::Rtnl;
 
@@ -38,6 +40,9 @@ struct Report {
     /// Its time, in ms since 1970.
     now_ms: i64,
     findings: Vec<Found>,
+    /// The failure-detection timeouts, while Corosync runs.
+    #[serde(default)]
+    detection: Option<serde_json::Value>,
 }
 
 #[derive(Debug, Serialize, Deserialize)]
@@ -59,8 +64,9 @@ pub fn main(args: Vec<OsString>) -> i32 {
     }
     let has = |option: &str| args.iter().any(|word| word == option);
     let mut findings = if has("--resources") { resources::look() } else { machine() };
+    let timeouts = Detection::read().ok().flatten().filter(|_| !has("--resources"));
     if has("--json") {
-        return print_json(findings);
+        return print_json(findings, timeouts.as_ref());
     }
     if !has("--local") && !has("--resources") {
         findings.extend(others::look(&others::nodes(&picture::live::host_name())));
@@ -75,7 +81,20 @@ pub fn main(args: Vec<OsString>) -> i32 {
             }
         }
     }
+    if let Some(timeouts) = &timeouts {
+        print_timeouts(timeouts);
+    }
     i32::from(!is_healthy)
+}
+
+/// A stall lies in the past, so its warning does not change the exit status.
+fn print_timeouts(timeouts: &Detection) {
+    for line in [Some(detection::timeout(timeouts)), detection::stalls(timeouts)].into_iter().flatten() {
+        println!("✓ {line}");
+    }
+    if let Some(detection::Warning { text, remedy }) = detection::warning(timeouts) {
+        println!("! {text}\n    {remedy}");
+    }
 }
 
 fn machine() -> Vec<Finding> {
@@ -91,7 +110,7 @@ fn machine() -> Vec<Finding> {
     findings
 }
 
-fn print_json(findings: Vec<Finding>) -> i32 {
+fn print_json(findings: Vec<Finding>, timeouts: Option<&Detection>) -> i32 {
     let found = |finding: Finding| match finding {
         Ok(text) => Found { text, remedy: None },
         Err((text, remedy)) => Found { text, remedy: Some(remedy) },
@@ -99,7 +118,8 @@ fn print_json(findings: Vec<Finding>) -> i32 {
     let findings: Vec<Found> = findings.into_iter().map(found).collect();
     let now_ms = i64::try_from(sys::clock::realtime_ns() / 1_000_000).unwrap_or(i64::MAX);
     let is_healthy = findings.iter().all(|found| found.remedy.is_none());
-    let report = Report { version: env!("CARGO_PKG_VERSION").into(), now_ms, findings };
+    let detection = timeouts.map(detection::json);
+    let report = Report { version: env!("CARGO_PKG_VERSION").into(), now_ms, findings, detection };
     // Only a map whose keys are no texts cannot be written, and there is none.
     println!("{}", serde_json::to_string(&report).unwrap_or_default());
     i32::from(!is_healthy)
@@ -229,16 +249,22 @@ fn configuration() -> Vec<Finding> {
         Ok(()) => Ok(format!("{CONFIGURATION} is valid")),
         Err(error) => Err((error.to_string(), format!("edit {CONFIGURATION}, then corosync -t"))),
     }];
-    for (key, _) in map.with_prefix("nodelist.node.").filter(|(key, _)| key.ends_with(".ring0_addr")) {
-        let name = map.text(key).unwrap_or_default();
-        let is_known = sys::names::address(name).is_ok_and(|found| !found.is_empty());
-        let wrong = format!("the address of node {name} is not known here");
-        findings.push(check(
-            is_known,
-            &format!("node {name} has an address"),
-            &wrong,
-            "add it to /etc/hosts",
-        ));
+    if let Some(text) = corosync::daemon::missing_address(&map) {
+        findings.push(Err((text, format!("ip address; compare it with ring0_addr in {CONFIGURATION}"))));
+    }
+    let keys = map.with_prefix("nodelist.node.").filter(|(key, _)| key.ends_with(".ring0_addr"));
+    let resolve = |name| sys::names::address(corosync::settings::without_zone(name)).unwrap_or_default();
+    let nodes: Vec<_> = keys.filter_map(|(key, _)| map.text(key)).map(|name| (name, resolve(name))).collect();
+    let is_networked = nodes.iter().any(|(_, found)| found.first().is_some_and(|ip| !ip.is_loopback()));
+    for (name, found) in &nodes {
+        findings.push(match found.first() {
+            None => Err((format!("the address of node {name} is not known here"), "add it to /etc/hosts".into())),
+            Some(ip) if ip.is_loopback() && is_networked => Err((
+                format!("node {name} resolves to the loopback address {ip}, which other nodes cannot reach"),
+                format!("remove {name} from the line of {ip} in /etc/hosts, or set the cluster up with addr=ADDRESS"),
+            )),
+            Some(_) => Ok(format!("node {name} has an address")),
+        });
     }
     findings
 }

@@ -9,6 +9,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use base::ExitCode;
+use clients::Detection;
 use lexopt::{Arg, Parser, ValueExt};
 use scheduler::iso8601::Zone;
 use scheduler::{Cluster, Options, Role};
@@ -16,7 +17,7 @@ use serde_json::json;
 use story::seconds;
 use xml::{Document, Element};
 
-use super::{Places, Supposed, at_rest, injections, node_named, places, text::list};
+use super::{Places, Supposed, at_rest, detection, injections, node_named, places, text::list};
 use crate::Live;
 use crate::question::{self, Failure};
 use crate::sim::{Request, run_shared};
@@ -35,6 +36,8 @@ timeout=20s
 ";
 /// What nodes take to notice a loss where the engine does not say it: Corosync's defaults, in ms.
 const NOTICING_MS: u64 = 3_000 + 3_600;
+/// How long the remaining nodes may take to form a new ring once they agree, in ms.
+const FORMING_MS: u64 = 100;
 /// `stonith-timeout` when it is not set, in ms.
 const FENCING_MS: u64 = 60_000;
 /// Without a configured delay, so long the one of two nodes waits at most that must not fence first, in ms.
@@ -56,8 +59,8 @@ pub struct Facts<'a> {
     pub live: Live<'a>,
     /// Whether the others have quorum when the nodes with these ids are lost; nothing when the engine does not answer.
     pub keeps_quorum: &'a dyn Fn(&[u32]) -> Option<bool>,
-    /// How long it takes at most to notice that a node is lost, in ms.
-    pub noticing_ms: &'a dyn Fn() -> Option<u64>,
+    /// The timeouts in force; nothing when Corosync does not answer.
+    pub detection: &'a dyn Fn() -> Option<Detection>,
     pub outages: &'a dyn Fn() -> Vec<Outage>,
 }
 
@@ -135,7 +138,9 @@ fn run(args: &Args, facts: &Facts<'_>) -> Result<String, Failure> {
         named => named.iter().map(|name| node_named(&cluster, name).map(str::to_string)).collect(),
     };
     let is_live = args.file.is_none();
-    let noticing_ms = is_live.then(|| (facts.noticing_ms)()).flatten().unwrap_or(NOTICING_MS);
+    let timeouts = is_live.then(|| (facts.detection)()).flatten();
+    let noticing_ms =
+        timeouts.as_ref().map_or(NOTICING_MS, |now| now.token_ms + now.consensus_ms + FORMING_MS);
     let before = places(&cluster);
     let all = services(&cluster, &before);
     let mut cases = Vec::new();
@@ -158,7 +163,11 @@ fn run(args: &Args, facts: &Facts<'_>) -> Result<String, Failure> {
         cases.push(case);
     }
     let outages = if is_live { (facts.outages)() } else { Vec::new() };
-    Ok(if args.json { json_of(&cases, &outages) } else { answer(&cases, &outages, state(&cluster, &before)) })
+    if args.json {
+        return Ok(json_of(&cases, &outages, timeouts.as_ref()));
+    }
+    let timeouts = timeouts.as_ref().map(detection::text).unwrap_or_default();
+    Ok(answer(&cases, &outages, state(&cluster, &before)) + &timeouts)
 }
 
 fn is_device(cluster: &Cluster, id: &str) -> bool {
@@ -368,7 +377,7 @@ fn answer(cases: &[Case], outages: &[Outage], state: State) -> String {
     out
 }
 
-fn json_of(cases: &[Case], outages: &[Outage]) -> String {
+fn json_of(cases: &[Case], outages: &[Outage], timeouts: Option<&Detection>) -> String {
     let of_case = |case: &Case| {
         let parts = case.parts.iter().map(|part| json!({ "text": part.text, "limit_ms": part.limit_ms }));
         json!({
@@ -387,6 +396,7 @@ fn json_of(cases: &[Case], outages: &[Outage]) -> String {
     let answer = json!({
         "nodes": cases.iter().map(of_case).collect::<Vec<_>>(),
         "on_record": outages.iter().map(of_outage).collect::<Vec<_>>(),
+        "detection": timeouts.map(detection::json),
     });
     format!("{answer:#}\n")
 }

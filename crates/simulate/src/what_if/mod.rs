@@ -4,6 +4,7 @@
 //! told is the difference between the first state and the last one.
 
 mod command;
+pub mod detection;
 pub mod failover;
 mod rehearsal;
 mod text;

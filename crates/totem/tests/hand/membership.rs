@@ -187,7 +187,7 @@ fn agreement_holds_only_while_it_is_repeated() {
     hand.join(3, OLD.seq, &[1, ME, 3, 4], &[]);
     hand.agree(OLD.seq, &[1, ME, 3, 4], &[]);
     // Node 1 would have to send the commit token, and nobody speaks any more.
-    let (token, consensus) = hand.node.timeouts();
+    let totem::Timeouts { token, consensus, .. } = hand.node.timeouts();
     hand.wait(consensus + token + Duration::from_millis(100));
     assert_eq!(hand.own_join().failed, [1, 3, 4]);
 }

@@ -28,6 +28,8 @@ pub struct Net {
     pub lossy: BTreeMap<u32, u64>,
     /// What the configuration says about time.
     pub timing: TimingSettings,
+    /// Nodes that are started from now on may use the short timeouts.
+    pub allows_short: bool,
     /// How much longer than [`LATENCY`] a packet may take, in µs.
     pub jitter_us: u64,
 }
@@ -43,6 +45,7 @@ impl Net {
             cut: BTreeSet::new(),
             lossy: BTreeMap::new(),
             timing: TimingSettings::default(),
+            allows_short: true,
             jitter_us: JITTER_US,
         }
     }
@@ -51,7 +54,9 @@ impl Net {
         let timing = Timing::derive(&self.timing, listed as usize).unwrap();
         let known_nodes: BTreeSet<u32> = (1..=listed).collect();
         let config = Config { known_nodes, announce, ..Config::new(id, timing) };
-        self.nodes.insert(id, Totem::new(config, 0, self.now));
+        let mut node = Totem::new(config, 0, self.now);
+        node.allow_short_timeouts(self.allows_short);
+        self.nodes.insert(id, node);
         self.rings.insert(id, (Vec::new(), 0));
         self.drain(id);
     }

@@ -1,0 +1,61 @@
+//! Agreement on the short timeouts.
+//!
+//! The Pacemaker daemon of a node joins [`SHORT_TIMEOUTS_GROUP`] while a false failure verdict can do no damage in its
+//! cluster. The short timeouts apply while every member of the ring has a process in that group, and nothing but Pacemaker
+//! uses process groups: DLM, sbd or pmxcfs would act on a false verdict themselves. Group membership changes in total
+//! order and ends with the process, so all nodes reach the same answer and a crash withdraws the agreement.
+
+use std::collections::BTreeSet;
+
+/// Name of the process group, with the final NUL that Pacemaker's group names have.
+pub const SHORT_TIMEOUTS_GROUP: &[u8] = b"relevo-short-timeouts\0";
+
+const PACEMAKER_GROUPS: [&[u8]; 5] = [b"cib\0", b"crmd\0", b"attrd\0", b"stonith-ng\0", b"pacemakerd\0"];
+
+/// Whether the members agree on the short timeouts, or why not.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Agreement {
+    /// At least one member has no process in the group.
+    #[default]
+    NotRequested,
+    /// All members ask for them, but another program uses a process group.
+    OtherClients,
+    Agreed,
+}
+
+impl Agreement {
+    /// `processes` has the node and the group of each process.
+    pub(crate) fn of<'a>(members: &[u32], processes: impl Iterator<Item = (u32, &'a [u8])>) -> Self {
+        let mut requesting = BTreeSet::new();
+        let mut has_other_clients = false;
+        for (node, group) in processes {
+            if group == SHORT_TIMEOUTS_GROUP {
+                requesting.insert(node);
+            } else {
+                has_other_clients |= !PACEMAKER_GROUPS.contains(&group);
+            }
+        }
+        if members.is_empty() || !members.iter().all(|node| requesting.contains(node)) {
+            Self::NotRequested
+        } else if has_other_clients {
+            Self::OtherClients
+        } else {
+            Self::Agreed
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_member_must_ask_and_nothing_else_may_use_the_ring() {
+        let of = |processes: &[(u32, &[u8])]| Agreement::of(&[1, 2], processes.iter().copied());
+        let (one, two) = ((1, SHORT_TIMEOUTS_GROUP), (2, SHORT_TIMEOUTS_GROUP));
+        assert_eq!(of(&[]), Agreement::NotRequested);
+        assert_eq!(of(&[one, (2, b"crmd\0")]), Agreement::NotRequested);
+        assert_eq!(of(&[one, two, (2, b"crmd\0")]), Agreement::Agreed);
+        assert_eq!(of(&[one, two, (2, b"dlm:controld\0")]), Agreement::OtherClients);
+    }
+}

@@ -1,0 +1,166 @@
+//! Whether this node asks Corosync for the short failure-detection timeouts.
+//!
+//! With the short timeouts a node that stalls for a second is declared failed. That is acceptable only while fencing is
+//! disabled and every resource is a virtual IP. If the configuration stops being of that kind just after such a verdict,
+//! scheduling waits until the default token timeout has passed too, so that the node can still return unharmed.
+
+use xml::{Document, Element};
+
+use crate::core::Manager;
+use crate::output::Output;
+
+/// Agents that only assign an address, as provider and type.
+const VIRTUAL_IP_AGENTS: [(&str, &str); 4] =
+    [("heartbeat", "IPaddr2"), ("heartbeat", "IPaddr"), ("heartbeat", "IPv6addr"), ("relevo", "IPaddr2")];
+/// Corosync's default `token` and `token_coefficient`. The short timeouts apply only if neither is configured.
+const DEFAULT_TOKEN_MS: u64 = 3_000;
+const TOKEN_COEFFICIENT_MS: u64 = 650;
+/// A partition with quorum waits this much longer, so that one without quorum stops its resources first.
+const QUORATE_DELAY_MS: u64 = 500;
+
+#[derive(Debug, Default)]
+pub(crate) struct ShortTimeouts {
+    is_wanted: bool,
+    /// Until then a member that has not received our withdrawal may still use the short timeouts.
+    possible_until_ms: u64,
+    /// Until then a node that was declared failed might still be a member under the default timeouts.
+    doubtful_until_ms: u64,
+    /// Scheduler runs that wait for that, and when they are due.
+    deferred: Vec<u32>,
+    release_ms: Option<u64>,
+}
+
+impl ShortTimeouts {
+    fn set_wanted(&mut self, now_ms: u64, is_wanted: bool) {
+        if self.is_wanted && !is_wanted {
+            self.possible_until_ms = now_ms + DEFAULT_TOKEN_MS;
+        }
+        self.is_wanted = is_wanted;
+    }
+
+    fn note_loss(&mut self, now_ms: u64, nodes: usize) {
+        if self.is_wanted || now_ms < self.possible_until_ms {
+            let further = u64::try_from(nodes.saturating_sub(2)).unwrap_or(0);
+            self.doubtful_until_ms = now_ms + DEFAULT_TOKEN_MS + further * TOKEN_COEFFICIENT_MS;
+        }
+    }
+
+    /// True if the scheduler run has to wait.
+    fn defer(&mut self, now_ms: u64, id: u32, is_quorate: bool) -> bool {
+        if self.is_wanted || now_ms >= self.doubtful_until_ms {
+            return false;
+        }
+        self.deferred.push(id);
+        self.release_ms = Some(self.doubtful_until_ms + if is_quorate { QUORATE_DELAY_MS } else { 0 });
+        true
+    }
+
+    pub fn poll_timeout(&self) -> Option<u64> {
+        self.release_ms
+    }
+}
+
+impl Manager {
+    /// True while a false failure verdict can do no damage in this cluster. The driver tells Corosync before it carries
+    /// out the next output.
+    pub fn wants_short_timeouts(&self) -> bool {
+        self.short_timeouts.is_wanted
+    }
+
+    pub(crate) fn review_short_timeouts(&mut self) {
+        let is_harmless = has_only_virtual_ips(&self.cib) && !self.options().is_on("fencing-enabled");
+        self.short_timeouts.set_wanted(self.now.ms, is_harmless);
+    }
+
+    /// Nodes have left the ring without a clean shutdown.
+    pub(crate) fn note_node_loss(&mut self) {
+        self.short_timeouts.note_loss(self.now.ms, self.identity.nodes.len());
+    }
+
+    /// Runs the scheduler, at once unless a recent failure verdict is still in doubt.
+    pub(crate) fn schedule(&mut self, id: u32) {
+        // A rule can enable fencing without a change of the configuration.
+        self.review_short_timeouts();
+        if self.short_timeouts.defer(self.now.ms, id, self.controller.is_quorate()) {
+            let text = "A node was lost under the short token timeout; waiting for the default timeout before scheduling";
+            return self.log.notice("pacemaker-controld", text);
+        }
+        let cib = self.controller.to_decide_on(id, &self.cib);
+        self.outputs.push_back(Output::Schedule { id, cib, now_s: self.now.wall_s });
+    }
+
+    pub(crate) fn schedule_deferred(&mut self) {
+        self.short_timeouts.release_ms = None;
+        for id in std::mem::take(&mut self.short_timeouts.deferred) {
+            self.schedule(id);
+        }
+    }
+}
+
+/// True if there is at least one resource, and all of them are virtual IPs.
+fn has_only_virtual_ips(cib: &Document) -> bool {
+    let Some(resources) = cib.root_element().path(&["configuration", "resources"]) else { return false };
+    let is_resource = |element: &Element<'_>| matches!(element.name(), "primitive" | "bundle");
+    let mut found = resources.descendants().filter(is_resource).peekable();
+    found.peek().is_some() && found.all(|resource| is_virtual_ip(resource, resources))
+}
+
+fn is_virtual_ip(resource: Element<'_>, resources: Element<'_>) -> bool {
+    let template = |id| resources.children_named("template").find(|template| template.attr("id") == Some(id));
+    let definition = resource.attr("template").and_then(template).unwrap_or(resource);
+    let agent = definition.attr("provider").zip(definition.attr("type"));
+    definition.attr("class") == Some("ocf") && agent.is_some_and(|agent| VIRTUAL_IP_AGENTS.contains(&agent))
+}
+
+#[cfg(test)]
+#[allow(clippy::unwrap_used, reason = "a test says what it expects by panicking")]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_addresses_count_as_virtual_ips() {
+        let only = |resources: &str| {
+            let text =
+                format!("<cib><configuration><resources>{resources}</resources></configuration></cib>");
+            has_only_virtual_ips(&Document::parse(&text).unwrap())
+        };
+        let vip = "<primitive id='a' class='ocf' provider='heartbeat' type='IPaddr2'/>";
+        let from_template = |kind: &str| {
+            format!(
+                "<template id='t' class='ocf' provider='heartbeat' type='{kind}'/><primitive id='b' template='t'/>"
+            )
+        };
+        assert!(only(vip));
+        assert!(only(&format!("<group id='g'>{vip}</group>{}", from_template("IPv6addr"))));
+        assert!(!only(""));
+        assert!(!only(&format!("{vip}{}", from_template("Filesystem"))));
+        assert!(!only(&format!("{vip}<primitive id='f' class='stonith' type='fence_ipmilan'/>")));
+        assert!(!only(&format!("<bundle id='b'>{vip}</bundle>")));
+        assert!(!only("<primitive id='a' class='ocf' provider='acme' type='IPaddr2'/>"));
+    }
+
+    #[test]
+    fn a_short_verdict_is_not_acted_on_under_a_configuration_that_it_could_harm() {
+        let mut state = ShortTimeouts::default();
+        state.set_wanted(0, true);
+        state.note_loss(10_000, 2);
+        assert!(!state.defer(10_000, 1, true), "virtual IPs move at once");
+        state.set_wanted(10_100, false);
+        assert!(state.defer(10_100, 2, true));
+        assert_eq!(state.poll_timeout(), Some(13_500));
+        assert!(!state.defer(13_500, 2, true));
+    }
+
+    #[test]
+    fn a_verdict_just_after_the_change_is_in_doubt_and_a_later_one_is_not() {
+        let defers_after_loss_at = |ms: u64| {
+            let mut state = ShortTimeouts::default();
+            state.set_wanted(0, true);
+            state.set_wanted(10_000, false);
+            state.note_loss(ms, 3);
+            state.defer(ms, 1, false).then(|| state.poll_timeout().unwrap() - ms)
+        };
+        assert_eq!(defers_after_loss_at(10_750), Some(3_650));
+        assert_eq!(defers_after_loss_at(14_000), None);
+    }
+}

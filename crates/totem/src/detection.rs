@@ -1,0 +1,201 @@
+//! Failure detection: which timeouts are in force, and when a silent node is declared failed.
+//!
+//! Corosync waits for the token timeout and then for the consensus timeout (1.2 × token), because it does not know how
+//! long a node has been silent. Relevo peers keep sending heartbeats while the token is late, so each node knows when it
+//! last heard from every other one. A node is declared failed once it has been silent for the whole token timeout plus a
+//! short confirmation time, whether the ring was stable or changing.
+
+use core::time::Duration;
+use std::collections::BTreeMap;
+
+use crate::event::Level;
+use crate::state::{State, Totem};
+use crate::time::Instant;
+use crate::timer::Timer;
+
+/// Joins that a silent node must have missed before it is declared failed.
+pub(crate) const JOINS_MISSED_MIN: u32 = 4;
+/// Heartbeats per confirmation time while the token is late.
+const HEARTBEATS: u32 = 2;
+/// Average time between two heartbeat packets in the whole ring. Every node sends to every other one, so without this limit
+/// a large ring on overloaded hosts would delay its token further.
+const HEARTBEAT_PAUSE: Duration = Duration::from_millis(1);
+
+/// Why the current token timeout applies.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum TimeoutSource {
+    /// corosync.conf sets `token`, `token_coefficient` or `consensus`.
+    Configured,
+    /// Corosync's default.
+    Default,
+    /// All members have agreed on the short timeouts.
+    Short,
+}
+
+/// The timeouts in force.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Timeouts {
+    pub token: Duration,
+    /// The further time after which a node that stays silent is declared failed.
+    pub consensus: Duration,
+    pub source: TimeoutSource,
+}
+
+/// State of the failure detector.
+#[derive(Debug)]
+pub(crate) struct Detector {
+    allows_short: bool,
+    /// When each candidate for the next ring was last known to be alive.
+    heard: BTreeMap<u32, Instant>,
+    /// When the current attempt to reach consensus began.
+    round_began: Instant,
+}
+
+impl Detector {
+    pub(crate) fn new(now: Instant) -> Self {
+        Self { allows_short: false, heard: BTreeMap::new(), round_began: now }
+    }
+}
+
+impl Totem {
+    /// Permits or forbids the short timeouts. They have no effect if corosync.conf sets a timeout, or while an upstream
+    /// Corosync node takes part.
+    pub fn allow_short_timeouts(&mut self, is_allowed: bool) {
+        let before = self.timeouts().source;
+        self.detector.allows_short = is_allowed;
+        let after = self.timeouts();
+        if after.source == before {
+            return;
+        }
+        let reason = match after.source {
+            TimeoutSource::Short => "fencing is disabled and all resources are virtual IPs",
+            TimeoutSource::Configured | TimeoutSource::Default => "the default",
+        };
+        self.note(Level::Notice, format!("Token timeout is now {} ms ({reason})", after.token.as_millis()));
+        if !is_allowed {
+            self.extend_token_timer();
+        }
+    }
+
+    /// Applies a longer token timeout to the wait that is already under way.
+    pub(crate) fn extend_token_timer(&mut self) {
+        let deadline = self.last_token_at.after(self.token_timeout());
+        if self.state == State::Operational
+            && self.timers.deadline(Timer::Token).is_some_and(|at| at < deadline)
+        {
+            self.timers.start(Timer::Token, deadline, Duration::ZERO);
+        }
+    }
+
+    /// The timeouts for the current members and candidates.
+    #[must_use]
+    pub fn timeouts(&self) -> Timeouts {
+        let timing = &self.config.timing;
+        let source = match timing.short_token {
+            None => TimeoutSource::Configured,
+            Some(_) if self.detector.allows_short && self.has_only_relevo_peers() => TimeoutSource::Short,
+            Some(_) => TimeoutSource::Default,
+        };
+        let consensus =
+            if timing.is_consensus_configured { timing.consensus } else { self.confirmation_time() };
+        Timeouts { token: self.token_timeout(), consensus, source }
+    }
+
+    /// How long the token may stay away.
+    pub(crate) fn token_timeout(&self) -> Duration {
+        let timing = &self.config.timing;
+        match timing.short_token {
+            Some(short) if self.detector.allows_short && self.has_only_relevo_peers() => {
+                self.with_patience(short, timing.token)
+            }
+            _ => timing.token,
+        }
+    }
+
+    /// How long an answer to our joins is awaited at least. With an upstream node it is the consensus timeout.
+    pub(crate) fn confirmation_time(&self) -> Duration {
+        let timing = &self.config.timing;
+        if !self.has_only_relevo_peers() {
+            return timing.consensus;
+        }
+        let joins = self.join_pause() * JOINS_MISSED_MIN;
+        self.with_patience(timing.kin_consensus.max(joins), timing.consensus).min(timing.consensus)
+    }
+
+    /// Records a packet from a node that is a member or a candidate.
+    pub(crate) fn note_heard(&mut self, node: u32) {
+        if self.proc.contains(&node) {
+            self.detector.heard.insert(node, self.now);
+        }
+    }
+
+    /// The local process was paused, so the silence of the other nodes proves nothing.
+    pub(crate) fn excuse_silence(&mut self) {
+        self.detector.heard.values_mut().for_each(|at| *at = self.now);
+        self.detector.round_began = self.now;
+        self.update_consensus_timer();
+    }
+
+    /// Begins an attempt to reach consensus. `had_token`: the ring was running until the token was here last.
+    pub(crate) fn begin_consensus_round(&mut self, had_token: bool) {
+        let heard = &mut self.detector.heard;
+        heard.retain(|node, _| self.proc.contains(node));
+        for node in &self.proc {
+            if had_token && self.new_memb.contains(node) {
+                let at = heard.entry(*node).or_insert(self.last_token_at);
+                *at = self.last_token_at.max(*at);
+            } else {
+                heard.entry(*node).or_insert(self.now);
+            }
+        }
+        self.detector.round_began = self.now;
+        self.timers.start(Timer::Consensus, self.verdict_at(), Duration::ZERO);
+    }
+
+    /// To be called when a node has agreed: the deadline now depends on the remaining ones only.
+    pub(crate) fn update_consensus_timer(&mut self) {
+        if self.timers.is_running(Timer::Consensus) {
+            self.timers.start(Timer::Consensus, self.verdict_at(), Duration::ZERO);
+        }
+    }
+
+    /// When the candidates that have not agreed are declared failed. Never later than in upstream Corosync, which bounds
+    /// the wait for a node that keeps sending but never agrees.
+    pub(crate) fn verdict_at(&self) -> Instant {
+        let (timing, began) = (&self.config.timing, self.detector.round_began);
+        let latest = began.after(timing.consensus);
+        if timing.is_consensus_configured || !self.has_only_relevo_peers() {
+            return latest;
+        }
+        // A node may have been alive for one heartbeat interval after it was last heard.
+        let tolerance = self.token_timeout() + self.heartbeat_interval() + timing.kin_consensus / HEARTBEATS;
+        let pending = self.proc.iter().filter(|id| !self.failed.contains(id) && !self.consensus.contains(id));
+        let last_heard = pending.map(|id| self.detector.heard.get(id).copied().unwrap_or(began)).max();
+        let earliest = began.after(self.confirmation_time());
+        last_heard.map_or(earliest, |at| at.after(tolerance).clamp(earliest, latest))
+    }
+
+    /// Starts the wait for the next token, after which heartbeats begin.
+    pub(crate) fn start_heartbeat_timer(&mut self) {
+        if self.has_only_relevo_peers() && self.proc.len() > 1 {
+            self.timers.start(Timer::Heartbeat, self.now, self.heartbeat_interval());
+        }
+    }
+
+    /// The token is late: tells the other members that this node is alive. Members of the same ring otherwise ignore a
+    /// merge-detect message.
+    pub(crate) fn heartbeat_due(&mut self) {
+        if matches!(self.state, State::Operational | State::Recovery) {
+            self.tell_of_ring();
+            self.timers.start(Timer::Heartbeat, self.now, self.heartbeat_interval());
+        }
+    }
+
+    fn heartbeat_interval(&self) -> Duration {
+        let timing = &self.config.timing;
+        let nodes = u32::try_from(self.proc.len()).unwrap_or(u32::MAX);
+        let paced = HEARTBEAT_PAUSE.saturating_mul(nodes.saturating_mul(nodes));
+        // A token that is merely being held is not late.
+        (timing.kin_consensus / HEARTBEATS).max(paced).max(timing.kin_hold * 2)
+    }
+}
