@@ -71,11 +71,11 @@ impl Parameters {
 pub fn run_as_program(agent: &Agent, arguments: &[OsString]) -> i32 {
     let action = arguments.first().and_then(|word| word.to_str()).unwrap_or("");
     if matches!(action, "meta-data" | "metadata") {
-        println!("{}", (agent.metadata)());
+        sys::outln!("{}", (agent.metadata)());
         return 0;
     }
     if matches!(action, "" | "usage" | "help" | "--help") {
-        println!("usage: {} start|stop|monitor|status|validate-all|meta-data", agent.name);
+        sys::outln!("usage: {} start|stop|monitor|status|validate-all|meta-data", agent.name);
         return if action.is_empty() { OcfExit::UNIMPLEMENTED.0 } else { 0 };
     }
     let parameters = Parameters::from_environment();
@@ -87,7 +87,7 @@ pub fn run_as_program(agent: &Agent, arguments: &[OsString]) -> i32 {
         (Some(reason), _) => Outcome::because(OcfExit::NOT_CONFIGURED, reason),
     };
     if !reason.is_empty() {
-        eprintln!("{REASON}{reason}");
+        sys::errln!("{REASON}{reason}");
     }
     exit.0
 }

@@ -57,11 +57,11 @@ pub fn main(arguments: Vec<OsString>) -> i32 {
         };
         match name.as_str() {
             "-h" | "--help" => {
-                println!("{USAGE}");
+                sys::outln!("{USAGE}");
                 return 0;
             }
             "--version" => {
-                println!("crm {}", manager_client::versions::CRMSH);
+                sys::outln!("crm {}", manager_client::versions::CRMSH);
                 return 0;
             }
             "-F" | "--force" => force = true,

@@ -143,7 +143,7 @@ type Step = Result<Next, String>;
 
 pub(crate) fn say(text: &str) {
     // A reader that went away is no failure.
-    let _ = writeln!(std::io::stdout().lock(), "{}", text.trim_end_matches('\n'));
+    sys::outln!("{}", text.trim_end_matches('\n'));
 }
 
 /// A message with a word in front, coloured on a terminal.

@@ -46,11 +46,11 @@ pub fn main(args: Vec<OsString>) -> i32 {
     match run(&refs, &args) {
         Ok(status) => status,
         Err(e @ Error::Usage(_)) => {
-            eprintln!("relevo lab: {e}");
+            sys::errln!("relevo lab: {e}");
             STATUS_USAGE
         }
         Err(e) => {
-            eprintln!("relevo lab: {e}");
+            sys::errln!("relevo lab: {e}");
             1
         }
     }
@@ -59,7 +59,7 @@ pub fn main(args: Vec<OsString>) -> i32 {
 fn run(words: &[&str], raw: &[OsString]) -> Result<i32> {
     match words {
         ["help" | "--help" | "-h"] => {
-            print!("{HELP}");
+            sys::out!("{HELP}");
             Ok(0)
         }
         [] => Err(Error::Usage(format!("what to do?\n{HELP}"))),
@@ -67,7 +67,7 @@ fn run(words: &[&str], raw: &[OsString]) -> Result<i32> {
         ["__boot", host] => {
             // The keeper reads standard output; standard error stays with the host for good.
             let outcome = crate::boot::boot(&Layout::usual(), host);
-            println!("{}", outcome.as_ref().map_or_else(|e| format!("error {e}"), |pid| pid.to_string()));
+            sys::outln!("{}", outcome.as_ref().map_or_else(|e| format!("error {e}"), |pid| pid.to_string()));
             Ok(i32::from(outcome.is_err()))
         }
         ["__init", host, plan] => crate::init::run(host, plan).map(|()| 0),
@@ -87,7 +87,7 @@ fn run(words: &[&str], raw: &[OsString]) -> Result<i32> {
         ["thaw", host] => Lab::attach(None)?.thaw(host).map(|()| 0),
         ["loss", host, percent] => loss(host, percent),
         ["strip"] => {
-            print!("{}", Lab::attach(None)?.strips()?);
+            sys::out!("{}", Lab::attach(None)?.strips()?);
             Ok(0)
         }
         ["strip", _] => Err(Error::Usage(format!("what is the strip to do?\n{HELP}"))),
@@ -158,17 +158,17 @@ fn up(options: &[&str]) -> Result<i32> {
     let (nodes, stack) = up_options(options)?;
     let lab = Lab::up(&LabOptions { nodes, stack, ..LabOptions::new(own_program()?) })?;
     let names: Vec<String> = lab.plan().hosts().iter().map(|h| h.name.clone()).collect();
-    println!("up: {} ({stack}); next: relevo lab shell nodo1", names.join(", "));
+    sys::outln!("up: {} ({stack}); next: relevo lab shell nodo1", names.join(", "));
     Ok(0)
 }
 
 fn status() -> Result<i32> {
     let lab = Lab::attach(None)?;
-    println!("{} in {}", lab.plan().stack, lab.dir().display());
+    sys::outln!("{} in {}", lab.plan().stack, lab.dir().display());
     for line in lab.status()?.lines() {
         let fields: Vec<&str> = line.split('\t').collect();
         if let [name, address, mac, state] = fields.as_slice() {
-            println!("  {name:<20} {address:<14} {mac}  {state}");
+            sys::outln!("  {name:<20} {address:<14} {mac}  {state}");
         }
     }
     Ok(0)
@@ -222,7 +222,7 @@ fn watch_address(address: &str, options: &[&str]) -> Result<i32> {
 fn dns(on: bool) -> Result<i32> {
     let lab = Lab::attach(None)?;
     set_dns(&lab, on)?;
-    println!("host resolves {}", if on { "through dns.example.com" } else { "through /etc/hosts only" });
+    sys::outln!("host resolves {}", if on { "through dns.example.com" } else { "through /etc/hosts only" });
     Ok(0)
 }
 

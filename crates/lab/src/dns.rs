@@ -113,7 +113,7 @@ pub(crate) fn serve(plan: &Plan) {
     let socket = match UdpSocket::bind((Ipv4Addr::UNSPECIFIED, PORT)) {
         Ok(socket) => socket,
         Err(e) => {
-            eprintln!("name server: cannot use port {PORT}: {e}");
+            sys::errln!("name server: cannot use port {PORT}: {e}");
             return;
         }
     };

@@ -82,7 +82,7 @@ fn run(command: &mut Command, program: &OsString) -> Result<i32> {
     let mut child = match spawned {
         Ok(child) => child,
         Err(e) => {
-            eprintln!("relevo lab: {}: {e}", program.to_string_lossy());
+            sys::errln!("relevo lab: {}: {e}", program.to_string_lossy());
             let missing = e.kind() == std::io::ErrorKind::NotFound;
             return Ok(if missing { STATUS_NOT_FOUND } else { STATUS_NOT_RUNNABLE });
         }

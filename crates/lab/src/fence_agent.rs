@@ -54,7 +54,7 @@ pub fn fence_lab_main(args: Vec<OsString>) -> i32 {
     match read.and_then(|options| act(&options)) {
         Ok(status) => status,
         Err(reason) => {
-            eprintln!("Failed: {reason}");
+            sys::errln!("Failed: {reason}");
             FAILED
         }
     }
@@ -110,7 +110,7 @@ fn act(options: &Options) -> Result<i32, String> {
     let option = |name: &str| options.get(name).map(String::as_str);
     let action = option("action").unwrap_or("reboot");
     if action == "metadata" {
-        print!("{METADATA}");
+        sys::out!("{METADATA}");
         return Ok(0);
     }
     let strip_name = option("ip").unwrap_or(NAMES[0]);
@@ -124,12 +124,12 @@ fn act(options: &Options) -> Result<i32, String> {
     match action {
         "monitor" | "validate-all" => Ok(0),
         "list" => {
-            print!("{}", ask(&["plugs"])?);
+            sys::out!("{}", ask(&["plugs"])?);
             Ok(0)
         }
         "status" => {
             let is_on = ask(&["power", plug()?])? == "on";
-            println!("Status: {}", if is_on { "ON" } else { "OFF" });
+            sys::outln!("Status: {}", if is_on { "ON" } else { "OFF" });
             Ok(if is_on { 0 } else { IS_OFF })
         }
         "on" | "off" | "reboot" => {
@@ -148,7 +148,7 @@ fn act(options: &Options) -> Result<i32, String> {
                 "on" => "Powered ON",
                 _ => "Powered OFF",
             };
-            println!("Success: {done}");
+            sys::outln!("Success: {done}");
             Ok(0)
         }
         other => Err(format!("fence_lab has no action '{other}'")),

@@ -64,7 +64,7 @@ fn start_enabled(supervisor: &Supervisor) {
         if enabled.contains(service.name)
             && let Err(reason) = supervisor.start(service.name)
         {
-            eprintln!("{}: {reason}", service.name);
+            sys::errln!("{}: {reason}", service.name);
         }
     }
 }

@@ -16,7 +16,7 @@ pub(crate) fn addresses() -> Result<()> {
     let (links, addresses) = read().context(|| "cannot read the addresses".into())?;
     for address in addresses {
         let link = links.iter().find(|l| l.index == address.index).map_or("?", |l| l.name.as_str());
-        println!("{link} {}/{}", address.ip, address.prefix);
+        sys::outln!("{link} {}/{}", address.ip, address.prefix);
     }
     Ok(())
 }
@@ -26,7 +26,7 @@ pub(crate) fn neighbours() -> Result<()> {
     let neighbours =
         Rtnl::open().and_then(|mut r| r.neighbours()).context(|| "cannot read the neighbours".into())?;
     for neighbour in neighbours.iter().filter(|n| n.mac.len() == 6) {
-        println!("{} {}", neighbour.ip, format_mac(&neighbour.mac));
+        sys::outln!("{} {}", neighbour.ip, format_mac(&neighbour.mac));
     }
     Ok(())
 }

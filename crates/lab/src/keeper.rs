@@ -7,7 +7,7 @@ use crate::files::{Accounts, HostFiles};
 use crate::layout::{Host, Layout, Plan, Role};
 use crate::strip::Strips;
 use std::collections::BTreeMap;
-use std::io::{PipeReader, PipeWriter, Write};
+use std::io::{PipeReader, PipeWriter};
 use std::os::unix::net::{UnixListener, UnixStream};
 use std::path::Path;
 use std::process::{Command, Stdio};
@@ -70,8 +70,7 @@ pub(crate) fn run(layout: Layout) -> Result<()> {
             return Err(e);
         }
     }
-    println!("ready");
-    let _ = std::io::stdout().flush();
+    sys::outln!("ready");
     detach()?;
     for stream in listener.incoming() {
         let Ok(mut stream) = stream else { continue };
@@ -265,7 +264,7 @@ impl Keeper {
             std::thread::spawn(move || {
                 std::thread::sleep(pause);
                 if let Err(error) = control::call(&control, &["return", &name]) {
-                    eprintln!("{name} gets no power again: {error}");
+                    sys::errln!("{name} gets no power again: {error}");
                 }
             });
         }

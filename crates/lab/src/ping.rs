@@ -42,7 +42,7 @@ fn parse(args: &[String]) -> Option<Options> {
 pub fn ping_main(args: Vec<OsString>) -> i32 {
     let words: Vec<String> = args.iter().map(|a| a.to_string_lossy().into_owned()).collect();
     let Some(options) = parse(&words) else {
-        eprintln!("{USAGE}");
+        sys::errln!("{USAGE}");
         return STATUS_USAGE;
     };
     let found = sys::names::address(&options.host).unwrap_or_default();
@@ -51,13 +51,13 @@ pub fn ping_main(args: Vec<OsString>) -> i32 {
         IpAddr::V6(_) => None,
     });
     let Some(address) = address else {
-        eprintln!("ping: {}: Name or service not known", options.host);
+        sys::errln!("ping: {}: Name or service not known", options.host);
         return STATUS_USAGE;
     };
     match run(&options, address) {
         Ok(received) => i32::from(received == 0) * STATUS_NO_ANSWER,
         Err(e) => {
-            eprintln!("ping: {e}");
+            sys::errln!("ping: {e}");
             STATUS_USAGE
         }
     }
@@ -67,7 +67,7 @@ pub fn ping_main(args: Vec<OsString>) -> i32 {
 fn run(options: &Options, address: Ipv4Addr) -> std::io::Result<u32> {
     let socket = sys::packet::raw_ip_socket(false, ICMP)?;
     let identifier = std::process::id() as u16;
-    println!("PING {} ({address}) 12 bytes of data.", options.host);
+    sys::outln!("PING {} ({address}) 12 bytes of data.", options.host);
     let (mut sent, mut received) = (0, 0);
     while sent < options.count {
         sent += 1;
@@ -79,15 +79,15 @@ fn run(options: &Options, address: Ipv4Addr) -> std::io::Result<u32> {
         }
         if answered && !options.quiet {
             let ms = start.elapsed().as_secs_f64() * 1000.0;
-            println!("12 bytes from {} ({address}): icmp_seq={sent} time={ms:.3} ms", options.host);
+            sys::outln!("12 bytes from {} ({address}): icmp_seq={sent} time={ms:.3} ms", options.host);
         }
         if sent < options.count {
             std::thread::sleep(options.interval.saturating_sub(start.elapsed()));
         }
     }
     let lost = f64::from(sent - received) * 100.0 / f64::from(sent.max(1));
-    println!("\n--- {} ping statistics ---", options.host);
-    println!("{sent} packets transmitted, {received} received, {lost:.0}% packet loss");
+    sys::outln!("\n--- {} ping statistics ---", options.host);
+    sys::outln!("{sent} packets transmitted, {received} received, {lost:.0}% packet loss");
     Ok(received)
 }
 

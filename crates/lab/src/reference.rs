@@ -31,7 +31,7 @@ pub(crate) fn ensure(stack: Stack) -> Result<()> {
             "the reference programs are not all installed; as root: {command}"
         )));
     }
-    eprintln!("installing {} …", missing.join(", "));
+    sys::errln!("installing {} …", missing.join(", "));
     let status = Command::new("/bin/sh")
         .args(["-c", &format!("DEBIAN_FRONTEND=noninteractive {command} >&2")])
         .status()

@@ -19,18 +19,18 @@ const STATUS_LINES: usize = 10;
 pub fn systemctl_main(args: Vec<std::ffi::OsString>) -> i32 {
     let words: Vec<String> = args.iter().map(|a| a.to_string_lossy().into_owned()).collect();
     if !is_inside_host() {
-        eprintln!("systemctl: this is not a host of a lab; the machine's own systemctl is elsewhere");
+        sys::errln!("systemctl: this is not a host of a lab; the machine's own systemctl is elsewhere");
         return 1;
     }
     let refs: Vec<&str> = words.iter().map(String::as_str).collect();
     match control::call(Path::new(SUPERVISOR_SOCKET), &refs) {
         Ok(answer) => {
-            print!("{}", answer.stdout);
-            eprint!("{}", answer.stderr);
+            sys::out!("{}", answer.stdout);
+            sys::err!("{}", answer.stderr);
             answer.status
         }
         Err(e) => {
-            eprintln!("systemctl: the host's supervisor does not answer: {e}");
+            sys::errln!("systemctl: the host's supervisor does not answer: {e}");
             1
         }
     }

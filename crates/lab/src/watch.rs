@@ -187,7 +187,7 @@ pub(crate) fn run(lab: &Lab, options: &WatchOptions, format: Format) -> Result<(
         Format::Json => report.to_json(lab.plan(), options),
         Format::Lines => report.encode(),
     };
-    print!("{text}");
+    sys::out!("{text}");
     Ok(())
 }
 

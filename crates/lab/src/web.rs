@@ -18,13 +18,13 @@ pub(crate) fn forward(lab: &Lab, port: u16) -> Result<()> {
     let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, port))
         .context(|| format!("cannot listen on 127.0.0.1:{port}"))?;
     crate::enter::enter_network(lab.pid("host")?)?;
-    println!("https://127.0.0.1:{port}/manage leads to {FLOATING_ADDRESS}:{PCSD_PORT}; end with Ctrl-C");
+    sys::outln!("https://127.0.0.1:{port}/manage leads to {FLOATING_ADDRESS}:{PCSD_PORT}; end with Ctrl-C");
     for client in listener.incoming() {
         let Ok(client) = client else { continue };
         // Threads inherit the network namespace.
         std::thread::spawn(move || {
             if let Err(e) = relay(client) {
-                eprintln!("relevo lab web: {FLOATING_ADDRESS}:{PCSD_PORT}: {e}");
+                sys::errln!("relevo lab web: {FLOATING_ADDRESS}:{PCSD_PORT}: {e}");
             }
         });
     }

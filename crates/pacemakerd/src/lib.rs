@@ -54,7 +54,7 @@ pub fn run(verbose: bool) -> i32 {
     let signals = match sys::signal::SignalFd::new(daemon::LEAVE_SIGNALS) {
         Ok(signals) => std::rc::Rc::new(signals),
         Err(error) => {
-            eprintln!("pacemakerd: signals cannot be read: {error}");
+            sys::errln!("pacemakerd: signals cannot be read: {error}");
             return EXIT_FATAL;
         }
     };
@@ -73,12 +73,12 @@ pub fn run(verbose: bool) -> i32 {
             },
             Err(daemon::StartError::Engine(error)) if start.elapsed() < ENGINE_WAIT => {
                 if verbose {
-                    eprintln!("pacemakerd: waiting for corosync: {error}");
+                    sys::errln!("pacemakerd: waiting for corosync: {error}");
                 }
                 std::thread::sleep(ENGINE_POLL);
             }
             Err(error) => {
-                eprintln!("pacemakerd: {error}");
+                sys::errln!("pacemakerd: {error}");
                 return match error {
                     daemon::StartError::Engine(_) => 69,
                     _ => EXIT_FATAL,
@@ -92,6 +92,6 @@ pub fn run(verbose: bool) -> i32 {
 fn end_engine() {
     let ended = clients::Cfg::open().and_then(|mut cfg| cfg.try_shutdown(clients::ShutdownKind::Immediate));
     if let Err(error) = ended {
-        eprintln!("pacemakerd: corosync stays though this node takes no part any more: {error}");
+        sys::errln!("pacemakerd: corosync stays though this node takes no part any more: {error}");
     }
 }

@@ -69,7 +69,7 @@ impl Log {
             format!("{time} {} {daemon:<20}[{pid}] {name}: {text}\n", self.host)
         });
         if let Some(file) = file.as_ref().filter(|_| self.also_stderr) {
-            eprint!("{file}");
+            sys::err!("{file}");
         }
         let system = system.map(|(_, facility)| {
             let number = facility * 8 + level as u8;

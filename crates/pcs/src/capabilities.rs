@@ -77,7 +77,7 @@ pub fn page() -> String {
 
 /// Prints the page.
 pub fn main(_: Vec<std::ffi::OsString>) -> i32 {
-    print!("{}", page());
+    sys::out!("{}", page());
     0
 }
 

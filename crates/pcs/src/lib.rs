@@ -74,7 +74,7 @@ pub fn main(arguments: Vec<OsString>) -> i32 {
         return library::serve();
     }
     if let Some(text) = completion::answer() {
-        println!("{text}");
+        sys::outln!("{text}");
         return 0;
     }
     run(&words, local::paths(), &mut console)

@@ -101,17 +101,15 @@ impl Message {
 impl Sink for Console {
     fn take(&mut self, message: Message) {
         self.wipe();
-        // A reader that went away (`pcs status | head`) is no failure of the command.
-        let _ = match message.written(self.is_for_people()) {
-            Some((Stream::Output, text)) => writeln!(std::io::stdout().lock(), "{text}"),
-            Some((Stream::Error, text)) => writeln!(std::io::stderr().lock(), "{text}"),
-            None => Ok(()),
-        };
+        match message.written(self.is_for_people()) {
+            Some((Stream::Output, text)) => sys::outln!("{text}"),
+            Some((Stream::Error, text)) => sys::errln!("{text}"),
+            None => {}
+        }
     }
 
     fn raw(&mut self, bytes: &[u8]) {
-        let mut out = std::io::stdout().lock();
-        let _ = out.write_all(bytes).and_then(|()| out.flush());
+        sys::console::write(bytes);
     }
 
     fn is_for_people(&self) -> bool {

@@ -47,7 +47,6 @@ mod web_ui;
 mod works;
 
 use std::ffi::OsString;
-use std::io::Write;
 
 const EXIT_USAGE: i32 = 64;
 
@@ -58,7 +57,7 @@ pub fn main(args: Vec<OsString>) -> i32 {
     if is_given("--version") {
         let part = manager_client::versions::Part::Pcsd;
         // Who reads only the beginning does no harm.
-        let _ = writeln!(std::io::stdout(), "{}", manager_client::versions::pcs(part, is_given("--full")));
+        sys::outln!("{}", manager_client::versions::pcs(part, is_given("--full")));
         return 0;
     }
     let mut parser = lexopt::Parser::from_args(args);
@@ -70,24 +69,24 @@ pub fn main(args: Vec<OsString>) -> i32 {
                 port =
                     parser.value().ok().and_then(|value| value.parse::<u16>().ok()).filter(|port| *port > 0);
                 if port.is_none() {
-                    eprintln!("pcsd: --port needs a number from 1 to 65535");
+                    sys::errln!("pcsd: --port needs a number from 1 to 65535");
                     return EXIT_USAGE;
                 }
             }
             // Used by the daemon itself: name and password on standard input.
             Ok(Some(Long(auth::CHECK_PASSWORD))) => return auth::check_password_child(),
             Ok(Some(Long("help") | Short('h'))) => {
-                println!(
+                sys::outln!(
                     "pcsd: the cluster's HTTPS node daemon\n\nUsage: pcsd [--port N] [--version [--full]]\nSettings: PCSD_PORT, PCSD_BIND_ADDR and others, in the environment or /etc/default/pcsd"
                 );
                 return 0;
             }
             Ok(Some(argument)) => {
-                eprintln!("pcsd: {}", argument.unexpected());
+                sys::errln!("pcsd: {}", argument.unexpected());
                 return EXIT_USAGE;
             }
             Err(error) => {
-                eprintln!("pcsd: {error}");
+                sys::errln!("pcsd: {error}");
                 return EXIT_USAGE;
             }
         }
@@ -101,7 +100,7 @@ pub fn main(args: Vec<OsString>) -> i32 {
     match served {
         Ok(()) => 0,
         Err(error) => {
-            eprintln!("pcsd: {error}");
+            sys::errln!("pcsd: {error}");
             1
         }
     }

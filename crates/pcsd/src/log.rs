@@ -29,7 +29,7 @@ impl Log {
                 // Opened each time: logrotate may have moved the file.
                 let file = OpenOptions::new().create(true).append(true).mode(0o600).open(&path);
                 if file.and_then(|mut file| file.write_all(line.as_bytes())).is_err() {
-                    eprint!("pcsd: {line}");
+                    sys::err!("pcsd: {line}");
                 }
             }
         });

@@ -17,13 +17,13 @@ type Words = BTreeMap<String, String>;
 pub fn main(args: Vec<OsString>) -> i32 {
     let args: Vec<String> = args.into_iter().map(|word| word.to_string_lossy().into_owned()).collect();
     let Some((program, [before @ .., last])) = args.split_first() else {
-        eprintln!("Usage: relevo complete PROGRAM WORD…   (the last word may be empty)");
+        sys::errln!("Usage: relevo complete PROGRAM WORD…   (the last word may be empty)");
         return 64;
     };
     let before: Vec<&str> = before.iter().map(String::as_str).collect();
     let possible = possible(program, &before, last.starts_with('-'));
     for (word, about) in possible.iter().filter(|(word, _)| word.starts_with(last.as_str())) {
-        println!("{word}\t{about}");
+        sys::outln!("{word}\t{about}");
     }
     0
 }

@@ -111,13 +111,15 @@ fn run(name: &str, what: &str, options: &[Described], args: &[OsString]) -> i32 
         // Debian's crmsh reads the third word.
         ["version"] => {
             let version = base::PACEMAKER_VERSION.split('-').next().unwrap_or_default();
-            println!("CRM Version: {version} (relevo)");
+            sys::outln!("CRM Version: {version} (relevo)");
         }
-        ["metadata"] => print!("{}", metadata(name, what, options)),
-        ["--version" | "-$"] => println!("Pacemaker {}\nWritten afresh as Relevo", base::PACEMAKER_VERSION),
-        ["--help" | "-h" | "-?"] => println!("{}", usage(name)),
+        ["metadata"] => sys::out!("{}", metadata(name, what, options)),
+        ["--version" | "-$"] => {
+            sys::outln!("Pacemaker {}\nWritten afresh as Relevo", base::PACEMAKER_VERSION)
+        }
+        ["--help" | "-h" | "-?"] => sys::outln!("{}", usage(name)),
         _ => {
-            eprintln!("{}", usage(name));
+            sys::errln!("{}", usage(name));
             return EXIT_USAGE;
         }
     }

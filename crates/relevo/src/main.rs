@@ -14,6 +14,10 @@ type Entry = fn(Vec<OsString>) -> i32;
 
 /// Exit status of a wrong command line (EX_USAGE).
 const USAGE: u8 = 64;
+/// Exit status when the output could not be written (EX_IOERR).
+const OUTPUT_LOST: u8 = 74;
+/// The same for the commands that are Python programs upstream.
+const PYTHON_OUTPUT_LOST: u8 = 120;
 
 /// Names that no crate of tools groups.
 const DAEMONS: &[(&str, Entry)] = &[
@@ -71,41 +75,53 @@ fn run() -> u8 {
     let name = Path::new(&own).file_name().unwrap_or_default().to_string_lossy().into_owned();
     if let Some(entry) = find(&name) {
         end_with_the_reader(&name, &rest);
-        return status(entry(rest));
+        return delivered(&name, status(entry(rest)));
     }
     end_with_the_reader("relevo", &rest);
     if rest.is_empty() {
-        eprint!("{}", usage());
+        sys::err!("{}", usage());
         return USAGE;
     }
     let word = rest.remove(0).to_string_lossy().into_owned();
-    match word.as_str() {
+    let status = match word.as_str() {
         "--names" => {
-            names().for_each(|name| println!("{name}"));
+            names().for_each(|name| sys::outln!("{name}"));
             0
         }
         "--help" | "-h" => {
-            print!("{}", usage());
+            sys::out!("{}", usage());
             0
         }
         "--version" => {
-            println!("relevo {}", env!("CARGO_PKG_VERSION"));
+            sys::outln!("relevo {}", env!("CARGO_PKG_VERSION"));
             0
         }
         _ => match find(&word) {
             Some(entry) => {
                 end_with_the_reader(&word, &rest);
-                status(entry(rest))
+                return delivered(&word, status(entry(rest)));
             }
             None => {
                 let near = base::nearest(&word, names().chain(COMMANDS.iter().map(|(word, _)| *word)));
                 let hint = near.map_or("relevo --names lists them".to_string(), |near| {
                     format!("did you mean '{near}'?")
                 });
-                eprintln!("relevo: there is no program '{word}' in here; {hint}");
+                sys::errln!("relevo: there is no program '{word}' in here; {hint}");
                 USAGE
             }
         },
+    };
+    delivered("relevo", status)
+}
+
+/// The exit status of a program. A program whose output was lost, for example on a full disk, has failed.
+fn delivered(name: &str, status: u8) -> u8 {
+    let Some(error) = sys::console::failure() else { return status };
+    sys::errln!("{name}: could not write the output, so it is incomplete: {error}");
+    match (status, name) {
+        (0, "pcs" | "crm") => PYTHON_OUTPUT_LOST,
+        (0, _) => OUTPUT_LOST,
+        (failed, _) => failed,
     }
 }
 

@@ -39,7 +39,7 @@ pub fn main(words: Vec<OsString>) -> i32 {
 
 fn run(parsed: &Parsed) -> i32 {
     if parsed.has("features") {
-        println!(
+        sys::outln!(
             "Pacemaker {} (Build: relevo)\n Supporting v{}: agent-manpages corosync-ge-2",
             base::PACEMAKER_VERSION,
             base::CRM_FEATURE_SET
@@ -53,7 +53,7 @@ fn run(parsed: &Parsed) -> i32 {
     if parsed.has("standby") {
         let mut again = Command::new(sys::child::own_program());
         again.arg(NAME).args(is_verbose.then_some("--verbose")).env(START_STATE, "standby");
-        eprintln!("{NAME}: {}", again.exec());
+        sys::errln!("{NAME}: {}", again.exec());
         return ExitCode::OSERR.0;
     }
     pacemakerd::run(is_verbose)
@@ -71,7 +71,7 @@ fn shut_down() -> i32 {
                 }
                 ref other => other.to_string(),
             };
-            eprintln!("{NAME}: {reason}");
+            sys::errln!("{NAME}: {reason}");
             error.exit().0
         }
     }

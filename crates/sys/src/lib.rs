@@ -7,6 +7,7 @@ pub mod accounts;
 pub mod arguments;
 pub mod child;
 pub mod clock;
+pub mod console;
 pub mod env_file;
 pub mod file;
 pub mod memory;

@@ -120,7 +120,7 @@ fn show(wish: &Wish) -> ExitCode {
             }
         }
         told = count;
-        if !wish.follows {
+        if !wish.follows || sys::console::is_closed() {
             return ExitCode::OK;
         }
         std::thread::sleep(LOOK_EVERY);

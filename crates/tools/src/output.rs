@@ -163,19 +163,13 @@ pub(crate) fn info(line: &str) {
     }
 }
 
-/// Text of the answer. A reader that went away is no failure.
+/// Text of the answer.
 pub(crate) fn out_raw(text: &str) {
     OUTPUT.with_borrow_mut(|output| match output {
         Output { document: Some(answer), .. } => answer.lines.push_str(text),
         Output { page: Some(page), .. } => page.lines.push_str(text),
-        Output { file: Some(file), .. } => {
-            let _ = file.write_all(text.as_bytes());
-        }
-        _ => {
-            let mut stdout = std::io::stdout().lock();
-            let _ = stdout.write_all(text.as_bytes());
-            let _ = stdout.flush();
-        }
+        Output { file: Some(file), .. } => sys::console::note(file.write_all(text.as_bytes())),
+        _ => sys::out!("{text}"),
     });
 }
 
@@ -187,9 +181,7 @@ pub(crate) fn err(line: &str) {
 fn err_raw(text: &str) {
     OUTPUT.with_borrow_mut(|output| match &mut output.document {
         Some(answer) => answer.errors.push(text.trim_end_matches('\n').to_string()),
-        None => {
-            let _ = std::io::stderr().lock().write_all(text.as_bytes());
-        }
+        None => sys::err!("{text}"),
     });
 }
 

@@ -27,7 +27,7 @@ pub(crate) fn main(arguments: &[OsString]) -> i32 {
     let word = |at: usize| arguments.get(at).and_then(|word| word.to_str()).unwrap_or("");
     let (action, name) = (word(0), word(1));
     if name.is_empty() || name.contains('/') {
-        eprintln!("usage: systemd-unit start|stop|monitor|meta-data UNIT");
+        sys::errln!("usage: systemd-unit start|stop|monitor|meta-data UNIT");
         return OcfExit::INVALID_PARAM.0;
     }
     let unit = Unit::new(name, RUNTIME_UNITS);
@@ -36,7 +36,7 @@ pub(crate) fn main(arguments: &[OsString]) -> i32 {
         None => control::run(action, &unit),
     };
     if !reason.is_empty() {
-        eprintln!("ocf-exit-reason:{reason}");
+        sys::errln!("ocf-exit-reason:{reason}");
     }
     exit.0
 }
@@ -100,7 +100,7 @@ impl Unit {
 
     /// Prints what an agent says of itself. Of a unit that there is not, systemd has no description but its name.
     pub fn describe(&self, description: &str) -> Outcome {
-        println!("{}", self.metadata(description));
+        sys::outln!("{}", self.metadata(description));
         Outcome::of(OcfExit::OK)
     }
 
@@ -140,7 +140,7 @@ impl Unit {
         let written = self.write_drop_in();
         if let Err(error) = &written {
             let path = self.drop_in();
-            eprintln!("{}: {error}; systemd may restart {} beside the cluster", path.display(), self.name);
+            sys::errln!("{}: {error}; systemd may restart {} beside the cluster", path.display(), self.name);
         }
         written.is_ok()
     }

@@ -96,14 +96,14 @@ fn missing_programs(path: &OsStr) -> Option<String> {
 pub(crate) fn run(program: &Path, stack: Stack, keep: bool) -> Result<i32> {
     let start = Instant::now();
     if let Some(message) = missing_programs(&std::env::var_os("PATH").unwrap_or_default()) {
-        eprintln!("{message}");
+        sys::errln!("{message}");
         return Ok(1);
     }
     // Before any thread is made, so that all of them leave these signals to the one that waits.
     let signals = sys::SignalFd::new(&[SIGINT, SIGTERM, SIGHUP]);
     let mut dir = Layout::usual().dir.into_os_string();
     dir.push("-tour");
-    println!("$ relevo lab up    # {stack}");
+    sys::outln!("$ relevo lab up    # {stack}");
     let lab = Lab::up(&LabOptions { stack, dir: Some(dir.into()), ..LabOptions::new(program) })?;
     if let Ok(signals) = signals {
         take_down_when_interrupted(lab.clone(), signals);
@@ -111,12 +111,12 @@ pub(crate) fn run(program: &Path, stack: Stack, keep: bool) -> Result<i32> {
     let mut tour = Tour { lab: &lab, passed: 0, failed: Vec::new(), blackouts: Vec::new() };
     for item in steps::steps() {
         match item {
-            Item::Title(title) => println!("\n=== {title} ===\n"),
+            Item::Title(title) => sys::outln!("\n=== {title} ===\n"),
             Item::Step(step) => {
                 let ours = lab.plan().stack != Stack::Reference;
                 let meant = step.on == On::Both || (step.on == On::Ours) == ours;
                 if meant && !tour.step(&step) && step.essential {
-                    println!("The rest needs this step; the tour ends here.\n");
+                    sys::outln!("The rest needs this step; the tour ends here.\n");
                     break;
                 }
             }
@@ -124,7 +124,7 @@ pub(crate) fn run(program: &Path, stack: Stack, keep: bool) -> Result<i32> {
     }
     let status = tour.summary(start.elapsed());
     if keep && status != 0 {
-        println!(
+        sys::outln!(
             "  The lab is still up: export {}={}",
             crate::layout::DIRECTORY_VARIABLE,
             lab.dir().display()
@@ -138,7 +138,7 @@ pub(crate) fn run(program: &Path, stack: Stack, keep: bool) -> Result<i32> {
 fn take_down_when_interrupted(lab: Lab, signals: sys::SignalFd) {
     std::thread::spawn(move || {
         if sys::poll::wait_one(&signals, sys::Interest::READ, None).is_ok() {
-            eprintln!("\ninterrupted; taking the lab down");
+            sys::errln!("\ninterrupted; taking the lab down");
             let _ = lab.down();
             std::process::exit(130);
         }
@@ -152,7 +152,7 @@ impl Tour<'_> {
             Action::Run(host, line) | Action::Type(host, line, _) => (format!("{host}:~# "), line.to_owned()),
             Action::Lab(words) => ("$ relevo lab ".to_owned(), words.join(" ")),
         };
-        println!("{prompt}{command}");
+        sys::outln!("{prompt}{command}");
         let watch = step.measured.and_then(|_| {
             self.lab
                 .watch(&WatchOptions { seconds: WATCH_SECONDS, interval_ms: 1, ..WatchOptions::default() })
@@ -224,10 +224,10 @@ impl Tour<'_> {
         match verdict {
             Ok(()) => {
                 self.passed += 1;
-                println!("  ✓ {}{}\n", step.check.describe(), blackout.unwrap_or_default());
+                sys::outln!("  ✓ {}{}\n", step.check.describe(), blackout.unwrap_or_default());
             }
             Err(reason) => {
-                println!("  ✗ {}: {reason}\n", step.check.describe());
+                sys::outln!("  ✗ {}: {reason}\n", step.check.describe());
                 self.failed.push(format!("{command}: {reason}"));
             }
         }
@@ -237,18 +237,18 @@ impl Tour<'_> {
     }
 
     fn summary(&self, took: Duration) -> i32 {
-        println!("=== Summary ===\n");
+        sys::outln!("=== Summary ===\n");
         for (name, report) in &self.blackouts {
-            println!("  {name:<44} blackout {:>9.1} ms", report.longest_gap_us() as f64 / 1000.0);
+            sys::outln!("  {name:<44} blackout {:>9.1} ms", report.longest_gap_us() as f64 / 1000.0);
         }
-        println!(
+        sys::outln!(
             "  {} checks passed, {} failed, in {:.1} s",
             self.passed,
             self.failed.len(),
             took.as_secs_f64()
         );
         for failure in &self.failed {
-            println!("  ✗ {failure}");
+            sys::outln!("  ✗ {failure}");
         }
         i32::from(!self.failed.is_empty())
     }
@@ -257,13 +257,13 @@ impl Tour<'_> {
 fn show(outcome: &Outcome) {
     let lines: Vec<&str> = outcome.text.lines().collect();
     for line in lines.iter().take(SHOWN_LINES) {
-        println!("{line}");
+        sys::outln!("{line}");
     }
     if lines.len() > SHOWN_LINES {
-        println!("… {} more lines", lines.len() - SHOWN_LINES);
+        sys::outln!("… {} more lines", lines.len() - SHOWN_LINES);
     }
     if outcome.status != 0 {
-        println!("[exit status {}]", outcome.status);
+        sys::outln!("[exit status {}]", outcome.status);
     }
 }
 

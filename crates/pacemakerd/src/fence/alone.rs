@@ -47,14 +47,14 @@ pub fn main(args: Vec<OsString>) -> i32 {
         Err(status) => return status,
     };
     if !wanted.is_alone {
-        eprintln!("{USAGE}");
+        sys::errln!("{USAGE}");
         return EXIT_USAGE;
     }
     sys::signal::ignore_sigpipe();
     match Alone::open(&wanted) {
         Ok(mut alone) => alone.run(),
         Err(error) => {
-            eprintln!("pacemaker-fenced: {error}");
+            sys::errln!("pacemaker-fenced: {error}");
             EXIT_FATAL
         }
     }
@@ -67,7 +67,7 @@ fn read(args: Vec<OsString>) -> Result<Wanted, i32> {
     let mut parser = lexopt::Parser::from_args(args);
     let mut wanted = Wanted::default();
     let complain = |error: lexopt::Error| {
-        eprintln!("pacemaker-fenced: {error}");
+        sys::errln!("pacemaker-fenced: {error}");
         EXIT_USAGE
     };
     while let Some(argument) = parser.next().map_err(complain)? {
@@ -76,15 +76,15 @@ fn read(args: Vec<OsString>) -> Result<Wanted, i32> {
             Long("logfile") | Short('l') => wanted.log_files.push(parser.value().map_err(complain)?),
             Long("verbose") | Short('V') => wanted.is_verbose = true,
             Value(word) if word == "metadata" => {
-                print!("{}", fencer::metadata());
+                sys::out!("{}", fencer::metadata());
                 return Err(0);
             }
             Long("version") | Short('$') => {
-                println!("Pacemaker {}\nWritten afresh as Relevo", base::PACEMAKER_VERSION);
+                sys::outln!("Pacemaker {}\nWritten afresh as Relevo", base::PACEMAKER_VERSION);
                 return Err(0);
             }
             Long("help") | Short('?' | 'h') => {
-                println!("{USAGE}");
+                sys::outln!("{USAGE}");
                 return Err(0);
             }
             other => return Err(complain(other.unexpected())),
@@ -123,7 +123,7 @@ impl Alone {
         for path in &wanted.log_files {
             match owned::append(Path::new(path), 0o660) {
                 Ok(file) => logs.push(file),
-                Err(error) => eprintln!("pacemaker-fenced: {}: {error}", Path::new(path).display()),
+                Err(error) => sys::errln!("pacemaker-fenced: {}: {error}", Path::new(path).display()),
             }
         }
         let host = identity.name.clone();
@@ -244,7 +244,7 @@ impl Alone {
         let line =
             format!("{time} {} pacemaker-fenced    [{}] {name}: {text}\n", self.host, std::process::id());
         if self.is_verbose {
-            eprint!("{line}");
+            sys::err!("{line}");
         }
         for file in &mut self.logs {
             // A full disk: there is nowhere to tell it.

@@ -17,7 +17,7 @@ mod resources;
 mod states;
 mod unfence;
 
-use std::io::{Read, Write};
+use std::io::Read;
 
 use manager_client::Place;
 use serde::Deserialize;
@@ -328,12 +328,12 @@ pub fn serve() -> i32 {
     {
         Ok(request) => request,
         Err(error) => {
-            eprintln!("pcs {WORD}: {error}");
+            sys::errln!("pcs {WORD}: {error}");
             return 1;
         }
     };
     // Whoever asked may have gone; the call goes on all the same.
-    let say = |line: Value| drop(writeln!(std::io::stdout().lock(), "{line}"));
+    let say = |line: Value| sys::outln!("{line}");
     let mut tell = |report: Report| say(json!({"report": report.to_json()}));
     let place = match Place::chosen(None) {
         Ok(place) => place,

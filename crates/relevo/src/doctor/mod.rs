@@ -56,10 +56,10 @@ pub fn main(args: Vec<OsString>) -> i32 {
     let is_known = |word: &OsString| matches!(word.to_str(), Some("--local" | "--resources" | "--json"));
     if let Some(word) = args.iter().find(|word| !is_known(word)) {
         if word == "--help" || word == "-h" {
-            print!("{HELP}");
+            sys::out!("{HELP}");
             return 0;
         }
-        eprintln!("relevo doctor: unknown option '{}' (relevo doctor --help)", word.display());
+        sys::errln!("relevo doctor: unknown option '{}' (relevo doctor --help)", word.display());
         return 64;
     }
     let has = |option: &str| args.iter().any(|word| word == option);
@@ -74,10 +74,10 @@ pub fn main(args: Vec<OsString>) -> i32 {
     let mut is_healthy = true;
     for finding in findings {
         match finding {
-            Ok(text) => println!("✓ {text}"),
+            Ok(text) => sys::outln!("✓ {text}"),
             Err((text, remedy)) => {
                 is_healthy = false;
-                println!("✗ {text}\n    {remedy}");
+                sys::outln!("✗ {text}\n    {remedy}");
             }
         }
     }
@@ -121,7 +121,7 @@ fn print_json(findings: Vec<Finding>, timeouts: Option<&Detection>) -> i32 {
     let detection = timeouts.map(detection::json);
     let report = Report { version: env!("CARGO_PKG_VERSION").into(), now_ms, findings, detection };
     // Only a map whose keys are no texts cannot be written, and there is none.
-    println!("{}", serde_json::to_string(&report).unwrap_or_default());
+    sys::outln!("{}", serde_json::to_string(&report).unwrap_or_default());
     i32::from(!is_healthy)
 }
 

@@ -5,7 +5,7 @@ mod files;
 mod peers;
 
 use std::ffi::OsString;
-use std::io::{BufRead as _, Write as _};
+use std::io::BufRead as _;
 use std::path::Path;
 
 use base::ExitCode;
@@ -173,8 +173,7 @@ fn keep(peers: &Peers, secret: &Secret, cib: &Parameter<'_>, value: &str) -> Res
 }
 
 fn ask() -> Result<String, Failure> {
-    print!("Enter value: ");
-    let _ = std::io::stdout().flush();
+    sys::out!("Enter value: ");
     let mut line = String::new();
     match std::io::stdin().lock().read_line(&mut line) {
         Ok(length) if length > 0 => Ok(line.trim_end_matches('\n').to_owned()),
