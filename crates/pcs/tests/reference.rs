@@ -82,7 +82,7 @@ const NEWER: &[(&str, &[&str], &[&str])] = &[
     (
         "resource delete nope",
         &["Error: Resource 'nope' does not exist."],
-        &["Error: Unable to find resource: 'nope'"],
+        &["Error: Unable to find resource: 'nope'", "Error: Resource 'nope' does not exist."],
     ),
     ("resource utilization A cpu=2", &[], &[PLACEMENT]),
     (

@@ -156,9 +156,12 @@ fn delete(context: &mut Context<'_>, words: &[String]) -> Outcome {
     let (found, missing): (Vec<&String>, Vec<&String>) =
         words.iter().partition(|id| find::resource(&doc, id).is_some());
     let plural = |count: usize| if count == 1 { "" } else { "s" };
-    if !missing.is_empty() {
-        let noun = format!("resource{}", plural(missing.len()));
-        return Err(Failure::usage(format!("Unable to find stonith {noun}: {}", quoted_list(missing))));
+    if let Some(first) = missing.first() {
+        let (noun, absent) = (format!("resource{}", plural(missing.len())), resource::does_not_exist(first));
+        return Err(Failure::usage(format!(
+            "Unable to find stonith {noun}: {}\n{absent}",
+            quoted_list(missing)
+        )));
     }
     let is_device =
         |id: &str| find::resource(&doc, id).is_some_and(|node| find::is_stonith(doc.element(node)));

@@ -37,7 +37,7 @@ pub(crate) use create::{NewPrimitive, add_primitive, metadata};
 pub(crate) use create_words::operations;
 pub(crate) use history::{cleanup, refresh};
 pub(crate) use meta::{disable, enable, manage, meta, unmanage};
-pub(crate) use remove::{NOT_STOPPED, delete, not_checked, remove_all, unchecked_if_refused};
+pub(crate) use remove::{NOT_STOPPED, delete, does_not_exist, not_checked, remove_all, unchecked_if_refused};
 pub(crate) use restart::restart;
 pub(crate) use standing::Standing;
 pub(crate) use update::update as update_resource;

@@ -98,7 +98,8 @@ pub fn remove_all(context: &mut Context<'_>, words: &[String], noun: &str) -> Ou
         let near = nearest(first, ids.iter().map(String::as_str));
         let hint = near.map(|near| format!("\nHint: did you mean '{near}'?")).unwrap_or_default();
         let plural = if missing.len() == 1 { "" } else { "s" };
-        return Err(Failure::Error(format!("Unable to find {noun}{plural}: {}{hint}", quoted_list(missing))));
+        let (missing, absent) = (quoted_list(missing.clone()), does_not_exist(first));
+        return Err(Failure::Error(format!("Unable to find {noun}{plural}: {missing}\n{absent}{hint}")));
     }
     if context.store.is_live() {
         stop(context, &doc, words)?;
@@ -281,6 +282,11 @@ fn drop_fence_device(doc: &mut Document, levels: NodeId, id: &str) {
             doc.set_attr(level, "devices", &kept.join(","));
         }
     }
+}
+
+/// The error line of pcs 0.11, by which Ansible's modules recognize that a resource is already absent.
+pub(crate) fn does_not_exist(id: &str) -> String {
+    format!("Error: Resource '{id}' does not exist.")
 }
 
 #[cfg(test)]
