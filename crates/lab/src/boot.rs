@@ -30,8 +30,10 @@ pub(crate) const READY: u8 = b'R';
 const SYSTEMCTL_PATHS: [&str; 2] = ["/usr/bin/systemctl", "/bin/systemctl"];
 /// Where machines have ping; without it our own stands in.
 const PING_PATHS: [&str; 4] = ["/usr/bin/ping", "/bin/ping", "/usr/sbin/ping", "/sbin/ping"];
-/// Where fence agents live.
+/// Where fence agents are installed, and where resource agents look for the cluster's tools (`HA_SBIN_DIR`).
 const AGENT_DIRECTORY: &str = "/usr/sbin";
+/// Where a host sees the machine's own `/usr/sbin`.
+const MACHINE_SBIN: &str = "/run/relevo/machine-sbin";
 /// Name of the switch.
 pub(crate) const BRIDGE: &str = "switch";
 
@@ -55,10 +57,10 @@ pub(crate) fn boot(layout: &Layout, name: &str) -> Result<u32> {
     configure_interface(&host)?;
     namespace::make_mounts_private().context(|| "cannot make mounts private".into())?;
     let files = HostFiles::new(layout, &host);
-    prepare_run(&plan, &host, &files, commands)?;
+    prepare_run(&plan, &host, &files, &commands)?;
     show_keeper(layout, &files.run)?;
     files.mount()?;
-    add_fence_agent(&files.run);
+    overlay_sbin(&files.run, &commands);
     replace_systemctl(&plan)?;
     // Last, because the lab's own files may be below the machine's /run.
     namespace::bind(&files.run, Path::new("/run")).context(|| "cannot mount /run".into())?;
@@ -101,7 +103,7 @@ fn configure_interface(host: &Host) -> Result<()> {
 }
 
 /// A fresh /run and /dev/shm, with the commands of the node.
-fn prepare_run(plan: &Plan, host: &Host, files: &HostFiles, commands: Vec<String>) -> Result<()> {
+fn prepare_run(plan: &Plan, host: &Host, files: &HostFiles, commands: &[String]) -> Result<()> {
     let run = &files.run;
     let make = |path: &Path, mode: u32| -> Result<()> {
         let made = std::fs::create_dir_all(path)
@@ -133,9 +135,12 @@ fn prepare_run(plan: &Plan, host: &Host, files: &HostFiles, commands: Vec<String
 fn add_harmless(bin: &Path) -> Result<()> {
     let path = bin.join("sbd");
     let text = "#!/bin/sh\necho 'sbd: not in a lab, it would reset the whole machine' >&2\nexit 1\n";
-    std::fs::write(&path, text)
-        .and_then(|()| std::fs::set_permissions(&path, PermissionsExt::from_mode(0o755)))
-        .context(|| format!("cannot make {}", path.display()))
+    write_script(&path, text).context(|| format!("cannot make {}", path.display()))
+}
+
+fn write_script(path: &Path, text: &str) -> std::io::Result<()> {
+    std::fs::write(path, text)?;
+    std::fs::set_permissions(path, PermissionsExt::from_mode(0o755))
 }
 
 /// Lets fence agents in the host talk to the keeper.
@@ -145,13 +150,30 @@ fn show_keeper(layout: &Layout, run: &Path) -> Result<()> {
     namespace::bind(&layout.control(), &socket).context(|| "cannot show the keeper in the host".into())
 }
 
-/// Puts the lab's fence agent where fence agents live, in a layer over the machine's own programs: a person can add
-/// agents there as well. A machine that does not let us do so has a lab without it.
-fn add_fence_agent(run: &Path) {
+/// Whether resource agents call this command by its path in `/usr/sbin`.
+fn is_called_by_agents(name: &str) -> bool {
+    name.starts_with("crm_") || matches!(name, "crmadmin" | "cibadmin" | "attrd_updater" | "stonith_admin")
+}
+
+/// Mounts a writable layer over the machine's `/usr/sbin`, with the lab's fence agent and with the tools among `commands`
+/// that resource agents call by absolute path. Without the layer, agents would run the tools of an upstream installation on
+/// the machine; those remain available in [`MACHINE_SBIN`]. Users can add agents to the layer. Where overlay mounts are not
+/// permitted, the lab runs without it.
+fn overlay_sbin(run: &Path, commands: &[String]) {
     let (upper, work) = (run.join("relevo/sbin"), run.join("relevo/sbin-work"));
     let add = || -> std::io::Result<()> {
         std::fs::create_dir(&upper)?;
         std::fs::create_dir(&work)?;
+        let machine = run.join("relevo/machine-sbin");
+        std::fs::create_dir(&machine)?;
+        namespace::bind(Path::new(AGENT_DIRECTORY), &machine)?;
+        for name in commands.iter().filter(|name| is_called_by_agents(name)) {
+            // A node of a mixed cluster changes to upstream's tools by removing its links.
+            let own = format!("{BIN_DIRECTORY}/{name}");
+            let text =
+                format!("#!/bin/sh\n[ -e {own} ] && exec {own} \"$@\"\nexec {MACHINE_SBIN}/{name} \"$@\"\n");
+            write_script(&upper.join(name), &text)?;
+        }
         symlink(PROGRAM, upper.join("fence_lab"))?;
         symlink(Path::new(BIN_DIRECTORY).join("sbd"), upper.join("sbd"))?;
         let (upper, work) = (upper.display(), work.display());
@@ -159,7 +181,10 @@ fn add_fence_agent(run: &Path) {
         Ok(namespace::mount("overlay", Path::new(AGENT_DIRECTORY), &layers)?)
     };
     if let Err(error) = add() {
-        eprintln!("no fence agent fence_lab: {AGENT_DIRECTORY} cannot get a layer: {error}");
+        sys::errln!(
+            "cannot mount an overlay on {AGENT_DIRECTORY}: {error}; fence_lab is missing, and resource agents \
+             call the machine's own cluster tools"
+        );
     }
 }
 
@@ -174,13 +199,13 @@ fn replace_systemctl(plan: &Plan) -> Result<()> {
     Ok(())
 }
 
-fn link_commands(commands: Vec<String>, bin: &Path) -> Result<()> {
+fn link_commands(commands: &[String], bin: &Path) -> Result<()> {
     let mut names = ["relevo", "systemctl"].map(str::to_owned).to_vec();
     if !PING_PATHS.iter().any(|path| Path::new(path).exists()) {
         names.push("ping".to_owned());
     }
-    for name in names.into_iter().chain(commands) {
-        let link = bin.join(&name);
+    for name in names.iter().chain(commands) {
+        let link = bin.join(name);
         if !link.exists() {
             symlink(PROGRAM, &link).context(|| format!("cannot make {}", link.display()))?;
         }

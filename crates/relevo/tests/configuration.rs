@@ -134,7 +134,7 @@ fn a_real_pacemaker_gets_every_change() {
     for n in 0..10 {
         c.ok("nodo1", &format!("crm_attribute --name ours-{n} --update 1"));
         c.ok("nodo1", &format!("pcs resource create D{n} ocf:heartbeat:Dummy"));
-        c.ok("nodo2", &format!("/usr/sbin/crm_attribute --name theirs-{n} --update 1"));
+        c.ok("nodo2", &format!("/run/relevo/machine-sbin/crm_attribute --name theirs-{n} --update 1"));
     }
     c.until("both have one configuration", |c| c.are_equal());
     assert_eq!(
@@ -147,7 +147,7 @@ fn a_real_pacemaker_gets_every_change() {
     assert!(c.run("nodo1", "grep 'differs from that of' /var/log/pacemaker/pacemaker.log").1.is_empty());
 
     // A change that only one of them makes is found and taken back.
-    c.ok("nodo2", "/usr/sbin/cibadmin --local --delete --xpath '//nvpair[@name=\"ours-3\"]'");
+    c.ok("nodo2", "/run/relevo/machine-sbin/cibadmin --local --delete --xpath '//nvpair[@name=\"ours-3\"]'");
     assert_eq!(c.count("nodo2", "name=\"ours"), 9);
     c.until("the copies are equal again", |c| c.are_equal());
 

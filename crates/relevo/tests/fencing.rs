@@ -133,12 +133,14 @@ fn a_pending_node_is_fenced_only_after_its_time() {
 }
 
 /// Debian's client, which speaks the reference's formats, on both kinds of fencer.
-const CLIENT: &str = "/usr/sbin/stonith_admin";
+const CLIENT: &str = "/run/relevo/machine-sbin/stonith_admin";
+/// The same program as the machine sees it.
+const INSTALLED_CLIENT: &str = "/usr/sbin/stonith_admin";
 
 #[test]
 fn the_references_client_fences_confirms_and_registers() {
-    if !std::path::Path::new(CLIENT).exists() {
-        println!("LEFT OUT: {CLIENT} (Debian: pacemaker-cli-utils) is not here");
+    if !std::path::Path::new(INSTALLED_CLIENT).exists() {
+        println!("LEFT OUT: {INSTALLED_CLIENT} (Debian: pacemaker-cli-utils) is not here");
         return;
     }
     let Some(c) = fenced_cluster("fencing-client") else { return };
@@ -207,14 +209,18 @@ fn a_device_that_was_changed_leaves_nothing_to_do() {
     // A look that finds it running is kept as a failure is, with the options of that time.
     c.ok("nodo1", "pcs stonith refresh plugs && crm_resource --wait");
     c.ok("nodo1", "pcs stonith update plugs ip=strip-b --wait=20");
-    c.ok("nodo1", &format!("timeout 30 {PROGRAM} --wait"));
+    c.ok("nodo1", "timeout 30 /run/relevo/machine-sbin/crm_resource --wait");
 }
 
 /// The reference's fencer on one node and ours on the other: each has a device that the other one wants used.
 #[test]
 fn fencers_of_both_kinds_work_for_each_other() {
     const DAEMONS: &str = "/usr/lib/pacemaker";
-    let needed = [format!("{DAEMONS}/pacemaker-fenced"), format!("{DAEMONS}/pacemaker-based"), CLIENT.into()];
+    let needed = [
+        format!("{DAEMONS}/pacemaker-fenced"),
+        format!("{DAEMONS}/pacemaker-based"),
+        INSTALLED_CLIENT.into(),
+    ];
     if let Some(missing) = needed.iter().find(|path| !std::path::Path::new(path).exists()) {
         println!("LEFT OUT: {missing} (Debian: pacemaker) is not here");
         return;

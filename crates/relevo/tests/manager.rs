@@ -103,7 +103,9 @@ fn a_configuration_of_a_newer_pacemaker_drives_no_older_one_out() {
     c.ok("nodo1", "pcs resource create d ocf:heartbeat:Dummy");
     c.ok("nodo1", "pcs constraint location d prefers nodo2.example.com");
     c.until("the older one goes on with all changes", |c| {
-        c.run("nodo2", "/usr/sbin/crm_resource --locate -r d").1.contains("running on: nodo2.example.com")
+        c.run("nodo2", "/run/relevo/machine-sbin/crm_resource --locate -r d")
+            .1
+            .contains("running on: nodo2.example.com")
     });
     // Whoever leads, and also on a node that has met the older one only as a member.
     c.ok("nodo3", "systemctl restart pacemaker");
@@ -185,4 +187,12 @@ fn a_node_that_is_removed_and_added_while_the_cluster_runs() {
     }
     c.ok("nodo1", "pcs resource create own ocf:heartbeat:IPaddr2 ip=172.31.0.13 --force");
     c.until("it says why not", |c| c.status().contains("the address of node nodo3.example.com"));
+}
+
+/// Agents call `${HA_SBIN_DIR}/crm_resource`, which must not be the program of an upstream installation on the machine.
+#[test]
+fn agents_in_a_lab_call_relevos_tools() {
+    let Some(c) = common::machines("sbin", 1) else { return };
+    let version = c.ok("nodo1", "/usr/sbin/crm_resource --version");
+    assert!(version.contains("relevo"), "{version}");
 }

@@ -442,12 +442,12 @@ fn the_reference_manager_on_our_engine() {
         ring.daemons.push(command.spawn().unwrap());
     }
     ring.until("both nodes are online", |ring| {
-        ring.run(1, "/usr/sbin/crm_mon -1").1.contains("Online: [ nodo1 nodo2 ]")
+        ring.run(1, "/run/relevo/machine-sbin/crm_mon -1").1.contains("Online: [ nodo1 nodo2 ]")
     });
     for line in [
-        "/usr/sbin/crm_attribute -n stonith-enabled -v false",
-        "/usr/sbin/crm_attribute -n no-quorum-policy -v ignore",
-        "/usr/sbin/cibadmin -C -o resources -X '<primitive id=\"VIP\" class=\"ocf\" provider=\"heartbeat\" \
+        "/run/relevo/machine-sbin/crm_attribute -n stonith-enabled -v false",
+        "/run/relevo/machine-sbin/crm_attribute -n no-quorum-policy -v ignore",
+        "/run/relevo/machine-sbin/cibadmin -C -o resources -X '<primitive id=\"VIP\" class=\"ocf\" provider=\"heartbeat\" \
          type=\"IPaddr2\"><instance_attributes id=\"a\"><nvpair id=\"b\" name=\"ip\" value=\"172.31.0.100\"/>\
          <nvpair id=\"c\" name=\"cidr_netmask\" value=\"16\"/></instance_attributes><operations>\
          <op id=\"d\" name=\"monitor\" interval=\"5s\"/></operations></primitive>'",
@@ -458,9 +458,9 @@ fn the_reference_manager_on_our_engine() {
     ring.until("one node has the address", |ring| has(ring, 1) != has(ring, 2));
     let holder = if has(&ring, 1) { 1 } else { 2 };
     let other = 3 - holder;
-    ring.ok(1, &format!("/usr/sbin/crm_standby -N nodo{holder} -v on"));
+    ring.ok(1, &format!("/run/relevo/machine-sbin/crm_standby -N nodo{holder} -v on"));
     ring.until("the address has moved", |ring| has(ring, other) && !has(ring, holder));
-    ring.ok(1, &format!("/usr/sbin/crm_standby -N nodo{holder} -v off"));
+    ring.ok(1, &format!("/run/relevo/machine-sbin/crm_standby -N nodo{holder} -v off"));
     ring.lab.kill(&format!("nodo{other}")).unwrap();
     ring.until("the address is taken over", |ring| has(ring, holder));
 }
