@@ -110,7 +110,8 @@ pub fn clear(doc: &mut Document, resource: &str, node: Option<&str>) -> Vec<Stri
             _ if !own => false,
             None => id == prefer || id.starts_with(&bans),
             Some(node) => {
-                id == format!("{bans}{node}") || (id == prefer && place_of(doc, constraint) == Some(node))
+                id.strip_prefix(&bans).is_some_and(|banned| banned.eq_ignore_ascii_case(node))
+                    || (id == prefer && is_about(doc, constraint, node))
             }
         };
         if fits {
@@ -121,12 +122,13 @@ pub fn clear(doc: &mut Document, resource: &str, node: Option<&str>) -> Vec<Stri
     removed
 }
 
-/// The node that a constraint is about.
-fn place_of(doc: &Document, constraint: NodeId) -> Option<&str> {
-    doc.attr(constraint, "node").or_else(|| {
+/// Whether a constraint names this node. Node names are compared without regard to case.
+fn is_about(doc: &Document, constraint: NodeId, node: &str) -> bool {
+    let named = doc.attr(constraint, "node").or_else(|| {
         let rule = doc.child(constraint, "rule")?;
         doc.attr(doc.child(rule, "expression")?, "value")
-    })
+    });
+    named.is_some_and(|named| named.eq_ignore_ascii_case(node))
 }
 
 /// Removes bans and preferences whose end has passed: all, or those of a resource, of a node, of the promoted role.
@@ -144,7 +146,7 @@ pub fn clear_expired(
         let id = doc.attr(constraint, "id").unwrap_or_default().to_string();
         let is_meant = id.starts_with("cli-")
             && resource.is_none_or(|resource| doc.attr(constraint, "rsc") == Some(resource))
-            && node.is_none_or(|node| place_of(doc, constraint) == Some(node))
+            && node.is_none_or(|node| is_about(doc, constraint, node))
             && (!promoted_only || matches!(doc.attr(constraint, "role"), Some("Promoted" | "Master")));
         if !is_meant {
             continue;

@@ -13,6 +13,8 @@ mod common;
 mod dates;
 #[path = "commands/transcript.rs"]
 mod transcript;
+#[path = "commands/upstream_calls.rs"]
+mod upstream_calls;
 
 use std::io::Write;
 use std::path::Path;
@@ -40,6 +42,32 @@ fn a_closed_pipe_ends_a_program_without_a_word() {
         let output =
             Command::new(PROGRAM).args(words).stdout(writer).stderr(Stdio::piped()).output().unwrap();
         assert_eq!(String::from_utf8_lossy(&output.stderr), "", "{words:?}");
+    }
+}
+
+/// A backup by redirection must not look complete when the disk is full.
+#[test]
+fn lost_output_is_a_failure() {
+    let cib = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/commands/calls/cib.xml");
+    let full = || std::fs::OpenOptions::new().write(true).open("/dev/full").unwrap();
+    for (words, status) in [
+        (&["pcs", "-f", cib, "cluster", "cib"][..], 120),
+        (&["pcs", "-f", cib, "config"], 120),
+        (&["crm", "configure", "show"], 120),
+        (&["cibadmin", "--query"], 74),
+        (&["cibadmin", "--query", "--output-to=/dev/full"], 74),
+        (&["crm_mon", "-1"], 74),
+        (&["pacemaker-schedulerd", "metadata"], 74),
+        (&["lab", "--help"], 74),
+        (&["--names"], 74),
+    ] {
+        let mut command = Command::new(PROGRAM);
+        let output = command.args(words).env("CIB_file", cib).stdout(full()).output().unwrap();
+        let errors = String::from_utf8_lossy(&output.stderr);
+        assert!(errors.contains("No space left on device"), "{words:?}: {errors}");
+        assert_eq!(output.status.code(), Some(status), "{words:?}");
+        let unreported = command.stderr(full()).status().unwrap();
+        assert_eq!(unreported.code(), Some(status), "{words:?}");
     }
 }
 

@@ -344,7 +344,10 @@ fn show(found: &Document, bits: u32) {
 
 fn failed(error: &Error) -> ExitCode {
     err(&format!("cibadmin: CIB API call failed: {error}"));
-    if let Error::Refused { details: Some(details), .. } = error {
+    // Upstream prints the objects that were refused, but nothing for a change that does not conform to the schema.
+    if let Error::Refused { details: Some(details), .. } = error
+        && error.exit() != ExitCode::CONFIG
+    {
         out_raw(&details.to_pretty());
     }
     error.exit()

@@ -134,17 +134,20 @@ fn remove(parsed: &Parsed, controller: &mut Controller) -> Result<(), ExitCode> 
         return Err(ExitCode::USAGE);
     }
     let active = controller.nodes().map_err(|e| not_connected(&e))?;
-    if active.iter().any(|n| (n.name == name || n.id == name) && n.state == "member") {
+    let known = active.iter().find(|n| n.name.eq_ignore_ascii_case(name) || n.id == name);
+    if known.is_some_and(|n| n.state == "member") {
         err(&format!(
             "crm_node: Node {name} is still an active member of the cluster: stop the cluster there first"
         ));
         return Err(ExitCode(1));
     }
+    let (mut cib, doc) = session::load_cib("crm_node")?;
+    let configured = all_nodes(&doc).into_iter().find(|(_, known, _)| known.eq_ignore_ascii_case(name));
+    let name = known.map(|n| n.name.as_str()).or(configured.map(|(_, name, _)| name)).unwrap_or(name);
     controller.forget_node(None, name).map_err(|e| not_connected(&e))?;
     if let Ok(mut attributes) = session::attributes("crm_node") {
         attributes.purge(name).map_err(|e| not_connected(&e))?;
     }
-    let (mut cib, _) = session::load_cib("crm_node")?;
     for (section, element) in [("nodes", "node"), ("status", "node_state")] {
         let mut object = Document::new(element);
         let root = object.root();
@@ -290,7 +293,10 @@ fn admin(parsed: &Parsed) -> Result<(), ExitCode> {
         return Ok(());
     }
     if let Some(node) = parsed.value("status") {
-        let info = patient(parsed)?.ping(Some(node)).map_err(|e| not_connected(&e))?;
+        let mut controller = patient(parsed)?;
+        let nodes = controller.nodes().map_err(|e| not_connected(&e))?;
+        let node = nodes.iter().find(|n| n.name.eq_ignore_ascii_case(node)).map_or(node, |n| &n.name);
+        let info = controller.ping(Some(node)).map_err(|e| not_connected(&e))?;
         if quiet {
             out(&info.state);
         } else {

@@ -1,7 +1,7 @@
 //! What the tools share: the cluster as the scheduler sees it, the local time, error texts.
 
 use base::ExitCode;
-use manager_client::{Attributes, Controller, Error, Overview, Place};
+use manager_client::{Attributes, Controller, Error, Place};
 use scheduler::iso8601::Zone;
 use scheduler::{Cluster, Level, Options};
 use xml::Document;
@@ -18,7 +18,7 @@ pub fn cluster(cib: &Document) -> Cluster {
     if logs_to_stderr() {
         for message in cluster.messages.iter().filter(|message| message.level == Level::Error) {
             // Not part of the answer, whatever its format is.
-            eprintln!("{STEP} \terror: {}", message.text);
+            sys::errln!("{STEP} \terror: {}", message.text);
         }
     }
     cluster
@@ -55,20 +55,6 @@ pub fn attributes(tool: &str) -> Result<Attributes, Error> {
 /// The controller on this node; it changes nothing for who works on a copy of the configuration.
 pub fn controller(tool: &str) -> Result<Controller, Error> {
     Controller::open(tool, &Place::chosen(None)?)
-}
-
-/// The configuration with the state, from this file or from where the environment says; the error has been said.
-pub fn overview(tool: &str, file: Option<&str>) -> Result<Overview, ExitCode> {
-    let overview = Place::chosen(file.map(AsRef::as_ref)).and_then(|p| manager_client::overview(tool, &p));
-    overview.map_err(|error| {
-        if matches!(error, Error::NotConnected) {
-            crate::err("error: Could not connect to launcher: Connection refused");
-            crate::err(&format!("{tool}: Connection to cluster failed: Connection refused"));
-        } else {
-            crate::err(&format!("{tool}: Connection to cluster failed: {error}"));
-        }
-        error.exit()
-    })
 }
 
 /// The CIB alone; the error has been said.

@@ -99,7 +99,9 @@ fn run(parsed: &Parsed) -> Result<(), ExitCode> {
         err("crm_ticket: Must supply ticket ID with -t");
         return Err(ExitCode::USAGE);
     };
-    let dangerous = matches!(command, "grant" | "revoke" | "cleanup")
+    let dangerous = matches!(command, "grant" | "revoke")
+        || (command == "cleanup"
+            && find(&doc, ticket).is_some_and(|state| is_true(doc.attr(state, "granted"))))
         || matches!(parsed.value("set-attr").or(parsed.value("delete-attr")), Some("granted"));
     if dangerous && !parsed.has("force") {
         err(&format!(
@@ -125,7 +127,7 @@ fn run(parsed: &Parsed) -> Result<(), ExitCode> {
         "revoke" => set(&doc, ticket, "granted", "false"),
         "standby" => set(&doc, ticket, "standby", "true"),
         "activate" => set(&doc, ticket, "standby", "false"),
-        _ => forget(&doc, ticket),
+        _ => forget(&doc, ticket, parsed.has("force")),
     }
 }
 
@@ -301,8 +303,12 @@ fn send(
     })
 }
 
-fn forget(doc: &Document, ticket: &str) -> Result<(), ExitCode> {
-    existing(doc, ticket)?;
+fn forget(doc: &Document, ticket: &str, force: bool) -> Result<(), ExitCode> {
+    let names_it =
+        |element: Element<'_>| element.name() == "rsc_ticket" && element.attr("ticket") == Some(ticket);
+    if !force && !doc.root_element().descendants().any(names_it) {
+        existing(doc, ticket)?;
+    }
     let mut object = Document::new("ticket_state");
     let root = object.root();
     object.set_attr(root, "id", ticket);

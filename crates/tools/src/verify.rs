@@ -3,6 +3,7 @@
 use std::ffi::OsString;
 
 use base::ExitCode;
+use cib::upgrade::{self, Goal, Note};
 use scheduler::Level;
 use xml::Document;
 
@@ -95,6 +96,13 @@ fn check(doc: &Document, verbose: usize) -> Found {
 /// What the scheduler finds in a configuration that conforms to its schema.
 pub fn of_conforming(doc: &Document, verbose: usize) -> Found {
     let mut found = Found::default();
+    if verbose > 0 {
+        for note in upgrade::transform(&mut doc.clone(), Goal::V4) {
+            if let Note::Obsolete(text) = note {
+                found.lines.push(format!("notice: {text}"));
+            }
+        }
+    }
     match scheduler::schedule(doc, &session::options()) {
         Ok(decision) => found.take(&decision.cluster.messages, verbose),
         Err(error) => found = Found::faults(&[error]),

@@ -24,6 +24,15 @@ pub enum Goal {
     V4,
 }
 
+/// Something that an upgrade changed or removed, for the administrator.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Note {
+    /// The cluster behaves differently because of it.
+    Changed(String),
+    /// A setting was removed that already had no effect in Pacemaker 2.
+    Obsolete(String),
+}
+
 /// The line of a schema's name: its major number. Nothing for `none`, names that nobody knows, and a
 /// name that is missing.
 #[must_use]
@@ -50,7 +59,7 @@ pub fn is_needed(cib: &Document, goal: Goal) -> bool {
 
 /// Carries out the steps that lead to the goal; `validate-with` stays as it is. Returns what an
 /// administrator should know about what was changed or left out.
-pub fn transform(cib: &mut Document, goal: Goal) -> Vec<String> {
+pub fn transform(cib: &mut Document, goal: Goal) -> Vec<Note> {
     let mut notes = Vec::new();
     let Some(from) = line(cib.attr(cib.root(), "validate-with")) else { return notes };
     let Some(configuration) = cib.child(cib.root(), "configuration") else { return notes };
@@ -77,7 +86,7 @@ pub struct UnknownSchema(pub String);
 ///
 /// # Errors
 /// When `validate-with` is missing, or is no schema that is known.
-pub fn for_decision(cib: &mut Document) -> Result<Vec<String>, UnknownSchema> {
+pub fn for_decision(cib: &mut Document) -> Result<Vec<Note>, UnknownSchema> {
     let root = cib.root();
     let schema = cib.attr(root, "validate-with").unwrap_or("").to_string();
     if schema == "none" {

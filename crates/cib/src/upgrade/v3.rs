@@ -4,7 +4,7 @@ use std::collections::HashSet;
 
 use xml::{Document, NodeId};
 
-use super::{all, pairs, references, text};
+use super::{Note, all, pairs, references, text};
 
 /// What becomes of an option.
 enum Fate {
@@ -110,7 +110,7 @@ fn is_meant(name: &str, dashed: &str, fate: &Fate) -> bool {
     is_dashed || (!NO_UNDERSCORES.contains(&dashed) && name != dashed && name == dashed.replace('-', "_"))
 }
 
-pub(super) fn transform(cib: &mut Document, configuration: NodeId, notes: &mut Vec<String>) {
+pub(super) fn transform(cib: &mut Document, configuration: NodeId, notes: &mut Vec<Note>) {
     references::write_out(cib, configuration);
     cluster_options(cib, configuration, notes);
     for node in all(cib, configuration, &["node"]) {
@@ -161,7 +161,7 @@ fn drop_empty(cib: &mut Document, sets: Vec<NodeId>) {
     }
 }
 
-fn cluster_options(cib: &mut Document, configuration: NodeId, notes: &mut Vec<String>) {
+fn cluster_options(cib: &mut Document, configuration: NodeId, notes: &mut Vec<Note>) {
     let sets = all(cib, configuration, &["cluster_property_set"]);
     let (mut of_resources, mut of_operations) = (Vec::new(), Vec::new());
     for set in &sets {
@@ -182,7 +182,7 @@ fn cluster_options(cib: &mut Document, configuration: NodeId, notes: &mut Vec<St
 }
 
 /// Renames or removes an option; says where it is to go if that is elsewhere.
-fn cluster_option(cib: &mut Document, pair: NodeId, notes: &mut Vec<String>) -> Option<&'static Fate> {
+fn cluster_option(cib: &mut Document, pair: NodeId, notes: &mut Vec<Note>) -> Option<&'static Fate> {
     let (name, value) = (text(cib, pair, "name"), text(cib, pair, "value"));
     if name == "cluster-infrastructure" && OLD_INFRASTRUCTURES.contains(&value.as_str()) {
         cib.remove(pair);
@@ -197,7 +197,7 @@ fn cluster_option(cib: &mut Document, pair: NodeId, notes: &mut Vec<String>) -> 
             return Some(&ResourceDefault("migration-threshold"));
         }
         Drop(instead) => {
-            notes.push(format!("Cluster option {name} was dropped: {instead}"));
+            notes.push(Note::Obsolete(format!("Cluster option {name} was dropped: {instead}")));
             cib.remove(pair);
         }
     }
@@ -265,7 +265,7 @@ fn meta_fate(name: &str, value: &str) -> Option<Option<(&'static str, &'static s
     }
 }
 
-fn meta(cib: &mut Document, resource: NodeId, notes: &mut Vec<String>) {
+fn meta(cib: &mut Document, resource: NodeId, notes: &mut Vec<Note>) {
     let id = text(cib, resource, "id");
     // Names that pairs of later sets without a rule get.
     let mut later: HashSet<&str> = HashSet::new();
@@ -280,7 +280,7 @@ fn meta(cib: &mut Document, resource: NodeId, notes: &mut Vec<String>) {
             match meta_fate(&name, &value) {
                 None => (is_first, is_emptied) = (false, false),
                 Some(None) => {
-                    notes.push(format!("Resource {id}: {name} was dropped: {THRESHOLD}"));
+                    notes.push(Note::Obsolete(format!("Resource {id}: {name} was dropped: {THRESHOLD}")));
                     cib.remove(pair);
                 }
                 Some(Some((new, value))) => {
@@ -293,7 +293,9 @@ fn meta(cib: &mut Document, resource: NodeId, notes: &mut Vec<String>) {
                         continue;
                     }
                     if new == "target-role" {
-                        notes.push(format!("Resource {id} was disabled: use a bundle instead of {name}"));
+                        notes.push(Note::Changed(format!(
+                            "Resource {id} was disabled: use a bundle instead of {name}"
+                        )));
                     }
                     cib.set_attr(pair, "name", new);
                     cib.set_attr(pair, "value", value);
@@ -461,10 +463,10 @@ fn operation_meta(cib: &mut Document, of_resource: &HashSet<String>, operation: 
 
 #[cfg(test)]
 mod tests {
-    use crate::upgrade::{Goal, transform};
+    use crate::upgrade::{Goal, Note, transform};
     use xml::Document;
 
-    fn upgraded(configuration: &str) -> (Document, Vec<String>) {
+    fn upgraded(configuration: &str) -> (Document, Vec<Note>) {
         let text = format!(
             "<cib validate-with='pacemaker-2.10'><configuration>{configuration}</configuration></cib>"
         );
@@ -526,6 +528,10 @@ mod tests {
              </primitive></resources>",
         );
         assert_eq!(value(&cib, "primitive", "target-role").as_deref(), Some("Stopped"));
-        assert!(notes.iter().any(|note| note.contains("Resource a was disabled")));
+        assert!(
+            notes
+                .iter()
+                .any(|note| matches!(note, Note::Changed(text) if text.contains("Resource a was disabled")))
+        );
     }
 }

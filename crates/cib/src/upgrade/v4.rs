@@ -4,7 +4,7 @@ use std::collections::HashSet;
 
 use xml::{Document, NodeId};
 
-use super::{all, survivors, text};
+use super::{Note, all, survivors, text};
 
 const PREFIX: &str = "pcmk__3_10_upgrade-";
 const RESOURCES: &[&str] = &["primitive", "group", "clone", "master", "bundle"];
@@ -47,7 +47,7 @@ pub(super) fn is_needed(cib: &Document) -> bool {
     })
 }
 
-pub(super) fn transform(cib: &mut Document, configuration: NodeId, notes: &mut Vec<String>) {
+pub(super) fn transform(cib: &mut Document, configuration: NodeId, notes: &mut Vec<Note>) {
     options(cib, configuration, notes);
     for date in all(cib, configuration, &["date_spec"]) {
         cib.remove_attr(date, "moon");
@@ -90,7 +90,7 @@ pub fn promotable(cib: &mut Document, below: NodeId) {
     }
 }
 
-fn options(cib: &mut Document, configuration: NodeId, notes: &mut Vec<String>) {
+fn options(cib: &mut Document, configuration: NodeId, notes: &mut Vec<Note>) {
     for pair in all(cib, configuration, &["nvpair"]) {
         if cib.attr(pair, "value").is_none() && cib.attr(pair, "id-ref").is_none() {
             cib.remove(pair);
@@ -102,7 +102,10 @@ fn options(cib: &mut Document, configuration: NodeId, notes: &mut Vec<String>) {
         match name.as_str() {
             "restart-type" | "can_fail" | "role_after_failure" if inside("meta_attributes") => {
                 let set = set.map(|set| text(cib, set, "id")).unwrap_or_default();
-                notes.push(format!("{name} was dropped from {set}: it is no longer supported"));
+                let value = text(cib, pair, "value").to_ascii_lowercase();
+                let is_default = matches!(value.as_str(), "ignore" | "false" | "no" | "n" | "off" | "0");
+                let note = if is_default { Note::Obsolete } else { Note::Changed };
+                notes.push(note(format!("{name} was dropped from {set}: it is no longer supported")));
                 cib.remove(pair);
             }
             _ if !inside("cluster_property_set") => {}
@@ -197,12 +200,14 @@ fn share(cib: &mut Document, part: NodeId, with: NodeId) {
 
 /// A location constraint with a lifetime applies when its rule (or node) and one of the lifetime's rules
 /// do; other constraints lose their lifetimes.
-fn lifetimes(cib: &mut Document, configuration: NodeId, notes: &mut Vec<String>) {
+fn lifetimes(cib: &mut Document, configuration: NodeId, notes: &mut Vec<Note>) {
     for lifetime in all(cib, configuration, &["lifetime"]) {
         let Some(constraint) = cib.parent(lifetime) else { continue };
         let id = text(cib, constraint, "id");
         if cib.name(constraint) != "rsc_location" {
-            notes.push(format!("The lifetime of constraint {id} was dropped: it is no longer supported"));
+            notes.push(Note::Changed(format!(
+                "The lifetime of constraint {id} was dropped: it is no longer supported"
+            )));
             cib.remove(lifetime);
             continue;
         }
@@ -242,7 +247,7 @@ fn node_rule(cib: &mut Document, constraint: NodeId, parent: NodeId, id: &str) {
 }
 
 /// Removes resources whose agents nobody starts any more; returns their ids.
-fn drop_resources(cib: &mut Document, configuration: NodeId, notes: &mut Vec<String>) -> HashSet<String> {
+fn drop_resources(cib: &mut Document, configuration: NodeId, notes: &mut Vec<Note>) -> HashSet<String> {
     let mut gone = HashSet::new();
     let mut templates = HashSet::new();
     for template in all(cib, configuration, &["template"]) {
@@ -258,7 +263,9 @@ fn drop_resources(cib: &mut Document, configuration: NodeId, notes: &mut Vec<Str
             cib.name(resource) == "primitive" && (is_gone(cib.attr(resource, "class")) || of_template);
         if old_bundle || old_class {
             let id = text(cib, resource, "id");
-            notes.push(format!("Resource {id} was dropped: agents of its kind are no longer supported"));
+            notes.push(Note::Changed(format!(
+                "Resource {id} was dropped: agents of its kind are no longer supported"
+            )));
             gone.insert(id);
             cib.remove(resource);
         }
@@ -307,10 +314,10 @@ fn drop_references(cib: &mut Document, configuration: NodeId, gone: &HashSet<Str
 
 #[cfg(test)]
 mod tests {
-    use crate::upgrade::{Goal, is_needed, transform};
+    use crate::upgrade::{Goal, Note, is_needed, transform};
     use xml::Document;
 
-    fn upgraded(configuration: &str) -> (Document, Vec<String>) {
+    fn upgraded(configuration: &str) -> (Document, Vec<Note>) {
         let text = format!(
             "<cib validate-with='pacemaker-3.9'><configuration>{configuration}</configuration></cib>"
         );

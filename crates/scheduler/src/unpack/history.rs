@@ -147,7 +147,7 @@ impl Cluster {
     }
 
     /// Orders two history entries by age; `Greater` if `a` is newer.
-    pub(crate) fn compare_ops(&self, a: NodeId, b: NodeId) -> Ordering {
+    pub fn compare_ops(&self, a: NodeId, b: NodeId) -> Ordering {
         let attr = |op: NodeId, name: &str| self.doc.attr(op, name);
         let same_node = match (attr(a, "on_node"), attr(b, "on_node")) {
             (Some(x), Some(y)) => x.eq_ignore_ascii_case(y),

@@ -15,7 +15,7 @@ mod status;
 
 use crate::cluster::{Cluster, Options};
 use crate::expand;
-use cib::upgrade::{self, Goal};
+use cib::upgrade::{self, Goal, Note};
 use std::collections::HashMap;
 use std::sync::Arc;
 use xml::{Document, Element, NodeId};
@@ -54,7 +54,11 @@ impl Cluster {
             notes = upgrade::transform(Arc::make_mut(&mut cib), Goal::V4);
         }
         let mut cluster = Cluster::new(expand::expand(cib), opts);
-        notes.into_iter().for_each(|note| cluster.warn(note));
+        for note in notes {
+            if let Note::Changed(text) = note {
+                cluster.warn(text);
+            }
+        }
         let doc = cluster.doc.clone();
         let sections = sections(&doc);
         let first = |name: &str| sections.get(name).copied();

@@ -11,8 +11,8 @@ use std::io::IsTerminal;
 use std::sync::Arc;
 
 use base::ExitCode;
-use manager_client::Overview;
-use scheduler::{Cluster, Level};
+use manager_client::{Error, Overview, Place};
+use scheduler::{Cluster, Level, nf};
 use status::{Outside, Sections, tree};
 
 use crate::options::{Parsed, Tool, Value, opt, start};
@@ -123,13 +123,47 @@ fn run(parsed: &Parsed, command: &str, arguments: &[OsString]) -> ExitCode {
     if listener.is_some() {
         err("crm_mon: warning: --external-agent hears of events only while crm_mon goes on running");
     }
-    let mut overview = match session::overview("crm_mon", file) {
+    let mut overview = match connect(&shape, command, file) {
         Ok(overview) => overview,
         Err(status) => return status,
     };
     complaints(&shape, &overview);
     let text = render(&shape, &mut overview, command);
     deliver(&shape, &text)
+}
+
+/// The exit status that Nagios reads as critical.
+const NAGIOS_CRITICAL: ExitCode = ExitCode(2);
+
+/// The CIB from this file, or from where the environment says. A failure has been reported.
+fn connect(shape: &Shape, command: &str, file: Option<&str>) -> Result<Overview, ExitCode> {
+    let place = Place::chosen(file.map(AsRef::as_ref));
+    let overview = place.and_then(|place| manager_client::overview("crm_mon", &place));
+    overview.map_err(|error| unreachable_cluster(shape, command, &error))
+}
+
+/// Reports that the cluster's state is not available, in the format that was asked for.
+fn unreachable_cluster(shape: &Shape, command: &str, error: &Error) -> ExitCode {
+    let is_down = matches!(error, Error::NotConnected);
+    let reason = if is_down { "Connection refused".to_string() } else { error.to_string() };
+    if shape.simple {
+        err(&format!("crm_mon: CLUSTER CRIT: Connection to cluster failed: {reason}"));
+        return NAGIOS_CRITICAL;
+    }
+    let launcher = is_down.then(|| format!("error: Could not connect to launcher: {reason}"));
+    let lines: Vec<String> =
+        launcher.into_iter().chain([format!("crm_mon: Connection to cluster failed: {reason}")]).collect();
+    if shape.format == Format::Xml {
+        let mut doc = xml_frame(shape, command);
+        if !shape.old_xml {
+            crate::report::close(&mut doc, error.exit(), lines.iter().map(String::as_str));
+        }
+        deliver(shape, &doc.to_pretty());
+    }
+    if shape.format != Format::Xml || shape.old_xml {
+        lines.iter().for_each(|line| err(line));
+    }
+    error.exit()
 }
 
 /// What the cluster is asked for and does not do; with -V, what the scheduler complains about.
@@ -256,13 +290,8 @@ fn fencing(shape: &Shape, overview: &Overview) -> status::fencing::Known {
     Some(if whole { known } else { known.map(|history| history.reduced()) })
 }
 
-fn xml(
-    shape: &Shape,
-    cluster: &mut Cluster,
-    overview: &Overview,
-    command: &str,
-    outside: &Outside,
-) -> String {
+/// The root element of an XML answer.
+fn xml_frame(shape: &Shape, command: &str) -> ::xml::Document {
     let mut doc = ::xml::Document::new(if shape.old_xml { "crm_mon" } else { "pacemaker-result" });
     let root = doc.root();
     if shape.old_xml {
@@ -271,6 +300,18 @@ fn xml(
         doc.set_attr(root, "api-version", "2.25");
         doc.set_attr(root, "request", format!("crm_mon {command}").trim());
     }
+    doc
+}
+
+fn xml(
+    shape: &Shape,
+    cluster: &mut Cluster,
+    overview: &Overview,
+    command: &str,
+    outside: &Outside,
+) -> String {
+    let mut doc = xml_frame(shape, command);
+    let root = doc.root();
     if let Some(manager) = &overview.manager {
         let seen = utc_text(manager.last_good_s);
         let attributes = [
@@ -287,24 +328,32 @@ fn xml(
     doc.to_pretty()
 }
 
-/// One line: how many nodes and resources, or what is wrong.
+/// One line for Nagios: how many nodes and resources there are, or what is wrong.
 fn simple(cluster: &Cluster) -> String {
-    let offline: Vec<&str> =
-        cluster.nodes.indices().filter(|n| !cluster.node_up(*n)).map(|n| cluster.node_name(n)).collect();
-    if cluster.dc.is_none() {
-        return "CLUSTER CRIT: No DC\n".into();
+    let (mut online, mut standby, mut maintenance, mut offline) = (0, 0, 0, Vec::new());
+    for node in cluster.node_order.iter().map(|node| &cluster.nodes[*node]) {
+        if !node.online {
+            offline.push(format!("offline node: {}", node.name));
+        } else if node.is(nf::STANDBY) {
+            standby += 1;
+        } else if node.maintenance {
+            maintenance += 1;
+        } else {
+            online += 1;
+        }
     }
-    if !offline.is_empty() {
-        let list: Vec<String> = offline.iter().map(|n| format!("offline node: {n}")).collect();
-        return format!("CLUSTER WARN: {}\n", list.join(", "));
+    let mut problems: Vec<String> = cluster.dc.is_none().then(|| "No DC".into()).into_iter().collect();
+    problems.extend((!offline.is_empty()).then(|| offline.join(" ")));
+    if !problems.is_empty() {
+        return format!("CLUSTER WARN: {}\n", problems.join(", "));
     }
-    let (total, ..) = status::sections::counts(cluster);
-    let count = cluster.nodes.len();
-    format!(
-        "CLUSTER OK: {count} node{} online, {total} resource instance{} configured\n",
-        if count == 1 { "" } else { "s" },
-        if total == 1 { "" } else { "s" },
-    )
+    let counted = |count: usize, noun: &str| format!("{count} {noun}{}", if count == 1 { "" } else { "s" });
+    let mut parts = vec![format!("{} online", counted(online, "node"))];
+    parts.extend((standby > 0).then(|| counted(standby, "standby node")));
+    parts.extend((maintenance > 0).then(|| counted(maintenance, "maintenance node")));
+    let (instances, ..) = status::sections::counts(cluster);
+    parts.push(format!("{} configured", counted(instances, "resource instance")));
+    format!("CLUSTER OK: {}\n", parts.join(", "))
 }
 
 /// A line on standard output, for the watcher.

@@ -13,7 +13,6 @@ use super::listener::Listener;
 use super::pager::Pager;
 use super::shape::Shape;
 use super::{deliver, render, say, unserved};
-use crate::session;
 
 /// Pause before the manager is asked again after it went away.
 const RECONNECT: Duration = Duration::from_secs(1);
@@ -112,7 +111,7 @@ fn full(shape: &mut Shape, command: &str, mut listener: Option<Listener>) -> Exi
 fn plain(shape: &Shape, command: &str, mut listener: Option<Listener>) -> ExitCode {
     let mut overview = match connect() {
         Ok(overview) => Some(overview),
-        Err(_) => match session::overview("crm_mon", None) {
+        Err(_) => match super::connect(shape, command, None) {
             Ok(overview) => Some(overview),
             Err(status) => return status,
         },
@@ -125,7 +124,7 @@ fn plain(shape: &Shape, command: &str, mut listener: Option<Listener>) -> ExitCo
                 return error.exit();
             }
         }
-        if std::io::stdout().flush().is_err() {
+        if sys::console::is_closed() {
             return ExitCode::OK;
         }
         changed(overview.as_mut(), Duration::from_millis(shape.interval_ms), &mut listener);

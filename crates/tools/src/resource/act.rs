@@ -9,7 +9,7 @@ use scheduler::{Cluster, RscIx, Variant};
 use status::Whereabouts;
 use xml::{Document, Element, NodeId};
 
-use super::{find, known_node, node_option, refuse_instance, time_limit, unpacked};
+use super::{find, named_node, refuse_instance, time_limit, unpacked};
 use crate::options::Parsed;
 use crate::output::is_xml;
 use crate::session;
@@ -68,7 +68,7 @@ impl Move<'_> {
         let constraint = placement::ban(doc, &self.to(node));
         if !is_xml() && !self.is_quiet {
             let what = if self.promoted { "being promoted" } else { "running" };
-            err(&format!(
+            out(&format!(
                 "WARNING: Creating rsc_location constraint '{constraint}' with a score of -INFINITY for resource {id} \
                  on {node}.\n\tThis will prevent {id} from {what} on {node} until the constraint is removed using \
                  the clear option or by editing the CIB with an appropriate tool.\n\tThis will be the case even if \
@@ -82,8 +82,9 @@ pub(super) fn place(parsed: &Parsed, id: &str, banned: bool) -> Result<(), ExitC
     let (mut cib, before) = session::load_cib("crm_resource")?;
     refuse_instance(&before, id)?;
     find(&before, id)?;
-    let places = Whereabouts::of(&session::cluster(&before), id);
-    known_node(&before, node_option(parsed))?;
+    let cluster = session::cluster(&before);
+    let places = Whereabouts::of(&cluster, id);
+    let node = named_node(&cluster, parsed)?;
     let mut after = before.clone();
     let end = until(parsed)?;
     let step = Move {
@@ -92,7 +93,7 @@ pub(super) fn place(parsed: &Parsed, id: &str, banned: bool) -> Result<(), ExitC
         end,
         is_quiet: parsed.has("quiet"),
     };
-    match node_option(parsed) {
+    match node.as_deref() {
         Some(node) if banned => step.ban(&mut after, node),
         None => step.ban(&mut after, meant(&places, id)?),
         Some(node) => {
@@ -111,7 +112,7 @@ pub(super) fn place(parsed: &Parsed, id: &str, banned: bool) -> Result<(), ExitC
     }
     cib.apply(&before, &after).map_err(connection)?;
     // Constraints of an earlier move go in a step of their own there.
-    let moves = node_option(parsed).is_some() && !banned;
+    let moves = node.is_some() && !banned;
     let had_some = !placement::clear(&mut before.clone(), id, None).is_empty();
     super::attribute::count(&mut cib, usize::from(moves && had_some)).map_err(connection)
 }
@@ -143,11 +144,11 @@ pub(super) fn clear(parsed: &Parsed, id: Option<&str>) -> Result<(), ExitCode> {
         refuse_instance(&before, id)?;
         find(&before, id)?;
     }
-    known_node(&before, node_option(parsed))?;
+    let node = named_node(&Cluster::unpack(&before, &session::options()), parsed)?;
     let mut after = before.clone();
     let removed = match id {
-        Some(id) if !parsed.has("expired") => placement::clear(&mut after, id, node_option(parsed)),
-        _ => placement::clear_expired(&mut after, id, node_option(parsed), false, sys::clock::now_s()),
+        Some(id) if !parsed.has("expired") => placement::clear(&mut after, id, node.as_deref()),
+        _ => placement::clear_expired(&mut after, id, node.as_deref(), false, sys::clock::now_s()),
     };
     cib.apply(&before, &after).map_err(connection)?;
     removed.iter().for_each(|id| out(&format!("Removing constraint: {id}")));
@@ -197,9 +198,9 @@ pub(super) fn restart(parsed: &Parsed, id: &str) -> Result<(), ExitCode> {
     let (_, doc) = session::load_cib("crm_resource")?;
     refuse_instance(&doc, id)?;
     let node = find(&doc, id)?;
-    let on = node_option(parsed);
-    known_node(&doc, on)?;
     let cluster = session::cluster(&doc);
+    let on = named_node(&cluster, parsed)?;
+    let on = on.as_deref();
     let (running, here) = (active(&cluster, id, None)?, active(&cluster, id, on)?);
     if here == 0 {
         let place = on.map_or_else(|| "anywhere".to_string(), |node| format!("on {node}"));

@@ -5,11 +5,11 @@ use cib::Operation;
 use manager_client::{Change, Cib};
 use xml::{Document, Element, NodeId};
 
-use super::{KINDS, find, query};
+use super::{KINDS, find, find_configured};
+use crate::err;
 use crate::options::Parsed;
 use crate::output::{answer, info};
 use crate::session;
-use crate::{err, out};
 
 /// Which kind of set the options speak of.
 fn kind(parsed: &Parsed) -> &'static str {
@@ -33,51 +33,11 @@ fn owner(doc: &Document, node: NodeId, kind: &str) -> NodeId {
     node
 }
 
-/// The pair of this name in the owner's sets: the set and the pair.
-fn pair(
-    doc: &Document,
-    owner: NodeId,
-    kind: &str,
-    name: &str,
-    set: Option<&str>,
-) -> Option<(NodeId, NodeId)> {
-    let sets = doc.element(owner).children().filter(|s| s.name() == kind);
-    sets.filter(|s| set.is_none_or(|wanted| s.attr("id") == Some(wanted)))
-        .find_map(|s| s.children().find(|p| p.attr("name") == Some(name)).map(|p| (s.id(), p.id())))
-}
-
-/// The value of an agent's parameter.
+/// The value that a resource's own configuration gives to a parameter, without inheritance or rules.
 pub(crate) fn parameter<'d>(doc: &'d Document, node: NodeId, name: &str) -> Option<&'d str> {
     let kind = "instance_attributes";
-    let found = pair(doc, owner(doc, node, kind), kind, name, None);
-    found.and_then(|(_, pair)| doc.attr(pair, "value"))
-}
-
-pub(super) fn show(parsed: &Parsed, id: &str) -> Result<(), ExitCode> {
-    let doc = query::load(parsed)?;
-    session::tell_faults(&doc);
-    let node = find(&doc, id)?;
-    let name = parsed.value("get-parameter").unwrap_or_default();
-    if parsed.has("element") {
-        match doc.attr(node, name) {
-            Some(value) => out(value),
-            None => err(&format!("Attribute '{name}' not found for '{id}'")),
-        }
-        return Ok(());
-    }
-    let kind = kind(parsed);
-    let found = pair(&doc, owner(&doc, node, kind), kind, name, parsed.value("set-name"))
-        .or_else(|| pair(&doc, node, kind, name, None));
-    match found.and_then(|(_, p)| doc.attr(p, "value")) {
-        Some(value) => {
-            out(value);
-            Ok(())
-        }
-        None => {
-            err(&format!("crm_resource: Attribute '{name}' not found for '{id}'"));
-            Err(session::failed(ExitCode::NOSUCH))
-        }
-    }
+    let sets = doc.element(owner(doc, node, kind)).children_named(kind);
+    sets.flat_map(Element::children).find(|pair| pair.attr("name") == Some(name))?.attr("value")
 }
 
 fn failed(error: &manager_client::Error) -> ExitCode {
@@ -218,7 +178,7 @@ pub(crate) fn set(parsed: &Parsed, id: &str) -> Result<(), ExitCode> {
     };
     let (mut cib, before) = session::load_cib("crm_resource")?;
     session::tell_faults(&before);
-    let node = find(&before, id)?;
+    let node = find_configured(&before, id)?;
     let mut after = before.clone();
     if parsed.has("element") {
         after.set_attr(node, name, value);
@@ -325,7 +285,7 @@ pub(crate) fn delete(parsed: &Parsed, id: &str) -> Result<(), ExitCode> {
     let name = parsed.value("delete-parameter").unwrap_or_default();
     let (mut cib, before) = session::load_cib("crm_resource")?;
     session::tell_faults(&before);
-    let node = find(&before, id)?;
+    let node = find_configured(&before, id)?;
     let mut after = before.clone();
     let wanted = Wanted::new(parsed, name);
     wanted.tell_several(&before, node);
@@ -371,7 +331,7 @@ pub(super) fn set_property(parsed: &Parsed, id: &str) -> Result<(), ExitCode> {
     };
     let (mut cib, before) = session::load_cib("crm_resource")?;
     session::tell_faults(&before);
-    let node = find(&before, id)?;
+    let node = find_configured(&before, id)?;
     let mut after = before.clone();
     after.set_attr(node, name, value);
     save(&mut cib, &before, &after)

@@ -1,11 +1,13 @@
 //! `crm_resource --constraints` and `--stack`: where a resource may run, and with what it stands or falls.
 
-use base::ExitCode;
+use base::{ExitCode, Score};
+use scheduler::Cluster;
 use xml::{Document, Element, NodeId};
 
 use super::{KINDS, find, query};
 use crate::options::Parsed;
 use crate::output::answer;
+use crate::session;
 
 /// The two directions of a colocation, seen from one resource.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -28,13 +30,15 @@ impl Side {
 
 struct View<'a> {
     doc: &'a Document,
+    /// With its constraints unpacked, so that rules, patterns and sets are resolved to nodes.
+    cluster: &'a Cluster,
     /// `--stack`: also what is tied to the others.
     is_recursive: bool,
 }
 
 /// A line of the answer in both forms.
 enum Found<'a> {
-    Location { rsc: &'a str, constraint: Element<'a> },
+    Location { rsc: &'a str, id: &'a str, node: &'a str, score: Score },
     Colocation { constraint: Element<'a> },
 }
 
@@ -43,7 +47,10 @@ pub(super) fn run(parsed: &Parsed, id: &str) -> Result<(), ExitCode> {
     let node = find(&doc, id)?;
     let whole = if parsed.has("force") { node } else { outermost(&doc, node) };
     let id = if whole == node { id } else { doc.attr(whole, "id").unwrap_or_default() };
-    let view = View { doc: &doc, is_recursive: parsed.has("stack") || parsed.has("recursive") };
+    let mut cluster = session::cluster(&doc);
+    cluster.unpack_constraints();
+    let view =
+        View { doc: &doc, cluster: &cluster, is_recursive: parsed.has("stack") || parsed.has("recursive") };
     let (mut lines, mut found) = (Vec::new(), Vec::new());
     view.locations(id, 0, &mut lines, &mut found);
     for side in [Side::Followers, Side::Leaders] {
@@ -82,10 +89,8 @@ fn score(constraint: Element<'_>) -> &str {
 
 fn write(answer: &mut Document, list: NodeId, found: &Found<'_>) {
     match found {
-        Found::Location { rsc, constraint } => {
-            let Some(node) = constraint.attr("node") else { return };
-            let id = constraint.attr("id").unwrap_or_default();
-            let attributes = [("node", node), ("rsc", *rsc), ("id", id), ("score", score(*constraint))];
+        Found::Location { rsc, id, node, score } => {
+            let attributes = [("node", *node), ("rsc", *rsc), ("id", *id), ("score", &score.to_string())];
             answer.append_with(list, "rsc_location", &attributes);
         }
         Found::Colocation { constraint } => {
@@ -122,17 +127,20 @@ impl<'a> View<'a> {
     }
 
     fn locations(&self, id: &str, depth: usize, lines: &mut Vec<String>, found: &mut Vec<Found<'a>>) {
+        let cluster = self.cluster;
+        let Some(resource) = cluster.find_rsc(id).map(|rsc| &cluster.rscs[rsc]) else { return };
         let mut is_first = true;
-        for constraint in self.of_kind("rsc_location") {
-            let Some(rsc) = constraint.attr("rsc").filter(|rsc| *rsc == id) else { continue };
-            if std::mem::take(&mut is_first) {
-                lines.push(title(depth, "Locations"));
+        // Upstream lists the last constraint first.
+        for location in resource.locations.iter().rev().map(|location| &cluster.locations[*location]) {
+            for (node, slot) in &location.nodes {
+                if std::mem::take(&mut is_first) {
+                    lines.push(title(depth, "Locations"));
+                }
+                let (rsc, id, node) = (&*resource.id, &*location.id, cluster.node_name(*node));
+                let score = Score::new(slot.score.into());
+                lines.push(item(depth, &format!("Node {node} (score={score}, id={id}, rsc={rsc})")));
+                found.push(Found::Location { rsc, id, node, score });
             }
-            let (node, own) =
-                (constraint.attr("node").unwrap_or("(rule)"), constraint.attr("id").unwrap_or_default());
-            lines
-                .push(item(depth, &format!("Node {node} (score={}, id={own}, rsc={id})", score(constraint))));
-            found.push(Found::Location { rsc, constraint });
         }
     }
 
@@ -207,12 +215,16 @@ mod tests {
     #[test]
     fn a_ring_of_colocations_ends() {
         let cib = Document::parse(
-            "<cib><configuration><constraints><rsc_colocation id='ab' rsc='a' with-rsc='b' score='5'/>\
+            "<cib><configuration><nodes><node id='1' uname='n'/></nodes><resources>\
+             <primitive id='a' class='lsb' type='a'/><primitive id='b' class='lsb' type='b'/></resources>\
+             <constraints><rsc_colocation id='ab' rsc='a' with-rsc='b' score='5'/>\
              <rsc_colocation id='ba' rsc='b' with-rsc='a' with-rsc-role='Promoted' score='INFINITY'/>\
              <rsc_location id='l' rsc='b' node='n' score='1'/></constraints></configuration></cib>",
         )
         .unwrap();
-        let view = View { doc: &cib, is_recursive: true };
+        let mut cluster = session::cluster(&cib);
+        cluster.unpack_constraints();
+        let view = View { doc: &cib, cluster: &cluster, is_recursive: true };
         let (mut lines, mut found) = (Vec::new(), Vec::new());
         view.colocations("a", Side::Leaders, 0, &mut Vec::new(), &mut lines, &mut found);
         assert_eq!(

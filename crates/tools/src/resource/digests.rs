@@ -6,7 +6,7 @@ use scheduler::digest::Digested;
 use xml::{Document, Element};
 
 use super::query::load;
-use super::{find, known_node, node_option, pairs, unpacked};
+use super::{node_option, pairs, unknown_node, unpacked};
 use crate::options::Parsed;
 use crate::output::answer;
 use crate::{err, session};
@@ -18,11 +18,10 @@ pub(super) fn show(parsed: &Parsed, id: &str) -> Result<(), ExitCode> {
     };
     let given = pairs(parsed.words.iter().map(String::as_str))?;
     let doc = load(parsed)?;
-    find(&doc, id)?;
-    known_node(&doc, Some(name))?;
     let mut cluster = session::cluster(&doc);
     let rsc = unpacked(&cluster, id)?;
-    let Some(node) = cluster.find_node(name) else { return known_node(&doc, Some(name)) };
+    let node = cluster.find_node(name).ok_or_else(|| unknown_node(name))?;
+    let name = &cluster.node_name(node).to_string();
     let found = &cluster.rscs[rsc];
     if found.variant != Variant::Primitive {
         // Groups and clones have no options of their own.

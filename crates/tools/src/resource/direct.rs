@@ -13,7 +13,7 @@ use xml::{Document, NodeId};
 use super::act::connection;
 use super::agents::{OCF_ROOT, ocf_command};
 use super::query::load;
-use super::{AGENT_COMMANDS, find, pairs, time_limit, unpacked};
+use super::{AGENT_COMMANDS, find_configured, pairs, time_limit, unpacked};
 use crate::options::Parsed;
 use crate::output::answer;
 use crate::{child, err, secret, session};
@@ -70,7 +70,7 @@ pub(super) fn resource(parsed: &Parsed, command: &str, id: &str) -> Result<(), E
         must_be_meant(command)?;
     }
     let doc = load(parsed)?;
-    find(&doc, id)?;
+    find_configured(&doc, id)?;
     let mut cluster = session::cluster(&doc);
     let named = unpacked(&cluster, id)?;
     if matches!(command, "force-start" | "force-promote" | "force-demote") && !parsed.has("force") {

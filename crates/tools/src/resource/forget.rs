@@ -7,16 +7,19 @@ use xml::Document;
 
 use super::act::connection;
 use super::constraints::outermost;
-use super::{find, known_node, lookup, node_option, primitives, unpacked, why};
+use super::{find, lookup, named_node, primitives, unpacked, why};
 use crate::options::Parsed;
 use crate::output::info;
 use crate::{err, out, session};
 
 /// The histories that the options speak of. A part of a group, and an instance of a clone, stand for the whole unless
 /// `--force` says that they are meant alone.
-fn selected(parsed: &Parsed, doc: &Document, cluster: &Cluster) -> Result<Vec<History>, ExitCode> {
-    let node = node_option(parsed);
-    known_node(doc, node)?;
+fn selected(
+    parsed: &Parsed,
+    doc: &Document,
+    cluster: &Cluster,
+    node: Option<&str>,
+) -> Result<Vec<History>, ExitCode> {
     let Some(id) = parsed.value("resource") else { return Ok(histories(doc, None, node)) };
     let is_alone = parsed.has("force");
     if let Some(element) = lookup(doc, id) {
@@ -83,12 +86,12 @@ pub(super) fn refresh(parsed: &Parsed) -> Result<(), ExitCode> {
         return forget(parsed, None, false);
     }
     let (_, doc) = session::load_cib("crm_resource")?;
-    known_node(&doc, node_option(parsed))?;
+    let node = named_node(&session::cluster(&doc), parsed)?;
     let mut attributes = session::attributes("crm_resource").map_err(connection)?;
     let mut controller = session::controller("crm_resource").map_err(connection)?;
-    attributes.forget_failures(None, None, node_option(parsed)).map_err(connection)?;
+    attributes.forget_failures(None, None, node.as_deref()).map_err(connection)?;
     out("Waiting for 1 reply from the controller");
-    controller.reprobe(node_option(parsed)).map_err(connection)?;
+    controller.reprobe(node.as_deref()).map_err(connection)?;
     out("... got reply (done)");
     Ok(())
 }
@@ -101,10 +104,11 @@ fn forget(
 ) -> Result<(), ExitCode> {
     let (_, doc) = session::load_cib("crm_resource")?;
     let cluster = session::cluster(&doc);
-    let found = selected(parsed, &doc, &cluster)?;
+    let node = named_node(&cluster, parsed)?;
+    let node = node.as_deref();
+    let found = selected(parsed, &doc, &cluster, node)?;
     let mut attributes = session::attributes("crm_resource").map_err(connection)?;
     let mut controller = session::controller("crm_resource").map_err(connection)?;
-    let node = node_option(parsed);
     if let Some(id) = parsed.value("resource") {
         for history in &found {
             forget_counts(&mut attributes, history, operation).map_err(connection)?;
@@ -156,13 +160,13 @@ fn tell_nothing(doc: &Document, id: &str, node: Option<&str>) {
 }
 
 pub(super) fn fail(parsed: &Parsed, id: &str) -> Result<(), ExitCode> {
-    let Some(node) = node_option(parsed) else {
+    let (_, doc) = session::load_cib("crm_resource")?;
+    let cluster = session::cluster(&doc);
+    let Some(node) = &named_node(&cluster, parsed)? else {
         err("crm_resource: Must supply a node with -N");
         return Err(session::failed(ExitCode::USAGE));
     };
-    let (_, doc) = session::load_cib("crm_resource")?;
-    known_node(&doc, Some(node))?;
-    let ids = parts(&doc, &session::cluster(&doc), id)?;
+    let ids = parts(&doc, &cluster, id)?;
     if let [_, _, ..] = ids.as_slice() {
         err(&format!("crm_resource: Name one resource of {id} to fail: {}", ids.join(", ")));
         return Err(session::failed(ExitCode::INVALID_PARAM));

@@ -8,6 +8,7 @@ mod constraints;
 mod digests;
 mod direct;
 mod forget;
+mod operations;
 mod query;
 mod scripts;
 mod why;
@@ -187,7 +188,7 @@ fn run(parsed: &Parsed) -> ExitCode {
     } else if parsed.has("refresh") {
         forget::refresh(parsed)
     } else if parsed.has("list-operations") || parsed.has("list-all-operations") {
-        query::operations(parsed)
+        operations::list(parsed)
     } else if parsed.has("why") && parsed.value("resource").is_none() {
         why::run(parsed, None)
     } else {
@@ -251,7 +252,7 @@ fn with_resource(parsed: &Parsed) -> Result<(), ExitCode> {
         "locate" => query::locate(parsed, id),
         "constraints" | "stack" => constraints::run(parsed, id),
         "why" => why::run(parsed, Some(id)),
-        "get-parameter" => attribute::show(parsed, id),
+        "get-parameter" => query::parameter(parsed, id),
         "set-parameter" => attribute::set(parsed, id),
         "delete-parameter" => attribute::delete(parsed, id),
         "get-property" => query::property(parsed, id),
@@ -284,6 +285,15 @@ pub(crate) fn find(doc: &Document, id: &str) -> Result<NodeId, ExitCode> {
     }
     err(&format!("crm_resource: Resource '{id}' not found"));
     Err(session::failed(ExitCode::NOSUCH))
+}
+
+/// As [`find`]; the name of a clone instance, such as `db:0`, stands for the resource that is cloned.
+fn find_configured(doc: &Document, id: &str) -> Result<NodeId, ExitCode> {
+    if let Some(found) = lookup(doc, id) {
+        return Ok(found);
+    }
+    let cluster = Cluster::unpack(doc, &session::options());
+    find(doc, &cluster.rscs[unpacked(&cluster, id)?].xml_id)
 }
 
 /// The resource as the scheduler has it. An instance of a clone also answers to its name in the configuration.
@@ -329,16 +339,18 @@ fn refuse_instance(doc: &Document, id: &str) -> Result<(), ExitCode> {
     Err(session::failed(ExitCode::INVALID_PARAM))
 }
 
-/// Checks a node that the user named.
-fn known_node(doc: &Document, name: Option<&str>) -> Result<(), ExitCode> {
-    let Some(name) = name else { return Ok(()) };
-    let mut nodes =
-        doc.root_element().path(&["configuration", "nodes"]).into_iter().flat_map(|n| n.children());
-    if nodes.any(|n| n.attr("uname") == Some(name)) {
-        return Ok(());
+/// The configured name of the node that `--node` names. Node names are compared without regard to case.
+fn named_node(cluster: &Cluster, parsed: &Parsed) -> Result<Option<String>, ExitCode> {
+    let Some(name) = node_option(parsed) else { return Ok(None) };
+    match cluster.find_node(name) {
+        Some(node) => Ok(Some(cluster.node_name(node).to_string())),
+        None => Err(unknown_node(name)),
     }
+}
+
+fn unknown_node(name: &str) -> ExitCode {
     err(&format!("crm_resource: Node '{name}' not found"));
-    Err(session::failed(ExitCode::NOSUCH))
+    session::failed(ExitCode::NOSUCH)
 }
 
 fn node_option(parsed: &Parsed) -> Option<&str> {

@@ -1,11 +1,11 @@
 //! Questions about resources.
 
 use base::ExitCode;
-use scheduler::{Cluster, Role, Variant};
-use status::{Outside, Sections, Show, instances, tree};
-use xml::{Document, Element};
+use scheduler::{Cluster, Role, RscIx, Variant, rf};
+use status::{Outside, Sections, Show, tree};
+use xml::Document;
 
-use super::{find, node_option, primitives};
+use super::{find, find_configured, unpacked};
 use crate::options::Parsed;
 use crate::output::{answer, is_xml, verbatim};
 use crate::session;
@@ -25,15 +25,17 @@ pub(super) fn load(parsed: &Parsed) -> Result<Document, ExitCode> {
 pub(super) fn list(parsed: &Parsed) -> Result<(), ExitCode> {
     let doc = load(parsed)?;
     if parsed.has("list-raw") || parsed.has("list-cts") {
-        session::tell_faults(&doc);
-        let found =
-            doc.root_element().path(&["configuration", "resources"]).map(|r| primitives(&doc, r.id()));
-        let ids = found.unwrap_or_default();
+        let cluster = session::cluster(&doc);
+        let mut ids = Vec::new();
+        cluster.top.iter().for_each(|rsc| instance_ids(&cluster, *rsc, &mut ids));
         if ids.is_empty() {
             err("crm_resource: NO resources configured");
             return Err(session::failed(ExitCode::NOSUCH));
         }
-        ids.iter().for_each(|id| out(id));
+        answer(
+            || ids.iter().map(|id| format!("{id}\n")).collect(),
+            |answer, root| items(answer, root, "resource names", ids.iter().map(|id| ("resource", *id))),
+        );
         return Ok(());
     }
     let mut cluster = session::cluster(&doc);
@@ -57,6 +59,61 @@ pub(super) fn list(parsed: &Parsed) -> Result<(), ExitCode> {
     Ok(())
 }
 
+/// Adds the ids of the primitives in a resource, with each instance of a clone.
+fn instance_ids<'c>(cluster: &'c Cluster, rsc: RscIx, ids: &mut Vec<&'c str>) {
+    let resource = &cluster.rscs[rsc];
+    if resource.children.is_empty() {
+        ids.push(&resource.id);
+    }
+    resource.children.iter().for_each(|child| instance_ids(cluster, *child, ids));
+}
+
+/// A list of names and values in an XML answer.
+fn items<'a>(
+    answer: &mut Document,
+    root: xml::NodeId,
+    title: &str,
+    items: impl ExactSizeIterator<Item = (&'a str, &'a str)>,
+) {
+    let list = answer.append_with(root, "list", &[("name", title), ("count", &items.len().to_string())]);
+    for (name, value) in items {
+        let item = answer.append_with(list, "item", &[("name", name)]);
+        answer.append_text(item, value);
+    }
+}
+
+/// `--get-parameter`: the value that the scheduler uses, after templates, inheritance, defaults and rules.
+pub(super) fn parameter(parsed: &Parsed, id: &str) -> Result<(), ExitCode> {
+    let name = parsed.value("get-parameter").unwrap_or_default();
+    let mut cluster = session::cluster(&load(parsed)?);
+    let rsc = unpacked(&cluster, id)?;
+    let id = cluster.rscs[rsc].id.clone();
+    let (node, active, _) = cluster.active_node(rsc);
+    if active > 1 {
+        err(&format!("{id} is active on more than one node, returning the default value for {name}"));
+    }
+    let resource = &cluster.rscs[rsc];
+    let value = if parsed.has("element") {
+        cluster.doc.attr(resource.xml, name).map(str::to_string)
+    } else if parsed.has("meta") {
+        resource.meta.get(name).map(str::to_string)
+    } else if parsed.has("utilization") {
+        resource.utilization.get(name).map(str::to_string)
+    } else {
+        let all = cluster.parameters(rsc, node.filter(|_| active == 1));
+        all.into_iter().find(|(known, _)| known == name).map(|(_, value)| value)
+    };
+    match value {
+        Some(value) => answer(
+            || format!("{value}\n"),
+            |answer, root| items(answer, root, "attributes", [(name, value.as_str())].into_iter()),
+        ),
+        // Upstream exits with 0 here, and agents rely on that.
+        None => err(&format!("Attribute '{name}' not found for '{id}'")),
+    }
+    Ok(())
+}
+
 /// The list of resources says in which state they are, not where.
 fn without_node(cluster: &Cluster, line: &str) -> String {
     let Some((head, state)) = line.split_once("):\t ") else { return line.to_string() };
@@ -67,7 +124,7 @@ fn without_node(cluster: &Cluster, line: &str) -> String {
 
 pub(super) fn xml(parsed: &Parsed, id: &str) -> Result<(), ExitCode> {
     let doc = load(parsed)?;
-    let node = find(&doc, id)?;
+    let node = find_configured(&doc, id)?;
     let mut cluster = session::cluster(&doc);
     let mut show = Show::default();
     (show.inactive, show.only_rscs) = (true, vec![id.to_string()]);
@@ -108,14 +165,19 @@ pub(super) fn xml(parsed: &Parsed, id: &str) -> Result<(), ExitCode> {
 pub(super) fn locate(parsed: &Parsed, id: &str) -> Result<(), ExitCode> {
     let doc = load(parsed)?;
     let cluster = session::cluster(&doc);
-    let Some(rsc) = cluster.find_rsc(id) else {
-        err(&format!("crm_resource: Resource '{id}' not found"));
-        return Err(session::failed(ExitCode::NOSUCH));
+    let rsc = unpacked(&cluster, id)?;
+    // The name of what an anonymous clone runs stands for all its instances; `name:0` is one of them.
+    let top = cluster.top_of(rsc, false);
+    let is_clone = |rsc: RscIx| cluster.rscs[rsc].variant == Variant::Clone;
+    let parts = if is_clone(rsc) {
+        cluster.rscs[rsc].children.clone()
+    } else if is_clone(top) && &*cluster.rscs[rsc].id != id && !cluster.rscs[rsc].is(rf::UNIQUE) {
+        cluster.rscs[top].children.clone()
+    } else {
+        vec![rsc]
     };
-    // The name of what a clone runs stands for all its instances; `name:0` is one of them.
-    let clone = cluster.rscs[rsc].parent.filter(|parent| cluster.rscs[*parent].variant == Variant::Clone);
-    let is_instance = &*cluster.rscs[rsc].id == id && id.contains(':');
-    let mut found = instances(&cluster, clone.filter(|_| !is_instance).unwrap_or(rsc));
+    let places = |part: RscIx| cluster.rscs[part].active_nodes.iter().map(move |node| (part, *node));
+    let mut found: Vec<_> = parts.into_iter().flat_map(places).collect();
     // The latest instance comes first.
     found.reverse();
     if is_xml() {
@@ -161,114 +223,4 @@ pub(super) fn property(parsed: &Parsed, id: &str) -> Result<(), ExitCode> {
         }
         None => Err(session::failed(ExitCode::NOSUCH)),
     }
-}
-
-/// An operation that a node remembers.
-struct Remembered<'a> {
-    node: &'a str,
-    resource: Element<'a>,
-    operation: Element<'a>,
-}
-
-impl<'a> Remembered<'a> {
-    fn text(&self, name: &str) -> &'a str {
-        self.operation.attr(name).unwrap_or("0")
-    }
-
-    fn call(&self) -> i64 {
-        self.text("call-id").parse().unwrap_or(0)
-    }
-
-    fn key(&self) -> &'a str {
-        self.operation.attr("operation_key").unwrap_or_else(|| self.text("id"))
-    }
-
-    fn status(&self) -> &'static str {
-        if self.text("rc-code") == "193" { "Pending" } else { "Done" }
-    }
-
-    /// When its result was new.
-    fn time(&self, cluster: &Cluster) -> Option<String> {
-        let seconds = self.operation.attr("last-rc-change").and_then(|text| text.parse::<i64>().ok())?;
-        Some(status::sections::local_time(cluster, seconds))
-    }
-
-    /// `stonith::fence_x` in XML; people read one colon.
-    fn agent(&self) -> String {
-        let text = |name: &str| self.resource.attr(name).unwrap_or_default();
-        format!("{}:{}:{}", text("class"), text("provider"), text("type"))
-    }
-}
-
-/// What the nodes remember; of active resources only if asked.
-fn remembered<'a>(doc: &'a Document, parsed: &Parsed) -> Vec<Remembered<'a>> {
-    let is_active = parsed.has("list-operations");
-    let states = doc.root_element().child("status").into_iter().flat_map(|s| s.children_named("node_state"));
-    let mut all = Vec::new();
-    for state in states {
-        let node = state.attr("uname").unwrap_or_default();
-        if node_option(parsed).is_some_and(|wanted| wanted != node) {
-            continue;
-        }
-        let resources = state.path(&["lrm", "lrm_resources"]);
-        for resource in resources.into_iter().flat_map(|list| list.children_named("lrm_resource")) {
-            if parsed.value("resource").is_some_and(|wanted| resource.attr("id") != Some(wanted)) {
-                continue;
-            }
-            let operations = resource.children_named("lrm_rsc_op");
-            let mut own: Vec<_> =
-                operations.map(|operation| Remembered { node, resource, operation }).collect();
-            own.sort_by_key(Remembered::call);
-            let is_stopped = own.last().is_some_and(|last| last.text("operation") == "stop");
-            if !(is_active && is_stopped) {
-                all.extend(own);
-            }
-        }
-    }
-    all
-}
-
-pub(super) fn operations(parsed: &Parsed) -> Result<(), ExitCode> {
-    let doc = load(parsed)?;
-    let cluster = session::cluster(&doc);
-    let all = remembered(&doc, parsed);
-    let line = |one: &Remembered<'_>| {
-        let id = one.resource.attr("id").unwrap_or_default();
-        let is_running = cluster.find_rsc(id).is_some_and(|rsc| !instances(&cluster, rsc).is_empty());
-        format!(
-            "{id}\t({}):\t {}: {} (node={}, call={}, rc={}, {}exec={}ms): {}\n",
-            one.agent().replace("::", ":"),
-            if is_running { "Started" } else { "Stopped" },
-            one.key(),
-            one.node,
-            one.text("call-id"),
-            one.text("rc-code"),
-            one.time(&cluster).map(|time| format!("last-rc-change='{time}', ")).unwrap_or_default(),
-            one.text("exec-time"),
-            one.status(),
-        )
-    };
-    answer(
-        || all.iter().map(line).collect(),
-        |answer, root| {
-            let list = answer.append(root, "operations");
-            for one in &all {
-                let attributes = [
-                    ("op", one.key()),
-                    ("node", one.node),
-                    ("call", one.text("call-id")),
-                    ("rc", one.text("rc-code")),
-                    ("status", one.status()),
-                    ("rsc", one.resource.attr("id").unwrap_or_default()),
-                    ("agent", &one.agent()),
-                ];
-                let entry = answer.append_with(list, "operation", &attributes);
-                if let Some(time) = one.time(&cluster) {
-                    answer.set_attr(entry, "last-rc-change", &time);
-                    answer.set_attr(entry, "exec-time", one.text("exec-time"));
-                }
-            }
-        },
-    );
-    Ok(())
 }

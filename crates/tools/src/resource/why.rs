@@ -6,7 +6,7 @@ use status::instances;
 use xml::{Document, NodeId};
 
 use super::query::load;
-use super::{find, known_node, node_option};
+use super::{named_node, unpacked};
 use crate::options::Parsed;
 use crate::output::{answer, is_xml};
 use crate::{out, session};
@@ -86,25 +86,21 @@ pub(super) fn tell_checks(cluster: &Cluster, rsc: RscIx, on: Option<&str>) {
 
 pub(super) fn run(parsed: &Parsed, id: Option<&str>) -> Result<(), ExitCode> {
     let doc = load(parsed)?;
-    known_node(&doc, node_option(parsed))?;
     let cluster = session::cluster(&doc);
+    let node = named_node(&cluster, parsed)?;
+    let node = node.as_deref();
     let wanted: Vec<RscIx> = match id {
-        Some(id) => {
-            find(&doc, id)?;
-            cluster.find_rsc(id).into_iter().collect()
-        }
+        Some(id) => vec![unpacked(&cluster, id)?],
         None => cluster.top.clone(),
     };
     if is_xml() {
-        answer(String::new, |doc, root| {
-            elements(doc, root, &cluster, &wanted, id.is_some(), node_option(parsed))
-        });
+        answer(String::new, |doc, root| elements(doc, root, &cluster, &wanted, id.is_some(), node));
         return Ok(());
     }
     for rsc in wanted {
         let name = &cluster.rscs[rsc].id;
         let found = instances(&cluster, rsc);
-        match (found.as_slice(), node_option(parsed)) {
+        match (found.as_slice(), node) {
             (list, Some(node)) if list.iter().any(|(_, n)| cluster.node_name(*n) == node) => {
                 out(&format!("Resource {name} is running on host {node}"));
             }
@@ -112,10 +108,10 @@ pub(super) fn run(parsed: &Parsed, id: Option<&str>) -> Result<(), ExitCode> {
             ([], None) => out(&format!("Resource {name} is not running")),
             (_, None) => out(&format!("Resource {name} is running")),
         }
-        tell_checks(&cluster, rsc, node_option(parsed));
+        tell_checks(&cluster, rsc, node);
         if found.is_empty() {
             let ids = [name.to_string()];
-            let histories = manager_client::histories(&doc, Some(&ids), node_option(parsed));
+            let histories = manager_client::histories(&doc, Some(&ids), node);
             for history in histories.iter().filter(|history| history.failed) {
                 out(&format!("  * Resource {name} has failed on host {}", history.node));
             }

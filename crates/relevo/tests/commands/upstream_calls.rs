@@ -1,0 +1,115 @@
+//! Command lines that agents, monitoring checks and guides use, compared with what upstream's tools answer.
+//!
+//! Each `calls/*.txt` is a transcript: a line `$ SCRIPT`, the script's standard output, then `[exit STATUS]`. Lines that
+//! start with `#` between cases are comments. Every script runs in `bash` on a fresh copy of `calls/cib.xml`. The answers were
+//! recorded from Pacemaker 2.1.5 and crmsh 4.4.1; to record them again, run the ignored test `record` where those are
+//! installed.
+
+use std::path::{Path, PathBuf};
+use std::process::{Command, Stdio};
+
+use crate::common::PROGRAM;
+
+const DIRECTORY: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/commands/calls");
+const SYSTEM_PATH: &str = "/usr/sbin:/usr/bin:/sbin:/bin";
+
+/// A temporary directory in which scripts run.
+struct Runner {
+    directory: PathBuf,
+    path: String,
+}
+
+impl Runner {
+    fn upstream(name: &str) -> Runner {
+        let directory = std::env::temp_dir().join(format!("relevo-calls-{name}-{}", std::process::id()));
+        std::fs::create_dir_all(directory.join("bin")).unwrap();
+        Runner { path: format!("{}/bin:{SYSTEM_PATH}", directory.display()), directory }
+    }
+
+    fn relevo(name: &str) -> Runner {
+        let runner = Runner::upstream(name);
+        for name in crate::printed(&["--names"]).lines() {
+            std::os::unix::fs::symlink(PROGRAM, runner.directory.join("bin").join(name)).unwrap();
+        }
+        runner
+    }
+
+    /// The lines of a transcript that follow the script.
+    fn answer(&self, script: &str) -> String {
+        let cib = self.directory.join("cib.xml");
+        std::fs::copy(Path::new(DIRECTORY).join("cib.xml"), &cib).unwrap();
+        let mut command = Command::new("bash");
+        command.args(["-c", script]).current_dir(&self.directory).stdin(Stdio::null()).env_clear();
+        command.envs([("PATH", self.path.as_str()), ("LC_ALL", "C.UTF-8"), ("TZ", "UTC"), ("USER", "root")]);
+        let output = command.env("HOME", &self.directory).env("CIB_file", cib).output().unwrap();
+        let text = String::from_utf8_lossy(&output.stdout);
+        let lines: String = text.lines().map(|line| format!("{}\n", line.trim_end())).collect();
+        format!("{lines}[exit {}]\n", output.status.code().unwrap())
+    }
+}
+
+impl Drop for Runner {
+    fn drop(&mut self) {
+        let _ = std::fs::remove_dir_all(&self.directory);
+    }
+}
+
+/// One case of a transcript.
+#[derive(Default)]
+struct Case {
+    comments: String,
+    script: String,
+    answer: String,
+}
+
+fn read(file: &Path) -> Vec<Case> {
+    let (mut cases, mut comments) = (Vec::<Case>::new(), String::new());
+    for line in std::fs::read_to_string(file).unwrap().lines() {
+        if let Some(script) = line.strip_prefix("$ ") {
+            cases.push(Case {
+                comments: std::mem::take(&mut comments),
+                script: script.into(),
+                ..Case::default()
+            });
+        } else if line.starts_with("# ") {
+            comments += &format!("{line}\n");
+        } else {
+            cases.last_mut().unwrap().answer += &format!("{line}\n");
+        }
+    }
+    cases
+}
+
+fn check(name: &str) {
+    let runner = Runner::relevo(name);
+    let cases = read(&Path::new(DIRECTORY).join(format!("{name}.txt")));
+    assert!(!cases.is_empty());
+    let differs = |Case { script, answer, .. }: &Case| {
+        let ours = runner.answer(script);
+        (ours != *answer).then(|| format!("$ {script}\n── upstream\n{answer}── Relevo\n{ours}"))
+    };
+    let wrong: Vec<String> = cases.iter().filter_map(differs).collect();
+    assert!(wrong.is_empty(), "{} of {} differ\n{}", wrong.len(), cases.len(), wrong.join("\n"));
+}
+
+#[test]
+fn calls_of_resource_agents() {
+    check("agents");
+}
+
+#[test]
+fn calls_of_checks_and_scripts() {
+    check("tools");
+}
+
+#[test]
+#[ignore = "rewrites the transcripts with the answers of the installed upstream tools"]
+fn record() {
+    let runner = Runner::upstream("record");
+    let files = std::fs::read_dir(DIRECTORY).unwrap().map(|entry| entry.unwrap().path());
+    for file in files.filter(|file| file.extension().is_some_and(|ending| ending == "txt")) {
+        let recorded =
+            |case: &Case| format!("{}$ {}\n{}", case.comments, case.script, runner.answer(&case.script));
+        std::fs::write(&file, read(&file).iter().map(recorded).collect::<String>()).unwrap();
+    }
+}
