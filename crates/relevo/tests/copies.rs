@@ -163,8 +163,14 @@ fn resources_that_move_are_still_there() {
         "pcs resource ungroup G",
     ] {
         desk.ok(None, line);
-        let mut ids: Vec<String> = desk.ok(None, "crm_resource -l").lines().map(str::to_string).collect();
+        let mut ids: Vec<String> = desk
+            .ok(None, "crm_resource -l")
+            .lines()
+            .map(|id| id.split(':').next().unwrap().to_string())
+            .collect();
         ids.sort();
+        // A clone is listed with each of its instances.
+        ids.dedup();
         assert_eq!(ids, ["A", "B", "C"], "{line}");
     }
 }
