@@ -24,6 +24,8 @@ pub use secret::{
 pub const CRM_FEATURE_SET: &str = "3.16.1";
 /// How many seconds a node's clock is ahead of that of the DC, as a transient attribute of the node; only while they differ.
 pub const CLOCK_ATTRIBUTE: &str = "#clock-ahead";
+/// Attribute of the `<node_state>` of a node that runs Pacemaker, written by a Relevo DC. Its value is that node's feature set.
+pub const FOREIGN_MARK: &str = "relevo_foreign";
 /// The file because of which a node's network manager will take floating addresses away, as a transient attribute of the node.
 pub const NETWORK_ATTRIBUTE: &str = "#network-forgets";
 /// Schema that new configurations are validated with.

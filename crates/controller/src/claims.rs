@@ -13,7 +13,7 @@ use crate::peers::{Join, Peer};
 const SYNC_TIMEOUT_MS: u64 = 5_000;
 
 /// In `<node_state>`: the feature set of a real Pacemaker, or nothing where one of ours has taken its place.
-pub(crate) const FOREIGN: &str = "relevo_foreign";
+pub(crate) const FOREIGN: &str = base::FOREIGN_MARK;
 
 /// Schemas that Pacemaker 2.1.5 does not know, and the first feature set of the managers that do.
 const NEWER_SCHEMAS: [(&str, (u32, u32)); 2] = [("pacemaker-3.10", (3, 19)), ("pacemaker-4.", (3, 20))];

@@ -260,6 +260,8 @@ pub mod nf {
     pub const REMOTE_FENCED: u32 = 1 << 6;
     pub const REMOTE_MAINT: u32 = 1 << 7;
     pub const UNPACKED: u32 = 1 << 8;
+    /// A remote node that no member can connect to, and on which the cluster has never run anything.
+    pub const NEVER_CONNECTED: u32 = 1 << 9;
 }
 
 /// Flags of a resource.

@@ -8,6 +8,9 @@ use crate::text::{Str, ms_to_s};
 impl Cluster {
     /// Wants a node fenced: a guest by restarting what runs it, another by its fence device.
     pub(crate) fn fence_node(&mut self, node: NodeIx, reason: &str, priority_delay: bool) {
+        if self.nodes[node].is(nf::NEVER_CONNECTED) {
+            return;
+        }
         let name = self.nodes[node].name.clone();
         if let Some(launcher) = self.guest_launcher(node) {
             if !self.rscs[launcher].is(rf::FAILED) && self.rscs[launcher].is(rf::MANAGED) {

@@ -12,6 +12,7 @@ mod resources;
 mod result;
 mod running;
 mod status;
+mod unsupported;
 
 use crate::cluster::{Cluster, Options};
 use crate::expand;
@@ -71,6 +72,7 @@ impl Cluster {
         cluster.unpack_remote_nodes(resources);
         cluster.unpack_resources(resources);
         cluster.unpack_tags(first("tags"));
+        cluster.restrict_remote_nodes(first("status"));
         cluster.unpack_status(first("status"));
         cluster
     }
