@@ -3,21 +3,26 @@
 use std::thread;
 
 /// Stack of the thread that decides, in bytes. It is only reserved: memory is used as far as the
-/// recursion goes.
-const STACK_BYTES: usize = 1 << 30;
+/// recursion goes. The kernel refuses to reserve more than the host has, so smaller sizes are tried next.
+const STACK_BYTES: [usize; 3] = [1 << 30, 1 << 28, 1 << 26];
 
 /// Runs a function on a thread with a large stack, or here if there can be none.
 pub fn with_deep_stack<T: Send>(function: impl FnOnce() -> T + Send) -> T {
     let (mut function, mut result) = (Some(function), None);
-    thread::scope(|scope| {
-        let run = || result = function.take().map(|f| f());
-        let worker = thread::Builder::new().name("scheduler".to_string()).stack_size(STACK_BYTES);
-        if let Ok(worker) = worker.spawn_scoped(scope, run)
-            && let Err(panic) = worker.join()
-        {
-            std::panic::resume_unwind(panic);
+    for bytes in STACK_BYTES {
+        thread::scope(|scope| {
+            let run = || result = function.take().map(|f| f());
+            let worker = thread::Builder::new().name("scheduler".to_string()).stack_size(bytes);
+            if let Ok(worker) = worker.spawn_scoped(scope, run)
+                && let Err(panic) = worker.join()
+            {
+                std::panic::resume_unwind(panic);
+            }
+        });
+        if function.is_none() {
+            break;
         }
-    });
+    }
     match (result, function) {
         (Some(result), _) => result,
         (None, Some(function)) => function(),
