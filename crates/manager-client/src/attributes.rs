@@ -25,6 +25,8 @@ pub struct Update<'a> {
     pub set: Option<&'a str>,
     /// Kept in memory only, never written to the configuration.
     pub private: bool,
+    /// A new attribute is a utilization attribute.
+    pub utilization: bool,
     /// `update`, `update-both` or `update-delay`.
     pub task: Option<&'a str>,
     /// The name is a regular expression.
@@ -68,6 +70,7 @@ impl Attributes {
             ("attr_dampening", update.dampening),
             ("attr_host", update.node),
             ("attr_set", update.set),
+            ("attr_set_type", update.utilization.then_some("utilization")),
             ("attr_is_remote", flag(false)),
             ("attr_is_private", flag(update.private)),
         ])

@@ -46,7 +46,7 @@ const ATTRIBUTE: Tool = Tool {
                 opt("delete", Some('D'), Value::None, "Delete the attribute"),
                 opt(
                     "list-options",
-                    None,
+                    Some('L'),
                     Value::Required("cluster"),
                     "The options that a cluster has, with what they are for",
                 ),
@@ -79,7 +79,12 @@ const ATTRIBUTE: Tool = Tool {
                 wait::WAIT,
                 opt("inhibit-policy-engine", Some('!'), Value::None, ""),
                 opt("quiet", Some('q'), Value::None, "Only the value"),
-                opt("all", None, Value::None, "With --list-options: also those for experts, and old names"),
+                opt(
+                    "all",
+                    Some('a'),
+                    Value::None,
+                    "With --list-options: also those for experts, and old names",
+                ),
             ],
         ),
     ],
@@ -111,6 +116,9 @@ fn promotion(parsed: &Parsed) -> Result<Option<String>, ExitCode> {
 
 fn names<'a>(parsed: &'a Parsed, promotion: Option<&'a str>) -> Result<Names<'a>, ExitCode> {
     if let Some(name) = promotion.or(parsed.value("name")) {
+        if parsed.has("pattern") {
+            return Err(usage("Error: --name and --pattern cannot be used at the same time"));
+        }
         return Ok(Names::One(name));
     }
     let Some(text) = parsed.value("pattern") else { return Ok(Names::All) };
@@ -124,45 +132,32 @@ fn attribute(parsed: &Parsed) -> Result<(), ExitCode> {
     }
     let promotion = promotion(parsed)?;
     let names = names(parsed, promotion.as_deref())?;
-    let section = match parsed.value("type") {
-        None | Some("crm_config") => "crm_config",
-        Some("nodes") => "nodes",
-        Some("status") => "status",
-        Some("rsc_defaults") => "rsc_defaults",
-        Some("op_defaults") => "op_defaults",
-        Some("tickets") => "tickets",
-        Some(other) => return Err(usage(&format!("Invalid type '{other}'"))),
-    };
-    let on_node = parsed.value("node");
-    let wants_node = on_node.is_some()
-        || parsed.has("lifetime")
-        || parsed.has("promotion")
-        || matches!(section, "nodes" | "status")
-        || parsed.has("utilization");
+    let chosen = chosen_section(parsed)?;
+    let section = chosen.unwrap_or(match (&promotion, parsed.has("node")) {
+        (Some(_), _) => "status",
+        (None, true) => "nodes",
+        (None, false) => "crm_config",
+    });
     let value = parsed.value("update");
     let delete = parsed.has("delete");
     if (delete || value.is_some()) && matches!(names, Names::All) {
         let what = if delete { "delete" } else { "update" };
         return Err(usage(&format!("Error: must specify attribute name or pattern to {what}")));
     }
-    let node = match on_node {
-        Some(node) => Some(node.to_string()),
-        None if wants_node => Some(local("crm_attribute")?),
-        None => None,
-    };
-    let transient = section == "status"
-        || (parsed.has("promotion") && !parsed.has("lifetime"))
-        || matches!(parsed.value("lifetime"), Some("reboot" | "status"));
+    let is_implied = chosen.is_none() && section == "nodes";
+    if (delete || value.is_some()) && is_implied && matches!(names, Names::Matching(..)) {
+        return Err(usage(
+            "Error: a pattern changes permanent attributes only with --type nodes; for transient ones use \
+             --lifetime reboot",
+        ));
+    }
+    let is_of_node = matches!(section, "nodes" | "status");
     let target = Target {
         tool: "crm_attribute",
         names,
-        section: match (&node, transient) {
-            (None, _) => section,
-            (_, true) => "status",
-            _ => "nodes",
-        },
-        node,
-        transient,
+        section,
+        node: is_of_node.then(|| chosen_node(parsed, "crm_attribute")).transpose()?,
+        transient: section == "status",
         utilization: parsed.has("utilization"),
         set: parsed.value("set-name"),
         id: parsed.value("id"),
@@ -175,9 +170,39 @@ fn attribute(parsed: &Parsed) -> Result<(), ExitCode> {
     }
 }
 
-/// Name of the node that this program runs on.
-fn local(tool: &str) -> Result<String, ExitCode> {
-    session::local_node(tool).map_err(|error| {
+/// The section that the last of `--type`, `--lifetime` and `--utilization` selects.
+fn chosen_section(parsed: &Parsed) -> Result<Option<&'static str>, ExitCode> {
+    const SECTIONS: [&str; 6] = ["crm_config", "nodes", "status", "rsc_defaults", "op_defaults", "tickets"];
+    let Some(option) = parsed.last_of(&["type", "lifetime", "utilization"]) else { return Ok(None) };
+    let word = parsed.value(option).unwrap_or("nodes");
+    let section =
+        section_of_lifetime(word).or_else(|| SECTIONS.into_iter().find(|s| s.eq_ignore_ascii_case(word)));
+    section.map(Some).ok_or_else(|| usage(&format!("Invalid {option} '{word}'")))
+}
+
+fn section_of_lifetime(word: &str) -> Option<&'static str> {
+    match word.to_ascii_lowercase().as_str() {
+        "forever" | "nodes" => Some("nodes"),
+        "reboot" | "status" => Some("status"),
+        _ => None,
+    }
+}
+
+/// The node that `--node` names, or else the one on which the calling resource agent runs. `None` is the local node.
+fn named_node(parsed: &Parsed) -> Option<String> {
+    let is_local = |name: &str| ["auto", "localhost"].iter().any(|word| word.eq_ignore_ascii_case(name));
+    if let Some(name) = parsed.value("node").filter(|name| !is_local(name)) {
+        return Some(name.to_string());
+    }
+    let meta =
+        |name: &str| std::env::var(format!("OCF_RESKEY_CRM_meta_{name}")).ok().filter(|v| !v.is_empty());
+    let wants_host =
+        meta("container_attribute_target").is_some_and(|target| target.eq_ignore_ascii_case("host"));
+    meta("physical_host").filter(|_| wants_host).or_else(|| meta("on_node"))
+}
+
+fn chosen_node(parsed: &Parsed, tool: &str) -> Result<String, ExitCode> {
+    named_node(parsed).map_or_else(|| session::local_node(tool), Ok).map_err(|error| {
         err(&format!("{tool}: Could not get the name of this node: {error}"));
         error.exit()
     })

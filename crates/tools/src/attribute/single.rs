@@ -6,8 +6,8 @@ use base::{ExitCode, INFINITY};
 use manager_client::{Error, Place};
 use regex_lite::Regex;
 
-use super::local;
-use super::target::{Names, Target};
+use super::target::{Names, Target, is_named};
+use super::{chosen_node, section_of_lifetime};
 use crate::options::{Opt, Parsed, Tool, Value, opt, start};
 use crate::output::answer;
 use crate::{err, out, session};
@@ -91,12 +91,8 @@ pub fn crm_failcount(arguments: Vec<OsString>) -> i32 {
     start(&FAILCOUNT, arguments, |parsed| failcount(parsed).err().unwrap_or(ExitCode::OK))
 }
 
-fn chosen_node(parsed: &Parsed, tool: &str) -> Result<String, ExitCode> {
-    parsed.value("node").map_or_else(|| local(tool), |node| Ok(node.to_string()))
-}
-
 fn until_reboot(parsed: &Parsed) -> bool {
-    matches!(parsed.value("lifetime"), Some("reboot" | "status"))
+    parsed.value("lifetime").and_then(section_of_lifetime) == Some("status")
 }
 
 fn of_node<'a>(tool: &'static str, names: Names<'a>, node: &str, transient: bool) -> Target<'a> {
@@ -183,7 +179,7 @@ fn failcount(parsed: &Parsed) -> Result<(), ExitCode> {
     let prefix = counts(resource, operation, interval_ms);
     let (_, doc) = session::load_cib("crm_failcount")?;
     let status = doc.root_element().child("status");
-    let state = status.into_iter().flat_map(|s| s.children()).find(|s| s.attr("uname") == Some(&node));
+    let state = status.into_iter().flat_map(|s| s.children()).find(|s| is_named(*s, &node));
     let mut sum: i64 = 0;
     for pair in state.into_iter().flat_map(|s| s.descendants()).filter(|p| p.name() == "nvpair") {
         let rest = pair.attr("name").and_then(|name| name.strip_prefix(prefix.as_str()));
@@ -215,6 +211,9 @@ fn forget(resource: &str, node: &str, operation: Option<(&str, u64)>) -> Result<
         error.exit()
     };
     let (_, doc) = session::load_cib("crm_failcount")?;
+    let states = doc.root_element().child("status").into_iter().flat_map(|status| status.children());
+    let node =
+        states.filter(|state| is_named(*state, node)).find_map(|state| state.attr("uname")).unwrap_or(node);
     if !Place::chosen(None).map_err(failed)?.is_live() {
         let counted =
             regex_lite::escape(&counts(resource, operation.map(|o| o.0), operation.map_or(0, |o| o.1)));

@@ -1,6 +1,6 @@
 //! The attributes that a command line speaks of: finding, showing, setting, deleting them.
 
-use base::ExitCode;
+use base::{ExitCode, Score};
 use manager_client::{Cib, Error, Place, Update};
 use regex_lite::Regex;
 use xml::{Document, NodeId};
@@ -57,7 +57,7 @@ impl Target<'_> {
     fn node(&self, doc: &Document, name: &str) -> Result<(NodeId, Option<NodeId>), ExitCode> {
         let root = doc.root_element();
         let named = |section: Option<xml::Element<'_>>| {
-            section.and_then(|s| s.children().find(|n| n.attr("uname") == Some(name))).map(|n| n.id())
+            section.and_then(|s| s.children().find(|n| is_named(*n, name))).map(|n| n.id())
         };
         let Some(node) = named(root.path(&["configuration", "nodes"])) else {
             err(&format!("{}: Could not map name={name} to a UUID", self.tool));
@@ -230,7 +230,7 @@ impl Target<'_> {
             return Ok(after.append(configuration, self.section));
         };
         let (node, state) = self.node(before, name)?;
-        let id = before.attr(node, "id").unwrap_or_default();
+        let [id, name] = ["id", "uname"].map(|name| before.attr(node, name).unwrap_or_default());
         let state = match state {
             Some(state) => state,
             None => {
@@ -243,12 +243,7 @@ impl Target<'_> {
 
     pub(super) fn delete(&self) -> Result<(), ExitCode> {
         if self.is_in_memory()? {
-            self.send(None)?;
-            let node = self.node.as_deref().unwrap_or_default();
-            if let Names::One(name) | Names::Matching(name, _) = self.names {
-                self.say_deleted(&format!("name={name} node={node}"));
-            }
-            return Ok(());
+            return self.send(None);
         }
         let mut gone = Vec::new();
         self.change(
@@ -288,19 +283,25 @@ impl Target<'_> {
             Names::Matching(pattern, _) => (*pattern, true),
             Names::All => return Err(self.missing()),
         };
-        let update =
-            Update { name, value, node: self.node.as_deref(), set: self.set, pattern, ..Update::default() };
+        // The attribute manager accepts any node name, but could never write the value of an unknown node.
+        let (node, (_, doc)) = (self.node.as_deref(), session::load_cib(self.tool)?);
+        node.map(|name| self.node(&doc, name)).transpose()?;
+        let (set, utilization) = (self.set, self.utilization);
+        let update = Update { name, value, node, set, pattern, utilization, ..Update::default() };
         session::attributes(self.tool).and_then(|mut a| a.update(&update)).map_err(|e| self.fail(&e))
     }
 }
 
 /// What `value++` and `value+=N` make of the present value; `None` for all other texts.
 fn counted_up(old: &str, text: &str) -> Option<String> {
-    let rest = text.strip_prefix("value")?;
-    let step = if rest == "++" { 1 } else { rest.strip_prefix("+=")?.parse::<i64>().ok()? };
-    let infinity = i64::from(base::INFINITY);
-    let sum = old.parse::<i64>().unwrap_or(0).saturating_add(step);
-    Some(if sum >= infinity { "INFINITY".into() } else { sum.max(-infinity).to_string() })
+    let score = |text: &str| i64::from(text.parse::<Score>().unwrap_or(Score::ZERO).value());
+    let step = if text == "value++" { 1 } else { score(text.strip_prefix("value+=")?) };
+    Some(Score::new(score(old) + step).value().to_string())
+}
+
+/// Whether a `<node>` or `<node_state>` is that of this node. Node names compare without case.
+pub(super) fn is_named(element: xml::Element<'_>, node: &str) -> bool {
+    element.attr("uname").is_some_and(|name| name.eq_ignore_ascii_case(node))
 }
 
 fn sanitize(name: &str) -> String {
@@ -315,7 +316,8 @@ mod tests {
     fn values_count_up() {
         assert_eq!(counted_up("5", "value++").as_deref(), Some("6"));
         assert_eq!(counted_up("5", "value+=2").as_deref(), Some("7"));
-        assert_eq!(counted_up("999999", "value+=2").as_deref(), Some("INFINITY"));
+        assert_eq!(counted_up("999999", "value+=2").as_deref(), Some("1000000"));
+        assert_eq!(counted_up("INFINITY", "value+=-1").as_deref(), Some("999999"));
         assert_eq!(counted_up("5", "value"), None);
         assert_eq!(counted_up("5", "on"), None);
     }

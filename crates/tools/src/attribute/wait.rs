@@ -53,7 +53,11 @@ fn has_arrived(found: &[Found], value: Option<&str>) -> bool {
     let is_counted = value.is_some_and(|value| value.starts_with("value+"));
     let mut all = found.iter().map(|found| found.value.as_deref());
     is_counted
-        || if value.is_none() { all.all(|found| found.is_none()) } else { all.any(|found| found == value) }
+        || if value.is_none() {
+            all.all(|found| found.is_none())
+        } else {
+            all.flatten().any(|found| value.is_some_and(|v| v.eq_ignore_ascii_case(found)))
+        }
 }
 
 #[cfg(test)]
