@@ -41,6 +41,7 @@ const LABS: &[&str] = &[
     "corosync/tools",
     "relevo/devices",
     "relevo/doctor",
+    "relevo/sbd",
     "relevo/knet",
 ];
 

@@ -86,6 +86,10 @@ pub struct Before {
 }
 
 impl Before {
+    pub fn document(&self) -> &Document {
+        &self.cib
+    }
+
     /// The patch that leads from there to `after`, the document that the replica has since.
     pub fn patch_to(&self, after: &Document) -> Option<Document> {
         patch_between(&self.cib, after, self.changes.as_ref())

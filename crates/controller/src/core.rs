@@ -36,6 +36,9 @@ const REUNION_WAIT_MS: u64 = 500;
 /// before the others decide without it, in ms. What it managed goes on running meanwhile; to start it
 /// elsewhere would make it run twice, and a supervisor has a crashed daemon back sooner.
 const RETURN_WAIT_MS: u64 = 5_000;
+/// The same wait if the node's Corosync is still in the ring, in ms. Pacemaker fences nothing when only `pacemakerd` crashes,
+/// so this leaves time for a core dump and for several attempts to restart it on a busy host.
+const RESTART_WAIT_MS: u64 = 20_000;
 /// Time to the next regular look at the cluster when nothing else is configured, in ms.
 const DEFAULT_RECHECK_MS: u64 = 15 * 60_000;
 
@@ -384,9 +387,10 @@ impl Controller {
                 // Nodes that went on without us are not off. In a pair, an engine that was restarted at once looks the same.
                 peer.is_host_up |= self.has_stood_still;
                 let is_host_up = !dead.contains(&peer.id) || peer.is_host_up;
+                let wait_ms = if peer.is_host_up { RETURN_WAIT_MS } else { RESTART_WAIT_MS };
                 let is_unexpected = !peer.is_leaving && !may_go(env.cib, peer.id);
                 is_any_silent |= is_unexpected && !is_host_up;
-                peer.returns_by_ms = (is_unexpected && is_host_up).then_some(env.now_ms + RETURN_WAIT_MS);
+                peer.returns_by_ms = (is_unexpected && is_host_up).then_some(env.now_ms + wait_ms);
                 peer.is_running = false;
                 peer.join = Join::None;
                 left.push(peer.id);

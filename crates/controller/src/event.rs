@@ -119,7 +119,7 @@ fn status_change(change: Element<'_>, path: &str, operation: &str, cib: &Documen
     let node_id = quoted_after(path, "node_state[@id='");
     if path.contains("/transient_attributes") {
         attribute_change(change, path, node_id.unwrap_or(""), found);
-        found.reason.get_or_insert_with(|| "transient attribute change".into());
+        found.reason.get_or_insert_with(|| attribute_reason(change, path, operation));
         return;
     }
     match operation {
@@ -169,11 +169,23 @@ fn created(content: Element<'_>, path: &str, node_id: Option<&str>, cib: &Docume
             "nvpair" => {
                 let name = element.attr("name").unwrap_or("").to_string();
                 found.attributes.push((node_id.or(content.attr("id")).unwrap_or("").to_string(), name));
-                found.reason.get_or_insert_with(|| "transient attribute change".into());
+                found.reason.get_or_insert_with(|| attribute_reason(element, path, "create"));
             }
             _ => {}
         }
     }
+}
+
+/// Names the attribute that aborts a transition, as in `status-2-pingd doing create pingd=1000`.
+fn attribute_reason(change: Element<'_>, path: &str, operation: &str) -> String {
+    let what = match change.descendants().find(|element| element.name() == "nvpair") {
+        Some(pair) => {
+            let [id, name, value] = ["id", "name", "value"].map(|name| pair.attr(name).unwrap_or(""));
+            format!("{id} doing {operation} {name}={value}")
+        }
+        None => format!("{} doing {operation}", quoted_after(path, "nvpair[@id='").unwrap_or(path)),
+    };
+    format!("transient attribute change ({what})")
 }
 
 fn attribute_change(change: Element<'_>, path: &str, node_id: &str, found: &mut Digest) {

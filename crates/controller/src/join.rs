@@ -33,9 +33,13 @@ impl Controller {
         self.forget_attributes_of(&absent);
     }
 
-    /// Deletes the transient attributes of these nodes, also those that are only on their way into the CIB.
+    /// Deletes the transient attributes of these nodes, also those that are only on their way into the CIB. A node whose
+    /// daemon is restarting keeps them.
     pub(crate) fn forget_attributes_of(&mut self, absent: &[u32]) {
         for id in absent {
+            if self.peers.0.get(id).is_some_and(Peer::is_restarting) {
+                continue;
+            }
             let xpath = format!("//node_state[@id='{id}']/transient_attributes");
             self.change_cib(Operation::Delete, Some(&xpath), options::XPATH | options::MULTIPLE, None);
         }

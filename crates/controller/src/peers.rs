@@ -46,6 +46,13 @@ pub struct Peer {
     pub tie: Option<Tie>,
 }
 
+impl Peer {
+    /// Its daemon has crashed while its node stayed in the ring, and the cluster is waiting for it to restart.
+    pub fn is_restarting(&self) -> bool {
+        self.returns_by_ms.is_some() && self.is_member && !self.is_host_up
+    }
+}
+
 #[derive(Debug, Default)]
 pub(crate) struct Peers(pub BTreeMap<u32, Peer>);
 

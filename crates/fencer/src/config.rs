@@ -97,6 +97,7 @@ impl Fencer {
     /// Adds or replaces a device.
     pub(crate) fn register(&mut self, now: Now, mut given: Registration, from_cib: bool) -> Outcome {
         let id = given.id.clone();
+        crate::parameters::map_action(&mut given.parameters);
         if given.id == WATCHDOG && self.settings.watchdog_ms == 0 {
             let reason = "the watchdog device needs the option stonith-watchdog-timeout";
             return Outcome::error(Status::NoDevice, reason);

@@ -360,6 +360,7 @@ impl Fencer {
     /// A node's name; some clients give its number instead.
     pub(crate) fn node_name(&self, text: &str, call_options: u32) -> String {
         let known = text.parse::<u32>().ok().filter(|_| call_options & options::NODE_ID != 0);
-        known.and_then(|id| self.names.get(&id)).cloned().unwrap_or_else(|| text.to_string())
+        let by_name = || self.names.values().find(|name| name.eq_ignore_ascii_case(text));
+        known.and_then(|id| self.names.get(&id)).or_else(by_name).cloned().unwrap_or_else(|| text.to_string())
     }
 }

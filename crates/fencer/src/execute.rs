@@ -638,7 +638,8 @@ impl Fencer {
             }
             Some(origin) => self.send(Some(origin), answer),
             None => {
-                let sender = Sender::Client { id: command.client.clone(), trust: Trust::Asks };
+                let sender =
+                    Sender::Client { id: command.client.clone(), trust: Trust::Asks(Default::default()) };
                 self.reply(&sender, command.options, answer);
             }
         }

@@ -123,7 +123,7 @@ impl Outcome {
     }
 
     /// The result as old clients want it: 0, or a negative error number.
-    fn legacy(&self) -> i32 {
+    pub fn legacy(&self) -> i32 {
         if self.is_success() {
             return 0;
         }

@@ -94,6 +94,21 @@ pub fn harmless_word<'a>(parameters: &'a Parameters, action: &str) -> Option<&'a
     HARMLESS.iter().any(|harmless| harmless.eq_ignore_ascii_case(word.trim())).then_some(word)
 }
 
+/// Turns the deprecated `action` parameter into `pcmk_reboot_action` and `pcmk_off_action`, as Pacemaker 2 does. A device
+/// with `action=off` must leave its target off. `reboot` and words that fence nothing are ignored, as in Pacemaker 3.
+pub fn map_action(parameters: &mut Parameters) {
+    let Some(word) = parameters.get("action").cloned() else { return };
+    if word.is_empty()
+        || word == "reboot"
+        || HARMLESS.iter().any(|harmless| harmless.eq_ignore_ascii_case(word.trim()))
+    {
+        return;
+    }
+    for name in ["pcmk_reboot_action", "pcmk_off_action"] {
+        parameters.entry(name.to_string()).or_insert_with(|| word.clone());
+    }
+}
+
 /// `pcmk_delay_base`, which may differ by target: `node1:5s;node2:0`.
 pub fn delay_base_s(parameters: &Parameters, action: &str, target: Option<&str>) -> i64 {
     let Some(text) = parameters.get("pcmk_delay_base").filter(|_| is_fencing(action)) else { return 0 };
@@ -138,6 +153,23 @@ pub fn is_own(name: &str) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_deprecated_action_parameter_is_mapped() {
+        let words = |given: &[(&str, &str)]| {
+            let mut parameters =
+                given.iter().map(|(name, value)| (name.to_string(), value.to_string())).collect();
+            map_action(&mut parameters);
+            ["reboot", "off"]
+                .map(|action| parameters.remove(&format!("pcmk_{action}_action")).unwrap_or(action.into()))
+        };
+        assert_eq!(words(&[("action", "off")]), ["off", "off"]);
+        assert_eq!(words(&[("action", "poweroff")]), ["poweroff", "poweroff"]);
+        assert_eq!(words(&[("action", "off"), ("pcmk_reboot_action", "cycle")]), ["cycle", "off"]);
+        for ignored in ["", "reboot", "status"] {
+            assert_eq!(words(&[("action", ignored)]), ["reboot", "off"]);
+        }
+    }
 
     fn of(pairs: &[(&str, &str)]) -> Parameters {
         pairs.iter().map(|(name, value)| (name.to_string(), value.to_string())).collect()

@@ -1,5 +1,7 @@
 //! Requests of clients and of other fencers.
 
+use std::collections::BTreeSet;
+
 use xml::{Document, Element};
 
 use crate::core::{Fencer, Level, Now};
@@ -15,10 +17,10 @@ const MAX_HELD: usize = 1_000;
 const MAX_OPEN: usize = 2_000;
 
 /// What a client may have a fencer do; each kind may do what those before it may.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Trust {
-    /// Access rules bind its user: it gets answers.
-    Asks,
+    /// ACLs restrict its user: it may only ask, and only about these devices.
+    Asks(BTreeSet<String>),
     /// It may have nodes fenced; devices and levels it changes in the CIB.
     Fences,
     Full,
@@ -43,10 +45,18 @@ impl Sender {
         }
     }
 
-    fn trust(&self) -> Trust {
+    fn trust(&self) -> &Trust {
         match self {
-            Sender::Peer(_) => Trust::Full,
-            Sender::Client { trust, .. } => *trust,
+            Sender::Peer(_) => &Trust::Full,
+            Sender::Client { trust, .. } => trust,
+        }
+    }
+
+    pub(crate) fn may_see(&self, device: &str) -> bool {
+        match self.trust() {
+            // An instance of a clone has a number after its id.
+            Trust::Asks(devices) => devices.contains(device.split(':').next().unwrap_or(device)),
+            Trust::Fences | Trust::Full => true,
         }
     }
 }
@@ -110,7 +120,7 @@ impl Fencer {
             "st_execute" | "st_fence" | "st_relay" | "st_query" if is_full => {
                 Some(Outcome::error(Status::Error, "too many actions wait already"))
             }
-            _ if sender.trust() == Trust::Asks && is_act(op, root) => {
+            _ if matches!(sender.trust(), Trust::Asks(_)) && is_act(op, root) => {
                 self.log(Level::Warning, format!("Access rules forbid '{op}' to {}", client_name(root)));
                 Some(Outcome::new(
                     Status::Invalid,
@@ -163,7 +173,7 @@ impl Fencer {
     ) -> Option<Outcome> {
         let part = named(message, "st_device_id");
         let id = part.and_then(|part| part.attr("id")).unwrap_or("").to_string();
-        let outcome = if sender.trust() < Trust::Full {
+        let outcome = if *sender.trust() != Trust::Full {
             let reason = "Unprivileged users must change devices via CIB";
             Outcome::new(Status::Invalid, exit::INSUFFICIENT_PRIV, Some(reason))
         } else if op == "st_device_remove" {
@@ -183,7 +193,7 @@ impl Fencer {
     }
 
     fn handle_level(&mut self, sender: &Sender, op: &str, message: Element<'_>) -> Option<Outcome> {
-        if sender.trust() < Trust::Full {
+        if *sender.trust() != Trust::Full {
             let reason = "Unprivileged users must change levels via CIB";
             return Some(Outcome::new(Status::Invalid, exit::INSUFFICIENT_PRIV, Some(reason)));
         }
@@ -209,7 +219,7 @@ impl Fencer {
                 return Some(outcome);
             }
         }
-        match self.devices.get(&id) {
+        match self.devices.get(&id).filter(|_| sender.may_see(&id)) {
             None => Some(Outcome::error(Status::NoDevice, format!("'{id}' not found"))),
             // Only what runs here as a resource, or was registered by a client, is monitored.
             Some(device) if command.action == "monitor" && !device.by_client => {

@@ -81,7 +81,11 @@ impl Fencer {
     }
 
     fn search(&mut self, now: Now, mut search: Search) {
-        let ids: Vec<String> = self.devices.keys().cloned().collect();
+        let is_visible = |id: &&String| match &search.asker {
+            Asker::Query { sender, .. } => sender.may_see(id),
+            Asker::Command(_) => true,
+        };
+        let ids: Vec<String> = self.devices.keys().filter(is_visible).cloned().collect();
         let mut questions = Vec::new();
         for id in ids {
             let Some(device) = self.devices.get(&id) else { continue };

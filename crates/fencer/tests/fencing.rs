@@ -556,7 +556,7 @@ fn damaged_messages_are_survived() {
             let (on, now) = (1 + dice(3) as u32, c.now());
             let core = &mut c.nodes.get_mut(&on).unwrap().core;
             if dice(2) == 0 {
-                let trust = [Trust::Asks, Trust::Fences, Trust::Full][dice(3)];
+                let trust = [Trust::Asks(Default::default()), Trust::Fences, Trust::Full][dice(3)].clone();
                 core.handle_client(now, "c", "x.1", trust, message);
             } else {
                 core.handle_peer(now, 3, "n3", message);

@@ -29,7 +29,9 @@ impl Manager {
 
     /// The membership has changed, or is known for the first time.
     pub(crate) fn alert_members(&mut self, members: &[u32]) {
-        let members: BTreeSet<u32> = members.iter().copied().collect();
+        // The first membership arrives before the first turn has read the alerts.
+        self.follow_configuration();
+        let members: BTreeSet<u32> = members.iter().copied().filter(|id| *id != self.identity.id).collect();
         let old = std::mem::replace(&mut self.alerts.members, members.clone());
         for id in old.symmetric_difference(&members) {
             let name = self.controller.peers().find(|peer| peer.id == *id).map(|peer| peer.name.clone());

@@ -88,6 +88,7 @@ impl Manager {
             resources.join(" ")
         );
         self.log.error("pacemaker-controld", &text);
+        self.shutdown.has_failed = true;
         self.end_host_if_asked();
     }
 

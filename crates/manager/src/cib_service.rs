@@ -2,12 +2,13 @@
 //! `copy.rs`); the node whose client asked answers.
 
 use base::CibError;
-use cib::{Operation, options};
+use cib::{Before, Operation, options};
 use xml::{Document, Element};
 
-use crate::clients::{Request, Service};
+use crate::clients::{Request, Service, Watcher};
 use crate::core::Manager;
 use crate::output::Group;
+use crate::rights::user_of;
 
 /// Call number of changes whose end nobody waits for.
 const NO_CALL: u32 = 0;
@@ -32,7 +33,9 @@ impl Manager {
                 let diffs = root.attr("cib_notify_type") == Some("cib_diff_notify");
                 if let Some(client) = self.clients.client_mut(request.service, request.conn).filter(|_| diffs)
                 {
-                    client.wants_diffs = on;
+                    let user = user_of(&message, client).to_string();
+                    client.watcher =
+                        on.then(|| Watcher { user, groups: request.groups.clone().unwrap_or_default() });
                 }
                 self.clients.acknowledge(&request, 0);
             }
@@ -72,7 +75,7 @@ impl Manager {
         match Operation::from_name(op) {
             Some(Operation::Query) => {
                 let section = message.attr(top, "cib_section");
-                let text = match self.readable_cib(&message) {
+                let text = match self.readable_cib(&message, &self.cib) {
                     Ok(part) => found_text(&message, part.as_ref().unwrap_or(&self.cib), section, bits),
                     Err(error) => reply_text(&message, error.code(), None),
                 };
@@ -112,36 +115,26 @@ impl Manager {
         let written = self.written_now();
         let Some(request) = cib::message::request_of(message, &written) else { return };
         match cib::perform(&self.cib, &request) {
-            Ok(outcome) => self.cib_reply(message, 0, Some(&outcome.cib)),
+            Ok(outcome) => match self.readable_cib(message, &outcome.cib) {
+                Ok(part) => self.cib_reply(message, 0, Some(part.as_ref().unwrap_or(&outcome.cib))),
+                Err(_) => self.cib_reply(message, 0, None),
+            },
             Err(failure) => self.cib_reply(message, failure.error.code(), failure.details.as_deref()),
         }
     }
 
-    /// Tells the clients that want to know what has changed.
-    pub(crate) fn notify(&mut self, message: &Document, patch: &Document) {
-        let listeners = self.clients.listeners();
-        if listeners.is_empty() {
-            return;
-        }
-        let mut note = Document::new("notify");
-        let root = note.root();
-        for (name, value) in [
-            ("t", "cib_notify"),
-            ("subt", "cib_diff_notify"),
-            ("cib_op", message.root_element().attr("cib_op").unwrap_or("")),
-            ("cib_rc", "0"),
-            ("cib_object_type", "diff"),
-        ] {
-            note.set_attr(root, name, value);
-        }
-        let generation = note.append(root, "cib_generation");
-        let attributes: Vec<(&str, &str)> = self.cib.attrs(self.cib.root()).collect();
-        note.append_with(generation, "generation_tuple", &attributes);
-        let result = note.append(root, "cib_update_result");
-        note.import(result, patch, patch.root());
-        let text = note.to_text();
-        for (service, conn) in listeners {
-            self.clients.event(service, conn, &text);
+    /// Tells the clients that want to know what has changed, each as far as its user may read it.
+    pub(crate) fn notify(&mut self, message: &Document, before: &Before, patch: &Document) {
+        let operation = message.root_element().attr("cib_op").unwrap_or("");
+        let mut whole = None;
+        for (service, conn, watcher) in self.clients.listeners() {
+            let text = if self.has_rules_for(&watcher.user) {
+                let [old, new] = [before.document(), &self.cib].map(|cib| watcher.view_of(cib));
+                cib::make_patchset(&old, &new).map(|patch| notification(operation, &new, &patch))
+            } else {
+                Some(whole.get_or_insert_with(|| notification(operation, &self.cib, patch)).clone())
+            };
+            text.iter().for_each(|text| self.clients.event(service, conn, text));
         }
     }
 
@@ -191,6 +184,27 @@ impl Manager {
     ) {
         self.internal_cib(NO_CALL, operation, Some(section), bits, data);
     }
+}
+
+/// The message that tells a client of a patch that has led to `cib`.
+fn notification(operation: &str, cib: &Document, patch: &Document) -> String {
+    let mut note = Document::new("notify");
+    let root = note.root();
+    for (name, value) in [
+        ("t", "cib_notify"),
+        ("subt", "cib_diff_notify"),
+        ("cib_op", operation),
+        ("cib_rc", "0"),
+        ("cib_object_type", "diff"),
+    ] {
+        note.set_attr(root, name, value);
+    }
+    let generation = note.append(root, "cib_generation");
+    let attributes: Vec<(&str, &str)> = cib.attrs(cib.root()).collect();
+    note.append_with(generation, "generation_tuple", &attributes);
+    let result = note.append(root, "cib_update_result");
+    note.import(result, patch, patch.root());
+    note.to_text()
 }
 
 /// The answer to a question. What is asked for as it stands is not copied before it is written.

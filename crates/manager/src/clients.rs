@@ -37,10 +37,18 @@ pub struct Client {
     pub uid: u32,
     /// Name of that user.
     pub user: String,
-    /// Wants to be told of changes of the CIB.
-    pub wants_diffs: bool,
+    /// Set if it wants to be told of changes of the CIB.
+    pub(crate) watcher: Option<Watcher>,
     /// The request that it waits on.
     pub waiting_id: Option<i32>,
+}
+
+/// The user whose ACLs apply to a client's notifications.
+#[derive(Debug, Clone)]
+pub(crate) struct Watcher {
+    pub user: String,
+    /// Separated by spaces.
+    pub groups: String,
 }
 
 /// What came from a client.
@@ -86,7 +94,7 @@ impl Clients {
     pub fn add(&mut self, service: Service, conn: u64, name: String, (uid, user): (u32, String)) {
         let uuid = format!("{}-{:012x}", self.prefix, self.next);
         self.next += 1;
-        let client = Client { service, conn, uuid, name, uid, user, wants_diffs: false, waiting_id: None };
+        let client = Client { service, conn, uuid, name, uid, user, watcher: None, waiting_id: None };
         self.known.insert((service, conn), client);
     }
 
@@ -112,11 +120,11 @@ impl Clients {
     }
 
     pub(crate) fn has_listeners(&self) -> bool {
-        self.known.values().any(|client| client.wants_diffs)
+        self.known.values().any(|client| client.watcher.is_some())
     }
 
-    pub(crate) fn listeners(&self) -> Vec<(Service, u64)> {
-        self.known.values().filter(|client| client.wants_diffs).map(|c| (c.service, c.conn)).collect()
+    pub(crate) fn listeners(&self) -> Vec<(Service, u64, Watcher)> {
+        self.known.values().filter_map(|c| Some((c.service, c.conn, c.watcher.clone()?))).collect()
     }
 
     /// Answers a request that its client waits on.

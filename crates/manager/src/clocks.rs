@@ -51,7 +51,8 @@ impl Manager {
             return;
         }
         if let Some(ahead_s) = ahead_s {
-            let text = format!("The clock of {node} is {ahead_s} s ahead of ours");
+            let direction = if ahead_s > 0 { "ahead of" } else { "behind" };
+            let text = format!("The clock of {node} is {} s {direction} ours", ahead_s.unsigned_abs());
             self.log.notice("pacemaker-controld", &text);
         }
         self.send_attribute(

@@ -37,7 +37,7 @@ impl Manager {
                 let mut patch = None;
                 if self.clients.has_listeners() {
                     patch = before.patch_to(&self.cib);
-                    patch.iter().for_each(|patch| self.notify(message, patch));
+                    patch.iter().for_each(|patch| self.notify(message, &before, patch));
                 }
                 self.answers.compare_later(now_ms);
                 if is_replaced {

@@ -97,6 +97,8 @@ pub struct Manager {
     pub(crate) controller: Controller,
     pub(crate) executor: Executor,
     pub(crate) attributes: Attributes,
+    pub(crate) attribute_members: crate::attrd::Membership,
+    pub(crate) shutdown: crate::pacemakerd::Shutdown,
     pub(crate) described: Described,
     pub(crate) started: Started,
     pub(crate) observer: ::story::Observer,
@@ -171,6 +173,8 @@ impl Manager {
             controller,
             executor: Executor::new(),
             attributes: Attributes::new(),
+            attribute_members: Default::default(),
+            shutdown: Default::default(),
             described: Described::new(config.agents),
             started: Started::new(started),
             observer: ::story::Observer::default(),
@@ -250,8 +254,9 @@ impl Manager {
             self.executor.handle_timeout(now.ms, now.wall_s);
         }
         if due(self.attributes.poll_timeout()) {
-            self.attributes.handle_timeout(now.ms);
+            self.attributes_timeout();
         }
+        self.drop_attributes_of_absent();
         if due(self.fences.poll_timeout()) {
             self.fences_timeout(now.ms);
         }
@@ -308,7 +313,7 @@ impl Manager {
                 }
                 self.controller.handle_processes(&env!(self), &members.nodes, &members.dead);
             }
-            Group::Attributes => self.attribute_members(&members.nodes),
+            Group::Attributes => self.attribute_members(members),
             Group::Cib => self.cib.handle_members(&members.nodes),
             Group::Fencer => self.fencer_members(&members.nodes),
             Group::Manager => {}
@@ -434,10 +439,7 @@ impl Manager {
             }
             Wish::SyncOurs => self.sync_ours(),
             Wish::SyncFrom(node) => self.ask_for_cib(&node, Some(&BTreeSet::from([self.identity.id]))),
-            Wish::Schedule(id) => {
-                self.attributes.set_writer(true);
-                self.schedule(id);
-            }
+            Wish::Schedule(id) => self.schedule(id),
             Wish::Attribute { node, name, value } => self.send_attribute(&node, &name, value.as_deref()),
             Wish::ClearFailures { resource, node, operation } => {
                 self.send_clear_failures(Some(&resource), Some(&node), operation.as_ref());
@@ -450,6 +452,7 @@ impl Manager {
             Wish::Exit => {
                 self.log.notice("pacemaker-controld", "Leaving the cluster");
                 self.note(Event::Stopped { node: self.identity.name.clone() });
+                self.outputs.push_back(Output::SaveAttributes(None));
                 self.outputs.push_back(Output::Leave);
             }
             Wish::Log(text) if text.starts_with("BROKEN") => self.log.error("pacemaker-controld", &text),

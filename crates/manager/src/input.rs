@@ -19,6 +19,9 @@ use crate::recording::format::{KeptOnDisk, text};
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Input {
+    /// Comes before [`Input::Start`] if the previous daemon on this node crashed:
+    /// [`Output::SaveAttributes`](crate::Output::SaveAttributes).
+    SavedAttributes(#[serde(with = "text")] Document),
     /// The first one.
     Start,
     /// The second one, if an earlier manager of this node has left it: [`Output::KeepTurns`](crate::Output::KeepTurns).
@@ -126,6 +129,7 @@ impl Manager {
     /// Takes what has happened. What follows from it comes out of [`Manager::poll_output`].
     pub fn handle(&mut self, now: Now, input: Input) {
         match input {
+            Input::SavedAttributes(saved) => self.restore_attributes(now, &saved),
             Input::Start => self.handle_start(now),
             Input::Turns(turns) => self.controller.take_turns(now.ms, turns),
             Input::Ring { since_ms } => self.controller.note_ring(since_ms),

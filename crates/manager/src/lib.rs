@@ -40,4 +40,5 @@ pub use core::{Config, Identity, Manager, Now, OwnAgents};
 pub use described::{META_DATA, Stamp};
 pub use input::Input;
 pub use output::{Group, Level, Line, Members, Output};
+pub use pacemakerd::{HandshakeEnd, SbdHandshake};
 pub use started::Start;

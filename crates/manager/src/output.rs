@@ -101,6 +101,9 @@ pub enum Output {
     /// Keep the turns of two nodes that have lost each other for the next manager of this node, which gets them as
     /// [`Input::Turns`](crate::Input::Turns), or (`None`) forget them.
     KeepTurns(Option<Tie>),
+    /// Save this node's transient attributes for a restart after a crash, or (`None`) discard them. They must not outlive
+    /// the Corosync process.
+    SaveAttributes(Option<Document>),
     /// Run a fence agent; answer with [`Input::FenceAgentEnd`](crate::Input::FenceAgentEnd).
     RunFenceAgent(fencer::Run),
     KillFenceAgent(u64),

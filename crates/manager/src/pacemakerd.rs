@@ -1,57 +1,213 @@
-//! Requests to the manager as a whole: is it running, and please stop.
+//! Requests to the `pacemakerd` endpoint: ping and shutdown.
+//!
+//! sbd pings once a second. It feeds the watchdog while the state is `running` or `shutting_down`, and stops watching
+//! Pacemaker when it reads `shutdown_complete`. [`SbdHandshake`] answers before the manager starts and after it has stopped.
 
+use base::ExitCode;
+use controller::Role;
 use controller::message::response;
-use controller::{Env, Role};
-use xml::Document;
+use xml::{Document, Element};
 
-use crate::clients::Request;
-use crate::core::{Manager, env};
+use crate::clients::{Answer, Clients, Request, Service};
+use crate::core::Manager;
+use crate::input::Input;
 
 const INDETERMINATE: i32 = 112;
 
+/// The state that a ping reports.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum State {
+    WaitForPing,
+    StartingDaemons,
+    Running,
+    ShuttingDown,
+    ShutdownComplete,
+}
+
+impl State {
+    fn name(self) -> &'static str {
+        match self {
+            State::WaitForPing => "wait_for_ping",
+            State::StartingDaemons => "starting_daemons",
+            State::Running => "running",
+            State::ShuttingDown => "shutting_down",
+            State::ShutdownComplete => "shutdown_complete",
+        }
+    }
+}
+
+/// A request that the caller has to act on.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Asked {
+    PingFromSbd,
+    Shutdown,
+}
+
+/// What decides whether sbd is told of a shutdown.
+#[derive(Debug, Default)]
+pub(crate) struct Shutdown {
+    has_sbd_pinged: bool,
+    /// A resource could not be stopped.
+    pub has_failed: bool,
+}
+
 impl Manager {
     pub(crate) fn manager_request(&mut self, request: Request) {
-        let Some(message) = &request.message else {
-            self.clients.acknowledge(&request, base::ExitCode::PROTOCOL.0);
-            return;
+        let state = match self.controller.role() {
+            _ if self.controller.is_shutting_down() => State::ShuttingDown,
+            Role::Starting => State::StartingDaemons,
+            _ => State::Running,
         };
-        let root = message.root_element();
-        let allowed = self.clients.client(request.service, request.conn).is_some_and(|c| c.uid == 0);
-        match root.attr("crm_task") {
-            Some("ping") => {
-                self.clients.acknowledge(&request, INDETERMINATE);
-                let mut content = Document::new("ping_response");
-                let top = content.root();
-                content.set_attr(top, "crm_subsystem", root.attr("crm_sys_to").unwrap_or("pacemakerd"));
-                content.set_attr(top, "pacemakerd_state", self.state());
-                content.set_attr(top, "crm-timestamp", &self.now.wall_s.to_string());
-                content.set_attr(top, "result", "ok");
-                let answer = response(root, "handle_ping_request", &self.identity.name, Some(&content));
-                self.clients.event(request.service, request.conn, &answer.to_text());
-            }
-            Some("quit") => {
-                self.clients.acknowledge(&request, INDETERMINATE);
-                let mut content = Document::new("shutdown");
-                let top = content.root();
-                content.set_attr(top, "op-status", if allowed { "0" } else { "4" });
-                let answer = response(root, "handle_shutdown_request", &self.identity.name, Some(&content));
-                self.clients.event(request.service, request.conn, &answer.to_text());
-                if allowed {
-                    self.controller.handle_shutdown_request(&env!(self));
-                }
-            }
-            Some("rm_node_cache") => self.clients.acknowledge(&request, 0),
-            _ => self.clients.acknowledge(&request, 2),
+        match answer(&mut self.clients, &request, state, &self.identity.name, self.now.wall_s) {
+            Some(Asked::PingFromSbd) => self.shutdown.has_sbd_pinged = true,
+            Some(Asked::Shutdown) => self.handle_shutdown_request(self.now),
+            None => {}
         }
     }
 
-    fn state(&self) -> &'static str {
-        if self.controller.is_shutting_down() {
-            "shutting_down"
-        } else if self.controller.role() == Role::Starting {
-            "starting_daemons"
-        } else {
-            "running"
+    /// Whether an sbd that knows the handshake is watching this manager.
+    pub fn has_sbd_pinged(&self) -> bool {
+        self.shutdown.has_sbd_pinged
+    }
+
+    /// Whether a manager that has left was asked to, and has stopped its resources.
+    pub fn has_shut_down_cleanly(&self) -> bool {
+        self.controller.is_shutting_down() && !self.shutdown.has_failed
+    }
+}
+
+/// How a handshake with sbd has ended.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum HandshakeEnd {
+    Done,
+    /// An administrator has asked for a shutdown before the start.
+    Cancelled,
+}
+
+/// The `pacemakerd` endpoint while no manager runs.
+#[derive(Debug)]
+pub struct SbdHandshake {
+    state: State,
+    clients: Clients,
+    /// The connection on which sbd was told that the shutdown is complete.
+    told: Option<u64>,
+}
+
+impl SbdHandshake {
+    /// Ends with sbd's first ping, so that no resource runs unwatched.
+    pub fn at_start() -> SbdHandshake {
+        SbdHandshake { state: State::WaitForPing, clients: Clients::new("start"), told: None }
+    }
+
+    /// Ends when sbd has read the state and closed its connection.
+    pub fn at_shutdown() -> SbdHandshake {
+        SbdHandshake { state: State::ShutdownComplete, clients: Clients::new("shutdown"), told: None }
+    }
+
+    /// Takes an event of the endpoint; `wall_s` is the time in seconds since 1970.
+    pub fn handle(&mut self, wall_s: i64, input: Input) -> Option<HandshakeEnd> {
+        match input {
+            Input::Connected { service, conn, name, uid, user } => {
+                self.clients.add(service, conn, name, (uid, user));
+                None
+            }
+            Input::Disconnected { service, conn } => {
+                self.clients.remove(service, conn);
+                (self.told == Some(conn)).then_some(HandshakeEnd::Done)
+            }
+            Input::Request(request) => {
+                match (answer(&mut self.clients, &request, self.state, "", wall_s)?, self.state) {
+                    (Asked::PingFromSbd, State::WaitForPing) => Some(HandshakeEnd::Done),
+                    (Asked::Shutdown, State::WaitForPing) => Some(HandshakeEnd::Cancelled),
+                    (Asked::PingFromSbd, _) => {
+                        self.told = Some(request.conn);
+                        None
+                    }
+                    (Asked::Shutdown, _) => None,
+                }
+            }
+            _ => None,
         }
+    }
+
+    pub fn poll_answer(&mut self) -> Option<Answer> {
+        self.clients.poll_answer()
+    }
+}
+
+fn answer(clients: &mut Clients, request: &Request, state: State, node: &str, wall_s: i64) -> Option<Asked> {
+    let Some(root) = request.message.as_ref().map(Document::root_element) else {
+        clients.acknowledge(request, ExitCode::PROTOCOL.0);
+        return None;
+    };
+    let is_root = clients.client(request.service, request.conn).is_some_and(|client| client.uid == 0);
+    let mut reply = |origin: &str, element: &str, attributes: &[(&str, &str)]| {
+        clients.acknowledge(request, INDETERMINATE);
+        let mut content = Document::new(element);
+        attributes.iter().for_each(|(name, value)| content.set_attr(content.root(), name, value));
+        clients.event(
+            Service::Manager,
+            request.conn,
+            &response(root, origin, node, Some(&content)).to_text(),
+        );
+    };
+    match root.attr("crm_task") {
+        Some("ping") => {
+            let attributes = [
+                ("crm_subsystem", root.attr("crm_sys_to").unwrap_or("pacemakerd")),
+                ("pacemakerd_state", state.name()),
+                ("crm-timestamp", &wall_s.to_string()),
+                ("result", "ok"),
+            ];
+            reply("handle_ping_request", "ping_response", &attributes);
+            is_from_sbd(root).then_some(Asked::PingFromSbd)
+        }
+        Some("quit") => {
+            reply("handle_shutdown_request", "shutdown", &[("op-status", if is_root { "0" } else { "4" })]);
+            is_root.then_some(Asked::Shutdown)
+        }
+        task => {
+            clients.acknowledge(request, if task == Some("rm_node_cache") { 0 } else { 2 });
+            None
+        }
+    }
+}
+
+fn is_from_sbd(request: Element<'_>) -> bool {
+    request.attr("crm_sys_from").is_some_and(|name| name.contains("sbd"))
+}
+
+#[cfg(test)]
+#[allow(clippy::unwrap_used, reason = "a test says what it expects by panicking")]
+mod tests {
+    use super::*;
+
+    /// Pings as libpacemaker does; returns the end of the handshake and the state in the answer.
+    fn ping(handshake: &mut SbdHandshake, conn: u64, name: &str) -> (Option<HandshakeEnd>, String) {
+        let text = format!("<request crm_task='ping' crm_sys_to='pacemakerd' crm_sys_from='77_{name}'/>");
+        let (service, message) = (Service::Manager, Document::parse(&text).ok());
+        let request = Request { service, conn, id: 1, wants_response: false, message, groups: None };
+        let end = handshake.handle(1_800_000_000, Input::Request(request));
+        let answer = Document::parse(&handshake.poll_answer().unwrap().text).unwrap();
+        let content = controller::message::body(answer.root_element()).unwrap();
+        assert_eq!((content.attr("result"), content.attr("crm-timestamp")), (Some("ok"), Some("1800000000")));
+        (end, content.attr("pacemakerd_state").unwrap().to_string())
+    }
+
+    #[test]
+    fn only_a_ping_from_sbd_ends_the_wait_at_start() {
+        let mut handshake = SbdHandshake::at_start();
+        assert_eq!(ping(&mut handshake, 1, "crm_mon"), (None, "wait_for_ping".into()));
+        assert_eq!(ping(&mut handshake, 2, "sbd:pcmk"), (Some(HandshakeEnd::Done), "wait_for_ping".into()));
+    }
+
+    #[test]
+    fn the_shutdown_ends_when_sbd_has_read_the_state_and_disconnected() {
+        let mut handshake = SbdHandshake::at_shutdown();
+        let closed = |conn| Input::Disconnected { service: Service::Manager, conn };
+        assert_eq!(ping(&mut handshake, 1, "crm_mon"), (None, "shutdown_complete".into()));
+        assert_eq!(ping(&mut handshake, 2, "sbd:pcmk"), (None, "shutdown_complete".into()));
+        assert_eq!(handshake.handle(0, closed(1)), None);
+        assert_eq!(handshake.handle(0, closed(2)), Some(HandshakeEnd::Done));
     }
 }

@@ -119,16 +119,17 @@ impl Manager {
 
     /// Writes what has been brought together, unless a change with results is on its way. False: there was nothing.
     pub fn write_collected(&mut self, now: Now) -> bool {
-        let attributes = self.attributes.poll_output();
+        let (attributes, saved) = (self.attributes.poll_write(), self.poll_saved_attributes());
         let is_due = self.results.is_due(now.ms);
-        if attributes.is_none() && !is_due {
+        if attributes.is_none() && saved.is_none() && !is_due {
             return false;
         }
         self.begin(now);
         if is_due {
             self.write_results();
         }
-        if let Some(attributes::Output::Write(status)) = &attributes {
+        self.outputs.extend(saved);
+        if let Some(status) = &attributes {
             self.write_attributes(status);
         }
         true

@@ -1,11 +1,15 @@
 //! In whose name a change or a question is carried out: the access rules of the CIB hold for that user.
 
+use std::collections::BTreeSet;
+
+use attributes::Update;
+use attributes::status::Status;
 use cib::acl::{Rights, User};
 use cib::message::{GROUPS, request_of};
 use cib::{Operation, Request, options};
 use xml::{Document, Element};
 
-use crate::clients::{Client, Request as ClientRequest, Service};
+use crate::clients::{Client, Request as ClientRequest, Service, Watcher};
 use crate::core::Manager;
 
 impl Manager {
@@ -16,10 +20,13 @@ impl Manager {
             Service::CibReadOnly | Service::CibReadWrite | Service::CibShared => {
                 user_of(request.message.as_ref()?, client)
             }
-            Service::Attributes | Service::Controller => &client.user,
+            Service::Attributes | Service::Controller | Service::Fencer => &client.user,
             _ => return None,
         };
-        self.has_rules_for(user).then(|| user.to_string())
+        // A subscription lasts, and ACLs may be enabled later.
+        let subscribes = request.message.as_ref()?.root_element().attr("cib_op") == Some("cib_notify");
+        (self.has_rules_for(user) || (subscribes && !User::named(user).is_privileged()))
+            .then(|| user.to_string())
     }
 
     /// The user whose groups have to be written into a message of the CIB's group ([`GROUPS`]) before it is handed over.
@@ -44,11 +51,15 @@ impl Manager {
         }
     }
 
-    /// The part of the CIB that the user may see whom a message is from.
-    pub(crate) fn readable_cib(&self, message: &Document) -> Result<Option<Document>, base::CibError> {
+    /// The part of `cib` that the sender of a message may read; `None` if that is all of it.
+    pub(crate) fn readable_cib(
+        &self,
+        message: &Document,
+        cib: &Document,
+    ) -> Result<Option<Document>, base::CibError> {
         let root = message.root_element();
         let (name, groups) = (root.attr("cib_user").unwrap_or(""), root.attr(GROUPS).unwrap_or(""));
-        Rights::of(&self.cib, User { name, groups }).map(|rights| rights.readable(&self.cib)).transpose()
+        Rights::of(&self.cib, User { name, groups }).map(|rights| rights.readable(cib)).transpose()
     }
 
     /// Whether the rules forbid a change. They are asked again on each node; managers of earlier releases, and clients
@@ -63,30 +74,73 @@ impl Manager {
             && cib::perform(&self.cib, request).is_err_and(|failure| failure.error == base::CibError::Denied)
     }
 
-    /// Whether the rules forbid this client to change attributes of nodes: they stand in the status section, and `status`
-    /// gives what would be written there.
-    pub(crate) fn may_not_set_attributes(
+    /// The rights of the user who makes a request; `None` if no ACLs restrict that user.
+    fn rights_for(&self, request: &ClientRequest) -> Option<Rights> {
+        let client = self.clients.client(request.service, request.conn)?;
+        Rights::of(&self.cib, User { name: &client.user, groups: request.groups.as_deref().unwrap_or("") })
+    }
+
+    /// Whether the ACLs allow a client to change these attributes. Private and delayed values are judged as if they were
+    /// written at once.
+    pub(crate) fn may_set_attributes(
         &self,
-        client: &Client,
-        groups: Option<&str>,
-        status: impl FnOnce() -> Document,
+        request: &ClientRequest,
+        affected: &dyn Fn() -> Vec<Update>,
     ) -> bool {
-        if !self.has_rules_for(&client.user) {
-            return false;
+        let Some(rights) = self.rights_for(request) else { return true };
+        let affected = affected();
+        // ACLs judge only what changes in the CIB, and a value that is already there (or already absent) changes nothing.
+        let changed = |entry: &Update| Some(format!("{} (changed)", entry.value.as_deref().unwrap_or("")));
+        [self.cib_with(&affected, |entry| entry.value.clone()), self.cib_with(&affected, changed)]
+            .iter()
+            .all(|new| new.as_ref().is_some_and(|new| rights.permit(&self.cib, new, None).is_ok()))
+    }
+
+    /// Removes the values that the ACLs would hide from a client if they were in the CIB.
+    pub(crate) fn keep_readable_attributes(&self, request: &ClientRequest, entries: &mut Vec<Update>) {
+        let Some(rights) = self.rights_for(request) else { return };
+        let written = self.cib_with(entries, |entry| Some(entry.value.clone().unwrap_or_default()));
+        let readable = written.and_then(|cib| rights.readable(&cib).ok());
+        let status = readable.as_ref().and_then(|cib| cib.root_element().child("status"));
+        entries.retain(|entry| {
+            let mut states = status.into_iter().flat_map(|status| status.children_named("node_state"));
+            let state = states.find(|state| state.attr("id") == Some(&entry.node_id));
+            let mut pairs = state.into_iter().flat_map(Element::descendants);
+            pairs.any(|pair| pair.attr("name") == Some(&entry.name) && pair.attr("value").is_some())
+        });
+    }
+
+    /// Ids of the resources that a client may read; `None` if no ACLs restrict it.
+    pub(crate) fn readable_resources(&self, request: &ClientRequest) -> Option<BTreeSet<String>> {
+        let readable = self.rights_for(request)?.readable(&self.cib).ok();
+        let resources =
+            readable.as_ref().and_then(|cib| cib.root_element().path(&["configuration", "resources"]));
+        let primitives =
+            resources.into_iter().flat_map(Element::descendants).filter(|e| e.name() == "primitive");
+        // A denied element that holds something readable keeps only its id.
+        let whole = primitives.filter(|primitive| primitive.attrs().count() > 1);
+        Some(whole.filter_map(|primitive| primitive.attr("id")).map(str::to_string).collect())
+    }
+
+    /// A copy of the CIB with these attributes written to it.
+    fn cib_with(&self, entries: &[Update], value: impl Fn(&Update) -> Option<String>) -> Option<Document> {
+        let mut status = Status::default();
+        for entry in entries {
+            status.add(&entry.name, &entry.definition, &entry.node_id, value(entry).as_deref());
         }
-        let (status, groups) = (status(), groups.unwrap_or(""));
-        self.refuses(&Request {
+        let request = Request {
             operation: Operation::Modify,
             section: Some("status"),
             options: options::CAN_CREATE | options::MIXED_UPDATE,
-            input: Some(status.root_element()),
+            input: Some(status.document().root_element()),
             origin: &self.identity.name,
-            client: &client.name,
-            user: &client.user,
-            rights_of: User { name: &client.user, groups },
+            client: "pacemaker-attrd",
+            user: "",
+            rights_of: User::named(""),
             written: "",
-            keep_version: false,
-        })
+            keep_version: true,
+        };
+        cib::perform(&self.cib, &request).ok().map(|outcome| outcome.cib)
     }
 }
 
@@ -106,7 +160,7 @@ impl Manager {
             .and_then(|operation| operation.child("primitive")?.attr("id"))
             .filter(|id| !id.contains('\''));
         let results = match (message.attr("crm_task").unwrap_or(""), resource) {
-            ("ping" | "node-info" | "list-nodes" | "noop", _) => return false,
+            ("hello" | "ping" | "node-info" | "list-nodes" | "noop", _) => return false,
             ("lrm_delete", Some(id)) => format!("/cib/status//lrm_resource[@id='{id}']"),
             ("probe_again", _) => "/cib/status//lrm_resource".to_string(),
             _ => return true,
@@ -126,8 +180,18 @@ impl Manager {
     }
 }
 
+impl Watcher {
+    /// What this user may read of a CIB.
+    pub(crate) fn view_of(&self, cib: &Document) -> Document {
+        match Rights::of(cib, User { name: &self.user, groups: &self.groups }) {
+            Some(rights) => rights.readable(cib).unwrap_or_else(|_| Document::new("cib")),
+            None => cib.clone(),
+        }
+    }
+}
+
 /// Root and the cluster's own user may act for others (`pcsd` does); everybody else only for himself.
-fn user_of<'a>(message: &'a Document, client: &'a Client) -> &'a str {
+pub(crate) fn user_of<'a>(message: &'a Document, client: &'a Client) -> &'a str {
     let named = message.root_element().attr("cib_user").filter(|name| !name.is_empty());
     let is_trusted = client.uid == 0 || User::named(&client.user).is_privileged();
     named.filter(|_| is_trusted).unwrap_or(&client.user)

@@ -33,7 +33,7 @@ use crate::saver::Saver;
 use crate::settings::{EMERGENCY_KEYS, Settings, end_host, is_on_host};
 use crate::short_timeouts::ShortTimeouts;
 use crate::story::{self, Story};
-use crate::{debug, starts, turns};
+use crate::{attributes, debug, starts, turns};
 
 const TOKEN_SIGNAL: u64 = 1;
 const TOKEN_QUORUM: u64 = 2;
@@ -168,8 +168,8 @@ impl Daemon {
         log.notice("pacemakerd", &format!("Started on {} (node {})", identity.name, identity.id));
         Ok(Daemon {
             identity,
-            runner: Runner::new(TOKEN_AGENT, settings.for_agents(), nodes),
-            fence_agents: Agents::new(settings.for_agents()),
+            runner: Runner::new(TOKEN_AGENT, settings.for_agents("pacemaker-execd"), nodes),
+            fence_agents: Agents::new(settings.for_agents("pacemaker-fenced")),
             settings,
             log,
             poller,
@@ -198,11 +198,16 @@ impl Daemon {
 
     /// Serves until the node leaves; gives the exit status. A fault of our own ends the manager, whom a supervisor starts
     /// again, or the whole host if `PCMK_fail_fast` asks for it.
-    pub fn run(&mut self) -> i32 {
+    pub fn run(mut self) -> i32 {
         let status = catch_unwind(AssertUnwindSafe(|| self.serve())).unwrap_or(EXIT_FAULT);
         if status == EXIT_FAULT {
             self.log.error("pacemakerd", "A fault of the manager itself: it ends");
             self.fail_fast();
+        }
+        if status == 0 {
+            // The other nodes do not wait for sbd.
+            self.bus.clear();
+            crate::sbd::report_shutdown(&self.manager, self.endpoints, &self.log);
         }
         // The log's thread writes what it has.
         std::thread::sleep(Duration::from_millis(5));
@@ -233,6 +238,9 @@ impl Daemon {
     }
 
     fn serve(&mut self) -> i32 {
+        if let Some(saved) = attributes::read(Path::new(attributes::FILE), &attributes::engine()) {
+            self.tell(Input::SavedAttributes(saved));
+        }
         self.tell(Input::Start);
         if crate::sbd::runs() {
             self.tell(crate::sbd::look());
@@ -530,7 +538,7 @@ fn facts(settings: &Settings, uuid: String) -> manager::Config {
         pid: std::process::id(),
         seed: random_seed(),
         zone: Zone::Local(sys::clock::utc_offset_s),
-        start_state: settings.text("node_start_state").map(str::to_string),
+        start_state: settings.text("node_start_state").map(str::to_ascii_lowercase),
         action_limit: settings.text("node_action_limit").map(str::to_string),
         processors: std::thread::available_parallelism().map_or(1, usize::from),
         agents: (!agents::installed::prefers_packaged()).then(own_agents),

@@ -57,6 +57,11 @@ impl Endpoints {
         Ok(Endpoints(servers))
     }
 
+    /// Closes all other endpoints and their connections.
+    pub fn keep_only(&mut self, service: Service) {
+        self.0.retain(|known, _| *known == service);
+    }
+
     pub fn servers(&self) -> impl Iterator<Item = (Service, &Server)> {
         self.0.iter().map(|(service, server)| (*service, server))
     }

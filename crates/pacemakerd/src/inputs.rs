@@ -2,6 +2,7 @@
 //! warnings or errors. They are what `crm_simulate -x` and `crm history` replay. A thread of its own packs and writes them.
 
 use std::io::Write;
+use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::mpsc::{SyncSender, sync_channel};
@@ -15,8 +16,9 @@ use crate::owned;
 pub const DIRECTORY: &str = "/var/lib/pacemaker/pengine";
 /// Inputs that may wait for the disk; with more, some are not kept.
 const MAX_WAITING: usize = 8;
-const DIRECTORY_MODE: u32 = 0o750;
-const FILE_MODE: u32 = 0o640;
+/// An input is the whole CIB, so users whom ACLs restrict must not read it, although they are in the cluster's group.
+const DIRECTORY_MODE: u32 = 0o700;
+const FILE_MODE: u32 = 0o600;
 /// How hard to pack, 1 to 9: as the reference does.
 const PACKING: u32 = 5;
 /// To pack a large input takes the processor for seconds: whoever has something to do for the cluster goes first.
@@ -83,6 +85,8 @@ impl Inputs {
         std::thread::spawn(move || {
             // Without it the files are as good.
             let _ = sys::memory::set_nice(NICE);
+            // Earlier inputs may be readable by the group. A missing directory is created with the first input.
+            let _ = std::fs::set_permissions(&place, std::fs::Permissions::from_mode(DIRECTORY_MODE));
             while let Ok(job) = inbox.recv() {
                 // A disk that is full: the name in the log leads to nothing then, and the cluster goes on.
                 let _ = write(&place, &job);

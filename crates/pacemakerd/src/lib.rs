@@ -7,6 +7,7 @@
 mod adapter;
 mod addresses;
 mod alerts;
+mod attributes;
 mod bus;
 mod command;
 mod daemon;
@@ -44,6 +45,10 @@ use std::time::Duration;
 
 /// Exit status that asks a supervisor not to start us again.
 const EXIT_FATAL: i32 = 100;
+/// New files are not readable by other users.
+const UMASK: u32 = 0o026;
+/// The working directory, where core dumps go.
+const CORE_DIRECTORY: &str = "/var/lib/pacemaker/cores";
 /// How long a start waits for the engine, and how often it asks.
 const ENGINE_WAIT: Duration = Duration::from_secs(30);
 const ENGINE_POLL: Duration = Duration::from_millis(20);
@@ -58,10 +63,19 @@ pub fn run(verbose: bool) -> i32 {
             return EXIT_FATAL;
         }
     };
+    prepare_process();
+    match sbd::await_start(&signals) {
+        Ok(manager::HandshakeEnd::Done) => {}
+        Ok(manager::HandshakeEnd::Cancelled) => return 0,
+        Err(error) => {
+            sys::errln!("pacemakerd: {error}");
+            return EXIT_FATAL;
+        }
+    }
     let mut start = std::time::Instant::now();
     loop {
         match daemon::Daemon::connect(verbose, signals.clone()) {
-            Ok(mut daemon) => match daemon.run() {
+            Ok(daemon) => match daemon.run() {
                 // As after a crash of this daemon: what runs is found and taken over.
                 orphan::ENGINE_IS_BACK => start = std::time::Instant::now(),
                 status => {
@@ -85,6 +99,17 @@ pub fn run(verbose: bool) -> i32 {
                 };
             }
         }
+    }
+}
+
+/// Sets what agents, and the services that they start, inherit under Pacemaker.
+fn prepare_process() {
+    rustix::process::umask(rustix::fs::Mode::from_raw_mode(UMASK));
+    let directory = std::path::Path::new(CORE_DIRECTORY);
+    let parent = directory.parent().map_or(Ok(()), |parent| owned::directory(parent, 0o750));
+    let entered = parent.and_then(|()| owned::directory(directory, 0o750));
+    if let Err(error) = entered.and_then(|()| std::env::set_current_dir(directory)) {
+        sys::errln!("pacemakerd: cannot change to {CORE_DIRECTORY}: {error}");
     }
 }
 

@@ -47,7 +47,7 @@ impl Log {
         let (lines, receiver) = sync_channel(MAX_QUEUED);
         let wanted = settings.clone();
         std::thread::spawn(move || write(&wanted, &receiver));
-        let system = facility(settings.log_facility()).map(|facility| {
+        let system = facility(&settings.log_facility().to_ascii_lowercase()).map(|facility| {
             (settings.text("logpriority").and_then(priority).unwrap_or(Level::Notice as u8), facility)
         });
         let also_stderr = also_stderr || settings.is_on_for("stderr", "pacemakerd");
@@ -157,7 +157,10 @@ fn facility(name: &str) -> Option<u8> {
 
 pub(crate) fn priority(name: &str) -> Option<u8> {
     let names = ["emerg", "alert", "crit", "error", "warning", "notice", "info", "debug"];
-    names.iter().position(|known| *known == name).and_then(|number| u8::try_from(number).ok())
+    names
+        .iter()
+        .position(|known| known.eq_ignore_ascii_case(name))
+        .and_then(|number| u8::try_from(number).ok())
 }
 
 #[cfg(test)]

@@ -9,7 +9,7 @@ use crate::command::stamp;
 use crate::daemon::{Daemon, EXIT_FAULT};
 use crate::runner::Ended;
 use crate::settings::{EMERGENCY_KEYS, end_host, is_on_host};
-use crate::{sbd, starts, turns};
+use crate::{attributes, sbd, starts, turns};
 
 /// How long a leaving node waits for its last words to be sent, in ms.
 const LEAVE_GRACE_MS: u64 = 300;
@@ -36,6 +36,14 @@ impl Daemon {
                     let text =
                         format!("When the other node was lost cannot be kept in {}: {error}", turns::FILE);
                     self.log.warning("pacemaker-controld", &text);
+                }
+            }
+            Output::SaveAttributes(saved) => {
+                if let Err(error) =
+                    attributes::save(Path::new(attributes::FILE), &attributes::engine(), saved)
+                {
+                    let text = format!("Cannot save this node's attributes to {}: {error}", attributes::FILE);
+                    self.log.warning("pacemaker-attrd", &text);
                 }
             }
             Output::RunFenceAgent(order) => {

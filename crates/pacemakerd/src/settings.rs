@@ -72,7 +72,9 @@ impl Settings {
 
     /// A setting that holds for all daemons, or for those that it lists.
     pub fn is_on_for(&self, name: &str, daemon: &str) -> bool {
-        self.text(name).is_some_and(|text| is_true(text) || text.split(',').any(|part| part.trim() == daemon))
+        self.text(name).is_some_and(|text| {
+            is_true(text) || text.split(',').any(|part| part.trim().eq_ignore_ascii_case(daemon))
+        })
     }
 
     /// Whether debug messages of any daemon are wanted.
@@ -115,14 +117,17 @@ impl Settings {
             }),
         ];
         let wrong = CHECKS.iter().filter_map(|(name, known, is_known)| {
-            self.text(name).filter(|text| !is_known(text)).map(|text| (*name, text, *known))
+            self.text(name)
+                .filter(|text| !is_known(&text.to_ascii_lowercase()))
+                .map(|text| (*name, text, *known))
         });
         wrong.collect()
     }
 
-    /// What resource agents find of all this in their environment.
-    pub fn for_agents(&self) -> Vec<(&'static str, String)> {
-        let debug = if self.is_on_for("debug", "pacemaker-execd") { "1" } else { "0" };
+    /// The environment of the agents that Pacemaker's `daemon` would run. Fence agents disable their own timeouts when
+    /// `PCMK_service` names the fencer.
+    pub fn for_agents(&self, daemon: &str) -> Vec<(&'static str, String)> {
+        let debug = if self.is_on_for("debug", daemon) { "1" } else { "0" };
         let mut known = vec![
             ("HA_cluster_type", "corosync".to_string()),
             ("HA_quorum_type", "corosync".to_string()),
@@ -138,7 +143,8 @@ impl Settings {
             ("PCMK_mcp", "true".to_string()),
             ("PCMK_debug", debug.to_string()),
             ("PCMK_logfacility", self.log_facility().to_string()),
-            ("PCMK_service", "pacemaker-execd".to_string()),
+            ("PCMK_service", daemon.to_string()),
+            ("PCMK_watchdog", crate::sbd::runs().to_string()),
         ];
         let file = self.log_file().map(|path| path.display().to_string());
         known.extend(
@@ -150,11 +156,11 @@ impl Settings {
     }
 }
 
-fn is_true(text: &str) -> bool {
+pub(crate) fn is_true(text: &str) -> bool {
     matches!(text.to_ascii_lowercase().as_str(), "true" | "yes" | "on" | "1" | "y")
 }
 
-fn is_false(text: &str) -> bool {
+pub(crate) fn is_false(text: &str) -> bool {
     matches!(text.to_ascii_lowercase().as_str(), "false" | "no" | "off" | "0" | "n")
 }
 
@@ -169,8 +175,9 @@ pub enum PanicAction {
 impl Settings {
     /// The action, and whether file systems are written out first.
     pub fn panic_action(&self) -> (PanicAction, bool) {
-        let text = self.text("panic_action").unwrap_or("reboot");
-        let (sync, action) = text.strip_prefix("sync-").map_or((false, text), |action| (true, action));
+        let text = self.text("panic_action").unwrap_or("reboot").to_ascii_lowercase();
+        let (sync, action) =
+            text.strip_prefix("sync-").map_or((false, text.as_str()), |action| (true, action));
         let action = match action {
             "off" => PanicAction::Off,
             "crash" => PanicAction::Crash,
@@ -244,7 +251,7 @@ mod tests {
             settings(&[text], &[]).misunderstood().into_iter().map(|(name, ..)| name).collect()
         };
         assert!(
-            names("PCMK_panic_action=sync-off\nPCMK_node_action_limit=4\nPCMK_logfile_mode=0640").is_empty()
+            names("PCMK_node_start_state=STANDBY\nPCMK_panic_action=sync-off\nPCMK_node_action_limit=4\nPCMK_logfile_mode=0640").is_empty()
         );
         let wrong = "PCMK_panic_action=explode\nPCMK_node_action_limit=many\nPCMK_logfile_mode=rw\nPCMK_logpriority=loud\n\
                      PCMK_node_start_state=off";
@@ -254,7 +261,7 @@ mod tests {
     #[test]
     fn the_end_of_a_host() {
         let keys = std::env::temp_dir().join(format!("relevo-keys-{}", std::process::id()));
-        for (text, expected, sync) in [("", "b", false), ("off", "o", false), ("sync-crash", "c", true)] {
+        for (text, expected, sync) in [("", "b", false), ("off", "o", false), ("Sync-CRASH", "c", true)] {
             let (action, first) = settings(&[&format!("PCMK_panic_action={text}")], &[]).panic_action();
             end_host(action, &keys).unwrap();
             assert_eq!((std::fs::read_to_string(&keys).unwrap().as_str(), first), (expected, sync));

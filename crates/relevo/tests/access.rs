@@ -229,7 +229,14 @@ fn access_rules_of_the_configuration_hold_on_every_way_into_it() {
         denied(&format!("cibadmin --user nobody -M -o crm_config -X '{OPTION}'"));
         denied(&format!("CIB_user=nobody cibadmin -M -o crm_config -X '{OPTION}'"));
         denied(&by("eva", "crm_attribute -n maintenance-mode -v true"));
-        assert_ne!(c.run(node, &by("nobody", "attrd_updater -n load -U 3")).0, 0);
+        c.ok(node, "attrd_updater -n net -U 1000 -W local; attrd_updater -n kept -U 1 -p -W local");
+        for change in ["load -U 3", "net -U 0 -p", "net -D -p", "net -Y -d 1h", "kept -D", "new -U 1 -p"] {
+            denied(&by("nobody", &format!("attrd_updater -n {change}")));
+        }
+        assert!(c.ok(node, &by("nobody", "attrd_updater -n net -Q")).contains("value=\"1000\""));
+        assert!(c.run(node, &by("eva", "attrd_updater -n net -Q -A")).1.contains("does not exist"));
+        assert_eq!(c.ok(node, &by("nobody", "crm_node -n")).trim(), format!("{node}.example.com"));
+        assert_eq!(c.ok(node, &by("nobody", "crm_node -q")).trim(), "1");
         denied(&by("nobody", "crm_resource --refresh -r CLUSTER_IP"));
         denied(&by("nobody", "crm_resource --fail -r CLUSTER_IP -N nodo1.example.com"));
         for act in ["--fence", "--confirm", "--cleanup --history"] {

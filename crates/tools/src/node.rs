@@ -305,10 +305,12 @@ fn admin(parsed: &Parsed) -> Result<(), ExitCode> {
         return Ok(());
     }
     if parsed.has("pacemakerd") {
-        let ping = Launcher::open("crmadmin").and_then(|mut l| l.ping()).map_err(|error| {
-            err(&format!("error: Could not connect to launcher: {error}"));
-            error.exit()
-        })?;
+        let ping = Launcher::open(parsed.value("ipc-name").unwrap_or("crmadmin"))
+            .and_then(|mut l| l.ping())
+            .map_err(|error| {
+                err(&format!("error: Could not connect to launcher: {error}"));
+                error.exit()
+            })?;
         let seen = jiff::Timestamp::from_second(ping.last_good_s)
             .map(|t| t.strftime("%Y-%m-%d %H:%M:%SZ").to_string())
             .unwrap_or_default();

@@ -13,11 +13,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use controller::Env;
 use controller::alerts::Event;
-use fencer::{Conclusion, Ended, Trust, is_fencing};
+use fencer::{Conclusion, Ended, Status, Trust, is_fencing};
 use scheduler::ClusterOptions;
 use xml::Document;
 
-use crate::clients::{Request, Service};
+use crate::clients::Request;
 use crate::core::{Config, Identity, Manager, Now, env};
 use crate::output::{Group, Level, Output};
 pub use service::{FenceService, Todo};
@@ -105,9 +105,8 @@ impl Fences {
 
 impl Manager {
     pub(crate) fn fencer_request(&mut self, request: Request) {
-        let client = self.clients.client(Service::Fencer, request.conn);
-        let is_bound = client.is_some_and(|client| self.has_rules_for(&client.user));
-        self.fences.service.request(self.now.of_fencer(), &mut self.clients, request, is_bound);
+        let readable = self.readable_resources(&request);
+        self.fences.service.request(self.now.of_fencer(), &mut self.clients, request, readable);
     }
 
     /// A fence agent has ended, or could not be run.
@@ -176,7 +175,7 @@ impl Manager {
         );
         let level = if is_success { Level::Notice } else { Level::Warning };
         self.log.line("pacemaker-controld", level, &text);
-        self.alert(&Event::fencing(target, &text, i32::from(!is_success)));
+        self.alert(&Event::fencing(target, &alert_description(conclusion), outcome.legacy()));
         if !is_success || !is_fencing(action) || conclusion.is_outdated {
             return;
         }
@@ -214,6 +213,21 @@ impl Manager {
             self.outputs.push_back(Output::EndHost);
         }
     }
+}
+
+/// `CRM_alert_desc` of a fencing, in the form that alert agents parse.
+fn alert_description(conclusion: &Conclusion) -> String {
+    let Conclusion { id, target, action, outcome, client_name, originator, .. } = conclusion;
+    let by = conclusion.delegate.as_deref().unwrap_or("the cluster");
+    let status = match outcome.status {
+        _ if outcome.is_success() => "OK",
+        Status::Done => Status::Error.text(),
+        status => status.text(),
+    };
+    let reason = outcome.reason.as_ref().map(|reason| format!(" ({reason})")).unwrap_or_default();
+    format!(
+        "Operation {action} of {target} by {by} for {client_name}@{originator}: {status}{reason} (ref={id})"
+    )
 }
 
 /// A cluster option about fencing. The first name is today's; configurations may have the old one.

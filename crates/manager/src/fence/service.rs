@@ -1,5 +1,7 @@
 //! The fencer with its clients, in the manager or alone.
 
+use std::collections::BTreeSet;
+
 use fencer::{Conclusion, Fencer, Now, Output, Run, Trust};
 use xml::Document;
 
@@ -91,8 +93,14 @@ impl FenceService {
         }
     }
 
-    /// A request of a program on this node. `is_bound` says that access rules bind its user.
-    pub fn request(&mut self, now: Now, clients: &mut Clients, request: Request, is_bound: bool) {
+    /// A request of a program on this node. If ACLs restrict its user, `readable` has the resources that it may read.
+    pub fn request(
+        &mut self,
+        now: Now,
+        clients: &mut Clients,
+        request: Request,
+        readable: Option<BTreeSet<String>>,
+    ) {
         let Some(message) = &request.message else {
             return clients.acknowledge(&request, base::ExitCode::PROTOCOL.0);
         };
@@ -106,10 +114,8 @@ impl FenceService {
         }
         let trust = if client.uid == 0 || client.user == DAEMON_USER {
             Trust::Full
-        } else if is_bound {
-            Trust::Asks
         } else {
-            Trust::Fences
+            readable.map_or(Trust::Fences, Trust::Asks)
         };
         self.core.handle_client(now, &client.uuid, &client.name, trust, message.clone());
     }

@@ -104,6 +104,7 @@ fn pairs(parameters: &[(String, String)]) -> String {
 pub(crate) fn of_input(input: &Input) -> Option<String> {
     let text = match input {
         Input::Timeout | Input::Collected => return None,
+        Input::SavedAttributes(_) => "attributes were saved before a crash".into(),
         Input::Start => "the manager starts".into(),
         Input::Ring { since_ms } => format!("the ring has stood since {since_ms} ms"),
         Input::Turns(turns) => format!("an earlier manager lost the other node at {} ms", turns.since_ms),
@@ -211,6 +212,8 @@ pub(crate) fn of_output(output: &Output, secrets: &mut Secrets) -> String {
         Output::KeepTurns(Some(turns)) => {
             format!("remember that the other node was lost at {} ms", turns.since_ms)
         }
+        Output::SaveAttributes(Some(_)) => "save this node's attributes".into(),
+        Output::SaveAttributes(None) => "discard the saved attributes".into(),
         Output::KeepTurns(None) => "forget when the other node was lost".into(),
         Output::RunFenceAgent(order) => {
             let mut input = order.input.clone();

@@ -130,7 +130,7 @@ impl Alone {
         let service = FenceService::new(&identity, &uuid, std::process::id(), daemon::random_seed());
         Ok(Alone {
             service,
-            agents: Agents::new(Vec::new()),
+            agents: Agents::new(crate::settings::Settings::load().for_agents("pacemaker-fenced")),
             clients: Clients::new(&uuid),
             endpoints,
             poller,
@@ -191,7 +191,7 @@ impl Alone {
             }
             Input::Disconnected { service, conn } => self.clients.remove(service, conn),
             Input::Request(request) => {
-                self.service.request(now().of_fencer(), &mut self.clients, request, false);
+                self.service.request(now().of_fencer(), &mut self.clients, request, None);
             }
             _ => {}
         }

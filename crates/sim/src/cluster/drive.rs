@@ -94,6 +94,9 @@ impl Cluster {
             self.request(id, client, &first_request(client, life as u32));
         }
         let turns = self.hosts.get(&id).and_then(|host| host.turns);
+        if let Some(saved) = self.hosts.get(&id).and_then(|host| host.attributes.clone()) {
+            self.with(id, Input::SavedAttributes(saved));
+        }
         self.with(id, Input::Start);
         if let Some(turns) = turns {
             self.with(id, Input::Turns(turns));
@@ -208,6 +211,11 @@ impl Cluster {
             Output::KeepTurns(turns) => {
                 if let Some(host) = self.hosts.get_mut(&id) {
                     host.turns = turns;
+                }
+            }
+            Output::SaveAttributes(saved) => {
+                if let Some(host) = self.hosts.get_mut(&id) {
+                    host.attributes = saved;
                 }
             }
             Output::RunFenceAgent(order) => self.run_fence_agent(id, order),

@@ -9,7 +9,7 @@ use super::{Broken, Cluster, Future};
 use crate::world;
 
 /// A manager that is back within this time is waited for, with a reserve.
-const RETURN: Duration = Duration::from_secs(4);
+const RETURN: Duration = Duration::from_secs(18);
 
 impl Cluster {
     pub(super) fn fault(&mut self) {
@@ -141,7 +141,7 @@ impl Cluster {
         if !self.kill_manager(id) {
             return;
         }
-        let longest = if self.random.chance(700) { 2_000_000 } else { 15_000_000 };
+        let longest = if self.random.chance(700) { 2_000_000 } else { 30_000_000 };
         let after = self.random.micros(50_000, longest);
         if after > RETURN {
             self.lose_sight();

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use controller::Tie;
 use executor::Operation;
 use manager::{Group, Manager, Start};
+use xml::Document;
 
 use crate::cluster::tape::Tape;
 use crate::cluster::wire::Event;
@@ -36,6 +37,8 @@ pub(crate) struct Host {
     pub started: BTreeMap<String, Start>,
     /// Since when the other one of two nodes is lost.
     pub turns: Option<Tie>,
+    /// The transient attributes that the manager has saved for a restart.
+    pub attributes: Option<Document>,
     pub disk: cib::State,
     /// States on their way to the disk.
     pub unsaved: Option<(u64, Box<cib::State>)>,
@@ -63,6 +66,7 @@ impl Host {
             active: BTreeSet::new(),
             started: BTreeMap::new(),
             turns: None,
+            attributes: None,
             disk,
             unsaved: None,
             full_until_ms: 0,
@@ -91,5 +95,6 @@ impl Host {
         self.active.clear();
         self.started.clear();
         self.turns = None;
+        self.attributes = None;
     }
 }

@@ -58,7 +58,8 @@ fn a_result_outlives_what_was_told_before_it() {
     let bits = options::QUORUM_OVERRIDE;
     let change = cib::message::change(&name(leader), 0, Operation::Modify, Some("status"), bits, Some(&told));
     cluster.send(leader, Group::Cib, None, change.to_text());
-    cluster.until("it is written", |cluster| status(cluster) == "-1");
+    let first = cluster.messages.len();
+    cluster.until("the member writes its result again", |cluster| cluster.has_said(member, first, &key));
     cluster.pass(Duration::from_secs(1));
     assert_eq!(status(&cluster), "0", "{}", cluster.told());
     cluster.rest();

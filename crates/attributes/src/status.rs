@@ -1,0 +1,50 @@
+//! Attributes as they appear in the status section of the CIB.
+
+use xml::{Document, NodeId};
+
+use crate::table::Definition;
+
+/// A `<status>` to merge into the status section with a mixed update, which deletes the marked entries.
+#[derive(Debug)]
+pub struct Status(Document);
+
+impl Default for Status {
+    fn default() -> Self {
+        Status(Document::new("status"))
+    }
+}
+
+impl Status {
+    /// Sets the value of an attribute on a node; `None` deletes it.
+    pub fn add(&mut self, name: &str, definition: &Definition, node_id: &str, value: Option<&str>) {
+        let state = self.child(self.0.root(), "node_state", node_id);
+        let transient = self.child(state, "transient_attributes", node_id);
+        let set_id = definition.set.as_deref().map_or_else(|| format!("status-{node_id}"), sanitize);
+        let set = self.child(transient, definition.set_type.element(), &set_id);
+        let id = format!("{set_id}-{}", sanitize(name));
+        let pair = self.0.append_with(set, "nvpair", &[("id", &id), ("name", name)]);
+        match value {
+            Some(value) => self.0.set_attr(pair, "value", value),
+            None => self.0.set_attr(pair, "__delete__", "true"),
+        }
+    }
+
+    pub fn is_empty(&self) -> bool {
+        self.0.first_child(self.0.root()).is_none()
+    }
+
+    pub fn document(&self) -> &Document {
+        &self.0
+    }
+
+    fn child(&mut self, parent: NodeId, name: &str, id: &str) -> NodeId {
+        let known = self.0.element(parent).children_named(name).find(|child| child.attr("id") == Some(id));
+        let known = known.map(|child| child.id());
+        known.unwrap_or_else(|| self.0.append_with(parent, name, &[("id", id)]))
+    }
+}
+
+/// Replaces characters that an XML id cannot have.
+fn sanitize(id: &str) -> String {
+    id.replace([':', '#', ' ', '/', '&'], ".")
+}
