@@ -80,7 +80,8 @@ mod tests {
              <status><node_state id='1' uname='n1' {online}>{history}</node_state>\
              <node_state id='2' uname='n2' {online} {second}/></status></cib>"
         );
-        let graph = crate::schedule(&Document::parse(&cib).unwrap(), &Default::default()).unwrap().to_xml();
+        let options = crate::Options { now_s: 1_800_000_000, ..Default::default() };
+        let graph = crate::schedule(&Document::parse(&cib).unwrap(), &options).unwrap().to_xml();
         let all = graph
             .root_element()
             .descendants()
