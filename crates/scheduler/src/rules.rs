@@ -64,36 +64,86 @@ pub fn evaluate(
     input: &RuleInput<'_>,
     next_change: &mut Option<Time>,
 ) -> Verdict {
-    evaluate_nested(doc, rule, input, next_change, 0)
+    Evaluation::new(doc, input, next_change).rule(rule, 0)
 }
 
-fn evaluate_nested(
-    doc: &Document,
-    rule: NodeId,
-    input: &RuleInput<'_>,
-    next_change: &mut Option<Time>,
-    depth: usize,
-) -> Verdict {
-    let Some(rule) = resolve(doc, rule) else { return Verdict::Invalid };
-    if depth > MAX_NESTING || doc.attr(rule, "id").is_none_or(str::is_empty) {
-        return Verdict::Invalid;
-    }
-    let Some(all) = parse_combine(doc.attr(rule, "boolean-op")) else { return Verdict::Invalid };
-    let mut result = if all { Verdict::Satisfied } else { Verdict::Unsatisfied };
-    let mut empty = true;
-    for condition in doc.element(rule).children() {
-        empty = false;
-        let passed = condition_passes(doc, condition.id(), input, next_change, depth);
-        if passed && !all {
-            result = Verdict::Satisfied;
-            break;
+/// The expressions because of which a rule holds; none if it does not hold.
+pub fn satisfied_expressions(doc: &Document, rule: NodeId, input: &RuleInput<'_>) -> Vec<NodeId> {
+    let mut next_change = None;
+    let mut evaluation = Evaluation::new(doc, input, &mut next_change);
+    let (mut found, mut seen, mut open) = (Vec::new(), Vec::new(), vec![rule]);
+    while let Some(condition) = open.pop() {
+        if !evaluation.passes(condition, 0) {
+            continue;
         }
-        if !passed && all {
-            result = Verdict::Unsatisfied;
-            break;
+        if doc.name(condition) != "rule" {
+            found.push(condition);
+        } else if let Some(rule) = resolve(doc, condition).filter(|rule| !seen.contains(rule)) {
+            seen.push(rule);
+            open.extend(doc.child_elements(rule).into_iter().rev());
         }
     }
-    if empty { Verdict::Satisfied } else { result }
+    found
+}
+
+/// The evaluation of one rule with one input.
+///
+/// Rules that each refer twice to the one before would take exponential time, so the verdicts of rules that are referred
+/// to are remembered. The depth is part of the key because a verdict depends on it through [`MAX_NESTING`].
+struct Evaluation<'a> {
+    doc: &'a Document,
+    input: &'a RuleInput<'a>,
+    next_change: &'a mut Option<Time>,
+    targets: FastMap<NodeId, Option<NodeId>>,
+    verdicts: FastMap<(NodeId, usize), Verdict>,
+}
+
+impl<'a> Evaluation<'a> {
+    fn new(doc: &'a Document, input: &'a RuleInput<'a>, next_change: &'a mut Option<Time>) -> Self {
+        Evaluation { doc, input, next_change, targets: FastMap::default(), verdicts: FastMap::default() }
+    }
+
+    fn rule(&mut self, rule: NodeId, depth: usize) -> Verdict {
+        let doc = self.doc;
+        if doc.attr(rule, "id-ref").is_none() {
+            return self.conditions(rule, depth);
+        }
+        let Some(target) = *self.targets.entry(rule).or_insert_with(|| resolve(doc, rule)) else {
+            return Verdict::Invalid;
+        };
+        if let Some(verdict) = self.verdicts.get(&(target, depth)) {
+            return *verdict;
+        }
+        let verdict = self.conditions(target, depth);
+        self.verdicts.insert((target, depth), verdict);
+        verdict
+    }
+
+    fn conditions(&mut self, rule: NodeId, depth: usize) -> Verdict {
+        let doc = self.doc;
+        if depth > MAX_NESTING || !has_id(doc, rule) {
+            return Verdict::Invalid;
+        }
+        let Some(all) = parse_combine(doc.attr(rule, "boolean-op")) else { return Verdict::Invalid };
+        let mut conditions = doc.element(rule).children().peekable();
+        let is_empty = conditions.peek().is_none();
+        let mut passed = conditions.map(|condition| self.passes(condition.id(), depth));
+        let holds = if all { passed.all(|passed| passed) } else { is_empty || passed.any(|passed| passed) };
+        if holds { Verdict::Satisfied } else { Verdict::Unsatisfied }
+    }
+
+    fn passes(&mut self, condition: NodeId, depth: usize) -> bool {
+        let (doc, input) = (self.doc, self.input);
+        let verdict = match doc.name(condition) {
+            "rule" => self.rule(condition, depth + 1),
+            "expression" => attribute_expression(doc, condition, input),
+            "date_expression" => date_expression(doc, condition, input.now.time(), self.next_change),
+            "rsc_expression" => rsc_expression(doc, condition, input),
+            "op_expression" => op_expression(doc, condition, input),
+            _ => Verdict::Invalid,
+        };
+        verdict == Verdict::Satisfied
+    }
 }
 
 /// `Some(true)` for "and", `Some(false)` for "or".
@@ -104,24 +154,6 @@ pub fn parse_combine(text: Option<&str>) -> Option<bool> {
         Some(t) if t.eq_ignore_ascii_case("or") => Some(false),
         Some(_) => None,
     }
-}
-
-fn condition_passes(
-    doc: &Document,
-    condition: NodeId,
-    input: &RuleInput<'_>,
-    next_change: &mut Option<Time>,
-    depth: usize,
-) -> bool {
-    let verdict = match doc.name(condition) {
-        "rule" => evaluate_nested(doc, condition, input, next_change, depth + 1),
-        "expression" => attribute_expression(doc, condition, input),
-        "date_expression" => date_expression(doc, condition, input.now.time(), next_change),
-        "rsc_expression" => rsc_expression(doc, condition, input),
-        "op_expression" => op_expression(doc, condition, input),
-        _ => Verdict::Invalid,
-    };
-    verdict == Verdict::Satisfied
 }
 
 fn has_id(doc: &Document, node: NodeId) -> bool {
@@ -578,5 +610,19 @@ mod tests {
         let monday_ten = 1_700_474_400; // 2023-11-20 10:00 UTC
         assert_eq!(check(rule, &[], monday_ten), Verdict::Satisfied);
         assert_eq!(check(rule, &[], monday_ten - 86_400), Verdict::Unsatisfied);
+    }
+
+    /// Without remembered verdicts, each of these takes 2^100 steps or more.
+    #[test]
+    fn repeated_references_are_evaluated_once() {
+        let chain: String = (0..100)
+            .map(|n| format!("<rule id='r{n}'><rule id-ref='r{0}'/><rule id-ref='r{0}'/></rule>", n + 1))
+            .collect();
+        let last = "<rule id='r100'><expression id='e' attribute='a' operation='defined'/></rule>";
+        let rule = format!("<rule id='top'>{chain}{last}</rule>");
+        assert_eq!(check(&rule, &[("a", "1")], 0), Verdict::Satisfied);
+        assert_eq!(check(&rule, &[], 0), Verdict::Unsatisfied);
+        let cycle = "<rule id='r' boolean-op='or'><rule id-ref='r'/><rule id-ref='r'/></rule>";
+        assert_eq!(check(cycle, &[], 0), Verdict::Unsatisfied);
     }
 }
