@@ -9,10 +9,12 @@ use crate::core::{Manager, env};
 use crate::output::{Members, Output};
 
 impl Manager {
+    fn wall_ms(&self) -> i64 {
+        self.now.wall_s.saturating_mul(1_000).saturating_add(i64::from(self.now.wall_ns / 1_000_000))
+    }
+
     pub(crate) fn note(&mut self, event: Event) {
-        let at_ms =
-            self.now.wall_s.saturating_mul(1_000).saturating_add(i64::from(self.now.wall_ns / 1_000_000));
-        self.outputs.push_back(Output::Note(Entry { at_ms, event, is_late: false }));
+        self.outputs.push_back(Output::Note(Entry { at_ms: self.wall_ms(), event, is_late: false }));
     }
 
     /// To be called before the controller hears who takes part now. Whoever is there when this node comes is no news.
@@ -31,7 +33,11 @@ impl Manager {
                 (true, false) if self.controller.is_expected_to_go(&env!(self), peer.id) => {
                     news.push(Event::Left { node });
                 }
-                (true, false) => news.push(Event::Lost { node, noticed_after_ms: None }),
+                (true, false) if !members.dead.contains(&peer.id) => news.push(Event::Crashed { node }),
+                (true, false) => {
+                    let resources = story::active_on(&self.cib, &node);
+                    news.push(Event::Lost { node, noticed_after_ms: None, resources });
+                }
                 _ => {}
             }
         }
@@ -40,9 +46,9 @@ impl Manager {
 
     /// A message has changed the CIB: results of resources, and what people have changed.
     pub(crate) fn note_change(&mut self, message: &Document, before: &Before, patch: Option<Element<'_>>) {
-        for event in self.observer.operations(message) {
-            self.note(event);
-        }
+        let at_ms = self.wall_ms();
+        let entries = self.observer.entries(message, before.document(), &self.cib, at_ms);
+        self.outputs.extend(entries.into_iter().map(Output::Note));
         let root = message.root_element();
         let is_by_client = root.attr("cib_clientid").is_some_and(|id| id != cib::message::INTERNAL)
             && root.attr("cib_delegated_from").is_some();

@@ -244,6 +244,22 @@ pub fn event(l: Language, event: &Event) -> (Tone, String) {
             }
         }
         What::Node { change, noticed_after_ms } => became(l, node, *change, *noticed_after_ms),
+        What::Found { resource: id, is_promoted: true } => {
+            say!(l, "{id} was found promoted on {node}.", "{id} se encontró promovido en {node}.")
+        }
+        What::Found { resource: id, .. } => {
+            say!(l, "{id} was found running on {node}.", "{id} se encontró en marcha en {node}.")
+        }
+        What::Attribute { name, to: Some(value), .. } => {
+            say!(
+                l,
+                "The attribute {name} of {node} became {value}.",
+                "El atributo {name} de {node} pasó a {value}."
+            )
+        }
+        What::Attribute { name, .. } => {
+            say!(l, "The attribute {name} of {node} was deleted.", "Se borró el atributo {name} de {node}.")
+        }
         What::Quorum { has: true } => say!(l, "There is quorum.", "Hay quórum."),
         What::Quorum { has: false } => say!(l, "Quorum is lost.", "Se perdió el quórum."),
         What::Configuration { user, changes, .. } => {
@@ -256,7 +272,9 @@ pub fn event(l: Language, event: &Event) -> (Tone, String) {
         | (What::Node { change: Change::Lost | Change::Stalled, .. } | What::Quorum { has: false }, _) => {
             Tone::Bad
         }
-        (What::Fencing { .. }, _) => Tone::Warn,
+        (What::Fencing { .. } | What::Attribute { .. } | What::Node { change: Change::Crashed, .. }, _) => {
+            Tone::Warn
+        }
         _ => Tone::Good,
     };
     (tone, text)
@@ -285,6 +303,11 @@ fn became(l: Language, node: &str, change: Change, noticed_after_ms: Option<u64>
         Change::Started => say!(l, "The cluster was started on {node}.", "El clúster arrancó en {node}."),
         Change::Stopped => say!(l, "The cluster was stopped on {node}.", "El clúster se paró en {node}."),
         Change::Joined => say!(l, "{node} joined.", "{node} se unió."),
+        Change::Crashed => say!(
+            l,
+            "Pacemaker exited unexpectedly on {node}.",
+            "Pacemaker terminó inesperadamente en {node}."
+        ),
         Change::Left => say!(l, "{node} left.", "{node} se fue."),
         Change::Stalled => say!(
             l,

@@ -11,6 +11,7 @@ use xml::Element;
 const EVENTS_MAX: usize = 500;
 /// Exit status of a monitor that finds a promoted instance where one is expected.
 const PROMOTED: i64 = 8;
+const NOT_RUNNING: i64 = 7;
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "lowercase", tag = "what")]
@@ -37,6 +38,17 @@ pub enum What {
     Quorum {
         has: bool,
     },
+    /// A probe found a resource running.
+    Found {
+        resource: String,
+        is_promoted: bool,
+    },
+    /// A transient node attribute has changed, and resource operations followed.
+    Attribute {
+        name: String,
+        from: Option<String>,
+        to: Option<String>,
+    },
     /// Somebody has changed the configuration on this node.
     Configuration {
         user: String,
@@ -57,6 +69,8 @@ pub enum Change {
     Lost,
     /// It stood still, and the others went on.
     Stalled,
+    /// Pacemaker exited unexpectedly, and the node stayed up.
+    Crashed,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
@@ -96,8 +110,17 @@ fn of_story(entry: &Entry, effect: &Effect) -> Option<Event> {
         Told::Stopped { node } => of_node(node, Change::Stopped, None),
         Told::Joined { node } => of_node(node, Change::Joined, None),
         Told::Left { node } => of_node(node, Change::Left, None),
-        Told::Lost { node, noticed_after_ms } => of_node(node, Change::Lost, *noticed_after_ms),
+        Told::Lost { node, noticed_after_ms, .. } => of_node(node, Change::Lost, *noticed_after_ms),
         Told::Stalled { node } => of_node(node, Change::Stalled, None),
+        Told::Crashed { node } => of_node(node, Change::Crashed, None),
+        Told::Found { resource, node, promoted } => {
+            Some((node.clone(), What::Found { resource: resource.clone(), is_promoted: *promoted }, None))
+        }
+        Told::Attribute { node, name, from, to } => Some((
+            node.clone(),
+            What::Attribute { name: name.clone(), from: from.clone(), to: to.clone() },
+            None,
+        )),
         Told::Quorum { has } => Some((String::new(), What::Quorum { has: *has }, None)),
         Told::Fenced { node, action, by, failure } => {
             let what = What::Fencing { action: action.clone(), by: Some(by.clone()), is_pending: false };
@@ -171,17 +194,17 @@ fn event(record: Element<'_>, node: &str, resource: &str) -> Option<Event> {
     let is_good =
         status == 0 && (code == wanted || code == 0 || (operation == "monitor" && code == PROMOTED));
     let is_probe = operation == "monitor" && number("interval") == Some(0);
-    if status < 0 || (operation == "monitor" && is_good) || (is_probe && status == 0) {
+    if status < 0 || (operation == "monitor" && is_good) || (is_probe && status == 0 && code == NOT_RUNNING) {
         return None;
     }
     let said = record.attr("exit-reason").filter(|text| !text.is_empty()).map(str::to_string);
-    let meaning = || base::ExitCode(i32::try_from(code).unwrap_or(1)).text().to_string();
+    let meaning = || base::OcfExit(i32::try_from(code).unwrap_or(1)).text().to_string();
     Some(Event {
         at_s: number("last-rc-change").filter(|at| *at > 0)?,
         node: node.to_string(),
         what: What::Operation {
             resource: resource.to_string(),
-            operation: operation.to_string(),
+            operation: if is_probe { "probe" } else { operation }.to_string(),
             took_ms: number("exec-time"),
             away_ms: None,
         },

@@ -6,7 +6,6 @@ use xml::{Document, Element};
 const TOLD_MAX: usize = 20;
 /// Longer values are cut.
 const VALUE_CHARS_MAX: usize = 80;
-const HIDDEN: &str = "********";
 
 /// Each change of a patch, such as `stonith-enabled=false`, `vip: ip=10.0.0.7`, or `primitive web removed`. `cib` is the state
 /// after it.
@@ -75,10 +74,8 @@ fn of_pair(pair: Element<'_>, owner: Option<&str>) -> String {
     owner.map_or(text.clone(), |owner| format!("{owner}: {text}"))
 }
 
-fn shown(name: &str, value: &str) -> String {
-    if base::is_secret_name(name) && !value.is_empty() {
-        return HIDDEN.into();
-    }
+pub(crate) fn shown(name: &str, value: &str) -> String {
+    let value = base::shown_value(name, value);
     let mut text: String = value.chars().take(VALUE_CHARS_MAX).collect();
     if text.len() < value.len() {
         text.push('…');

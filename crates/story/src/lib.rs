@@ -4,12 +4,17 @@
 //! [`Observer`] finds the [`Event`]s in those messages, an [`Entry`] is one of them with its time, as it stands in a file,
 //! and [`Teller`] says it in plain words, with how long something was away.
 
+mod active;
+mod attributes;
 mod changes;
 mod observer;
 mod teller;
 
+use std::collections::BTreeMap;
+
 use serde::{Deserialize, Serialize};
 
+pub use active::{Active, active_on};
 pub use changes::changes;
 pub use observer::Observer;
 pub use teller::{Effect, Teller, seconds};
@@ -38,6 +43,26 @@ pub enum Event {
         node: String,
         #[serde(default, skip_serializing_if = "Option::is_none")]
         noticed_after_ms: Option<u64>,
+        /// The resources that were active on it.
+        #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+        resources: BTreeMap<String, Active>,
+    },
+    /// Pacemaker exited unexpectedly on a node that is still a Corosync member. Its resources keep running.
+    Crashed {
+        node: String,
+    },
+    /// A probe found a resource running.
+    Found {
+        resource: String,
+        node: String,
+        promoted: bool,
+    },
+    /// A transient node attribute that the scheduler reads has changed, and resource operations followed.
+    Attribute {
+        node: String,
+        name: String,
+        from: Option<String>,
+        to: Option<String>,
     },
     /// This host stood still for a while, and the others went on without it.
     Stalled {
@@ -83,7 +108,8 @@ pub struct Entry {
     pub at_ms: i64,
     #[serde(flatten)]
     pub event: Event,
-    /// Another node has told it afterwards: it stands in the file behind what happened later.
+    /// It was written afterwards, so it may follow later events in the file: another node reported it, or it turned out to
+    /// be the cause of an operation.
     #[serde(default, rename = "late", skip_serializing_if = "std::ops::Not::not")]
     pub is_late: bool,
 }
@@ -152,5 +178,16 @@ mod tests {
         for other in ["", "{", &line[..line.len() - 1], "{\"at_ms\":1,\"event\":\"of-later\",\"x\":[1]}"] {
             assert_eq!(Entry::read(other), None, "{other}");
         }
+    }
+
+    /// The file has every kind of entry of version 0.1.0 and is never regenerated.
+    #[test]
+    fn a_log_of_a_former_release_is_read_whole() {
+        let stored = include_str!("../tests/stored/story.jsonl");
+        let entries: Vec<Entry> = stored.lines().filter_map(Entry::read).collect();
+        assert_eq!(entries.iter().map(|entry| entry.to_line() + "\n").collect::<String>(), stored);
+        let mut teller = Teller::default();
+        let told: Vec<String> = in_order(entries).iter().map(|entry| teller.tell(entry)).collect();
+        assert!(told.contains(&"n2 was lost, noticed after 0.75 s; it ran vip".to_string()), "{told:?}");
     }
 }

@@ -5,7 +5,9 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 
 use xml::{Document, Element};
 
-use crate::Event;
+use crate::active::found_promoted;
+use crate::attributes::Pending;
+use crate::{Entry, Event};
 
 /// `crm-debug-origin` of a node's state that tells what ran there before: the DC writes it when the node joins.
 const TOLD_AT_JOINING: &str = "controld_query_executor_state";
@@ -20,11 +22,39 @@ const SEEN_MAX: usize = 200_000;
 pub struct Observer {
     /// By what an operation is, what was told of it last; both as hashes, as there may be many.
     seen: HashMap<u64, u64>,
+    attributes: Pending,
 }
 
 impl Observer {
+    /// The entries for a message that has changed the CIB from `before` to `after`: operations, preceded by the attribute
+    /// changes that may have caused them.
+    pub fn entries(
+        &mut self,
+        message: &Document,
+        before: &Document,
+        after: &Document,
+        at_ms: i64,
+    ) -> Vec<Entry> {
+        // Operation results are by far the most frequent messages, and they change no attribute.
+        if !message.root_element().descendants().any(|element| element.name() == "lrm") {
+            self.attributes.compare(before, after, at_ms);
+        }
+        let mut entries = Vec::new();
+        for event in self.operations(message) {
+            if let Event::Operation { operation, took_ms, .. } = &event {
+                entries.extend(self.attributes.causes(
+                    operation,
+                    at_ms.saturating_sub_unsigned(*took_ms),
+                    after,
+                ));
+            }
+            entries.push(Entry { at_ms, event, is_late: false });
+        }
+        entries
+    }
+
     /// What the operations in a message have done.
-    pub fn operations(&mut self, message: &Document) -> Vec<Event> {
+    fn operations(&mut self, message: &Document) -> Vec<Event> {
         let root = message.root_element();
         let is_change = root.attr("cib_op") == Some("cib_modify");
         let Some(data) = root.child("cib_calldata").filter(|_| is_change) else { return Vec::new() };
@@ -86,7 +116,14 @@ fn event(node: &str, resource: &str, record: Element<'_>) -> Option<Event> {
     let exit = base::OcfExit(i32::try_from(code).unwrap_or(1));
     let is_good = status == 0 && exit.effective().0 == wanted.unwrap_or(0);
     let is_probe = is_monitor && number("interval") == Some(0);
-    if is_monitor && is_good || is_probe && status == 0 {
+    if is_probe && status == 0 {
+        if let Some(promoted) = found_promoted(exit) {
+            return Some(Event::Found { resource: resource.to_string(), node: node.to_string(), promoted });
+        }
+        if code == NOT_RUNNING {
+            return None;
+        }
+    } else if is_monitor && is_good {
         return None;
     }
     let said = record.attr("exit-reason").filter(|text| !text.is_empty());
@@ -96,10 +133,10 @@ fn event(node: &str, resource: &str, record: Element<'_>) -> Option<Event> {
     };
     Some(Event::Operation {
         resource: resource.to_string(),
-        operation: operation.to_string(),
+        operation: if is_probe { "probe" } else { operation }.to_string(),
         node: node.to_string(),
         took_ms: number("exec-time").and_then(|ms| u64::try_from(ms).ok()).unwrap_or(0),
-        failure: (!is_good).then(|| said.unwrap_or_else(meaning).to_string()),
+        failure: (is_probe || !is_good).then(|| said.unwrap_or_else(meaning).to_string()),
         is_address: matches!(
             record.parent().and_then(|it| it.attr("type")),
             Some("IPaddr" | "IPaddr2" | "IPv6addr")
@@ -166,5 +203,16 @@ mod tests {
     fn what_a_node_ran_before_it_joined_is_no_news() {
         let start = operation("vip_last_0", "start", 0, 6, [0, 0, 0]);
         assert!(Observer::default().operations(&message(TOLD_AT_JOINING, &start)).is_empty());
+    }
+
+    #[test]
+    fn a_probe_is_reported_when_it_fails_or_finds_the_resource_running() {
+        let probe = |rc| {
+            told(&mut Observer::default(), &[operation("vip_last_0", "monitor", 0, 5, [0, rc, 7])]).concat()
+        };
+        assert_eq!(probe(7), "");
+        assert_eq!(probe(5).to_lowercase(), "probe some(\"not installed\")");
+        assert_eq!(probe(0), "Found { resource: \"vip\", node: \"n1\", promoted: false }");
+        assert!(probe(8).ends_with("promoted: true }"));
     }
 }

@@ -1,6 +1,6 @@
 //! The story in plain words.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use crate::{Entry, Event};
 
@@ -14,6 +14,8 @@ pub struct Teller {
     /// The same two for the promoted role.
     promoted: BTreeMap<String, Vec<String>>,
     unpromoted_since_ms: BTreeMap<String, i64>,
+    /// Nodes on which Pacemaker has crashed and has not come back.
+    crashed: BTreeSet<String>,
 }
 
 /// What an entry means for what runs.
@@ -27,18 +29,44 @@ pub struct Effect {
     pub away_ms: Option<i64>,
     /// It went on running: the history calls a reload a start.
     pub is_reload: bool,
+    /// Pacemaker runs again on a node on which it had crashed.
+    pub is_back: bool,
 }
 
 impl Teller {
     /// What an entry says, as one line.
     pub fn tell(&mut self, entry: &Entry) -> String {
+        let text = self.sentence(entry);
+        // A line break in a value or an exit reason would look like another entry.
+        let shown = |c: char| if c.is_control() { c.escape_default().to_string() } else { c.to_string() };
+        if text.contains(char::is_control) { text.chars().map(shown).collect() } else { text }
+    }
+
+    fn sentence(&mut self, entry: &Entry) -> String {
         let effect = self.follow(entry);
         match &entry.event {
+            Event::Started { node } | Event::Joined { node } if effect.is_back => {
+                format!("Pacemaker is back on {node}")
+            }
+            Event::Crashed { node } => {
+                format!("Pacemaker exited unexpectedly on {node}; the node itself is still up")
+            }
+            Event::Found { resource, node, promoted } => {
+                format!("{resource} was found {} on {node}", if *promoted { "promoted" } else { "running" })
+            }
+            Event::Attribute { node, name, from, to } => {
+                let change = match (from, to) {
+                    (Some(from), Some(to)) => format!("changed from {from} to {to}"),
+                    (None, Some(to)) => format!("was set to {to}"),
+                    (from, None) => format!("was deleted (it was {})", from.as_deref().unwrap_or_default()),
+                };
+                format!("node attribute {name} on {node} {change}")
+            }
             Event::Started { node } => format!("the cluster was started on {node}"),
             Event::Stopped { node } => format!("the cluster was stopped on {node}"),
             Event::Joined { node } => format!("{node} joined"),
             Event::Left { node } => format!("{node} left"),
-            Event::Lost { node, noticed_after_ms } => {
+            Event::Lost { node, noticed_after_ms, .. } => {
                 let noticed = noticed_after_ms.map(|ms| format!(", noticed after {}", seconds(ms)));
                 let ran = (!effect.ran.is_empty()).then(|| format!("; it ran {}", effect.ran.join(", ")));
                 format!("{node} was lost{}{}", noticed.unwrap_or_default(), ran.unwrap_or_default())
@@ -72,19 +100,48 @@ impl Teller {
         let before = |ms: u64| at_ms.saturating_sub(i64::try_from(ms).unwrap_or(i64::MAX));
         match &entry.event {
             // What was missing here may have run elsewhere, where this node could not see it.
-            Event::Joined { .. } => {
+            Event::Joined { node } => {
+                let is_back = self.crashed.remove(node);
+                // Its probes will show what runs there.
+                self.lost(node, at_ms);
                 self.away_since_ms.clear();
                 self.unpromoted_since_ms.clear();
+                Effect { is_back, ..Effect::default() }
+            }
+            Event::Started { node } | Event::Stalled { node } => {
+                let is_back = std::mem::take(self).crashed.contains(node);
+                Effect { is_back, ..Effect::default() }
+            }
+            Event::Crashed { node } => {
+                self.crashed.insert(node.clone());
                 Effect::default()
             }
-            Event::Started { .. } | Event::Stalled { .. } => {
-                *self = Teller::default();
+            Event::Lost { node, noticed_after_ms, resources } => {
+                for (resource, active) in resources {
+                    self.places.insert(resource.clone(), active.nodes.clone());
+                    self.promoted.insert(resource.clone(), active.promoted.clone());
+                }
+                self.lost(node, before(noticed_after_ms.unwrap_or(0)))
+            }
+            Event::Fenced { node, action, failure: None, .. } if action != "on" => {
+                self.crashed.remove(node);
+                self.lost(node, at_ms)
+            }
+            Event::Found { resource, node, promoted } => {
+                self.done(resource, "probe", node, [at_ms; 2]);
+                if *promoted {
+                    self.done(resource, "promote", node, [at_ms; 2]);
+                }
                 Effect::default()
             }
-            Event::Lost { node, noticed_after_ms } => self.lost(node, before(noticed_after_ms.unwrap_or(0))),
-            Event::Operation { resource, operation, failure: Some(_), .. } => {
+            Event::Operation { resource, operation, node, failure: Some(_), .. } => {
+                // The outage begins with the failure, not with the recovery. Other instances of a clone are unaffected.
                 if matches!(operation.as_str(), "monitor" | "asyncmon") {
-                    self.away_since_ms.entry(resource.clone()).or_insert(at_ms);
+                    if self.places.get(resource).is_none_or(|places| places.iter().all(|place| place == node))
+                    {
+                        self.away_since_ms.entry(resource.clone()).or_insert(at_ms);
+                    }
+                    self.demoted(resource, node, at_ms);
                 }
                 Effect::default()
             }
@@ -129,6 +186,10 @@ impl Teller {
     }
 
     fn done(&mut self, resource: &str, operation: &str, node: &str, [began_ms, at_ms]: [i64; 2]) -> Effect {
+        // It may have been promoted before the log begins.
+        if operation == "demote" && !self.promoted.contains_key(resource) {
+            self.promoted.insert(resource.to_string(), vec![node.to_string()]);
+        }
         if matches!(operation, "demote" | "stop") {
             self.demoted(resource, node, began_ms);
         }
@@ -136,14 +197,16 @@ impl Teller {
         let runs_here = places.iter().any(|place| place == node);
         match operation {
             "start" if runs_here => return Effect { is_reload: true, ..Effect::default() },
-            "start" | "migrate_from" => {
+            "start" | "migrate_from" | "probe" => {
                 places.retain(|place| place != node);
                 places.push(node.to_string());
                 let away_ms = self.away_since_ms.remove(resource).map(|since_ms| at_ms - since_ms);
                 return Effect { away_ms: away_ms.filter(|ms| *ms >= 0), ..Effect::default() };
             }
             "promote" => {
-                self.promoted.entry(resource.to_string()).or_default().push(node.to_string());
+                let promoted = self.promoted.entry(resource.to_string()).or_default();
+                promoted.retain(|place| place != node);
+                promoted.push(node.to_string());
                 let away_ms = self.unpromoted_since_ms.remove(resource).map(|since_ms| at_ms - since_ms);
                 return Effect { away_ms: away_ms.filter(|ms| *ms >= 0), ..Effect::default() };
             }
@@ -228,7 +291,10 @@ mod tests {
         let all = [
             (0, operation("vip", "start", "n1", 20)),
             (10, operation("web", "start", "n1", 1_500)),
-            (5_000, Event::Lost { node: node.clone(), noticed_after_ms: Some(400) }),
+            (
+                5_000,
+                Event::Lost { node: node.clone(), noticed_after_ms: Some(400), resources: BTreeMap::new() },
+            ),
             (5_100, Event::Fenced { node, action, by, failure: None }),
             (5_150, operation("vip", "start", "n2", 30)),
             (20_150, operation("web", "start", "n2", 15_000)),
@@ -250,7 +316,11 @@ mod tests {
 
     #[test]
     fn the_time_without_a_promoted_instance_is_told() {
-        let lost = |node: &str| Event::Lost { node: node.into(), noticed_after_ms: Some(400) };
+        let lost = |node: &str| Event::Lost {
+            node: node.into(),
+            noticed_after_ms: Some(400),
+            resources: BTreeMap::new(),
+        };
         let mut teller = Teller::default();
         let entry = |at_ms, event| Entry { at_ms, event, is_late: false };
         for node in ["n1", "n2", "n3", "n4"] {
@@ -308,7 +378,7 @@ mod tests {
 
     #[test]
     fn what_a_node_could_not_see_it_does_not_claim() {
-        let lost = || Event::Lost { node: "n2".into(), noticed_after_ms: None };
+        let lost = || Event::Lost { node: "n2".into(), noticed_after_ms: None, resources: BTreeMap::new() };
         let all = [
             (0, operation("vip", "start", "n1", 20)),
             (1_000, lost()),
@@ -320,5 +390,71 @@ mod tests {
         let mut teller = Teller::default();
         let told = all.map(|(at_ms, event)| teller.tell(&Entry { at_ms, event, is_late: false }));
         assert_eq!((told[4].as_str(), told[5].as_str()), ("n2 was lost", "vip was started on n1 in 0.02 s"));
+    }
+
+    fn tell_all(all: impl IntoIterator<Item = (i64, Event)>) -> Vec<String> {
+        let mut teller = Teller::default();
+        all.into_iter().map(|(at_ms, event)| teller.tell(&Entry { at_ms, event, is_late: false })).collect()
+    }
+
+    fn failed_monitor(resource: &str, node: &str, reason: &str) -> Event {
+        let [resource, operation, node] = [resource, "monitor", node].map(str::to_string);
+        Event::Operation {
+            resource,
+            operation,
+            node,
+            took_ms: 0,
+            failure: Some(reason.into()),
+            is_address: false,
+        }
+    }
+
+    #[test]
+    fn the_time_without_a_primary_begins_with_its_failure() {
+        let told = tell_all([
+            (0, Event::Found { resource: "db".into(), node: "n1".into(), promoted: true }),
+            (10_000, failed_monitor("db", "n1", "a\nb")),
+            (20_000, operation("db", "demote", "n1", 100)),
+            (33_000, operation("db", "promote", "n2", 100)),
+        ]);
+        assert_eq!(told[..2], ["db was found promoted on n1", "db failed on n1: a\\nb"]);
+        assert!(told[3].ends_with("no instance was promoted for 23 s"), "{told:?}");
+    }
+
+    #[test]
+    fn a_lost_node_names_resources_that_the_log_never_saw_start() {
+        let active = crate::Active { nodes: vec!["n1".into(), "n2".into()], promoted: vec!["n2".into()] };
+        let lost = Event::Lost {
+            node: "n2".into(),
+            noticed_after_ms: None,
+            resources: [("db".into(), active)].into(),
+        };
+        let told = tell_all([(1_000, lost), (4_000, operation("db", "promote", "n1", 20))]);
+        assert_eq!(
+            told,
+            [
+                "n2 was lost; it ran db",
+                "db was promoted on n1 in 0.02 s; no instance was promoted for 3.00 s"
+            ]
+        );
+    }
+
+    #[test]
+    fn a_crash_of_pacemaker_is_an_outage_only_if_the_node_is_fenced() {
+        let node = || "n2".to_string();
+        let fenced = Event::Fenced { node: node(), action: "reboot".into(), by: "n1".into(), failure: None };
+        let told = tell_all([
+            (1_000, Event::Crashed { node: node() }),
+            (2_000, Event::Joined { node: node() }),
+            (3_000, Event::Found { resource: "vip".into(), node: node(), promoted: false }),
+            (4_000, Event::Crashed { node: node() }),
+            (9_000, fenced),
+            (9_500, operation("vip", "start", "n1", 20)),
+        ]);
+        assert_eq!(
+            told[..2],
+            ["Pacemaker exited unexpectedly on n2; the node itself is still up", "Pacemaker is back on n2"]
+        );
+        assert!(told[5].ends_with("it was away for 0.50 s"), "{told:?}");
     }
 }

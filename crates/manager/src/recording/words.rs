@@ -230,7 +230,11 @@ pub(crate) fn of_output(output: &Output, secrets: &mut Secrets) -> String {
         }
         Output::Save { number, .. } => format!("save state {number}"),
         Output::Keep(_) => "keep changes that gave way".into(),
-        Output::Note(entry) => format!("story: {}", entry.to_line()),
+        Output::Note(entry) => {
+            let mut text = format!("story: {}", entry.to_line());
+            secrets.hide_words(&mut text);
+            text
+        }
         Output::EndHost => "end this host".into(),
         Output::Part { .. } => "part from the others".into(),
         Output::Leave => "leave".into(),

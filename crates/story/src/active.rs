@@ -1,0 +1,99 @@
+//! What runs where, according to the operation history in the CIB.
+
+use std::collections::BTreeMap;
+
+use base::OcfExit;
+use serde::{Deserialize, Serialize};
+use xml::{Document, Element};
+
+use crate::attributes::node_states;
+
+/// Resources that one entry lists, to keep its line short. Of the others, the teller knows those that it saw start.
+const LISTED_MAX: usize = 200;
+
+/// Where a resource is active.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Active {
+    pub nodes: Vec<String>,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub promoted: Vec<String>,
+}
+
+/// The resources that are active on `node`, by id. The event log alone does not know those that were started before it
+/// begins.
+#[must_use]
+pub fn active_on(cib: &Document, node: &str) -> BTreeMap<String, Active> {
+    let of_node = node_states(cib).filter(|state| state.attr("uname") == Some(node)).flat_map(active);
+    let mut found: BTreeMap<String, Active> =
+        of_node.take(LISTED_MAX).map(|(id, _)| (id.to_string(), Active::default())).collect();
+    for state in node_states(cib) {
+        let name = state.attr("uname").unwrap_or_default();
+        // The history of a node that has gone stays until it is fenced or joins again.
+        if name != node && matches!(state.attr("crmd"), Some("offline" | "0")) {
+            continue;
+        }
+        for (id, is_promoted) in active(state) {
+            let Some(resource) = found.get_mut(id) else { continue };
+            resource.nodes.push(name.to_string());
+            resource.promoted.extend(is_promoted.then(|| name.to_string()));
+        }
+    }
+    found
+}
+
+/// The resources whose last completed operation left them active, and whether they are promoted.
+fn active(state: Element<'_>) -> impl Iterator<Item = (&str, bool)> {
+    let number = |operation: Element<'_>, name| operation.attr(name)?.parse::<i32>().ok();
+    let resources = state.path(&["lrm", "lrm_resources"]).into_iter().flat_map(Element::children);
+    resources.filter_map(move |resource| {
+        let completed = resource.children().filter(|operation| number(*operation, "op-status") != Some(-1));
+        let last = completed.max_by_key(|operation| number(*operation, "call-id"))?;
+        let is_promoted = found_promoted(OcfExit(number(last, "rc-code")?))?;
+        match last.attr("operation")? {
+            "stop" | "migrate_to" => None,
+            operation => Some((resource.attr("id")?, is_promoted || operation == "promote")),
+        }
+    })
+}
+
+/// Whether a monitor with this exit status found the resource promoted; `None` if it did not find it running.
+pub(crate) fn found_promoted(exit: OcfExit) -> Option<bool> {
+    match exit.effective().0 {
+        0 => Some(false),
+        8 => Some(true),
+        _ => None,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_last_completed_operation_counts() {
+        let resource = |id: &str, operations: &[(&str, i32, i32)]| {
+            let records = operations.iter().zip(1..).map(|((name, status, code), call)| {
+                format!(
+                    "<lrm_rsc_op operation='{name}' op-status='{status}' rc-code='{code}' call-id='{call}'/>"
+                )
+            });
+            format!("<lrm_resource id='{id}'>{}</lrm_resource>", records.collect::<String>())
+        };
+        let state = |node: &str, resources: &[String]| {
+            format!(
+                "<node_state uname='{node}'><lrm><lrm_resources>{}</lrm_resources></lrm></node_state>",
+                resources.concat()
+            )
+        };
+        let first = [
+            resource("db", &[("monitor", 0, 8)]),
+            resource("vip", &[("start", 0, 0), ("stop", -1, 193)]),
+            resource("stopped", &[("monitor", 0, 0), ("stop", 0, 0)]),
+            resource("probed", &[("monitor", 0, 7)]),
+        ];
+        let second = [resource("db", &[("start", 0, 0)]), resource("web", &[("start", 0, 0)])];
+        let cib = format!("<cib><status>{}{}</status></cib>", state("n1", &first), state("n2", &second));
+        let found = serde_json::to_string(&active_on(&Document::parse(&cib).unwrap(), "n1")).unwrap();
+        assert_eq!(found, r#"{"db":{"nodes":["n1","n2"],"promoted":["n1"]},"vip":{"nodes":["n1"]}}"#);
+    }
+}
