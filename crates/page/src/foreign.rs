@@ -54,11 +54,19 @@ const SENTENCES: &[(&str, &str)] = &[
         "{} is in standby, and elsewhere location constraint {} forbids it",
         "{} está en espera, y la regla de ubicación {} lo prohíbe en los demás nodos",
     ),
+    ("location constraint {} (rule {}: {})", "la regla de ubicación {} (regla {}: {})"),
+    ("node health ({}; {})", "la salud del nodo ({}; {})"),
     ("location constraint {}", "la regla de ubicación {}"),
     (
         "colocation {}: {} with {}, which runs nowhere",
         "la regla {}: {} va con {}, que no funciona en ningún sitio",
     ),
+    (
+        "colocation {}: {} with the promoted instance of {}, and none is or could be promoted",
+        "la regla {}: {} va con la instancia promovida de {}, y ninguna lo está ni puede estarlo",
+    ),
+    ("the promoted instance of {}", "la instancia promovida de {}"),
+    ("an unpromoted instance of {}", "una instancia no promovida de {}"),
     ("colocation {}: {} with {}", "la regla {}: {} va con {}"),
     ("colocation {}: {} apart from {}", "la regla {}: {} va separado de {}"),
     (
@@ -132,6 +140,10 @@ const SENTENCES: &[(&str, &str)] = &[
         "only when those that are missing are powered off for certain",
         "solo si los que faltan están apagados con seguridad",
     ),
+    ("shows the constraints", "muestra las reglas"),
+    ("shows the node attributes", "muestra los atributos de los nodos"),
+    ("shows the health attributes", "muestra los atributos de salud"),
+    ("shows the members and the fencing history", "muestra los miembros y el historial de aislamiento"),
     ("shows who is missing", "muestra quién falta"),
     // What the daemon refuses.
     (

@@ -126,8 +126,7 @@ fn one(element: Element<'_>) -> Option<Constraint> {
         _ => return None,
     };
     let id = text("id");
-    let is_left_over =
-        id.starts_with("cli-prefer-") || id.starts_with("cli-ban-") || id.starts_with("cli-standby-");
+    let is_left_over = simulate::why::is_left_over(&id);
     Some(Constraint { kind, score: score.unwrap_or_default().to_string(), is_left_over, id })
 }
 

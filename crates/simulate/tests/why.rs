@@ -98,7 +98,63 @@ fn constraints_are_named_with_their_scores() {
         constraints: r#"<rsc_location id="l1" rsc="web" node="beta" score="-INFINITY"/>"#,
         ..PLAIN
     });
-    assert!(fixes(&answer).contains(&"pcs constraint delete l1"));
+    assert_eq!(fixes(&answer), ["pcs constraint config --full   (shows the constraints)"]);
+}
+
+/// The reason for which `web` is banned from alpha, which has this node attribute.
+fn ban_on_alpha(name: &str, value: &str, setup: Setup<'_>) -> (String, String) {
+    let set = format!(
+        "<instance_attributes id='a'><nvpair id='a-1' name='{name}' value='{value}'/></instance_attributes>"
+    );
+    let answer = web(&Setup { node_attributes: &set, ..setup });
+    let step =
+        answer.nodes.iter().filter(|place| place.node == "alpha").flat_map(|place| &place.steps).last();
+    let reason = step.expect("a ban").reason.clone();
+    (reason.text, reason.fix.expect("a next step"))
+}
+
+#[test]
+fn a_rule_is_explained_by_the_attribute_that_makes_it_true() {
+    let constraints = "<rsc_location id='l' rsc='web'><rule id='r' score='-INFINITY' boolean-op='or'>\
+        <expression id='e1' attribute='pingd' operation='not_defined'/>\
+        <expression id='e2' attribute='pingd' operation='lt' value='1'/></rule></rsc_location>";
+    let (text, fix) = ban_on_alpha("pingd", "0", Setup { constraints, ..PLAIN });
+    assert_eq!(text, "location constraint l (rule r: pingd is 0 on alpha, so 'pingd lt 1' is true)");
+    assert!(fix.starts_with("crm_mon -1A"), "{fix}");
+    let (text, _) = ban_on_alpha("other", "0", Setup { constraints, ..PLAIN });
+    assert!(text.contains("pingd is not defined on alpha, so 'not_defined pingd' is true"), "{text}");
+}
+
+#[test]
+fn an_unhealthy_node_is_explained_by_its_health_attribute() {
+    let options = "<nvpair id='o-h' name='node-health-strategy' value='migrate-on-red'/>";
+    let (text, fix) = ban_on_alpha("#health-disk", "red", Setup { options, ..PLAIN });
+    assert_eq!(text, "node health (#health-disk is red on alpha; node-health-strategy=migrate-on-red)");
+    assert!(fix.starts_with("cibadmin --query"), "{fix}");
+}
+
+#[test]
+fn an_address_without_a_promoted_instance_says_so() {
+    let cib = "<cib validate-with='pacemaker-3.9' epoch='1' have-quorum='1' dc-uuid='1'><configuration><crm_config>\
+        <cluster_property_set id='o'><nvpair id='o-s' name='stonith-enabled' value='false'/></cluster_property_set>\
+        </crm_config><nodes><node id='1' uname='alpha'/></nodes><resources><clone id='c'><meta_attributes id='m'>\
+        <nvpair id='m-p' name='promotable' value='true'/></meta_attributes>\
+        <primitive id='db' class='ocf' provider='pacemaker' type='Stateful'/></clone>\
+        <primitive id='ip' class='ocf' provider='pacemaker' type='Dummy'/>\
+        <group id='g'><primitive id='member' class='ocf' provider='pacemaker' type='Dummy'/></group></resources><constraints>\
+        <rsc_colocation id='x' rsc='ip' with-rsc='c' with-rsc-role='Promoted' score='INFINITY'/>\
+        <rsc_colocation id='y' rsc='g' with-rsc='c' with-rsc-role='Promoted' score='INFINITY'/></constraints></configuration>\
+        <status><node_state id='1' uname='alpha' in_ccm='true' crmd='online' join='member' expected='member'/></status></cib>";
+    let options = Options { now_s: 1_785_000_000, trail: true, ..Options::default() };
+    let decision = schedule(&Document::parse(cib).expect("well-formed"), &options).expect("a decision");
+    for id in ["ip", "member"] {
+        let reason = obstacle_now(&decision, id).expect("a reason");
+        assert!(
+            reason.text.ends_with("with the promoted instance of c, and none is or could be promoted"),
+            "{reason:?}"
+        );
+        assert_eq!(reason.fix.as_deref(), Some("relevo why c"));
+    }
 }
 
 #[test]
@@ -362,9 +418,9 @@ fn a_clone_that_is_promoted_elsewhere_says_why() {
     let ban = "<rsc_location id='cli-ban-c' rsc='c' role='Promoted' node='beta' score='-INFINITY'/>";
     assert_eq!(told(equal, ban), because("left by a move or ban by hand (cli-ban-c); pcs resource clear c"));
     let ban = "<rsc_location id='no' rsc='c' node='beta' score='-INFINITY'/>";
-    assert_eq!(told(("stopped", ""), ban), because("location constraint no; pcs constraint delete no"));
+    assert_eq!(told(("stopped", ""), ban), because("location constraint no; pcs constraint config --full"));
     let follows = "<rsc_colocation id='x' rsc='c' rsc-role='Promoted' with-rsc='ip' score='INFINITY'/>";
-    assert_eq!(told(equal, follows), because("colocation x: c with ip; pcs constraint delete x"));
+    assert_eq!(told(equal, follows), because("colocation x: c with ip; pcs constraint config --full"));
     let leads = "<rsc_colocation id='x' rsc='ip' with-rsc='c' with-rsc-role='Promoted' score='INFINITY'/>";
     assert_eq!(
         told(equal, leads),
@@ -403,6 +459,6 @@ fn a_small_clone_that_runs_elsewhere_says_why() {
     let ban = "<rsc_location id='no' rsc='c' node='gamma' score='-INFINITY'/>";
     assert_eq!(
         told("0", "gamma", "stopped", ban),
-        because("location constraint no; pcs constraint delete no")
+        because("location constraint no; pcs constraint config --full")
     );
 }

@@ -29,7 +29,7 @@ mod unserved;
 mod whereabouts;
 pub mod xml;
 
-pub use protection::{Protection, can_be_fenced, notices, protection};
+pub use protection::{Protection, can_be_fenced, may_be_off, notices, protection};
 pub use rule_state::{rule_state, state_of_rule};
 pub use sections::{sections, status_text};
 pub use unserved::{Unserved, unserved};

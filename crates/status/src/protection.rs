@@ -85,7 +85,7 @@ fn configured(cluster: &Cluster) -> impl Iterator<Item = &Resource> {
 }
 
 /// A device whose `pcmk_host_check` is no word that the fencer knows, or asks for a list that is not there.
-fn for_nobody(id: &str, check: Option<&str>, has_list: bool, nodes: &[String]) -> Option<(String, String)> {
+fn for_nobody(id: &str, check: Option<&str>, has_list: bool) -> Option<(String, String)> {
     let check = check?;
     if !fencer::HOST_CHECKS.iter().any(|word| word.eq_ignore_ascii_case(check)) {
         let why = format!("{id} is for nobody, because its pcmk_host_check is {check}");
@@ -93,11 +93,11 @@ fn for_nobody(id: &str, check: Option<&str>, has_list: bool, nodes: &[String]) -
     }
     (check.eq_ignore_ascii_case("static-list") && !has_list).then(|| {
         let why = format!("{id} is for nobody, because its pcmk_host_check is {check} and it has no list");
-        (why, format!("pcs stonith update {id} pcmk_host_list=\"{}\"", nodes.join(" ")))
+        (why, format!("pcs stonith update {id} pcmk_host_list=NODE"))
     })
 }
 
-fn devices(cluster: &Cluster, names: &[String]) -> Vec<Device> {
+fn devices(cluster: &Cluster) -> Vec<Device> {
     let mut found: Vec<Device> = Vec::new();
     for rsc in configured(cluster) {
         if found.iter().any(|known| known.id == *rsc.xml_id) {
@@ -107,7 +107,7 @@ fn devices(cluster: &Cluster, names: &[String]) -> Vec<Device> {
         let (list, map) = (parameter(element, "pcmk_host_list"), parameter(element, "pcmk_host_map"));
         let check = parameter(element, "pcmk_host_check");
         let has_list = list.is_some() || map.is_some();
-        let for_nobody = for_nobody(&rsc.xml_id, check, has_list, names);
+        let for_nobody = for_nobody(&rsc.xml_id, check, has_list);
         let is_static = check.is_none_or(|check| check.eq_ignore_ascii_case("static-list"));
         let mapped = map.map(|map| fencer::host_map(map).0.into_keys()).into_iter().flatten();
         let listed = list.map(fencer::hosts).unwrap_or_default();
@@ -189,7 +189,7 @@ pub fn protection(cluster: &Cluster) -> Option<Protection> {
     if nodes.len() < 2 {
         return None;
     }
-    let all = devices(cluster, &nodes);
+    let all = devices(cluster);
     let ids =
         |devices: &[&Device]| devices.iter().map(|device| device.id.as_str()).collect::<Vec<_>>().join(", ");
     let usable: Vec<&Device> =
@@ -239,8 +239,7 @@ fn no_watchdog<'a>(cluster: &'a Cluster, node: &str) -> Option<&'a str> {
 
 /// Whether the fencer has anything that it would try for a host.
 pub fn can_be_fenced(cluster: &Cluster, host: &str) -> bool {
-    let nodes: Vec<String> = full_nodes(cluster).into_iter().map(|(_, name)| name).collect();
-    has_watchdogs(cluster) || devices(cluster, &nodes).iter().any(|one| !one.is_disabled && one.is_for(host))
+    has_watchdogs(cluster) || devices(cluster).iter().any(|one| !one.is_disabled && one.is_for(host))
 }
 
 /// Why a node cannot be fenced, as far as that is known beforehand.
@@ -468,11 +467,26 @@ pub fn notices(cluster: &Cluster, ask_fencer: impl FnOnce() -> Known) -> Vec<Str
     // Until somebody leads, nobody has been looked for.
     lost.retain(|(node, _)| is_lost(*node) && cluster.config.fencing_enabled && cluster.dc.is_some());
     let fencing = if lost.is_empty() { None } else { ask_fencer() };
-    let waits = lost.iter().map(|(_, name)| wait(name, &fencing, cluster));
+    let waits = lost.iter().map(|(node, name)| wait(*node, name, &fencing, cluster));
     lacking.map(|found| found.to_string()).into_iter().chain(waits).collect()
 }
 
-fn wait(name: &str, fencing: &Known, cluster: &Cluster) -> String {
+/// Whether nothing suggests that a node which waits for fencing is still running. Only then is `pcs stonith confirm`
+/// suggested, because confirming the fencing of a running node starts its resources a second time. A node runs if it is a
+/// Corosync member, and seen from a partition without quorum, the missing nodes may well be the quorate partition.
+pub fn may_be_off(cluster: &Cluster, node: NodeIx) -> bool {
+    let node = &cluster.nodes[node];
+    let status = cluster.doc.root_element().child("status");
+    let state = status.and_then(|status| status.children().find(|state| state.attr("id") == Some(&*node.id)));
+    // A boolean, or since Pacemaker 2.1.7 the time at which the node became a member.
+    let is_member = state.and_then(|state| state.attr("in_ccm")).is_some_and(|value| {
+        scheduler::text::parse_bool(value)
+            .unwrap_or_else(|| value.parse::<i64>().is_ok_and(|since| since > 0))
+    });
+    cluster.config.quorate && !node.online && !is_member
+}
+
+fn wait(node: NodeIx, name: &str, fencing: &Known, cluster: &Cluster) -> String {
     let events = match fencing {
         Some(Ok(history)) => history.events(),
         _ => &[],
@@ -501,9 +515,12 @@ fn wait(name: &str, fencing: &Known, cluster: &Cluster) -> String {
         (None, None) if !cluster.config.quorate => "nobody is fenced without quorum".to_string(),
         (None, None) => "it has not begun yet".to_string(),
     };
+    let advice = match may_be_off(cluster, node) {
+        true => format!("If you have seen that it is off: pcs stonith confirm {name}"),
+        false => "It may still be running".to_string(),
+    };
     format!(
-        "{name} waits for its fencing{}, and what ran there starts nowhere else: {state}. If you have seen that it is off: \
-         pcs stonith confirm {name}",
+        "{name} waits for its fencing{}, and what ran there starts nowhere else: {state}. {advice}",
         since.unwrap_or_default()
     )
 }
@@ -623,7 +640,7 @@ mod tests {
                 "",
                 device("a", &[("pcmk_host_check", "static-list")], ""),
                 "",
-                "and it has no list. Next: pcs stonith update a pcmk_host_list=\"n1 n2\"",
+                "and it has no list. Next: pcs stonith update a pcmk_host_list=NODE",
             ),
             (
                 "",
@@ -787,5 +804,19 @@ mod tests {
             assert!(lines[0].contains(part), "{lines:?}");
         }
         assert!(notices(&cluster, || None)[0].contains("it has not begun yet"));
+    }
+
+    #[test]
+    fn confirming_is_not_suggested_for_a_corosync_member() {
+        for member in ["true", "1790000000"] {
+            let state = format!(
+                "<node_state id='2' uname='n2' in_ccm='{member}' crmd='offline' join='down' expected='member'/>"
+            );
+            let lines = notices(&cluster("", &device("a", &[], ""), "", &state), || None);
+            assert!(
+                lines[0].ends_with("It may still be running") && !lines[0].contains("confirm"),
+                "{lines:?}"
+            );
+        }
     }
 }

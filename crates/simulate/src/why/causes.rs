@@ -1,6 +1,8 @@
 //! Causes in words.
 
-use scheduler::{Cluster, Colocation, RscIx, Step as Trace, at};
+use scheduler::rules::{self, RuleInput};
+use scheduler::{Cluster, Colocation, NodeIx, Role, RscIx, Step as Trace, at};
+use xml::{Element, NodeId};
 
 use super::Reason;
 
@@ -85,46 +87,127 @@ pub(super) fn of_step(cluster: &Cluster, step: &Trace) -> Reason {
         return of_colocation(cluster, c, step.rsc);
     }
     if cluster.locations.iter().any(|location| &*location.id == cause) {
-        return of_location(cluster, cause, rsc);
+        return of_location(cluster, cause, step.rsc, step.node);
     }
     Reason::new(cause, cause, None)
 }
 
-/// A location constraint goes by its own id or by that of its rule.
-pub(super) fn of_location(cluster: &Cluster, cause: &str, rsc: &str) -> Reason {
+/// The next step for a constraint that an administrator has configured. Such a constraint may be all that keeps an address
+/// on the primary or a service off a disconnected node, so deleting it is never suggested.
+const SHOW_CONSTRAINTS: &str = "pcs constraint config --full   (shows the constraints)";
+const SHOW_ATTRIBUTES: &str = "crm_mon -1A   (shows the node attributes)";
+
+/// Whether a move or a ban has created the location constraint or rule with this id.
+pub fn is_left_over(id: &str) -> bool {
+    ["cli-prefer-", "cli-ban-", "cli-standby-"].iter().any(|prefix| id.starts_with(prefix))
+}
+
+/// Why a location applies to `rsc` on `node`. It goes by the id of its constraint or of its rule.
+pub(super) fn of_location(cluster: &Cluster, cause: &str, rsc: RscIx, node: NodeIx) -> Reason {
     let doc = &cluster.doc;
-    let found = doc.find_id(doc.root(), cause);
-    let rule = found.filter(|id| doc.name(*id) == "rule");
-    let whole = rule.and_then(|id| doc.parent(id)).and_then(|id| doc.attr(id, "id")).unwrap_or(cause);
-    if whole.starts_with("cli-") {
-        let text = format!("left by a move or ban by hand ({whole})");
-        return Reason::new(cause, text, Some(format!("pcs resource clear {rsc}")));
+    let found = doc.root_element().child("configuration").and_then(|all| doc.find_id(all.id(), cause));
+    let found = found.filter(|id| matches!(doc.name(*id), "rule" | "rsc_location"));
+    if found.is_none() && *cluster.option("node-health-strategy") == *cause {
+        return of_health(cluster, cause, node);
     }
-    let text = if rule.is_some() {
-        format!("location constraint {whole} (rule {cause})")
-    } else {
-        format!("location constraint {whole}")
+    let rule = found.filter(|id| doc.name(*id) == "rule");
+    let constraint = rule.and_then(|id| doc.parent(id)).or(found);
+    let whole = constraint.and_then(|id| doc.attr(id, "id")).unwrap_or(cause);
+    if is_left_over(whole) {
+        // The constraint may be that of a group or clone, and `rsc` only a member.
+        let moved = constraint.and_then(|id| doc.attr(id, "rsc")).unwrap_or(&cluster.rscs[rsc].xml_id);
+        let text = format!("left by a move or ban by hand ({whole})");
+        return Reason::new(cause, text, Some(format!("pcs resource clear {moved}")));
+    }
+    let facts = rule.map(|rule| rule_facts(cluster, rule, rsc, node)).unwrap_or_default();
+    let (text, fix) = match rule {
+        None => (format!("location constraint {whole}"), SHOW_CONSTRAINTS),
+        Some(_) if facts.is_empty() => {
+            (format!("location constraint {whole} (rule {cause})"), SHOW_CONSTRAINTS)
+        }
+        Some(_) => {
+            (format!("location constraint {whole} (rule {cause}: {})", facts.join("; ")), SHOW_ATTRIBUTES)
+        }
     };
-    Reason::new(cause, text, Some(format!("pcs constraint delete {whole}")))
+    Reason::new(cause, text, Some(fix.to_string()))
+}
+
+/// The value of a node attribute as a clause: `pingd is 0 on n1`.
+fn attribute_fact(cluster: &Cluster, node: NodeIx, name: &str) -> String {
+    let value = cluster.nodes[node].attr(name).map_or("not defined", |value| base::shown_value(name, value));
+    format!("{name} is {value} on {}", cluster.node_name(node))
+}
+
+/// The node attributes because of which a rule holds on a node, and the one that gives its score.
+fn rule_facts(cluster: &Cluster, rule: NodeId, rsc: RscIx, node: NodeIx) -> Vec<String> {
+    let input = RuleInput {
+        node_attrs: Some(&cluster.nodes[node].attrs),
+        rsc_meta: Some(&cluster.rscs[rsc].meta),
+        ..RuleInput::at(cluster.now)
+    };
+    // `input` lacks the resource's parameters and the parts of its id (`%1`), so nothing is claimed about those.
+    let is_plain = |name: &&str| !name.contains('%') && *name != "#uname";
+    let fact = |expression: Element<'_>| {
+        let name = expression.attr("attribute").filter(is_plain)?;
+        let operation =
+            expression.attr("operation").filter(|_| expression.attr("value-source") != Some("param"))?;
+        let written = match expression.attr("value") {
+            Some(value) => format!("{name} {operation} {}", base::shown_value(name, value)),
+            None => format!("{operation} {name}"),
+        };
+        Some(format!("{}, so '{written}' is true", attribute_fact(cluster, node, name)))
+    };
+    let satisfied = rules::satisfied_expressions(&cluster.doc, rule, &input);
+    let score = cluster.doc.attr(rule, "score-attribute").filter(is_plain);
+    let score = score.map(|name| format!("{}, which is the score", attribute_fact(cluster, node, name)));
+    satisfied.into_iter().filter_map(|id| fact(cluster.doc.element(id))).chain(score).collect()
+}
+
+/// The health attributes that change a node's score under `strategy`.
+fn of_health(cluster: &Cluster, strategy: &str, node: NodeIx) -> Reason {
+    let counts = |value: &str| cluster.parse_score(value).is_some_and(|score| score != 0);
+    let health =
+        cluster.nodes[node].attrs.iter().filter(|(name, value)| name.starts_with("#health") && counts(value));
+    let mut facts: Vec<String> = health.map(|(name, _)| attribute_fact(cluster, node, name)).collect();
+    facts.sort();
+    facts.push(format!("node-health-strategy={strategy}"));
+    let fix =
+        "cibadmin --query --xpath \"//nvpair[starts-with(@name,'#health')]\"   (shows the health attributes)";
+    Reason::new(strategy, format!("node health ({})", facts.join("; ")), Some(fix.to_string()))
 }
 
 /// As it concerns `rsc`, one of its two.
 pub(super) fn of_colocation(cluster: &Cluster, c: &Colocation, rsc: RscIx) -> Reason {
     let (dependent, primary) = (&cluster.rscs[c.dependent].id, &cluster.rscs[c.primary].id);
+    let target = match c.primary_role {
+        Role::Promoted => format!("the promoted instance of {primary}"),
+        Role::Unpromoted => format!("an unpromoted instance of {primary}"),
+        _ => primary.to_string(),
+    };
     let text = match &*c.id {
         "#group-members" => format!("{dependent} follows {primary} in its group"),
         "#resource-with-container" | "#ip-with-container" => {
             format!("{dependent} belongs to container {primary}")
         }
         id if id.starts_with('#') => format!("{dependent} belongs with {primary}"),
-        id if c.score < 0 => format!("colocation {id}: {dependent} apart from {primary}"),
-        id => format!("colocation {id}: {dependent} with {primary}"),
+        id if c.score < 0 => format!("colocation {id}: {dependent} apart from {target}"),
+        id => format!("colocation {id}: {dependent} with {target}"),
     };
-    let stopped = c.dependent == rsc && cluster.places(c.primary, at::ASSIGNED).is_empty();
-    let text = if stopped { format!("{text}, which runs nowhere") } else { text };
-    let fix = match stopped {
-        true => Some(format!("relevo why {primary}")),
-        false => (!c.id.starts_with('#')).then(|| format!("pcs constraint delete {}", c.id)),
+    let mut around = std::iter::successors(Some(rsc), |rsc| cluster.rscs[*rsc].parent);
+    let follows = c.score > 0 && around.any(|rsc| rsc == c.dependent);
+    let lack = if follows && cluster.places(c.primary, at::ASSIGNED).is_empty() {
+        Some("which runs nowhere")
+    } else if follows
+        && c.primary_role == Role::Promoted
+        && cluster.role_of(c.primary, false) != Role::Promoted
+    {
+        Some("and none is or could be promoted")
+    } else {
+        None
+    };
+    let (text, fix) = match lack {
+        Some(lack) => (format!("{text}, {lack}"), Some(format!("relevo why {primary}"))),
+        None => (text, (!c.id.starts_with('#')).then(|| SHOW_CONSTRAINTS.to_string())),
     };
     Reason::new(&c.id, text, fix)
 }

@@ -10,6 +10,7 @@ mod wishes;
 
 use scheduler::{Action, Cluster, Decision, NoQuorum, NodeIx, Role, RscIx, Variant, af, nf, rf, slot};
 
+pub use causes::is_left_over;
 pub use command::main;
 pub use wishes::{Displaced, displaced};
 
@@ -52,7 +53,7 @@ pub struct Step {
     pub to: Option<i32>,
 }
 
-/// A cause in words, and the command that would take it away.
+/// A cause in words, and a safe command that removes it or shows more about it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Reason {
     /// Id of the constraint or the scheduler's own word.
@@ -156,7 +157,7 @@ fn ban(answer: &Answer) -> Option<Reason> {
 
 /// Whether a ban is a rule that somebody made to last.
 fn is_wanted(cluster: &Cluster, ban: &Reason) -> bool {
-    !ban.cause.starts_with("cli-") && cluster.locations.iter().any(|location| *location.id == *ban.cause)
+    !is_left_over(&ban.cause) && cluster.locations.iter().any(|location| *location.id == *ban.cause)
 }
 
 /// Ids that may be asked for.
@@ -223,7 +224,10 @@ fn unusable(cluster: &Cluster, node: NodeIx) -> Option<Reason> {
     let n = &cluster.nodes[node];
     let name = &n.name;
     Some(if n.unclean {
-        let fix = format!("pcs stonith confirm {name}   (only when it is powered off for certain)");
+        let fix = match status::may_be_off(cluster, node) {
+            true => format!("pcs stonith confirm {name}   (only when it is powered off for certain)"),
+            false => "pcs status --full   (shows the members and the fencing history)".to_string(),
+        };
         Reason::new("unclean", "in an unknown state and to be fenced", Some(fix))
     } else if n.is_remote && !n.online {
         Reason::new("offline", "offline", None)

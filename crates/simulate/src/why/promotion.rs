@@ -53,7 +53,7 @@ fn weights(cluster: &Cluster, (instance, node): Placed) -> Vec<(i64, Reason)> {
     let mut found = Vec::new();
     let locations = cluster.locations.iter().filter(|location| location.role_filter == Role::Promoted);
     for location in locations.filter(|location| cluster.top_of(location.rsc, false) == clone) {
-        let reason = || causes::of_location(cluster, &location.id, &cluster.rscs[clone].id);
+        let reason = || causes::of_location(cluster, &location.id, clone, node);
         let here = location.nodes.iter().filter(|(own, _)| *own == node);
         found.extend(here.map(|(_, slot)| (i64::from(slot.score), reason())));
     }

@@ -107,7 +107,7 @@ pub(super) fn fixes(answer: &Answer) -> Vec<String> {
     let mut all: Vec<&Reason> = answer.reasons.iter().collect();
     for place in answer.nodes.iter().filter(|place| !place.chosen) {
         all.extend(&place.unusable);
-        // What goes together keeps itself off a node that cannot be used: that is no rule to delete.
+        // What goes together keeps itself off a node that cannot be used: that constraint is not the cause.
         let is_own = |step: &&Step| place.unusable.is_none() || !step.reason.text.starts_with("colocation ");
         let bans = place.steps.iter().filter(|step| step.to == Some(-INFINITY)).filter(is_own);
         all.extend(bans.map(|step| &step.reason));
@@ -130,7 +130,7 @@ mod tests {
     fn what_waits_for_a_fencing_says_so() {
         let reason = |cause: &str, text: &str, fix: &str| Reason::new(cause, text, Some(fix.to_string()));
         let beside = Step {
-            reason: reason("c1", "colocation c1: db with web", "pcs constraint delete c1"),
+            reason: reason("c1", "colocation c1: db with web", "pcs constraint config"),
             from: Some(0),
             to: Some(-INFINITY),
         };
