@@ -163,10 +163,10 @@ impl Command {
     pub fn text(&self) -> String {
         let quoted = |word: &String| {
             if let Some((name, value)) = word.split_once('=')
-                && picture::is_secret(name)
+                && base::is_secret_name(name)
                 && !value.is_empty()
             {
-                return format!("{name}=********");
+                return format!("{name}={}", base::HIDDEN_VALUE);
             }
             let is_plain = |c: char| c.is_alphanumeric() || "-_=.,:/@%+#".contains(c);
             match !word.is_empty() && word.chars().all(is_plain) {

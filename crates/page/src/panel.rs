@@ -1,7 +1,7 @@
 //! The form of an action, what would come of it, and the button that does it.
 
 use maud::{Markup, html};
-use picture::{Picture, is_secret};
+use picture::Picture;
 use serde::Deserialize;
 
 use crate::actions::{Action, Slot, SlotKind};
@@ -226,7 +226,11 @@ impl Panel {
         }
         let resource = picture.and_then(|picture| picture.resource(form.text("resource")));
         let is_as_before = |name: &str, value: &str| match resource {
-            Some(resource) => resource.option(name).unwrap_or_default() == value,
+            Some(resource) => {
+                let own = resource.option(name).unwrap_or_default();
+                // The form has a placeholder instead of a secret.
+                value == own || value == base::shown_value(name, own)
+            }
             None => value.is_empty(),
         };
         let kept = form.pairs().filter(|(name, value)| {
@@ -370,6 +374,7 @@ fn parameter(
 ) -> Markup {
     let name = format!("o_{}", parameter.name);
     let own = current.and_then(|resource| resource.option(&parameter.name)).unwrap_or_default();
+    let own = base::shown_value(&parameter.name, own);
     let given = if panel.form.pairs().any(|(known, _)| known == name) { panel.form.text(&name) } else { own };
     let (choices, unset) = (parameter.choices(), parameter.unset(l));
     let is_listed = choices.iter().any(|choice| choice == given) || given.is_empty();
@@ -384,7 +389,7 @@ fn parameter(
                 (choice(&name, given, &options))
             } @else {
                 input name=(name) value=(given) placeholder=(parameter.default.as_deref().unwrap_or_default())
-                    type=(if is_secret(&parameter.name) { "password" } else { "text" }) required[parameter.required] autocomplete="off";
+                    type=(if base::is_secret_name(&parameter.name) { "password" } else { "text" }) required[parameter.required] autocomplete="off";
             }
         }
     }

@@ -96,8 +96,8 @@ pub fn pairs(title: &str, pairs: &[(String, String)]) -> Markup {
     }
 }
 
-fn masked<'a>(name: &str, value: &'a str) -> &'a str {
-    if picture::is_secret(name) && !value.is_empty() { "••••••" } else { value }
+pub fn masked<'a>(name: &str, value: &'a str) -> &'a str {
+    if base::is_secret_name(name) && !value.is_empty() { "••••••" } else { value }
 }
 
 /// What somebody should do something about.

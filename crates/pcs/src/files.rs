@@ -1,11 +1,12 @@
 //! Files of this node, written so that a full disk leaves no half of one. A dry run only finds out whether it could.
 
 use std::io::{self, Write};
-use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
-use std::path::Path;
+use std::os::unix::fs::DirBuilderExt;
+use std::path::{Path, PathBuf};
 
 use rustix::fs::{Access, FallocateFlags, access, fallocate};
 use rustix::io::Errno;
+use sys::file::Staged;
 
 use crate::dry_run::{self, lines};
 
@@ -22,7 +23,7 @@ pub fn replace(path: &Path, content: &[u8], permissions: u32) -> io::Result<()> 
     if dry_run::is_on() {
         return may_change(path).map(|()| tell(path, content, permissions));
     }
-    put(path, content, permissions)
+    sys::file::replace(path, content, permissions)
 }
 
 /// Writes a file that the command itself takes away again. A dry run does that too.
@@ -30,25 +31,37 @@ pub fn replace(path: &Path, content: &[u8], permissions: u32) -> io::Result<()> 
 /// # Errors
 /// As [`replace`].
 pub fn write_scratch(path: &Path, content: &[u8]) -> io::Result<()> {
-    put(path, content, SECRET)
+    sys::file::replace(path, content, SECRET)
 }
 
-fn put(path: &Path, content: &[u8], permissions: u32) -> io::Result<()> {
-    let mut name = path.as_os_str().to_os_string();
-    name.push(format!(".new-{}", std::process::id()));
-    let written = std::fs::OpenOptions::new()
-        .write(true)
-        .create(true)
-        .truncate(true)
-        .mode(permissions)
-        .open(&name)
-        .and_then(|mut file| file.write_all(content).and_then(|()| file.sync_all()))
-        .and_then(|()| std::fs::rename(&name, path));
-    if written.is_err() {
-        // What is half written helps nobody.
-        let _ = std::fs::remove_file(&name);
+/// A file for [`replace_all`].
+pub struct NewFile<'a> {
+    pub path: PathBuf,
+    pub content: &'a [u8],
+    pub permissions: u32,
+    /// It belongs to `hacluster:haclient`.
+    pub is_pacemakers: bool,
+}
+
+/// Replaces all of these files or none, and creates missing directories.
+///
+/// # Errors
+/// The file that cannot be written, and why.
+pub fn replace_all(files: &[NewFile<'_>]) -> Result<(), String> {
+    if dry_run::is_on() {
+        files.iter().for_each(|file| tell(&file.path, file.content, file.permissions));
+        return Ok(());
     }
-    written
+    let stage = |file: &NewFile<'_>| {
+        file.path.parent().map_or(Ok(()), std::fs::create_dir_all)?;
+        let staged = Staged::new(&file.path, file.content, file.permissions)?;
+        if file.is_pacemakers {
+            staged.chown(sys::accounts::user_id("hacluster"), sys::accounts::group_id("haclient"))?;
+        }
+        Ok(staged)
+    };
+    let staged = files.iter().map(|file| stage(file).map_err(|error| reason(&error, &file.path)));
+    sys::file::commit_all(staged.collect::<Result<_, _>>()?).map_err(|(path, error)| reason(&error, &path))
 }
 
 /// Writes into a file that the user has named, which stays what it is: a link, a pipe, somebody else's.

@@ -58,6 +58,17 @@ const FAILED: i32 = 1;
 /// `pcs`: arguments without the program's name; returns the exit status.
 pub fn main(arguments: Vec<OsString>) -> i32 {
     let mut console = Console::default();
+    // Compared before the arguments are resolved: pcsd passes those of its users on standard input.
+    if arguments == [library::WORD] {
+        return library::serve();
+    }
+    let arguments = match sys::arguments::resolve(arguments) {
+        Ok(arguments) => arguments,
+        Err(error) => {
+            console.take(Message::Error(error.to_string()));
+            return FAILED;
+        }
+    };
     let mut words = Vec::with_capacity(arguments.len());
     for argument in arguments {
         match argument.into_string() {
@@ -67,11 +78,6 @@ pub fn main(arguments: Vec<OsString>) -> i32 {
                 return FAILED;
             }
         }
-    }
-    if let [word] = words.as_slice()
-        && word == library::WORD
-    {
-        return library::serve();
     }
     if let Some(text) = completion::answer() {
         sys::outln!("{text}");

@@ -65,7 +65,9 @@ fn known_hosts() -> Option<PathBuf> {
 
 /// Lets the daemon run a command, if this user cannot. Gives its exit status.
 pub fn delegate(options: &Options, words: &[String], context: &mut Context<'_>) -> Option<i32> {
-    if rustix::process::geteuid().is_root() || !is_for_root(words) || options.has("--help") {
+    // A file that the user names is read with the user's own permissions.
+    let is_local = ["--help", "-f", "--corosync_conf"].iter().any(|option| options.has(option));
+    if rustix::process::geteuid().is_root() || !is_for_root(words) || is_local {
         return None;
     }
     Some(match ask(options, words, context) {
@@ -78,7 +80,7 @@ pub fn delegate(options: &Options, words: &[String], context: &mut Context<'_>) 
 }
 
 fn ask(options: &Options, words: &[String], context: &mut Context<'_>) -> Result<i32, String> {
-    if words.starts_with(&["config".to_string(), "restore".to_string()]) {
+    if words.starts_with(&["config".to_string(), "restore".to_string()]) || options.has("--token") {
         return Err("Run this command as root".into());
     }
     let mut typed = options.typed();
@@ -87,7 +89,7 @@ fn ask(options: &Options, words: &[String], context: &mut Context<'_>) -> Result
         let (user, password) =
             crate::cmd::credentials(context).map_err(|_| "no user name and password".to_string())?;
         typed.retain(|option| !option.starts_with("-u") && !option.starts_with("-p"));
-        typed.extend([format!("-u{user}"), format!("-p{password}")]);
+        typed.extend(["-u".to_string(), user, "-p".to_string(), password]);
     }
     let form = vec![
         ("command".to_string(), json!(words).to_string()),

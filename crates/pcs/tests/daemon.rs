@@ -25,10 +25,12 @@ use serde_json::{Value, json};
 /// Set for the commands that the daemon runs.
 const CHILD: &str = "RELEVO_TEST_OF_DAEMON";
 const TOKEN: &str = "0123456789abcdef";
+const SECRET: &str = "hush-hush";
 
 fn main() {
     let mut words = std::env::args_os().skip(1);
     if std::env::var_os(CHILD).is_some() {
+        assert!(std::env::args().all(|word| !word.contains(SECRET)), "a password is in the process list");
         let program = words.next().unwrap_or_default();
         let code = if program == "pcs" { pcs::main(words.collect()) } else { 127 };
         std::process::exit(code);
@@ -64,6 +66,7 @@ const TESTS: &[(&str, Test)] = &[
     ("tasks_of_the_second_version", tasks_of_the_second_version),
     ("changes_of_the_web_interface", changes_of_the_web_interface),
     ("rights_hold_for_each_call", rights_hold_for_each_call),
+    ("passwords_are_not_on_command_lines", passwords_are_not_on_command_lines),
     ("programs_of_this_host", programs_of_this_host),
     ("files_and_settings", files_and_settings),
     ("all_nodes_learn_the_tokens", all_nodes_learn_the_tokens),
@@ -357,6 +360,24 @@ fn rights_hold_for_each_call(desk: &Desk) {
     assert_eq!(desk.form("remote/resource_stop", &[("resource", "A")], &alice()).0, 403);
     assert_eq!(desk.form("remote/get_permissions", &[], &alice()).0, 403);
     assert_eq!(desk.form("run_pcs", &[("command", r#"["cluster", "stop"]"#)], &alice()).0, 403);
+    let run = |command: Value, options: Value| {
+        desk.form(
+            "run_pcs",
+            &[("command", &command.to_string()), ("options", &options.to_string())],
+            &alice(),
+        )
+    };
+    let file = desk.folder.join("made.xml");
+    let (code, text) = run(json!(["status"]), json!(["-f", file, "acl", "role", "create"]));
+    assert!(code == 200 && text.contains("'-f' is not accepted") && !file.exists(), "{text}");
+    // A dry run, so that a missing check changes no file of this machine.
+    for command in [["host", "deauth"], ["pcsd", "deauth"], ["host", "auth"], ["cluster", "auth"]] {
+        assert_eq!(run(json!(command), json!(["--dry-run"])).0, 403, "{command:?}");
+    }
+    let large = "x".repeat(200 << 10);
+    let answer = desk.ask("remote/check_auth", Body::Form(vec![("x".into(), large)]), &alice());
+    // The daemon may close the connection while the rest is on its way.
+    assert!(matches!(answer, Err(ReplyError::Status { status: 413, .. } | ReplyError::Unreachable { .. })));
     settings("write");
     assert_eq!(enable(), "success");
     // Access rules are another matter.
@@ -379,6 +400,13 @@ fn rights_hold_for_each_call(desk: &Desk) {
         403
     );
     std::fs::remove_file(desk.folder.join("pcs_settings.conf")).unwrap();
+}
+
+/// The check is in `main`, which is the program that the daemon starts.
+fn passwords_are_not_on_command_lines(desk: &Desk) {
+    let fields = [("resource_id", "A"), ("_res_paramne_passwd", SECRET)];
+    let answer = desk.form("remote/update_resource", &fields, TOKEN);
+    assert!(desk.cib().contains(SECRET), "{answer:?}");
 }
 
 fn programs_of_this_host(desk: &Desk) {

@@ -40,7 +40,7 @@ async fn old(
     let Some(user) = caller(&shared, &peer, &headers).await else {
         return Json(json!({"notauthorized": "true"})).into_response();
     };
-    let body = match server::body(request.into_body()).await {
+    let body = match server::body(&shared, &user, request.into_body()).await {
         Ok(body) => body,
         Err(code) => return code.into_response(),
     };
@@ -111,7 +111,7 @@ async fn read(shared: &Shared, peer: &Peer, request: Request) -> Result<(User, V
     let user = caller(shared, peer, request.headers()).await;
     let user = user.ok_or(Refusal(StatusCode::UNAUTHORIZED, None))?;
     let is_json = request.headers().get(header::CONTENT_TYPE).is_some_and(|kind| kind == "application/json");
-    let body = server::body(request.into_body()).await.map_err(|code| Refusal(code, None))?;
+    let body = server::body(shared, &user, request.into_body()).await.map_err(|code| Refusal(code, None))?;
     if !is_json {
         return Err(bad("Request body is missing, has wrong format or wrong/missing headers."));
     }
@@ -143,13 +143,13 @@ struct Options {
 }
 
 /// Begins the call in a body; gives its id and its owner.
-fn begin(shared: &Shared, peer: &Peer, user: User, body: Value) -> Result<(String, String), Refusal> {
+fn begin(shared: &Shared, peer: &Peer, user: User, mut body: Value) -> Result<(String, String), Refusal> {
     check(&body, &["command_name", "params", "options"], &[])?;
     check(&body["options"], &[], &["request_timeout", "effective_username", "effective_groups"])?;
     let malformed = || bad("Malformed request body.");
     let options: Options = serde_json::from_value(body["options"].clone()).map_err(|_| malformed())?;
     let command = body["command_name"].as_str().ok_or_else(malformed)?.to_string();
-    let params = Some(body["params"].clone()).filter(Value::is_object).ok_or_else(malformed)?;
+    let params = Some(body["params"].take()).filter(Value::is_object).ok_or_else(malformed)?;
     let owner = user.name.clone();
     let shown = json!({"command_name": command, "params": params, "options": {
         "request_timeout": options.request_timeout,

@@ -51,7 +51,7 @@ fn denied() -> Response {
 async fn order(shared: &Arc<Shared>, peer: &Peer, request: Request) -> Result<(User, String), Response> {
     let headers = request.headers().clone();
     let user = script_user(shared, peer, &headers).await?;
-    let body = body(request.into_body()).await.map_err(IntoResponse::into_response)?;
+    let body = body(shared, &user, request.into_body()).await.map_err(IntoResponse::into_response)?;
     Ok((user, String::from_utf8_lossy(&body).into_owned()))
 }
 

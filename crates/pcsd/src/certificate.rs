@@ -5,11 +5,14 @@ use std::path::Path;
 use std::sync::{Arc, PoisonError, RwLock};
 
 use rustls::ServerConfig;
+use rustls::sign::{CertifiedKey, SingleCertAndKey};
 use rustls_pki_types::pem::PemObject;
 use rustls_pki_types::{CertificateDer, PrivateKeyDer};
+use sys::file::Staged;
 use tokio_rustls::TlsAcceptor;
 
-use crate::files::write_atomically;
+use crate::keys::{self, KeyError};
+use crate::log::Log;
 
 /// Why there is no usable certificate.
 #[derive(Debug, thiserror::Error)]
@@ -20,7 +23,9 @@ pub enum CertificateError {
     Make(#[from] rcgen::Error),
     #[error("a certificate cannot be stored: {0}")]
     Store(#[from] io::Error),
-    #[error("the certificate and key do not fit: {0}")]
+    #[error(transparent)]
+    Key(#[from] KeyError),
+    #[error("TLS cannot be set up: {0}")]
     Tls(#[from] rustls::Error),
 }
 
@@ -39,8 +44,24 @@ impl Greeting {
     ///
     /// # Errors
     /// [`CertificateError`].
-    pub fn load(directory: &Path, host: &str, tls12: bool) -> Result<Greeting, CertificateError> {
-        Ok(Greeting { config: Arc::new(RwLock::new(server_config(directory, host, tls12)?)), tls12 })
+    pub fn load(directory: &Path, host: &str, tls12: bool, log: &Log) -> Result<Greeting, CertificateError> {
+        let key = match stored(directory, host) {
+            // Without pcsd, pcs cannot reach this node, not even to install another certificate.
+            Err(CertificateError::Key(error)) => {
+                log.warning(&format!(
+                    "pcsd.crt and pcsd.key in {} are not used: {error}. Serving with a temporary self-signed \
+                     certificate. Install another pair with 'pcs pcsd certkey --force CERTIFICATE KEY' and restart pcsd",
+                    directory.display()
+                ));
+                let (certificate, key) = generate(host)?;
+                keys::certified(
+                    vec![certificate.der().clone()],
+                    &PrivateKeyDer::Pkcs8(key.serialize_der().into()),
+                )?
+            }
+            other => other?,
+        };
+        Ok(Greeting { config: Arc::new(RwLock::new(config_of(key, tls12)?)), tls12 })
     }
 
     pub fn acceptor(&self) -> TlsAcceptor {
@@ -66,22 +87,31 @@ impl Greeting {
         }
         let private =
             PrivateKeyDer::from_pem_slice(key.as_bytes()).map_err(|error| format!("Invalid key: {error}"))?;
-        let config = config_of(chain, private, self.tls12)
-            .map_err(|error| format!("Certificate does not match the key ({error})"))?;
-        let store = |name: &str, text: &str| write_atomically(&directory.join(name), text.as_bytes(), 0o600);
-        store("pcsd.key", key)
-            .and_then(|()| store("pcsd.crt", certificate))
-            .map_err(|error| format!("cannot save ssl files: {error}"))?;
+        let certified = keys::certified(chain, &private).map_err(|error| match error {
+            KeyError::Mismatch => "Certificate does not match the key".to_string(),
+            other => format!("Invalid certificate or key: {other}"),
+        })?;
+        let config = config_of(certified, self.tls12).map_err(|error| error.to_string())?;
+        store(directory, certificate, key).map_err(|error| format!("cannot save ssl files: {error}"))?;
         *self.config.write().unwrap_or_else(PoisonError::into_inner) = config;
         Ok(())
     }
 }
 
-/// TLS settings from `pcsd.crt` and `pcsd.key` in a directory. `tls12`: older clients may come too.
-fn server_config(directory: &Path, host: &str, tls12: bool) -> Result<Arc<ServerConfig>, CertificateError> {
+/// Replaces `pcsd.crt` and `pcsd.key`, both or neither.
+fn store(directory: &Path, certificate: &str, key: &str) -> io::Result<()> {
+    std::fs::create_dir_all(directory)?;
+    let stage = |name: &str, text: &str| Staged::new(&directory.join(name), text.as_bytes(), 0o600);
+    sys::file::commit_all(vec![stage("pcsd.key", key)?, stage("pcsd.crt", certificate)?])
+        .map_err(|(_, error)| error)
+}
+
+/// `pcsd.crt` and `pcsd.key` of a directory; they are generated if one is missing.
+fn stored(directory: &Path, host: &str) -> Result<CertifiedKey, CertificateError> {
     let (certificate, key) = (directory.join("pcsd.crt"), directory.join("pcsd.key"));
     if !certificate.exists() || !key.exists() {
-        make(&certificate, &key, host)?;
+        let (certificate, key) = generate(host)?;
+        store(directory, &certificate.pem(), &key.serialize_pem())?;
     }
     let fault = |error: rustls_pki_types::pem::Error| {
         CertificateError::Unreadable(directory.display().to_string(), error.to_string())
@@ -89,24 +119,21 @@ fn server_config(directory: &Path, host: &str, tls12: bool) -> Result<Arc<Server
     let chain = CertificateDer::pem_file_iter(&certificate).map_err(fault)?;
     let chain: Vec<CertificateDer<'static>> = chain.collect::<Result<_, _>>().map_err(fault)?;
     let key = PrivateKeyDer::from_pem_file(&key).map_err(fault)?;
-    Ok(config_of(chain, key, tls12)?)
+    Ok(keys::certified(chain, &key)?)
 }
 
-fn config_of(
-    chain: Vec<CertificateDer<'static>>,
-    key: PrivateKeyDer<'static>,
-    tls12: bool,
-) -> Result<Arc<ServerConfig>, rustls::Error> {
+/// `tls12`: TLS 1.2 is offered beside 1.3.
+fn config_of(key: CertifiedKey, tls12: bool) -> Result<Arc<ServerConfig>, rustls::Error> {
     let provider = Arc::new(rustls::crypto::ring::default_provider());
     let newest: &[&rustls::SupportedProtocolVersion] = &[&rustls::version::TLS13];
     let config = ServerConfig::builder_with_provider(provider)
         .with_protocol_versions(if tls12 { rustls::ALL_VERSIONS } else { newest })?
         .with_no_client_auth()
-        .with_single_cert(chain, key)?;
+        .with_cert_resolver(Arc::new(SingleCertAndKey::from(key)));
     Ok(Arc::new(config))
 }
 
-fn make(certificate: &Path, key: &Path, host: &str) -> Result<(), CertificateError> {
+fn generate(host: &str) -> Result<(rcgen::Certificate, rcgen::KeyPair), rcgen::Error> {
     let mut parameters = rcgen::CertificateParams::new(vec![host.to_string()])?;
     parameters.distinguished_name.push(rcgen::DnType::CommonName, host);
     parameters.distinguished_name.push(rcgen::DnType::OrganizationName, "pcsd");
@@ -117,13 +144,7 @@ fn make(certificate: &Path, key: &Path, host: &str) -> Result<(), CertificateErr
     parameters.not_before = day(i32::from(first.year()));
     parameters.not_after = day(i32::from(first.year()) + YEARS);
     let pair = rcgen::KeyPair::generate()?;
-    let made = parameters.self_signed(&pair)?;
-    if let Some(parent) = certificate.parent() {
-        std::fs::create_dir_all(parent)?;
-    }
-    write_atomically(key, pair.serialize_pem().as_bytes(), 0o600)?;
-    write_atomically(certificate, made.pem().as_bytes(), 0o600)?;
-    Ok(())
+    Ok((parameters.self_signed(&pair)?, pair))
 }
 
 #[cfg(test)]
@@ -138,8 +159,9 @@ mod tests {
             path
         };
         let (own, other) = (folder("own"), folder("other"));
-        let greeting = Greeting::load(&own, "n1", true).unwrap();
-        Greeting::load(&other, "n2", true).unwrap();
+        let log = Log::open(&own.join("log"), false);
+        let greeting = Greeting::load(&own, "n1", true, &log).unwrap();
+        Greeting::load(&other, "n2", true, &log).unwrap();
         let read = |folder: &Path, name: &str| std::fs::read_to_string(folder.join(name)).unwrap();
         let (certificate, key) = (read(&other, "pcsd.crt"), read(&other, "pcsd.key"));
         let old = read(&own, "pcsd.crt");
@@ -155,5 +177,49 @@ mod tests {
         for folder in [own, other] {
             std::fs::remove_dir_all(folder).unwrap();
         }
+    }
+
+    /// Serves with a key that OpenSSL has generated, and connects with our client and with OpenSSL's. Returns whether
+    /// the stored certificate was the one presented.
+    async fn presents_stored_certificate(name: &str, new_key: &str) -> bool {
+        let directory = std::env::temp_dir().join(format!("relevo-key-{name}-{}", std::process::id()));
+        std::fs::create_dir_all(&directory).unwrap();
+        let openssl = async |arguments: String| {
+            let mut command = tokio::process::Command::new("openssl");
+            command.args(arguments.split(' ')).current_dir(&directory).stdin(std::process::Stdio::null());
+            let output = command.output().await.unwrap();
+            assert!(output.status.success(), "{name}: {}", String::from_utf8_lossy(&output.stderr));
+            String::from_utf8_lossy(&output.stdout).into_owned()
+        };
+        openssl(format!("req -x509 -nodes -subj /CN=n1 -keyout pcsd.key -out pcsd.crt -newkey {new_key}"))
+            .await;
+        let stored = std::fs::read_to_string(directory.join("pcsd.crt")).unwrap();
+        let log = Log::open(Path::new("/dev/null"), false);
+        let greeting = Greeting::load(&directory, "n1", true, &log).unwrap();
+        let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let port = listener.local_addr().unwrap().port();
+        let guests = crate::connections::Shared::new(log.clone());
+        tokio::spawn(crate::connections::serve(listener, greeting, axum::Router::new(), guests, log));
+        let (question, limit) = (crate::client::Question::get(""), std::time::Duration::from_secs(120));
+        assert_eq!(
+            crate::client::ask("127.0.0.1", port, "", &question, limit).await,
+            Ok((404, String::new()))
+        );
+        let presented = openssl(format!("s_client -connect 127.0.0.1:{port}")).await;
+        assert_eq!(std::fs::read_to_string(directory.join("pcsd.crt")).unwrap(), stored);
+        std::fs::remove_dir_all(&directory).unwrap();
+        presented.contains(stored.trim())
+    }
+
+    #[tokio::test]
+    async fn keys_of_openssl_are_served() {
+        assert!(presents_stored_certificate("p521", "ec -pkeyopt ec_paramgen_curve:P-521").await);
+        assert!(presents_stored_certificate("pss", "rsa-pss -pkeyopt rsa_keygen_bits:2048").await);
+        assert!(presents_stored_certificate("rsa", "rsa:2048").await);
+    }
+
+    #[tokio::test]
+    async fn an_unsupported_key_leaves_the_daemon_available() {
+        assert!(!presents_stored_certificate("ed448", "ed448").await);
     }
 }

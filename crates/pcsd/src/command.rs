@@ -1,14 +1,18 @@
 //! Running our own programs on this node, bounded in time and output.
 
+use std::io;
 use std::process::Stdio;
 use std::time::Duration;
 
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::process::{Child, Command};
 
 use crate::auth::User;
 
 /// Bytes kept of each stream.
 const MAX_OUTPUT_BYTES: u64 = 4 << 20;
+/// Programs whose arguments may contain passwords. They get them on standard input, out of the process list.
+const TAKE_SECRETS: [&str; 2] = ["pcs", "what-if"];
 
 /// How a program ended.
 #[derive(Debug, Clone)]
@@ -30,26 +34,12 @@ impl Ended {
 
 /// Runs one of our programs by name, with all rights.
 pub async fn run(program: &str, arguments: &[&str], limit: Duration) -> Ended {
-    start(program, arguments, &[], limit).await
+    complete(own(program), program, arguments, Vec::new(), limit).await
 }
 
 /// Runs one of our programs in a user's name: the cluster's access rules are those of that user.
 pub async fn run_as(user: &User, program: &str, arguments: &[&str], limit: Duration) -> Ended {
-    let groups = user.groups.join(" ");
-    let environment = [("CIB_user", user.name.as_str()), ("CIB_user_groups", groups.as_str())];
-    start(program, arguments, &environment, limit).await
-}
-
-/// One of our programs in a user's name, which ends with this daemon's interest in it.
-pub fn as_user(user: &User, program: &str) -> tokio::process::Command {
-    let mut command = tokio::process::Command::new(sys::child::own_program());
-    command
-        .arg(program)
-        .env("CIB_user", &user.name)
-        .env("CIB_user_groups", user.groups.join(" "))
-        .stdout(Stdio::piped())
-        .kill_on_drop(true);
-    command
+    run_with(user, program, arguments, Vec::new(), limit).await
 }
 
 /// Runs one of our programs in a user's name with this text on its standard input.
@@ -60,40 +50,61 @@ pub async fn run_with(
     input: Vec<u8>,
     limit: Duration,
 ) -> Ended {
-    let child = as_user(user, program).args(arguments).stdin(Stdio::piped()).stderr(Stdio::piped()).spawn();
-    match child {
-        Ok(child) => watch(program, child, input, limit).await,
-        Err(error) => Ended::failed(format!("{program}: {error}")),
-    }
+    complete(as_user(user, program), program, arguments, input, limit).await
 }
 
-async fn start(program: &str, arguments: &[&str], environment: &[(&str, &str)], limit: Duration) -> Ended {
-    let child = tokio::process::Command::new(sys::child::own_program())
-        .arg(program)
-        .args(arguments)
-        .envs(environment.iter().copied())
-        .stdin(Stdio::null())
-        .stdout(Stdio::piped())
-        .stderr(Stdio::piped())
-        .kill_on_drop(true)
-        .spawn();
-    match child {
-        Ok(child) => watch(program, child, Vec::new(), limit).await,
-        Err(error) => Ended::failed(format!("{program}: {error}")),
-    }
+/// One of our programs, which ends with this daemon's interest in it.
+fn own(program: &str) -> Command {
+    let mut command = Command::new(sys::child::own_program());
+    command.arg(program).stdout(Stdio::piped()).kill_on_drop(true);
+    command
 }
 
-async fn watch(program: &str, mut child: tokio::process::Child, input: Vec<u8>, limit: Duration) -> Ended {
-    let (stdout, stderr) = (child.stdout.take(), child.stderr.take());
-    let stdin = child.stdin.take();
-    let write = async {
-        if let Some(mut stdin) = stdin {
-            // A program that does not read its input has its reasons.
-            let _ = stdin.write_all(&input).await;
-        }
+/// The same in a user's name.
+pub fn as_user(user: &User, program: &str) -> Command {
+    let mut command = own(program);
+    command.env("CIB_user", &user.name).env("CIB_user_groups", user.groups.join(" "));
+    command
+}
+
+/// Starts `command`, which runs `program`, and writes `input` to it in the background.
+///
+/// # Errors
+/// When the program cannot be started.
+pub fn spawn(
+    mut command: Command,
+    program: &str,
+    arguments: &[&str],
+    mut input: Vec<u8>,
+) -> io::Result<Child> {
+    if TAKE_SECRETS.contains(&program) {
+        command.arg(sys::arguments::FROM_STDIN);
+        input.splice(..0, sys::arguments::encode(arguments)?);
+    } else {
+        command.args(arguments);
+    }
+    let mut child = command.stdin(Stdio::piped()).stderr(Stdio::piped()).spawn()?;
+    if let Some(mut stdin) = child.stdin.take() {
+        // A program may end without reading its input.
+        tokio::spawn(async move { stdin.write_all(&input).await });
+    }
+    Ok(child)
+}
+
+async fn complete(
+    command: Command,
+    program: &str,
+    arguments: &[&str],
+    input: Vec<u8>,
+    limit: Duration,
+) -> Ended {
+    let mut child = match spawn(command, program, arguments, input) {
+        Ok(child) => child,
+        Err(error) => return Ended::failed(format!("{program}: {error}")),
     };
+    let (stdout, stderr) = (child.stdout.take(), child.stderr.take());
     let work = async {
-        let (stdout, stderr, ()) = tokio::join!(collect(stdout), collect(stderr), write);
+        let (stdout, stderr) = tokio::join!(collect(stdout), collect(stderr));
         let code = child.wait().await.ok().and_then(|status| status.code()).unwrap_or(-1);
         Ended { code, stdout, stderr }
     };

@@ -1,12 +1,12 @@
 //! Who is connected: TLS, time limits, and a place for everybody who can say who they are.
 
 use std::collections::HashMap;
+use std::hash::Hash;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
-use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex};
-use std::time::Duration;
+use std::sync::{Arc, Mutex, OnceLock};
+use std::time::{Duration, Instant};
 
 use axum::{Extension, Router};
 use hyper::server::conn::http1;
@@ -22,6 +22,10 @@ use crate::log::Log;
 
 /// Connections at once.
 const MAX_CONNECTIONS: usize = 256;
+/// When all connections are taken, a user with more than this many loses one before anybody else does.
+const FAIR_SHARE: usize = MAX_CONNECTIONS / 4;
+/// Least time between two warnings that all connections are taken.
+const WARNING_INTERVAL: Duration = Duration::from_secs(60);
 /// Calls of the kernel's queue for connections that nobody has taken yet.
 const BACKLOG: u32 = 1_024;
 /// A peer that sends nothing for so long during its handshake or headers is dropped.
@@ -33,13 +37,14 @@ pub struct Peer {
     pub address: IpAddr,
     /// Who it is, for a program of this host: the kernel says so.
     pub local_user: Option<String>,
-    is_known: Arc<AtomicBool>,
+    /// The first user who authenticated on this connection.
+    user: Arc<OnceLock<String>>,
 }
 
 impl Peer {
     /// Somebody has shown who they are: the connection is no stranger's any more.
-    pub fn introduce(&self) {
-        self.is_known.store(true, Ordering::Relaxed);
+    pub fn introduce(&self, user: &str) {
+        self.user.get_or_init(|| user.to_string());
     }
 }
 
@@ -48,28 +53,47 @@ struct Guest {
     task: AbortHandle,
 }
 
-/// The open connections. When all places are taken a stranger's is given away, so that people and nodes who can log in
-/// always get in, however many half-sent requests are held open.
+/// The open connections. Neither half-sent requests nor one user's streams can lock the others out.
 #[derive(Default)]
 struct Guests {
     table: HashMap<u64, Guest>,
     next: u64,
+    warned: Option<Instant>,
 }
 
 impl Guests {
-    /// Ends the oldest unknown connection of the address that has most of them. False when there is none.
-    fn make_room(&mut self) -> bool {
-        let mut strangers: HashMap<IpAddr, (usize, u64)> = HashMap::new();
-        let unknown = self.table.iter().filter(|(_, guest)| !guest.peer.is_known.load(Ordering::Relaxed));
-        for (id, guest) in unknown {
-            let entry = strangers.entry(guest.peer.address).or_insert((0, *id));
-            *entry = (entry.0 + 1, entry.1.min(*id));
+    /// Of the largest group of connections with one key: its size and its oldest connection.
+    fn largest_group<K: Eq + Hash>(&self, key: impl Fn(&Peer) -> Option<K>) -> Option<(usize, u64)> {
+        let mut groups: HashMap<K, (usize, u64)> = HashMap::new();
+        for (key, id) in self.table.iter().filter_map(|(id, guest)| Some((key(&guest.peer)?, *id))) {
+            let group = groups.entry(key).or_insert((0, id));
+            *group = (group.0 + 1, group.1.min(id));
         }
-        let Some((_, oldest)) = strangers.into_values().max_by_key(|(count, _)| *count) else { return false };
-        if let Some(guest) = self.table.remove(&oldest) {
-            guest.task.abort();
+        groups.into_values().max_by_key(|(count, _)| *count)
+    }
+
+    /// Closes a connection and returns its peer: one of a user above [`FAIR_SHARE`], else an unauthenticated one, else
+    /// one of the user who has most. Those of the superuser, which include the other nodes, stay open.
+    fn make_room(&mut self) -> Option<Peer> {
+        let user = self.largest_group(|peer| peer.user.get().filter(|user| *user != SUPERUSER).cloned());
+        let stranger = self.largest_group(|peer| peer.user.get().is_none().then_some(peer.address));
+        let (_, oldest) = user.filter(|(count, _)| *count > FAIR_SHARE).or(stranger).or(user)?;
+        let guest = self.table.remove(&oldest)?;
+        guest.task.abort();
+        Some(guest.peer)
+    }
+
+    fn warn(&mut self, log: &Log, closed: Option<&Peer>) {
+        if self.warned.is_some_and(|at| at.elapsed() < WARNING_INTERVAL) {
+            return;
         }
-        true
+        self.warned = Some(Instant::now());
+        let result = match closed.map(|peer| (peer.user.get(), peer.address)) {
+            Some((Some(user), address)) => format!("closing the oldest of '{user}' from {address}"),
+            Some((None, address)) => format!("closing an unauthenticated one from {address}"),
+            None => "refusing new ones".to_string(),
+        };
+        log.warning(&format!("All {MAX_CONNECTIONS} connections are in use; {result}"));
     }
 }
 
@@ -119,7 +143,7 @@ pub async fn serve(listener: TcpListener, greeting: Greeting, router: Router, gu
         };
         // Otherwise the end of an answer may wait 40 ms for the client's acknowledgement. Without it things are only slower.
         let _ = stream.set_nodelay(true);
-        let peer = Peer { address: address.ip().to_canonical(), local_user: None, is_known: Arc::default() };
+        let peer = Peer { address: address.ip().to_canonical(), local_user: None, user: Arc::default() };
         let (acceptor, log) = (greeting.acceptor(), log.clone());
         guests.welcome(peer.clone(), router.clone(), |router| async move {
             attend(acceptor.accept(stream), router, &peer, &log, PATIENCE).await;
@@ -142,7 +166,7 @@ async fn attend(
         Err(_) => true,
     };
     // Browsers of people who have logged in keep idle connections; that is no news.
-    if is_slow && !peer.is_known.load(Ordering::Relaxed) {
+    if is_slow && peer.user.get().is_none() {
         log.info(&format!(
             "connection from {}: no request within {} s, closed",
             peer.address,
@@ -181,7 +205,7 @@ pub async fn serve_locally(listener: UnixListener, router: Router, guests: Share
             id => id.and_then(sys::accounts::user_name),
         };
         let address = IpAddr::from(Ipv4Addr::LOCALHOST);
-        let peer = Peer { address, local_user: name, is_known: Arc::default() };
+        let peer = Peer { address, local_user: name, user: Arc::default() };
         guests.welcome(peer, router.clone(), |router| async move {
             // A connection that ends badly is its own problem.
             let _ = connection(stream, router, PATIENCE).await;
@@ -190,26 +214,37 @@ pub async fn serve_locally(listener: UnixListener, router: Router, guests: Share
 }
 
 /// The guests of all ports.
-#[derive(Clone, Default)]
-pub struct Shared(Arc<Mutex<Guests>>);
+#[derive(Clone)]
+pub struct Shared {
+    guests: Arc<Mutex<Guests>>,
+    log: Log,
+}
 
 impl Shared {
+    pub fn new(log: Log) -> Shared {
+        Shared { guests: Arc::default(), log }
+    }
+
     fn welcome<F: Future<Output = ()> + Send + 'static>(
         &self,
         peer: Peer,
         router: Router,
         work: impl FnOnce(Router) -> F,
     ) {
-        let Ok(mut guests) = self.0.lock() else { return };
-        if guests.table.len() >= MAX_CONNECTIONS && !guests.make_room() {
-            return;
+        let Ok(mut guests) = self.guests.lock() else { return };
+        if guests.table.len() >= MAX_CONNECTIONS {
+            let closed = guests.make_room();
+            guests.warn(&self.log, closed.as_ref());
+            if closed.is_none() {
+                return;
+            }
         }
         let id = guests.next;
         guests.next += 1;
         let (all, work) = (self.clone(), work(router.layer(Extension(peer.clone()))));
         let task = tokio::spawn(async move {
             work.await;
-            if let Ok(mut guests) = all.0.lock() {
+            if let Ok(mut guests) = all.guests.lock() {
                 guests.table.remove(&id);
             }
         });
@@ -233,14 +268,24 @@ async fn connection(
 mod tests {
     use super::*;
 
+    fn peer(last: u8, user: Option<&str>) -> Peer {
+        let peer = Peer { address: IpAddr::from([127, 0, 0, last]), local_user: None, user: Arc::default() };
+        user.inspect(|user| peer.introduce(user));
+        peer
+    }
+
+    fn guests(peers: impl IntoIterator<Item = Peer>) -> Guests {
+        let guest = |peer| Guest { peer, task: tokio::spawn(std::future::pending::<()>()).abort_handle() };
+        Guests { table: (0..).zip(peers.into_iter().map(guest)).collect(), ..Guests::default() }
+    }
+
     #[tokio::test(flavor = "current_thread")]
     async fn strangers_who_keep_silent_stand_in_the_log() {
         let path = std::env::temp_dir().join(format!("relevo-pcsd-silent-{}", std::process::id()));
         let log = Log::open(&path, false);
         // The first is known, the second goes away, the third never shakes hands, the fourth asks nothing afterwards.
         for last in 1..=4 {
-            let address = IpAddr::from([127, 0, 0, last]);
-            let peer = Peer { address, local_user: None, is_known: Arc::new((last == 1).into()) };
+            let peer = peer(last, (last == 1).then_some("alice"));
             let (stream, _other_end) = tokio::io::duplex(64);
             let handshake = async move {
                 match last {
@@ -264,21 +309,19 @@ mod tests {
 
     #[tokio::test(flavor = "current_thread")]
     async fn the_crowds_oldest_stranger_gives_way() {
-        let mut guests = Guests::default();
-        let mut add = |id: u64, last: u8, known: bool| {
-            let task = tokio::spawn(std::future::pending::<()>()).abort_handle();
-            let address = IpAddr::from([127, 0, 0, last]);
-            let peer = Peer { address, local_user: None, is_known: Arc::new(known.into()) };
-            guests.table.insert(id, Guest { peer, task });
-        };
-        add(0, 1, true);
-        add(1, 2, false);
-        add(2, 3, false);
-        add(3, 3, false);
-        assert!(guests.make_room());
+        let mut guests = guests([peer(1, Some(SUPERUSER)), peer(2, None), peer(3, None), peer(3, None)]);
+        assert!(guests.make_room().is_some());
         assert!(!guests.table.contains_key(&2), "of two connections of one host the older one");
-        assert!(guests.make_room() && guests.make_room());
-        assert_eq!(guests.table.keys().collect::<Vec<_>>(), [&0], "who is known stays");
-        assert!(!guests.make_room());
+        assert!(guests.make_room().is_some() && guests.make_room().is_some());
+        assert_eq!(guests.table.keys().collect::<Vec<_>>(), [&0], "the superuser stays");
+        assert!(guests.make_room().is_none());
+    }
+
+    #[tokio::test(flavor = "current_thread")]
+    async fn a_user_with_too_many_connections_gives_way_first() {
+        let others = [peer(1, Some(SUPERUSER)), peer(2, None), peer(3, Some("bob"))];
+        let mut guests = guests(others.into_iter().chain((0..=FAIR_SHARE).map(|_| peer(4, Some("alice")))));
+        let closed = [(); 3].map(|()| guests.make_room().unwrap().user.get().cloned());
+        assert_eq!(closed, [Some("alice".to_string()), None, Some("alice".to_string())]);
     }
 }

@@ -66,7 +66,7 @@ pub async fn script_user(shared: &Shared, peer: &Peer, headers: &HeaderMap) -> R
     let Some(user) = user else {
         return Err(unauthorized());
     };
-    peer.introduce();
+    peer.introduce(&user.name);
     Ok(user)
 }
 
@@ -88,7 +88,7 @@ async fn call(
     let method = request.method().clone();
     let kind =
         headers.get(header::CONTENT_TYPE).and_then(|kind| kind.to_str().ok()).unwrap_or_default().to_string();
-    let body = match body(request.into_body()).await {
+    let body = match body(&shared, &user, request.into_body()).await {
         Ok(body) => body,
         Err(code) => return code.into_response(),
     };

@@ -1,8 +1,6 @@
 //! Files that other nodes may put here or remove: a fixed list, by name of their kind.
 
-use std::fs::{File, OpenOptions};
-use std::io::{self, Write};
-use std::os::unix::fs::{OpenOptionsExt, chown};
+use std::io;
 use std::path::{Path, PathBuf};
 
 use base64::Engine;
@@ -146,7 +144,7 @@ fn put_booth(file: &Value, is_key: bool, rewrite: bool) -> Result<&'static str, 
         Ok(_) => return Ok("conflict"),
     };
     let mode = if is_key { 0o600 } else { 0o644 };
-    write_atomically(&path, &content, mode).map_err(|error| format!("{}: {error}", path.display()))?;
+    sys::file::replace(&path, &content, mode).map_err(|error| format!("{}: {error}", path.display()))?;
     Ok(code)
 }
 
@@ -245,34 +243,12 @@ fn write_owned(path: &Path, content: &[u8], kind: &Kind) -> io::Result<()> {
     if let Some(parent) = path.parent() {
         std::fs::create_dir_all(parent)?;
     }
-    write_atomically(path, content, kind.mode)?;
+    let file = sys::file::Staged::new(path, content, kind.mode)?;
     if let Some((user, group)) = kind.owner {
         // Without the daemon's user the file stays root's; the manager can read it all the same.
-        chown(path, sys::accounts::user_id(user), sys::accounts::group_id(group))?;
+        file.chown(sys::accounts::user_id(user), sys::accounts::group_id(group))?;
     }
-    Ok(())
-}
-
-/// Replaces a file so that at any moment the old or the new content is there, whole.
-///
-/// # Errors
-/// What the file system says; the old file is still there then.
-pub fn write_atomically(path: &Path, content: &[u8], mode: u32) -> io::Result<()> {
-    let mut name = path.file_name().unwrap_or_default().to_os_string();
-    name.push(".new");
-    let fresh: PathBuf = path.with_file_name(name);
-    let _ = std::fs::remove_file(&fresh);
-    let result = (|| {
-        let mut file = OpenOptions::new().write(true).create_new(true).mode(mode).open(&fresh)?;
-        file.write_all(content)?;
-        file.sync_all()?;
-        std::fs::rename(&fresh, path)?;
-        File::open(path.parent().unwrap_or(Path::new("/")))?.sync_all()
-    })();
-    if result.is_err() {
-        let _ = std::fs::remove_file(&fresh);
-    }
-    result
+    file.commit()
 }
 
 #[cfg(test)]
@@ -303,14 +279,5 @@ mod tests {
         let broken = json!({"x": {"type": "corosync_authkey", "data": "???"}});
         let answer = put(broken.as_object().unwrap()).unwrap();
         assert_eq!(answer["files"]["x"]["code"], "unexpected");
-    }
-
-    #[test]
-    fn the_old_content_stays_until_the_new_one_is_whole() {
-        let path = std::env::temp_dir().join(format!("relevo-atomic-{}", std::process::id()));
-        write_atomically(&path, b"one", 0o600).unwrap();
-        write_atomically(&path, b"two", 0o600).unwrap();
-        assert_eq!(std::fs::read(&path).unwrap(), b"two");
-        assert!(write_atomically(Path::new("/nonexistent/x"), b"", 0o600).is_err());
     }
 }

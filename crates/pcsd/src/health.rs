@@ -78,14 +78,13 @@ async fn metrics(State(shared): App, headers: HeaderMap) -> Response {
         (Ok((Scene::Running(running), here)), Some(state)) => {
             Metrics::of(&running.picture, here, state.root_element())
         }
-        _ => Metrics::default(),
+        _ => Metrics::unreachable(),
     };
     let took = [("corosync", read_s), ("pacemaker", begun.elapsed().as_secs_f64() - read_s)];
     for (collector, seconds) in took {
         all.add("ha_cluster_scrape_duration_seconds", &[("collector", collector)], seconds);
     }
-    ([(header::CONTENT_TYPE, "text/plain; version=0.0.4; charset=utf-8")], all.text(sys::clock::now_s()))
-        .into_response()
+    ([(header::CONTENT_TYPE, "text/plain; version=0.0.4; charset=utf-8")], all.text()).into_response()
 }
 
 /// What each metric is, for people.
@@ -111,7 +110,7 @@ const ABOUT: &[(&str, &str)] = &[
 
 /// Samples by metric and labels.
 #[derive(Debug, Default)]
-struct Metrics(BTreeMap<&'static str, Vec<(String, f64)>>);
+struct Metrics(BTreeMap<&'static str, BTreeMap<String, f64>>);
 
 fn labels(pairs: &[(&str, &str)]) -> String {
     let escaped = |value: &str| value.replace('\\', r"\\").replace('"', "\\\"").replace('\n', r"\n");
@@ -134,8 +133,18 @@ fn is_set(element: Element<'_>, name: &str) -> f64 {
 }
 
 impl Metrics {
+    /// A series may appear only once, but the stopped instances of a clone all have the same labels: the first counts.
     fn add(&mut self, name: &'static str, pairs: &[(&str, &str)], value: f64) {
-        self.0.entry(name).or_default().push((labels(pairs), value));
+        self.0.entry(name).or_default().entry(labels(pairs)).or_insert(value);
+    }
+
+    /// The metrics of a cluster that does not answer.
+    fn unreachable() -> Metrics {
+        let mut all = Metrics::default();
+        for collector in ["corosync", "pacemaker"] {
+            all.add("ha_cluster_scrape_success", &[("collector", collector)], 0.0);
+        }
+        all
     }
 
     /// From the picture and what `crm_mon` says, which has the statuses under their usual names.
@@ -215,10 +224,11 @@ impl Metrics {
         }
         for node in state.child("node_attributes").into_iter().flat_map(|all| all.children_named("node")) {
             for attribute in node.children_named("attribute") {
+                let name = attribute.attr("name").unwrap_or_default();
                 let pairs = [
-                    ("name", attribute.attr("name").unwrap_or_default()),
+                    ("name", name),
                     ("node", node.attr("name").unwrap_or_default()),
-                    ("value", attribute.attr("value").unwrap_or_default()),
+                    ("value", base::shown_value(name, attribute.attr("value").unwrap_or_default())),
                 ];
                 self.add("ha_cluster_pacemaker_node_attributes", &pairs, 1.0);
             }
@@ -273,15 +283,11 @@ impl Metrics {
         }
     }
 
-    /// In the form of Prometheus; each value with the time at which the cluster said it.
-    fn text(mut self, now_s: i64) -> String {
-        if self.0.is_empty() {
-            self.add("ha_cluster_scrape_success", &[("collector", "corosync")], 0.0);
-            self.add("ha_cluster_scrape_success", &[("collector", "pacemaker")], 0.0);
-        }
+    /// The text format of Prometheus. Samples have no timestamps, because Prometheus does not mark a series with
+    /// timestamps as stale when it disappears.
+    fn text(&self) -> String {
         let mut out = String::new();
-        for (name, samples) in &mut self.0 {
-            samples.sort_by(|one, other| one.0.cmp(&other.0));
+        for (name, samples) in &self.0 {
             let about = ABOUT.iter().find(|(known, _)| known == name).map_or("", |(_, about)| about);
             let _ = writeln!(out, "# HELP {name} {about}\n# TYPE {name} gauge");
             for (labels, value) in samples {
@@ -290,7 +296,7 @@ impl Metrics {
                     f64::NEG_INFINITY => "-Inf".to_string(),
                     value => value.to_string(),
                 };
-                let _ = writeln!(out, "{name}{labels} {value} {now_s}000");
+                let _ = writeln!(out, "{name}{labels} {value}");
             }
         }
         out
@@ -305,14 +311,22 @@ mod tests {
     fn values_and_labels_are_written_as_prometheus_reads_them() {
         let mut all = Metrics::default();
         all.add("ha_cluster_pacemaker_fail_count", &[("node", "a\"b\\c\nd")], f64::INFINITY);
-        let text = all.text(12);
+        let text = all.text();
+        assert!(text.ends_with("ha_cluster_pacemaker_fail_count{node=\"a\\\"b\\\\c\\nd\"} +Inf\n"), "{text}");
         assert!(
-            text.ends_with("ha_cluster_pacemaker_fail_count{node=\"a\\\"b\\\\c\\nd\"} +Inf 12000\n"),
-            "{text}"
-        );
-        assert!(
-            Metrics::default().text(1).contains("ha_cluster_scrape_success{collector=\"pacemaker\"} 0 1000")
+            Metrics::unreachable().text().contains("ha_cluster_scrape_success{collector=\"pacemaker\"} 0\n")
         );
         assert_eq!([number("-INFINITY"), number("+7"), number("x")], [f64::NEG_INFINITY, 7.0, 0.0]);
+    }
+
+    #[test]
+    fn stopped_instances_of_a_clone_are_one_series() {
+        let instance = "<resource id='r' role='Stopped' active='false'/>";
+        let list =
+            Document::parse(&format!("<resources><clone id='c'>{instance}{instance}</clone></resources>"))
+                .unwrap();
+        let mut all = Metrics::default();
+        all.resources(list.root_element(), "", "");
+        assert_eq!(all.text().matches("status=\"active\"").count(), 1);
     }
 }

@@ -5,8 +5,6 @@ use std::path::Path;
 
 use serde_json::{Map, Value, json};
 
-use crate::files::write_atomically;
-
 /// Adds and removes hosts.
 ///
 /// # Errors
@@ -48,7 +46,7 @@ fn read(path: &Path) -> Map<String, Value> {
 
 fn store(path: &Path, file: &Map<String, Value>) -> io::Result<()> {
     let text = serde_json::to_string_pretty(file).map_err(io::Error::other)?;
-    write_atomically(path, text.as_bytes(), 0o600)
+    sys::file::replace(path, text.as_bytes(), 0o600)
 }
 
 #[cfg(test)]

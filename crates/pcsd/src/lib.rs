@@ -24,6 +24,7 @@ mod entities;
 mod files;
 mod forward;
 mod health;
+pub mod keys;
 mod known_hosts;
 mod library;
 mod log;

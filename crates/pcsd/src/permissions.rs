@@ -8,7 +8,6 @@ use serde_json::{Map, Value, json};
 
 use crate::access::{self, Access, is_allowed};
 use crate::auth::User;
-use crate::files::write_atomically;
 
 pub const FILE: &str = "pcs_settings.conf";
 const FORMAT: u64 = 2;
@@ -63,7 +62,7 @@ pub fn set_clusters(directory: &Path, clusters: &[(String, Vec<String>)]) -> std
 fn store(directory: &Path, mut settings: Value) -> std::io::Result<String> {
     settings["data_version"] = (settings["data_version"].as_u64().unwrap_or(0) + 1).into();
     let text = serde_json::to_string_pretty(&settings).unwrap_or_default();
-    write_atomically(&directory.join(FILE), text.as_bytes(), 0o644).map(|()| text)
+    sys::file::replace(&directory.join(FILE), text.as_bytes(), 0o644).map(|()| text)
 }
 
 /// Who may do what, with the names and descriptions that a web interface shows.

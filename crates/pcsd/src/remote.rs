@@ -421,7 +421,7 @@ async fn quorum_info() -> Answer {
 fn set_corosync_conf(form: &HashMap<String, String>) -> Answer {
     match form.get("corosync_conf").filter(|text| !text.trim().is_empty()) {
         None => Answer::bad("Invalid corosync.conf"),
-        Some(text) => match files::write_atomically(Path::new(COROSYNC_CONF), text.as_bytes(), 0o644) {
+        Some(text) => match sys::file::replace(Path::new(COROSYNC_CONF), text.as_bytes(), 0o644) {
             Ok(()) => Answer::ok("Succeeded"),
             Err(error) => Answer::bad(format!("{COROSYNC_CONF}: {error}")),
         },

@@ -14,7 +14,7 @@ const LIMIT: Duration = Duration::from_secs(60 * 60);
 /// Commands that may be run, and what they need. `...`: with any words behind. What runs on other nodes alone is checked
 /// there.
 const ALLOWED: &[(&str, Option<Access>)] = &[
-    ("cluster auth ...", None),
+    ("cluster auth ...", Some(Write)),
     ("cluster corosync", Some(Read)),
     ("cluster corosync ...", None),
     ("cluster destroy ...", Some(Full)),
@@ -30,9 +30,9 @@ const ALLOWED: &[(&str, Option<Access>)] = &[
     ("cluster stop ...", None),
     ("cluster sync ...", Some(Full)),
     ("config restore ...", Some(Full)),
-    ("host auth ...", None),
-    ("host deauth ...", None),
-    ("pcsd deauth ...", None),
+    ("host auth ...", Some(Write)),
+    ("host deauth ...", Some(Write)),
+    ("pcsd deauth ...", Some(Full)),
     ("pcsd status ...", None),
     ("pcsd sync-certificates ...", Some(Full)),
     ("quorum device status ...", Some(Read)),
@@ -46,6 +46,65 @@ const ALLOWED: &[(&str, Option<Access>)] = &[
 
 /// `--debug` and what stands for it would show tokens.
 const DEBUG: [&str; 4] = ["--de", "--deb", "--debu", "--debug"];
+
+/// Options without a value that a caller may give. pcs runs as root, so no option may name a file (`-f`, `--token`,
+/// `--corosync_conf`).
+const FLAGS: &[&str] = &[
+    "--all",
+    "--corosync",
+    "--dry-run",
+    "--enable",
+    "--force",
+    "--full",
+    "--future",
+    "--hide-inactive",
+    "--local",
+    "--no-default-ops",
+    "--no-stop",
+    "--no-watchdog-validation",
+    "--pacemaker",
+    "--skip-offline",
+    "--start",
+    "--wait",
+    "--yes",
+];
+/// Options with a value that a caller may give, each as it precedes an attached value.
+const VALUED: [&str; 4] = ["--request-timeout=", "--wait=", "-u", "-p"];
+
+/// The options in a form that pcs cannot read as anything else, or the first that is not allowed.
+fn checked(options: &[String]) -> Result<Vec<String>, &str> {
+    let mut checked = Vec::new();
+    let mut rest = options.iter().map(String::as_str);
+    while let Some(option) = rest.next() {
+        if DEBUG.contains(&option) {
+            continue;
+        }
+        if FLAGS.contains(&option) {
+            checked.push(option.to_string());
+        } else if let Some(prefix) = VALUED.iter().find(|prefix| prefix.trim_end_matches('=') == option) {
+            match rest.next().ok_or(option)? {
+                "" => checked.extend([option.to_string(), String::new()]),
+                value => checked.push(format!("{prefix}{value}")),
+            }
+        } else if VALUED.iter().any(|prefix| option.starts_with(prefix)) {
+            checked.push(option.to_string());
+        } else {
+            return Err(option);
+        }
+    }
+    Ok(checked)
+}
+
+/// The command of a request for the log, without tokens and passwords.
+pub fn logged(form: &HashMap<String, String>) -> String {
+    let words: Vec<String> =
+        form.get("command").and_then(|text| serde_json::from_str(text).ok()).unwrap_or_default();
+    let has_tokens = words.starts_with(&["pcsd", "deauth"].map(str::to_string));
+    let shown = |(at, word): (usize, &String)| {
+        if has_tokens && at > 1 { base::HIDDEN_VALUE.to_string() } else { base::shown_argument(word) }
+    };
+    words.iter().enumerate().map(shown).collect::<Value>().to_string()
+}
 
 fn needed(words: &[String]) -> Option<Option<Access>> {
     let fits = |pattern: &str| match pattern.strip_suffix(" ...") {
@@ -80,7 +139,16 @@ pub async fn answer(
     if access.is_some_and(|access| !may(access)) {
         return (None, "403".into());
     }
-    let options = options.iter().map(String::as_str).filter(|option| !DEBUG.contains(option));
+    let options = match checked(&options) {
+        Ok(options) => options,
+        Err(option) => {
+            let stderr = format!(
+                "Error: '{option}' is not accepted in a command that pcsd runs; run the command as root\n"
+            );
+            return (say("ok", json!({"stdout": "", "stderr": stderr, "code": 1})), "option refused".into());
+        }
+    };
+    let options = options.iter().map(String::as_str);
     let arguments: Vec<&str> = options.chain(["--"]).chain(words.iter().map(String::as_str)).collect();
     let input = form.get("stdin").cloned().unwrap_or_default();
     let ended = command::run_with(user, "pcs", &arguments, input.into_bytes(), LIMIT).await;
@@ -102,5 +170,27 @@ mod tests {
         for wrong in ["status resources", "cluster", "resource create", "", "cluster cib", "--library-call"] {
             assert_eq!(of(wrong), None, "{wrong}");
         }
+    }
+
+    #[test]
+    fn options_cannot_change_the_command_or_name_files() {
+        let of = |line: &str| {
+            let options: Vec<String> = line.split(' ').map(str::to_string).collect();
+            checked(&options).map(|options| options.join(" ")).map_err(str::to_string)
+        };
+        assert_eq!(of("--full --debug --wait=5 -u a -pb").unwrap(), "--full --wait=5 -ua -pb");
+        assert_eq!(of("--request-timeout 9 -p --dry-run").unwrap(), "--request-timeout=9 -p--dry-run");
+        for refused in
+            ["acl", "--", "-f", "-f/x", "-hf/x", "--token=/x", "--tok=/x", "--corosync_conf=/x", "-p"]
+        {
+            assert_eq!(of(&format!("--full {refused}")), Err(refused.to_string()));
+        }
+    }
+
+    #[test]
+    fn the_log_has_no_secrets() {
+        let of = |command: &str| logged(&HashMap::from([("command".to_string(), command.to_string())]));
+        assert_eq!(of(r#"["pcsd", "deauth", "abc"]"#), r#"["pcsd","deauth","********"]"#);
+        assert_eq!(of(r#"["x", "apikey=abc", "ip=1"]"#), r#"["x","apikey=********","ip=1"]"#);
     }
 }

@@ -37,6 +37,8 @@ use crate::works::Works;
 
 /// Largest body of a request that somebody makes who is logged in, in bytes.
 const MAX_BODY_BYTES: usize = 16 << 20;
+/// The same for a user who may change nothing. Parsed JSON takes up to 16 times the memory of its text.
+const MAX_READER_BODY_BYTES: usize = 128 << 10;
 /// Largest body of a log-in, in bytes.
 const MAX_LOGIN_BYTES: usize = 16 << 10;
 /// Time for the body of a request that somebody makes who is logged in.
@@ -99,7 +101,7 @@ async fn serve(settings: &Settings) -> Result<(), ServeError> {
     for note in &settings.notes {
         log.warning(note);
     }
-    let greeting = Greeting::load(&directory, &host_name(), settings.tls12)?;
+    let greeting = Greeting::load(&directory, &host_name(), settings.tls12, &log)?;
     let port = settings.port;
     let listeners = connections::listen(&settings.addresses, port)
         .await
@@ -129,7 +131,7 @@ async fn serve(settings: &Settings) -> Result<(), ServeError> {
         log: log.clone(),
     });
     let router = router(shared, settings.has_page);
-    let guests = connections::Shared::default();
+    let guests = connections::Shared::new(log.clone());
     for listener in listeners {
         tokio::spawn(connections::serve(
             listener,
@@ -198,8 +200,10 @@ pub async fn login_form(body: Body) -> Result<HashMap<String, String>, StatusCod
 }
 
 /// The body of a request that somebody makes who is logged in.
-pub async fn body(body: Body) -> Result<Bytes, StatusCode> {
-    read_body(body, MAX_BODY_BYTES, BODY_TIMEOUT).await
+pub async fn body(shared: &Shared, user: &User, body: Body) -> Result<Bytes, StatusCode> {
+    let may = |access| access::is_allowed(&shared.directory, user, access);
+    let limit = if may(Access::Write) || may(Access::Grant) { MAX_BODY_BYTES } else { MAX_READER_BODY_BYTES };
+    read_body(body, limit, BODY_TIMEOUT).await
 }
 
 /// Fields of a form; a body of another kind has none. Of two fields with one name the last counts; what is a list by its
@@ -224,7 +228,7 @@ fn fields(body: &[u8]) -> HashMap<String, String> {
 pub async fn log_in(shared: &Shared, peer: &Peer, name: &str, password: &str) -> Option<User> {
     match auth::by_password(name, password).await {
         Ok(user) => {
-            peer.introduce();
+            peer.introduce(&user.name);
             shared.log.info(&format!("Successful login by '{name}' from {}", peer.address));
             Some(user)
         }
@@ -284,7 +288,7 @@ pub async fn caller(shared: &Shared, peer: &Peer, headers: &HeaderMap) -> Option
         None => peer.local_user.clone()?,
     };
     let user = auth::member(&name).await.ok()?;
-    peer.introduce();
+    peer.introduce(&user.name);
     Some(user)
 }
 
@@ -344,7 +348,7 @@ async fn answer(
     {
         return (StatusCode::FORBIDDEN, "Permission denied").into_response();
     }
-    match self::body(body).await {
+    match self::body(shared, user, body).await {
         Ok(body) => {
             form.extend(fields(&body));
             // The only field that is no text.
@@ -381,11 +385,11 @@ async fn run_pcs(State(shared): App, Extension(peer): Extension<Peer>, request: 
     let headers = request.headers().clone();
     let Some(user) = caller(&shared, &peer, &headers).await else { return unauthorized() };
     let user = acting_for(user, &headers);
-    let form = match body(request.into_body()).await {
+    let form = match body(&shared, &user, request.into_body()).await {
         Ok(body) => fields(&body),
         Err(code) => return code.into_response(),
     };
-    let command = form.get("command").map_or("", String::as_str);
+    let command = run_pcs::logged(&form);
     let may = |access| access::is_allowed(&shared.directory, &user, access);
     let begun = Instant::now();
     let (answer, result) = run_pcs::answer(&user, &form, may).await;

@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 
 use page::Told;
 
-/// Sessions at once; the least used goes first.
+/// Sessions of one user at once; that user's least recently used one ends first.
 const MAX_SESSIONS: usize = 1_000;
 
 struct Session {
@@ -36,9 +36,10 @@ impl Sessions {
     pub fn open(&self, user: &str) -> io::Result<String> {
         let secret = crate::tokens::random_text()?;
         if let Ok(mut table) = self.table.lock() {
-            if table.len() >= MAX_SESSIONS
+            let own = || table.iter().filter(|(_, session)| session.user == user);
+            if own().count() >= MAX_SESSIONS
                 && let Some(oldest) =
-                    table.iter().min_by_key(|(_, s)| s.used).map(|(secret, _)| secret.clone())
+                    own().min_by_key(|(_, session)| session.used).map(|(secret, _)| secret.clone())
             {
                 table.remove(&oldest);
             }
@@ -52,9 +53,14 @@ impl Sessions {
     pub fn user(&self, secret: &str) -> Option<String> {
         let mut table = self.table.lock().ok()?;
         table.retain(|_, session| session.used.elapsed() < self.lifetime);
-        let session = table.get_mut(secret)?;
-        session.used = Instant::now();
-        Some(session.user.clone())
+        table.get(secret).map(|session| session.user.clone())
+    }
+
+    /// Restarts the lifetime of a session.
+    pub fn renew(&self, secret: &str) {
+        if let Some(session) = self.table.lock().ok().as_mut().and_then(|table| table.get_mut(secret)) {
+            session.used = Instant::now();
+        }
     }
 
     /// Keeps what came of an action for the next page.
@@ -73,5 +79,30 @@ impl Sessions {
         if let Ok(mut table) = self.table.lock() {
             table.remove(secret);
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_renewing_extends_a_session() {
+        let sessions = Sessions::new(Duration::from_secs(600));
+        let secret = sessions.open("ana").unwrap();
+        let used = || sessions.table.lock().unwrap()[&secret].used;
+        let opened = used();
+        std::thread::sleep(Duration::from_millis(2));
+        assert_eq!((sessions.user(&secret).as_deref(), used()), (Some("ana"), opened));
+        sessions.renew(&secret);
+        assert!(used() > opened);
+    }
+
+    #[test]
+    fn logins_of_one_user_end_no_session_of_another() {
+        let sessions = Sessions::new(Duration::from_secs(600));
+        let [other, own] = ["hacluster", "ana"].map(|user| sessions.open(user).unwrap());
+        (0..MAX_SESSIONS).for_each(|_| drop(sessions.open("ana")));
+        assert_eq!([other, own].map(|secret| sessions.user(&secret).is_some()), [true, false]);
     }
 }

@@ -5,8 +5,6 @@ use std::path::Path;
 
 use serde_json::{Map, Value, json};
 
-use crate::files::write_atomically;
-
 /// Names on the wire, which are also the files' names.
 const CONFIGS: &[(&str, u32)] = &[("known-hosts", 0o600), ("pcs_settings.conf", 0o644)];
 /// Largest text accepted, in bytes.
@@ -84,7 +82,7 @@ pub fn set_options(directory: &Path, form: &HashMap<String, String>) -> Result<&
         }
     };
     let text = serde_json::to_string_pretty(&settings).unwrap_or_default();
-    write_atomically(&path, text.as_bytes(), 0o600).map_err(|_| failed.to_string())?;
+    sys::file::replace(&path, text.as_bytes(), 0o600).map_err(|_| failed.to_string())?;
     Ok(said)
 }
 
@@ -99,7 +97,7 @@ fn take(directory: &Path, name: &str, text: &str, force: bool) -> &'static str {
     if !force && self::version(&old).is_some_and(|old| old >= version) {
         return "rejected";
     }
-    match write_atomically(&path, text.as_bytes(), *mode) {
+    match sys::file::replace(&path, text.as_bytes(), *mode) {
         Ok(()) => "accepted",
         Err(_) => "error",
     }

@@ -10,14 +10,19 @@ use serde_json::{Value, json};
 use tokio::sync::{Semaphore, watch};
 use tokio::task::AbortHandle;
 
+use crate::access::SUPERUSER;
 use crate::auth::User;
 use crate::library::{self, End, Order};
 use crate::log::Log;
 
 /// Calls that are carried out at once; others wait for their turn.
 const MAX_AT_WORK: usize = 64;
-/// Calls that are remembered, at work or ended.
+/// How many of those one user other than the superuser may occupy.
+const MAX_AT_WORK_PER_USER: usize = MAX_AT_WORK / 4;
+/// Calls of one user that are remembered, at work or ended.
 const MAX_TASKS: usize = 1_000;
+/// A user whose remembered calls take this much memory cannot begin another.
+const MAX_BYTES: usize = 32 << 20;
 /// Reports that are kept of one call.
 const MAX_REPORTS: usize = 10_000;
 /// How long an ended call is remembered: after it was asked for, or if nobody asks.
@@ -38,6 +43,39 @@ struct Task {
     /// From when on its time to be forgotten runs.
     ended: Option<Instant>,
     is_asked_for: bool,
+    /// Memory taken by its parameters, reports and result.
+    bytes: usize,
+    /// Limits the running calls of its owner; shared by all of them.
+    owner_places: Arc<Semaphore>,
+}
+
+/// About how much memory a value takes, in bytes.
+fn memory(value: &Value) -> usize {
+    let content = match value {
+        Value::String(text) => text.len(),
+        Value::Array(values) => values.iter().map(memory).sum(),
+        // A map allocates room for several members at a time.
+        Value::Object(members) => {
+            let used: usize =
+                members.iter().map(|(name, value)| size_of::<String>() + name.len() + memory(value)).sum();
+            used + if members.is_empty() { 0 } else { 512 }
+        }
+        _ => 0,
+    };
+    size_of::<Value>() + content
+}
+
+/// Whether `owner` may begin another call. Results that were fetched already are dropped to make room.
+fn make_room(table: &mut HashMap<String, Task>, owner: &str) -> bool {
+    let has_room = |table: &HashMap<String, Task>| {
+        let own = || table.values().filter(|task| task.owner == owner);
+        own().count() < MAX_TASKS && own().map(|task| task.bytes).sum::<usize>() < MAX_BYTES
+    };
+    table.retain(|_, task| task.ended.is_none_or(|ended| ended.elapsed() < MEMORY));
+    if !has_room(table) {
+        table.retain(|_, task| task.owner != owner || !task.is_asked_for);
+    }
+    has_room(table)
 }
 
 impl Task {
@@ -45,6 +83,7 @@ impl Task {
         self.state = "FINISHED";
         self.finish = finish;
         self.kill_reason = reason;
+        self.bytes += memory(&result);
         self.result = result;
         self.ended = Some(Instant::now());
         self.work = None;
@@ -119,11 +158,15 @@ impl Tasks {
     ) -> Option<String> {
         let id = crate::tokens::random_text().ok()?.get(..32)?.to_string();
         let mut table = self.table();
-        table.retain(|_, task| task.ended.is_none_or(|ended| ended.elapsed() < MEMORY));
-        if table.len() >= MAX_TASKS {
+        if !make_room(&mut table, owner) {
             return None;
         }
+        let places = if owner == SUPERUSER { MAX_AT_WORK } else { MAX_AT_WORK_PER_USER };
+        let known = table.values().find(|task| task.owner == owner).map(|task| task.owner_places.clone());
+        let owner_places = known.unwrap_or_else(|| Arc::new(Semaphore::new(places)));
         let task = Task {
+            bytes: memory(&command) + memory(&order.params),
+            owner_places: owner_places.clone(),
             owner: owner.to_string(),
             command,
             reports: Vec::new(),
@@ -139,7 +182,15 @@ impl Tasks {
         table.insert(id.clone(), task);
         let (tasks, own) = (self.clone(), id.clone());
         let work = tokio::spawn(async move {
-            let told = Told::new(&tasks.log, format!("{} by '{}' from {address}", order.command, user.name));
+            let told = Told::new(
+                &tasks.log,
+                format!(
+                    "{:.200} by '{}' from {address}",
+                    order.command.escape_debug().to_string(),
+                    user.name
+                ),
+            );
+            let _place = owner_places.acquire().await;
             told.end(tasks.work(&own, &user, &order).await);
         });
         if let Some(task) = table.get_mut(&id) {
@@ -155,6 +206,7 @@ impl Tasks {
         let tell = |report: Value| {
             self.with(id, |task| {
                 if task.reports.len() < MAX_REPORTS {
+                    task.bytes += memory(&report);
                     task.reports.push(report);
                 }
             });
@@ -205,5 +257,25 @@ impl Tasks {
             task.end("KILL", Some("USER"), Value::Null);
         }
         true
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The test never yields, so no call is started.
+    #[tokio::test]
+    async fn one_user_cannot_use_up_memory_or_the_calls_of_others() {
+        let tasks = Tasks::new(PathBuf::new(), Log::open("/dev/null".as_ref(), false));
+        let create = |name: &str, params: Value| {
+            let user = User { name: name.into(), groups: Vec::new() };
+            tasks
+                .create(name, IpAddr::from([127, 0, 0, 1]), user, Value::Null, Order::new("x", params))
+                .is_some()
+        };
+        assert_eq!((0..20).filter(|_| create("ana", "x".repeat(MAX_BYTES / 4).into())).count(), 4);
+        assert_eq!((0..=MAX_TASKS).filter(|_| create("eva", Value::Null)).count(), MAX_TASKS);
+        assert!(create(SUPERUSER, Value::Null));
     }
 }

@@ -6,9 +6,10 @@ use std::path::PathBuf;
 use serde::{Deserialize, Serialize};
 use subtle::ConstantTimeEq;
 
-use crate::files::write_atomically;
+use crate::access::SUPERUSER;
 
-/// Tokens kept; the oldest go first.
+/// Tokens of one user; that user's oldest are dropped first. The superuser has no limit, because its oldest tokens are
+/// those by which the nodes authenticate to each other.
 const MAX_TOKENS: usize = 10_000;
 
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -30,9 +31,11 @@ impl Tokens {
         Tokens { path: directory.join("pcs_users.conf") }
     }
 
-    fn read(&self) -> Vec<Entry> {
-        let text = std::fs::read_to_string(&self.path).unwrap_or_default();
-        serde_json::from_str(&text).unwrap_or_default()
+    fn read(&self) -> io::Result<Vec<Entry>> {
+        match std::fs::read(&self.path) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(Vec::new()),
+            bytes => Ok(serde_json::from_slice(&bytes?).unwrap_or_default()),
+        }
     }
 
     /// A new token for a user.
@@ -41,21 +44,25 @@ impl Tokens {
     /// When it cannot be stored.
     pub fn create(&self, user: &str) -> io::Result<String> {
         let token = random_text()?;
-        let mut entries = self.read();
-        if entries.len() >= MAX_TOKENS {
-            entries.drain(..entries.len() + 1 - MAX_TOKENS);
-        }
+        let mut entries = self.read()?;
+        let own = entries.iter().filter(|entry| entry.username == user && user != SUPERUSER).count();
+        let mut surplus = (own + 1).saturating_sub(MAX_TOKENS);
+        entries.retain(|entry| {
+            let is_dropped = surplus > 0 && entry.username == user;
+            surplus -= usize::from(is_dropped);
+            !is_dropped
+        });
         let now = sys::clock::local_now().strftime("%Y-%m-%d %H:%M:%S %z").to_string();
         entries.push(Entry { username: user.to_string(), token: token.clone(), creation_date: Some(now) });
         let text = serde_json::to_string_pretty(&entries).map_err(io::Error::other)?;
-        write_atomically(&self.path, text.as_bytes(), 0o600)?;
+        sys::file::replace(&self.path, text.as_bytes(), 0o600)?;
         Ok(token)
     }
 
     /// Whose token this is. All tokens are compared, in constant time each.
     pub fn user(&self, token: &str) -> Option<String> {
         let mut found = None;
-        for entry in self.read() {
+        for entry in self.read().ok()? {
             if bool::from(entry.token.as_bytes().ct_eq(token.as_bytes())) && !token.is_empty() {
                 found = Some(entry.username);
             }
@@ -102,6 +109,24 @@ mod tests {
         assert_eq!(tokens.user(&token[1..]), None);
         std::fs::write(directory.join("pcs_users.conf"), "not json").unwrap();
         assert_eq!(tokens.user(&token), None);
+    }
+
+    #[test]
+    fn logins_drop_no_token_of_another_user_or_of_the_nodes() {
+        let directory = std::env::temp_dir().join(format!("relevo-tokens-full-{}", std::process::id()));
+        std::fs::create_dir_all(&directory).unwrap();
+        let of = |user: &'static str| {
+            (0..MAX_TOKENS).map(move |n| serde_json::json!({"username": user, "token": format!("{user}{n}")}))
+        };
+        let entries: serde_json::Value = of(SUPERUSER).chain(of("alice")).collect();
+        std::fs::write(directory.join("pcs_users.conf"), entries.to_string()).unwrap();
+        let tokens = Tokens::new(&directory);
+        tokens.create("alice").and_then(|_| tokens.create(SUPERUSER)).unwrap();
+        assert_eq!(
+            ["hacluster0", "alice0", "alice1"].map(|token| tokens.user(token).is_some()),
+            [true, false, true]
+        );
+        std::fs::remove_dir_all(&directory).unwrap();
     }
 
     proptest! {

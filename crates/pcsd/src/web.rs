@@ -109,13 +109,22 @@ pub async fn posted(shared: &Shared, peer: &Peer, request: Request) -> Result<Po
     } else {
         user_of(shared, &headers).await.ok_or_else(|| Redirect::to("/login").into_response())?
     };
-    peer.introduce();
-    let body = body(request.into_body()).await.map_err(|code| refuse(shared, peer, code).into_response())?;
+    peer.introduce(&user.name);
+    let body = body(shared, &user, request.into_body())
+        .await
+        .map_err(|code| refuse(shared, peer, code).into_response())?;
     Ok(Posted { user, headers, form: Form::parse(&String::from_utf8_lossy(&body)) })
 }
 
-/// Whose session a request belongs to, if that user may still look at this cluster.
+/// Whose session a request belongs to, if that user may still look at this cluster. The request renews the session.
 pub async fn user_of(shared: &Shared, headers: &HeaderMap) -> Option<User> {
+    let user = watcher(shared, headers).await?;
+    shared.sessions.renew(cookie(headers, SESSION_COOKIE)?);
+    Some(user)
+}
+
+/// The same for what an open page requests by itself, which does not renew the session.
+async fn watcher(shared: &Shared, headers: &HeaderMap) -> Option<User> {
     let secret = cookie(headers, SESSION_COOKIE)?;
     let user = auth::member(&shared.sessions.user(secret)?).await.ok();
     let user = user.filter(|user| access::is_allowed(&shared.directory, user, Access::Read));
@@ -185,7 +194,7 @@ async fn look(
     headers: HeaderMap,
 ) -> Response {
     let Some(user) = user_of(&shared, &headers).await else { return Redirect::to("/login").into_response() };
-    peer.introduce();
+    peer.introduce(&user.name);
     let query = Form::parse(&query.unwrap_or_default());
     let Some(view) = View::parse(&path, &query) else { return Redirect::to("/manage").into_response() };
     if let Some(language) = Language::from_code(query.text("lang")).filter(|_| query.has("lang")) {
@@ -312,7 +321,7 @@ async fn log_out_of_script(State(shared): App, headers: HeaderMap) -> &'static s
 
 /// Whether the session still holds: a page asks when its stream has broken off.
 async fn session(State(shared): App, headers: HeaderMap) -> StatusCode {
-    match user_of(&shared, &headers).await {
+    match watcher(&shared, &headers).await {
         Some(_) => StatusCode::NO_CONTENT,
         None => StatusCode::UNAUTHORIZED,
     }
@@ -322,16 +331,16 @@ async fn state_json(State(shared): App, Extension(peer): Extension<Peer>, header
     let Some(user) = user_of(&shared, &headers).await else {
         return StatusCode::UNAUTHORIZED.into_response();
     };
-    peer.introduce();
+    peer.introduce(&user.name);
     Json(status::cluster(&user).await).into_response()
 }
 
 /// The state as JSON, whenever it changes.
 async fn events(State(shared): App, Extension(peer): Extension<Peer>, headers: HeaderMap) -> Response {
-    if user_of(&shared, &headers).await.is_none() {
+    let Some(user) = watcher(&shared, &headers).await else {
         return StatusCode::UNAUTHORIZED.into_response();
-    }
-    peer.introduce();
+    };
+    peer.introduce(&user.name);
     stream(shared, headers, None)
 }
 
@@ -342,10 +351,10 @@ async fn live(
     RawQuery(query): RawQuery,
     headers: HeaderMap,
 ) -> Response {
-    if user_of(&shared, &headers).await.is_none() {
+    let Some(user) = watcher(&shared, &headers).await else {
         return StatusCode::UNAUTHORIZED.into_response();
-    }
-    peer.introduce();
+    };
+    peer.introduce(&user.name);
     let query = Form::parse(&query.unwrap_or_default());
     let view = View::at(query.text("at")).unwrap_or_default();
     stream(shared, headers, Some(view))
@@ -353,7 +362,7 @@ async fn live(
 
 /// One state in the form that the listener wants.
 async fn message(shared: &Shared, headers: &HeaderMap, seen: &Seen, view: Option<&View>) -> Option<String> {
-    let user = user_of(shared, headers).await?;
+    let user = watcher(shared, headers).await?;
     let Some(view) = view else { return Some(status::cluster(&user).await.to_string()) };
     let shown = if seen.shown.is_restricted(&user.name) {
         read(seen.shown.clone(), &user).await
@@ -393,7 +402,7 @@ fn stream(shared: Arc<Shared>, headers: HeaderMap, view: Option<View>) -> Respon
                 (is_news, looked) = (true, Instant::now());
             }
             if let Some(view) = view.as_ref().filter(|view| view.is_of_more() && asking.is_empty() && looked.elapsed() >= RECHECK)
-                && let Some(user) = user_of(&shared, &headers).await
+                && let Some(user) = watcher(&shared, &headers).await
             {
                 let (shared, view) = (shared.clone(), view.clone());
                 asking.spawn(async move { look_further(&shared, &user, &view).await });
@@ -415,7 +424,7 @@ fn stream(shared: Arc<Shared>, headers: HeaderMap, view: Option<View>) -> Respon
             let _ = tokio::time::timeout(BEAT, receiver.changed()).await;
             let is_open = cookie(&headers, SESSION_COOKIE).is_some_and(|secret| shared.sessions.user(secret).is_some());
             let is_due = checked.elapsed() >= RECHECK;
-            if !is_open || (is_due && user_of(&shared, &headers).await.is_none()) {
+            if !is_open || (is_due && watcher(&shared, &headers).await.is_none()) {
                 yield Ok(Event::default().event("end").data("logged out"));
                 return;
             }

@@ -1,7 +1,6 @@
 //! What people have begun from the page and is not done at once. It goes on when nobody looks any more, and whoever comes back sees
 //! how far it is and what came of it.
 
-use std::process::Stdio;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
@@ -181,11 +180,7 @@ pub async fn run(
     limit: Duration,
     mut hear: impl FnMut(&str),
 ) -> Result<String, String> {
-    let child = command::as_user(user, "pcs")
-        .args(order.arguments())
-        .stdin(Stdio::null())
-        .stderr(Stdio::piped())
-        .spawn();
+    let child = command::spawn(command::as_user(user, "pcs"), "pcs", &order.arguments(), Vec::new());
     let mut child = child.map_err(|error| format!("pcs: {error}"))?;
     let (sender, mut receiver) = mpsc::channel(LINES_ON_THE_WAY);
     let reading = read_both(child.stdout.take(), child.stderr.take(), sender);

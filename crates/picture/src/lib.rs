@@ -23,7 +23,7 @@ use xml::{Document, Element};
 pub use constraints::{Constraint, Kind, Member};
 pub use events::{Change, Event, What};
 pub use nodes::{Link, Node, NodeKind, NodeState};
-pub use resources::{Collection, Failure, Operation, Place, Reason, Resource, State, is_secret};
+pub use resources::{Collection, Failure, Operation, Place, Reason, Resource, State};
 pub use warnings::{Warning, Weight};
 
 /// Version of the JSON form.
@@ -176,6 +176,10 @@ impl Picture {
     pub fn to_json(&self) -> serde_json::Result<String> {
         let mut shown = self.clone();
         resources::mask(&mut shown.resources);
+        shown.nodes.iter_mut().for_each(|node| mask(&mut node.attributes));
+        for pairs in [&mut shown.properties, &mut shown.resource_defaults, &mut shown.operation_defaults] {
+            mask(pairs);
+        }
         let mut all = serde_json::to_value(shown)?;
         all["schema"] = SCHEMA.into();
         all["is_running"] = true.into();
@@ -222,7 +226,7 @@ impl Picture {
             properties: pairs(section(configuration, "crm_config"), "cluster_property_set"),
             resource_defaults: pairs(section(configuration, "rsc_defaults"), "meta_attributes"),
             operation_defaults: pairs(section(configuration, "op_defaults"), "meta_attributes"),
-            access: access(configuration, cluster.config.options.is_on("enable-acl")),
+            access: access(configuration, ::cib::acl::are_enabled(cib)),
         };
         let mut displaced = Vec::new();
         if resources::wants_reasons(&picture.resources) || warnings::may_be_displaced(&picture) {
@@ -232,7 +236,10 @@ impl Picture {
         }
         picture.warnings = warnings::all(&picture, &cluster, &outside.fencing);
         picture.warnings.extend(displaced);
-        picture.warnings.extend(outside.stays_off.as_deref().map(warnings::boot));
+        // Guides for replicated databases disable the start at boot: a failed primary must be rebuilt before it rejoins.
+        if picture.resources.iter().all(|resource| resource.collection != Collection::Promotable) {
+            picture.warnings.extend(outside.stays_off.as_deref().map(warnings::boot));
+        }
         picture.warnings.extend(foresight::all(&picture, cib, &options));
         Ok(picture)
     }
@@ -270,6 +277,12 @@ impl Picture {
         let mut around = Vec::new();
         resources::primitives(&self.resources, &mut around, &mut found);
         found
+    }
+}
+
+fn mask(pairs: &mut [(String, String)]) {
+    for (name, value) in pairs {
+        *value = base::shown_value(name, value).to_string();
     }
 }
 

@@ -109,20 +109,11 @@ impl Resource {
     }
 }
 
-/// Whether the values of an option with this name are for nobody's eyes.
-pub fn is_secret(name: &str) -> bool {
-    let name = name.to_ascii_lowercase();
-    ["passwd", "password", "secret", "private_key", "token"].iter().any(|word| name.contains(word))
-}
-
-/// Puts stars into the places of secrets.
+/// Replaces the values of secret parameters.
 pub(crate) fn mask(all: &mut [Resource]) {
     for one in all {
-        for (name, value) in &mut one.options {
-            if is_secret(name) && !value.is_empty() {
-                *value = "********".into();
-            }
-        }
+        crate::mask(&mut one.options);
+        crate::mask(&mut one.meta);
         mask(&mut one.members);
     }
 }

@@ -143,7 +143,7 @@ fn the_story_goes_on_where_the_records_end() {
             Entry { at_ms, event, is_late: false }
         }
     };
-    let lost = Event::Lost { node: "n2".into(), noticed_after_ms: Some(300) };
+    let lost = Event::Lost { node: "n2".into(), noticed_after_ms: Some(300), resources: Default::default() };
     let story = vec![
         operation(905_000, "web", "n2"),
         Entry { at_ms: 960_000, event: lost, is_late: false },
@@ -227,7 +227,7 @@ fn what_the_next_failure_will_do_is_said_before() {
     let bound = whole.replace("<rsc_order id='o1'", rule);
     let lone = (
         "If n1 fails, web runs nowhere: location constraint here".to_string(),
-        Some("pcs constraint delete here".to_string()),
+        Some("pcs constraint config --full   (shows the constraints)".to_string()),
     );
     assert_eq!(foreseen(&bound, None), [lone.clone(), slow.clone()]);
 
@@ -367,7 +367,10 @@ fn what_is_not_where_it_is_preferred_says_why() {
     let whole = CIB.replace("name='standby' value='on'", "name='standby' value='off'");
     assert!(told(&whole, "n2", "").is_empty(), "it is on its way there");
     let ban = "<rsc_location id='no' rsc='web' node='n2' score='-INFINITY'/>";
-    assert_eq!(told(&whole, "n2", ban), because("location constraint no; pcs constraint delete no"));
+    assert_eq!(
+        told(&whole, "n2", ban),
+        because("location constraint no; pcs constraint config --full   (shows the constraints)")
+    );
     let sticky = "<group id='g'><meta_attributes id='gm'><nvpair id='gs' name='resource-stickiness' value='100'/></meta_attributes>";
     let held = whole.replace("<group id='g'>", sticky);
     assert_eq!(told(&held, "n2", ""), because("resource-stickiness holds it where it is; relevo why g"));
@@ -379,4 +382,32 @@ fn a_small_score_against_the_last_node_is_the_reason() {
     let picture = Picture::new(&cib, &Outside { now_s: 1_000, ..Outside::default() }).unwrap();
     let reason = picture.resource("lone").unwrap().reason.as_ref().unwrap();
     assert!(reason.text.contains("cli-ban-lone-on-n1"), "{reason:?}");
+}
+
+fn with_configuration(sections: &str) -> Picture {
+    let text = format!(
+        "<cib validate-with='pacemaker-3.9' epoch='1'><configuration>{sections}<nodes/><resources/><constraints/>\
+         </configuration><status/></cib>"
+    );
+    Picture::new(&Arc::new(Document::parse(&text).unwrap()), &Outside::default()).unwrap()
+}
+
+#[test]
+fn secrets_in_defaults_are_hidden_in_json() {
+    let picture = with_configuration(
+        "<crm_config/><rsc_defaults><meta_attributes id='d'><nvpair id='d-1' name='community' value='hush'/>\
+         </meta_attributes></rsc_defaults>",
+    );
+    let json = picture.to_json().unwrap();
+    assert!(json.contains("community") && !json.contains("hush"), "{json}");
+}
+
+/// The web UI filters what it shows only while this flag is set.
+#[test]
+fn acls_count_as_enabled_whenever_the_cib_manager_enforces_them() {
+    let picture = with_configuration(
+        "<crm_config><cluster_property_set id='s'><rule id='r'><date_expression id='d' operation='lt' end='1960-01-01'/>\
+         </rule><nvpair id='s-1' name='enable-acl' value='true'/></cluster_property_set></crm_config>",
+    );
+    assert!(picture.access.is_enabled);
 }

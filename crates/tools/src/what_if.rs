@@ -30,7 +30,13 @@ pub fn what_if(arguments: Vec<OsString>) -> i32 {
         keeps_quorum: &|lost| keeps_quorum(lost).ok(),
         pcs: &|cib, words| after_pcs(cib, words),
     };
-    simulate::what_if::main(arguments, &programs)
+    match sys::arguments::resolve(arguments) {
+        Ok(arguments) => simulate::what_if::main(arguments, &programs),
+        Err(error) => {
+            crate::err(&format!("relevo what-if: {error}"));
+            base::ExitCode::USAGE.0
+        }
+    }
 }
 
 /// `relevo failover-time`: words after it, to an exit status.
@@ -93,19 +99,26 @@ fn keeps_quorum(lost: &[u32]) -> Result<bool, clients::Error> {
 fn after_pcs(cib: &xml::Document, words: &[String]) -> Result<xml::Document, String> {
     let copy =
         Copy::new(&cib.to_text()).map_err(|error| format!("cannot make a copy to work on: {error}"))?;
-    let mut pcs = Command::new(sys::child::own_program());
-    let done = pcs.arg("pcs").arg("-f").arg(&copy.0).args(words).stdin(Stdio::null()).output();
-    let done = done.map_err(|error| format!("cannot run pcs: {error}"))?;
+    let run = || {
+        let arguments = [&["-f".to_string(), copy.0.display().to_string()], words].concat();
+        let input = sys::arguments::encode(&arguments)?;
+        let mut pcs = Command::new(sys::child::own_program());
+        pcs.args(["pcs", sys::arguments::FROM_STDIN]).stdin(Stdio::piped());
+        let mut pcs = pcs.stdout(Stdio::null()).stderr(Stdio::piped()).spawn()?;
+        pcs.stdin.take().map_or(Ok(()), |mut stdin| stdin.write_all(&input))?;
+        pcs.wait_with_output()
+    };
+    let done = run().map_err(|error| format!("cannot run pcs: {error}"))?;
     if !done.status.success() {
         let said = String::from_utf8_lossy(&done.stderr).trim().to_string();
+        let command = words.iter().map(|word| base::shown_argument(word)).collect::<Vec<_>>().join(" ");
         if said.contains("'-f' is not supported") {
-            let command = words.join(" ");
             return Err(format!(
                 "'pcs {command}' does more than change the configuration, so it cannot be tried on a copy. Next: pcs \
                  {command} --dry-run"
             ));
         }
-        return Err(format!("pcs {}: {said}", words.join(" ")));
+        return Err(format!("pcs {command}: {said}"));
     }
     let changed = std::fs::read(&copy.0).map_err(|error| format!("{}: {error}", copy.0.display()))?;
     xml::Document::parse_bytes(&changed).map_err(|error| error.to_string())

@@ -11,8 +11,8 @@ use std::collections::HashMap;
 use base::CibError;
 use xml::{Changes, Document, Element, NodeId, NodeKind, patch};
 
-pub use rules::Kind;
 use rules::Rule;
+pub use rules::{Kind, are_enabled};
 
 /// Users for whom no rules hold.
 const PRIVILEGED: [&str; 2] = ["root", "hacluster"];
@@ -52,7 +52,7 @@ pub type Marks = HashMap<NodeId, Kind>;
 impl Rights {
     /// `None` when the user may do everything.
     pub fn of(cib: &Document, user: User<'_>) -> Option<Rights> {
-        if user.is_privileged() || !rules::are_enabled(cib) {
+        if user.is_privileged() || !are_enabled(cib) {
             return None;
         }
         Some(Rights { rules: rules::rules_of(cib, &user) })

@@ -73,7 +73,7 @@ impl Rule {
 }
 
 /// Whether the cluster option `enable-acl` is on.
-pub(super) fn are_enabled(cib: &Document) -> bool {
+pub fn are_enabled(cib: &Document) -> bool {
     let Some(options) = cib.root_element().path(&["configuration", "crm_config"]) else { return false };
     let mut sets: Vec<Element<'_>> = options.children_named("cluster_property_set").collect();
     // As for every cluster option: the usual set counts first, then the highest score, then the later of equal ones.

@@ -34,10 +34,10 @@ pub(super) fn render(picture: &Picture, view: &View, viewer: &Viewer) -> Markup 
                 ul.rows {
                     @for (name, value) in pairs {
                         li {
-                            span { (name) " = " strong { (value) } }
+                            span { (name) " = " strong { (crate::parts::masked(name, value)) } }
                             // What the manager writes itself is nothing to set.
                             @if !matches!(name.as_str(), "have-watchdog" | "dc-version" | "cluster-infrastructure") {
-                                (act_named(viewer, view, action, &[("name", name), ("value", value)], l.say("Change", "Cambiar")))
+                                (act_named(viewer, view, action, &[("name", name), ("value", if base::is_secret_name(name) { "" } else { value })], l.say("Change", "Cambiar")))
                             }
                         }
                     }

@@ -3,8 +3,9 @@
 //! A restore reads and checks the whole pack before it touches anything, puts the new files beside the old ones, and then
 //! exchanges them; when one cannot be exchanged, all are as they were.
 
+use std::collections::BTreeMap;
 use std::io::Read;
-use std::path::{Path, PathBuf};
+use std::path::{Component, Path, PathBuf};
 use std::time::Duration;
 
 use bzip2::Compression;
@@ -16,8 +17,7 @@ use super::cluster::push::{self, Nameless};
 use super::cluster::services::ask;
 use super::host::{call_all, timeout};
 use crate::context::{Context, Paths};
-use crate::dry_run;
-use crate::files::{self, PUBLIC, SECRET};
+use crate::files::{self, NewFile, PUBLIC, SECRET};
 use crate::model::conf::Section;
 use crate::remote::{Body, Host};
 use crate::report::{Failure, Message, Outcome};
@@ -25,9 +25,8 @@ use crate::router::Command;
 
 /// Format of the pack.
 const VERSION: u32 = 1;
-/// Largest pack that is read, packed and unpacked, in bytes.
+/// Largest compressed archive that is read, in bytes.
 const MAX_PACKED: u64 = 64 << 20;
-const MAX_UNPACKED: u64 = 512 << 20;
 /// The nodes do not exchange their settings meanwhile, in seconds: they would bring back the old ones.
 const PAUSE_S: &str = "600";
 
@@ -121,27 +120,31 @@ fn pack(paths: &Paths) -> std::io::Result<Vec<u8>> {
     pack.into_inner()?.finish()
 }
 
-/// What a pack has in it: names and contents.
-type Contents = Vec<(String, Vec<u8>)>;
+/// The files of an archive by name.
+type Contents = BTreeMap<String, Vec<u8>>;
 
+/// As with `tar -x`, the last of several members with one name counts: `tar -r` and `tar -u` append new versions.
 fn unpack(packed: &[u8]) -> Result<Contents, String> {
-    let mut found = Vec::new();
-    let mut pack = tar::Archive::new(BzDecoder::new(packed).take(MAX_UNPACKED));
-    for entry in pack.entries().map_err(|error| error.to_string())? {
+    let archive = sys::file::read_stream(BzDecoder::new(packed)).map_err(|error| error.to_string())?;
+    let mut archive = tar::Archive::new(archive.as_slice());
+    let mut found = Contents::new();
+    for entry in archive.entries().map_err(|error| error.to_string())? {
         let mut entry = entry.map_err(|error| error.to_string())?;
         if !entry.header().entry_type().is_file() {
             continue;
         }
-        let name = entry.path().map_err(|error| error.to_string())?.to_string_lossy().into_owned();
+        let path = entry.path().map_err(|error| error.to_string())?;
+        // `./a` and `a//b` are other spellings of `a` and `a/b`.
+        let name: PathBuf = path.components().filter(|part| *part != Component::CurDir).collect();
         let mut content = Vec::new();
         entry.read_to_end(&mut content).map_err(|error| error.to_string())?;
-        found.push((name, content));
+        found.insert(name.to_string_lossy().into_owned(), content);
     }
     Ok(found)
 }
 
 fn content<'a>(contents: &'a Contents, name: &str) -> Option<&'a [u8]> {
-    contents.iter().find(|(known, _)| known == name).map(|(_, content)| content.as_slice())
+    contents.get(name).map(Vec::as_slice)
 }
 
 /// The corosync.conf of a pack that has been found good.
@@ -189,14 +192,6 @@ fn restore(context: &mut Context<'_>, words: &[String]) -> Outcome {
     restore_everywhere(context, &packed, &contents)
 }
 
-/// A new file beside the old one, and where the old one waits meanwhile.
-struct Exchange {
-    path: PathBuf,
-    new: PathBuf,
-    old: PathBuf,
-    had_old: bool,
-}
-
 fn restore_here(context: &mut Context<'_>, contents: &Contents) -> Outcome {
     if ask("is-active", &["corosync", "pacemaker", "pacemaker_remote"]).which("active").contains(&true) {
         return Err(Failure::error(
@@ -226,12 +221,7 @@ fn restore_here(context: &mut Context<'_>, contents: &Contents) -> Outcome {
     let failed = |error: String| {
         Failure::Error(format!("unable to restore the cluster: {error}; nothing was changed"))
     };
-    let wanted = places(&items, contents).map_err(failed)?;
-    if dry_run::is_on() {
-        wanted.iter().for_each(|(path, content, item)| files::tell(path, content, item.mode));
-    } else {
-        replace_all(&wanted).map_err(failed)?;
-    }
+    places(&items, contents).and_then(|wanted| files::replace_all(&wanted)).map_err(failed)?;
     // It is the signature of what was there before.
     let signature = context.paths.cib_dir.join("cib.xml.sig");
     match files::remove(&signature) {
@@ -242,10 +232,8 @@ fn restore_here(context: &mut Context<'_>, contents: &Contents) -> Outcome {
     }
 }
 
-/// A file of the pack: where it belongs, what is in it, and of which kind it is.
-type Placed<'a> = (PathBuf, &'a [u8], &'a Item);
-
-fn places<'a>(items: &'a [Item], contents: &'a Contents) -> Result<Vec<Placed<'a>>, String> {
+/// Where the files of the archive belong.
+fn places<'a>(items: &[Item], contents: &'a Contents) -> Result<Vec<NewFile<'a>>, String> {
     let mut found = Vec::new();
     for (name, content) in contents {
         let (top, rest) = name.split_once('/').unwrap_or((name, ""));
@@ -255,69 +243,10 @@ fn places<'a>(items: &'a [Item], contents: &'a Contents) -> Result<Vec<Placed<'a
         if is_folder == rest.is_empty() || rest.contains('/') || rest.starts_with('.') {
             return Err(format!("'{name}' has no place on a node"));
         }
-        found.push((
-            if is_folder { item.path.join(rest) } else { item.path.clone() },
-            content.as_slice(),
-            item,
-        ));
+        let path = if is_folder { item.path.join(rest) } else { item.path.clone() };
+        found.push(NewFile { path, content, permissions: item.mode, is_pacemakers: item.is_managers });
     }
     Ok(found)
-}
-
-fn replace_all(wanted: &[Placed<'_>]) -> Result<(), String> {
-    let mut exchanges = Vec::new();
-    let replaced = prepare(wanted, &mut exchanges).and_then(|()| exchange(&exchanges));
-    for one in &exchanges {
-        // What is left of either is of no use any more.
-        let _ = files::remove(&one.new);
-        if replaced.is_ok() {
-            let _ = files::remove(&one.old);
-        }
-    }
-    replaced
-}
-
-/// Writes all files beside the places where they belong.
-#[allow(clippy::disallowed_methods, reason = "a dry run does not come here")]
-fn prepare(wanted: &[Placed<'_>], exchanges: &mut Vec<Exchange>) -> Result<(), String> {
-    for (path, content, item) in wanted {
-        let beside = |suffix: &str| {
-            let mut name = path.as_os_str().to_os_string();
-            name.push(format!(".{suffix}-{}", std::process::id()));
-            PathBuf::from(name)
-        };
-        let (new, old) = (beside("restored"), beside("before"));
-        let fault = |error: std::io::Error| files::reason(&error, path);
-        if let Some(folder) = path.parent() {
-            std::fs::create_dir_all(folder).map_err(fault)?;
-        }
-        exchanges.push(Exchange { path: path.clone(), new: new.clone(), old, had_old: path.exists() });
-        files::replace(&new, content, item.mode).map_err(fault)?;
-        if item.is_managers {
-            let (user, group) = (sys::accounts::user_id("hacluster"), sys::accounts::group_id("haclient"));
-            std::os::unix::fs::chown(&new, user, group).map_err(fault)?;
-        }
-    }
-    Ok(())
-}
-
-/// Puts all new files into their places, or none.
-#[allow(clippy::disallowed_methods, reason = "a dry run does not come here")]
-fn exchange(exchanges: &[Exchange]) -> Result<(), String> {
-    for (at, one) in exchanges.iter().enumerate() {
-        let kept = if one.had_old { std::fs::rename(&one.path, &one.old) } else { Ok(()) };
-        let Err(error) = kept.and_then(|()| std::fs::rename(&one.new, &one.path)) else { continue };
-        for done in exchanges.iter().take(at + 1).rev() {
-            // Back to how it was; there is nothing more that could be tried.
-            let _ = match done.had_old {
-                true if done.old.exists() => std::fs::rename(&done.old, &done.path),
-                true => Ok(()),
-                false => std::fs::remove_file(&done.path),
-            };
-        }
-        return Err(files::reason(&error, &one.path));
-    }
-    Ok(())
 }
 
 fn restore_everywhere(context: &mut Context<'_>, packed: &[u8], contents: &Contents) -> Outcome {
@@ -436,18 +365,14 @@ mod tests {
         let items: Vec<Item> =
             items(&own).into_iter().map(|item| Item { is_managers: false, ..item }).collect();
         std::fs::write(&own.corosync_conf, "changed").unwrap();
-        let mut exchanges = Vec::new();
-        prepare(&places(&items, &contents).unwrap(), &mut exchanges).unwrap();
-        // The last one has lost its new file: all others go back.
-        std::fs::remove_file(&exchanges.last().unwrap().new).unwrap();
-        assert!(exchange(&exchanges).is_err());
+        // The last file cannot be replaced, so all others get their old content back.
+        let blocked = own.uidgid_dir.join("one");
+        std::fs::remove_file(&blocked).and_then(|()| std::fs::create_dir(&blocked)).unwrap();
+        assert!(files::replace_all(&places(&items, &contents).unwrap()).is_err());
         assert_eq!(std::fs::read_to_string(&own.corosync_conf).unwrap(), "changed");
-        assert_eq!(std::fs::read_to_string(own.uidgid_dir.join("one")).unwrap(), "uidgid {\n}\n");
 
-        let mut exchanges = Vec::new();
-        prepare(&places(&items, &contents).unwrap(), &mut exchanges)
-            .and_then(|()| exchange(&exchanges))
-            .unwrap();
+        std::fs::remove_dir(&blocked).unwrap();
+        files::replace_all(&places(&items, &contents).unwrap()).unwrap();
         assert_eq!(std::fs::read_to_string(&own.corosync_conf).unwrap(), "totem {\n}\n");
         std::fs::remove_dir_all(top).unwrap();
     }
@@ -456,10 +381,27 @@ mod tests {
     fn names_that_lead_elsewhere_are_refused() {
         let (top, own) = paths("names");
         for name in ["uidgid.d/../x", "uidgid.d/a/b", "uidgid.d", "cib.xml/x", "uidgid.d/.x"] {
-            let contents = vec![(name.to_string(), Vec::new())];
+            let contents = Contents::from([(name.to_string(), Vec::new())]);
             assert!(places(&items(&own), &contents).is_err(), "{name}");
         }
         assert!(unpack(b"no pack").is_err());
+        std::fs::remove_dir_all(top).unwrap();
+    }
+
+    #[test]
+    fn the_last_of_two_members_with_one_name_is_restored() {
+        let (top, own) = paths("twice");
+        std::fs::write(&own.corosync_conf, "own").unwrap();
+        let mut archive = tar::Builder::new(BzEncoder::new(Vec::new(), Compression::fast()));
+        for text in ["first", "second"] {
+            let mut header = tar::Header::new_ustar();
+            header.set_size(text.len() as u64);
+            archive.append_data(&mut header, "corosync.conf", text.as_bytes()).unwrap();
+        }
+        let packed = archive.into_inner().unwrap().finish().unwrap();
+        assert_eq!(corosync_conf(&packed), "second");
+        files::replace_all(&places(&items(&own), &unpack(&packed).unwrap()).unwrap()).unwrap();
+        assert_eq!(std::fs::read_to_string(&own.corosync_conf).unwrap(), "second");
         std::fs::remove_dir_all(top).unwrap();
     }
 }

@@ -5,6 +5,7 @@ use std::path::PathBuf;
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
+use pcsd::keys::KeyError;
 use rustls_pki_types::pem::PemObject;
 use rustls_pki_types::{CertificateDer, PrivateKeyDer};
 use serde_json::{Value, json};
@@ -66,7 +67,7 @@ const TOKEN_BYTES: usize = 256;
 fn authkey(context: &mut Context<'_>, words: &[String]) -> Outcome {
     let key = match words {
         [] => setup::random_bytes::<KEY_BYTES>()?.to_vec(),
-        [path] => std::fs::read(path).map_err(|error| {
+        [path] => sys::file::read_input(path).map_err(|error| {
             Failure::Error(format!("Unable to read file '{path}': {}", files::reason(&error, path.as_ref())))
         })?,
         _ => return Err(Failure::USAGE),
@@ -103,19 +104,17 @@ fn check_pair(certificate: &[u8], key: &[u8]) -> Result<(), String> {
     let chain = chain.map_err(|error| format!("Unable to load SSL certificate and/or key: {error}"))?;
     let key = PrivateKeyDer::from_pem_slice(key)
         .map_err(|error| format!("Unable to load SSL certificate and/or key: {error}"))?;
-    let provider = std::sync::Arc::new(rustls::crypto::ring::default_provider());
-    rustls::ServerConfig::builder_with_provider(provider)
-        .with_safe_default_protocol_versions()
-        .and_then(|builder| builder.with_no_client_auth().with_single_cert(chain, key))
-        .map(|_| ())
-        .map_err(|error| format!("SSL certificate does not match the key: {error}"))
+    pcsd::keys::certified(chain, &key).map(drop).map_err(|error| match error {
+        KeyError::Mismatch => "SSL certificate does not match the key".to_string(),
+        other => format!("Unable to load SSL certificate and/or key: {other}"),
+    })
 }
 
 fn certkey(context: &mut Context<'_>, words: &[String]) -> Outcome {
     let [certificate, key] = words else { return Err(Failure::USAGE) };
     context.deprecated(DEPRECATED);
     let read = |path: &String| {
-        std::fs::read(path).map_err(|error| Failure::Error(files::reason(&error, path.as_ref())))
+        sys::file::read_input(path).map_err(|error| Failure::Error(files::reason(&error, path.as_ref())))
     };
     let (certificate, key) = (read(certificate)?, read(key)?);
     check_pair(&certificate, &key).map_err(Failure::Error)?;
@@ -123,10 +122,8 @@ fn certkey(context: &mut Context<'_>, words: &[String]) -> Outcome {
     if !context.force() && (own_certificate.exists() || own_key.exists()) {
         return Err(Failure::error("certificate and/or key already exists, use --force to overwrite"));
     }
-    for (path, content) in [(own_key, key), (own_certificate, certificate)] {
-        files::replace(&path, &content, SECRET)
-            .map_err(|error| Failure::Error(files::reason(&error, &path)))?;
-    }
+    let new = |path, content| files::NewFile { path, content, permissions: SECRET, is_pacemakers: false };
+    files::replace_all(&[new(own_key, &key), new(own_certificate, &certificate)]).map_err(Failure::Error)?;
     context.info("Certificate and key updated, you may need to restart pcsd for new settings to take effect");
     Ok(())
 }

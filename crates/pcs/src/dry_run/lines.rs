@@ -1,8 +1,8 @@
 //! How a file would change, without what is secret in it.
 
+use base::HIDDEN_VALUE;
 use similar::TextDiff;
 
-const HIDDEN: &str = "********";
 /// Unchanged lines that are shown around changed ones.
 const CONTEXT_LINES: usize = 2;
 
@@ -30,7 +30,7 @@ fn masked(line: &str) -> String {
     if let Some((name, _)) = line.split_once(':')
         && name.trim_start_matches(['+', '-']).trim() == "key"
     {
-        return format!("{name}: {HIDDEN}");
+        return format!("{name}: {HIDDEN_VALUE}");
     }
     // Quotes inside of values are written as entities.
     let attribute = |name: &str| {
@@ -38,10 +38,8 @@ fn masked(line: &str) -> String {
         rest.split_once('"').map(|(value, after)| (before, value, after))
     };
     match (attribute("name"), attribute("value")) {
-        (Some((_, name, _)), Some((before, _, after)))
-            if base::is_secret_name(name) || picture::is_secret(name) =>
-        {
-            format!("{before} value=\"{HIDDEN}\"{after}")
+        (Some((_, name, _)), Some((before, _, after))) if base::is_secret_name(name) => {
+            format!("{before} value=\"{HIDDEN_VALUE}\"{after}")
         }
         _ => line.to_string(),
     }

@@ -139,8 +139,9 @@ fn run(mut args: Args, programs: &Programs<'_>) -> Result<String, Failure> {
     }
     args.supposed.keeps_quorum = keeps_quorum(&cluster, &args.supposed.lost);
     let outlook = rehearsal.trial.finish(args.supposed).map_err(wrong)?;
-    let commands: Vec<String> =
-        args.commands.iter().map(|words| format!("pcs {}", words.join(" "))).collect();
+    let shown =
+        |words: &[String]| words.iter().map(|word| base::shown_argument(word)).collect::<Vec<_>>().join(" ");
+    let commands: Vec<String> = args.commands.iter().map(|words| format!("pcs {}", shown(words))).collect();
     Ok(if args.json { json_of(&outlook) } else { text::answer(&commands, &outlook) })
 }
 

@@ -1,7 +1,7 @@
 # Collects what a report needs of one node and writes it to standard output, as an archive. It runs on nodes with any
 # cluster software, so it is plain sh. `crm_report` puts these values in front of it: NODE, FROM and TO (seconds since
-# 1970), MASK and PATTERNS (one regular expression a line), LOGS (one file a line), SEARCH, SOS and VERBOSE (0 or 1), and
-# BETWEEN (a program for awk).
+# 1970), SECRETS (an extended regular expression), MASK and PATTERNS (one regular expression a line), LOGS (one file a
+# line), SEARCH, SOS and VERBOSE (0 or 1), and BETWEEN (a program for awk).
 export LC_ALL=C
 PATH=$PATH:/usr/sbin:/sbin
 umask 077
@@ -19,7 +19,18 @@ each_line() { printf '%s\n' "$1" | sed '/^$/d'; }
 
 # Hides the values of parameters whose names look like those of secrets.
 each_line "$MASK" | sed 's|/|\\/|g; s|.*|/name="&"/s/value="[^"]*"/value="****"/g|' >../mask
-mask() { sed -f ../mask; }
+# The forms are an nvpair, NAME=VALUE in a command line or as an XML attribute, and the key in corosync.conf. Keys of
+# operations and transitions are not secret, and the scheduler needs them.
+cat >../secrets <<EOF
+s/(name="$SECRETS"[^<>]* value=")[^"]*"/\\1****"/gI
+s/ value="[^"]*"([^<>]* name="$SECRETS")/ value="****"\\1/gI
+s/(operation_key|transition[-_]key)=/\\1\\r=/g
+s/((^|[^a-z0-9_-])(--)?$SECRETS=)("[^"]*"|'[^']*')/\\1"****"/gI
+s/((^|[^a-z0-9_-])(--)?$SECRETS=)[^"' ]+/\\1****/gI
+s/^([[:space:]]*key:).*/\\1 ****/
+s/\\r=/=/g
+EOF
+mask() { sed -E -f ../secrets | sed -f ../mask; }
 unpacked() {
     case $1 in
     *.gz) gzip -dc "$1" ;;
@@ -108,7 +119,7 @@ permissions() {
 }
 
 system >sysinfo.txt 2>&1
-state >sysstats.txt 2>&1
+state 2>&1 | mask >sysstats.txt
 storage >drbd_info.txt 2>&1
 locks >dlm_dump.txt 2>&1
 permissions >permissions.txt 2>&1
@@ -124,7 +135,8 @@ if have cibadmin && cibadmin -Ql 2>/dev/null | mask >cib.xml.live && [ -s cib.xm
 else
     echo "$host" >STOPPED
 fi
-if have corosync-cmapctl && corosync-cmapctl >corosync.dump 2>/dev/null; then
+if have corosync-cmapctl && corosync-cmapctl >../cmap 2>/dev/null; then
+    sed 's/^\(totem\.key (.*) =\).*/\1 ****/' ../cmap >corosync.dump
     corosync-quorumtool -s -i >corosync.quorum 2>&1
     corosync-cfgtool -s >corosync.links 2>&1
     ! have corosync-blackbox || corosync-blackbox >corosync-blackbox-live.txt 2>&1

@@ -6,7 +6,9 @@ mod cts;
 mod time;
 
 use std::ffi::OsString;
+use std::fs::{DirBuilder, File};
 use std::io::Write as _;
+use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
@@ -63,7 +65,7 @@ const TOOL: Tool = Tool {
                     "mask",
                     Some('p'),
                     Value::Required("PATTERN"),
-                    "Hide values of these parameters as well (passw.*)",
+                    "Hide values of these parameters as well as passwords and keys",
                 ),
                 opt(
                     "pattern",
@@ -107,8 +109,7 @@ struct Span {
 
 const COLLECTOR: &str = include_str!("collect.sh");
 const BETWEEN: &str = include_str!("between.awk");
-/// Parameters whose values are hidden, and what is looked for in logs.
-const SECRETS: &str = "passw.*";
+/// What is looked for in logs.
 const TROUBLE: [&str; 2] = ["CRIT:", "ERROR:"];
 /// Lines shortly before and after belong to the matter.
 const MARGIN_S: i64 = 10;
@@ -234,7 +235,9 @@ fn destination(parsed: &Parsed, now: &jiff::Zoned, label: Option<String>) -> Res
     if let Some(taken) = taken.into_iter().find(|path| path.exists()) {
         return Err(format!("{} already exists, specify an alternate name with --dest", taken.display()));
     }
-    let made = std::fs::create_dir_all(&base);
+    // The report has the whole configuration, whatever ACLs deny to other users.
+    let parent = base.parent().map_or(Ok(()), std::fs::create_dir_all);
+    let made = parent.and_then(|()| DirBuilder::new().mode(0o700).create(&base));
     made.map(|()| base.clone()).map_err(|error| format!("{}: {error}", base.display()))
 }
 
@@ -256,13 +259,14 @@ fn script(parsed: &Parsed, node: &str, (from_s, to_s): (i64, i64)) -> String {
         given.filter_map(|(_, value)| value.clone()).collect::<Vec<_>>()
     };
     let yes = |is: bool| u8::from(is).to_string();
-    let mut mask = vec![SECRETS.to_owned()];
-    mask.extend(all("mask").iter().flat_map(|text| text.split_whitespace()).map(str::to_owned));
+    let mask: Vec<String> =
+        all("mask").iter().flat_map(|text| text.split_whitespace()).map(str::to_owned).collect();
     let patterns = [TROUBLE.map(str::to_owned).to_vec(), all("pattern")].concat();
     let values = [
         ("NODE", node.to_owned()),
         ("FROM", (from_s - MARGIN_S).to_string()),
         ("TO", (to_s + MARGIN_S).to_string()),
+        ("SECRETS", base::secret_name_regex()),
         ("MASK", mask.join("\n")),
         ("PATTERNS", patterns.join("\n")),
         ("LOGS", all("logfile").join("\n")),
@@ -340,13 +344,15 @@ fn pack(base: &Path) -> Result<PathBuf, String> {
     let (_, letter, end) = packer.ok_or("neither bzip2 nor gzip nor xz is installed: use --as-directory")?;
     let target = archive(base, end);
     let (directory, name) = (base.parent().unwrap_or(Path::new("/")), base.file_name().unwrap_or_default());
-    let packed = Command::new("tar")
-        .arg(format!("-c{letter}f"))
-        .arg(&target)
-        .arg("-C")
-        .arg(directory)
-        .arg(name)
-        .status();
+    let packed = File::options().write(true).create_new(true).mode(0o600).open(&target).and_then(|file| {
+        Command::new("tar")
+            .arg(format!("-c{letter}f"))
+            .args(["-", "-C"])
+            .arg(directory)
+            .arg(name)
+            .stdout(file)
+            .status()
+    });
     if !packed.is_ok_and(|status| status.success()) {
         return Err(format!("{} cannot be written; the files are in {}", target.display(), base.display()));
     }
@@ -382,6 +388,47 @@ mod tests {
         let text = script
             .replace(COLLECTOR, "printf '%s|' \"$NODE\" \"$FROM\" \"$TO\" \"$MASK\" \"$LOGS\" \"$SEARCH\"");
         let output = Command::new("sh").args(["-c", &text]).output().unwrap();
-        assert_eq!(String::from_utf8(output.stdout).unwrap(), "n1|90|210|passw.*\nit's\n$(x)|/a b.log|0|");
+        assert_eq!(String::from_utf8(output.stdout).unwrap(), "n1|90|210|it's\n$(x)|/a b.log|0|");
+    }
+
+    #[test]
+    fn every_secret_parameter_is_masked() {
+        let parsed = TOOL.parse(["-p", "own.*"].map(OsString::from).into()).unwrap();
+        let script = script(&parsed, "n1", (100, 200));
+        let (functions, _) = script.split_once("\nunpacked() {").unwrap();
+        let mask = |text: String| {
+            let script = format!("{functions}\nprintf '%s' \"$1\" | mask >&3");
+            String::from_utf8(Command::new("sh").args(["-c", &script, "sh", &text]).output().unwrap().stdout)
+                .unwrap()
+        };
+        let forms = |name: &str, value: &str| {
+            format!(
+                "<nvpair name=\"ip\" value=\"1\"/><nvpair name=\"{name}\" value=\"{value}\"/>\n\
+                 <nvpair value=\"{value}\" id=\"x\" name=\"{name}\"/>\n\
+                 <attributes {name}=\"{value}\" ip=\"1\"/>\npcs stonith update f {name}={value} ip=1\n"
+            )
+        };
+        for name in [
+            "passwd",
+            "Password",
+            "apikey",
+            "hexadecimal_kg",
+            "community",
+            "snmp_priv_passwd",
+            "secret_key",
+            "token",
+        ] {
+            assert_eq!(mask(forms(name, "hush")), forms(name, "****"));
+        }
+        let history =
+            "<lrm_rsc_op operation_key=\"a_start_0\" transition-key=\"1:2:0:x\"/>\n    token: 3000\n";
+        for kept in [forms("keyboard", "x"), forms("bypass", "x"), history.to_string()] {
+            assert_eq!(mask(kept.clone()), kept);
+        }
+        assert_eq!(
+            mask("<nvpair name=\"owner\" value=\"x\"/>".into()),
+            "<nvpair name=\"owner\" value=\"****\"/>"
+        );
+        assert_eq!(mask("    key: hush\n".into()), "    key: ****\n");
     }
 }
