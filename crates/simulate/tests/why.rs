@@ -158,6 +158,33 @@ fn an_address_without_a_promoted_instance_says_so() {
 }
 
 #[test]
+fn a_stopped_instance_of_a_clone_names_what_is_wrong_with_its_node() {
+    let reason = |name: &str, value: &str| {
+        let state = |id| {
+            format!(
+                "<node_state id='{id}' uname='{id}' in_ccm='true' crmd='online' join='member' expected='member'/>"
+            )
+        };
+        let cib = format!(
+            "<cib validate-with='pacemaker-3.9' epoch='1' have-quorum='1' dc-uuid='a'><configuration><crm_config>\
+             <cluster_property_set id='o'><nvpair id='o-s' name='stonith-enabled' value='false'/>\
+             <nvpair id='o-h' name='node-health-strategy' value='migrate-on-red'/></cluster_property_set></crm_config>\
+             <nodes><node id='a' uname='a'/><node id='b' uname='b'><instance_attributes id='i'>\
+             <nvpair id='i-1' name='{name}' value='{value}'/></instance_attributes></node></nodes><resources><clone id='c'>\
+             <primitive id='db' class='ocf' provider='pacemaker' type='Dummy'/></clone></resources><constraints/>\
+             </configuration><status>{}{}</status></cib>",
+            state("a"),
+            state("b")
+        );
+        let options = Options { now_s: 1_785_000_000, trail: true, ..Options::default() };
+        let decision = schedule(&Document::parse(&cib).expect("well-formed"), &options).expect("a decision");
+        obstacle_now(&decision, "c").expect("a reason").text
+    };
+    assert_eq!(reason("standby", "on"), "b is in standby");
+    assert!(reason("#health-disk", "red").starts_with("node health (#health-disk is red on b"));
+}
+
+#[test]
 fn a_colocation_with_something_stopped_is_told() {
     let answer = web(&Setup {
         constraints: r#"<rsc_colocation id="c1" rsc="web" with-rsc="db" score="INFINITY"/>

@@ -472,18 +472,10 @@ pub fn notices(cluster: &Cluster, ask_fencer: impl FnOnce() -> Known) -> Vec<Str
 }
 
 /// Whether nothing suggests that a node which waits for fencing is still running. Only then is `pcs stonith confirm`
-/// suggested, because confirming the fencing of a running node starts its resources a second time. A node runs if it is a
-/// Corosync member, and seen from a partition without quorum, the missing nodes may well be the quorate partition.
+/// suggested, because confirming the fencing of a running node starts its resources a second time. An online node is
+/// running, and seen from a partition without quorum, the missing nodes may well be the quorate partition.
 pub fn may_be_off(cluster: &Cluster, node: NodeIx) -> bool {
-    let node = &cluster.nodes[node];
-    let status = cluster.doc.root_element().child("status");
-    let state = status.and_then(|status| status.children().find(|state| state.attr("id") == Some(&*node.id)));
-    // A boolean, or since Pacemaker 2.1.7 the time at which the node became a member.
-    let is_member = state.and_then(|state| state.attr("in_ccm")).is_some_and(|value| {
-        scheduler::text::parse_bool(value)
-            .unwrap_or_else(|| value.parse::<i64>().is_ok_and(|since| since > 0))
-    });
-    cluster.config.quorate && !node.online && !is_member
+    cluster.config.quorate && !cluster.nodes[node].online
 }
 
 fn wait(node: NodeIx, name: &str, fencing: &Known, cluster: &Cluster) -> String {
@@ -807,16 +799,19 @@ mod tests {
     }
 
     #[test]
-    fn confirming_is_not_suggested_for_a_corosync_member() {
-        for member in ["true", "1790000000"] {
+    fn confirming_is_not_suggested_for_a_node_that_may_be_running() {
+        let with = |member: bool| {
             let state = format!(
                 "<node_state id='2' uname='n2' in_ccm='{member}' crmd='offline' join='down' expected='member'/>"
             );
-            let lines = notices(&cluster("", &device("a", &[], ""), "", &state), || None);
-            assert!(
-                lines[0].ends_with("It may still be running") && !lines[0].contains("confirm"),
-                "{lines:?}"
-            );
-        }
+            cluster("", &device("a", &[], ""), "", &state)
+        };
+        let member = with(true);
+        let node = member.find_node("n2").unwrap();
+        assert!(member.nodes[node].unclean && !may_be_off(&member, node));
+        let mut minority = with(false);
+        minority.config.quorate = false;
+        let lines = notices(&minority, || None);
+        assert!(lines[0].ends_with("It may still be running") && !lines[0].contains("confirm"), "{lines:?}");
     }
 }

@@ -55,7 +55,12 @@ pub(super) fn is_own(cause: &str) -> bool {
 
 /// That members of a group follow each other explains nothing, nor that an instance finds the places of a clone taken.
 pub(super) fn explains(cause: &str) -> bool {
-    !cause.starts_with('#') && !matches!(cause, "collective_limit_reached" | "no room for this instance")
+    !cause.starts_with('#') && !is_taken(cause)
+}
+
+/// Whether a node is closed to an instance only because other instances of its clone have been placed.
+pub(super) fn is_taken(cause: &str) -> bool {
+    matches!(cause, "collective_limit_reached" | "no room for this instance")
 }
 
 /// Causes of which the agent may have said more.

@@ -118,7 +118,15 @@ fn unusable_all(places: &[Place]) -> Option<Reason> {
 /// away, that is the reason, not the constraint.
 pub fn obstacle_now(decision: &Decision, id: &str) -> Option<Reason> {
     let answer = idle(decision, id)?;
-    let wish = ban(&answer).filter(|ban| answer.reasons.is_empty() && is_wanted(&decision.cluster, ban));
+    let ban = ban(&answer).filter(|_| answer.reasons.is_empty());
+    // The instance of a clone that belongs on a node which cannot be used.
+    if ban.as_ref().is_some_and(|ban| causes::is_taken(&ban.cause))
+        && let Some((node, away)) =
+            answer.nodes.iter().find_map(|place| Some((&place.node, place.unusable.clone()?)))
+    {
+        return Some(Reason { text: format!("{node} is {}", away.text), ..away });
+    }
+    let wish = ban.filter(|ban| is_wanted(&decision.cluster, ban));
     let awaited = wish.and_then(|wish| {
         let may_run = |place: &&Place| place.score.is_some_and(|score| score > -base::INFINITY);
         let place = answer.nodes.iter().filter(|place| place.unusable.is_some()).find(may_run)?;
@@ -135,9 +143,14 @@ fn idle(decision: &Decision, id: &str) -> Option<Answer> {
 }
 
 /// What bans a resource from a node that others can use.
-fn ban(answer: &Answer) -> Option<Reason> {
+fn ban<'a>(answer: &'a Answer) -> Option<Reason> {
     let usable = answer.nodes.iter().filter(|place| place.unusable.is_none());
-    let mut bans = usable.flat_map(|place| place.steps.iter().rfind(|step| step.to == Some(-base::INFINITY)));
+    let last_ban = |place: &'a Place, is_cause: fn(&str) -> bool| {
+        place.steps.iter().rfind(|step| step.to == Some(-base::INFINITY) && is_cause(&step.reason.cause))
+    };
+    // An instance of a clone finds the other nodes taken; what matters is why the remaining one is not available.
+    let specific = usable.clone().filter_map(|place| last_ban(place, |cause| !causes::is_taken(cause)));
+    let mut bans = specific.chain(usable.filter_map(|place| last_ban(place, |_| true)));
     // Any score below zero keeps it off a node.
     let shunned = answer
         .nodes
