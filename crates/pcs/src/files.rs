@@ -15,6 +15,15 @@ pub const PUBLIC: u32 = 0o644;
 /// Readable by the owner alone.
 pub const SECRET: u32 = 0o600;
 
+/// Reads a text file that the user may have named, within the limits for input.
+///
+/// # Errors
+/// When it cannot be read, is too large, or is not UTF-8.
+pub fn read_text(path: impl AsRef<Path>) -> io::Result<String> {
+    String::from_utf8(sys::file::read_input(path)?)
+        .map_err(|error| io::Error::new(io::ErrorKind::InvalidData, error))
+}
+
 /// Writes a file with these permissions in place of the old one.
 ///
 /// # Errors

@@ -41,7 +41,7 @@ fn show(context: &mut Context<'_>, words: &[String]) -> Outcome {
         lines.extend(super::cluster::uidgid::lines(&context.paths.uidgid_dir).unwrap_or_default());
     }
     if has_engine_conf(context) {
-        let text = std::fs::read_to_string(&context.paths.corosync_conf).unwrap_or_default();
+        let text = crate::files::read_text(&context.paths.corosync_conf).unwrap_or_default();
         let quorum: Vec<String> = conf::Section::parse(&text).iter().flat_map(quorum::lines).collect();
         if !quorum.is_empty() {
             lines.extend([String::new(), "Quorum:".into()]);

@@ -108,7 +108,7 @@ pub fn set_attribute(doc: &mut Document, node: NodeId, name: &str, value: &str) 
 
 /// Node names in corosync.conf: `name` of each node, or its first address.
 pub fn in_corosync_conf(path: &Path) -> Option<Vec<String>> {
-    let text = std::fs::read_to_string(path).ok()?;
+    let text = crate::files::read_text(path).ok()?;
     Some(conf_nodes(&text))
 }
 
@@ -140,7 +140,7 @@ fn conf_nodes(text: &str) -> Vec<String> {
 
 /// The value of one key in the `totem` section.
 pub fn conf_totem(path: &Path, key: &str) -> Option<String> {
-    let text = std::fs::read_to_string(path).ok()?;
+    let text = crate::files::read_text(path).ok()?;
     let mut depth = 0usize;
     let mut inside = false;
     for line in text.lines().map(str::trim) {

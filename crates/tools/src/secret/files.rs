@@ -1,8 +1,7 @@
 //! A secret on this node: its value, and a checksum beside it.
 
-use std::fs::{self, DirBuilder, File};
-use std::io::Write as _;
-use std::os::unix::fs::{DirBuilderExt as _, OpenOptionsExt as _};
+use std::fs::{self, DirBuilder};
+use std::os::unix::fs::DirBuilderExt as _;
 use std::path::{Path, PathBuf};
 
 use base::ExitCode;
@@ -45,11 +44,7 @@ impl Secret {
         DirBuilder::new().recursive(true).mode(DIRECTORY_MODE).create(&self.directory).map_err(failed)?;
         let texts = [value.to_owned(), xml::md5_hex(value.as_bytes())];
         for (path, text) in self.paths().into_iter().zip(texts) {
-            let new = path.with_file_name(format!(".{}.new", self.name));
-            let _ = fs::remove_file(&new);
-            let file = File::options().create_new(true).write(true).mode(MODE).open(&new);
-            file.and_then(|mut file| writeln!(file, "{text}")).map_err(failed)?;
-            fs::rename(&new, &path).map_err(failed)?;
+            sys::file::replace(&path, format!("{text}\n").as_bytes(), MODE).map_err(failed)?;
         }
         Ok(())
     }

@@ -121,7 +121,7 @@ impl Files {
     }
 
     fn read(&self) -> Result<Booth, Failure> {
-        let text = std::fs::read_to_string(&self.config)
+        let text = crate::files::read_text(&self.config)
             .map_err(|error| Failure::issue(Issue::new(unreadable(&error, &self.config))))?;
         Booth::parse(&text).map_err(|lines| {
             let plural = if lines.len() == 1 { "" } else { "s" };
@@ -258,7 +258,7 @@ fn config(context: &mut Context<'_>, words: &[String]) -> Outcome {
         return Ok(());
     }
     let path = place.config;
-    let text = std::fs::read_to_string(&path)
+    let text = crate::files::read_text(&path)
         .map_err(|error| Failure::issue(Issue::new(unreadable(&error, &path))))?;
     context.output(text.trim_end());
     Ok(())
@@ -341,7 +341,7 @@ fn create(context: &mut Context<'_>, words: &[String]) -> Outcome {
             let text = format!("booth instance '{}' is already created as cluster resource", place.name);
             issues.push(Issue::new(text));
         }
-        if let Err(error) = std::fs::read(&place.config) {
+        if let Err(error) = sys::file::read_input(&place.config) {
             issues.push(Issue::new(unreadable(&error, &place.config)));
         }
         context.settle(issues)?;

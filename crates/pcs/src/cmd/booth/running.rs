@@ -267,7 +267,7 @@ fn key(
         return Ok(None);
     };
     let path = if place.given { &place.key } else { named };
-    let content = std::fs::read(path).map_err(|error| {
+    let content = sys::file::read_input(path).map_err(|error| {
         Failure::issue(Issue::new(format!(
             "Unable to read Booth key '{}': {}",
             path.display(),
@@ -280,7 +280,7 @@ fn key(
 /// A configuration with its key, as hosts give it to each other.
 fn with_key(context: &mut Context<'_>, place: &Files) -> Result<Value, Failure> {
     let booth = place.read()?;
-    let text = std::fs::read_to_string(&place.config)
+    let text = crate::files::read_text(&place.config)
         .map_err(|error| Failure::issue(Issue::new(unreadable(&error, &place.config))))?;
     let mut data = json!({"config": {"name": format!("{}.conf", place.name), "data": text}});
     if let Some((name, key)) = key(context, &booth, place)? {

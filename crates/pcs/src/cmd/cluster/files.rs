@@ -194,7 +194,7 @@ pub(super) fn cib_upgrade(context: &mut Context<'_>, words: &[String]) -> Outcom
 
 pub(super) fn corosync(context: &mut Context<'_>, words: &[String]) -> Outcome {
     let text = match words {
-        [] => std::fs::read_to_string(&context.paths.corosync_conf).map_err(|e| {
+        [] => crate::files::read_text(&context.paths.corosync_conf).map_err(|e| {
             Failure::Error(format!("Unable to read {}: {e}", context.paths.corosync_conf.display()))
         })?,
         [node] => {
@@ -219,7 +219,7 @@ pub(super) fn sync(context: &mut Context<'_>, words: &[String]) -> Outcome {
         return Err(Failure::USAGE);
     }
     refuse_files(context)?;
-    let text = std::fs::read_to_string(&context.paths.corosync_conf).map_err(|e| {
+    let text = crate::files::read_text(&context.paths.corosync_conf).map_err(|e| {
         Failure::Error(format!("Unable to read {}: {e}", context.paths.corosync_conf.display()))
     })?;
     // No engine would start with a file that cannot be read.

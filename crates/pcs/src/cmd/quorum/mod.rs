@@ -51,7 +51,7 @@ const WITHOUT_DEVICE: &[&str] = &["auto_tie_breaker", "last_man_standing", "last
 /// The engine's settings on this node, or in the file that the options name.
 pub(crate) fn read(context: &Context<'_>) -> Result<Section, Failure> {
     let path = &context.paths.corosync_conf;
-    let text = std::fs::read_to_string(path).map_err(|error| {
+    let text = crate::files::read_text(path).map_err(|error| {
         let reason = crate::files::reason(&error, path);
         Failure::Error(format!("Unable to read Corosync configuration '{}': {reason}", path.display()))
     })?;
