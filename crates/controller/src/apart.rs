@@ -74,7 +74,7 @@ impl Controller {
                 let view = with_everything_stopped(self.with_own_state(cib), self.config.id);
                 self.with_last_tries(view)
             }
-            None => cib.clone(),
+            None => self.with_quorum_loss(cib.clone()),
         }
     }
 
@@ -124,7 +124,7 @@ impl Controller {
         };
         let mut graph = Graph::read_some(graph, decision as i32, ends_it);
         graph.purpose = Purpose::Eviction;
-        self.graphs.push(graph);
+        self.begin_graph(graph);
         true
     }
 
@@ -157,6 +157,12 @@ impl Controller {
 fn with_everything_stopped(mut view: Document, node: u32) -> Document {
     set_options(&mut view, &STOP_ALL);
     show_only(&mut view, &[node]);
+    // A shutdown request or a fail count could keep a stop from being tried. Maintenance mode still holds.
+    let states = view.root_element().child("status").into_iter().flat_map(Element::children);
+    let pairs = states.filter_map(|state| state.child("transient_attributes")).flat_map(Element::descendants);
+    let is_dropped = |pair: &Element<'_>| pair.name() == "nvpair" && pair.attr("name") != Some("maintenance");
+    let dropped: Vec<_> = pairs.filter(is_dropped).map(|pair| pair.id()).collect();
+    dropped.into_iter().for_each(|pair| view.remove(pair));
     view
 }
 
@@ -196,10 +202,6 @@ pub(crate) fn show_only(view: &mut Document, nodes: &[u32]) {
             [("in_ccm", "true"), ("crmd", "online"), ("join", "member"), ("expected", "member")]
         {
             view.set_attr(state, name, value);
-        }
-        // Its wish to leave, and failures that would keep a stop from being tried.
-        if let Some(attributes) = view.child(state, "transient_attributes") {
-            view.remove(attributes);
         }
     }
 }
@@ -243,7 +245,10 @@ fn youngest(resource: Element<'_>) -> Option<Element<'_>> {
         Some(PENDING) => i64::MAX,
         _ => number(op, "call-id").unwrap_or(0),
     };
-    resource.children_named("lrm_rsc_op").max_by_key(age)
+    // A recurring monitor can be pending for its whole `start-delay`, and says nothing until then.
+    let is_waiting =
+        |op: &Element<'_>| number(op, "op-status") == Some(PENDING) && number(op, "interval") > Some(0);
+    resource.children_named("lrm_rsc_op").filter(|op| !is_waiting(op)).max_by_key(age)
 }
 
 /// Whether the last that was done with a resource is a stop that failed.

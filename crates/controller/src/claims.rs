@@ -75,6 +75,11 @@ impl Controller {
         self.peers.running().any(|peer| self.claims.foreign.contains_key(&peer.id))
     }
 
+    /// Whether a node that has joined this DC runs upstream Pacemaker.
+    pub(crate) fn runs_pacemaker(&self, node: &str) -> bool {
+        self.peers.by_name(node).is_some_and(|peer| self.claims.foreign.contains_key(&peer.id))
+    }
+
     /// The DC is a real Pacemaker.
     pub fn is_led_by_foreign(&self) -> bool {
         self.dc.is_some_and(|dc| dc != self.config.id) && self.claims.foreign_leader.is_some()

@@ -15,6 +15,8 @@ use crate::guard::Holders;
 use crate::last_tries::LastTries;
 use crate::message::Messages;
 use crate::peers::{Join, Peers};
+use crate::quorum::QuorumHistory;
+use crate::shutdown::Escalation;
 use crate::tie::{Tie, Untold};
 use crate::transition::{Graph, Kind};
 use crate::waits::Waits;
@@ -25,6 +27,8 @@ pub(crate) const OFFER_WAIT_MS: u64 = 60;
 /// How long the DC waits for answers to its offers before it goes on without a node, in ms, unless
 /// `join-integration-timeout` says otherwise (default as in the reference).
 pub(crate) const JOIN_TIMEOUT_MS: u64 = 180_000;
+/// Default of `join-finalization-timeout`, in ms.
+pub(crate) const FINALIZATION_TIMEOUT_MS: u64 = 30 * 60_000;
 /// How long scheduling waits for an attribute that we asked for to appear, in ms.
 const ATTRIBUTE_WAIT_MS: u64 = 500;
 /// How long scheduling waits for the engine to say that a lost node has left, in ms.
@@ -77,6 +81,16 @@ impl Env<'_> {
         ClusterOptions::of(self.cib, Moment { epoch_s: self.wall_s, zone: self.zone })
     }
 
+    /// A cluster option that is a duration, in ms; `None` if it is unset or 0. `names` has its present and former name.
+    pub(crate) fn duration_ms(&self, names: &[&str]) -> Option<u64> {
+        let options = self.options();
+        names.iter().find_map(|name| options.interval_ms(name)).filter(|ms| *ms > 0)
+    }
+
+    pub(crate) fn transition_delay_ms(&self) -> Option<u64> {
+        self.duration_ms(&["transition-delay", "crmd-transition-delay"])
+    }
+
     pub fn scheduler_options(&self) -> scheduler::Options {
         scheduler::Options { now_s: self.wall_s, zone: self.zone, ..scheduler::Options::default() }
     }
@@ -113,6 +127,8 @@ pub enum Output {
     KeepTurns(Option<Tie>),
     /// Stopping has failed for good on this node, which is on its own and leaves: these resources may still run.
     StillRuns(Vec<String>),
+    /// Reset this host now, because `no-quorum-policy` says so.
+    SelfFence,
     /// We may stop now.
     Exit,
     /// A line for the log.
@@ -151,8 +167,11 @@ pub struct Controller {
     pub(crate) messages: Messages,
     pub(crate) outputs: VecDeque<Output>,
     pub(crate) quorate: bool,
+    pub(crate) quorum: QuorumHistory,
     pub(crate) join_id: u32,
+    /// When `join-integration-timeout` and `join-finalization-timeout` expire.
     pub(crate) join_deadline_ms: Option<u64>,
+    pub(crate) finalization_deadline_ms: Option<u64>,
     pub(crate) seek_deadline_ms: Option<u64>,
     pub(crate) sync_wait: Option<SyncWait>,
     /// The DC knows which CIB we have, and has accepted us.
@@ -161,6 +180,8 @@ pub struct Controller {
     /// The feature set that we announce: that of the cluster we are in.
     pub(crate) feature_set: String,
     pub(crate) shutting_down: bool,
+    pub(crate) escalation: Escalation,
+    pub(crate) is_instant: Option<fn(&executor::Operation) -> bool>,
     /// Transitions on their way: the one that was decided on, and what another node must give up at once.
     pub(crate) graphs: Vec<Graph>,
     pub(crate) eviction: Option<Eviction>,
@@ -178,6 +199,9 @@ pub struct Controller {
     /// An order was refused; until then nothing is decided again.
     pub(crate) refused_until_ms: Option<u64>,
     pub(crate) wants_decision: Option<String>,
+    /// Something has changed since `transition-delay` last started.
+    restarts_delay: bool,
+    delayed_until_ms: Option<u64>,
     scheduling: Option<u32>,
     counter: u32,
     calls: BTreeSet<u32>,
@@ -205,8 +229,10 @@ impl Controller {
             messages: Messages::new(),
             outputs: VecDeque::new(),
             quorate: false,
+            quorum: QuorumHistory::default(),
             join_id: 0,
             join_deadline_ms: None,
+            finalization_deadline_ms: None,
             seek_deadline_ms: None,
             sync_wait: None,
             is_accepted: false,
@@ -214,6 +240,8 @@ impl Controller {
             claims: crate::claims::Claims::default(),
             feature_set: base::CRM_FEATURE_SET.to_string(),
             shutting_down: false,
+            escalation: Escalation::Off,
+            is_instant: None,
             graphs: Vec::new(),
             eviction: None,
             withdrawal: Withdrawal::default(),
@@ -225,6 +253,8 @@ impl Controller {
             ring_since_ms: None,
             refused_until_ms: None,
             wants_decision: None,
+            restarts_delay: false,
+            delayed_until_ms: None,
             scheduling: None,
             counter: 0,
             calls: BTreeSet::new(),
@@ -245,6 +275,10 @@ impl Controller {
         [
             self.seek_deadline_ms,
             self.join_deadline_ms,
+            self.finalization_deadline_ms,
+            self.delayed_until_ms,
+            self.quorum.deferred_until_ms,
+            self.escalation.deadline_ms(),
             self.election.deadline_ms(),
             self.graphs.iter().filter_map(Graph::deadline_ms).min(),
             self.recheck_ms.filter(|_| self.role == Role::Leader),
@@ -297,6 +331,7 @@ impl Controller {
             Role::Leader if !self.is_integrated() => "S_INTEGRATION",
             Role::Leader if !self.graphs.is_empty() => "S_TRANSITION_ENGINE",
             Role::Leader if self.scheduling.is_some() || self.wants_decision.is_some() => "S_POLICY_ENGINE",
+            Role::Leader if self.quorum.deferred_until_ms.is_some() => "S_POLICY_ENGINE",
             Role::Leader => "S_IDLE",
         }
     }
@@ -314,7 +349,7 @@ impl Controller {
     pub fn know_nodes(&mut self, nodes: &[(u32, String)]) {
         self.config.nodes = nodes.to_vec();
         for (id, name) in nodes {
-            self.peers.entry(*id).name.clone_from(name);
+            self.peers.set_name(*id, name);
         }
     }
 
@@ -340,8 +375,9 @@ impl Controller {
         }
         self.update_membership_wait(env);
         match (quorum_changed, quorate) {
-            (true, false) => self.withdraw(env),
+            (true, false) => self.quorum_lost(env),
             (true, true) => {
+                self.quorum_gained(env);
                 self.end_withdrawal(env);
                 let is_here = |id: &u32| self.peers.0.get(id).is_some_and(|peer| peer.is_running);
                 if self.role == Role::Leader && !members.iter().all(is_here) {
@@ -392,6 +428,7 @@ impl Controller {
                 is_any_silent |= is_unexpected && !is_host_up;
                 peer.returns_by_ms = (is_unexpected && is_host_up).then_some(env.now_ms + wait_ms);
                 peer.is_running = false;
+                peer.throttle = peer.throttle.filter(|_| peer.id == self.config.id);
                 peer.join = Join::None;
                 left.push(peer.id);
             }
@@ -452,6 +489,7 @@ impl Controller {
     pub fn request_decision(&mut self, reason: &str) {
         if self.role == Role::Leader {
             self.wants_decision.get_or_insert_with(|| reason.to_string());
+            self.restarts_delay = true;
             self.graphs.iter_mut().for_each(|graph| graph.abort(reason));
         }
     }
@@ -484,6 +522,7 @@ impl Controller {
             if let Some(reason) = found.reason {
                 self.request_decision(&reason);
             }
+            self.confirm_removals(&found.removals);
             if self.is_claimed_by_another(env) {
                 self.request_decision("the CIB tells of another leader or quorum");
             }
@@ -515,6 +554,7 @@ impl Controller {
             return;
         }
         self.scheduling = None;
+        self.quorum.deferred_until_ms = None;
         let regular = env.options().interval_ms("cluster-recheck-interval");
         let regular = regular.unwrap_or(DEFAULT_RECHECK_MS);
         let wait = [recheck_ms, Some(regular).filter(|ms| *ms > 0)].into_iter().flatten().min();
@@ -525,9 +565,13 @@ impl Controller {
             let mut graph =
                 Graph::read_some(graph, id as i32, |a| !self.is_alone || a.kind != Kind::Controller);
             graph.holders = Holders::of(env.cib, &graph.starts());
-            if graph.len() > 0 && (!self.is_alone || graph.has_orders()) {
+            if self.defers_fencing(env, &graph) {
+                self.log(&format!(
+                    "Deferring transition {id}: nodes that it would fence may be about to join"
+                ));
+            } else if graph.len() > 0 && (!self.is_alone || graph.has_orders()) {
                 self.log(&format!("Transition {id} with {} actions", graph.len()));
-                self.graphs.push(graph);
+                self.begin_graph(graph);
             } else if self.is_alone {
                 self.leave_or_try_again(env);
             }
@@ -557,8 +601,20 @@ impl Controller {
             self.seek_expired(env);
         }
         if due(self.election.deadline_ms()) {
-            self.start_election(env);
+            self.election_expired(env);
         }
+        if due(self.finalization_deadline_ms) {
+            self.finalization_deadline_ms = None;
+            self.finalization_expired(env);
+        }
+        if due(self.escalation.deadline_ms()) {
+            self.escalation = Escalation::Overdue;
+        }
+        if due(self.quorum.deferred_until_ms) {
+            self.quorum.deferred_until_ms = None;
+            self.request_decision("absent nodes have not joined");
+        }
+        self.delayed_until_ms.take_if(|at| *at <= now);
         if due(self.join_deadline_ms) {
             self.join_deadline_ms = None;
             self.join_expired(env);
@@ -587,10 +643,7 @@ impl Controller {
             self.recheck_ms = None;
             self.request_decision("it is time for a regular look");
         }
-        let late: usize = self.graphs.iter_mut().map(|graph| graph.expire(now).len()).sum();
-        if late > 0 {
-            self.request_decision("an action was not reported in time");
-        }
+        self.expire_actions(env);
         self.progress(env);
     }
 
@@ -609,7 +662,12 @@ impl Controller {
             return;
         }
         self.progress_join(env);
+        if self.graphs.is_empty() && std::mem::take(&mut self.restarts_delay) {
+            let delay_ms = env.transition_delay_ms().filter(|_| !self.is_alone);
+            self.delayed_until_ms = delay_ms.map(|ms| env.now_ms.saturating_add(ms));
+        }
         let waiting = self.scheduling.is_some()
+            || self.delayed_until_ms.is_some()
             || !self.graphs.is_empty()
             || self.eviction.is_some()
             || !self.calls.is_empty()

@@ -6,7 +6,7 @@
 use std::cmp::Ordering;
 use std::collections::BTreeSet;
 
-/// A round that is not decided by then is started again, in ms.
+/// Default of `election-timeout`, in ms.
 pub const ROUND_TIMEOUT_MS: u64 = 120_000;
 /// The wait for a candidate doubles each time that it was in vain, at most so many times.
 const DOUBLINGS_MAX: u32 = 5;
@@ -42,7 +42,8 @@ pub(crate) enum Verdict {
 #[derive(Debug, Default)]
 pub(crate) struct Election {
     round: u32,
-    started_ms: Option<u64>,
+    /// When the round that is open times out.
+    deadline_ms: Option<u64>,
     /// Our age, as we said it first since there was a DC.
     age: Option<Age>,
     agreed: BTreeSet<u32>,
@@ -54,20 +55,20 @@ pub(crate) struct Election {
 
 impl Election {
     /// Opens a round of our own; gives its number.
-    pub fn start(&mut self, now_ms: u64) -> u32 {
+    pub fn start(&mut self, deadline_ms: u64) -> u32 {
         self.round = self.round.wrapping_add(1).max(1);
-        self.started_ms = Some(now_ms);
+        self.deadline_ms = Some(deadline_ms);
         self.agreed.clear();
         self.round
     }
 
     pub fn stop(&mut self) {
-        self.started_ms = None;
+        self.deadline_ms = None;
         self.agreed.clear();
     }
 
     pub fn is_running(&self) -> bool {
-        self.started_ms.is_some()
+        self.deadline_ms.is_some()
     }
 
     /// Our age for votes and comparisons. Ages grow all the time: with the present one each of two voters could find
@@ -116,7 +117,7 @@ impl Election {
     }
 
     pub fn deadline_ms(&self) -> Option<u64> {
-        self.started_ms.map(|start| start.saturating_add(ROUND_TIMEOUT_MS))
+        self.deadline_ms
     }
 
     /// Notes a no-vote for one of our rounds.

@@ -63,10 +63,42 @@ impl OperationResult {
     }
 }
 
+/// A part of a node's resource history that is deleted.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Removal {
+    /// One entry, such as that of a cancelled monitor.
+    Entry { node_id: String, key: String },
+    /// All entries of a resource.
+    Resource { node_id: String, resource: String },
+}
+
+impl Removal {
+    /// What a `cancel` or `delete` action of a graph removes.
+    pub fn by(action: Element<'_>) -> Option<Removal> {
+        let node_id = action.attr("on_node_uuid")?.to_string();
+        Some(match action.attr("operation")? {
+            "cancel" => Removal::Entry { node_id, key: action.attr("operation_key")?.to_string() },
+            _ => Removal::Resource { node_id, resource: action.child("primitive")?.attr("id")?.to_string() },
+        })
+    }
+
+    /// What a patch removes by deleting this path.
+    fn at(path: &str) -> Option<Removal> {
+        let node_id = quoted_after(path, "node_state[@id='")?.to_string();
+        Some(match quoted_after(path, "lrm_rsc_op[@id='") {
+            Some(key) => Removal::Entry { node_id, key: key.to_string() },
+            None => {
+                Removal::Resource { node_id, resource: quoted_after(path, "lrm_resource[@id='")?.to_string() }
+            }
+        })
+    }
+}
+
 /// What the scheduler has to know of one patch.
 #[derive(Debug, Default)]
 pub(crate) struct Digest {
     pub results: Vec<OperationResult>,
+    pub removals: Vec<Removal>,
     /// Why the current decision no longer holds, if so.
     pub reason: Option<String>,
     /// Transient attributes that were written: (node id, attribute name).
@@ -88,14 +120,14 @@ pub(crate) fn digest(patch: Element<'_>, cib: &Document, graphs: &[Graph]) -> Di
         } else if path.starts_with("/cib/status/tickets") {
             found.reason.get_or_insert_with(|| "ticket change".into());
         } else if path.starts_with("/cib/status") {
-            let removed = quoted_after(path, "lrm_rsc_op[@id='").filter(|_| operation == "delete");
-            let is_meant = |id: &str| {
-                graphs
-                    .iter()
-                    .any(|graph| graph.downs(id) || removed.is_some_and(|entry| graph.cancels(id, entry)))
-            };
+            let removal = (operation == "delete").then(|| Removal::at(path)).flatten();
+            // A cancelled monitor changes nothing for the scheduler. A deleted resource has to be probed again.
+            let entry = removal.as_ref().filter(|removal| matches!(removal, Removal::Entry { .. }));
+            let cancels = |graph: &Graph| entry.is_some_and(|entry| graph.remover(entry).is_some());
+            let is_meant = |id: &str| graphs.iter().any(|graph| graph.downs(id) || cancels(graph));
             let is_expected =
                 found.reason.is_none() && quoted_after(path, "node_state[@id='").is_some_and(is_meant);
+            found.removals.extend(removal);
             status_change(change, path, operation, cib, &mut found);
             if is_expected {
                 found.reason = None;

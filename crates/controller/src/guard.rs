@@ -7,7 +7,7 @@
 use std::cell::OnceCell;
 use std::collections::{BTreeSet, HashMap, HashSet};
 
-use scheduler::{Cluster, ClusterOptions, rf};
+use scheduler::{Cluster, rf};
 use xml::{Document, Element};
 
 use crate::apart::{instance_of, runs_once};
@@ -15,6 +15,7 @@ use crate::core::{Controller, Env, is_true};
 use crate::event::{OperationResult, TransitionKey};
 use crate::fencing::has_fencing;
 use crate::peers::Join;
+use crate::quorum::fences_without_quorum;
 use crate::transition::{Action, Graph, Kind};
 
 /// Pause before the next decision after an order was refused, in ms: it may be the same again.
@@ -190,12 +191,6 @@ fn is_to_blame(cib: &Document, node: &str) -> bool {
         || root.descendants().any(|e| e.name() == "rsc_ticket" && e.attr("loss-policy") == Some("fence"))
 }
 
-/// Whether a part without quorum fences its own nodes (`no-quorum-policy`).
-fn gives_up_without_quorum(options: &ClusterOptions) -> bool {
-    let policy = options.get("no-quorum-policy").unwrap_or_default();
-    ["suicide", "fence"].iter().any(|word| policy.eq_ignore_ascii_case(word))
-}
-
 impl Controller {
     /// Why an action must not be carried out.
     pub(crate) fn objection(&self, env: &Env<'_>, graph: &Graph, action: &Action) -> Option<String> {
@@ -219,7 +214,7 @@ impl Controller {
         let is_off = !graph.element(action.id).is_some_and(|order| {
             order.child("attributes").and_then(|meta| meta.attr("CRM_meta_stonith_action")) == Some("on")
         });
-        let is_given_up = !self.quorate && gives_up_without_quorum(&env.options());
+        let is_given_up = !self.quorate && fences_without_quorum(&env.options());
         (is_well && is_off && !is_given_up && !is_to_blame(env.cib, &action.node)).then(|| {
             let node = &action.node;
             format!(
@@ -294,7 +289,7 @@ mod tests {
                 let (operation, node) = (action.operation.clone(), action.node.clone());
                 let (resource, rc) = (action.resource().unwrap_or_default().to_string(), action.target_rc);
                 if operation == "stonith" && !is_on {
-                    if (is_quorate || !gives_up_without_quorum(&env.options()))
+                    if (is_quorate || !fences_without_quorum(&env.options()))
                         && is_well(&node)
                         && !is_to_blame(cib, &node)
                     {

@@ -2,7 +2,11 @@
 
 use std::collections::BTreeMap;
 
+use executor::Operation;
 use xml::Document;
+
+/// `rc-code` of an operation that has no result yet.
+const RC_UNKNOWN: i32 = 193;
 
 /// Status of an operation (`op-status`).
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -91,6 +95,32 @@ pub fn operation_key(resource: &str, operation: &str, interval_ms: u64) -> Strin
 }
 
 impl Record {
+    /// The record of an operation that has no result yet.
+    pub fn pending(operation: &Operation, digests: Digests, wall_s: i64) -> Record {
+        let agent = operation.agent.clone();
+        let meta = |name: &str| {
+            let found = operation.parameters.iter().find(|(known, _)| known == name);
+            found.map(|(_, value)| value.clone())
+        };
+        Record {
+            resource: operation.resource.clone(),
+            agent: (agent.class, agent.provider, agent.kind),
+            operation: operation.name.clone(),
+            interval_ms: operation.interval_ms,
+            transition_key: operation.transition_key.clone(),
+            call_id: -1,
+            rc: RC_UNKNOWN,
+            target_rc: operation.target_rc,
+            status: OpStatus::Pending,
+            exit_reason: String::new(),
+            last_rc_change_s: wall_s,
+            exec_ms: 0,
+            queue_ms: 0,
+            digests,
+            migration: meta("CRM_meta_migrate_source").zip(meta("CRM_meta_migrate_target")),
+        }
+    }
+
     /// Whether the result is not what the scheduler expected. A probe that finds the resource running
     /// or stopped has not failed.
     pub fn is_failure(&self) -> bool {

@@ -8,7 +8,7 @@ use xml::{Document, Element};
 
 use crate::apart::STOOD_STILL;
 use crate::claims::can_read;
-use crate::core::{Controller, Env, JOIN_TIMEOUT_MS, Output, Role, is_true};
+use crate::core::{Controller, Env, FINALIZATION_TIMEOUT_MS, JOIN_TIMEOUT_MS, Output, Role, is_true};
 use crate::message::{Route, body};
 use crate::peers::{Join, Peer};
 use crate::pending;
@@ -114,7 +114,8 @@ impl Controller {
         }
         let (wrong, is_claimed) = (self.wrong_node_states(env), self.is_claimed_by_another(env));
         let has_future = !self.is_alone && self.redate_failures(env);
-        if !has_future && wrong.is_empty() && !is_claimed {
+        let has_stale_nodes = !self.is_alone && self.reconcile_nodes(env);
+        if !has_future && !has_stale_nodes && wrong.is_empty() && !is_claimed {
             return false;
         }
         self.corrections += 1;
@@ -161,7 +162,7 @@ impl Controller {
         let Some(peer) = self.peers.0.get_mut(&id) else { return };
         peer.join = Join::Offered;
         let name = peer.name.clone();
-        let configured = env.options().interval_ms("join-integration-timeout");
+        let configured = env.duration_ms(&["join-integration-timeout", "crmd-integration-timeout"]);
         self.join_deadline_ms = Some(env.now_ms.saturating_add(configured.unwrap_or(JOIN_TIMEOUT_MS)));
         let standing = env.standing.to_text();
         let more = [
@@ -207,7 +208,7 @@ impl Controller {
         history: &Document,
     ) {
         if !name.is_empty() {
-            self.peers.entry(from).name = name.to_string();
+            self.peers.set_name(from, name);
         }
         let root = message.root_element();
         match root.attr("crm_task").unwrap_or("") {
@@ -232,7 +233,8 @@ impl Controller {
             "join_ack_nack" => self.receive_ack(env, from, root, history),
             "join_confirm" if self.role == Role::Leader => self.receive_confirm(env, from, root),
             "req_shutdown" if self.role == Role::Leader => self.peer_wants_shutdown(env, from),
-            "do_shutdown" => self.told_to_shut_down(env),
+            "do_shutdown" if self.dc.is_none_or(|dc| dc == from) => self.told_to_shut_down(),
+            "throttle" => self.receive_throttle(from, root),
             _ => {}
         }
         self.progress(env);
@@ -332,6 +334,10 @@ impl Controller {
         }
         self.raise_epoch(env);
         self.outputs.push_back(Output::SyncOurs);
+        self.reconcile_nodes(env);
+        let timeout_ms = env.duration_ms(&["join-finalization-timeout", "crmd-finalization-timeout"]);
+        self.finalization_deadline_ms =
+            Some(env.now_ms.saturating_add(timeout_ms.unwrap_or(FINALIZATION_TIMEOUT_MS)));
         for id in &ready {
             let Some(peer) = self.peers.0.get_mut(id) else { continue };
             peer.join = Join::Acknowledged;
@@ -360,7 +366,7 @@ impl Controller {
         unseen.iter().for_each(|(id, name)| self.enter_node(*id, name));
     }
 
-    fn enter_node(&mut self, id: u32, name: &str) {
+    pub(crate) fn enter_node(&mut self, id: u32, name: &str) {
         let mut node = Document::new("node");
         let root = node.root();
         node.set_attr(root, "id", &id.to_string());
@@ -379,6 +385,7 @@ impl Controller {
         }
         self.is_accepted = true;
         self.end_pause();
+        self.report_throttle(env);
         let mut state = Document::new("node_state");
         let root = state.root();
         for (name, value) in [
@@ -422,6 +429,7 @@ impl Controller {
         self.write_node_states(env, &[from], "do_state_transition");
         if self.is_integrated() {
             self.join_deadline_ms = None;
+            self.finalization_deadline_ms = None;
         }
         self.request_decision(&format!("{name} joined"));
     }
@@ -432,20 +440,34 @@ impl Controller {
             && self.peers.0.get(&self.config.id).is_some_and(|own| own.join == Join::Confirmed)
     }
 
-    /// Nodes that did not answer are left out until they announce themselves again.
+    /// `join-integration-timeout` has expired. The join goes on without the nodes that have not answered their offer;
+    /// they are pending until they announce themselves again.
     pub(crate) fn join_expired(&mut self, env: &Env<'_>) {
-        let silent: Vec<(u32, String)> = self
-            .peers
-            .running()
-            .filter(|peer| matches!(peer.join, Join::Offered | Join::Requested | Join::Acknowledged))
-            .map(|peer| (peer.id, peer.name.clone()))
-            .collect();
-        for (id, name) in silent {
-            self.log(&format!("{name} did not complete its join in time"));
-            self.peers.entry(id).join = Join::None;
+        let silent: Vec<u32> =
+            self.peers.running().filter(|peer| peer.join == Join::Offered).map(|peer| peer.id).collect();
+        if self.role != Role::Leader || silent.is_empty() {
+            return;
         }
-        if self.role == Role::Leader && !self.is_integrated() {
-            // Not even our own join came to its end: begin again.
+        for id in &silent {
+            let peer = self.peers.entry(*id);
+            peer.join = Join::None;
+            let text = format!("{} did not answer the join offer within join-integration-timeout", peer.name);
+            self.log(&text);
+        }
+        if silent.contains(&self.config.id) {
+            return self.start_election(env);
+        }
+        self.write_node_states(env, &silent, "do_state_transition");
+        self.request_decision("a join timed out");
+    }
+
+    /// `join-finalization-timeout` has expired. If an accepted node has not confirmed, the join starts over.
+    pub(crate) fn finalization_expired(&mut self, env: &Env<'_>) {
+        let silent = self.peers.running().find(|peer| peer.join == Join::Acknowledged);
+        if let Some(name) = silent.map(|peer| peer.name.clone()) {
+            self.log(&format!(
+                "{name} did not confirm its join within join-finalization-timeout: starting an election"
+            ));
             self.start_election(env);
         }
     }

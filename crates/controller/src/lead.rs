@@ -4,7 +4,7 @@ use xml::Element;
 
 use crate::apart::STOOD_STILL;
 use crate::core::{Controller, Env, OFFER_WAIT_MS, Output, Role};
-use crate::election::{Age, Election, Verdict, Vote};
+use crate::election::{Age, Election, ROUND_TIMEOUT_MS, Verdict, Vote};
 use crate::message::Route;
 use crate::peers::Join;
 use crate::transition::Purpose;
@@ -95,7 +95,8 @@ impl Controller {
         if self.role != Role::Leader {
             self.role = Role::Seeking;
         }
-        let round = self.election.start(env.now_ms);
+        let timeout_ms = env.duration_ms(&["election-timeout"]).unwrap_or(ROUND_TIMEOUT_MS);
+        let round = self.election.start(env.now_ms.saturating_add(timeout_ms));
         let age = self.election.age(env.age);
         let route = Route { task: "vote", to: "crmd", from: "crmd", host: None };
         let mut vote = self.messages.request("election_vote", route, env.wall_s, None);
@@ -115,6 +116,14 @@ impl Controller {
             self.election.stop();
             self.take_over(env);
         }
+    }
+
+    /// No better candidate has voted within `election-timeout`. A controller that hangs must not leave the cluster
+    /// without a DC.
+    pub(crate) fn election_expired(&mut self, env: &Env<'_>) {
+        self.log("Election timed out: taking over without the missing votes");
+        self.election.stop();
+        self.take_over(env);
     }
 
     pub(crate) fn receive_vote(&mut self, env: &Env<'_>, from: u32, name: &str, message: Element<'_>) {
@@ -187,6 +196,7 @@ impl Controller {
         self.graphs.retain(|graph| graph.purpose == Purpose::Withdrawal);
         self.eviction = None;
         self.join_deadline_ms = None;
+        self.finalization_deadline_ms = None;
         self.sync_wait = None;
         for peer in self.peers.0.values_mut() {
             peer.join = Join::None;

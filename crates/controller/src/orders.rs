@@ -69,8 +69,7 @@ impl Controller {
                 let route = Route { task: "lrm_invoke", to: "lrmd", from: "tengine", host: Some(&node) };
                 let message = self.messages.request("execute_rsc_action", route, env.wall_s, Some(&op));
                 self.outputs.push_back(Output::Send { host: Some(node), message });
-                // Removing history is reported by nobody: the removal itself is the end.
-                operation == "delete"
+                false
             }
             Kind::Controller => {
                 let order = element.document().extract(element.id());
@@ -99,6 +98,13 @@ impl Controller {
             }
             "do_shutdown" => self.order_shutdown(env, node),
             "lrm_delete" => self.lift_lock(node, resource),
+            // Upstream drops its record of the last failure only when its own controller is asked.
+            "clear_failcount" if self.runs_pacemaker(node) => {
+                let route = Route { task: operation, to: "crmd", from: "tengine", host: Some(node) };
+                let message =
+                    self.messages.request("te_crm_command", route, env.wall_s, Some(xml.document()));
+                self.outputs.push_back(Output::Send { host: Some(node.to_string()), message });
+            }
             "clear_failcount" => {
                 self.outputs.push_back(Output::ClearFailures {
                     resource: resource.to_string(),

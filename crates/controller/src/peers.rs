@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use crate::throttle::Throttle;
 use crate::tie::Tie;
 
 /// How far a node has come in joining the DC's cluster.
@@ -44,6 +45,8 @@ pub struct Peer {
     pub returns_by_ms: Option<u64>,
     /// When we may fence it, since it was lost.
     pub tie: Option<Tie>,
+    /// Its capacity, if it has reported any.
+    pub throttle: Option<Throttle>,
 }
 
 impl Peer {
@@ -59,6 +62,15 @@ pub(crate) struct Peers(pub BTreeMap<u32, Peer>);
 impl Peers {
     pub fn entry(&mut self, id: u32) -> &mut Peer {
         self.0.entry(id).or_insert_with(|| Peer { id, ..Peer::default() })
+    }
+
+    /// Names a node. An absent node of the same name is the same host under a former id, and is forgotten.
+    pub fn set_name(&mut self, id: u32, name: &str) {
+        if self.entry(id).name != name {
+            self.0
+                .retain(|_, peer| peer.is_running || peer.is_member || !peer.name.eq_ignore_ascii_case(name));
+            self.entry(id).name = name.to_string();
+        }
     }
 
     pub fn by_name(&self, name: &str) -> Option<&Peer> {

@@ -1,10 +1,13 @@
 //! Results of operations: which action of a transition they end, and failures that count.
 
 use base::OcfExit;
+use executor::Operation;
+use xml::{Document, Element};
 
 use crate::core::{Controller, Env, Output, Role};
-use crate::event::OperationResult;
-use crate::transition::Graph;
+use crate::event::{OperationResult, Removal};
+use crate::history::{Digests, OpStatus, Record};
+use crate::transition::{Graph, Purpose};
 
 /// `op-status` of an operation that has begun.
 const PENDING: i32 = -1;
@@ -15,7 +18,7 @@ impl Controller {
     /// A result of an operation, from the CIB or sent to us directly.
     pub fn handle_result(&mut self, env: &Env<'_>, result: &OperationResult) {
         if self.role != Role::Leader {
-            return;
+            return self.confirm_withdrawal(result);
         }
         self.graphs.iter_mut().for_each(|graph| graph.holders.note(result));
         let Some(key) = &result.key else {
@@ -28,6 +31,14 @@ impl Controller {
         if result.status == PENDING {
             let meant = self.graphs.iter_mut().find(|graph| ours && graph.id == key.transition);
             return meant.into_iter().for_each(|graph| graph.hear(&result.node, env.now_ms));
+        }
+        let meant = self.graphs.iter().find(|graph| ours && graph.id == key.transition);
+        if meant.is_some_and(|graph| graph.has_removed(key.action)) {
+            return;
+        }
+        if result.operation == "delete" {
+            // What follows in the transition relies on the deleted history: the resource has to be probed first.
+            self.request_decision("resource history removal");
         }
         let is_as_expected = OcfExit(result.rc).effective() == OcfExit(key.target_rc);
         let is_bad = result.status > 1 || (result.status == 0 && !is_as_expected);
@@ -55,9 +66,50 @@ impl Controller {
             }
             self.request_decision(&format!("{what} failed on {}", result.node));
             let meant = self.graphs.iter_mut().find(|graph| matched && ours && graph.id == key.transition);
-            meant.into_iter().for_each(|graph| graph.keep_promises(key.action));
+            meant
+                .filter(|_| result.status != INVALID)
+                .into_iter()
+                .for_each(|graph| graph.keep_promises(key.action));
         } else if !matched && result.status == 0 {
             self.request_decision("a result that this transition does not know");
+        }
+    }
+
+    /// History was removed from the CIB. That is all that upstream reports of a `cancel`.
+    pub(crate) fn confirm_removals(&mut self, removals: &[Removal]) {
+        for graph in &mut self.graphs {
+            for removal in removals {
+                if let Some(id) = graph.remover(removal) {
+                    graph.confirm(id, false);
+                }
+            }
+        }
+    }
+
+    /// Fails the actions whose nodes have not reported within their timeout plus `cluster-delay`. The failure goes into
+    /// the node's history, so that the scheduler recovers the resource, and fences the node after a stop.
+    pub(crate) fn expire_actions(&mut self, env: &Env<'_>) {
+        let (mut lost, mut states) = (Vec::new(), Vec::new());
+        for graph in &mut self.graphs {
+            for id in graph.expire(env.now_ms) {
+                let Some((action, order)) = graph.action(id).zip(graph.element(id)) else { continue };
+                lost.push(format!(
+                    "{} on {}",
+                    order.attr("operation_key").unwrap_or(&action.operation),
+                    action.node
+                ));
+                if graph.purpose == Purpose::Goal && action.is_recorded() {
+                    let key = format!("{id}:{}:{}:{}", graph.id, action.target_rc, self.config.uuid);
+                    states.extend(timed_out(env, order, key, action.target_rc));
+                }
+            }
+        }
+        for action in lost {
+            self.log(&format!("No result of {action} within its timeout plus cluster-delay"));
+            self.request_decision("an action was not reported in time");
+        }
+        for state in states {
+            self.change_cib(cib::Operation::Modify, Some("status"), cib::options::CAN_CREATE, Some(state));
         }
     }
 
@@ -75,6 +127,27 @@ impl Controller {
             }
         }
     }
+}
+
+/// A `<node_state>` that records an action of a graph as timed out.
+fn timed_out(env: &Env<'_>, order: Element<'_>, transition_key: String, target_rc: i32) -> Option<Document> {
+    let (node, node_id) = (order.attr("on_node")?, order.attr("on_node_uuid")?);
+    let operation = Operation { transition_key, target_rc, ..Operation::read(order).ok()? };
+    let record = Record {
+        status: OpStatus::TimedOut,
+        rc: 1,
+        exit_reason: format!("Controller on {node} did not return result in time"),
+        ..Record::pending(&operation, Digests::of(&operation.parameters, operation.interval_ms), env.wall_s)
+    };
+    let entry = record.to_xml(node, "controld_record_action_event");
+    let mut state = Document::new("node_state");
+    let root = state.root();
+    state.set_attr(root, "id", node_id);
+    state.set_attr(root, "uname", node);
+    let lrm = state.append_with(root, "lrm", &[("id", node_id)]);
+    let resources = state.append(lrm, "lrm_resources");
+    state.import(resources, &entry, entry.root());
+    Some(state)
 }
 
 /// Whether a result that was not expected is held against its node. A probe, a live migration, a reload or a notification

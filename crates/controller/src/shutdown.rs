@@ -6,6 +6,26 @@ use xml::Document;
 use crate::core::{Controller, Env, Output, Role};
 use crate::message::Route;
 
+/// Default of `shutdown-escalation`, in ms.
+const ESCALATION_MS: u64 = 20 * 60_000;
+
+/// The limit on a graceful shutdown (`shutdown-escalation`).
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Escalation {
+    Off,
+    At(u64),
+    Overdue,
+}
+
+impl Escalation {
+    pub fn deadline_ms(self) -> Option<u64> {
+        match self {
+            Escalation::At(at_ms) => Some(at_ms),
+            Escalation::Off | Escalation::Overdue => None,
+        }
+    }
+}
+
 impl Controller {
     /// The local administrator wants this node to leave.
     pub fn handle_shutdown_request(&mut self, env: &Env<'_>) {
@@ -13,6 +33,13 @@ impl Controller {
             return;
         }
         self.shutting_down = true;
+        let limit_ms = env.duration_ms(&["shutdown-escalation"]).unwrap_or(ESCALATION_MS);
+        self.escalation = Escalation::At(env.now_ms.saturating_add(limit_ms));
+        self.request_shutdown(env);
+    }
+
+    /// Tells the DC that this node is shutting down; again if the DC seems not to know.
+    pub fn request_shutdown(&mut self, env: &Env<'_>) {
         match self.role {
             Role::Starting => self.outputs.push_back(Output::Exit),
             Role::Leader => self.peer_wants_shutdown(env, self.config.id),
@@ -20,6 +47,28 @@ impl Controller {
             Role::Seeking | Role::Member => self.ask_to_leave(env),
         }
         self.progress(env);
+    }
+
+    /// Whether `shutdown-escalation` has expired: see [`Controller::force_shutdown`].
+    pub fn is_shutdown_overdue(&self) -> bool {
+        self.escalation == Escalation::Overdue
+    }
+
+    /// Exits without the DC's permission. As with upstream the node counts as expected down, so it is fenced only if it
+    /// still runs a managed resource.
+    pub fn force_shutdown(&mut self) {
+        self.log("Shutdown did not complete within shutdown-escalation: exiting although resources may still be active");
+        self.write_expected_down(self.config.id, &self.config.name.clone());
+        self.told_to_shut_down();
+    }
+
+    fn write_expected_down(&mut self, id: u32, node: &str) {
+        let mut state = Document::new("node_state");
+        let root = state.root();
+        state.set_attr(root, "id", &id.to_string());
+        state.set_attr(root, "uname", node);
+        state.set_attr(root, "expected", "down");
+        self.change_cib(Operation::Modify, Some("status"), options::CAN_CREATE, Some(state));
     }
 
     /// Asks the DC, whoever it is, to move our resources away.
@@ -51,19 +100,15 @@ impl Controller {
             peer.id
         });
         if let Some(id) = id {
-            let mut state = Document::new("node_state");
-            let root = state.root();
-            state.set_attr(root, "id", &id.to_string());
-            state.set_attr(root, "uname", node);
-            state.set_attr(root, "expected", "down");
-            self.change_cib(Operation::Modify, Some("status"), options::CAN_CREATE, Some(state));
+            self.write_expected_down(id, node);
         }
         let route = Route { task: "do_shutdown", to: "crmd", from: "tengine", host: Some(node) };
         let message = self.messages.request("te_crm_command", route, env.wall_s, None);
         self.outputs.push_back(Output::Send { host: Some(node.to_string()), message });
     }
 
-    pub(crate) fn told_to_shut_down(&mut self, _env: &Env<'_>) {
+    pub(crate) fn told_to_shut_down(&mut self) {
+        self.escalation = Escalation::Off;
         self.shutting_down = true;
         self.outputs.push_back(Output::Exit);
     }

@@ -5,13 +5,14 @@ use std::collections::{BTreeMap, BTreeSet, HashSet};
 use xml::{Document, Element, NodeId};
 
 use crate::apart::instance_of;
-use crate::event::OperationResult;
+use crate::event::{OperationResult, Removal};
 use crate::guard::Holders;
+use crate::slots::Slots;
 
 /// Added to each action's own time-out when the graph names no `cluster-delay`, in ms.
 const DEFAULT_CLUSTER_DELAY_MS: u64 = 60_000;
 /// Actions on their way at once when the graph sets no `batch-limit`: queues have an end, and results that come
-/// together are written together. The nodes see to it that not too many agents run at once.
+/// together are written together.
 const UNDER_WAY_MAX: usize = 3_000;
 
 /// How an action is carried out.
@@ -34,16 +35,21 @@ pub(crate) struct Action {
     pub operation: String,
     pub node: String,
     pub target_rc: i32,
-    pub timeout_ms: u64,
+    /// The operation's timeout plus its `start-delay`.
+    timeout_ms: u64,
     interval_ms: u64,
     /// Source and target, if it is a half of a live migration.
-    migration: Option<Box<[String; 2]>>,
+    pub migration: Option<Box<[String; 2]>>,
+    /// It counts towards the job limit of its node.
+    pub is_job: bool,
+    /// For a notification, the operation that it announces.
+    announces: Option<Box<str>>,
     /// Carried out even if the transition is stopped: who was told that something begins is told how it ended.
     is_promised: bool,
     /// `on-fail=ignore`: the transition goes on whatever its result is.
     may_fail: bool,
     /// Where the scheduler put it: what may start at the same time starts in this order.
-    place: usize,
+    pub place: usize,
     /// Actions that must succeed before it.
     missing: usize,
     deadline_ms: Option<u64>,
@@ -65,9 +71,23 @@ impl Action {
     pub fn gives_up(&self) -> bool {
         match self.kind {
             Kind::Pseudo => true,
-            Kind::Resource => matches!(self.operation.as_str(), "stop" | "demote"),
+            Kind::Resource => matches!(self.subject(), "stop" | "demote"),
             Kind::Controller => false,
         }
+    }
+
+    /// The operation that this action performs or, for a notification, announces.
+    pub fn subject(&self) -> &str {
+        self.announces.as_deref().unwrap_or(&self.operation)
+    }
+
+    /// Whether its result is kept in the resource history.
+    pub fn is_recorded(&self) -> bool {
+        self.kind == Kind::Resource && !self.removes_history() && self.operation != "notify"
+    }
+
+    fn removes_history(&self) -> bool {
+        self.kind == Kind::Resource && matches!(self.operation.as_str(), "cancel" | "delete")
     }
 
     pub fn resource(&self) -> Option<&str> {
@@ -89,7 +109,8 @@ impl Action {
         };
         let meta = element.child("attributes");
         let value = |name: &str| meta.and_then(|meta| meta.attr(name));
-        let ms = |name: &str| value(name).and_then(|text| text.parse().ok()).unwrap_or(0);
+        let ms = |name: &str| value(name).and_then(|text| text.parse::<u64>().ok()).unwrap_or(0);
+        let is_notification = kind == Kind::Resource && element.attr("operation") == Some("notify");
         let migrates = matches!(element.attr("operation"), Some("migrate_to" | "migrate_from"));
         let ends = || {
             ["CRM_meta_migrate_source", "CRM_meta_migrate_target"].map(|end| value(end).unwrap_or("").into())
@@ -102,9 +123,11 @@ impl Action {
             operation: element.attr("operation")?.to_string(),
             node: element.attr("on_node").unwrap_or("").to_string(),
             target_rc: value("CRM_meta_op_target_rc").and_then(|text| text.parse().ok()).unwrap_or(0),
-            timeout_ms: ms("CRM_meta_timeout"),
+            timeout_ms: ms("CRM_meta_timeout").saturating_add(ms("CRM_meta_start_delay")),
             interval_ms: ms("CRM_meta_interval"),
             migration: (migrates && kind == Kind::Resource).then(|| Box::new(ends())),
+            is_job: kind == Kind::Resource,
+            announces: value("CRM_meta_notify_operation").filter(|_| is_notification).map(Box::from),
             is_promised: false,
             may_fail: value("CRM_meta_on_fail").is_some_and(|how| how.eq_ignore_ascii_case("ignore")),
             place,
@@ -130,38 +153,6 @@ pub(crate) enum Purpose {
 /// Node, resource, operation and interval of a monitor that is repeated.
 type RecurringName = (String, String, String, u64);
 
-/// The option `migration-limit`: how many live migrations a node takes part in at once, as source or as target.
-#[derive(Debug, Default)]
-struct Migrations {
-    /// 0 for any number.
-    limit: usize,
-    running: BTreeMap<String, usize>,
-    /// Places and ids of actions that wait for the end of another migration.
-    waiting: Vec<(usize, i32)>,
-}
-
-impl Migrations {
-    /// Counts an action as running, or has it wait.
-    fn admit(&mut self, action: &Action) -> bool {
-        let Some(ends) = action.migration.as_deref().filter(|_| self.limit > 0) else { return true };
-        if ends.iter().any(|node| self.running.get(node).is_some_and(|count| *count >= self.limit)) {
-            self.waiting.push((action.place, action.id));
-            return false;
-        }
-        ends.iter().for_each(|node| *self.running.entry(node.clone()).or_default() += 1);
-        true
-    }
-
-    /// Gives those that may ask again now.
-    fn end(&mut self, action: &Action) -> Vec<(usize, i32)> {
-        let Some(ends) = action.migration.as_deref() else { return Vec::new() };
-        for node in ends {
-            self.running.entry(node.clone()).and_modify(|count| *count = count.saturating_sub(1));
-        }
-        std::mem::take(&mut self.waiting)
-    }
-}
-
 /// A transition on its way. The end of an action costs as much as what waits for it, however large the graph is.
 #[derive(Debug)]
 pub(crate) struct Graph {
@@ -179,8 +170,8 @@ pub(crate) struct Graph {
     recurring: BTreeMap<RecurringName, i32>,
     /// Ids of nodes that an action which has begun brings down.
     downed: BTreeSet<String>,
-    /// Ids of nodes, and of the entries in their histories that an action which has begun removes.
-    cancelled: BTreeSet<(String, String)>,
+    /// Started `cancel` and `delete` actions, by the history that they remove.
+    removals: BTreeMap<Removal, i32>,
     /// When a node last reported the beginning or the end of an action.
     heard_ms: BTreeMap<String, u64>,
     /// Those of them that change something or ask whether a resource runs.
@@ -191,7 +182,7 @@ pub(crate) struct Graph {
     open: usize,
     cluster_delay_ms: u64,
     batch_limit: usize,
-    migrations: Migrations,
+    pub slots: Slots,
     pub purpose: Purpose,
     /// Where that runs which it starts.
     pub holders: Holders,
@@ -234,7 +225,7 @@ impl Graph {
             running: BTreeSet::new(),
             recurring: BTreeMap::new(),
             downed: BTreeSet::new(),
-            cancelled: BTreeSet::new(),
+            removals: BTreeMap::new(),
             heard_ms: BTreeMap::new(),
             awaited: 0,
             deadlines: BTreeSet::new(),
@@ -242,7 +233,7 @@ impl Graph {
             actions,
             cluster_delay_ms: delay.unwrap_or(DEFAULT_CLUSTER_DELAY_MS),
             batch_limit: limit("batch-limit"),
-            migrations: Migrations { limit: limit("migration-limit"), ..Migrations::default() },
+            slots: Slots::new(limit("migration-limit")),
             purpose: Purpose::Goal,
             holders: Holders::default(),
             aborted: None,
@@ -278,10 +269,33 @@ impl Graph {
         self.actions.values().any(|action| action.kind != Kind::Pseudo)
     }
 
-    /// Actions on other nodes are not ours to start, and neither is what waits for them.
+    /// Whether the transition fences a node.
+    pub fn fences(&self) -> bool {
+        let fencings = self.actions.values().filter(|action| action.operation == "stonith");
+        let mut orders = fencings.filter_map(|action| self.text.element(action.element).child("attributes"));
+        orders.any(|meta| meta.attr("CRM_meta_stonith_action") != Some("on"))
+    }
+
+    /// Exempts the resource actions that `is_exempt` selects from their node's job limit.
+    pub fn exempt(&mut self, is_exempt: impl Fn(&str, Element<'_>) -> bool) {
+        for action in self.actions.values_mut().filter(|action| action.is_job) {
+            action.is_job = !is_exempt(&action.node, self.text.element(action.element));
+        }
+    }
+
+    /// Holds back the actions of other nodes, and so everything that waits for them. If other nodes have to be notified
+    /// about a resource, this node's notifications are held back too: the DC will send them all.
     pub fn keep_to(&mut self, node: &str) {
-        let is_foreign = |action: &&mut Action| action.kind == Kind::Resource && action.node != node;
-        for action in self.actions.values_mut().filter(is_foreign) {
+        let notified = |action: &Action| {
+            action.announces.as_ref().and(action.resource()).map(|id| instance_of(id).to_string())
+        };
+        let elsewhere = self.actions.values().filter(|action| action.node != node);
+        let shared: BTreeSet<String> = elsewhere.filter_map(notified).collect();
+        let is_held = |action: &&mut Action| {
+            action.kind == Kind::Resource
+                && (action.node != node || notified(action).is_some_and(|id| shared.contains(&id)))
+        };
+        for action in self.actions.values_mut().filter(is_held) {
             action.missing += 1;
             self.ready.remove(&(action.place, action.id));
         }
@@ -293,9 +307,9 @@ impl Graph {
         let mut busy = self.running.len();
         let limit = if self.batch_limit == 0 { UNDER_WAY_MAX } else { self.batch_limit };
         while busy < limit {
-            let Some((_, id)) = self.ready.pop_first() else { break };
+            let Some(id) = self.slots.next(&mut self.ready) else { break };
             let Some(action) = self.actions.get_mut(&id) else { continue };
-            if !self.migrations.admit(action) {
+            if !self.slots.admit(action) {
                 continue;
             }
             let at_ms = now_ms.saturating_add(action.timeout_ms).saturating_add(self.cluster_delay_ms);
@@ -314,9 +328,9 @@ impl Graph {
                     self.text.element(action.element).child("downed").into_iter().flat_map(|d| d.children());
                 self.downed.extend(nodes.filter_map(|node| node.attr("id").map(str::to_string)));
             }
-            if action.operation == "cancel" {
-                let named = |name| self.text.attr(action.element, name).map(str::to_string);
-                self.cancelled.extend(named("on_node_uuid").zip(named("operation_key")));
+            if action.removes_history() {
+                self.removals
+                    .extend(Removal::by(self.text.element(action.element)).map(|removal| (removal, id)));
             }
             self.deadlines.extend(has_deadline.then_some((at_ms, id)));
             fired.push(id);
@@ -347,7 +361,7 @@ impl Graph {
         };
         action.confirmed = true;
         self.running.remove(&id);
-        self.ready.extend(self.migrations.end(action));
+        self.slots.release(action);
         if action.is_recurring() {
             self.recurring.remove(&action.name());
         }
@@ -402,9 +416,15 @@ impl Graph {
         self.downed.contains(node_id)
     }
 
-    /// Whether it has begun to cancel the monitor that has this entry in a node's history.
-    pub fn cancels(&self, node_id: &str, entry: &str) -> bool {
-        self.cancelled.contains(&(node_id.to_string(), entry.to_string()))
+    /// The started action that removes this part of a node's history.
+    pub fn remover(&self, removal: &Removal) -> Option<i32> {
+        self.removals.get(removal).copied()
+    }
+
+    /// Whether this is a `cancel` or `delete` that has ended. A node may report that twice: by removing the history,
+    /// and in a direct acknowledgement.
+    pub fn has_removed(&self, id: i32) -> bool {
+        self.actions.get(&id).is_some_and(|action| action.removes_history() && action.confirmed)
     }
 
     /// A node has begun or ended an action.
@@ -432,19 +452,16 @@ impl Graph {
     pub fn abort(&mut self, reason: &str) {
         if !self.is_urgent() && self.aborted.is_none() {
             self.aborted = Some(reason.to_string());
-            self.migrations.waiting.clear();
-            let actions = &self.actions;
-            self.ready.retain(|(_, id)| actions.get(id).is_some_and(|action| action.is_promised));
+            let is_promised = |id: i32| self.actions.get(&id).is_some_and(|action| action.is_promised);
+            self.slots.retain(is_promised);
+            self.ready.retain(|(_, id)| is_promised(*id));
         }
     }
 
     /// Nothing runs that must be waited for, and nothing more will start.
     pub fn is_over(&self) -> bool {
-        if self.aborted.is_some() {
-            self.awaited == 0 && self.ready.is_empty()
-        } else {
-            self.running.is_empty() && self.ready.is_empty()
-        }
+        let is_idle = if self.aborted.is_some() { self.awaited == 0 } else { self.running.is_empty() };
+        is_idle && self.ready.is_empty() && !self.slots.has_waiting()
     }
 
     /// Whether every action has been carried out.
@@ -456,8 +473,8 @@ impl Graph {
         self.deadlines.first().map(|(at_ms, _)| *at_ms)
     }
 
-    /// Actions that nobody reported on in time: they count as failed from now on. A node with many orders begins the last
-    /// ones late, so an action's time begins anew with everything that its node reports.
+    /// Actions that nobody reported on in time: they count as failed from now on. A node that still reports other
+    /// actions is only busy, so every report restarts the timers of its actions.
     pub fn expire(&mut self, now_ms: u64) -> Vec<i32> {
         let due: Vec<(u64, i32)> =
             self.deadlines.iter().take_while(|(at_ms, _)| *at_ms <= now_ms).copied().collect();
@@ -502,196 +519,4 @@ fn shut_down_after_probes(actions: &BTreeMap<i32, Action>, inputs: &mut [(i32, B
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_node_goes_after_its_probes() {
-        let text = "<transition_graph>\
-            <synapse id='0'><action_set><crm_event id='1' operation='do_shutdown' on_node='n1'/></action_set>\
-            <inputs/></synapse>\
-            <synapse id='1'><action_set><rsc_op id='2' operation='monitor' on_node='n1'/></action_set>\
-            <inputs/></synapse>\
-            <synapse id='2'><action_set><rsc_op id='3' operation='monitor' on_node='n2'/></action_set>\
-            <inputs/></synapse></transition_graph>";
-        let mut graph = Graph::read_some(&Document::parse(text).unwrap(), 1, |_| true);
-        assert_eq!(graph.fire(0), [2, 3]);
-        graph.confirm(2, false);
-        assert_eq!(graph.fire(0), [1]);
-    }
-
-    #[test]
-    fn a_node_takes_part_in_no_more_migrations_than_the_limit() {
-        let graph = |limit: i32| {
-            let moves = [(1, "a", "b"), (2, "a", "c"), (3, "d", "b"), (4, "e", "f")].map(|(id, from, to)| {
-                format!(
-                    "<synapse><action_set><rsc_op id='{id}' operation='migrate_to' on_node='{from}'><attributes \
-                     CRM_meta_migrate_source='{from}' CRM_meta_migrate_target='{to}'/></rsc_op></action_set></synapse>"
-                )
-            });
-            let text =
-                format!("<transition_graph migration-limit='{limit}'>{}</transition_graph>", moves.concat());
-            Graph::read_some(&Document::parse(&text).unwrap(), 1, |_| true)
-        };
-        assert_eq!(graph(-1).fire(0), [1, 2, 3, 4]);
-        for is_aborted in [false, true] {
-            let mut graph = graph(1);
-            assert_eq!(graph.fire(0), [1, 4]);
-            graph.confirm(4, false);
-            assert!(graph.fire(0).is_empty() && !graph.is_over());
-            if is_aborted {
-                graph.abort("a test");
-            }
-            graph.confirm(1, true);
-            assert_eq!(graph.fire(0), if is_aborted { vec![] } else { vec![2, 3] });
-        }
-    }
-
-    fn graph() -> Graph {
-        let op = |id: i32, name: &str, node: &str| {
-            format!(
-                "<rsc_op id='{id}' operation='{name}' on_node='{node}'><attributes CRM_meta_timeout='20000'/></rsc_op>"
-            )
-        };
-        let synapse = |id: i32, action: String, inputs: &[i32]| {
-            let inputs: String =
-                inputs.iter().map(|i| format!("<trigger><rsc_op id='{i}'/></trigger>")).collect();
-            format!("<synapse id='{id}'><action_set>{action}</action_set><inputs>{inputs}</inputs></synapse>")
-        };
-        let text = format!(
-            "<transition_graph cluster-delay='60s' batch-limit='0'>{}{}{}</transition_graph>",
-            synapse(0, op(1, "stop", "n1"), &[]),
-            synapse(1, op(2, "start", "n2"), &[1]),
-            synapse(2, "<pseudo_event id='3' operation='all'/>".to_string(), &[1, 2]),
-        );
-        Graph::read_some(&Document::parse(&text).unwrap(), 7, |_| true)
-    }
-
-    #[test]
-    fn actions_wait_for_their_inputs() {
-        let mut graph = graph();
-        assert_eq!(graph.fire(0), [1]);
-        assert_eq!(graph.fire(0), Vec::<i32>::new());
-        assert!(graph.confirm(1, false));
-        assert!(!graph.confirm(1, false));
-        assert_eq!(graph.fire(5), [2]);
-        assert!(!graph.is_over());
-        graph.confirm(2, false);
-        assert_eq!(graph.fire(6), [3]);
-        graph.confirm(3, false);
-        assert!(graph.is_over() && graph.is_complete());
-    }
-
-    #[test]
-    fn failure_blocks_what_depends_on_it() {
-        let mut graph = graph();
-        graph.fire(0);
-        graph.confirm(1, true);
-        assert_eq!(graph.fire(1), Vec::<i32>::new());
-        assert!(graph.is_over() && !graph.is_complete());
-    }
-
-    #[test]
-    fn an_aborted_graph_waits_for_what_runs() {
-        let mut graph = graph();
-        graph.fire(0);
-        graph.abort("configuration change");
-        assert!(!graph.is_over());
-        graph.confirm(1, false);
-        assert!(graph.is_over());
-        assert_eq!(graph.fire(1), Vec::<i32>::new());
-    }
-
-    /// An agent such as that of DRBD waits for the end of what it was told the beginning of.
-    #[test]
-    fn who_was_told_the_beginning_is_told_the_end() {
-        let synapse = |id: i32, priority: &str, action: &str, input: &str| {
-            format!(
-                "<synapse id='{id}' priority='{priority}'><action_set>{action}</action_set><inputs>{input}</inputs></synapse>"
-            )
-        };
-        let after = |id: i32| format!("<trigger><rsc_op id='{id}'/></trigger>");
-        let text = format!(
-            "<transition_graph>{}{}{}{}</transition_graph>",
-            synapse(0, "0", "<rsc_op id='1' operation='start' on_node='n1'/>", ""),
-            synapse(1, "1000000", "<pseudo_event id='2' operation='running'/>", &after(1)),
-            synapse(2, "1000000", "<rsc_op id='3' operation='notify' on_node='n2'/>", &after(2)),
-            synapse(3, "1000000", "<rsc_op id='4' operation='start' on_node='n2'/>", &after(2)),
-        );
-        let mut graph = Graph::read_some(&Document::parse(&text).unwrap(), 7, |_| true);
-        assert_eq!(graph.fire(0), [1]);
-        graph.abort("an attribute was changed");
-        for id in 1..=3 {
-            assert!(!graph.is_over() && graph.fire(0).len() <= 1);
-            assert!(graph.confirm(id, false), "{id}");
-        }
-        assert!(graph.fire(0).is_empty() && graph.is_over());
-    }
-
-    /// A graph of monitors that are repeated, one for each resource.
-    fn monitors(resources: usize) -> Graph {
-        let synapse = |id: usize| {
-            format!(
-                "<synapse id='{id}'><action_set><rsc_op id='{id}' operation='monitor' on_node='n1'>\
-                 <primitive id='r{id}'/><attributes CRM_meta_interval='10000' CRM_meta_timeout='20000'/></rsc_op>\
-                 </action_set><inputs/></synapse>"
-            )
-        };
-        let all: String = (1..=resources).map(synapse).collect();
-        let text = format!("<transition_graph cluster-delay='60s'>{all}</transition_graph>");
-        Graph::read_some(&Document::parse(&text).unwrap(), 7, |_| true)
-    }
-
-    #[test]
-    fn a_result_costs_the_same_among_many_actions() {
-        let looks = |resources: usize| {
-            let mut graph = monitors(resources);
-            graph.fire(0);
-            let result = OperationResult {
-                resource: "r7".into(),
-                operation: "monitor".into(),
-                interval_ms: 10_000,
-                node: "n1".into(),
-                key: None,
-                status: 0,
-                rc: 0,
-                is_retold: false,
-            };
-            assert!(graph.confirm_recurring(&result, false) && !graph.confirm_recurring(&result, false));
-            graph.looks.get()
-        };
-        assert_eq!(looks(2_000), looks(10));
-    }
-
-    #[test]
-    fn not_all_orders_are_given_at_once() {
-        let mut graph = monitors(10_000);
-        assert_eq!(graph.fire(0).len(), UNDER_WAY_MAX);
-        (1..=10).for_each(|id| assert!(graph.confirm(id, false)));
-        assert_eq!(graph.fire(0).len(), 10);
-    }
-
-    /// A node that has many orders and few places for agents begins the last ones late.
-    #[test]
-    fn a_node_that_works_is_waited_for() {
-        let mut graph = monitors(3);
-        graph.fire(0);
-        graph.confirm(1, false);
-        graph.hear("n1", 50_000);
-        assert!(graph.expire(80_000).is_empty());
-        assert_eq!(graph.deadline_ms(), Some(130_000));
-        assert_eq!(graph.expire(130_000), [2, 3]);
-    }
-
-    #[test]
-    fn silence_is_failure_in_the_end() {
-        let mut graph = graph();
-        graph.fire(0);
-        assert_eq!(graph.deadline_ms(), Some(80_000));
-        assert!(graph.expire(79_999).is_empty());
-        assert_eq!(graph.expire(80_000), [1]);
-        let mut other = self::graph();
-        other.fire(0);
-        assert_eq!(other.fail_node("n1"), [1]);
-    }
-}
+mod tests;

@@ -13,7 +13,7 @@ use xml::{Document, Element};
 
 use crate::apart::{runs_once, set_options, show_only};
 use crate::core::{Controller, Env, Output};
-use crate::event::digest;
+use crate::event::{OperationResult, digest};
 use crate::fencing::has_fencing;
 use crate::peers::Peer;
 use crate::transition::{Action, Graph, Purpose};
@@ -46,7 +46,6 @@ impl Withdrawal {
 impl Controller {
     /// This node has lost its quorum.
     pub(crate) fn withdraw(&mut self, env: &Env<'_>) {
-        self.withdrawal.others_until_ms = None;
         if !stops_without_quorum(&env.options()) {
             return;
         }
@@ -100,7 +99,7 @@ impl Controller {
         if !self.quorate || self.withdrawal.is_after_pause {
             // The others have quorum: what may run here and there goes on.
             let is_shared = |action: &Action| {
-                let is_demoted = action.operation == "demote";
+                let is_demoted = action.subject() == "demote";
                 self.quorate && action.resource().is_some_and(|id| !runs_once(env.cib, id, is_demoted))
             };
             let is_wanted = |action: &Action| action.gives_up() && !is_shared(action);
@@ -108,7 +107,7 @@ impl Controller {
             // The rest is left to the DC of this part.
             graph.keep_to(&self.config.name);
             graph.purpose = Purpose::Withdrawal;
-            self.graphs.push(graph);
+            self.begin_graph(graph);
         }
         true
     }
@@ -132,11 +131,15 @@ impl Controller {
     /// Results while nobody leads, or another node does: only a withdrawal is waiting for them.
     pub(crate) fn go_on_withdrawing(&mut self, env: &Env<'_>, patch: Element<'_>) {
         for result in digest(patch, env.cib, &[]).results {
-            let Some(key) = result.key.filter(|key| key.uuid == self.config.uuid) else { continue };
-            let graph = self.graphs.iter_mut().find(|graph| graph.id == key.transition);
-            if let Some(graph) = graph.filter(|_| result.status != -1) {
-                graph.confirm(key.action, result.status != 0 || result.rc != key.target_rc);
-            }
+            self.confirm_withdrawal(&result);
+        }
+    }
+
+    pub(crate) fn confirm_withdrawal(&mut self, result: &OperationResult) {
+        let Some(key) = result.key.as_ref().filter(|key| key.uuid == self.config.uuid) else { return };
+        let graph = self.graphs.iter_mut().find(|graph| graph.id == key.transition);
+        if let Some(graph) = graph.filter(|_| result.status != -1) {
+            graph.confirm(key.action, result.status != 0 || result.rc != key.target_rc);
         }
     }
 

@@ -7,8 +7,6 @@ use std::collections::{BTreeMap, HashMap, VecDeque};
 use crate::operation::{Finish, FinishStatus, Operation, Report};
 use crate::timetable::Timetable;
 
-/// How long a killed agent may take to disappear before its operation is reported anyway, in ms.
-const KILL_GRACE_MS: u64 = 5_000;
 /// Most operations that wait for one resource.
 const MAX_QUEUED: usize = 256;
 
@@ -21,6 +19,8 @@ pub enum Output {
     Kill { call_id: i32, why: Kill },
     /// A result, or the news that an operation has begun. Each call that was taken gets at least one result.
     Report(Box<Report>),
+    /// A recurring operation that has reported before was cancelled. Nobody waits for this, but alerts tell of it.
+    Cancelled(Box<Report>),
 }
 
 /// Why an agent has to be ended.
@@ -86,8 +86,9 @@ impl Resource {
     /// When something has to be done for it, if nobody asks for anything before.
     fn next_ms(&self) -> Option<u64> {
         match &self.running {
-            // While something runs nothing else can start.
-            Some(running) => Some(running.deadline_ms),
+            // While something runs nothing else can start. That includes a killed agent in uninterruptible sleep: a stop
+            // next to it would hang on the same storage, and get the node fenced.
+            Some(running) => running.killed.is_none().then_some(running.deadline_ms),
             None if self.waits_for_place => None,
             None => {
                 let due = self.recurring.iter().map(|recurring| recurring.due_ms).min();
@@ -158,7 +159,7 @@ impl Executor {
         Executor::default()
     }
 
-    /// How many programs may run at once (`node-action-limit`). Those that run go on.
+    /// How many programs may run at once. Those that run go on.
     pub fn set_places(&mut self, places: usize, now_ms: u64, wall_s: i64) {
         self.places = places.max(1);
         self.fill_places(now_ms, wall_s);
@@ -171,6 +172,17 @@ impl Executor {
     /// When [`Executor::handle_timeout`] is due, in ms of the monotonic clock.
     pub fn poll_timeout(&self) -> Option<u64> {
         self.timetable.first_ms()
+    }
+
+    /// Whether a non-recurring operation is running or queued, or an output has not been taken yet.
+    pub fn is_busy(&self) -> bool {
+        let is_busy = |resource: &Resource| {
+            let running = resource.running.iter().map(|running| &running.operation);
+            running
+                .chain(resource.queue.iter().map(|waiting| &waiting.operation))
+                .any(|op| op.interval_ms == 0)
+        };
+        !self.outputs.is_empty() || self.resources.values().any(is_busy)
     }
 
     /// A number for an operation; later ones have higher numbers.
@@ -195,9 +207,12 @@ impl Executor {
             if let Some(call_id) = self.join_first_run(&operation) {
                 return call_id;
             }
-            self.end_recurring(&id, now_ms, wall_s, |old| same(old, &operation));
+            self.end_recurring(&id, wall_s, |old| same(old, &operation));
         } else if operation.is_change() {
-            self.end_recurring(&id, now_ms, wall_s, |_| true);
+            self.end_recurring(&id, wall_s, |_| true);
+        }
+        if operation.start_delay_ms > 0 && operation.is_recorded_at_start() {
+            self.outputs.push_back(Output::Report(Box::new(pending(&operation, call_id, wall_s, 0))));
         }
         let not_before_ms = now_ms.saturating_add(operation.start_delay_ms);
         let waiting = Waiting { operation, call_id, queued_ms: now_ms, not_before_ms, answered: false };
@@ -225,7 +240,6 @@ impl Executor {
     /// Stops a recurring operation. Gives it back if there was one.
     pub fn cancel(
         &mut self,
-        now_ms: u64,
         wall_s: i64,
         resource: &str,
         name: &str,
@@ -235,23 +249,30 @@ impl Executor {
         let known = self.resources.get(resource)?;
         let found = known.recurring.iter().find(|recurring| fits(&recurring.operation));
         let found = found.map(|recurring| (recurring.call_id, recurring.operation.clone()));
-        self.end_recurring(resource, now_ms, wall_s, fits);
+        self.end_recurring(resource, wall_s, fits);
         self.settle(resource);
         found
     }
 
     /// Forgets a resource: what recurs is ended.
-    pub fn forget(&mut self, now_ms: u64, wall_s: i64, resource: &str) {
-        self.end_recurring(resource, now_ms, wall_s, |_| true);
+    pub fn forget(&mut self, wall_s: i64, resource: &str) {
+        self.end_recurring(resource, wall_s, |_| true);
         self.settle(resource);
     }
 
     /// Ends the recurring operations that fit: those that wait, those that are due later, and the one that runs. Who
     /// still waits for the first result of one is told that there will be none.
-    fn end_recurring(&mut self, id: &str, now_ms: u64, wall_s: i64, fits: impl Fn(&Operation) -> bool) {
+    fn end_recurring(&mut self, id: &str, wall_s: i64, fits: impl Fn(&Operation) -> bool) {
         let Some(resource) = self.resources.get_mut(id) else { return };
         let ends = |operation: &Operation| operation.interval_ms > 0 && fits(operation);
-        resource.recurring.retain(|recurring| !ends(&recurring.operation));
+        for recurring in resource.recurring.extract_if(.., |recurring| ends(&recurring.operation)) {
+            let is_running =
+                resource.running.as_ref().is_some_and(|running| running.call_id == recurring.call_id);
+            let finish = Finish::new(FinishStatus::Done, if is_running { 0 } else { recurring.last.0 }, "");
+            let report =
+                Report { finish: Some(finish), ..cancelled(recurring.operation, recurring.call_id, wall_s) };
+            self.outputs.push_back(Output::Cancelled(Box::new(report)));
+        }
         let (ended, kept): (VecDeque<Waiting>, VecDeque<Waiting>) =
             resource.queue.drain(..).partition(|waiting| ends(&waiting.operation));
         resource.queue = kept;
@@ -263,7 +284,6 @@ impl Executor {
         if let Some(running) = running.filter(|running| ends(&running.operation)) {
             // One that took too long is on its way out already; its end is of no interest any more either.
             if running.killed.replace(Kill::Cancelled).is_none() {
-                running.deadline_ms = now_ms.saturating_add(KILL_GRACE_MS);
                 self.outputs.push_back(Output::Kill { call_id: running.call_id, why: Kill::Cancelled });
             }
         }
@@ -369,27 +389,19 @@ impl Executor {
 
     pub fn handle_timeout(&mut self, now_ms: u64, wall_s: i64) {
         for id in self.timetable.due(now_ms) {
-            self.expire(&id, now_ms, wall_s);
+            self.expire(&id, now_ms);
             self.advance(&id, now_ms, wall_s);
         }
         self.fill_places(now_ms, wall_s);
     }
 
-    fn expire(&mut self, id: &str, now_ms: u64, wall_s: i64) {
-        let Some(resource) = self.resources.get_mut(id) else { return };
-        let Some(running) = resource.running.as_mut().filter(|running| running.deadline_ms <= now_ms) else {
-            return;
-        };
-        if running.killed.is_none() {
+    fn expire(&mut self, id: &str, now_ms: u64) {
+        let running = self.resources.get_mut(id).and_then(|resource| resource.running.as_mut());
+        if let Some(running) =
+            running.filter(|running| running.killed.is_none() && running.deadline_ms <= now_ms)
+        {
             running.killed = Some(Kill::TooLong);
-            running.deadline_ms = now_ms.saturating_add(KILL_GRACE_MS);
             self.outputs.push_back(Output::Kill { call_id: running.call_id, why: Kill::TooLong });
-            return;
-        }
-        // It was killed and is still not gone: report what is known, so that the cluster goes on.
-        if let Some(running) = self.take_running(id) {
-            let finish = Finish::new(FinishStatus::Error, 1, "the agent could not be killed");
-            self.end(id, running, finish, now_ms, wall_s);
         }
     }
 
@@ -429,9 +441,14 @@ impl Executor {
             has_place: needs_place,
             operation: operation.clone(),
         };
-        // What ends at once needs no record of its beginning.
-        if !answered && !operation.is_instant && operation.is_recorded_at_start() {
-            self.outputs.push_back(Output::Report(Box::new(started(&running, wall_s))));
+        // An operation that ends immediately is not recorded as pending, and a delayed one already has been.
+        if !answered
+            && !operation.is_instant
+            && operation.start_delay_ms == 0
+            && operation.is_recorded_at_start()
+        {
+            let report = pending(&operation, call_id, wall_s, running.queue_ms);
+            self.outputs.push_back(Output::Report(Box::new(report)));
         }
         resource.running = Some(running);
         self.calls.insert(call_id, id.to_string());
@@ -451,16 +468,16 @@ fn due(recurring: &[Recurring], now_ms: u64) -> Option<Waiting> {
     })
 }
 
-fn started(running: &Running, wall_s: i64) -> Report {
+fn pending(operation: &Operation, call_id: i32, wall_s: i64, queue_ms: u64) -> Report {
     Report {
-        operation: running.operation.clone(),
-        call_id: running.call_id,
+        operation: operation.clone(),
+        call_id,
         finish: None,
         timed_out: false,
         cancelled: false,
         last_rc_change_s: wall_s,
         exec_ms: 0,
-        queue_ms: running.queue_ms,
+        queue_ms,
     }
 }
 

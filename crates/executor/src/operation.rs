@@ -88,7 +88,9 @@ fn parameters(attributes: Element<'_>) -> Vec<(String, String)> {
     let odd = attributes.children_named("param").filter_map(|param| {
         Some((param.attr("name")?.to_string(), param.attr("value").unwrap_or("").to_string()))
     });
-    attributes.attrs().map(|(name, value)| (name.to_string(), value.to_string())).chain(odd).collect()
+    // The expected result is for the DC alone.
+    let plain = attributes.attrs().filter(|(name, _)| *name != "CRM_meta_op_target_rc");
+    plain.map(|(name, value)| (name.to_string(), value.to_string())).chain(odd).collect()
 }
 
 /// Whether a parameter is the cluster's own information for the agent and not an option of the resource.
@@ -145,10 +147,11 @@ mod tests {
     fn parameters_with_odd_names_arrive() {
         let order = Document::parse(
             "<rsc_op operation='start' transition-key='1:2:0:u'><primitive id='r' class='ocf' type='Dummy'/>\
-             <attributes CRM_meta_timeout='5000' fake='a'><param name='my option' value='x'/></attributes></rsc_op>",
+             <attributes CRM_meta_op_target_rc='7' CRM_meta_timeout='5000' fake='a'><param name='my option' value='x'/></attributes></rsc_op>",
         );
         let operation = Operation::read(order.unwrap().root_element()).unwrap();
         assert_eq!(operation.timeout_ms, 5_000);
+        assert!(operation.parameters.iter().all(|(name, _)| name != "CRM_meta_op_target_rc"));
         assert_eq!(operation.parameters.last(), Some(&("my option".to_string(), "x".to_string())));
     }
 }

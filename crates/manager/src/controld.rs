@@ -71,14 +71,28 @@ impl Manager {
     }
 
     /// A message of a controller, ours included.
-    pub(crate) fn controller_message(&mut self, node: u32, from: &str, message: Document) {
+    pub(crate) fn controller_message(&mut self, node: u32, from: &str, mut message: Document) {
+        // Upstream leaves it to the receiver to name the sender.
+        let top = message.root();
+        if !from.is_empty() {
+            message.set_attr(top, "src", from);
+        }
         let root = message.root_element();
         let task = root.attr("crm_task").unwrap_or("").to_string();
-        if root.attr("subt") == Some("response") {
+        let to = root.attr("crm_sys_to").unwrap_or("");
+        // Upstream answers a client's resource request with a request of its own, addressed to that client.
+        let is_for_client = task == "lrm_invoke" && !matches!(to, "" | "lrmd" | "crmd" | "tengine");
+        if root.attr("subt") == Some("response") || is_for_client {
             self.relay_response(&message);
             return;
         }
-        match (task.as_str(), root.attr("crm_sys_to").unwrap_or("")) {
+        match (task.as_str(), to) {
+            // Upstream broadcasts a request for the DC.
+            ("ping", "dc")
+                if node != self.identity.id
+                    && root.attr("crm_host_to").is_none()
+                    && !self.controller.is_leader() => {}
+            ("clear_failcount", _) => self.clear_failures(root),
             ("lrm_invoke", "tengine") => self.direct_results(root),
             ("lrm_invoke", _) => {
                 if let Some(op) = body(root) {
@@ -91,7 +105,7 @@ impl Manager {
             ("lrm_delete", _) => self.delete_history(root),
             ("lrm_fail", _) => self.fail_resource(root),
             ("probe_again", _) => self.probe_again(root),
-            ("lrm_refresh" | "rm_node_cache" | "throttle" | "noop", _) => {}
+            ("lrm_refresh" | "rm_node_cache" | "noop", _) => {}
             _ => {
                 let is_accepted = task == "join_ack_nack";
                 if is_accepted {
@@ -205,6 +219,15 @@ impl Manager {
             self.forget_history(&resource);
         }
         self.reply_done(message);
+    }
+
+    /// An upstream DC has found that the failures of a resource on this node have expired.
+    fn clear_failures(&mut self, message: Element<'_>) {
+        let Some(action) = body(message) else { return };
+        let Some(resource) = action.child("primitive").and_then(|p| p.attr("id")) else { return };
+        if let Some(node) = action.attr("on_node") {
+            self.send_clear_failures(Some(resource), Some(node), None);
+        }
     }
 
     /// `crm_resource --fail`: pretend that a monitor failed.

@@ -102,8 +102,8 @@ pub struct Manager {
     pub(crate) described: Described,
     pub(crate) started: Started,
     pub(crate) observer: ::story::Observer,
-    /// Probes that are made with what their resources were started with, as the DC asked for them.
-    pub(crate) probes_as_asked: BTreeMap<String, Operation>,
+    /// The host's one-minute load average, in hundredths.
+    pub(crate) load: u32,
     /// Version of the configuration in which strays were looked for last.
     pub(crate) strays_looked_for: Option<[String; 2]>,
     pub(crate) locks: controller::Locks,
@@ -155,7 +155,7 @@ impl Manager {
         state: cib::State,
         started: BTreeMap<String, Start>,
     ) -> Manager {
-        let controller = Controller::new(controller::Config {
+        let mut controller = Controller::new(controller::Config {
             id: identity.id,
             name: identity.name.clone(),
             cluster_name: identity.cluster_name.clone(),
@@ -163,6 +163,9 @@ impl Manager {
             version: base::PACEMAKER_VERSION.to_string(),
             uuid: config.uuid.clone(),
         });
+        if let Some(agents) = config.agents {
+            controller.set_builtin_agents(agents.is_instant);
+        }
         Manager {
             now,
             clients: Clients::new(&config.uuid),
@@ -178,7 +181,7 @@ impl Manager {
             described: Described::new(config.agents),
             started: Started::new(started),
             observer: ::story::Observer::default(),
-            probes_as_asked: BTreeMap::new(),
+            load: 0,
             strays_looked_for: None,
             locks: controller::Locks::default(),
             unclear_strays: BTreeMap::new(),
@@ -265,6 +268,10 @@ impl Manager {
         }
         if due(self.short_timeouts.poll_timeout()) {
             self.schedule_deferred();
+        }
+        // Running actions end first: the result of a stop can spare this node its fencing.
+        if self.controller.is_shutdown_overdue() && !self.executor.is_busy() {
+            self.controller.force_shutdown();
         }
         self.follow_configuration();
         self.look_for_strays();
@@ -449,6 +456,13 @@ impl Manager {
             }
             Wish::KeepTurns(turns) => self.outputs.push_back(Output::KeepTurns(turns)),
             Wish::StillRuns(resources) => self.leave_behind(&resources),
+            Wish::SelfFence => {
+                self.log.error(
+                    "pacemaker-controld",
+                    "Quorum lost: resetting this host, as no-quorum-policy requires",
+                );
+                self.outputs.push_back(Output::EndHost);
+            }
             Wish::Exit => {
                 self.log.notice("pacemaker-controld", "Leaving the cluster");
                 self.note(Event::Stopped { node: self.identity.name.clone() });

@@ -110,6 +110,8 @@ pub enum Input {
     /// The network manager of this host will take a floating address away, because of this file of its settings; `None`:
     /// it will not any more.
     NetworkForgets(Option<String>),
+    /// The host's one-minute load average, in hundredths.
+    Load(u32),
     /// The state of this number is on the disk, or nobody shall wait for that any longer; `kept` tells what it is.
     Saved {
         number: u64,
@@ -163,6 +165,7 @@ impl Manager {
             }
             Input::AddressesGone(gone) => self.handle_addresses_gone(now, gone.as_ref()),
             Input::NetworkForgets(file) => self.handle_network_forgets(now, file.as_deref()),
+            Input::Load(load) => self.handle_load(now, load),
             Input::Saved { number, kept } => self.handle_saved(now, number, kept),
             Input::ShutdownRequest => self.handle_shutdown_request(now),
             Input::EngineGone => self.handle_engine_gone(now),

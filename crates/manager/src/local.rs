@@ -2,19 +2,22 @@
 
 use base::OcfExit;
 use cib::{Operation as CibOperation, options};
-use controller::TransitionKey;
 use controller::alerts::Event;
 use controller::history::{OpStatus, Record};
+use controller::{Env, TransitionKey};
 use executor::{Agent, Finish, FinishStatus, Kill, Operation, Output as Wish, Report};
 use xml::{Document, Element, NodeId};
 
-use crate::core::{Manager, Now};
+use crate::core::{Manager, Now, env};
 use crate::described::{Admission, META_DATA, Stamp};
 use crate::output::Output;
-use crate::started;
+use crate::started::Source;
+use crate::strays::is_configured;
 
 /// A first look that may begin later than this, in ms, counts as done: nobody waits for it.
 const POSTPONED_MS: u64 = 300_000;
+/// Stands for the DC's UUID in the transition key of a result that no transition asked for.
+const NO_DC: &str = "xxxxxxxx-xxxx-xxxx-xxxx-xxxxxxxxxxxx";
 /// `op-status` of what has begun.
 const PENDING: &str = "-1";
 
@@ -23,11 +26,16 @@ impl Manager {
     pub(crate) fn invoke(&mut self, op: Element<'_>) {
         match op.attr("operation") {
             Some("cancel") => self.cancel(op),
-            Some("delete") => {
-                if let Some(resource) = op.child("primitive").and_then(|p| p.attr("id")) {
-                    let resource = resource.to_string();
-                    self.forget_resource(&resource);
-                }
+            Some("delete") => self.delete(op),
+            Some("start") if self.controller.is_shutting_down() => {
+                let record = Record {
+                    status: OpStatus::Invalid,
+                    rc: 1,
+                    exit_reason: "Not attempting start due to shutdown in progress".into(),
+                    ..self.acknowledgement(op, "start", 0)
+                };
+                self.controller.request_shutdown(&env!(self));
+                self.tell_dc(&record);
             }
             _ => match Operation::read(op) {
                 Ok(operation) => {
@@ -39,14 +47,9 @@ impl Manager {
         }
     }
 
-    /// An operation on a resource of this node. What is for a running resource is done with what that was started with.
+    /// Runs an operation on a resource of this node.
     pub(crate) fn order(&mut self, mut operation: Operation) {
-        if operation.interval_ms == 0 {
-            let asked = operation.clone();
-            if self.as_started(&mut operation) && operation.name == "monitor" {
-                self.probes_as_asked.insert(asked.resource.clone(), asked);
-            }
-        }
+        self.started.apply(&self.cib, &mut operation);
         match self.described.admit(operation) {
             Admission::Run(operation) => self.execute(operation),
             Admission::Look(agent) => self.outputs.push_back(Output::LookAtAgent(agent)),
@@ -62,24 +65,11 @@ impl Manager {
         }
     }
 
-    /// Tells whether that changes the operation.
-    fn as_started(&self, operation: &mut Operation) -> bool {
-        if !started::is_for_what_runs(&operation.name) {
-            return false;
-        }
-        let start = self.started.get(&operation.resource).filter(|start| !start.is_in(operation));
-        if let Some(start) = start {
-            let own = started::of_operation(&self.cib, &operation.resource, &operation.name);
-            start.replace_in(operation, &own);
-        }
-        start.is_some()
-    }
-
     fn execute(&mut self, mut operation: Operation) {
         self.described.name_reload(&mut operation);
         operation.is_instant = self.config.agents.is_some_and(|agents| (agents.is_instant)(&operation));
         if matches!(operation.name.as_str(), "start" | "migrate_from") {
-            self.remember_start(&operation);
+            self.remember_start(&operation, Source::Start);
         }
         if operation.name != META_DATA {
             let what = readable(&operation.name, operation.interval_ms);
@@ -99,19 +89,6 @@ impl Manager {
         }
     }
 
-    fn remember_start(&mut self, operation: &Operation) {
-        if let Some(start) = self.started.remember(operation) {
-            let resource = operation.resource.clone();
-            self.outputs.push_back(Output::Remember { resource, start: Some(start) });
-        }
-    }
-
-    fn forget_start(&mut self, resource: &str) {
-        if self.started.forget(resource) {
-            self.outputs.push_back(Output::Remember { resource: resource.to_string(), start: None });
-        }
-    }
-
     /// An order that cannot be carried out: whoever waits for its end hears at once that it has failed.
     pub(crate) fn refuse_order(&mut self, op: Element<'_>, reason: &str) {
         let key = op.attr("operation_key").unwrap_or("");
@@ -120,19 +97,7 @@ impl Manager {
         let name = op.attr("operation").unwrap_or("monitor").to_string();
         let text = format!("The order to {name} {resource} cannot be carried out: {reason}");
         self.log.error("pacemaker-controld", &text);
-        let transition_key = op.attr("transition-key").unwrap_or("").to_string();
-        let operation = Operation {
-            agent: agent_of(op),
-            name,
-            interval_ms: 0,
-            timeout_ms: 0,
-            start_delay_ms: 0,
-            parameters: Vec::new(),
-            target_rc: TransitionKey::parse(&transition_key).map_or(0, |key| key.target_rc),
-            transition_key,
-            is_instant: true,
-            resource,
-        };
+        let operation = Operation { resource, ..without_agent_call(op, &name, 0) };
         let finish = Finish::new(FinishStatus::Error, 1, reason);
         let call_id = self.executor.next_call();
         let report = self.report(operation, call_id, finish);
@@ -146,35 +111,32 @@ impl Manager {
     fn cancel(&mut self, op: Element<'_>) {
         let meta = |name: &str| op.child("attributes").and_then(|attributes| attributes.attr(name));
         let Some(resource) = op.child("primitive").and_then(|p| p.attr("id")) else { return };
-        let name = meta("CRM_meta_operation").unwrap_or("monitor").to_string();
+        let name = meta("CRM_meta_operation").unwrap_or("monitor");
         let interval_ms = meta("CRM_meta_interval").and_then(|text| text.parse().ok()).unwrap_or(0);
-        let resource = resource.to_string();
-        let now = self.now.ms;
-        let known = self.executor.cancel(now, self.now.wall_s, &resource, &name, interval_ms);
-        let key = controller::history::operation_key(&resource, &name, interval_ms);
-        self.remove_entry(&resource, &key);
-        let agent =
-            known.as_ref().map(|(_, operation)| operation.agent.clone()).unwrap_or_else(|| agent_of(op));
-        let operation = Operation {
-            resource,
-            agent,
-            name,
-            interval_ms,
-            timeout_ms: 0,
-            start_delay_ms: 0,
-            parameters: Vec::new(),
-            transition_key: op.attr("transition-key").unwrap_or("").to_string(),
-            target_rc: 0,
-            is_instant: true,
-        };
-        let finish = Finish::new(FinishStatus::Done, 0, "");
-        let report = self.report(operation, known.map_or(-1, |(call, _)| call), finish);
-        self.tell_dc(&self.record_of(&report));
+        let known = self.executor.cancel(self.now.wall_s, resource, name, interval_ms);
+        self.remove_entry(resource, &controller::history::operation_key(resource, name, interval_ms));
+        let call_id = known.map_or(-1, |(call_id, _)| call_id);
+        self.tell_dc(&Record { call_id, ..self.acknowledgement(op, name, interval_ms) });
     }
 
-    /// Tells the DC of a result that is not kept in the history.
+    fn delete(&mut self, op: Element<'_>) {
+        let Some(resource) = op.child("primitive").and_then(|p| p.attr("id")) else { return };
+        self.forget_resource(resource);
+        self.tell_dc(&self.acknowledgement(op, "delete", 0));
+    }
+
+    /// The successful result of an action that needs no agent.
+    fn acknowledgement(&self, op: Element<'_>, name: &str, interval_ms: u64) -> Record {
+        let finish = Finish::new(FinishStatus::Done, 0, "");
+        self.record_of(&self.report(without_agent_call(op, name, interval_ms), -1, finish))
+    }
+
+    /// Sends a result that is not kept in the history to the DC, or to this node's controller if it asked itself.
     fn tell_dc(&mut self, record: &Record) {
-        let Some(dc) = self.controller.dc_name().map(str::to_string) else { return };
+        let is_own =
+            TransitionKey::parse(&record.transition_key).is_some_and(|key| key.uuid == self.config.uuid);
+        let dc = if is_own { Some(self.identity.name.as_str()) } else { self.controller.dc_name() };
+        let Some(dc) = dc.map(str::to_string) else { return };
         let entry = record.to_xml(&self.identity.name, "send_direct_ack");
         let state = self.wrap(&entry);
         let mut message = Document::new("create_request_adv");
@@ -221,11 +183,7 @@ impl Manager {
 
     pub(crate) fn executor_output(&mut self, output: Wish) {
         match output {
-            Wish::Run { call_id, mut operation } => {
-                // What recurs follows a reload, and is on record with the parameters that it was asked for with.
-                if operation.interval_ms > 0 {
-                    self.as_started(&mut operation);
-                }
+            Wish::Run { call_id, operation } => {
                 if operation.agent.class == "stonith" {
                     self.operate_device(call_id, &operation);
                 } else {
@@ -242,6 +200,7 @@ impl Manager {
                 }
             }
             Wish::Report(report) => self.record(&report),
+            Wish::Cancelled(report) => self.alert_result(&self.record_of(&report)),
         }
     }
 
@@ -261,25 +220,16 @@ impl Manager {
         {
             self.controller.note_operation(self.now.ms, &record.resource);
         }
-        if report.finish.is_some()
-            && !report.cancelled
-            && let Some(event) = Event::operation(&self.identity.name, &record)
-        {
-            self.alert(&event);
+        if report.finish.is_some() {
+            self.alert_result(&record);
         }
         self.note_look(&report.operation, record.status == OpStatus::Done && matches!(record.rc, 0 | 7 | 8));
-        if record.status == OpStatus::Done && !report.cancelled {
+        if record.status == OpStatus::Done {
             self.floating.note(&report.operation, record.rc);
-            self.note_running(&report.operation, record.rc);
         }
-        // It does not run with what we started it with. Somebody else may have started it with what is configured now.
-        if is_probe(&report.operation)
-            && report.finish.is_some()
-            && let Some(asked) = self.probes_as_asked.remove(&report.operation.resource)
-            && record.rc == OcfExit::NOT_RUNNING.0
-            && !report.cancelled
-        {
-            return self.order(asked);
+        if report.finish.is_some() && !report.cancelled {
+            let rc = (record.status == OpStatus::Done).then_some(OcfExit(record.rc).effective());
+            self.note_running(&report.operation, rc);
         }
         if report.cancelled || record.operation == "notify" {
             if record.status != OpStatus::Pending {
@@ -314,18 +264,9 @@ impl Manager {
         }
     }
 
-    /// Keeps track of what runs here, and with what.
-    fn note_running(&mut self, operation: &Operation, rc: i32) {
-        let is_probe = is_probe(operation);
-        match (operation.name.as_str(), rc) {
-            ("stop", 0) => self.forget_start(&operation.resource),
-            ("monitor", 7) if is_probe => self.forget_start(&operation.resource),
-            ("reload" | "reload-agent", 0) => self.remember_start(operation),
-            // Somebody else has started it, or a manager that kept no record.
-            ("monitor", 0 | 8) if is_probe && self.started.get(&operation.resource).is_none() => {
-                self.remember_start(operation);
-            }
-            _ => {}
+    fn alert_result(&mut self, record: &Record) {
+        if let Some(event) = Event::operation(&self.identity.name, record) {
+            self.alert(&event);
         }
     }
 
@@ -350,10 +291,13 @@ impl Manager {
         self.history.keep(entry);
     }
 
-    /// Ends what recurs for a resource, and removes its results. If it runs and is in no configuration any more, it is
-    /// looked at again.
+    /// Cancels a resource's recurring operations and forgets its history and start parameters. An orphan that may still
+    /// run keeps the parameters, and is probed with them.
     pub(crate) fn forget_resource(&mut self, resource: &str) {
-        self.executor.forget(self.now.ms, self.now.wall_s, resource);
+        self.executor.forget(self.now.wall_s, resource);
+        if self.started.get(resource).is_some() && is_configured(&self.cib, resource) {
+            self.forget_start(resource);
+        }
         self.forget_history(resource);
         self.strays_looked_for = None;
     }
@@ -376,24 +320,16 @@ impl Manager {
 
     /// Writes the result of a monitor that never ran, as a failure.
     pub(crate) fn pretend_failure(&mut self, op: Element<'_>) {
-        let Some(resource) = op.child("primitive").and_then(|p| p.attr("id")).map(str::to_string) else {
-            return;
-        };
-        let operation = Operation {
-            resource,
-            agent: agent_of(op),
-            name: "asyncmon".into(),
-            interval_ms: 0,
-            timeout_ms: 0,
-            start_delay_ms: 0,
-            parameters: Vec::new(),
-            transition_key: op.attr("transition-key").unwrap_or("0:0:0:pretended").to_string(),
-            target_rc: 0,
-            is_instant: true,
-        };
-        let finish = Finish::new(FinishStatus::Done, 1, "Simulated failure");
         let call_id = self.executor.next_call();
+        // An upstream DC counts the failure only if its transition number is -1.
+        let transition_key = format!("{call_id}:-1:0:{NO_DC}");
+        let operation = Operation { transition_key, target_rc: 0, ..without_agent_call(op, "asyncmon", 0) };
+        if operation.resource.is_empty() {
+            return;
+        }
+        let finish = Finish::new(FinishStatus::Done, 1, "Simulated failure");
         let record = self.record_of(&self.report(operation, call_id, finish));
+        self.alert_result(&record);
         self.write_record(&record, "fail_lrm_resource");
     }
 
@@ -413,33 +349,15 @@ impl Manager {
 
     fn record_of(&self, report: &Report) -> Record {
         let operation = &report.operation;
-        let (status, rc, exit_reason) = outcome(report);
-        let agent = operation.agent.clone();
-        let meta = |name: &str| {
-            let found = operation.parameters.iter().find(|(known, _)| known == name);
-            found.map(|(_, value)| value.clone())
-        };
-        Record {
-            resource: operation.resource.clone(),
-            agent: (agent.class, agent.provider, agent.kind),
-            operation: operation.name.clone(),
-            interval_ms: operation.interval_ms,
-            transition_key: operation.transition_key.clone(),
-            call_id: if report.finish.is_none() { -1 } else { report.call_id },
-            rc,
-            target_rc: operation.target_rc,
-            status,
-            exit_reason,
-            last_rc_change_s: report.last_rc_change_s,
-            exec_ms: report.exec_ms,
-            queue_ms: report.queue_ms,
-            digests: self.described.digests(operation),
-            migration: meta("CRM_meta_migrate_source").zip(meta("CRM_meta_migrate_target")),
-        }
+        let pending = Record::pending(operation, self.described.digests(operation), report.last_rc_change_s);
+        let pending = Record { exec_ms: report.exec_ms, queue_ms: report.queue_ms, ..pending };
+        let Some(finish) = &report.finish else { return pending };
+        let (status, rc, exit_reason) = outcome(report, finish);
+        Record { call_id: report.call_id, status, rc, exit_reason, ..pending }
     }
 }
 
-fn is_probe(operation: &Operation) -> bool {
+pub(crate) fn is_probe(operation: &Operation) -> bool {
     operation.name == "monitor" && operation.interval_ms == 0
 }
 
@@ -448,32 +366,41 @@ fn readable(name: &str, interval_ms: u64) -> &str {
     if name == "monitor" && interval_ms == 0 { "probe" } else { name }
 }
 
-fn agent_of(op: Element<'_>) -> Agent {
+/// An operation on the resource of a request, for a result that does not come from its agent.
+fn without_agent_call(op: Element<'_>, name: &str, interval_ms: u64) -> Operation {
     let primitive = op.child("primitive");
     let attr = |name: &str| primitive.and_then(|p| p.attr(name)).map(str::to_string);
-    Agent {
-        class: attr("class").unwrap_or_default(),
-        provider: attr("provider"),
-        kind: attr("type").unwrap_or_default(),
+    let transition_key = op.attr("transition-key").unwrap_or("").to_string();
+    Operation {
+        resource: attr("id").unwrap_or_default(),
+        agent: Agent {
+            class: attr("class").unwrap_or_default(),
+            provider: attr("provider"),
+            kind: attr("type").unwrap_or_default(),
+        },
+        name: name.to_string(),
+        interval_ms,
+        timeout_ms: 0,
+        start_delay_ms: 0,
+        parameters: Vec::new(),
+        target_rc: TransitionKey::parse(&transition_key).map_or(0, |key| key.target_rc),
+        transition_key,
+        is_instant: true,
     }
 }
 
-fn outcome(report: &Report) -> (OpStatus, i32, String) {
-    match &report.finish {
-        None => (OpStatus::Pending, 193, String::new()),
-        Some(finish) if report.cancelled => (OpStatus::Cancelled, finish.rc, finish.exit_reason.clone()),
-        Some(_) if report.timed_out => {
-            let operation = &report.operation;
-            let reason = format!("{} took longer than {} ms", operation.name, operation.timeout_ms);
-            (OpStatus::TimedOut, 1, reason)
-        }
-        Some(finish) => {
-            let status = match finish.status {
-                FinishStatus::Done => OpStatus::Done,
-                FinishStatus::Error => OpStatus::Error,
-                FinishStatus::NotInstalled => OpStatus::NotInstalled,
-            };
-            (status, finish.rc, finish.exit_reason.clone())
-        }
+fn outcome(report: &Report, finish: &Finish) -> (OpStatus, i32, String) {
+    if report.timed_out {
+        let Operation { agent, timeout_ms, .. } = &report.operation;
+        let kind = if agent.class == "stonith" { "Fence" } else { "Resource" };
+        let timeout = scheduler::text::readable_interval(u32::try_from(*timeout_ms).unwrap_or(u32::MAX));
+        return (OpStatus::TimedOut, 1, format!("{kind} agent did not complete within {timeout}"));
     }
+    let status = match finish.status {
+        _ if report.cancelled => OpStatus::Cancelled,
+        FinishStatus::Done => OpStatus::Done,
+        FinishStatus::Error => OpStatus::Error,
+        FinishStatus::NotInstalled => OpStatus::NotInstalled,
+    };
+    (status, finish.rc, finish.exit_reason.clone())
 }

@@ -1,14 +1,20 @@
 //! What the configuration says to this node's manager itself: how many agents may run at once, and whom to alert.
 
 use controller::alerts::Alert;
+use controller::{Env, Load, Throttle};
 use scheduler::ClusterOptions;
 use scheduler::iso8601::Moment;
 use scheduler::rules::RuleInput;
 
-use crate::core::Manager;
+use crate::core::{Manager, Now, env};
 
 /// Agents that run at once for each processor, when nothing is configured.
 const AGENTS_PER_PROCESSOR: usize = 2;
+/// The DC enforces the job limit. The executor queues only beyond this multiple of it, which protects the host from a DC
+/// that does not.
+const OVERLOAD_FACTOR: usize = 4;
+/// Default of `load-threshold`, in percent.
+const LOAD_THRESHOLD: f64 = 80.0;
 
 impl Manager {
     /// To be called often: it does something only when the configuration has changed.
@@ -19,8 +25,33 @@ impl Manager {
         }
         self.options_read = Some(epochs);
         self.review_short_timeouts();
-        self.executor.set_places(self.agents_at_once(), self.now.ms, self.now.wall_s);
+        let places = self.agents_at_once().saturating_mul(OVERLOAD_FACTOR);
+        self.executor.set_places(places, self.now.ms, self.now.wall_s);
+        self.update_throttle();
         self.alerts.configured = Alert::all(&self.cib, &RuleInput::at(self.moment()));
+    }
+
+    pub(crate) fn handle_load(&mut self, now: Now, load: u32) {
+        self.begin(now);
+        self.load = load;
+        self.update_throttle();
+    }
+
+    fn update_throttle(&mut self) {
+        let options = self.options();
+        let percent =
+            options.get("load-threshold").and_then(|text| text.trim().trim_end_matches('%').parse().ok());
+        let average = f64::from(self.load) / 100.0;
+        let load = Load::of(average, percent.unwrap_or(LOAD_THRESHOLD) / 100.0, self.config.processors);
+        let throttle = Throttle { load, maximum: self.agents_at_once() };
+        if self.controller.throttle().is_some_and(|old| old.load != load) {
+            let (jobs, maximum) = (throttle.job_limit(), throttle.maximum);
+            let text = format!(
+                "Load average is {average:.2}: running up to {jobs} of {maximum} actions at a time (load-threshold)"
+            );
+            self.log.notice("pacemaker-controld", &text);
+        }
+        self.controller.set_throttle(&env!(self), throttle);
     }
 
     /// The time by which rules are judged.

@@ -1,12 +1,20 @@
-//! What the resources that run here were started with. They are stopped with that, whatever the configuration says by
-//! then: an address that was changed or deleted there must still leave the interface. The driver keeps it while the
-//! manager is away.
+//! The parameters that the resources on this node were started with.
+//!
+//! As with upstream, `stop` gets those parameters whatever the configuration says by then: an address that was changed
+//! there must still leave the interface. Every other operation gets the configured ones, and a cleanup or refresh forgets
+//! the record, so that a corrected parameter takes effect. The driver keeps the records across a restart of the daemon.
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use base::OcfExit;
 use executor::{Agent, Operation, is_meta};
 use serde::{Deserialize, Serialize};
 use xml::{Document, Element};
+
+use crate::core::Manager;
+use crate::local::is_probe;
+use crate::output::Output;
+use crate::strays::is_configured;
 
 /// What one resource was started with.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -15,44 +23,119 @@ pub struct Start {
     pub parameters: Vec<(String, String)>,
 }
 
+/// How the parameters of a running resource became known.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Source {
+    /// This node started or reloaded the resource with them.
+    Start,
+    /// A probe with them found the resource running.
+    Probe,
+}
+
 /// What all of them were started with.
 #[derive(Debug)]
-pub(crate) struct Started(BTreeMap<String, Start>);
+pub(crate) struct Started {
+    starts: BTreeMap<String, Start>,
+    /// Resources whose record is from a probe.
+    probed: BTreeSet<String>,
+}
 
 impl Started {
-    pub fn new(known: BTreeMap<String, Start>) -> Started {
-        Started(known)
+    pub fn new(starts: BTreeMap<String, Start>) -> Started {
+        Started { starts, probed: BTreeSet::new() }
     }
 
     pub fn get(&self, resource: &str) -> Option<&Start> {
-        self.0.get(resource)
+        self.starts.get(resource)
     }
 
     pub fn resources(&self) -> impl Iterator<Item = (&str, &Start)> {
-        self.0.iter().map(|(id, start)| (id.as_str(), start))
+        self.starts.iter().map(|(id, start)| (id.as_str(), start))
     }
 
-    /// Notes what a resource is started with from now on; gives it if it is new.
-    pub fn remember(&mut self, operation: &Operation) -> Option<Start> {
-        let own = operation.parameters.iter().filter(|(name, _)| !is_meta(name)).cloned();
-        let start = Start { agent: operation.agent.clone(), parameters: own.collect() };
-        if self.0.get(&operation.resource) == Some(&start) {
+    /// Records the parameters of an operation; returns the record if it is new.
+    fn remember(&mut self, operation: &Operation, source: Source) -> Option<Start> {
+        let is_known = self.get(&operation.resource).is_some_and(|start| start.is_in(operation));
+        if source == Source::Start {
+            self.probed.remove(&operation.resource);
+        } else if !is_known {
+            self.probed.insert(operation.resource.clone());
+        }
+        if is_known {
             return None;
         }
-        self.0.insert(operation.resource.clone(), start.clone());
+        let own = operation.parameters.iter().filter(|(name, _)| !is_meta(name)).cloned();
+        let start = Start { agent: operation.agent.clone(), parameters: own.collect() };
+        self.starts.insert(operation.resource.clone(), start.clone());
         Some(start)
     }
 
-    /// The resource does not run any more. Tells whether anything was known of it.
-    pub fn forget(&mut self, resource: &str) -> bool {
-        self.0.remove(resource).is_some()
+    /// Returns whether there was a record.
+    fn forget(&mut self, resource: &str) -> bool {
+        self.probed.remove(resource);
+        self.starts.remove(resource).is_some()
+    }
+
+    /// Gives the recorded agent and parameters to a stop, and to the probe of an orphan, which has no others.
+    pub fn apply(&self, cib: &Document, operation: &mut Operation) {
+        let is_stop = operation.name == "stop";
+        if !is_stop && !is_probe(operation) {
+            return;
+        }
+        let Some(start) = self.get(&operation.resource).filter(|start| !start.is_in(operation)) else {
+            return;
+        };
+        // Upstream stops a resource that it only found running with the configured parameters. For a virtual IP that
+        // would leave the old address behind, and removing it cannot fail on a stale value.
+        let is_trusted = !self.probed.contains(&operation.resource) || start.agent.kind == "IPaddr2";
+        if (is_stop && is_trusted) || !is_configured(cib, &operation.resource) {
+            start.replace_in(operation, &of_operation(cib, &operation.resource, &operation.name));
+        } else if is_stop {
+            operation.agent = start.agent.clone();
+        }
+    }
+}
+
+impl Manager {
+    pub(crate) fn remember_start(&mut self, operation: &Operation, source: Source) {
+        if let Some(start) = self.started.remember(operation, source) {
+            let resource = operation.resource.clone();
+            self.outputs.push_back(Output::Remember { resource, start: Some(start) });
+        }
+    }
+
+    pub(crate) fn forget_start(&mut self, resource: &str) {
+        if self.started.forget(resource) {
+            self.outputs.push_back(Output::Remember { resource: resource.to_string(), start: None });
+        }
+    }
+
+    /// Updates the record after an operation. `rc` is `None` if the agent gave no result.
+    pub(crate) fn note_running(&mut self, operation: &Operation, rc: Option<OcfExit>) {
+        let resource = &operation.resource;
+        match (operation.name.as_str(), rc) {
+            ("stop", Some(OcfExit::OK)) => self.forget_start(resource),
+            ("start" | "migrate_from" | "reload" | "reload-agent", Some(OcfExit::OK)) => {
+                self.remember_start(operation, Source::Start);
+            }
+            _ if !is_probe(operation) => {}
+            (_, Some(OcfExit::OK | OcfExit::RUNNING_PROMOTED)) => {
+                self.remember_start(operation, Source::Probe)
+            }
+            (_, Some(OcfExit::NOT_RUNNING)) => self.forget_start(resource),
+            // A record from before a restart of the daemon must not outrank a parameter that was corrected since.
+            _ if self.started.get(resource).is_some_and(|start| !start.is_in(operation)) => {
+                self.forget_start(resource)
+            }
+            _ => {}
+        }
     }
 }
 
 impl Start {
     /// Turns an order for a running resource into one for what runs: the agent and the parameters of the start, and of
     /// the order only what belongs to the operation itself (`of_operation` has the names).
-    pub fn replace_in(&self, operation: &mut Operation, of_operation: &BTreeSet<String>) {
+    fn replace_in(&self, operation: &mut Operation, of_operation: &BTreeSet<String>) {
         operation.agent = self.agent.clone();
         let own = |name: &str| name == "OCF_CHECK_LEVEL" || of_operation.contains(name);
         operation.parameters.retain(|(name, _)| is_meta(name) || own(name));
@@ -61,20 +144,15 @@ impl Start {
     }
 
     /// Whether an order already says what the start said.
-    pub fn is_in(&self, operation: &Operation) -> bool {
+    fn is_in(&self, operation: &Operation) -> bool {
         let asked: BTreeSet<&(String, String)> =
             operation.parameters.iter().filter(|(name, _)| !is_meta(name)).collect();
         self.agent == operation.agent && asked == self.parameters.iter().collect()
     }
 }
 
-/// Orders that are for what runs; the others make something new of the configuration.
-pub fn is_for_what_runs(operation: &str) -> bool {
-    !matches!(operation, "start" | "migrate_from" | "reload" | "reload-agent" | "validate-all" | "meta-data")
-}
-
 /// Names of the parameters that the configuration gives to one operation of a resource only.
-pub fn of_operation(cib: &Document, resource: &str, operation: &str) -> BTreeSet<String> {
+fn of_operation(cib: &Document, resource: &str, operation: &str) -> BTreeSet<String> {
     let id = resource.split(':').next().unwrap_or(resource);
     let Some(resources) = cib.root_element().path(&["configuration", "resources"]) else {
         return BTreeSet::new();
@@ -120,8 +198,8 @@ mod tests {
     fn a_resource_is_stopped_with_what_it_was_started_with() {
         let mut started = Started::new(BTreeMap::new());
         let first = order("start", &[("ip", "10.0.0.1"), ("my \"option", "a\nb")]);
-        assert!(started.remember(&first).is_some());
-        assert!(started.remember(&first).is_none(), "nothing new");
+        assert!(started.remember(&first, Source::Start).is_some());
+        assert!(started.remember(&first, Source::Start).is_none(), "nothing new");
         let start = started.get("vip").unwrap().clone();
         let mut stop = order("stop", &[("ip", "10.0.0.2"), ("nic", "eth1"), ("CRM_meta_timeout", "5")]);
         assert!(!start.is_in(&stop));

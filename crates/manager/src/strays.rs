@@ -5,12 +5,21 @@
 use std::collections::BTreeSet;
 
 use executor::Operation;
+use xml::Document;
 
 use crate::core::Manager;
 
 /// Key of a look that no transition has asked for; 7 is "not running".
 const NOBODYS_KEY: &str = "-1:-1:7:00000000-0000-0000-0000-000000000000";
 const TIMEOUT_MS: u64 = 20_000;
+
+/// Whether the configuration has a resource, or the primitive of a clone instance.
+pub(crate) fn is_configured(cib: &Document, resource: &str) -> bool {
+    let id = resource.split(':').next().unwrap_or(resource);
+    cib.root_element()
+        .path(&["configuration", "resources"])
+        .is_some_and(|resources| resources.find_id(id).is_some())
+}
 
 impl Manager {
     /// To be called often: it does something only when the configuration has changed.

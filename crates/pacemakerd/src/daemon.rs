@@ -24,6 +24,7 @@ use crate::bus::{BusEvent, Member};
 use crate::endpoints::{Endpoints, SERVICES};
 use crate::fence::agents::Agents;
 use crate::inputs::Series;
+use crate::load::LoadSampler;
 use crate::log::Log;
 use crate::missed::{self, Gap, Told};
 use crate::policy::{Decision, Policy};
@@ -87,6 +88,7 @@ pub struct Daemon {
     pub(crate) fence_agents: Agents,
     pub(crate) alerts: Alerts,
     pub(crate) policy: Policy,
+    load: LoadSampler,
     /// Without it (no netlink) lost addresses are noticed at the next monitor only.
     pub(crate) watcher: Option<Watcher>,
     pub(crate) vanished: Vanished,
@@ -185,6 +187,7 @@ impl Daemon {
             missed: Some(missed),
             alerts: Alerts::default(),
             policy,
+            load: LoadSampler::new(now.ms),
             watcher,
             vanished: Vanished::default(),
             network: Network::default(),
@@ -278,6 +281,7 @@ impl Daemon {
             self.manager.poll_timeout(),
             self.leave_at_ms,
             self.learn_at_ms,
+            Some(self.load.next_ms),
             self.alerts.poll_timeout(),
             self.short_timeouts.poll_timeout(),
             self.vanished.poll_timeout(),
@@ -302,6 +306,9 @@ impl Daemon {
         }
         if due(self.learn_at_ms) {
             self.learn_nodes();
+        }
+        if let Some(load) = self.load.sample(now_ms) {
+            self.tell(Input::Load(load));
         }
         if due(self.leave_at_ms) {
             self.exit = Some(self.exit_status());

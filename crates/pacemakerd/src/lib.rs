@@ -17,6 +17,7 @@ mod endpoints;
 mod fence;
 pub mod frame;
 mod inputs;
+mod load;
 mod log;
 mod missed;
 mod node;

@@ -97,8 +97,7 @@ pub(crate) fn all(picture: &Picture, cluster: &Cluster, fencing: &Known) -> Vec<
     found.extend(cluster.nodes.iter().filter_map(|node| clock(cluster, node)));
     found.extend(cluster.nodes.iter().filter_map(network));
     for unserved in status::unserved(&cluster.doc) {
-        let weight = if unserved.is_serious { Weight::Serious } else { Weight::Notice };
-        found.push(warning("unserved", weight, "", unserved.to_string(), None));
+        found.push(warning("unserved", Weight::Serious, "", unserved.to_string(), None));
     }
     for constraint in picture.constraints.iter().filter(|constraint| constraint.is_left_over) {
         let Kind::Location { resource, node, .. } = &constraint.kind else { continue };

@@ -38,8 +38,8 @@ const NOT_INSTALLED: &str = "5";
 /// How a node says so that was only asked whether the device runs.
 const LACKS: &str = " is not installed";
 
-/// How the executor says that an operation was given up, behind its name.
-const TOO_SLOW: &str = " took longer than ";
+/// `op-status` of an operation that timed out.
+const TIMED_OUT: &str = "2";
 
 /// A fence device, as far as the configuration and the results of its operations tell.
 struct Device {
@@ -51,7 +51,7 @@ struct Device {
     unlisted: (Vec<Unlisted>, Option<String>),
     is_disabled: bool,
     /// Why it does not run anywhere.
-    fault: Option<String>,
+    fault: Option<Fault>,
     agent: String,
     /// Nodes that lack the agent, as far as it was tried there.
     missing_on: Vec<String>,
@@ -170,11 +170,19 @@ fn missing_on(cluster: &Cluster, id: &str) -> Vec<String> {
     states.filter(lacks).filter_map(|state| state.attr("uname").map(str::to_string)).collect()
 }
 
-/// What the last operation of a device that failed said.
-fn fault(cluster: &Cluster, id: &str) -> Option<String> {
+/// The last failed operation of a device.
+struct Fault {
+    reason: String,
+    /// The name of the operation, if it timed out.
+    timed_out: Option<String>,
+}
+
+fn fault(cluster: &Cluster, id: &str) -> Option<Fault> {
     let failed = cluster.failed.iter().rfind(|failed| *failed.rsc == *id)?;
     let reason = cluster.doc.attr(failed.xml, "exit-reason").filter(|reason| !reason.is_empty());
-    Some(reason.unwrap_or("it fails without a reason").to_string())
+    let has_timed_out = cluster.doc.attr(failed.xml, "op-status") == Some(TIMED_OUT);
+    let timed_out = cluster.doc.attr(failed.xml, "operation").filter(|_| has_timed_out).map(str::to_string);
+    Some(Fault { reason: reason.unwrap_or("it fails without a reason").to_string(), timed_out })
 }
 
 fn full_nodes(cluster: &Cluster) -> Vec<(NodeIx, String)> {
@@ -292,8 +300,8 @@ fn gap(cluster: &Cluster, node: &str, nodes: &[String], all: &[Device]) -> Optio
     }
     let broken = own.iter().find_map(|device| Some((&device.id, device.fault.as_ref()?)));
     let (id, fault) = broken.filter(|_| own.iter().all(|device| is_useless(device)))?;
-    let why = format!("{id} does not work ({fault})");
-    if let Some((operation, _)) = fault.split_once(TOO_SLOW) {
+    let why = format!("{id} does not work ({})", fault.reason);
+    if let Some(operation) = &fault.timed_out {
         let next = format!("if it only needs longer: pcs stonith update {id} op {operation} timeout=60s");
         return Some(lacking(text(&why), next));
     }
@@ -691,9 +699,12 @@ mod tests {
             <lrm_rsc_op id='a_last_0' operation_key='a_stop_0' operation='stop' interval='0' call-id='6' rc-code='0' \
             op-status='0' transition-key='2:2:0:x' transition-magic='0:0;2:2:0:x' last-rc-change='901'/></lrm_resource></lrm_resources></lrm></node_state>";
         let line = protection(&cluster("", &device("a", &[], ""), "", failed)).unwrap().to_string();
-        let slow = failed.replace("wrong password", "start took longer than 20000 ms");
-        let slow = protection(&cluster("", &device("a", &[], ""), "", &slow)).unwrap().to_string();
-        assert!(slow.ends_with("pcs stonith update a op start timeout=60s"), "{slow}");
+        // Earlier versions wrote the second reason.
+        for reason in ["Fence agent did not complete within 20s", "start took longer than 20000 ms"] {
+            let slow = failed.replace("wrong password", reason).replace("op-status='4'", "op-status='2'");
+            let slow = protection(&cluster("", &device("a", &[], ""), "", &slow)).unwrap().to_string();
+            assert!(slow.ends_with("pcs stonith update a op start timeout=60s"), "{slow}");
+        }
         assert!(line.contains("n1 cannot be fenced: a does not work (wrong password)"), "{line}");
         assert!(line.ends_with("pcs stonith cleanup a"), "{line}");
     }

@@ -3,22 +3,11 @@
 
 use xml::{Document, Element};
 
-/// Cluster options that tune Pacemaker's controller and that ours does not read, with their defaults.
-const IDLE_OPTIONS: [(&str, &str); 5] = [
-    ("election-timeout", "2min"),
-    ("join-finalization-timeout", "30min"),
-    ("load-threshold", "80%"),
-    ("shutdown-escalation", "20min"),
-    ("transition-delay", "0"),
-];
-
 /// Something that is configured and not carried out.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Unserved {
     /// Ids of what asks for it.
     pub ids: Vec<String>,
-    /// Something does not run because of it.
-    pub is_serious: bool,
     what: &'static str,
     consequence: &'static str,
 }
@@ -49,25 +38,8 @@ pub fn unserved(cib: &Document) -> Vec<Unserved> {
             "their containers do not start",
         ),
     ];
-    let serious = kinds.map(|(ids, what, consequence)| Unserved { ids, is_serious: true, what, consequence });
-    let idle = Unserved {
-        ids: idle_options(root),
-        is_serious: false,
-        what: "Cluster options without effect in Relevo",
-        consequence: "pcs property unset NAME removes one",
-    };
-    serious.into_iter().chain([idle]).filter(|found| !found.ids.is_empty()).collect()
-}
-
-/// Those of [`IDLE_OPTIONS`] that somebody has changed.
-fn idle_options(cib: Element<'_>) -> Vec<String> {
-    let pairs = cib.path(&["configuration", "crm_config"]).into_iter().flat_map(Element::descendants);
-    let changed = |pair: Element<'_>| {
-        let (name, default) = IDLE_OPTIONS.iter().find(|(name, _)| pair.attr("name") == Some(name))?;
-        let meaning = |text| base::configured_interval_ms(text).ok_or(text);
-        (meaning(pair.attr("value")?) != meaning(default)).then(|| name.to_string())
-    };
-    pairs.filter_map(changed).collect()
+    let all = kinds.map(|(ids, what, consequence)| Unserved { ids, what, consequence });
+    all.into_iter().filter(|found| !found.ids.is_empty()).collect()
 }
 
 /// The connection to a remote node, or a resource that is a guest node.
@@ -87,18 +59,6 @@ fn is_remote(element: &Element<'_>) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn options_without_effect_are_named_if_they_were_changed() {
-        let cib = "<cib><configuration><crm_config><cluster_property_set><nvpair name='election-timeout' value='120s'/>\
-            <nvpair name='load-threshold' value='50%'/><nvpair name='transition-delay' value='2s'/>\
-            <nvpair name='batch-limit' value='2'/></cluster_property_set></crm_config></configuration></cib>";
-        let found = unserved(&Document::parse(cib).unwrap());
-        assert_eq!(
-            found.iter().flat_map(|found| &found.ids).collect::<Vec<_>>(),
-            ["load-threshold", "transition-delay"]
-        );
-    }
 
     #[test]
     fn each_kind_is_found() {

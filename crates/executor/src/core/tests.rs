@@ -27,6 +27,7 @@ fn drain(executor: &mut Executor) -> Vec<String> {
             Output::Run { operation, .. } => format!("run {}", operation.name),
             Output::Kill { why: Kill::TooLong, .. } => "kill".into(),
             Output::Kill { why: Kill::Cancelled, .. } => "end".into(),
+            Output::Cancelled(report) => format!("retired with {}", report.finish.unwrap().rc),
             Output::Report(report) if report.cancelled => format!("cancelled {}", report.call_id),
             Output::Report(report) => match report.finish {
                 Some(finish) => {
@@ -115,18 +116,23 @@ fn a_hanging_agent_is_killed_and_reported() {
     executor.execute(2_000, 0, op("stop", 0));
     drain(&mut executor);
     executor.handle_timeout(3_000, 0);
-    executor.handle_timeout(8_000, 0);
-    assert_eq!(drain(&mut executor), ["kill", "report stop 1 true"]);
+    executor.execute(3_001, 0, op("monitor", 0));
+    executor.handle_timeout(60_000, 0);
+    assert_eq!(drain(&mut executor), ["kill"], "nothing runs next to an agent that has not died yet");
+    assert_eq!(executor.poll_timeout(), None);
+    executor.finished(61_000, 0, 2, done(137));
+    assert_eq!(drain(&mut executor), ["report stop 137 true", "pending monitor", "run monitor"]);
 }
 
 #[test]
 fn stop_ends_what_recurs() {
     let mut executor = Executor::new();
     executor.execute(0, 0, op("monitor", 100));
-    executor.finished(1, 0, 1, done(0));
+    executor.finished(1, 0, 1, done(7));
+    drain(&mut executor);
     executor.execute(2, 0, op("stop", 0));
     executor.finished(3, 0, 2, done(0));
-    drain(&mut executor);
+    assert_eq!(drain(&mut executor), ["retired with 7", "pending stop", "run stop", "report stop 0 false"]);
     assert_eq!(executor.poll_timeout(), None);
 }
 
@@ -137,9 +143,9 @@ fn a_cancelled_recurrence_is_silent() {
     executor.finished(1, 0, 1, done(0));
     executor.handle_timeout(101, 0);
     drain(&mut executor);
-    assert!(executor.cancel(101, 0, "r", "monitor", 100).is_some());
+    assert!(executor.cancel(0, "r", "monitor", 100).is_some());
     executor.finished(102, 0, 1, done(7));
-    assert_eq!(drain(&mut executor), ["end"]);
+    assert_eq!(drain(&mut executor), ["retired with 0", "end"]);
     assert_eq!(executor.poll_timeout(), None);
 }
 
@@ -198,7 +204,7 @@ fn who_waits_for_a_first_result_is_told_that_there_is_none() {
     let mut executor = Executor::new();
     executor.execute(0, 0, op("start", 0));
     executor.execute(0, 0, op("monitor", 100));
-    executor.forget(1, 0, "r");
+    executor.forget(0, "r");
     assert_eq!(drain(&mut executor), ["pending start", "run start", "cancelled 2"]);
     executor.finished(2, 0, 1, done(0));
     executor.execute(3, 0, op("monitor", 100));
@@ -284,10 +290,10 @@ fn a_delayed_monitor_holds_up_nobody() {
     executor.execute(0, 0, Operation { start_delay_ms: 500, ..op("monitor", 100) });
     assert_eq!(executor.poll_timeout(), Some(500));
     executor.execute(1, 0, op("notify", 0));
-    assert_eq!(drain(&mut executor), ["run notify"]);
+    assert_eq!(drain(&mut executor), ["pending monitor", "run notify"]);
     executor.finished(2, 0, 2, done(0));
     executor.handle_timeout(500, 0);
-    assert_eq!(drain(&mut executor), ["report notify 0 false", "pending monitor", "run monitor"]);
+    assert_eq!(drain(&mut executor), ["report notify 0 false", "run monitor"]);
 }
 
 proptest::proptest! {
@@ -296,7 +302,7 @@ proptest::proptest! {
     fn every_call_is_answered(steps in proptest::collection::vec((0..9u8, 0..200u64), 1..60)) {
         let mut executor = Executor::new();
         let (mut now, mut open, mut running) = (0, std::collections::BTreeSet::new(), Vec::new());
-        for (step, wait) in steps.into_iter().chain(std::iter::repeat_n((9, 5_000), 500)) {
+        for (step, wait) in steps.into_iter().chain(std::iter::repeat_n([(9, 5_000), (7, 0)], 250).flatten()) {
             now += wait;
             let asked = match step {
                 0 => Some(executor.execute(now, 0, op("start", 0))),
@@ -305,11 +311,11 @@ proptest::proptest! {
                 3 => Some(executor.execute(now, 0, op("monitor", 100))),
                 4 => Some(executor.execute(now, 0, Operation { start_delay_ms: 90, ..op("monitor", 70) })),
                 5 => {
-                    executor.forget(now, 0, "r");
+                    executor.forget(0, "r");
                     None
                 }
                 6 => {
-                    executor.cancel(now, 0, "r", "monitor", 100);
+                    executor.cancel(0, "r", "monitor", 100);
                     None
                 }
                 7 if !running.is_empty() => {

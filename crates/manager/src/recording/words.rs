@@ -162,6 +162,7 @@ pub(crate) fn of_input(input: &Input) -> Option<String> {
             )
         }
         Input::NetworkForgets(Some(file)) => format!("the network manager will take addresses away: {file}"),
+        Input::Load(load) => format!("the load average is {}.{:02}", load / 100, load % 100),
         Input::NetworkForgets(None) => "the network manager leaves addresses alone".into(),
         Input::Saved { number, .. } => format!("the disk has state {number}"),
         Input::ShutdownRequest => "this node is told to leave".into(),
