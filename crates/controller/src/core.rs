@@ -409,6 +409,7 @@ impl Controller {
             let peer = self.peers.entry(*id);
             if !peer.is_running {
                 peer.is_running = true;
+                peer.has_run = true;
                 peer.is_member = true;
                 peer.is_leaving = false;
                 peer.is_host_up = false;

@@ -112,7 +112,8 @@ impl Controller {
         if self.corrections >= CORRECTIONS_MAX {
             return false;
         }
-        let (wrong, is_claimed) = (self.wrong_node_states(env), self.is_claimed_by_another(env));
+        let (mut wrong, is_claimed) = (self.wrong_node_states(env), self.is_claimed_by_another(env));
+        wrong.extend(self.unrecorded_pending_nodes(env));
         let has_future = !self.is_alone && self.redate_failures(env);
         let has_stale_nodes = !self.is_alone && self.reconcile_nodes(env);
         if !has_future && !has_stale_nodes && wrong.is_empty() && !is_claimed {

@@ -36,6 +36,8 @@ pub struct Peer {
     pub is_member: bool,
     /// Its controller is in our process group.
     pub is_running: bool,
+    /// Its controller has been in the process group at some time.
+    pub has_run: bool,
     pub join: Join,
     /// It has asked to leave.
     pub is_leaving: bool,

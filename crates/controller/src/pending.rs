@@ -5,7 +5,7 @@
 
 use xml::Element;
 
-use crate::core::Env;
+use crate::core::{Controller, Env};
 use crate::peers::Peer;
 
 /// Since when a `<node_state>` has its node in the ring, if it says so.
@@ -25,6 +25,24 @@ fn is_timed(env: &Env<'_>, peer: &Peer) -> bool {
 /// With this state the node would be fenced at once, as it was written before the option was set.
 pub(crate) fn lacks_time(env: &Env<'_>, peer: &Peer, state: Element<'_>) -> bool {
     is_timed(env, peer) && since_s(state).is_none()
+}
+
+impl Controller {
+    /// Corosync members whose Pacemaker has not started, and that have no `<node_state>` yet. Without one, startup
+    /// fencing would take them for unseen. Just after quorum was gained they stay unseen, which defers the transition:
+    /// their Pacemaker may be about to report running resources.
+    pub(crate) fn unrecorded_pending_nodes(&self, env: &Env<'_>) -> Vec<u32> {
+        if !self.quorate || self.quorum.grace_ms(env.now_ms).is_some() {
+            return Vec::new();
+        }
+        let has_state = |id: u32| {
+            let mut states = env.cib.root_element().child("status").into_iter().flat_map(Element::children);
+            states.any(|state| state.attr("id").and_then(|id| id.parse().ok()) == Some(id))
+        };
+        let pending =
+            self.peers.0.values().filter(|peer| peer.is_member && !peer.has_run && !peer.name.is_empty());
+        pending.map(|peer| peer.id).filter(|id| !has_state(*id)).collect()
+    }
 }
 
 /// The value of `in_ccm` for a node. A time that is there already stays.

@@ -20,6 +20,13 @@ pub(crate) struct QuorumHistory {
     pub deferred_until_ms: Option<u64>,
 }
 
+impl QuorumHistory {
+    /// The end of the grace period after gaining quorum, if it is still running.
+    pub fn grace_ms(&self, now_ms: u64) -> Option<u64> {
+        self.grace_until_ms.filter(|until_ms| now_ms < *until_ms)
+    }
+}
+
 /// Whether `no-quorum-policy` tells a partition without quorum to fence its own nodes.
 pub(crate) fn fences_without_quorum(options: &ClusterOptions) -> bool {
     let policy = options.get("no-quorum-policy").unwrap_or_default();
@@ -59,7 +66,7 @@ impl Controller {
     /// Whether a transition has to wait for the end of the grace period; if so, the scheduler runs again then.
     pub(crate) fn defers_fencing(&mut self, env: &Env<'_>, graph: &Graph) -> bool {
         let is_absent = |(id, _): &(u32, String)| !self.peers.0.get(id).is_some_and(|peer| peer.is_running);
-        let until_ms = self.quorum.grace_until_ms.filter(|until_ms| env.now_ms < *until_ms);
+        let until_ms = self.quorum.grace_ms(env.now_ms);
         self.quorum.deferred_until_ms =
             until_ms.filter(|_| self.config.nodes.iter().any(is_absent) && graph.fences());
         self.quorum.deferred_until_ms.is_some()

@@ -54,21 +54,12 @@ impl Controller {
         self.escalation == Escalation::Overdue
     }
 
-    /// Exits without the DC's permission. As with upstream the node counts as expected down, so it is fenced only if it
-    /// still runs a managed resource.
+    /// Exits without the DC's permission. The other nodes treat that as a failure, and fence this one.
     pub fn force_shutdown(&mut self) {
-        self.log("Shutdown did not complete within shutdown-escalation: exiting although resources may still be active");
-        self.write_expected_down(self.config.id, &self.config.name.clone());
+        self.log(
+            "Shutdown did not complete within shutdown-escalation: exiting with resources possibly active",
+        );
         self.told_to_shut_down();
-    }
-
-    fn write_expected_down(&mut self, id: u32, node: &str) {
-        let mut state = Document::new("node_state");
-        let root = state.root();
-        state.set_attr(root, "id", &id.to_string());
-        state.set_attr(root, "uname", node);
-        state.set_attr(root, "expected", "down");
-        self.change_cib(Operation::Modify, Some("status"), options::CAN_CREATE, Some(state));
     }
 
     /// Asks the DC, whoever it is, to move our resources away.
@@ -100,7 +91,12 @@ impl Controller {
             peer.id
         });
         if let Some(id) = id {
-            self.write_expected_down(id, node);
+            let mut state = Document::new("node_state");
+            let root = state.root();
+            state.set_attr(root, "id", &id.to_string());
+            state.set_attr(root, "uname", node);
+            state.set_attr(root, "expected", "down");
+            self.change_cib(Operation::Modify, Some("status"), options::CAN_CREATE, Some(state));
         }
         let route = Route { task: "do_shutdown", to: "crmd", from: "tengine", host: Some(node) };
         let message = self.messages.request("te_crm_command", route, env.wall_s, None);

@@ -196,7 +196,8 @@ fn finish(operation: &Operation, exit: ChildExit, stdout: &[u8], stderr: &[u8]) 
     let rc = match exit {
         ChildExit::Code(code) => code,
         ChildExit::Signal(signal) => {
-            return Finish::new(FinishStatus::Error, 1, format!("ended by signal {signal}"));
+            let reason = format!("Resource agent interrupted by {} signal", sys::signal::description(signal));
+            return Finish::new(FinishStatus::Error, 1, reason);
         }
     };
     let is_status = matches!(operation.name.as_str(), "monitor" | "status");

@@ -104,6 +104,17 @@ pub fn process_exists(pid: i32) -> bool {
     !matches!(kill(pid, 0), Err(Errno::SRCH | Errno::INVAL))
 }
 
+/// The C library's description of a signal, such as "Killed".
+pub fn description(signal: i32) -> String {
+    // SAFETY: plain call; the result is a static or thread-local string.
+    let text = unsafe { libc::strsignal(signal) };
+    if text.is_null() {
+        return format!("Unknown signal {signal}");
+    }
+    // SAFETY: the string ends with NUL and stays valid until this thread's next call.
+    unsafe { std::ffi::CStr::from_ptr(text) }.to_string_lossy().into_owned()
+}
+
 /// Has this process receive `signal` when the thread that started it ends.
 pub fn set_parent_death_signal(signal: i32) -> Result<()> {
     // SAFETY: plain call.

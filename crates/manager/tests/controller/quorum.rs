@@ -80,3 +80,15 @@ fn the_node_that_brings_quorum_does_not_get_a_slower_one_fenced() {
         }
     }
 }
+
+#[test]
+fn startup_fencing_spares_a_node_that_runs_only_corosync() {
+    let mut cluster = Cluster::new(&on_n2("stonith-enabled=true", &(primitive("A", "") + DEVICE)));
+    cluster.form(&[1, 2]);
+    for node in [1, 2] {
+        cluster.tell(node, Input::Membership { members: vec![1, 2, 3], quorate: true });
+    }
+    cluster.wait(30_000);
+    assert!(!cluster.has_noted(1, "Requesting fencing"));
+    assert_eq!(cluster.labels(2), ["probe", "start"]);
+}
