@@ -31,6 +31,8 @@ pub(crate) enum Future {
     },
     Resume(u32),
     Start(u32),
+    /// The first start of a node, unless its host has lost power by then.
+    Boot(u32),
     Fault,
     Message(u32),
 }
@@ -86,7 +88,7 @@ impl World {
         };
         for id in 1..=world.options.nodes {
             let after = world.random.micros(0, 500_000);
-            world.plan(after, Future::Start(id));
+            world.plan(after, Future::Boot(id));
             world.plan_message(id);
         }
         world.plan_fault();
@@ -165,7 +167,8 @@ impl World {
                 Some(packets) => self.wake(id, &packets),
                 None => Ok(()),
             },
-            Future::Start(id) => self.start(id),
+            Future::Boot(id) if self.dark.contains(&id) => Ok(()),
+            Future::Start(id) | Future::Boot(id) => self.start(id),
             Future::Fault => {
                 if !self.calm {
                     self.fault();
