@@ -207,7 +207,7 @@ pub struct Controller {
     calls: BTreeSet<u32>,
     next_call: u32,
     recheck_ms: Option<u64>,
-    attribute_waits: Waits,
+    pub(crate) attribute_waits: Waits,
     pub(crate) membership_wait_ms: Option<u64>,
     /// How often the CIB was put right for the decision that is wanted.
     pub(crate) corrections: u32,
@@ -516,6 +516,7 @@ impl Controller {
             for (node, name) in &found.attributes {
                 self.attribute_waits.end(node, name);
             }
+            self.await_cleanups(env, &found);
             for mut result in found.results {
                 result.is_retold |= is_replaced;
                 self.handle_result(env, &result);

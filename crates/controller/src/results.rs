@@ -5,7 +5,7 @@ use executor::Operation;
 use xml::{Document, Element};
 
 use crate::core::{Controller, Env, Output, Role};
-use crate::event::{OperationResult, Removal};
+use crate::event::{Digest, OperationResult, Removal};
 use crate::history::{Digests, OpStatus, Record};
 use crate::transition::{Graph, Purpose};
 
@@ -13,6 +13,10 @@ use crate::transition::{Graph, Purpose};
 const PENDING: i32 = -1;
 /// `op-status` of an order that its node could not even try.
 const INVALID: i32 = 11;
+/// Ends the id of a resource's last failure in the history.
+const LAST_FAILURE: &str = "_last_failure_0";
+/// How long scheduling waits for the second half of a cleanup, in ms.
+const CLEANUP_WAIT_MS: u64 = 500;
 
 impl Controller {
     /// A result of an operation, from the CIB or sent to us directly.
@@ -86,6 +90,26 @@ impl Controller {
         }
     }
 
+    /// A cleanup clears the fail count first and the history just after it. A transition between the two would start
+    /// the resource without probing it, so scheduling waits briefly for the history to go.
+    pub(crate) fn await_cleanups(&mut self, env: &Env<'_>, change: &Digest) {
+        for (node_id, name) in &change.attributes {
+            if let Some(resource) = uncounted_failure(env.cib, node_id, name) {
+                self.attribute_waits.add(node_id, resource, env.now_ms + CLEANUP_WAIT_MS);
+            }
+        }
+        for removal in &change.removals {
+            match removal {
+                Removal::Resource { node_id, resource } => self.attribute_waits.end(node_id, resource),
+                Removal::Entry { node_id, key } => {
+                    key.strip_suffix(LAST_FAILURE)
+                        .into_iter()
+                        .for_each(|resource| self.attribute_waits.end(node_id, resource));
+                }
+            }
+        }
+    }
+
     /// Fails the actions whose nodes have not reported within their timeout plus `cluster-delay`. The failure goes into
     /// the node's history, so that the scheduler recovers the resource, and fences the node after a stop.
     pub(crate) fn expire_actions(&mut self, env: &Env<'_>) {
@@ -127,6 +151,27 @@ impl Controller {
             }
         }
     }
+}
+
+/// The resource of a fail count attribute, if that is gone while the node's history still has the failure.
+fn uncounted_failure<'a>(cib: &Document, node_id: &str, attribute: &'a str) -> Option<&'a str> {
+    // The name may come from the attribute's id, which has a dot in place of `#`.
+    let (resource, _) = attribute.strip_prefix("fail-count-")?.rsplit_once(['#', '.'])?;
+    let state =
+        cib.root_element().child("status")?.children().find(|state| state.attr("id") == Some(node_id))?;
+    let prefix = format!("fail-count-{resource}#");
+    let mut pairs = state.child("transient_attributes").into_iter().flat_map(Element::descendants);
+    if pairs.any(|pair| {
+        pair.attr("name").is_some_and(|name| name.starts_with(&prefix)) && pair.attr("value").is_some()
+    }) {
+        return None;
+    }
+    let history =
+        state.path(&["lrm", "lrm_resources"])?.children().find(|entry| entry.attr("id") == Some(resource))?;
+    history
+        .children()
+        .any(|op| op.attr("id").is_some_and(|id| id.ends_with(LAST_FAILURE)))
+        .then_some(resource)
 }
 
 /// A `<node_state>` that records an action of a graph as timed out.

@@ -1,4 +1,5 @@
-//! Attributes that must be in the CIB before the next decision: fail counts, and wishes to leave.
+//! Attributes that must be in the CIB before the next decision: fail counts and shutdown requests. Under the name of
+//! a resource, the removal of its history is waited for.
 
 use std::collections::{BTreeMap, BTreeSet};
 

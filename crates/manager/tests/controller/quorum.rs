@@ -90,5 +90,5 @@ fn startup_fencing_spares_a_node_that_runs_only_corosync() {
     }
     cluster.wait(30_000);
     assert!(!cluster.has_noted(1, "Requesting fencing"));
-    assert_eq!(cluster.labels(2), ["probe", "start"]);
+    assert_eq!(cluster.labels(2), ["probe"], "the start waits for a probe on the pending node");
 }

@@ -1,5 +1,7 @@
 //! What agents are called with, and what becomes of actions that take long.
 
+use manager::{Group, Input};
+
 use crate::cluster::{Call, Cluster, configuration};
 use crate::{MONITOR, on_n2, primitive, request};
 
@@ -37,6 +39,25 @@ fn a_cleanup_forgets_a_wrong_parameter() {
     cluster.modify("resources", NEW_KEY);
     cluster.hear(2, 1, &request("lrm_delete"));
     assert_eq!(keys(&cluster)[..4], ["probe old", "start old", "stop old", "probe new"]);
+}
+
+#[test]
+fn a_cleanup_that_arrives_in_two_steps_probes_before_it_starts() {
+    let mut cluster = Cluster::new(&on_n2("", &primitive("A", "")));
+    cluster.script = |call| (Some(1).filter(|_| call.node == 2 && call.label() == "start"), 0);
+    cluster.form(&[1, 2, 3]);
+    cluster.wait(1_000);
+    cluster.script = |_| (None, 0);
+    cluster.calls.clear();
+    let content =
+        xml::Document::parse("<m t='attrd' task='clear-failure' attr_resource='A' attr_host='n2'/>").unwrap();
+    for node in 1..=3 {
+        let (group, from, content) = (Group::Attributes, "n3".into(), content.clone());
+        cluster.tell(node, Input::Message { group, node: 3, from, content });
+    }
+    cluster.wait(100);
+    cluster.hear(2, 3, &request("lrm_delete"));
+    assert_eq!(cluster.labels(2), ["probe", "start"]);
 }
 
 #[test]
