@@ -12,6 +12,7 @@ mod soak;
 mod split;
 mod starve;
 mod test;
+mod twin;
 
 use std::process::ExitCode;
 
@@ -20,6 +21,8 @@ cargo xtask COMMAND
 
   test [--quick]              everything that CI runs (--quick: without labs and simulator)
   labs [NAME…]                the tests that have labs alone, side by side: corosync/votes relevo/ring packages …
+  twin check [--on MODE] [NAME…] | record NAME… | lint
+                              play live scenarios and compare with Pacemaker's transcripts (needs root; tests/twin)
   edges                       check that dependencies point one way only
   scheduler-suite [ARGS…]     run Pacemaker's scheduler cases: [DIR] [NAME…] [--diff]
   scheduler-random [ARGS…]    decide random clusters beside the reference: [--seeds N] [--reference PATH]
@@ -42,6 +45,7 @@ fn main() -> ExitCode {
     let result = match arguments.first().map(String::as_str) {
         Some("test") => test::test(rest),
         Some("labs") => test::labs(rest),
+        Some("twin") => twin::twin(rest),
         Some("edges") => edges::check(),
         Some("scheduler-suite") => run::cargo_run("simulate", "scheduler-suite", rest),
         Some("scheduler-random") => run::cargo_run("simulate", "scheduler-random", rest),

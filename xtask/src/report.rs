@@ -90,6 +90,15 @@ struct Step {
 /// What became of a step: its tests, and why it failed.
 type Outcome = (Count, Result<(), String>);
 
+/// Runs a check that passes or fails as a whole, and counts it as one test.
+pub fn counted(run: impl FnOnce() -> Result<(), String>) -> Outcome {
+    let before = missed().len();
+    let result = run();
+    let left_out = u64::try_from(missed().len() - before).unwrap_or(0);
+    let (passed, failed) = (u64::from(result.is_ok()), u64::from(result.is_err()));
+    (Count { passed, failed, left_out, ..Count::default() }, result)
+}
+
 /// The steps of a run.
 pub struct Report {
     start: Instant,
@@ -106,13 +115,7 @@ impl Default for Report {
 impl Report {
     /// Runs a step that passes or fails as a whole. Says whether it passed.
     pub fn step(&mut self, name: &str, run: impl FnOnce() -> Result<(), String>) -> bool {
-        self.tests(name, || {
-            let before = missed().len();
-            let result = run();
-            let left_out = u64::try_from(missed().len() - before).unwrap_or(0);
-            let (passed, failed) = (u64::from(result.is_ok()), u64::from(result.is_err()));
-            (Count { passed, failed, left_out, ..Count::default() }, result)
-        })
+        self.tests(name, || counted(run))
     }
 
     /// Runs a step that counts its tests. Says whether all passed.

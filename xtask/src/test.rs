@@ -5,7 +5,7 @@ use std::sync::{Mutex, PoisonError};
 
 use crate::package;
 use crate::programs::{self, Program, Programs};
-use crate::report::{Report, left_out};
+use crate::report::{Report, counted, left_out};
 use crate::run::{command, is_installed, is_root, processors, side_by_side, target};
 
 /// Simulated clusters, one per seed.
@@ -49,6 +49,9 @@ const PACKAGES: &[&str] = &[
     "chromium-headless-shell",
     "fonts-dejavu-core",
     "prometheus-hacluster-exporter",
+    // The live comparison with Pacemaker, and its linters.
+    "python3-venv",
+    "shellcheck",
     // To make packages and to try them.
     "ansible-core",
     "apt-utils",
@@ -71,7 +74,7 @@ const SOAKS: &[&str] = &[
 const PACKAGES_STEP: &str = "packages";
 
 /// What the lab says where it cannot be.
-const NO_NAMESPACES: &str = "cannot make namespaces";
+pub const NO_NAMESPACES: &str = "cannot make namespaces";
 
 /// Seconds on a starved machine; `cargo xtask starve` takes ten minutes.
 const STARVE_SECONDS: u64 = 20;
@@ -111,6 +114,7 @@ fn run(report: &mut Report, is_quick: bool, before_labs: impl FnOnce()) -> bool 
     is_sound &= report.step("clippy", || command("cargo", &clippy));
     if !is_quick {
         install();
+        is_sound &= report.step("twin linters", crate::twin::lint);
     }
     let mut built = None;
     report.step("build", || programs::build().map(|programs| built = Some(programs)));
@@ -121,7 +125,8 @@ fn run(report: &mut Report, is_quick: bool, before_labs: impl FnOnce()) -> bool 
         let sim = target().join("debug/sim").to_string_lossy().into_owned();
         is_sound &= report.step("simulated clusters", || command(&sim, &["--seeds", SIMULATIONS]));
         before_labs();
-        is_sound &= labs_and_packages(report, labs);
+        is_sound &=
+            report.beside("twin", || counted(crate::twin::smoke), |report| labs_and_packages(report, labs));
     }
     is_sound
 }

@@ -1,0 +1,1 @@
+"""Plays scenarios on three live nodes and compares Relevo with upstream Pacemaker. See ../README.md."""

@@ -1,0 +1,340 @@
+"""Plays one scenario. Each step is a method `step_WORD`."""
+
+import hashlib
+import shlex
+import subprocess
+import time
+from collections import Counter
+from collections.abc import Callable, Iterable
+from functools import partial
+from typing import NamedTuple, TypeVar
+from xml.etree.ElementTree import Element
+
+from .calls import NO_FAULT, Call, log_entries, read_calls
+from .configuration import HOSTS, WORDS, Configuration
+from .lab import TIMEOUT_S, Lab, Result, Stack, in_parallel
+from .observer import Names, Observer, transient_attributes
+from .transcript import Scenario, Section
+
+# A cluster is idle when nothing has changed for this long.
+QUIET_S = 0.5
+DC_PROPERTIES = ("have-watchdog", "dc-version", "cluster-infrastructure", "cluster-name")
+# The hosts that start first, so that one of them becomes the DC.
+FIRST_HOSTS = {Stack.PACEMAKER_DC: HOSTS[2:], Stack.PACEMAKER_MEMBER: HOSTS[:2]}
+
+T = TypeVar("T")
+
+
+def wait_for(condition: Callable[[], T], timeout_s: float = TIMEOUT_S / 2, pause_s: float = 0.05) -> T:
+    """Polls until the result is true or time is up; returns the last result."""
+    end = time.monotonic() + timeout_s
+    while not (found := condition()) and time.monotonic() < end:
+        time.sleep(pause_s)
+    return found
+
+
+class MonitorFault(NamedTuple):
+    """A change to a monitor, which the next `idle` waits for."""
+
+    resource: str
+    host: str
+    fault: str
+    earlier_calls: int
+
+
+class Play:
+    def __init__(self, lab: Lab, scenario: Scenario) -> None:
+        self.lab = lab
+        self.scenario = scenario
+        self.names = Names(lab.shared)
+        self.observer = Observer(lab, self.names, scenario.options)
+        self.sections: list[Section] = []
+        self.steps: list[str] = []  # since the last section
+        self.isolated: set[str] = set()
+        self.leaving: dict[str, subprocess.Popen[bytes]] = {}
+        self.monitor_faults: list[MonitorFault] = []
+        self.awaited_calls: set[str] = set()
+        self.earlier_fencings = 0
+
+    def run(self) -> list[Section]:
+        unconfigured = self.set_up()
+        self.earlier_fencings = len(self.lab.fencings())
+        for line in self.scenario.lines:
+            word, _, rest = line.partition(" ")
+            if word in WORDS or word in ("option", "ignore"):
+                continue
+            if unconfigured is not None and word not in ("agent", "set", "prepare"):
+                result = self.load(self.configuration(), unconfigured)
+                unconfigured = None
+                if result.status:
+                    self.observer.note("configuration", f"refused: {result.output}")
+            if word not in ("idle", "look"):
+                self.steps.append(line)
+            step: Callable[..., None] = getattr(self, "step_" + word.replace("-", "_"))
+            rest = self.names.expand(rest)
+            step(*(rest.split(None, 1) if word in ("run", "show", "prepare") else shlex.split(rest)))
+        for process in self.leaving.values():
+            process.kill()
+            process.wait()
+        return self.scenario.without_ignored(self.sections)
+
+    # Setting up
+
+    def configuration(self) -> Configuration:
+        configuration = Configuration(self.lab.shared)
+        for line in self.scenario.lines:
+            if line.split()[0] in WORDS:
+                configuration.add(self.names.expand(line))
+        if "power" in configuration.resources:
+            configuration.prefer("power", *self.names.hosts)
+        return configuration
+
+    def load(self, configuration: Configuration, cib: Element) -> Result:
+        pairs = cib.iterfind("configuration/crm_config//nvpair")
+        kept = {name: pair.get("value", "") for pair in pairs if (name := pair.get("name", "")) in DC_PROPERTIES}
+        path = self.lab.shared / "new.xml"
+        path.write_text(configuration.to_xml(kept))
+        return self.lab.shell(self.names.hosts[0], f"cibadmin --replace --scope configuration --xml-file {path}")
+
+    def set_up(self) -> Element | None:
+        """Returns the CIB of an empty, running cluster; nothing for a cold start, whose configuration is on disk."""
+        lab = self.lab
+        if "cold" in self.scenario.options:
+            lab.needs_reset = True
+            lab.reset(self.configuration())
+            return None
+        cib = None if lab.needs_reset else self.reuse_cluster()
+        for _ in range(3):
+            if cib is None:
+                cib = self.new_cluster()
+        if cib is None:
+            raise SystemExit("the cluster does not start")
+        lab.needs_reset = "spoils" in self.scenario.options
+        lab.clear_records()
+        dc = f"nodo{cib.get('dc-uuid')}"
+        others = sorted((host for host in HOSTS if host != dc), key=lambda host: host != lab.upstream_host)
+        self.names.hosts = [dc, *others]
+        if lab.upstream_host and (dc == lab.upstream_host) != (lab.stack == Stack.PACEMAKER_DC):
+            print(f"     (the DC is {'Pacemaker' if dc == lab.upstream_host else 'Relevo'})")
+        return cib
+
+    def new_cluster(self) -> Element | None:
+        self.lab.reset(Configuration(self.lab.shared))
+        if first := FIRST_HOSTS.get(self.lab.stack):
+            in_parallel(self.lab.start, first)
+            self.settle()
+        in_parallel(self.lab.start, HOSTS)
+        return self.settle(quiet_s=0.2)
+
+    def reuse_cluster(self) -> Element | None:
+        """Removes the previous scenario from the running cluster; returns its CIB if that worked."""
+        lab = self.lab
+        cib = lab.cib(HOSTS[0])
+        lab.clear_records()
+        if cib is None or self.load(Configuration(lab.shared), cib).status:
+            return None
+        for _ in range(2):
+            cib = self.settle(timeout_s=15, quiet_s=0.2)
+            if cib is None or lab.running_hosts() != HOSTS:
+                return None
+            cleanups = [f"attrd_updater -N {node} -n '{name}' -D" for node, name, _ in transient_attributes(cib)]
+            if cib.find("status//lrm_resource") is not None:
+                cleanups.append("crm_resource --refresh")
+            if not cleanups:
+                in_parallel(lambda host: lab.shell(host, "rm -f /run/twin/*"), HOSTS)
+                return cib
+            lab.shell(HOSTS[0], "; ".join(cleanups))
+        return None
+
+    # Waiting
+
+    def calls(self) -> list[Call]:
+        return read_calls(self.lab.shared)
+
+    def vantage(self, running: list[str]) -> str | None:
+        """The host on which to look at the cluster."""
+        return next((host for host in self.names.hosts if host in running and host not in self.isolated), None)
+
+    def settle(self, host: str | None = None, timeout_s: float = TIMEOUT_S, quiet_s: float = QUIET_S) -> Element | None:
+        """Returns the CIB once the DC is idle and nothing has happened for a while."""
+        end, before = time.monotonic() + timeout_s, None
+        while time.monotonic() < end:
+            running = self.lab.running_hosts()
+            own = host or self.vantage(running)
+            if own is None:
+                return Element("cib")
+            partition = {own} if own in self.isolated else set(running) - self.isolated
+            cib, now = self.lab.cib(own), None
+            if cib is not None and self.is_idle(own, partition, cib):
+                now = (cib.get("epoch"), cib.get("num_updates"), sum(c.action != "monitor" for c in self.calls()))
+                if now == before:
+                    return cib
+            before = now
+            time.sleep(quiet_s if now else 0.35)
+        return None
+
+    def is_idle(self, host: str, partition: set[str], cib: Element) -> bool:
+        states = cib.findall("status/node_state[@crmd='online'][@join='member']")
+        dc = next((state.get("uname") for state in states if state.get("id") == cib.get("dc-uuid")), None)
+        if dc is None or {f"nodo{state.get('id')}" for state in states} != partition:
+            return False
+        return "S_IDLE" in self.lab.query(host, f"crmadmin --timeout 5000 --status {dc}")
+
+    def has_run(self, monitor: MonitorFault) -> bool:
+        wanted = (monitor.resource, monitor.host, "monitor", monitor.fault)
+        later = self.calls()[monitor.earlier_calls :]
+        return any((c.resource, c.host, c.action, c.fault) == wanted and c.status is not None for c in later)
+
+    # Steps that run commands
+
+    def step_prepare(self, host: str, command: str) -> None:
+        self.lab.shell(host, command)
+
+    def step_run(self, host: str, command: str) -> None:
+        self.observer.note(f"status of {command}".replace(": ", " "), self.lab.shell(host, command).status)
+
+    def step_show(self, host: str, command: str) -> None:
+        status, output = self.lab.shell(host, f"{{ {command}\n}} 2>/dev/null")
+        text = " | ".join(sorted(self.names.normalize(line) for line in output.splitlines()))
+        self.observer.note(f"output of {command}".replace(": ", " "), f"{text} (status {status})" if status else text)
+
+    def step_setting(self, host: str, setting: str) -> None:
+        lab = self.lab
+        lab.needs_reset = True
+        lab.shell(host, f"echo {setting} >> /etc/default/pacemaker")
+        if lab.stack == Stack.REFERENCE or host == lab.upstream_host:
+            # Upstream leaves that file to systemd, which the lab does not have.
+            wrapper = lab.shared / "pacemakerd"
+            lab.write_script(wrapper, '#!/bin/sh\nset -a; . /etc/default/pacemaker; exec /run/pacemakerd "$@"\n')
+            wrap = f"cp /usr/sbin/pacemakerd /run/ && mount --bind {wrapper} /usr/sbin/pacemakerd"
+            lab.shell(host, f"[ -e /run/pacemakerd ] || {{ {wrap}; }}")
+
+    # Steps that control the agent
+
+    def step_agent(self, resource: str, hosts: str, action: str, effect: str, lasts: str | None = None) -> None:
+        faults = self.lab.shared / "faults"
+        fault, _, value = effect.partition("=")
+        if fault == "script":
+            script, value = value, hashlib.sha256(value.encode()).hexdigest()
+            (faults / value).write_text(script + "\n")
+        lasts = lasts or ("until-stop" if action == "monitor" else "once")
+        for host in HOSTS if hosts == "all" else [hosts]:
+            text = "" if fault == "works" else f"{fault} {value or 0} {lasts}\n"
+            (faults / f"{resource}.{host}.{action}").write_text(text)
+        if action == "monitor" and hosts != "all":
+            fault = NO_FAULT if fault == "works" else fault
+            self.monitor_faults.append(MonitorFault(resource, hosts, fault, len(self.calls())))
+
+    def step_set(self, resource: str, host: str, state: str) -> None:
+        self.lab.shell(host, f"echo {state} | grep -v stopped > /run/twin/{resource}")
+
+    # Steps that control hosts
+
+    def control(self, verb: str, hosts: Iterable[str]) -> None:
+        self.lab.needs_reset = True
+        in_parallel(lambda host: self.lab.command(verb, host), hosts)
+
+    def step_power(self, *hosts: str) -> None:
+        self.control("kill", hosts)
+
+    def step_cut(self, *hosts: str) -> None:
+        self.control("cut", hosts)
+        self.isolated |= set(hosts)
+
+    def step_heal(self, *hosts: str) -> None:
+        self.control("heal", hosts)
+        self.isolated -= set(hosts)
+
+    def step_strip(self, *arguments: str) -> None:
+        self.lab.needs_reset = True
+        self.lab.command("strip", *arguments)
+
+    def step_start(self, *hosts: str) -> None:
+        in_parallel(self.lab.start, hosts)
+
+    def step_leave(self, *hosts: str, line: str = "systemctl stop pacemaker; systemctl stop corosync") -> None:
+        self.lab.needs_reset = True
+        for host in hosts:
+            self.leaving[host] = self.lab.spawn(host, line)
+
+    def step_gone(self, *hosts: str) -> None:
+        if not wait_for(lambda: all(self.leaving[host].poll() is not None for host in hosts), 30):
+            self.observer.note(self.steps[-1], "does not end")
+
+    def step_stop(self, *hosts: str) -> None:
+        self.step_leave(*hosts)
+        self.step_gone(*hosts)
+
+    def step_stop_manager(self, *hosts: str) -> None:
+        self.step_leave(*hosts, line="systemctl stop pacemaker")
+        self.step_gone(*hosts)
+
+    # Steps that wait and observe
+
+    def step_sleep(self, seconds: str) -> None:
+        time.sleep(float(seconds))
+
+    def step_await(self, resource: str, host: str, action: str) -> None:
+        def fits(call: Call) -> bool:
+            is_new = call.id not in self.observer.reported_calls and call.id not in self.awaited_calls
+            is_routine = action == "monitor" and call.fault == NO_FAULT
+            return (call.resource, call.host, call.action) == (resource, host, action) and is_new and not is_routine
+
+        if calls := wait_for(lambda: [call for call in self.calls() if fits(call)]):
+            self.awaited_calls.add(calls[0].id)
+        else:
+            self.observer.note(self.steps[-1], "never came")
+
+    def step_fenced(self, host: str) -> None:
+        if not wait_for(lambda: any(f.host == host for f in self.lab.fencings()[self.earlier_fencings :]), 30, 0.3):
+            self.observer.note(self.steps[-1], "never came")
+
+    def step_watch(self, seconds: str) -> None:
+        earlier = len(self.calls())
+        time.sleep(float(seconds))
+        monitors = (call for call in self.calls()[earlier:] if call.action == "monitor")
+        seen = {self.names.normalize(f"{c.resource}@{c.host}/{c.label.split('/')[1]}") for c in monitors}
+        self.observer.note("monitors that ran", " ".join(sorted(seen)))
+
+    def step_peak(self, action: str) -> None:
+        running: dict[str, str] = {}  # the host of each call
+        in_cluster = on_one_node = 0
+        for kind, call_id, *rest in log_entries(self.lab.shared):
+            if kind == "begin" and rest[2] == action:
+                running[call_id] = rest[0]
+            else:
+                running.pop(call_id, None)
+            in_cluster = max(in_cluster, len(running))
+            on_one_node = max([on_one_node, *Counter(running.values()).values()])
+        self.observer.note(f"most {action} at once", in_cluster)
+        self.observer.note(f"most {action} at once on one node", on_one_node)
+
+    def step_idle(self, host: str | None = None) -> None:
+        for monitor in self.monitor_faults:
+            wait_for(partial(self.has_run, monitor), 6)
+        self.monitor_faults = []
+        cib = self.settle(host)
+        if cib is None:
+            self.observer.note("cluster", "does not come to rest")
+            self.lab.needs_reset = True
+        self.step_look(host, cib)
+
+    def step_look(self, host: str | None = None, idle_cib: Element | None = None) -> None:
+        host = host or self.vantage(self.lab.running_hosts())
+        self.observer.note_calls(is_idle=idle_cib is not None)
+        self.observer.note_alerts()
+        if any(line.startswith("fencing") for line in self.scenario.lines):
+            self.note_fencings()
+        self.observer.note_hosts()
+        if host:
+            self.observer.note_status(host, self.lab.cib(host) if idle_cib is None else idle_cib)
+        title = "; ".join(self.steps) or ("the same" if self.sections else "the configuration")
+        self.sections.append(Section(title, self.observer.take_facts()))
+        self.steps = []
+
+    def note_fencings(self) -> None:
+        if fencings := self.lab.fencings()[self.earlier_fencings :]:
+            texts = (self.names.normalize(f"{host} {action} by {strip}") for strip, action, host in fencings)
+            self.observer.note("fenced", ", ".join(sorted(texts)))
+            self.earlier_fencings += len(fencings)
+            self.lab.needs_reset = True

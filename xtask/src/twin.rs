@@ -1,0 +1,84 @@
+//! The live comparison with Pacemaker in `tests/twin`: runs its Python runner, and lints it.
+
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+use crate::programs;
+use crate::report::left_out;
+use crate::run::{command, is_root, root, target};
+
+/// The scenarios that `cargo xtask test` plays, about 90 s in all.
+const SMOKE: &[&str] =
+    &["agent-changed", "probed-parameter", "notify", "alerts-resources", "quorum-stop-notify"];
+
+/// `cargo xtask twin check|record|lint`.
+///
+/// # Errors
+/// When a scenario differs from upstream, or cannot be played.
+pub fn twin(arguments: &[String]) -> Result<(), String> {
+    match arguments.split_first() {
+        Some((verb, [])) if verb == "lint" => lint(),
+        Some((verb, rest)) if verb == "check" || verb == "record" => {
+            command("cargo", &["build", "--package", "relevo"])?;
+            let status = runner(verb).args(rest).status().map_err(|error| format!("python3: {error}"))?;
+            if status.success() { Ok(()) } else { Err(format!("twin {verb} failed")) }
+        }
+        _ => Err("usage: cargo xtask twin check [--on MODE] [NAME…] | record NAME… | lint".into()),
+    }
+}
+
+fn suite() -> PathBuf {
+    root().join("tests/twin")
+}
+
+fn runner(verb: &str) -> Command {
+    let mut runner = Command::new("python3");
+    runner.env("PYTHONPATH", suite()).args(["-B", "-u", "-m", "runner", verb, "--relevo"]);
+    runner.arg(target().join("debug/relevo"));
+    runner
+}
+
+/// Plays the smoke selection with the program that is built already.
+///
+/// # Errors
+/// As [`twin`].
+pub fn smoke() -> Result<(), String> {
+    if !is_root() {
+        left_out("twin: not root");
+        return Ok(());
+    }
+    let mut check = runner("check");
+    check.args(["--dir", &format!("/run/lab-twin-{}", std::process::id())]);
+    check.arg("--keep").arg(target().join("tests/twin")).args(SMOKE);
+    let (status, text) = programs::output("twin", &mut check)?;
+    eprintln!("\n▸ twin check {}\n{text}", SMOKE.join(" "));
+    match text.lines().find(|line| line.contains(crate::test::NO_NAMESPACES)) {
+        Some(reason) => left_out(&format!("twin: {reason}")),
+        None if !status.success() => {
+            return Err("a scenario differs from Pacemaker; see target/tests/twin".into());
+        }
+        None => {}
+    }
+    Ok(())
+}
+
+/// Checks the runner with the pinned ruff and mypy, and its agents with shellcheck.
+///
+/// # Errors
+/// When a tool cannot be installed, or finds something.
+pub fn lint() -> Result<(), String> {
+    let text = |path: &Path| path.to_string_lossy().into_owned();
+    let (venv, suite) = (target().join("twin-venv"), text(&suite()));
+    let tool = |name: &str| text(&venv.join("bin").join(name));
+    if !venv.join("bin/pip").exists() {
+        command("python3", &["-m", "venv", &text(&venv)])?;
+    }
+    command(&tool("pip"), &["install", "--quiet", "--requirement", &format!("{suite}/requirements.txt")])?;
+    command(&tool("ruff"), &["check", "--no-cache", &suite])?;
+    command(&tool("ruff"), &["format", "--check", "--no-cache", &format!("{suite}/runner")])?;
+    command(
+        &tool("mypy"),
+        &["--strict", "--cache-dir", &text(&venv.join("cache")), &format!("{suite}/runner")],
+    )?;
+    command("shellcheck", &[&format!("{suite}/agents/recorder.sh"), &format!("{suite}/agents/alert.sh")])
+}
