@@ -15,7 +15,9 @@ mod parting;
 mod random;
 mod world;
 
-pub use cluster::{Broken, ClusterReport, Load, Played, play_scenario, record_cluster, run_cluster, run_tie};
+pub use cluster::{
+    Broken, ClusterReport, Load, Played, STATEFUL_SEEDS, play_scenario, record_cluster, run_cluster, run_tie,
+};
 pub use options::{Options, QuorumKind};
 pub use parting::{Parting, part};
 

@@ -4,6 +4,8 @@
 //! a file says, and `sim load N` measures a cluster with N resources.
 
 use std::process::ExitCode;
+
+use sim::STATEFUL_SEEDS;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 /// Rings for each whole cluster that `--seeds` plays: one takes as much time as many rings.
@@ -38,6 +40,12 @@ fn main() -> ExitCode {
             let ends = [
                 many("rings", 0, *count, ring),
                 many("clusters", 0, count.div_ceil(RINGS_PER_CLUSTER), cluster),
+                many(
+                    "stateful clusters",
+                    STATEFUL_SEEDS,
+                    STATEFUL_SEEDS + count.div_ceil(2 * RINGS_PER_CLUSTER),
+                    cluster,
+                ),
             ];
             if ends.contains(&false) { ExitCode::FAILURE } else { ExitCode::SUCCESS }
         }

@@ -8,9 +8,19 @@ const SEEDS: u64 = 50;
 
 #[test]
 fn clusters_survive_their_faults() {
-    let seeds = std::env::var("RELEVO_SEEDS").ok().and_then(|text| text.parse().ok()).unwrap_or(SEEDS);
+    survive(0, SEEDS);
+}
+
+#[test]
+fn clusters_with_promotable_clones_tickets_and_hangs_survive_their_faults() {
+    survive(sim::STATEFUL_SEEDS, SEEDS / 2);
+}
+
+fn survive(first: u64, count: u64) {
+    let seeds =
+        first + std::env::var("RELEVO_SEEDS").ok().and_then(|text| text.parse().ok()).unwrap_or(count);
     let workers = std::thread::available_parallelism().map_or(1, std::num::NonZero::get);
-    let (next, failures) = (AtomicU64::new(0), Mutex::new(Vec::new()));
+    let (next, failures) = (AtomicU64::new(first), Mutex::new(Vec::new()));
     let totals = Mutex::new((0, 0, 0, 0));
     std::thread::scope(|scope| {
         for _ in 0..workers {
@@ -131,6 +141,21 @@ fn managers_that_are_broken_on_purpose_are_caught() {
         });
         println!("{broken:?}: seed {found:?}");
         assert!(found.is_some(), "{broken:?} was not caught: {expected}");
+    }
+}
+
+#[test]
+fn missing_notifications_and_ignored_tickets_are_caught() {
+    for (broken, expected) in [
+        (sim::Broken::SkipsPreNotifications, "without pre-promote"),
+        (sim::Broken::SkipsPostNotifications, "post-"),
+        (sim::Broken::IgnoresTickets, "without ticket site"),
+    ] {
+        let is_caught = (sim::STATEFUL_SEEDS..sim::STATEFUL_SEEDS + 30).any(|seed| {
+            let problem = sim::run_cluster(seed, Some(broken)).err().unwrap_or_default();
+            problem.lines().next().is_some_and(|head| head.contains(expected))
+        });
+        assert!(is_caught, "{broken:?} was not caught: {expected}");
     }
 }
 

@@ -1,6 +1,8 @@
 //! Managers and schedulers that are wrong on purpose: the checks must notice the former, and the guards of the manager must
 //! keep what the latter want from happening.
 
+use std::borrow::Cow;
+
 use xml::{Document, NodeId};
 
 use super::Cluster;
@@ -19,6 +21,12 @@ pub enum Broken {
     StartsAtOnce,
     /// It wants nodes fenced that are well.
     ShootsTheWell,
+    /// It schedules no notifications before an action.
+    SkipsPreNotifications,
+    /// It schedules none after an action.
+    SkipsPostNotifications,
+    /// It ignores ticket constraints.
+    IgnoresTickets,
 }
 
 impl Broken {
@@ -29,11 +37,25 @@ impl Broken {
 }
 
 impl Cluster {
+    /// The CIB as a broken scheduler reads it.
+    pub(super) fn spoil_input<'a>(&self, cib: &'a Document) -> Cow<'a, Document> {
+        let mut cib = Cow::Borrowed(cib);
+        if self.broken == Some(Broken::IgnoresTickets) {
+            let constraints =
+                cib.root_element().descendants().filter(|element| element.name() == "rsc_ticket");
+            let constraints: Vec<NodeId> = constraints.map(|constraint| constraint.id()).collect();
+            constraints.into_iter().for_each(|constraint| cib.to_mut().remove(constraint));
+        }
+        cib
+    }
+
     /// Makes a decision wrong, if that is wanted.
     pub(super) fn spoil(&mut self, graph: &mut Document) {
-        match self.broken.filter(|_| !self.is_calm) {
-            Some(Broken::StartsAtOnce) => start_at_once(graph),
-            Some(Broken::ShootsTheWell) => {
+        match self.broken {
+            Some(Broken::SkipsPreNotifications) => skip_notifications(graph, "pre"),
+            Some(Broken::SkipsPostNotifications) => skip_notifications(graph, "post"),
+            Some(Broken::StartsAtOnce) if !self.is_calm => start_at_once(graph),
+            Some(Broken::ShootsTheWell) if !self.is_calm => {
                 let well: Vec<u32> = (1..=self.nodes).filter(|id| self.checks.is_blameless(*id)).collect();
                 if let Some(target) = self.random.pick(&well).copied() {
                     self.tell(format!("the scheduler wants {} fenced, which is well", name(target)));
@@ -42,6 +64,22 @@ impl Cluster {
             }
             _ => {}
         }
+    }
+}
+
+/// Turns the notifications of this type into pseudo-actions, for which no agent is called.
+fn skip_notifications(graph: &mut Document, kind: &str) {
+    let is_meant = |action: &xml::Element<'_>| {
+        let kind_of = action.child("attributes").and_then(|meta| meta.attr("CRM_meta_notify_type"));
+        action.name() == "rsc_op" && kind_of == Some(kind)
+    };
+    let meant = graph.root_element().descendants().filter(is_meant);
+    let meant: Vec<(NodeId, String)> =
+        meant.map(|op| (op.id(), op.attr("id").unwrap_or("").into())).collect();
+    for (action, id) in meant {
+        let Some(set) = graph.parent(action) else { continue };
+        graph.remove(action);
+        graph.append_with(set, "pseudo_event", &[("id", &id), ("operation", "notified")]);
     }
 }
 

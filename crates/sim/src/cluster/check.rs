@@ -6,6 +6,7 @@ use xml::{Document, Element};
 
 use super::Cluster;
 use super::configuration::name;
+use super::promotable::without_role;
 
 /// How long after a fault of a node it may be shot for it, in ms.
 const REASON_MS: u64 = 90_000;
@@ -16,6 +17,8 @@ const MEETING_MS: u64 = 1_000;
 /// What the checks remember.
 #[derive(Debug, Default)]
 pub(super) struct Checks {
+    /// Numbers of the changes that set an option, to see whether it is kept.
+    pub probes: BTreeSet<u32>,
     /// Changes that a node with quorum has acknowledged.
     pub acknowledged: Vec<String>,
     /// The manager has just told its log that nobody knows whether the next answer is safe.
@@ -36,6 +39,8 @@ pub(super) struct Checks {
     together_since_ms: Option<u64>,
     /// Orders that a guard of a manager has refused.
     pub refused: u32,
+    /// When some node last had a ticket in its CIB, in ms.
+    pub granted_at_ms: BTreeMap<String, u64>,
     /// How often a fence device has lied.
     pub lies: u32,
     /// What managers have said, as they left, of resources that could not be stopped.
@@ -60,7 +65,7 @@ impl Checks {
     /// What runs on a node, without what its manager has warned of when stopping that had failed again and again.
     pub fn not_warned_of(&self, host: &super::Host) -> BTreeSet<String> {
         let warning = self.left_behind.get(&host.id).map_or("", String::as_str);
-        let is_named = |resource: &str| warning.split([' ', ':']).any(|word| word == resource);
+        let is_named = |resource: &str| warning.split([' ', ':']).any(|word| word == without_role(resource));
         host.active.iter().filter(|resource| !is_named(resource)).cloned().collect()
     }
 }
@@ -70,6 +75,13 @@ impl Cluster {
     pub(super) fn blame(&mut self, id: u32) {
         let until_ms = self.now_ms() + REASON_MS;
         self.checks.reasons.insert(id, until_ms);
+        self.excuse_notifications();
+    }
+
+    /// No fault is recent enough to matter.
+    pub(super) fn is_undisturbed(&self) -> bool {
+        self.checks.reasons.values().all(|until_ms| *until_ms < self.now_ms())
+            && !self.hosts.values().any(|host| host.is_hung)
     }
 
     pub(super) fn blame_all(&mut self) {
@@ -140,7 +152,7 @@ impl Cluster {
             self.fail(format!("{} shoots {} without fencing", name(by), name(target)));
         }
         // A node without a manager may run anything, also if that has left in good order and nobody is there who knows it.
-        let is_managed = self.hosts.get(&target).is_some_and(|host| host.manager.is_some());
+        let is_managed = self.hosts.get(&target).is_some_and(|host| host.manager.is_some() && !host.is_hung);
         if is_managed && self.checks.reasons.get(&target).is_none_or(|until_ms| *until_ms < self.now_ms()) {
             self.fail(format!("{} shoots {} without a reason", name(by), name(target)));
         }
@@ -183,8 +195,8 @@ impl Cluster {
                 return Some(format!("{id} has no manager"));
             };
             let controller = manager.controller();
-            if controller.is_shutting_down() {
-                return Some(format!("{id} is leaving"));
+            if controller.is_shutting_down() || host.is_hung {
+                return Some(format!("{id} is leaving or hangs"));
             }
             if !controller.is_idle() || !host.agents.is_empty() {
                 return Some(format!("{id} is busy: {}", controller.state_name()));
@@ -198,7 +210,8 @@ impl Cluster {
         for resource in &self.resources {
             let holds = |host: &&super::Host| host.active.contains(resource);
             let places: Vec<String> = self.hosts.values().filter(holds).map(|host| name(host.id)).collect();
-            if places.len() != 1 {
+            let lacks_ticket = managers.iter().any(|manager| self.lacks_ticket(manager.copy(), resource));
+            if places.len() != usize::from(!lacks_ticket) {
                 return Some(format!("{resource} runs on {places:?}"));
             }
         }
@@ -238,6 +251,7 @@ impl Cluster {
         let Some(manager) = self.hosts.values().next().and_then(|host| host.manager.as_ref()) else {
             return Err("nobody is there".into());
         };
+        self.check_notified()?;
         let cib = manager.copy();
         if let Some(wrong) = self.what_the_cib_says_wrong(cib) {
             return Err(wrong);
@@ -255,7 +269,16 @@ impl Cluster {
 #[cfg(test)]
 #[allow(clippy::unwrap_used, reason = "a test says what it expects by panicking")]
 mod tests {
+    use crate::cluster::promotable::promoted;
     use crate::cluster::scenario;
+
+    #[test]
+    fn a_second_promoted_instance_is_noticed() {
+        let mut cluster = scenario::played("nodes 3\npromotable store\nat rest\n", 0).unwrap();
+        cluster.hosts.get_mut(&3).unwrap().active.insert(promoted("store"));
+        let end = scenario::go_on(&mut cluster, "standby n1\nafter 1s\n");
+        assert!(end.unwrap_err().contains("store/promoted is started on n2 and runs on n3"));
+    }
 
     /// Without fencing nobody can see what runs on the other side of a cut; when all have met again, they can.
     #[test]

@@ -34,14 +34,44 @@ pub(crate) struct Resource {
     pub prefers: Vec<u32>,
     /// `priority`, if it is not the default.
     pub priority: Option<u32>,
+    /// It is stopped while this ticket is not granted.
+    pub ticket: Option<String>,
+    /// It runs only on nodes that have this attribute.
+    pub needs: Option<String>,
 }
 
 impl Resource {
     pub fn new(name: &str, agent: &str) -> Resource {
-        Resource { name: name.into(), agent: agent.into(), prefers: Vec::new(), priority: None }
+        Resource {
+            name: name.into(),
+            agent: agent.into(),
+            prefers: Vec::new(),
+            priority: None,
+            ticket: None,
+            needs: None,
+        }
     }
 
     fn to_xml(&self) -> String {
+        self.to_xml_with("")
+    }
+
+    /// A clone with one promoted instance and notifications.
+    fn to_promotable_xml(&self) -> String {
+        let id = &self.name;
+        let monitor =
+            format!("<op id='{id}-promoted' name='monitor' interval='9s' timeout='4s' role='Promoted'/>");
+        let actions = ["promote", "demote", "notify"];
+        let actions =
+            actions.map(|name| format!("<op id='{id}-{name}' name='{name}' interval='0s' timeout='4s'/>"));
+        format!(
+            "<clone id='{id}-clone'><meta_attributes id='{id}-clone-m'><nvpair id='{id}-p' name='promotable' value='true'/>\
+             <nvpair id='{id}-n' name='notify' value='true'/></meta_attributes>{}</clone>",
+            self.to_xml_with(&(monitor + &actions.concat()))
+        )
+    }
+
+    fn to_xml_with(&self, operations: &str) -> String {
         let Resource { name: id, agent, .. } = self;
         let meta = self.priority.map(|priority| {
             format!(
@@ -53,7 +83,7 @@ impl Resource {
             "<primitive id='{id}' class='ocf' provider='sim' type='{agent}'>{meta}<operations>\
              <op id='{id}-start' name='start' interval='0s' timeout='4s'/>\
              <op id='{id}-stop' name='stop' interval='0s' timeout='4s'/>\
-             <op id='{id}-monitor' name='monitor' interval='10s' timeout='4s'/></operations></primitive>"
+             <op id='{id}-monitor' name='monitor' interval='10s' timeout='4s'/>{operations}</operations></primitive>"
         )
     }
 }
@@ -67,6 +97,7 @@ pub(crate) struct Layout {
     pub groups: Vec<(String, Vec<String>)>,
     /// What runs on every node.
     pub clones: Vec<Resource>,
+    pub promotables: Vec<Resource>,
     /// How many fence devices there are. Each can switch every node off; the second is tried when the first has failed.
     pub devices: usize,
     /// Of all fence devices.
@@ -90,6 +121,7 @@ impl Layout {
             resources: ["vip", "web", "db"].map(resource).into(),
             groups: Vec::new(),
             clones: Vec::new(),
+            promotables: Vec::new(),
             devices: usize::from(has_fencing),
             device_options: Vec::new(),
             options: vec![option("stonith-timeout", "10s"), option("start-failure-is-fatal", "false")],
@@ -97,6 +129,12 @@ impl Layout {
             stickiness: None,
             failure_timeout_s: None,
         }
+    }
+
+    /// Adds a promotable clone, and a resource that depends on a ticket.
+    pub fn add_stateful(&mut self) {
+        self.promotables.push(Resource::new("store", "Sim"));
+        self.resources.push(Resource { ticket: Some("site".into()), ..Resource::new("shop", "Sim") });
     }
 
     fn resources_xml(&self) -> String {
@@ -113,6 +151,7 @@ impl Layout {
         for clone in &self.clones {
             let _ = write!(xml, "<clone id='{}-clone'>{}</clone>", clone.name, clone.to_xml());
         }
+        xml.extend(self.promotables.iter().map(Resource::to_promotable_xml));
         let all: Vec<String> = (1..=self.nodes).map(name).collect();
         for agent in FENCE_AGENTS.iter().take(self.devices) {
             let more = self.device_options.iter();
@@ -159,7 +198,20 @@ pub(crate) fn initial(layout: &Layout) -> Result<cib::State, String> {
         })
         .collect();
     let mut preferences = String::new();
-    for Resource { name: id, prefers, .. } in &layout.resources {
+    for Resource { name: id, prefers, ticket, needs, .. } in &layout.resources {
+        if let Some(ticket) = ticket {
+            let _ = write!(
+                preferences,
+                "<rsc_ticket id='{id}-ticket' rsc='{id}' ticket='{ticket}' loss-policy='stop'/>"
+            );
+        }
+        if let Some(attribute) = needs {
+            let _ = write!(
+                preferences,
+                "<rsc_location id='{id}-needs' rsc='{id}'><rule id='{id}-rule' score='-INFINITY'>\
+                 <expression id='{id}-lacks' attribute='{attribute}' operation='not_defined'/></rule></rsc_location>"
+            );
+        }
         for (node, rank) in prefers.iter().rev().zip(1..) {
             let (node, score) = (name(*node), 100 * rank);
             let _ = write!(
@@ -223,6 +275,13 @@ pub(crate) fn set_standby(call: u32, node: u32, is_on: bool) -> Option<Document>
          <nvpair id='nodes-{node}-standby' name='standby' value='{value}'/></instance_attributes></node></nodes>"
     );
     modify(call, "nodes", &text)
+}
+
+/// `crm_ticket --grant` and `crm_ticket --revoke`.
+pub(crate) fn set_ticket(call: u32, ticket: &str, is_granted: bool) -> Option<Document> {
+    let text =
+        format!("<status><tickets><ticket_state id='{ticket}' granted='{is_granted}'/></tickets></status>");
+    modify(call, "status", &text)
 }
 
 fn modify(call: u32, section: &str, data: &str) -> Option<Document> {

@@ -38,8 +38,12 @@ impl Cluster {
         let name = operation.name.clone();
         if matches!(name.as_str(), "start" | "migrate_from") {
             self.check_start(id, &operation.resource);
+            self.check_ticket(id, &operation.resource);
         }
-        let is_to_fail = self.script.as_mut().is_some_and(|script| script.note_operation(&operation));
+        if self.promotables.contains(&operation.resource) {
+            self.instance_called(id, &operation);
+        }
+        let is_to_fail = self.script.as_mut().is_some_and(|script| script.note_operation(id, &operation));
         let Some(host) = self.hosts.get_mut(&id) else { return };
         let (life, resource) = (host.life, operation.resource.clone());
         let mut after = self.random.micros(200, 40_000);
@@ -50,7 +54,7 @@ impl Cluster {
         }
         host.agents.insert(call, operation);
         // Without fencing a stop that fails is for people to mend.
-        if !self.is_calm && (name == "start" || name == "stop" && self.has_fencing) {
+        if !self.is_calm && (name == "start" || name == "promote" || name == "stop" && self.has_fencing) {
             match self.random.below(100) {
                 0..=2 => end = AgentEnd::Exits(1),
                 3 => after = FOR_EVER,
@@ -98,6 +102,8 @@ impl Cluster {
             "monitor" if !is_active => RUNNING_NOT,
             _ => rc,
         };
+        let rc =
+            if self.promotables.contains(resource) { self.instance_ended(id, &operation, rc) } else { rc };
         let mut finish = Finish::new(FinishStatus::Done, rc, "");
         if operation.name == META_DATA {
             finish.output = METADATA.into();

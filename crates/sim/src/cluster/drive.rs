@@ -26,6 +26,8 @@ const DISK_PATIENCE_MS: u64 = 5_000;
 const DISK_RETRY: Duration = Duration::from_secs(1);
 /// The connection of the client that makes changes.
 const CLIENT: (Service, u64) = (Service::CibReadWrite, 1);
+/// That of the agents and clients that set attributes.
+const ATTRIBUTE_CLIENT: (Service, u64) = (Service::Attributes, 1);
 /// That of the client that has nodes fenced.
 const FENCING_CLIENT: (Service, u64) = (Service::Fencer, 1);
 
@@ -81,7 +83,7 @@ impl Cluster {
             tapes.push(std::mem::replace(&mut host.tape, tape));
         }
         host.manager = Some(Manager::new(now, identity, config, state, host.started.clone()));
-        for (service, conn) in [CLIENT, FENCING_CLIENT] {
+        for (service, conn) in [CLIENT, ATTRIBUTE_CLIENT, FENCING_CLIENT] {
             let (name, user) = ("sim".into(), "root".into());
             self.with(id, Input::Connected { service, conn, name, uid: 0, user });
         }
@@ -136,6 +138,7 @@ impl Cluster {
     /// One turn of the manager's loop: what has come by now, stream by stream.
     pub(super) fn turn(&mut self, id: u32) {
         self.note_reunion();
+        self.note_tickets(id);
         if let Some(host) = self.hosts.get_mut(&id) {
             host.is_woken = false;
         }
@@ -283,6 +286,9 @@ impl Cluster {
             Some(Broken::ShootsAtOnce) if group == Group::Fencer => without_delay(&text),
             _ => text,
         };
+        if let Some(to) = to.as_deref().filter(|_| group == Group::Controller) {
+            self.note_order(to, &text);
+        }
         let number = self.messages.len() as u64;
         self.messages.push(Posted { from: id, to, content: None, text });
         self.request(id, to_group(life, group), &message(number));
@@ -337,7 +343,8 @@ impl Cluster {
 
     pub(super) fn decide(&mut self, host: u32, id: u32, cib: &Document, now_s: i64) {
         let options = scheduler::Options { now_s, ..scheduler::Options::default() };
-        let decision = scheduler::schedule(cib, &options).map(|decision| {
+        let cib = self.spoil_input(cib);
+        let decision = scheduler::schedule(&cib, &options).map(|decision| {
             let wait_s = decision.recheck_by().and_then(|by_s| u64::try_from(by_s - now_s).ok());
             (decision.to_xml(), wait_s.map(|wait_s| wait_s.saturating_mul(1_000)))
         });
@@ -390,6 +397,7 @@ impl Cluster {
 
     pub(super) fn change(&mut self, id: u32) {
         let option = option(self.changes + 1);
+        self.checks.probes.insert(self.changes + 1);
         self.ask(id, |call| set_option(call, &option, &option, "1"));
     }
 
@@ -404,6 +412,20 @@ impl Cluster {
         self.with(id, Input::Request(request));
         self.wake(id);
         self.changes
+    }
+
+    /// `attrd_updater` on a node; `None` deletes the attribute.
+    pub(super) fn set_attribute(&mut self, id: u32, name: &str, value: Option<&str>) {
+        let mut message = Document::new("create_attrd_op");
+        for (key, text) in [("task", Some("update")), ("attr_name", Some(name)), ("attr_value", value)] {
+            text.iter().for_each(|text| message.set_attr(message.root(), key, text));
+        }
+        let ((service, conn), message) = (ATTRIBUTE_CLIENT, Some(message));
+        self.with(
+            id,
+            Input::Request(Request { service, conn, id: 1, wants_response: false, message, groups: None }),
+        );
+        self.wake(id);
     }
 
     /// A client on a node wants another one fenced.
@@ -429,7 +451,7 @@ impl Cluster {
         let counts = manager.is_some_and(|manager| {
             manager.controller().is_quorate() && !manager.copy().standing().is_minor && !is_unsure
         });
-        if counts {
+        if counts && self.checks.probes.contains(&change) {
             self.tell(format!("{}: {} is acknowledged", name(id), option(change)));
             self.checks.acknowledged.push(option(change));
         }

@@ -24,7 +24,7 @@ impl Cluster {
             // What it takes to notice them.
             Some(Broken::ConfirmsEarly | Broken::ShootsAtOnce) => 0,
             Some(Broken::ForgetsChanges) => 9,
-            Some(Broken::StartsAtOnce | Broken::ShootsTheWell) | None => self.random.below(12),
+            _ => self.random.below(12),
         };
         match kind {
             0 | 1 => self.split(id),
@@ -80,6 +80,23 @@ impl Cluster {
         self.tell(format!("FAULT the clock of {} is set by {by_s} s", name(id)));
         if let Some(host) = self.hosts.get_mut(&id) {
             host.clock_s += by_s;
+        }
+    }
+
+    /// In a cluster with a promotable clone and a ticket: the ticket may change, and a manager may hang for a while.
+    pub(super) fn stateful_fault(&mut self) {
+        let id = 1 + u32::try_from(self.more_random.below(u64::from(self.nodes))).unwrap_or(0);
+        let Some(ticket) = self.tickets.values().next().cloned() else { return };
+        if self.is_hung(id) || self.ring.paused.contains_key(&id) {
+            return;
+        }
+        match self.more_random.below(5) {
+            0 => {
+                self.hang(id);
+                let after = self.more_random.micros(100_000, 20_000_000);
+                self.plan(after, Future::Resume(id));
+            }
+            choice => self.change_ticket(id, &ticket, choice > 1),
         }
     }
 
@@ -155,6 +172,9 @@ impl Cluster {
             return false;
         }
         self.ring.paused.remove(&id);
+        self.resume(id);
+        // Saved attributes are valid only under the same Corosync process.
+        self.hosts.entry(id).and_modify(|host| host.attributes = None);
         self.tell(format!("FAULT the engine of {} crashes", name(id)));
         self.blame(id);
         self.part(id, false);

@@ -7,6 +7,7 @@ use executor::Operation;
 use manager::{Group, Manager, Start};
 use xml::Document;
 
+use crate::cluster::promotable::Instances;
 use crate::cluster::tape::Tape;
 use crate::cluster::wire::Event;
 
@@ -25,6 +26,8 @@ pub(crate) struct Host {
     pub manager: Option<Manager>,
     /// What happened to it, if that is recorded.
     pub tape: Tape,
+    /// The manager runs, but handles nothing.
+    pub is_hung: bool,
     pub inbox: [VecDeque<Event>; STREAMS],
     /// A turn of the manager is planned.
     pub is_woken: bool,
@@ -34,6 +37,7 @@ pub(crate) struct Host {
     pub used_ns: u64,
     /// Resources that run here, whoever looks after them.
     pub active: BTreeSet<String>,
+    pub instances: Instances,
     pub started: BTreeMap<String, Start>,
     /// Since when the other one of two nodes is lost.
     pub turns: Option<Tie>,
@@ -59,11 +63,13 @@ impl Host {
             life: 0,
             manager: None,
             tape: Tape::default(),
+            is_hung: false,
             inbox: Default::default(),
             is_woken: false,
             next_ms: None,
             used_ns: 0,
             active: BTreeSet::new(),
+            instances: Instances::new(),
             started: BTreeMap::new(),
             turns: None,
             attributes: None,
@@ -79,6 +85,7 @@ impl Host {
     /// The manager is gone; what it started goes on.
     pub fn lose_manager(&mut self) {
         self.manager = None;
+        self.is_hung = false;
         self.inbox = Default::default();
         self.is_woken = false;
         self.next_ms = None;
@@ -93,6 +100,7 @@ impl Host {
         self.lose_manager();
         self.is_on = false;
         self.active.clear();
+        self.instances.clear();
         self.started.clear();
         self.turns = None;
         self.attributes = None;

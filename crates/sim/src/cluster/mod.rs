@@ -3,6 +3,7 @@
 //!
 //! [`run_cluster`] plays one: it forms, has some faults, and must come to rest after them. `check` has what must hold at each
 //! step and in the end; `drive` does for a manager what the daemon does; `devices` are the agents; `faults` go wrong.
+//! `promotable`, `tickets` and `hangs` each have one feature with its invariants.
 
 mod broken;
 mod check;
@@ -10,12 +11,15 @@ mod configuration;
 mod devices;
 mod drive;
 mod faults;
+mod hangs;
 mod host;
 mod load;
 #[cfg(test)]
 mod moments;
+mod promotable;
 mod scenario;
 mod tape;
+mod tickets;
 mod tie;
 mod wire;
 
@@ -48,6 +52,9 @@ const FORMING: Duration = Duration::from_secs(60);
 const CALM: Duration = Duration::from_secs(150);
 /// How long a cluster at rest is watched.
 const REST: Duration = Duration::from_secs(7);
+
+/// Clusters of seeds from this one on also have a promotable clone with notifications, a ticket, and managers that hang.
+pub const STATEFUL_SEEDS: u64 = 1_000_000_000;
 
 /// Numbers of a run that went well.
 #[derive(Clone, Copy, Debug, Default)]
@@ -106,6 +113,11 @@ enum Future {
         host: u32,
         life: u64,
     },
+    MustBeFenced {
+        host: u32,
+        life: u64,
+    },
+    Resume(u32),
     PowerOn(u32),
     EngineStart(u32),
     ManagerStart(u32),
@@ -131,6 +143,10 @@ struct Cluster {
     has_fencing: bool,
     /// What may run once.
     resources: BTreeSet<String>,
+    /// Clones with one promoted instance and notifications.
+    promotables: BTreeSet<String>,
+    /// The ticket that a resource depends on.
+    tickets: BTreeMap<String, String>,
     broken: Option<Broken>,
     /// In a scenario nothing goes wrong, and nobody comes back, that it does not name.
     script: Option<Script>,
@@ -172,14 +188,15 @@ fn cluster_of(seed: u64, broken: Option<Broken>) -> Result<Cluster, String> {
     let nodes = match broken {
         Some(Broken::ConfirmsEarly | Broken::ShootsAtOnce) => 2,
         Some(Broken::ForgetsChanges) => 3,
-        Some(Broken::StartsAtOnce | Broken::ShootsTheWell) | None => {
-            2 + u32::try_from(random.below(3)).unwrap_or(0)
-        }
+        _ => 2 + u32::try_from(random.below(3)).unwrap_or(0),
     };
     let has_fencing = broken.is_some() || random.chance(750);
     let loss = if random.chance(300) { random.below(30) } else { 0 };
     let mut layout = Layout::usual(nodes, has_fencing);
     layout.failure_timeout_s = matches!(seed % 8, 1 | 3).then_some(20);
+    if seed >= STATEFUL_SEEDS {
+        layout.add_stateful();
+    }
     let mut cluster = Cluster::new(random, &layout, loss)?;
     cluster.more_random = Random::new(!seed);
     cluster.broken = broken;
@@ -201,7 +218,15 @@ impl Cluster {
             more_random: Random::new(0),
             nodes,
             has_fencing: layout.devices > 0,
-            resources: layout.resources.iter().map(|resource| resource.name.clone()).collect(),
+            resources: (layout.resources.iter().map(|resource| resource.name.clone()))
+                .chain(layout.promotables.iter().map(|clone| promotable::promoted(&clone.name)))
+                .collect(),
+            promotables: layout.promotables.iter().map(|clone| clone.name.clone()).collect(),
+            tickets: layout
+                .resources
+                .iter()
+                .filter_map(|r| Some((r.name.clone(), r.ticket.clone()?)))
+                .collect(),
             broken: None,
             script: None,
             hosts: (1..=nodes).map(|id| (id, Host::new(id, disk.clone()))).collect(),
@@ -227,10 +252,12 @@ impl Cluster {
 
     fn play(&mut self) -> Result<ClusterReport, String> {
         self.until_well(FORMING)?;
+        self.check_notified()?;
         self.is_calm = false;
         for _ in 0..=self.random.below(4) {
             self.fault();
             self.set_clocks();
+            self.stateful_fault();
             let pause = self.random.micros(10_000, 15_000_000);
             self.run(self.ring.now.after(pause))?;
         }
@@ -238,6 +265,11 @@ impl Cluster {
         let start = self.ring.now;
         self.until_well(CALM)?;
         let settled = self.ring.now.since(start);
+        if self.has_fencing && !self.promotables.is_empty() && self.more_random.chance(300) {
+            self.run(self.ring.now.after(REST))?;
+            self.until_well(CALM)?;
+            self.evacuate_hung_member()?;
+        }
         self.run(self.ring.now.after(REST))?;
         self.until_well(REST)?;
         self.check_rest()?;
@@ -377,9 +409,13 @@ impl Cluster {
             | Future::ManagerStart(host)
             | Future::Change(host)
             | Future::Leave(host) => Some(*host),
-            Future::Cut(_) | Future::Lie(_) | Future::PowerOn(_) => None,
+            Future::Cut(_)
+            | Future::Lie(_)
+            | Future::PowerOn(_)
+            | Future::Resume(_)
+            | Future::MustBeFenced { .. } => None,
         };
-        if host.is_some_and(|host| self.ring.paused.contains_key(&host)) {
+        if host.is_some_and(|host| self.ring.paused.contains_key(&host) || self.is_hung(host)) {
             let after = match future {
                 Future::MustHaveStopped { .. } => drive::TIME_TO_STOP,
                 _ => self.random.micros(1_000, 20_000),
@@ -402,6 +438,8 @@ impl Cluster {
                 self.fence_agent_ended(host, run, ended, off);
             }
             Future::MustHaveStopped { host, life } if self.lives(host, life) => self.check_stopped(host),
+            Future::MustBeFenced { host, life } if self.lives(host, life) => self.check_hung_is_fenced(host),
+            Future::Resume(id) => self.resume(id),
             Future::Lie(target) => self.lie(target),
             Future::Cut(cut) => self.cut_power(cut),
             Future::PowerOn(id) => self.power_on(id),

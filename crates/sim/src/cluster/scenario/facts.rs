@@ -1,11 +1,14 @@
 //! What can be expected, and what is so.
 
+use std::collections::BTreeSet;
+
 use base::Score;
 use scheduler::ClusterOptions;
 use scheduler::iso8601::{Moment, Zone};
 
 use crate::cluster::Cluster;
 use crate::cluster::configuration::name;
+use crate::cluster::promotable::promoted;
 
 /// No option of a scenario has a rule.
 const ANY_TIME: Moment = Moment { epoch_s: 0, zone: Zone::Fixed(0) };
@@ -20,6 +23,12 @@ pub(super) enum Fact {
         name: String,
         value: String,
     },
+    /// Where the promoted instance of a clone runs.
+    Promoted(String),
+    /// The calls of a resource's agent on a node.
+    Calls(String, u32),
+    /// Which nodes have this transient attribute.
+    Attribute(String),
     Fenced,
     Quorum,
     /// Whether the cluster says that clocks of nodes differ.
@@ -38,6 +47,21 @@ impl Cluster {
             Fact::Place(resource) => {
                 let hosts = self.hosts.values().filter(|host| host.active.contains(resource));
                 format!("{resource} {}", places(hosts.map(|host| host.id)))
+            }
+            Fact::Promoted(resource) => {
+                let hosts = self.hosts.values().filter(|host| host.active.contains(&promoted(resource)));
+                format!("promoted {resource} {}", places(hosts.map(|host| host.id)))
+            }
+            Fact::Calls(resource, id) => {
+                let calls =
+                    self.script.as_mut().and_then(|script| script.calls.remove(&(resource.clone(), *id)));
+                list(&format!("calls {resource} on {}", name(*id)), calls.unwrap_or_default(), "nothing")
+            }
+            Fact::Attribute(attribute) => {
+                let copies = self.hosts.values().filter_map(|host| host.manager.as_ref());
+                let ids: BTreeSet<u32> =
+                    copies.flat_map(|manager| nodes_with(manager.copy(), attribute)).collect();
+                format!("attribute {attribute} {}", places(ids.into_iter()))
             }
             Fact::Option { name: option, value } => {
                 let has = |host: &&crate::cluster::Host| {
@@ -81,6 +105,12 @@ impl Cluster {
 fn has_clocks_that_differ(cib: &xml::Document) -> bool {
     let mut pairs = cib.root_element().descendants();
     pairs.any(|pair| pair.attr("name") == Some(base::CLOCK_ATTRIBUTE))
+}
+
+fn nodes_with(cib: &xml::Document, attribute: &str) -> Vec<u32> {
+    let states = cib.root_element().child("status").into_iter().flat_map(|status| status.children());
+    let states = states.filter(|state| state.descendants().any(|pair| pair.attr("name") == Some(attribute)));
+    states.filter_map(|state| state.attr("id")?.parse().ok()).collect()
 }
 
 fn failures(cib: &xml::Document) -> Score {

@@ -12,6 +12,7 @@ use std::time::Duration;
 use executor::Operation;
 
 use super::Cluster;
+use super::promotable::notification;
 use crate::random::Random;
 use steps::Step;
 
@@ -54,6 +55,8 @@ pub(super) struct Script {
     /// Resources that were started and stopped since that was asked for last.
     started: BTreeSet<String>,
     stopped: BTreeSet<String>,
+    /// What the agent of a resource on a node was called for since that was last asked for, without monitors.
+    calls: BTreeMap<(String, u32), Vec<String>>,
     /// Changes that clients wait for, by the numbers of their calls, and those that were confirmed since that was asked for.
     asked: BTreeMap<u32, String>,
     confirmed: Vec<String>,
@@ -61,7 +64,12 @@ pub(super) struct Script {
 
 impl Script {
     /// Tells whether the operation is to fail.
-    pub fn note_operation(&mut self, operation: &Operation) -> bool {
+    pub fn note_operation(&mut self, id: u32, operation: &Operation) -> bool {
+        if !matches!(operation.name.as_str(), "monitor" | manager::META_DATA) {
+            let call = notification(operation)
+                .map_or(operation.name.clone(), |(when, what)| format!("{when}-{what}"));
+            self.calls.entry((operation.resource.clone(), id)).or_default().push(call);
+        }
         let list = match operation.name.as_str() {
             "start" => &mut self.started,
             "stop" => &mut self.stopped,

@@ -36,6 +36,18 @@ pub(super) enum Step {
     Fence(u32),
     Freeze(u32),
     Wake(u32),
+    Hang(u32),
+    Resume(u32),
+    /// A clean stop of the manager.
+    Leave(u32),
+    Ticket {
+        is_granted: bool,
+        ticket: String,
+    },
+    Attribute {
+        name: String,
+        node: u32,
+    },
     Disk {
         is_full: bool,
         node: u32,
@@ -74,7 +86,7 @@ impl Cluster {
 
     pub(super) fn carry_out_step(&mut self, step: &Step) -> Result<(), String> {
         match step {
-            Step::Rest => self.until_rest()?,
+            Step::Rest => self.until_rest().and_then(|()| self.check_notified())?,
             Step::After(time) => self.run(self.ring.now.after(*time))?,
             Step::Cut(nodes) => self.cut(nodes),
             Step::Join => self.join_cables(),
@@ -112,6 +124,13 @@ impl Cluster {
             }
             Step::Freeze(id) => self.stand_still(*id),
             Step::Wake(id) => self.wake_up_after(*id, Duration::ZERO),
+            Step::Hang(id) => self.hang(*id),
+            Step::Resume(id) => self.resume(*id),
+            Step::Leave(id) => self.plan(Duration::ZERO, Future::Leave(*id)),
+            Step::Ticket { is_granted, ticket } => {
+                self.change_ticket(self.any_manager()?, ticket, *is_granted)
+            }
+            Step::Attribute { name, node } => self.set_attribute(*node, name, Some("1")),
             Step::Disk { is_full, node } => {
                 let now_ms = self.now_ms();
                 if let Some(host) = self.hosts.get_mut(node) {
@@ -130,10 +149,7 @@ impl Cluster {
                 }
             }
             Step::Standby { is_on, node } => {
-                // `pcs` asks any node that is there.
-                let at = self.hosts.values().find(|host| host.manager.is_some()).map(|host| host.id);
-                let at = at.ok_or("no node has a manager to ask")?;
-                self.ask(at, |call| set_standby(call, *node, *is_on));
+                self.ask(self.any_manager()?, |call| set_standby(call, *node, *is_on));
             }
             Step::Set { name: option, value, node } => {
                 if self.hosts.get(node).is_none_or(|host| host.manager.is_none()) {
@@ -153,6 +169,12 @@ impl Cluster {
             Step::Expect(_) => {}
         }
         self.problem.take().map_or(Ok(()), Err)
+    }
+
+    /// A node on which a command can be typed.
+    fn any_manager(&self) -> Result<u32, String> {
+        let host = self.hosts.values().find(|host| host.manager.is_some() && !host.is_hung);
+        host.map(|host| host.id).ok_or_else(|| "no node has a manager to ask".into())
     }
 
     pub(in crate::cluster) fn cut(&mut self, nodes: &[u32]) {

@@ -8,11 +8,14 @@ use super::steps::{Part, Step};
 use crate::cluster::configuration::{FENCE_AGENTS, Layout, Resource, name, number};
 
 /// First words of lines that describe the cluster; they stand before all others.
-const SETUP: [&str; 11] = [
+const SETUP: [&str; 14] = [
     "nodes",
     "fencing",
     "second",
     "resource",
+    "promotable",
+    "ticket",
+    "require",
     "group",
     "prefer",
     "priority",
@@ -21,7 +24,7 @@ const SETUP: [&str; 11] = [
     "option",
     "overruled",
 ];
-const EVENTS: [&str; 19] = [
+const EVENTS: [&str; 25] = [
     "at",
     "after",
     "cut",
@@ -32,6 +35,12 @@ const EVENTS: [&str; 19] = [
     "fence",
     "freeze",
     "wake",
+    "hang",
+    "resume",
+    "leave",
+    "grant",
+    "revoke",
+    "attribute",
     "disk",
     "clock",
     "starts",
@@ -42,7 +51,18 @@ const EVENTS: [&str; 19] = [
     "device",
     "expect",
 ];
-const FACTS: [&str; 7] = ["fenced", "quorum", "clocks", "failures", "started", "stopped", "confirmed"];
+const FACTS: [&str; 10] = [
+    "promoted",
+    "calls",
+    "attribute",
+    "fenced",
+    "quorum",
+    "clocks",
+    "failures",
+    "started",
+    "stopped",
+    "confirmed",
+];
 /// More nodes than anybody wants to read about.
 const NODES_MAX: u32 = 16;
 
@@ -134,7 +154,31 @@ impl<'a> Words<'a> {
     }
 
     fn known_resources(&self) -> Vec<&'a str> {
-        self.scenario.layout.resources.iter().map(|resource| resource.name.as_str()).collect()
+        let layout = &self.scenario.layout;
+        layout.resources.iter().chain(&layout.promotables).map(|resource| resource.name.as_str()).collect()
+    }
+
+    /// A resource that is not a clone.
+    fn primitive(&mut self) -> Result<&'a str, String> {
+        let known: Vec<&str> =
+            self.scenario.layout.resources.iter().map(|known| known.name.as_str()).collect();
+        self.one_of(&known)
+    }
+
+    fn name(&mut self, what: &str) -> Result<String, String> {
+        let name = self.next(what)?;
+        match name.chars().all(|c| c.is_ascii_alphanumeric() || "-_".contains(c)) {
+            true => Ok(name.to_string()),
+            false => Err("names are made of letters, digits, - and _".into()),
+        }
+    }
+
+    fn new_resource(&mut self) -> Result<String, String> {
+        let name = self.name("a name")?;
+        match FACTS.contains(&name.as_str()) || self.known_resources().contains(&name.as_str()) {
+            true => Err(format!("`{name}` means something already")),
+            false => Ok(name),
+        }
     }
 
     fn option(&mut self) -> Result<(String, String), String> {
@@ -161,6 +205,21 @@ impl<'a> Words<'a> {
                     self.nodes()?;
                 }
                 Ok(if subject == "fenced" { Fact::Fenced } else { Fact::Quorum })
+            }
+            "promoted" => {
+                let resource = self.one_of(&resources)?;
+                self.places().map(|()| Fact::Promoted(resource.to_string()))
+            }
+            "calls" => {
+                let resource = self.one_of(&resources)?;
+                self.one_of(&["on"])?;
+                let node = self.node()?;
+                self.rest = &[];
+                Ok(Fact::Calls(resource.to_string(), node))
+            }
+            "attribute" => {
+                let name = self.name("an attribute")?;
+                self.places().map(|()| Fact::Attribute(name))
             }
             "clocks" => {
                 if !self.ends_with("equal") {
@@ -256,35 +315,33 @@ impl Scenario {
                 devices.push(words.time()?);
             }
             "resource" => {
-                let name = words.next("a name")?.to_string();
-                if FACTS.contains(&name.as_str()) || words.known_resources().contains(&name.as_str()) {
-                    return Err(format!("`{name}` means something already"));
-                }
-                let agent = words.next("an agent, such as Dummy,")?.to_string();
-                if !name.chars().chain(agent.chars()).all(|c| c.is_ascii_alphanumeric() || "-_".contains(c)) {
-                    return Err("names are made of letters, digits, - and _".into());
-                }
+                let (name, agent) = (words.new_resource()?, words.name("an agent, such as Dummy,")?);
                 layout.resources.push(Resource::new(&name, &agent));
+            }
+            "promotable" => layout.promotables.push(Resource::new(&words.new_resource()?, "Stateful")),
+            "ticket" | "require" => {
+                let (resource, name) = (words.primitive()?, words.name("a name")?);
+                for resource in layout.resources.iter_mut().filter(|known| known.name == resource) {
+                    let field = if first == "ticket" { &mut resource.ticket } else { &mut resource.needs };
+                    *field = Some(name.clone());
+                }
             }
             "group" => {
                 let name = words.next("a name")?.to_string();
-                let known = words.known_resources();
-                let mut members = vec![words.one_of(&known)?.to_string()];
+                let mut members = vec![words.primitive()?.to_string()];
                 while !words.rest.is_empty() {
-                    members.push(words.one_of(&known)?.to_string());
+                    members.push(words.primitive()?.to_string());
                 }
                 layout.groups.push((name, members));
             }
             "prefer" => {
-                let known = words.known_resources();
-                let (resource, nodes) = (words.one_of(&known)?, words.nodes()?);
+                let (resource, nodes) = (words.primitive()?, words.nodes()?);
                 layout.resources.iter_mut().filter(|known| known.name == resource).for_each(|resource| {
                     resource.prefers.clone_from(&nodes);
                 });
             }
             "priority" => {
-                let known = words.known_resources();
-                let (resource, priority) = (words.one_of(&known)?, words.count()?);
+                let (resource, priority) = (words.primitive()?, words.count()?);
                 let meant = layout.resources.iter_mut().filter(|known| known.name == resource);
                 meant.for_each(|resource| resource.priority = Some(priority));
             }
@@ -329,6 +386,20 @@ fn event(first: &str, words: &mut Words<'_>) -> Result<Step, String> {
         "fence" => Step::Fence(words.node()?),
         "freeze" => Step::Freeze(words.node()?),
         "wake" => Step::Wake(words.node()?),
+        "hang" => Step::Hang(words.node()?),
+        "resume" => Step::Resume(words.node()?),
+        "leave" => Step::Leave(words.node()?),
+        "grant" | "revoke" => {
+            let resources = &words.scenario.layout.resources;
+            let known: Vec<&str> =
+                resources.iter().filter_map(|resource| resource.ticket.as_deref()).collect();
+            Step::Ticket { is_granted: first == "grant", ticket: words.one_of(&known)?.to_string() }
+        }
+        "attribute" => {
+            let name = words.name("an attribute")?;
+            words.one_of(&["on"])?;
+            Step::Attribute { name, node: words.node()? }
+        }
         "disk" => {
             let is_full = words.one_of(&["full", "free"])? == "full";
             Step::Disk { is_full, node: words.node()? }

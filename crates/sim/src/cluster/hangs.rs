@@ -1,0 +1,74 @@
+//! A manager that hangs while its Corosync runs on, so that its node stays a member.
+
+use std::time::Duration;
+
+use super::configuration::{name, number, set_standby};
+use super::scenario::Does;
+use super::{CALM, Cluster, Future};
+
+/// The timeout of a stop (4 s), the default `cluster-delay` (60 s), and time for the fencer to give up on the hung peer.
+const FENCED_WITHIN: Duration = Duration::from_secs(100);
+
+impl Cluster {
+    pub(super) fn hang(&mut self, id: u32) {
+        let Some(host) = self.hosts.get_mut(&id).filter(|host| host.manager.is_some()) else { return };
+        host.is_hung = true;
+        self.tell(format!("FAULT the manager of {} hangs", name(id)));
+        self.blame(id);
+        self.lose_sight();
+    }
+
+    pub(super) fn resume(&mut self, id: u32) {
+        if self.hosts.get_mut(&id).is_some_and(|host| std::mem::take(&mut host.is_hung)) {
+            self.tell(format!("the manager of {} continues", name(id)));
+            self.blame(id);
+        }
+    }
+
+    pub(super) fn is_hung(&self, id: u32) -> bool {
+        self.hosts.get(&id).is_some_and(|host| host.is_hung)
+    }
+
+    /// A controller sends a message to a node. If it is a stop for a hung manager, that node must be fenced.
+    pub(super) fn note_order(&mut self, to: &str, text: &str) {
+        let Some(host) = number(to).filter(|id| self.is_hung(*id) && text.contains("operation=\"stop\""))
+        else {
+            return;
+        };
+        let devices = self.script.iter().flat_map(|script| &script.devices);
+        if self.has_fencing && self.is_calm && devices.into_iter().all(|device| device.does == Does::Its) {
+            let life = self.hosts.get(&host).map_or(0, |host| host.life);
+            self.plan(FENCED_WITHIN, Future::MustBeFenced { host, life });
+        }
+    }
+
+    pub(super) fn check_hung_is_fenced(&mut self, id: u32) {
+        let has_quorum = self.ring.nodes.get(&id).is_some_and(|node| node.core.engine.is_quorate());
+        if self.is_hung(id) && has_quorum {
+            self.fail(format!("the manager of {} hangs with a pending stop, and is not fenced", name(id)));
+        }
+    }
+
+    /// Hangs a member of a cluster at rest and puts it in standby; afterwards everything must run again.
+    pub(super) fn evacuate_hung_member(&mut self) -> Result<(), String> {
+        let leads = |id: &u32| {
+            let manager = self.hosts.get(id).and_then(|host| host.manager.as_ref());
+            manager.is_some_and(|manager| manager.controller().is_leader())
+        };
+        let (leaders, members): (Vec<u32>, Vec<u32>) = (1..=self.nodes).partition(leads);
+        let (Some(&leader), Some(&member)) = (leaders.first(), self.random.pick(&members)) else {
+            return Err("there is no DC or no other member".into());
+        };
+        self.hang(member);
+        self.ask(leader, |call| set_standby(call, member, true));
+        let end = self.ring.now.after(2 * FENCED_WITHIN);
+        while self.is_hung(member) {
+            if self.ring.now >= end {
+                return Err(format!("{} is in standby and hangs, and nothing happens", name(member)));
+            }
+            self.run(self.ring.now.after(Duration::from_secs(1)))?;
+        }
+        self.ask(leader, |call| set_standby(call, member, false));
+        self.until_well(CALM)
+    }
+}
