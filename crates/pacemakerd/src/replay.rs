@@ -25,16 +25,16 @@ const USAGE: &str = "relevo replay: what has happened to a manager, and whether 
 pub fn main(args: Vec<OsString>) -> i32 {
     let file = match args.as_slice() {
         [word] if matches!(word.to_str(), Some("--help" | "-h")) => {
-            println!("{USAGE}");
+            sys::outln!("{USAGE}");
             return 0;
         }
         [file] if !file.to_string_lossy().starts_with('-') => Path::new(file),
         _ => {
-            eprintln!("{USAGE}");
+            sys::errln!("{USAGE}");
             return EXIT_USAGE;
         }
     };
-    let complain = |cause: &dyn std::fmt::Display| eprintln!("relevo replay: {}: {cause}", file.display());
+    let complain = |cause: &dyn std::fmt::Display| sys::errln!("relevo replay: {}: {cause}", file.display());
     let bytes = match sys::file::read_input(file) {
         Ok(bytes) => bytes,
         Err(error) => {
@@ -42,7 +42,7 @@ pub fn main(args: Vec<OsString>) -> i32 {
             return EXIT_NO_INPUT;
         }
     };
-    let mut out = BufWriter::new(io::stdout().lock());
+    let mut out = BufWriter::new(sys::console::Stdout);
     let ended = text_of(&bytes).and_then(|text| play(text, &mut out));
     // Whoever reads may have seen enough.
     let _ = out.flush();

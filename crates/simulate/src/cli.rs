@@ -566,9 +566,7 @@ fn show(args: &Args, text: &str) -> Result<(), Failure> {
     if args.output_to.is_some() {
         return save(args.output_to.as_ref(), None, || text.to_string());
     }
-    let mut stdout = std::io::stdout().lock();
-    let _ = stdout.write_all(text.as_bytes());
-    let _ = stdout.flush();
+    sys::out!("{text}");
     Ok(())
 }
 

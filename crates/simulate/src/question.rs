@@ -16,7 +16,7 @@ pub(crate) struct Failure(pub ExitCode, pub String);
 pub(crate) fn print(program: &str, answer: Result<String, Failure>) -> i32 {
     match answer {
         Ok(text) => {
-            let _ = std::io::stdout().lock().write_all(text.as_bytes());
+            sys::out!("{text}");
             0
         }
         Err(Failure(code, message)) => {
