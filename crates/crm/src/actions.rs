@@ -9,8 +9,8 @@ use scheduler::{Cluster, Options};
 use status::Whereabouts;
 use xml::{Document, NodeId};
 
-use crate::render;
 use crate::shell::{CLIENT, Shell, info, say};
+use crate::{meta, render};
 
 /// One of the cluster's programs: that of this very program, whatever else is installed.
 pub(crate) fn tool(name: &str) -> Command {
@@ -38,7 +38,7 @@ impl Shell {
             "start" | "stop" | "promote" | "demote" => self.roles(verb, words),
             "manage" | "unmanage" => {
                 let value = if verb == "manage" { "true" } else { "false" };
-                self.each(words, |doc, node| set_meta(doc, node, "is-managed", Some(value)))
+                self.set_meta(words, "is-managed", value)
             }
             "maintenance" => {
                 let value = match words.get(1).map(String::as_str) {
@@ -48,9 +48,7 @@ impl Shell {
                         return Some(Err(format!("bad syntax: maintenance is on or off, not '{other}'")));
                     }
                 };
-                self.each(words.get(..1).unwrap_or_default(), |doc, node| {
-                    set_meta(doc, node, "maintenance", Some(value))
-                })
+                self.set_meta(words.get(..1).unwrap_or_default(), "maintenance", value)
             }
             "move" | "migrate" | "ban" => self.place(verb, words),
             "clear" | "unmove" | "unmigrate" | "unban" => match words.first() {
@@ -85,19 +83,6 @@ impl Shell {
         self.run("crm_resource", &["--locate", "--resource", id])
     }
 
-    fn each(&self, ids: &[String], change: impl Fn(&mut Document, NodeId)) -> Result<(), String> {
-        if ids.is_empty() {
-            return Err("name a resource".into());
-        }
-        self.change(|doc| {
-            for id in ids {
-                let node = find(doc, id)?;
-                change(doc, node);
-            }
-            Ok(())
-        })
-    }
-
     fn roles(&self, verb: &str, ids: &[String]) -> Result<(), String> {
         if let ("promote" | "demote", [id]) = (verb, ids) {
             let doc = self.load()?.1;
@@ -111,19 +96,27 @@ impl Shell {
             "promote" => "Promoted",
             _ => "Unpromoted",
         };
-        self.each(ids, |doc, node| set_meta(doc, node, "target-role", Some(role)))
+        self.set_meta(ids, "target-role", role)
     }
 
     fn place(&self, verb: &str, words: &[String]) -> Result<(), String> {
         let usage = || format!("syntax in {verb}: {verb} <rsc> [<node>] [<lifetime>] [force]");
         let rest: Vec<&String> = words.iter().filter(|w| *w != "force" && *w != "--force").collect();
+        let is_lifetime = |word: &str| {
+            end_of(word).is_some() && self.load().is_ok_and(|(_, doc)| known_node(&doc, word).is_err())
+        };
         let (id, node, lifetime) = match rest.as_slice() {
             [id] => (*id, None, None),
-            [id, second] if second.starts_with('P') => (*id, None, Some(*second)),
+            [id, second] if is_lifetime(second) => (*id, None, Some(*second)),
             [id, node] => (*id, Some(*node), None),
             [id, node, lifetime] => (*id, Some(*node), Some(*lifetime)),
             _ => return Err(usage()),
         };
+        if verb != "ban" && node.is_none() && !self.force && rest.len() == words.len() {
+            return Err(format!(
+                "No target node: name one, or add 'force' to ban {id} from the node where it runs now"
+            ));
+        }
         let end = match lifetime {
             None => None,
             Some(text) => Some(end_of(text).ok_or_else(|| format!("'{text}' is not a duration"))?),
@@ -167,60 +160,23 @@ impl Shell {
     fn restart(&self, ids: &[String]) -> Result<(), String> {
         for id in ids {
             info(&format!("ordering {id} to stop"));
-            self.each(std::slice::from_ref(id), |doc, node| {
-                set_meta(doc, node, "target-role", Some("Stopped"))
-            })?;
+            self.set_meta(std::slice::from_ref(id), "target-role", "Stopped")?;
             self.run("crm_resource", &["--wait"])?;
             info(&format!("ordering {id} to start"));
-            self.each(std::slice::from_ref(id), |doc, node| {
-                set_meta(doc, node, "target-role", Some("Started"))
-            })?;
+            self.set_meta(std::slice::from_ref(id), "target-role", "Started")?;
         }
         Ok(())
     }
 
     pub(crate) fn node(&mut self, verb: &str, words: &[String]) -> Option<Result<(), String>> {
-        let (lifetime, chosen) = match words.split_last() {
-            Some((last, rest)) if matches!(last.as_str(), "reboot" | "forever") => {
-                (last.as_str(), rest.first())
-            }
-            _ => ("forever", words.first()),
-        };
-        if let Some(other) = words.get(1).filter(|word| verb == "standby" && *word != lifetime) {
-            return Some(Err(format!("bad syntax: a lifetime is reboot or forever, not '{other}'")));
-        }
-        let switch = |name: &'static str, value: Option<&'static str>| {
-            let chosen = chosen.cloned();
-            let node = chosen.map_or_else(|| local_node().map_err(|e| e.to_string()), Ok);
-            node.and_then(|node| {
-                self.change(|doc| {
-                    let element = node_element(doc, &node)
-                        .ok_or_else(|| format!("node.{verb}: Node \"{node}\" is not a cluster node"))?;
-                    set_node(doc, element, name, value);
-                    Ok(())
-                })?;
-                if name == "standby" {
-                    // What holds until the next restart of the node stands elsewhere.
-                    self.end_short_standby(&node)?;
-                    info(&format!("{verb} node {node}"));
-                }
-                Ok(())
-            })
-        };
         Some(match verb {
-            "standby" if lifetime == "reboot" => {
-                let node = chosen.cloned().map_or_else(|| local_node().map_err(|e| e.to_string()), Ok);
-                node.and_then(|node| {
-                    known_node(&self.load()?.1, &node)?;
-                    self.run("crm_standby", &["--node", &node, "--update", "on", "--lifetime", "reboot"])?;
-                    info(&format!("standby node {node}"));
-                    Ok(())
-                })
+            "standby" | "online" => self.standby(verb, words),
+            "maintenance" => {
+                self.nodes(verb, words).and_then(|nodes| self.set_nodes(&nodes, "maintenance", "true"))
             }
-            "standby" => switch("standby", Some("on")),
-            "online" => switch("standby", Some("off")),
-            "maintenance" => switch("maintenance", Some("true")),
-            "ready" => switch("maintenance", Some("false")),
+            "ready" => {
+                self.nodes(verb, words).and_then(|nodes| self.set_nodes(&nodes, "maintenance", "false"))
+            }
             "show" | "list" | "status" => self.node_list(words.first()),
             "fence" => self.fence_node(words),
             "clearstate" => self.clear_state(words),
@@ -228,6 +184,58 @@ impl Shell {
             "server" => self.servers(words),
             _ => return None,
         })
+    }
+
+    /// The nodes that a command names: those listed, all with `--all`, or else the local one.
+    fn nodes(&self, verb: &str, words: &[String]) -> Result<Vec<String>, String> {
+        let doc = self.load()?.1;
+        let names = match words {
+            [] => vec![local_node().map_err(|error| error.to_string())?],
+            [all] if all == "--all" => {
+                let nodes = doc.root_element().path(&["configuration", "nodes"]);
+                let nodes = nodes.into_iter().flat_map(|nodes| nodes.children_named("node"));
+                nodes.filter_map(|node| node.attr("uname")).map(str::to_string).collect()
+            }
+            names => names.to_vec(),
+        };
+        match names.iter().find(|name| node_element(&doc, name).is_none()) {
+            Some(name) => Err(format!("node.{verb}: Node \"{name}\" is not a cluster node")),
+            None => Ok(names),
+        }
+    }
+
+    /// Sets a permanent attribute of nodes, in one change.
+    fn set_nodes(&self, nodes: &[String], name: &str, value: &str) -> Result<(), String> {
+        self.change(|doc| {
+            for node in nodes {
+                let element = node_element(doc, node).ok_or_else(|| format!("Not our node: {node}"))?;
+                let set_id = format!("nodes-{}", doc.attr(element, "id").unwrap_or_default());
+                meta::set(doc, element, "instance_attributes", &set_id, name, value);
+            }
+            Ok(())
+        })
+    }
+
+    /// `standby [<node>...|--all] [reboot|forever]` and `online [<node>...|--all]`
+    fn standby(&self, verb: &str, words: &[String]) -> Result<(), String> {
+        let (lifetime, names) = match words.split_last() {
+            Some((last, rest)) if matches!(last.as_str(), "reboot" | "forever") => (last.as_str(), rest),
+            _ => ("forever", words),
+        };
+        let nodes = self.nodes(verb, names)?;
+        let is_transient = verb == "standby" && lifetime == "reboot";
+        if !is_transient {
+            self.set_nodes(&nodes, "standby", if verb == "standby" { "on" } else { "off" })?;
+        }
+        for node in &nodes {
+            if is_transient {
+                self.run("crm_standby", &["--node", node, "--update", "on", "--lifetime", "reboot"])?;
+            } else {
+                self.end_short_standby(node)?;
+            }
+            info(&format!("{verb} node {node}"));
+        }
+        Ok(())
     }
 
     /// Ends a standby that would hold until the node restarts.
@@ -281,10 +289,13 @@ impl Shell {
     }
 }
 
-pub(crate) fn unpack(doc: &Document) -> Cluster {
+pub(crate) fn scheduler_options() -> Options {
     let zone = Zone::Local(sys::clock::utc_offset_s);
-    let options = Options { now_s: sys::clock::now_s(), zone, ..Options::default() };
-    Cluster::unpack(doc, &options)
+    Options { now_s: sys::clock::now_s(), zone, ..Options::default() }
+}
+
+pub(crate) fn unpack(doc: &Document) -> Cluster {
+    Cluster::unpack(doc, &scheduler_options())
 }
 
 fn local_node() -> Result<String, Error> {
@@ -307,8 +318,11 @@ pub(crate) fn find(doc: &Document, id: &str) -> Result<NodeId, String> {
         .ok_or_else(|| format!("resource {id} does not exist"))
 }
 
+/// The configured name of a node, which may be typed in another case.
 fn known_node(doc: &Document, name: &str) -> Result<String, String> {
-    node_element(doc, name).map(|_| name.to_string()).ok_or_else(|| format!("Not our node: {name}"))
+    let cluster = unpack(doc);
+    let node = cluster.find_node(name).ok_or_else(|| format!("Not our node: {name}"))?;
+    Ok(cluster.node_name(node).to_string())
 }
 
 fn node_element(doc: &Document, name: &str) -> Option<NodeId> {
@@ -328,40 +342,6 @@ pub(crate) fn is_promotable(doc: &Document, node: NodeId) -> bool {
     let metas = doc.element(node).children_named("meta_attributes").flat_map(|set| set.children());
     let mut metas = metas.filter(|pair| pair.attr("name") == Some("promotable"));
     doc.name(node) == "master" || metas.any(|pair| pair.attr("value").is_some_and(|value| value != "false"))
-}
-
-fn set_meta(doc: &mut Document, node: NodeId, name: &str, value: Option<&str>) {
-    set(doc, node, "meta_attributes", name, value);
-}
-
-fn set_node(doc: &mut Document, node: NodeId, name: &str, value: Option<&str>) {
-    if doc.child(node, "instance_attributes").is_none() {
-        let id = format!("nodes-{}", doc.attr(node, "id").unwrap_or_default());
-        doc.append_with(node, "instance_attributes", &[("id", &id)]);
-    }
-    set(doc, node, "instance_attributes", name, value);
-}
-
-/// Sets or removes a pair in the first set of this kind.
-fn set(doc: &mut Document, owner: NodeId, kind: &str, name: &str, value: Option<&str>) {
-    let set = match doc.child(owner, kind) {
-        Some(set) => set,
-        None if value.is_none() => return,
-        None => {
-            let id = format!("{}-{kind}", doc.attr(owner, "id").unwrap_or_default());
-            doc.append_with(owner, kind, &[("id", &id)])
-        }
-    };
-    let existing = doc.element(set).children().find(|p| p.attr("name") == Some(name)).map(|p| p.id());
-    match (existing, value) {
-        (Some(pair), Some(value)) => doc.set_attr(pair, "value", value),
-        (Some(pair), None) => doc.remove(pair),
-        (None, None) => {}
-        (None, Some(value)) => {
-            let id = format!("{}-{name}", doc.attr(set, "id").unwrap_or_default());
-            doc.append_with(set, "nvpair", &[("id", &id), ("name", name), ("value", value)]);
-        }
-    }
 }
 
 impl Shell {
@@ -384,7 +364,7 @@ impl Shell {
         let first = words.first().map_or("", String::as_str);
         let agents = words.join(":");
         match verb {
-            "classes" => Some(self.run("crm_resource", &["--list-standards"])),
+            "classes" => Some(agent_classes()),
             "providers" => Some(self.run("crm_resource", &["--list-ocf-alternatives", first])),
             "list" => Some(self.run("crm_resource", &["--list-agents", &agents])),
             "info" | "meta" => Some(self.run("pcs", &["resource", "describe", first])),
@@ -400,4 +380,23 @@ impl Shell {
             _ => None,
         }
     }
+}
+
+/// Prints the classes of agents, with the providers of OCF agents.
+fn agent_classes() -> Result<(), String> {
+    let list = |option: &str| {
+        let output =
+            tool("crm_resource").arg(option).output().map_err(|error| format!("crm_resource: {error}"))?;
+        let mut names: Vec<String> =
+            String::from_utf8_lossy(&output.stdout).split_whitespace().map(str::to_string).collect();
+        names.sort();
+        Ok::<_, String>(names)
+    };
+    for class in list("--list-standards")? {
+        match class.as_str() {
+            "ocf" => say(&format!("ocf / {}", list("--list-ocf-providers")?.join(" "))),
+            _ => say(&class),
+        }
+    }
+    Ok(())
 }

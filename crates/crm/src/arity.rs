@@ -3,10 +3,10 @@
 /// Level, command, most words behind it. The others look at all their words themselves.
 const MOST: &[(&str, &str, usize)] = &[
     ("", "verify", 0),
-    ("configure", "commit", 0),
+    ("configure", "commit", 1),
     ("configure", "verify", 0),
     ("configure", "refresh", 0),
-    ("configure", "save", 1),
+    ("configure", "save", 2),
     ("resource", "promote", 1),
     ("resource", "demote", 1),
     ("resource", "manage", 1),
@@ -20,8 +20,6 @@ const MOST: &[(&str, &str, usize)] = &[
     ("resource", "wait", 0),
     ("resource", "operations", 2),
     ("resource", "scores", 0),
-    ("node", "standby", 2),
-    ("node", "online", 1),
     ("node", "maintenance", 1),
     ("node", "ready", 1),
     ("node", "show", 1),

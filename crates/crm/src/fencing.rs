@@ -1,11 +1,11 @@
 //! `crm node fence` and `clearstate`, and fencing in `crm status`.
 
-use std::io::{BufRead, IsTerminal, Write};
+use std::io::IsTerminal;
 
 use manager_client::{FenceOrder, Fencer};
 use xml::Document;
 
-use crate::shell::{CLIENT, Shell, info};
+use crate::shell::{CLIENT, Shell};
 
 /// Time for a fencing.
 const TIMEOUT_S: u32 = 120;
@@ -13,19 +13,13 @@ const TIMEOUT_S: u32 = 120;
 impl Shell {
     /// Asks a person. A script has to say `--force`.
     fn is_sure(&self, question: &str) -> Result<(), String> {
-        if self.force {
-            info(&format!("{question} [YES]"));
-            return Ok(());
+        if self.confirms(question.trim_end_matches('?')) {
+            Ok(())
+        } else if std::io::stdin().is_terminal() {
+            Err("nothing was done".into())
+        } else {
+            Err("nothing was done: this needs a yes; without a terminal, use crm --force".into())
         }
-        if !std::io::stdin().is_terminal() {
-            return Err("nothing was done: this needs a yes; without a terminal, use crm --force".into());
-        }
-        let _ = write!(std::io::stdout(), "{} (y/n)? ", question.trim_end_matches('?'))
-            .and_then(|()| std::io::stdout().flush());
-        let mut answer = String::new();
-        // No answer is no.
-        let _ = std::io::stdin().lock().read_line(&mut answer);
-        if answer.trim_start().starts_with(['y', 'Y']) { Ok(()) } else { Err("nothing was done".into()) }
     }
 
     /// Lets the cluster's devices fence a node.
@@ -50,7 +44,10 @@ impl Shell {
         let doc = self.load()?.1;
         let states = doc.root_element().child("status");
         let mut states = states.into_iter().flat_map(|status| status.children_named("node_state"));
-        if states.any(|s| s.attr("uname") == Some(node) && s.attr("crmd") == Some("online")) {
+        if states.any(|s| {
+            s.attr("uname").is_some_and(|name| name.eq_ignore_ascii_case(node))
+                && s.attr("crmd") == Some("online")
+        }) {
             return Err(format!("{node} is online; to forget what its resources did: crm resource cleanup"));
         }
         self.is_sure(&format!("Do you really want to drop state for node {node}?"))?;

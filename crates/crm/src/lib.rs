@@ -4,15 +4,21 @@
 //! configurations, [`programs`] has what the cluster's other programs do, [`configure`] turns their language into elements, [`render`] does the reverse.
 
 mod actions;
+mod agents;
+mod arguments;
 mod arity;
+mod canonical;
 pub mod configure;
 mod editing;
 mod elsewhere;
 mod fencing;
 pub mod input;
+mod meta;
 mod mistakes;
+mod obscure;
 mod programs;
 pub mod render;
+mod running;
 mod selection;
 pub mod shell;
 mod trace;
@@ -78,7 +84,7 @@ pub fn main(arguments: Vec<OsString>) -> i32 {
             }
         }
     }
-    let words = shell::in_full(None, &rest.collect::<Vec<_>>());
+    let words = shell::in_full(None, &arguments::unquoted(rest.collect()));
     let mut shell = match place(cib) {
         Ok(place) => Shell::new(force, place),
         Err(text) => {

@@ -3,7 +3,8 @@
 use fencer::AgentWords;
 use xml::{Document, Element};
 
-use crate::actions::{tool, unpack};
+use crate::actions::unpack;
+use crate::agents;
 use crate::shell::log;
 
 /// Warns of what a change has made wrong. Nothing is refused for it: a device may come before its nodes.
@@ -34,9 +35,7 @@ fn devices(cib: &Document) -> impl Iterator<Item = (&str, &str)> {
 
 /// What a fence agent says that it knows; nothing if it does not answer.
 fn ask_agent(kind: &str) -> Option<AgentWords> {
-    let output = tool("crm_resource").args(["--show-metadata", &format!("stonith:{kind}")]).output().ok()?;
-    let text = String::from_utf8_lossy(&output.stdout);
-    let doc = Document::parse(text.get(text.find('<')?..)?).ok()?;
+    let doc = agents::metadata(&format!("stonith:{kind}"))?;
     let named = |kind: &str| {
         let all = doc.root_element().descendants().filter(|element| element.name() == kind);
         all.filter_map(|element: Element<'_>| element.attr("name").map(str::to_string)).collect::<Vec<_>>()

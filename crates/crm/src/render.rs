@@ -2,6 +2,9 @@
 
 use xml::{Document, Element};
 
+use crate::canonical::Canonical;
+use crate::configure::{self, RESOURCE_REFERENCE};
+
 /// Kinds of objects in the order in which they are shown.
 const KINDS: &[&str] = &[
     "node",
@@ -29,24 +32,41 @@ const KINDS: &[&str] = &[
 /// Everything, one object after the other.
 pub fn all(doc: &Document) -> String {
     let found = objects(doc);
-    let mut text = String::new();
-    for kind in KINDS {
-        for object in found.iter().filter(|o| group_of(**o) == *kind) {
-            text.push_str(&object_text(*object));
-            text.push('\n');
-        }
-    }
-    let levels: Vec<Element<'_>> = found.into_iter().filter(|o| o.name() == "fencing-level").collect();
-    text.push_str(&topology(&levels));
-    text
+    let sorted = KINDS.iter().flat_map(|kind| found.iter().copied().filter(move |o| group_of(*o) == *kind));
+    let levels: Vec<Element<'_>> = found.iter().copied().filter(|o| o.name() == "fencing-level").collect();
+    some(doc, sorted) + &topology(&levels)
 }
 
-/// The object with this id (nodes also by name).
-pub fn one(doc: &Document, id: &str) -> Option<String> {
-    objects(doc)
-        .into_iter()
-        .find(|o| o.attr("id") == Some(id) || (o.name() == "node" && o.attr("uname") == Some(id)))
-        .map(object_text)
+/// These objects of a configuration. An object is written as `xml` unless its usual syntax, read again, has the same effect.
+pub(crate) fn some<'d>(doc: &'d Document, objects: impl IntoIterator<Item = Element<'d>>) -> String {
+    let canonical = Canonical::of(doc);
+    let text = |object: Element<'_>| {
+        let is_exact = |text: &String| {
+            let parsed = configure::parse_alone(text, object);
+            parsed.is_some_and(|(doc, parsed)| canonical.form(doc.element(parsed)) == canonical.form(object))
+        };
+        syntax(object).filter(is_exact).unwrap_or_else(|| as_xml(object)) + "\n"
+    };
+    objects.into_iter().map(text).collect()
+}
+
+/// An object as XML. Resources inside it have lines of their own, so it only refers to them.
+fn as_xml(object: Element<'_>) -> String {
+    let mut copy = object.document().extract(object.id());
+    for child in copy.child_elements(copy.root()) {
+        if is_resource(copy.name(child)) {
+            let id = copy.attr(child, "id").unwrap_or_default().to_string();
+            let reference = copy.append_with(copy.root(), RESOURCE_REFERENCE, &[("id", &id)]);
+            copy.move_to(reference, copy.root(), Some(child));
+            copy.remove(child);
+        }
+    }
+    // Line breaks remain in comments only.
+    let text = copy.node_to_text(copy.root()).replace('\n', " ");
+    match object.name() {
+        "meta_attributes" => format!("xml <{0}>{text}</{0}>", group_of(object)),
+        _ => format!("xml {text}"),
+    }
 }
 
 /// Elements that are objects of the language.
@@ -76,15 +96,10 @@ fn group_of<'a>(object: Element<'a>) -> &'a str {
 /// Continuation of an object on the next line.
 const NEXT: &str = " \\\n\t";
 
-pub(crate) fn object_text(object: Element<'_>) -> String {
+/// An object in the usual syntax, which may omit details; `None` for kinds of objects that have no such syntax.
+pub(crate) fn syntax(object: Element<'_>) -> Option<String> {
     let id = object.attr("id").unwrap_or_default();
-    // What the language has no words for.
-    let as_xml = || format!("xml {}", object.document().node_to_text(object.id()));
-    let nested = |rule: &Element<'_>| rule.name() == "rule" && rule.child("rule").is_some();
-    if object.descendants().any(|part| nested(&part)) {
-        return as_xml();
-    }
-    match object.name() {
+    Some(match object.name() {
         "node" => node(object, id),
         "primitive" | "template" => primitive(object, id),
         "group" => {
@@ -115,8 +130,8 @@ pub(crate) fn object_text(object: Element<'_>) -> String {
             format!("tag {id}: {}", members.join(" "))
         }
         "rsc_ticket" => ticket(object, id),
-        _ => as_xml(),
-    }
+        _ => return None,
+    })
 }
 
 /// All fencing levels, as one object: they are told anew as a whole.
@@ -166,18 +181,25 @@ fn node(object: Element<'_>, id: &str) -> String {
     let name = object.attr("uname").unwrap_or_default();
     let kind = object.attr("type").filter(|t| *t != "member").map(|t| format!(":{t}")).unwrap_or_default();
     let mut text = if id == name { format!("node {name}{kind}") } else { format!("node {id}: {name}{kind}") };
+    text += &description(object);
     for (set, word) in [("instance_attributes", "attributes"), ("utilization", "utilization")] {
-        let pairs: Vec<String> = object
-            .children()
-            .filter(|s| s.name() == set)
-            .flat_map(|s| s.children())
-            .filter_map(pair)
-            .collect();
-        if !pairs.is_empty() {
-            text.push_str(&format!("{NEXT}{word} {}", pairs.join(" ")));
+        for set in object.children_named(set).map(set_text).filter(|set| !set.is_empty()) {
+            text.push_str(&format!("{NEXT}{word}{set}"));
         }
     }
     text
+}
+
+fn description(object: Element<'_>) -> String {
+    object
+        .attr("description")
+        .map(|text| format!("{NEXT}{}", assignment("description", text)))
+        .unwrap_or_default()
+}
+
+/// Those of these attributes that the object has.
+fn options(object: Element<'_>, names: &[&str]) -> String {
+    names.iter().filter_map(|name| Some(format!(" {}", assignment(name, object.attr(name)?)))).collect()
 }
 
 fn primitive(object: Element<'_>, id: &str) -> String {
@@ -189,7 +211,7 @@ fn primitive(object: Element<'_>, id: &str) -> String {
         _ => object.attr("template").map(|t| format!("@{t}")).unwrap_or_default(),
     };
     let word = if object.name() == "template" { "rsc_template" } else { "primitive" };
-    let mut text = format!("{word} {id} {agent}");
+    let mut text = format!("{word} {id} {agent}{}", description(object));
     for part in object.children() {
         match part.name() {
             "operations" => {
@@ -231,11 +253,9 @@ fn set_text(set: Element<'_>) -> String {
 }
 
 fn sets(object: Element<'_>, kinds: &[&str]) -> String {
-    object
-        .children()
-        .filter(|s| kinds.contains(&s.name()))
-        .map(|s| format!("{NEXT}{}{}", set_word(s.name()).unwrap_or_default(), set_text(s)))
-        .collect()
+    let sets = object.children().filter(|s| kinds.contains(&s.name()));
+    let texts = sets.map(|s| format!("{NEXT}{}{}", set_word(s.name()).unwrap_or_default(), set_text(s)));
+    description(object) + &texts.collect::<String>()
 }
 
 fn operation_text(operation: Element<'_>) -> String {
@@ -261,7 +281,7 @@ fn pair(element: Element<'_>) -> Option<String> {
 
 /// `name=value`, quoted where it must be.
 fn assignment(name: &str, value: &str) -> String {
-    let plain = !value.is_empty() && !value.contains([' ', '\t', '"', '\'', '\\', '=', ';', '(', ')']);
+    let plain = !value.is_empty() && value.chars().all(|c| c.is_alphanumeric() || "_.-".contains(c));
     if plain {
         return format!("{name}={value}");
     }
@@ -276,7 +296,8 @@ fn score(text: &str) -> String {
 fn named_set(word: &str, set: Element<'_>, id: &str) -> String {
     let rules: String = set.children_named("rule").map(|r| format!("{NEXT}rule {}", rule(r))).collect();
     let pairs: String = set.children().filter_map(pair).map(|p| format!("{NEXT}{p}")).collect();
-    format!("{word} {id}:{rules}{pairs}")
+    let points = set.attr("score").map(|points| format!(" {}:", score(points))).unwrap_or_default();
+    format!("{word} {id}:{points}{rules}{pairs}")
 }
 
 fn location(object: Element<'_>, id: &str) -> String {
@@ -301,7 +322,11 @@ fn rule(element: Element<'_>) -> String {
     let points = element.attr("score").map(score).or(element.attr("score-attribute").map(str::to_string));
     let operator = format!(" {} ", element.attr("boolean-op").unwrap_or("and"));
     let parts: Vec<String> = element.children().map(expression).collect();
-    format!("{role}{}: {}", points.unwrap_or_default(), parts.join(&operator))
+    format!(
+        "{role}{}{}",
+        points.map(|points| format!("{points}: ")).unwrap_or_default(),
+        parts.join(&operator)
+    )
 }
 
 fn expression(element: Element<'_>) -> String {
@@ -311,7 +336,7 @@ fn expression(element: Element<'_>) -> String {
             Some(value) => {
                 let kind = element
                     .attr("type")
-                    .filter(|t| *t != "string")
+                    .filter(|t| *t != "string" || !matches!(text("operation"), "eq" | "ne"))
                     .map(|t| format!("{t}:"))
                     .unwrap_or_default();
                 format!("{} {kind}{} {value}", text("attribute"), text("operation"))
@@ -352,11 +377,20 @@ fn with_role(object: Element<'_>, resource: &str, role: &str) -> String {
 
 fn resource_sets(object: Element<'_>) -> String {
     let mut text = String::new();
+    let count = object.descendants().filter(|part| part.name() == "resource_ref").count();
     for set in object.children_named("resource_set") {
         let members: Vec<&str> = set.children().filter_map(|r| r.attr("id")).collect();
         let (open, close) = match (set.attr("sequential"), set.attr("require-all")) {
-            (_, Some("false")) => ("[ ", " ]"),
+            (Some("false"), Some("false")) => ("[ ", " ]"),
+            (_, Some("false")) => ("[ ", " sequential=true ]"),
             (Some("false"), _) => ("( ", " )"),
+            // Two resources alone would be read as a constraint without a set.
+            _ if count == 2
+                && members.len() == 2
+                && matches!(object.name(), "rsc_order" | "rsc_colocation") =>
+            {
+                ("_rsc_set_ ", "")
+            }
             _ => ("", ""),
         };
         let suffix = set.attr("action").or(set.attr("role")).map(|s| format!(":{s}")).unwrap_or_default();
@@ -368,12 +402,13 @@ fn resource_sets(object: Element<'_>) -> String {
 
 fn colocation(object: Element<'_>, id: &str) -> String {
     let points = score(object.attr("score").unwrap_or("0"));
+    let options = options(object, &["node-attribute", "influence"]);
     if object.child("resource_set").is_some() {
-        return format!("colocation {id} {points}:{}", resource_sets(object));
+        return format!("colocation {id} {points}:{}{options}", resource_sets(object));
     }
     let first = with_role(object, "rsc", "rsc-role");
     let second = with_role(object, "with-rsc", "with-rsc-role");
-    format!("colocation {id} {points}: {first} {second}")
+    format!("colocation {id} {points}: {first} {second}{options}")
 }
 
 fn ticket(object: Element<'_>, id: &str) -> String {
@@ -424,6 +459,5 @@ mod tests {
              property cib-bootstrap-options: \\\n\thave-watchdog=false \\\n\tno-quorum-policy=ignore\n\
              op_defaults op_defaults-meta_attributes: \\\n\ttimeout=20s\n"
         );
-        assert!(one(&doc, "nope").is_none());
     }
 }

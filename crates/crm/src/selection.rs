@@ -2,23 +2,29 @@
 
 use xml::{Document, Element};
 
-use crate::render::{object_text, objects};
+use crate::canonical::Canonical;
+use crate::render::{objects, syntax};
 
 /// The word that an object's line begins with; of what is only shown as XML, the name of its element.
 fn kind<'a>(object: Element<'a>, text: &'a str) -> &'a str {
-    let first = text.split_whitespace().next().unwrap_or_default();
-    if first == "xml" { object.name() } else { first }
+    text.split_whitespace().next().unwrap_or(object.name())
+}
+
+/// Whether a name matches a pattern in which `*` stands for any text.
+pub(crate) fn matches_pattern(name: &str, pattern: &str) -> bool {
+    let mut parts = pattern.split('*');
+    let Some(mut rest) = parts.next().and_then(|start| name.strip_prefix(start)) else { return false };
+    let Some(end) = parts.next_back() else { return rest.is_empty() };
+    for part in parts {
+        let Some((_, after)) = rest.split_once(part) else { return false };
+        rest = after;
+    }
+    rest.ends_with(end)
 }
 
 fn is_named(object: Element<'_>, pattern: &str) -> bool {
-    let fits = |name: &str| match pattern.split_once('*') {
-        Some((start, end)) => {
-            name.len() >= start.len() + end.len() && name.starts_with(start) && name.ends_with(end)
-        }
-        None => name == pattern,
-    };
     let name = if object.name() == "node" { object.attr("uname") } else { None };
-    [object.attr("id"), name].into_iter().flatten().any(fits)
+    [object.attr("id"), name].into_iter().flatten().any(|name| matches_pattern(name, pattern))
 }
 
 /// Whether an object holds this one, or speaks of it.
@@ -44,7 +50,7 @@ fn has_tag(doc: &Document, object: Element<'_>, tag: &str) -> bool {
 /// Names the first word that fits nothing.
 pub(crate) fn selected<'d>(doc: &'d Document, words: &[String]) -> Result<Vec<Element<'d>>, String> {
     let all: Vec<(Element<'d>, String)> =
-        objects(doc).into_iter().map(|object| (object, object_text(object))).collect();
+        objects(doc).into_iter().map(|object| (object, syntax(object).unwrap_or_default())).collect();
     let fits = |object: Element<'_>, text: &str, word: &str| match word.split_once(':') {
         Some(("type", wanted)) => kind(object, text) == wanted || (wanted, object.name()) == ("ms", "master"),
         Some(("related", id)) => is_related(object, id),
@@ -64,8 +70,9 @@ pub(crate) fn selected<'d>(doc: &'d Document, words: &[String]) -> Result<Vec<El
 
 /// What has been changed or added since.
 pub(crate) fn changed<'d>(before: &Document, after: &'d Document) -> Vec<Element<'d>> {
-    let old: Vec<String> = objects(before).into_iter().map(object_text).collect();
-    objects(after).into_iter().filter(|object| !old.contains(&object_text(*object))).collect()
+    let canonical = Canonical::of(after);
+    let old: Vec<String> = objects(before).into_iter().map(|object| canonical.form(object)).collect();
+    objects(after).into_iter().filter(|object| !old.contains(&canonical.form(*object))).collect()
 }
 
 #[cfg(test)]

@@ -1,6 +1,6 @@
 //! Levels, the prompt, and what each command does.
 
-use std::io::{IsTerminal, Write};
+use std::io::{BufRead, IsTerminal, Write};
 
 use manager_client::{Cib, Error, Place};
 use status::{Outside, Sections, Show, tree};
@@ -142,7 +142,6 @@ enum Next {
 type Step = Result<Next, String>;
 
 pub(crate) fn say(text: &str) {
-    // A reader that went away is no failure.
     sys::outln!("{}", text.trim_end_matches('\n'));
 }
 
@@ -165,7 +164,31 @@ pub(crate) fn info(text: &str) {
     log("INFO", 32, text);
 }
 
+/// Asks until the answer is yes or no. The end of the input means no.
+pub(crate) fn ask(question: &str) -> bool {
+    loop {
+        sys::out!("{question} (y/n)? ");
+        let mut answer = String::new();
+        if !std::io::stdin().lock().read_line(&mut answer).is_ok_and(|length| length > 0) {
+            return false;
+        }
+        match answer.trim().to_ascii_lowercase().as_str() {
+            "y" | "yes" => return true,
+            "n" | "no" => return false,
+            _ => {}
+        }
+    }
+}
+
 impl Shell {
+    /// Whether the user agrees: always with `--force`, and never without a terminal.
+    pub(crate) fn confirms(&self, question: &str) -> bool {
+        if self.force {
+            info(&format!("{question}? [YES]"));
+        }
+        self.force || (std::io::stdin().is_terminal() && ask(question))
+    }
+
     pub fn new(force: bool, place: Place) -> Shell {
         let host = std::fs::read_to_string("/proc/sys/kernel/hostname").unwrap_or_default();
         Shell { level: None, host: host.trim().to_string(), pending: None, force, interactive: false, place }
@@ -179,7 +202,7 @@ impl Shell {
     /// Runs one command given on the command line; changes are committed at once.
     pub fn run_once(&mut self, words: &[String]) -> i32 {
         let before = self.place.shadow_name().map(str::to_string);
-        let result = self.execute(words).and_then(|_| self.commit());
+        let result = self.execute(words).and_then(|_| self.commit(false));
         match result {
             Ok(()) => {
                 self.tell_how_to_stay(before.as_deref());
@@ -222,8 +245,7 @@ impl Shell {
                 let level = self.level.unwrap_or_default();
                 let place =
                     self.place.shadow_name().unwrap_or(if self.place.is_live() { "live" } else { "file" });
-                let _ = write!(std::io::stdout(), "crm({place}/{}){level}# ", self.host)
-                    .and_then(|()| std::io::stdout().flush());
+                sys::out!("crm({place}/{}){level}# ", self.host);
             }
             let line = match logical_line(&mut input) {
                 Ok(Some(line)) => line,

@@ -333,11 +333,11 @@ fn wrong_devices_are_explained() {
         c.ok("nodo1", "crm configure primitive x stonith:fence_lab params pcmk_host_map='nodo1:1;nodo2:2'");
     let next = "crm resource param x set pcmk_host_map \"nodo1.example.com:1;nodo2.example.com:2\"";
     assert!(text.contains(next), "{text}");
-    let text = c.ok("nodo1", "crm configure primitive y stonith:fence_nothere");
+    let text = c.ok("nodo1", "crm --force configure primitive y stonith:fence_nothere");
     assert!(text.contains("the agent fence_nothere of 'y' is not installed here"), "{text}");
     let text = c.ok("nodo1", "crm resource param x set pcmk_off_timeout soon");
     assert!(text.contains("pcmk_off_timeout of 'x' is 'soon', which is not a time"), "{text}");
-    c.ok("nodo1", "crm configure delete x y");
+    c.ok("nodo1", "crm configure delete --force x y");
 
     // A wrong password.
     c.lab.strip("strip-a", "password=right").unwrap();

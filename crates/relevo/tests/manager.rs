@@ -196,3 +196,17 @@ fn agents_in_a_lab_call_relevos_tools() {
     let version = c.ok("nodo1", "/usr/sbin/crm_resource --version");
     assert!(version.contains("relevo"), "{version}");
 }
+
+#[test]
+fn crm_protects_running_resources() {
+    let Some(c) = cluster("crm-running", 2) else { return };
+    c.ok("nodo1", "crm --wait configure primitive web ocf:pacemaker:Dummy");
+    for line in ["delete web", "rename web other", "erase"] {
+        let (status, text) = c.run("nodo1", &format!("crm configure {line}"));
+        assert!(status == 1 && text.contains("is running, can't delete it"), "{line}: {text}");
+    }
+    c.ok("nodo1", "crm configure group g web && crm configure delete g");
+    assert!(c.ok("nodo1", "crm resource status web").contains("is running on"));
+    c.ok("nodo1", "crm configure delete --force web");
+    assert!(!c.ok("nodo1", "crm_mon -1r").contains("web"));
+}

@@ -18,6 +18,8 @@ struct Set {
     unordered: bool,
     /// `[ … ]`: one of them is enough.
     any: bool,
+    /// Brackets or options were given, so this is a set even if it has only two members.
+    is_explicit: bool,
 }
 
 fn member(doc: &Document, word: &str) -> Result<Member, String> {
@@ -30,56 +32,73 @@ fn member(doc: &Document, word: &str) -> Result<Member, String> {
     Ok(Member { id: id.to_string(), suffix })
 }
 
-/// Reads members and sets up to the first `name=value`; returns what follows.
+/// Reads members and sets up to the first option of the constraint; returns what follows. `sequential=` and `require-all=` are
+/// options of the current set.
 fn sets<'a>(doc: &Document, words: &'a [String]) -> Result<(Vec<Set>, &'a [String]), String> {
     let mut found: Vec<Set> = Vec::new();
-    let mut open: Option<&str> = None;
+    let mut current = Set::default();
+    let mut close: Option<&str> = None;
     let mut rest = words;
     while let Some((word, others)) = rest.split_first() {
-        match (word.as_str(), open) {
-            ("(" | "[" | "{", None) => {
-                let (unordered, any) = (word != "{", word == "[");
-                found.push(Set { unordered, any, ..Set::default() });
-                open = Some(match word.as_str() {
+        match (word.as_str(), word.split_once('=')) {
+            ("(" | "[" | "{", _) if close.is_none() => {
+                let next = Set {
+                    members: Vec::new(),
+                    unordered: word != "{",
+                    any: word == "[",
+                    is_explicit: word != "{",
+                };
+                found.extend(
+                    Some(std::mem::replace(&mut current, next)).filter(|set| !set.members.is_empty()),
+                );
+                close = Some(match word.as_str() {
                     "(" => ")",
                     "[" => "]",
                     _ => "}",
                 });
             }
-            (close, Some(expected)) if close == expected => open = None,
-            (word, _) if word.contains('=') => break,
-            (word, inside) => {
+            (word, _) if close == Some(word) => {
+                if current.members.is_empty() && word != "}" {
+                    return Err("bad syntax: a set is empty".into());
+                }
+                found.extend(Some(std::mem::take(&mut current)).filter(|set| !set.members.is_empty()));
+                close = None;
+            }
+            (_, Some((name @ ("sequential" | "require-all"), value))) => {
+                let is_on = scheduler::text::parse_bool(value)
+                    .ok_or_else(|| format!("bad syntax: {name} is true or false, not '{value}'"))?;
+                if current.members.is_empty() && close.is_none() {
+                    return Err(format!(
+                        "bad syntax: {word} must follow the resources of its set, inside the brackets"
+                    ));
+                }
+                *(if name == "sequential" { &mut current.unordered } else { &mut current.any }) = !is_on;
+                current.is_explicit = true;
+            }
+            ("_rsc_set_", _) => current.is_explicit = true,
+            (_, Some(_)) => break,
+            (word, None) => {
                 let new = member(doc, word)?;
-                let fits = |set: &Set| {
-                    let alike = set.members.last().is_none_or(|last| last.suffix == new.suffix);
-                    alike && (inside.is_some() || (!set.unordered && !set.any))
-                };
-                if !found.last().is_some_and(fits) {
-                    let (unordered, any) = match (inside, found.last()) {
-                        (Some(_), Some(last)) => (last.unordered, last.any),
-                        _ => (false, false),
-                    };
-                    found.push(Set { unordered, any, ..Set::default() });
+                if current.members.last().is_some_and(|last| last.suffix != new.suffix) {
+                    let next = Set { members: Vec::new(), ..current };
+                    found.push(std::mem::replace(&mut current, next));
                 }
-                if let Some(set) = found.last_mut() {
-                    set.members.push(new);
-                }
+                current.members.push(new);
             }
         }
         rest = others;
     }
-    match open {
-        Some(close) => Err(format!("bad syntax: a set is not closed, '{close}' is missing")),
-        None if found.iter().any(|set| set.members.is_empty()) => Err("bad syntax: a set is empty".into()),
-        None => Ok((found, rest)),
+    if let Some(close) = close {
+        return Err(format!("bad syntax: a set is not closed, '{close}' is missing"));
     }
+    found.extend(Some(current).filter(|set| !set.members.is_empty()));
+    Ok((found, rest))
 }
 
 /// The members, if there are just this many and no sets.
 fn plain<const N: usize>(sets: &[Set]) -> Option<[&Member; N]> {
-    let simple = sets.iter().all(|set| !set.unordered && !set.any);
     let all: Vec<&Member> = sets.iter().flat_map(|set| &set.members).collect();
-    if simple { all.try_into().ok() } else { None }
+    if sets.iter().any(|set| set.is_explicit) { None } else { all.try_into().ok() }
 }
 
 fn write_sets(doc: &mut Document, element: NodeId, sets: &[Set], suffix: &str) {
@@ -110,7 +129,9 @@ pub(super) fn location(doc: &mut Document, line: Line<'_>) -> Change {
     let (members, rest) = if is_set {
         let end = line.words.iter().position(|word| word == "}").ok_or_else(wrong)?;
         let (inside, rest) = line.words.split_at(end + 1);
-        (sets(doc, inside.get(1..).unwrap_or_default())?.0, rest)
+        let inside = inside.get(2..end).filter(|inside| !inside.is_empty()).ok_or_else(wrong)?;
+        let (members, []) = sets(doc, inside)? else { return Err(wrong()) };
+        (members, rest)
     } else {
         if pattern.is_none() {
             member(doc, what)?;

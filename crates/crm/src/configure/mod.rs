@@ -2,7 +2,9 @@
 //! [`resources`], [`constraints`], [`rules`] and [`others`] what each kind of object says.
 
 mod constraints;
+mod files;
 mod others;
+mod references;
 mod resources;
 mod rules;
 mod unchanged;
@@ -10,6 +12,12 @@ mod unchanged;
 use xml::{Document, NodeId};
 
 use crate::render;
+
+pub use files::load;
+pub(crate) use files::{parse_alone, replace_selected};
+
+/// In an `xml` line, the element that stands for a resource which has its own line. The name is crmsh's.
+pub(crate) const RESOURCE_REFERENCE: &str = "crmsh-ref";
 
 /// What a line of the configure level did, or why not.
 pub type Change = Result<(), String>;
@@ -25,8 +33,8 @@ pub const WORDS: &[&str] = &[
     "clone",
     "ms",
     "master",
-    "xml",
     "tag",
+    "xml",
     "location",
     "colocation",
     "collocation",
@@ -51,8 +59,10 @@ const OWN_PROPERTIES: &[&str] =
 pub enum Existing {
     /// It is an error.
     Refused,
+    /// It becomes what the line says, but a node keeps the attributes that the line does not name.
+    Updated,
     /// It becomes what the line says.
-    Changed,
+    Replaced,
 }
 
 /// Carries out one line on a configuration.
@@ -63,7 +73,7 @@ pub fn apply(doc: &mut Document, words: &[String], existing: Existing) -> Change
     let (verb, rest) = words.split_first().ok_or("nothing to do")?;
     let line = Line { words: rest, existing };
     match verb.as_str() {
-        "node" => others::node(doc, rest),
+        "node" => others::node(doc, line),
         "primitive" | "rsc_template" => resources::primitive(doc, line, verb == "rsc_template"),
         "monitor" => resources::monitor(doc, rest),
         "group" => resources::group(doc, line),
@@ -79,33 +89,13 @@ pub fn apply(doc: &mut Document, words: &[String], existing: Existing) -> Change
         "property" => others::property(doc, rest),
         "rsc_defaults" | "op_defaults" => others::defaults(doc, verb, rest),
         "xml" => others::xml(doc, rest, existing),
-        "delete" | "remove" => rest.iter().filter(|w| *w != "--force").try_for_each(|id| delete(doc, id)),
+        "delete" | "remove" => references::delete(doc, rest),
         "rename" => match rest {
             [old, new] => rename(doc, old, new),
             _ => Err("syntax in rename: rename <old_id> <new_id>".into()),
         },
         other => Err(format!("{other}: No such command")),
     }
-}
-
-/// Carries out the lines of a file, whose objects may stand in any order. With `replace`, what there was goes first.
-///
-/// # Errors
-/// As [`apply`], with the line's number.
-pub fn load(doc: &mut Document, lines: &[(usize, Vec<String>)], replace: bool) -> Change {
-    let old = doc.clone();
-    if replace {
-        erase(doc);
-    }
-    let rank = |words: &[String]| words.first().and_then(|verb| WORDS.iter().position(|w| w == verb));
-    let mut ordered: Vec<&(usize, Vec<String>)> = lines.iter().collect();
-    // What is unknown comes first: the file is refused before anything else is looked at.
-    ordered.sort_by_key(|(_, words)| rank(words).map_or(0, |rank| rank + 1));
-    for (number, words) in ordered {
-        apply(doc, words, Existing::Changed).map_err(|text| format!("line {number}: {text}"))?;
-    }
-    unchanged::keep(doc, &old, lines);
-    Ok(())
 }
 
 /// Removes what a file can bring back. Nodes stay, as do the properties that the cluster writes itself.
@@ -142,7 +132,7 @@ impl Line<'_> {
     /// The element for an object: a new one in this section, or the present one without what it said.
     fn element(&self, doc: &mut Document, in_section: &str, name: &str, id: &str) -> Result<NodeId, String> {
         check_id(id)?;
-        let Some(old) = find_object(doc, id) else {
+        let Some(old) = find_object(doc, id).filter(|old| doc.name(*old) != "node") else {
             if exists(doc, id) {
                 return Err(format!("{id} is already in use"));
             }
@@ -183,13 +173,16 @@ fn is_resource(name: &str) -> bool {
     matches!(name, "primitive" | "group" | "clone" | "master" | "bundle" | "template")
 }
 
+/// The object with this id. A remote node has the same id as its connection resource, and the resource is preferred.
 fn find_object(doc: &Document, id: &str) -> Option<NodeId> {
-    render::objects(doc).into_iter().find(|o| o.attr("id") == Some(id)).map(|o| o.id())
+    let found = render::objects(doc).into_iter().filter(|o| o.attr("id") == Some(id));
+    found.min_by_key(|o| o.name() == "node").map(|o| o.id())
 }
 
+/// Whether an id is taken. The ids of nodes are a namespace of their own.
 fn exists(doc: &Document, id: &str) -> bool {
-    doc.child(doc.root(), "configuration")
-        .is_some_and(|c| doc.element(c).descendants().any(|e| e.attr("id") == Some(id) && !is_reference(e)))
+    let mut all = doc.root_element().child("configuration").into_iter().flat_map(xml::Element::descendants);
+    all.any(|e| e.attr("id") == Some(id) && !is_reference(e) && e.name() != "node")
 }
 
 /// Whether the id in an element is that of another one.
@@ -208,7 +201,7 @@ fn check_id(id: &str) -> Change {
 }
 
 /// An id that is free: this one, or with a number after it.
-fn unique(doc: &Document, base: &str) -> String {
+pub(crate) fn unique(doc: &Document, base: &str) -> String {
     let base: String =
         base.chars().map(|c| if c.is_alphanumeric() || "_-.".contains(c) { c } else { '_' }).collect();
     let mut id = base.clone();
@@ -245,8 +238,8 @@ fn parts<'a>(words: &'a [String], keywords: &[&str]) -> (&'a [String], Vec<(&'a 
     (first, found)
 }
 
-/// A set of pairs: `[$id=<id>] [<score>:] [rule …] <name>=<value> …`, or `$id-ref=<id>`. Sets without an id, a score
-/// and rules of their own become one.
+/// A set of pairs: `[$id=<id>] [<score>:] [rule …] <name>=<value> …`, or `$id-ref=<id>`. Properties, defaults and
+/// node attributes without an id, a score or a rule are added to the set that is already there.
 fn add_set(doc: &mut Document, owner: NodeId, kind: &str, default_id: &str, words: &[String]) -> Change {
     let (mut id, mut points, mut rest) = (None, None, words);
     while let Some((first, others)) = rest.split_first() {
@@ -266,11 +259,13 @@ fn add_set(doc: &mut Document, owner: NodeId, kind: &str, default_id: &str, word
         rest = others;
     }
     let has_rules = rest.first().is_some_and(|w| w == "rule");
+    let merges = points.is_none() && !has_rules && !is_resource(doc.name(owner)) && doc.name(owner) != "op";
     let same = |set: &xml::Element<'_>| match &id {
         Some(id) => set.attr("id") == Some(id),
-        None => points.is_none() && !has_rules && set.child("rule").is_none() && set.attr("id-ref").is_none(),
+        None => merges && set.child("rule").is_none() && set.attr("id-ref").is_none(),
     };
-    let present = doc.element(owner).children_named(kind).find(same).map(|set| set.id());
+    let candidates = doc.element(owner).children_named(kind).filter(same);
+    let present = candidates.min_by_key(|set| set.attr("id") != Some(default_id)).map(|set| set.id());
     let set = match present {
         Some(set) => set,
         None => {
@@ -328,44 +323,11 @@ fn score(word: &str) -> Option<String> {
     let sign = if text.starts_with('-') { "-" } else { "" };
     match text.trim_start_matches(['-', '+']).to_lowercase().as_str() {
         "inf" | "infinity" => Some(format!("{sign}INFINITY")),
+        "mandatory" => Some(format!("{sign}INFINITY")),
+        "advisory" => Some("0".into()),
         number if number.parse::<u32>().is_ok() => Some(format!("{sign}{number}")),
         _ => None,
     }
-}
-
-/// Removes an object with the constraints that speak of it; what it wraps stays, what is left empty goes.
-fn delete(doc: &mut Document, id: &str) -> Change {
-    let found = find_object(doc, id).ok_or_else(|| format!("object {id} does not exist"))?;
-    if is_resource(doc.name(found)) {
-        let top = section(doc, "constraints");
-        for constraint in doc.child_elements(top) {
-            let single =
-                ["rsc", "with-rsc", "first", "then"].iter().any(|a| doc.attr(constraint, a) == Some(id));
-            let in_set = doc
-                .element(constraint)
-                .descendants()
-                .any(|e| e.name() == "resource_ref" && e.attr("id") == Some(id));
-            if single || in_set {
-                doc.remove(constraint);
-            }
-        }
-        let resources = section(doc, "resources");
-        for inner in doc.child_elements(found) {
-            if matches!(doc.name(inner), "primitive" | "group") {
-                doc.move_to(inner, resources, Some(found));
-            }
-        }
-    }
-    let outer = doc.parent(found);
-    doc.remove(found);
-    if let Some(outer) = outer.filter(|o| matches!(doc.name(*o), "group" | "clone" | "master")) {
-        let left = doc.element(outer).children().any(|c| matches!(c.name(), "primitive" | "group"));
-        if !left {
-            let id = doc.attr(outer, "id").unwrap_or_default().to_string();
-            return delete(doc, &id);
-        }
-    }
-    Ok(())
 }
 
 fn rename(doc: &mut Document, old: &str, new: &str) -> Change {
@@ -379,9 +341,10 @@ fn rename(doc: &mut Document, old: &str, new: &str) -> Change {
     let Some(top) = doc.child(doc.root(), "configuration") else {
         return Err("there is no configuration".into());
     };
-    let nodes: Vec<NodeId> = doc.element(top).descendants().map(|e| e.id()).collect();
+    let nodes: Vec<NodeId> =
+        doc.element(top).descendants().filter(|e| e.name() != "node").map(|e| e.id()).collect();
     for node in nodes {
-        for name in ["id", "rsc", "with-rsc", "first", "then"] {
+        for name in ["id", "rsc", "with-rsc", "first", "then", "template", "id-ref", "reference"] {
             if doc.attr(node, name) == Some(old) {
                 doc.set_attr(node, name, new);
             }

@@ -1,8 +1,12 @@
 //! Nodes, tags, fencing levels, properties, defaults, and objects given as XML.
 
-use xml::{Document, NodeId};
+use xml::{Document, Element, NodeId};
 
-use super::{Change, Existing, Line, add_set, check_id, find_object, parts, section, syntax, unique};
+use super::{
+    Change, Existing, Line, RESOURCE_REFERENCE, add_set, check_id, find_object, is_resource, parts, section,
+    syntax, unique,
+};
+use crate::render;
 
 /// Elements of the configuration that are objects, with the sections they stand in.
 const SECTIONS: &[(&str, &str)] = &[
@@ -28,7 +32,8 @@ const SECTIONS: &[(&str, &str)] = &[
 ];
 
 /// `node [<id>:] <name>[:<type>] [attributes <name>=<value>…] [utilization …]`
-pub(super) fn node(doc: &mut Document, words: &[String]) -> Change {
+pub(super) fn node(doc: &mut Document, line: Line<'_>) -> Change {
+    let words = line.words;
     let (head, sets) = parts(words, &["attributes", "utilization"]);
     let (id, rest) = match head {
         [first, rest @ ..] if first.starts_with("$id=") => (first.strip_prefix("$id="), rest),
@@ -59,8 +64,8 @@ pub(super) fn node(doc: &mut Document, words: &[String]) -> Change {
         let text = word.strip_prefix("description=").ok_or_else(|| syntax("node", words))?;
         doc.set_attr(element, "description", text);
     }
-    for set in doc.child_elements(element) {
-        doc.remove(set);
+    if line.existing == Existing::Replaced {
+        doc.child_elements(element).into_iter().for_each(|set| doc.remove(set));
     }
     for (keyword, given) in sets {
         let kind = if keyword == "attributes" { "instance_attributes" } else { "utilization" };
@@ -143,8 +148,14 @@ pub(super) fn fencing_topology(doc: &mut Document, words: &[String]) -> Change {
     Ok(())
 }
 
+/// Whether the words set a value, or are the `<id>:` with which an empty set is shown.
+fn has_content(words: &[String]) -> bool {
+    matches!(words, [id] if id.ends_with(':'))
+        || words.iter().any(|word| word.contains('=') && !word.starts_with('$'))
+}
+
 pub(super) fn property(doc: &mut Document, words: &[String]) -> Change {
-    if !words.iter().any(|word| word.contains('=') && !word.starts_with('$')) {
+    if !has_content(words) {
         return Err("syntax in property: property <option>=<value> ...".into());
     }
     let config = section(doc, "crm_config");
@@ -152,7 +163,7 @@ pub(super) fn property(doc: &mut Document, words: &[String]) -> Change {
 }
 
 pub(super) fn defaults(doc: &mut Document, name: &str, words: &[String]) -> Change {
-    if !words.iter().any(|word| word.contains('=') && !word.starts_with('$')) {
+    if !has_content(words) {
         return Err(format!("syntax in {name}: {name} <option>=<value> ..."));
     }
     let owner = section(doc, name);
@@ -166,23 +177,69 @@ pub(super) fn xml(doc: &mut Document, words: &[String], existing: Existing) -> C
     let object = Document::parse(&text).map_err(|error| format!("this is no XML: {error}"))?;
     let root = object.root();
     let name = object.name(root);
+    if matches!(name, "rsc_defaults" | "op_defaults") {
+        return object
+            .child_elements(root)
+            .into_iter()
+            .try_for_each(|set| import(doc, name, &object, set, existing));
+    }
     let (_, place) = SECTIONS
         .iter()
         .find(|(known, _)| *known == name)
         .ok_or_else(|| format!("<{name}> is no object of the configuration"))?;
-    let id = object.attr(root, "id").ok_or_else(|| format!("<{name}> has no id"))?;
+    import(doc, place, &object, root, existing)
+}
+
+/// Puts an element of `source` into a section, or in the place of the object with its id.
+fn import(doc: &mut Document, place: &str, source: &Document, object: NodeId, existing: Existing) -> Change {
+    let name = source.name(object);
+    let id = source.attr(object, "id").ok_or_else(|| format!("<{name}> has no id"))?;
     check_id(id).or_else(|error| if name == "node" { Ok(()) } else { Err(error) })?;
-    let present: Option<NodeId> = find_object(doc, id).filter(|found| doc.name(*found) == name);
-    match present {
-        Some(_) if existing == Existing::Refused => Err(format!("{id} is already in use")),
+    let is_same = |old: &Element<'_>| old.name() == name && old.attr("id") == Some(id);
+    let present = render::objects(doc).into_iter().find(is_same).map(Element::id);
+    let top = section(doc, place);
+    let element = match present {
+        Some(_) if existing == Existing::Refused => return Err(format!("{id} is already in use")),
         Some(old) => {
-            doc.overwrite(old, &object, root);
-            Ok(())
+            // Members remain in the configuration, whether or not the new element lists them.
+            let members = doc.element(old).children().filter(|child| is_resource(child.name()));
+            for member in members.map(Element::id).collect::<Vec<_>>() {
+                doc.move_to(member, top, None);
+            }
+            doc.overwrite(old, source, object);
+            old
         }
-        None => {
-            let top = section(doc, place);
-            doc.import(top, &object, root);
-            Ok(())
+        None => doc.import(top, source, object),
+    };
+    let parts: Vec<NodeId> =
+        doc.element(element).descendants().map(Element::id).filter(|part| *part != element).collect();
+    for part in parts {
+        let is_reference = doc.name(part) == RESOURCE_REFERENCE;
+        if !is_reference && (existing == Existing::Refused || !is_resource(doc.name(part))) {
+            continue;
+        }
+        let id = doc.attr(part, "id").unwrap_or_default();
+        let outside =
+            doc.element(top).children().find(|other| other.attr("id") == Some(id) && other.id() != element);
+        match (outside.map(Element::id), doc.parent(part)) {
+            (Some(member), Some(parent)) if is_reference => {
+                doc.move_to(member, parent, Some(part));
+                doc.remove(part);
+            }
+            (Some(older), _) => {
+                let members = doc.element(older).children().filter(|child| is_resource(child.name()));
+                members
+                    .map(Element::id)
+                    .collect::<Vec<_>>()
+                    .into_iter()
+                    .for_each(|member| doc.move_to(member, top, None));
+                doc.remove(older);
+            }
+            (None, _) if is_reference => {
+                return Err(format!("{id} does not exist, or is in another resource already"));
+            }
+            (None, _) => {}
         }
     }
+    Ok(())
 }

@@ -2,7 +2,9 @@
 
 use xml::{Document, NodeId};
 
-use super::{Change, Existing, Line, add_set, attributes, check_id, parts, resource, syntax, unique};
+use super::{
+    Change, Existing, Line, add_set, attributes, check_id, parts, references, resource, syntax, unique,
+};
 
 /// What an operation says by attributes; everything else is a parameter for its agent.
 const OPERATION_ATTRIBUTES: &[&str] = &[
@@ -18,6 +20,9 @@ const OPERATION_ATTRIBUTES: &[&str] = &[
     "description",
     "id",
 ];
+
+/// Attributes of an operation whose misspelling is refused, because the operation would silently get the default.
+const TYPO_PRONE: &[&str] = &["interval", "timeout", "on-fail", "start-delay"];
 
 /// Takes `description=…` out of the words.
 fn described(doc: &mut Document, element: NodeId, words: &[String]) -> Vec<String> {
@@ -121,10 +126,12 @@ fn operation(doc: &mut Document, element: NodeId, words: &[String]) -> Change {
             id = value.to_string();
         } else if OPERATION_ATTRIBUTES.contains(&key) {
             doc.set_attr(op, key, value);
-        } else if key.starts_with("OCF_") {
-            parameters.push(word.clone());
+        } else if let Some(near) = base::nearest(key, TYPO_PRONE.iter().copied()) {
+            return Err(format!(
+                "bad syntax: an operation has no '{key}' (did you mean '{near}'?); to pass it to the agent, write op_params {word}"
+            ));
         } else {
-            return Err(format!("bad syntax: an operation has no '{key}'"));
+            parameters.push(word.clone());
         }
     }
     doc.set_attr(op, "id", &id);
@@ -178,6 +185,9 @@ pub(super) fn group(doc: &mut Document, line: Line<'_>) -> Change {
     }
     add_sets(doc, element, &sets)?;
     nodes.into_iter().for_each(|n| doc.move_to(n, element, None));
+    if present.is_none() {
+        references::adopt_constraints(doc, element);
+    }
     Ok(())
 }
 
@@ -226,7 +236,7 @@ pub(super) fn clone(doc: &mut Document, line: Line<'_>, promotable: bool) -> Cha
     let (head, sets) = parts(line.words, &["meta", "params"]);
     let [id, inner, direct @ ..] = head else { return Err(syntax("clone", line.words)) };
     let node = resource(doc, inner)?;
-    let present = super::find_object(doc, id).filter(|_| line.existing == Existing::Changed);
+    let present = super::find_object(doc, id).filter(|_| line.existing != Existing::Refused);
     if doc.parent(node) != present && doc.parent(node).is_some_and(|p| doc.name(p) != "resources") {
         return Err(format!("{inner} is in another resource already"));
     }
@@ -237,10 +247,20 @@ pub(super) fn clone(doc: &mut Document, line: Line<'_>, promotable: bool) -> Cha
     for old in doc.child_elements(element) {
         doc.move_to(old, top, None);
     }
-    if promotable {
-        add_sets(doc, element, &[("meta", &["promotable=true".to_string()])])?;
-    }
     add_sets(doc, element, &sets)?;
+    if promotable {
+        crate::meta::set(
+            doc,
+            element,
+            "meta_attributes",
+            &format!("{id}-meta_attributes"),
+            "promotable",
+            "true",
+        );
+    }
     doc.move_to(node, element, None);
+    if present.is_none() {
+        references::adopt_constraints(doc, element);
+    }
     Ok(())
 }

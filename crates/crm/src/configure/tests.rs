@@ -39,7 +39,7 @@ fn written_and_shown_are_the_same() {
     for expected in [
         "primitive A ocf:pacemaker:Dummy \\\n\tparams fake=1 \\\n\top monitor interval=20s \\\n\tmeta target-role=Stopped\n",
         "group G A B\n",
-        "clone M S \\\n\tmeta promotable=true interleave=true\n",
+        "clone M S \\\n\tmeta interleave=true promotable=true\n",
         "location l1 G 100: n1\n",
         "colocation c1 inf: G M:Promoted\n",
         "order o1 Mandatory: M:promote G:start symmetrical=false\n",
@@ -49,7 +49,7 @@ fn written_and_shown_are_the_same() {
     }
     run(&mut doc, "delete G").unwrap();
     let text = render::all(&doc);
-    assert!(!text.contains("l1") && !text.contains("c1") && text.contains("primitive A"));
+    assert!(text.contains("location l1 A 100: n1") && text.contains("c1 inf: A M:Promoted"), "{text}");
 }
 
 #[test]
@@ -276,4 +276,115 @@ fn what_was_shown_and_is_loaded_again_changes_nothing() {
         load(&mut doc, &lines(&named), replace).unwrap();
         assert!(doc.node_to_text(doc.root()).contains(r#"<instance_attributes id="mine">"#));
     }
+}
+
+/// A configuration with the primitives A and B, and these further sections.
+fn with(resources: &str, constraints: &str, others: &str) -> Document {
+    Document::parse(&format!(
+        "<cib><configuration><crm_config/><nodes/><resources><primitive id='A' class='lsb' type='a'/>\
+         <primitive id='B' class='lsb' type='b'/>{resources}</resources><constraints>{constraints}</constraints>{others}\
+         </configuration></cib>"
+    ))
+    .unwrap()
+}
+
+#[test]
+fn saved_text_loses_nothing() {
+    let rule = "<rule id='r' score='0'><rule id='r2' score='0'><expression id='e' attribute='a' operation='defined'/></rule></rule>";
+    let member = format!(
+        "<primitive id='C' class='lsb' type='c'><meta_attributes id='m'>{rule}<nvpair id='n' name='a' value='1'/></meta_attributes></primitive>"
+    );
+    let cases = [
+        (
+            with("", "<rsc_order id='o' first='A' then='B' require-all='false'/>", ""),
+            r#"then="B" require-all="false""#,
+        ),
+        (
+            with("", "<rsc_colocation id='c' rsc='A' with-rsc='B' score='1' influence='false'/>", ""),
+            r#"influence="false""#,
+        ),
+        (
+            with(
+                "",
+                "<rsc_location id='l' rsc='A'><rule id='r' score='1'><expression id='e' attribute='a' operation='eq' value='b' value-source='param'/></rule></rsc_location>",
+                "",
+            ),
+            r#"value-source="param""#,
+        ),
+        (
+            with(
+                "",
+                "<rsc_colocation id='c' score='1'><resource_set id='s' ordering='listed'><resource_ref id='A'/><resource_ref id='B'/></resource_set></rsc_colocation>",
+                "",
+            ),
+            r#"ordering="listed""#,
+        ),
+        (with(&format!("<group id='G'>{member}</group>"), "", ""), r#"<group id="G"><primitive id="C""#),
+        (
+            with(&format!("<bundle id='U'><podman image='i'/>{member}</bundle>"), "", ""),
+            r#"<podman image="i"/><primitive id="C""#,
+        ),
+        (
+            with(
+                "",
+                "",
+                &format!("<op_defaults><meta_attributes id='d'>{rule}</meta_attributes></op_defaults>"),
+            ),
+            r#"<rule id="r2""#,
+        ),
+        (
+            with(
+                "<primitive id='C' class='lsb' type='c'><meta_attributes id='m'><nvpair id='n' name='a' value='1&#10;2'/></meta_attributes></primitive>",
+                "",
+                "",
+            ),
+            "1&#10;2",
+        ),
+    ];
+    for (original, detail) in cases {
+        let text = render::all(&original);
+        let mut loaded = empty();
+        load(&mut loaded, &lines(&text), true).unwrap_or_else(|error| panic!("{error}\n{text}"));
+        assert!(loaded.to_text().contains(detail), "{detail} is lost from\n{text}");
+        for replace in [true, false] {
+            let mut again = original.clone();
+            load(&mut again, &lines(&text), replace).unwrap();
+            assert_eq!(again.to_text(), original.to_text());
+        }
+    }
+}
+
+#[test]
+fn a_hidden_secret_is_never_stored() {
+    let mut doc = empty();
+    run(&mut doc, "primitive F stonith:fence_x params passwd=rook ip=a").unwrap();
+    let shown = render::all(&crate::obscure::hidden(&doc, &[])).replace("ip=a", "ip=b");
+    assert!(!shown.contains("rook"), "{shown}");
+    for replace in [true, false] {
+        let mut changed = doc.clone();
+        load(&mut changed, &lines(&shown), replace).unwrap();
+        assert!(render::all(&changed).contains("passwd=rook ip=b"));
+        assert!(load(&mut empty(), &lines(&shown), replace).unwrap_err().contains("configure save"));
+    }
+}
+
+#[test]
+fn an_edit_of_some_objects_removes_what_was_taken_out() {
+    let mut doc = with("", "", "");
+    for line in [
+        "order o A B",
+        "location l A 1: n1",
+        "location other B 1: n1",
+        "op_defaults timeout=5 record-pending=true",
+    ] {
+        run(&mut doc, line).unwrap();
+    }
+    let selected = ["o", "l", "op-options"].map(|id| find_object(&doc, id).unwrap());
+    assert!(replace_selected(&mut doc.clone(), &selected, &lines("location other A 2: n1")).is_err());
+    replace_selected(&mut doc, &selected, &lines("order renamed A B\nop_defaults op-options: timeout=5"))
+        .unwrap();
+    assert_eq!(
+        render::all(&doc),
+        "primitive A lsb:a\nprimitive B lsb:b\nlocation other B 1: n1\norder renamed A B\nop_defaults op-options: \\\n\ttimeout=5\n"
+    );
 }

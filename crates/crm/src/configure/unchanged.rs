@@ -4,18 +4,19 @@ use std::collections::HashSet;
 
 use xml::{Document, Element};
 
-use super::find_object;
+use crate::canonical::Canonical;
 use crate::render;
 
-/// Gives objects back as they were, with their ids, their order and what the language has no words for, where the words
-/// for them are the same as before. So a file that was shown and is loaded again changes nothing, and a cluster has nothing
-/// to decide. What the lines give ids to gets those.
+/// Restores objects whose effect has not changed, with their ids, order and comments. Loading a file that was saved therefore
+/// changes nothing, and causes no transition. An object whose line assigns ids gets those.
 pub(super) fn keep(doc: &mut Document, old: &Document, lines: &[(usize, Vec<String>)]) {
     let with_ids: Vec<&str> = lines
         .iter()
         .filter(|(_, words)| words.iter().skip(2).any(|word| word.starts_with("$id=")))
         .filter_map(|(_, words)| words.get(1).map(|word| word.trim_end_matches(':')))
         .collect();
+    let canonical = Canonical::of(doc);
+    let said = |element: Element<'_>| forms(&canonical, element);
     let mut kept = doc.clone();
     for object in render::objects(old) {
         let id = object.attr("id").unwrap_or_default();
@@ -23,7 +24,10 @@ pub(super) fn keep(doc: &mut Document, old: &Document, lines: &[(usize, Vec<Stri
         if with_ids.contains(&id) || inside.any(|part| with_ids.contains(&part)) {
             continue;
         }
-        let Some(now) = find_object(&kept, id) else { continue };
+        let is_same = |now: &Element<'_>| {
+            now.attr("id") == Some(id) && (now.name() == "node") == (object.name() == "node")
+        };
+        let Some(now) = render::objects(&kept).into_iter().find(is_same).map(Element::id) else { continue };
         if said(kept.element(now)) == said(object) {
             kept.overwrite(now, old, object.id());
         }
@@ -41,8 +45,8 @@ pub(super) fn keep(doc: &mut Document, old: &Document, lines: &[(usize, Vec<Stri
     }
 }
 
-/// The words for all objects in an element, and for itself.
-fn said(element: Element<'_>) -> Vec<String> {
+/// The canonical forms of an element and of all objects in it.
+fn forms(canonical: &Canonical, element: Element<'_>) -> Vec<String> {
     if element.name() == "fencing-topology" {
         return vec![render::topology(&element.children().collect::<Vec<_>>())];
     }
@@ -52,7 +56,7 @@ fn said(element: Element<'_>) -> Vec<String> {
         let is_child = part.parent().is_some_and(|parent| parent.id() == element.id());
         render::is_resource(part.name()) || (is_section && is_child)
     });
-    let mut texts: Vec<String> = own.into_iter().chain(inner).map(render::object_text).collect();
+    let mut texts: Vec<String> = own.into_iter().chain(inner).map(|object| canonical.form(object)).collect();
     texts.sort();
     texts.dedup();
     texts
@@ -63,7 +67,7 @@ fn has_unique_ids(doc: &Document) -> bool {
     let configuration = doc.root_element().child("configuration");
     let parts = configuration.into_iter().flat_map(|all| all.descendants());
     parts
-        .filter(|part| !super::is_reference(*part))
+        .filter(|part| !super::is_reference(*part) && part.name() != "node")
         .filter_map(|part| part.attr("id"))
         .all(|id| seen.insert(id.to_string()))
 }

@@ -6,7 +6,7 @@
 //! installed.
 
 use std::path::{Path, PathBuf};
-use std::process::{Command, Stdio};
+use std::process::{Command, Output, Stdio};
 
 use crate::common::PROGRAM;
 
@@ -42,10 +42,16 @@ impl Runner {
         command.args(["-c", script]).current_dir(&self.directory).stdin(Stdio::null()).env_clear();
         command.envs([("PATH", self.path.as_str()), ("LC_ALL", "C.UTF-8"), ("TZ", "UTC"), ("USER", "root")]);
         let output = command.env("HOME", &self.directory).env("CIB_file", cib).output().unwrap();
-        let text = String::from_utf8_lossy(&output.stdout);
-        let lines: String = text.lines().map(|line| format!("{}\n", line.trim_end())).collect();
-        format!("{lines}[exit {}]\n", output.status.code().unwrap())
+        transcribed(&output)
     }
+}
+
+fn transcribed(output: &Output) -> String {
+    let text = String::from_utf8_lossy(&output.stdout);
+    // crmsh prints its coloured warnings on standard output.
+    let lines = text.lines().filter(|line| !line.starts_with('\u{1b}'));
+    let lines: String = lines.map(|line| format!("{}\n", line.trim_end())).collect();
+    format!("{lines}[exit {}]\n", output.status.code().unwrap())
 }
 
 impl Drop for Runner {
@@ -82,10 +88,14 @@ fn read(file: &Path) -> Vec<Case> {
 
 fn check(name: &str) {
     let runner = Runner::relevo(name);
-    let cases = read(&Path::new(DIRECTORY).join(format!("{name}.txt")));
+    compare(&format!("{name}.txt"), |script| runner.answer(script));
+}
+
+fn compare(file: &str, run: impl Fn(&str) -> String) {
+    let cases = read(&Path::new(DIRECTORY).join(file));
     assert!(!cases.is_empty());
     let differs = |Case { script, answer, .. }: &Case| {
-        let ours = runner.answer(script);
+        let ours = run(script);
         (ours != *answer).then(|| format!("$ {script}\n── upstream\n{answer}── Relevo\n{ours}"))
     };
     let wrong: Vec<String> = cases.iter().filter_map(differs).collect();
@@ -98,8 +108,44 @@ fn calls_of_resource_agents() {
 }
 
 #[test]
+fn calls_of_resource_agents_in_a_running_cluster() {
+    const AWAIT: &str = r#"await() {
+        text=$1; shift
+        for i in $(seq 300); do "$@" 2>/dev/null | grep -q -- "$text" && break; sleep 0.1; done
+        "$@"
+    }"#;
+    let Some(cluster) = crate::common::cluster("calls", 2) else { return };
+    compare("live.lab", |script| {
+        transcribed(&cluster.lab.shell("nodo1", &format!("{AWAIT}\n{script}")).unwrap())
+    });
+}
+
+#[test]
 fn calls_of_checks_and_scripts() {
     check("tools");
+}
+
+#[test]
+fn calls_of_the_crm_shell() {
+    check("crm");
+}
+
+/// This is not in a transcript because crmsh's line editor discards input that is typed ahead.
+#[test]
+fn at_the_crm_prompt_only_a_yes_commits() {
+    let runner = Runner::relevo("prompt");
+    for (typed, kept) in [(r"\4\4", "1"), (r"quit\n\nperhaps\nn\n", "1"), (r"quit\n\nperhaps\ny\n", "0")] {
+        let session = format!(
+            r"printf 'delete vm-prefers\n{typed}' | timeout 60 script -qec 'crm configure' /dev/null"
+        );
+        let answer = runner.answer(&format!(
+            "{session} >log; grep -o 'changes pending' log; cibadmin -Q | grep -c vm-prefers"
+        ));
+        assert!(
+            answer.starts_with("changes pending\n") && answer.contains(&format!("\n{kept}\n")),
+            "{typed}: {answer}"
+        );
+    }
 }
 
 #[test]

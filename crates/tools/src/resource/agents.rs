@@ -102,14 +102,38 @@ pub(super) fn ocf_command(provider: &str, kind: &str) -> Option<Command> {
 }
 
 fn metadata(spec: &str) -> Result<(), ExitCode> {
+    let text = agent_metadata(spec).map_err(|error| {
+        err(&format!("crm_resource: {error}"));
+        session::failed(match error {
+            MetadataError::InvalidName(_) => ExitCode(2),
+            MetadataError::Unavailable(_) => ExitCode::NOSUCH,
+        })
+    })?;
+    out_raw(&text);
+    Ok(())
+}
+
+/// Why there is no metadata for an agent.
+#[derive(Debug, thiserror::Error)]
+pub enum MetadataError {
+    #[error("'{0}' is not a valid agent specification")]
+    InvalidName(String),
+    #[error("Metadata query for {0} failed: No such device or address")]
+    Unavailable(String),
+}
+
+/// The metadata of an agent such as `ocf:heartbeat:IPaddr2`, as XML.
+///
+/// # Errors
+/// If the name is invalid, or the agent is not installed or fails.
+pub fn agent_metadata(spec: &str) -> Result<String, MetadataError> {
     let mut parts: Vec<&str> = spec.split(':').collect();
     let script = match parts.as_slice() {
         ["lsb" | "service", name] if !name.contains('/') => Path::new(LSB_ROOT).join(name),
         _ => PathBuf::new(),
     };
     if let Ok(text) = std::fs::read(&script) {
-        out_raw(&scripts::metadata(parts.last().unwrap_or(&""), &String::from_utf8_lossy(&text)));
-        return Ok(());
+        return Ok(scripts::metadata(parts.last().unwrap_or(&""), &String::from_utf8_lossy(&text)));
     }
     if let Some(class @ &mut "service") = parts.first_mut() {
         *class = "systemd";
@@ -125,20 +149,13 @@ fn metadata(spec: &str) -> Result<(), ExitCode> {
             Some(Command::new(Path::new("/usr/sbin").join(kind)).args(["-o", "metadata"]).output())
         }
         ["lsb", _] => None,
-        _ => {
-            err(&format!("crm_resource: '{spec}' is not a valid agent specification"));
-            return Err(session::failed(ExitCode(2)));
-        }
+        _ => return Err(MetadataError::InvalidName(spec.into())),
     };
     match output {
         Some(Ok(output)) if output.status.success() => {
-            out_raw(&String::from_utf8_lossy(&output.stdout));
-            Ok(())
+            Ok(String::from_utf8_lossy(&output.stdout).into_owned())
         }
-        _ => {
-            err(&format!("crm_resource: Metadata query for {spec} failed: No such device or address"));
-            Err(session::failed(ExitCode::NOSUCH))
-        }
+        _ => Err(MetadataError::Unavailable(spec.into())),
     }
 }
 

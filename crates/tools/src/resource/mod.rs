@@ -1,7 +1,7 @@
 //! `crm_resource`: look at resources and act on them.
 
 mod act;
-mod agents;
+pub(crate) mod agents;
 pub(crate) mod attribute;
 mod combinations;
 mod constraints;
