@@ -146,8 +146,10 @@ impl Fake {
         let status = self.section("status");
         let states: Vec<NodeId> =
             self.doc.element(status).children_named("node_state").map(Element::id).collect();
-        let by =
-            |attr: &str, value: &str| states.iter().copied().find(|s| self.doc.attr(*s, attr) == Some(value));
+        let by = |attr: &str, value: &str| {
+            let fits = |own: &str| own.eq_ignore_ascii_case(value);
+            states.iter().copied().find(|s| self.doc.attr(*s, attr).is_some_and(fits))
+        };
         if let Some(found) = by("uname", name) {
             return found;
         }
@@ -162,7 +164,7 @@ impl Fake {
     /// Adds a node to the configuration unless there is one of that name.
     fn add_node(&mut self, name: &str) {
         let mut nodes = self.doc.root_element().descendants().filter(|e| e.name() == "node");
-        if nodes.any(|e| e.attr("uname") == Some(name)) {
+        if nodes.any(|e| is_node(e, name)) {
             return;
         }
         let configuration = self.section("configuration");
@@ -174,7 +176,7 @@ impl Fake {
 
     fn node_id(&self, name: &str) -> String {
         let nodes = self.doc.root_element().path(&["configuration", "nodes"]);
-        let node = nodes.and_then(|n| n.children().find(|c| c.attr("uname") == Some(name)));
+        let node = nodes.and_then(|n| n.children().find(|c| is_node(*c, name)));
         node.and_then(|n| n.attr("id")).unwrap_or(name).to_string()
     }
 
@@ -445,4 +447,9 @@ impl Fake {
         self.set(pair, "value", value);
         self.commit_configuration();
     }
+}
+
+/// Node names are compared without regard to case.
+fn is_node(node: Element<'_>, name: &str) -> bool {
+    node.attr("uname").is_some_and(|own| own.eq_ignore_ascii_case(name))
 }

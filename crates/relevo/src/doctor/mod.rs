@@ -90,10 +90,10 @@ pub fn main(args: Vec<OsString>) -> i32 {
 /// A stall lies in the past, so its warning does not change the exit status.
 fn print_timeouts(timeouts: &Detection) {
     for line in [Some(detection::timeout(timeouts)), detection::stalls(timeouts)].into_iter().flatten() {
-        println!("✓ {line}");
+        sys::outln!("✓ {line}");
     }
     if let Some(detection::Warning { text, remedy }) = detection::warning(timeouts) {
-        println!("! {text}\n    {remedy}");
+        sys::outln!("! {text}\n    {remedy}");
     }
 }
 

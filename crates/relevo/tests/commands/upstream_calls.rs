@@ -130,6 +130,13 @@ fn calls_of_the_crm_shell() {
     check("crm");
 }
 
+/// This is not in a transcript because upstream aborts.
+#[test]
+fn crm_simulate_finds_a_node_in_another_case() {
+    let answer = Runner::relevo("simulate").answer("crm_simulate -LS --node-down srv-b | grep OFFLINE");
+    assert_eq!(answer, "    * OFFLINE: [ SRV-B ]\n[exit 0]\n");
+}
+
 /// This is not in a transcript because crmsh's line editor discards input that is typed ahead.
 #[test]
 fn at_the_crm_prompt_only_a_yes_commits() {
