@@ -14,6 +14,8 @@ use crate::transition::Graph;
 
 /// How long a fencing is remembered for the case that the DC is lost before it has written the result, in ms.
 const REMEMBERED_MS: u64 = 30_000;
+/// The node attributes that record an unfencing.
+const UNFENCING_ATTRIBUTES: [&str; 3] = ["#node-unfenced", "#digests-all", "#digests-secure"];
 
 /// How a fencing ended. Only a confirmed one lets what ran on the node start elsewhere.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -58,6 +60,10 @@ impl Controller {
         if end == Fencing::Confirmed {
             self.graphs.iter_mut().for_each(|graph| graph.holders.forget(node));
             self.mark_fenced(env, node);
+        }
+        if end == Fencing::Unfenced {
+            // Until these are in the CIB, the scheduler would unfence the node again.
+            UNFENCING_ATTRIBUTES.iter().for_each(|name| self.wait_for_attribute(env, node, name));
         }
         // The number alone could mean an action of a later transition.
         let is_meant = |graph: &&mut Graph| {
@@ -135,4 +141,24 @@ pub(crate) fn has_fencing(options: &ClusterOptions) -> bool {
 
 fn meta<'a>(order: Element<'a>, name: &str) -> Option<&'a str> {
     order.child("attributes")?.attr(&format!("CRM_meta_{name}"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::core::Config;
+
+    #[test]
+    fn scheduling_waits_for_the_attributes_of_an_unfencing() {
+        let (name, cluster_name, version, uuid) = ("n1".into(), "one".into(), "test".into(), "uuid".into());
+        let mut controller =
+            Controller::new(Config { id: 1, name, cluster_name, nodes: Vec::new(), version, uuid });
+        let cib = cib::empty_cib();
+        controller.handle_fenced(&Env::at_rest(&cib, 1), 7, "n1", Fencing::Unfenced);
+        for name in ["#digests-secure", "#node-unfenced", "#digests-all"] {
+            assert!(!controller.attribute_waits.is_empty());
+            controller.attribute_waits.end("1", name);
+        }
+        assert!(controller.attribute_waits.is_empty());
+    }
 }
