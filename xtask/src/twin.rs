@@ -8,8 +8,15 @@ use crate::report::left_out;
 use crate::run::{command, is_root, root, target};
 
 /// The scenarios that `cargo xtask test` plays, about 90 s in all.
-const SMOKE: &[&str] =
-    &["agent-changed", "probed-parameter", "notify", "alerts-resources", "quorum-stop-notify"];
+const SMOKE: &[&str] = &[
+    "agent-changed",
+    "changed-in-maintenance",
+    "manager-hangs",
+    "probed-parameter",
+    "notify",
+    "alerts-resources",
+    "quorum-stop-notify",
+];
 
 /// `cargo xtask twin check|record|lint`.
 ///
