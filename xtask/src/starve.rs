@@ -195,7 +195,7 @@ fn configuration(nodes: u8) -> String {
         })
         .collect();
     format!(
-        "totem {{\n version: 2\n cluster_name: starved\n transport: udpu\n}}\n\
+        "totem {{\n version: 2\n cluster_name: starved\n transport: udpu\n token: 500\n token_coefficient: 0\n}}\n\
          quorum {{\n provider: corosync_votequorum\n}}\n\
          logging {{\n to_logfile: yes\n logfile: /var/log/corosync.log\n to_syslog: no\n}}\nnodelist {{\n{entries}}}\n"
     )

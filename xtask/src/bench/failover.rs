@@ -1,7 +1,7 @@
 //! What a client sees: planned switch-over, cut cable, power cut with and without fencing, cold start.
 
 use std::path::Path;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use lab::Stack;
 
@@ -9,6 +9,8 @@ use super::cluster::Cluster;
 use super::table::{Row, Table};
 
 const ROUNDS: usize = 3;
+/// Pause before each fault: a ring that has broken recently uses longer timeouts.
+const CALM: Duration = Duration::from_secs(10);
 
 /// Runs the steps on both stacks.
 pub fn run(program: &Path) -> Result<Table, String> {
@@ -109,6 +111,7 @@ fn planned_ms(cluster: &Cluster) -> Result<f64, String> {
 
 fn cut_ms(cluster: &Cluster) -> Result<f64, String> {
     cluster.settle()?;
+    std::thread::sleep(CALM);
     let (from, to) = active(cluster)?;
     let has = |c: &Cluster, node: &str| {
         let output = c.lab.shell(node, "ip -4 -o addr show");
@@ -125,6 +128,7 @@ fn cut_ms(cluster: &Cluster) -> Result<f64, String> {
 
 fn kill_ms(cluster: &Cluster) -> Result<f64, String> {
     cluster.settle()?;
+    std::thread::sleep(CALM);
     let (from, to) = active(cluster)?;
     let gap = cluster.blackout_ms(|cluster| {
         cluster.lab.kill(from).map_err(|error| error.to_string())?;

@@ -64,7 +64,10 @@ impl Cluster {
             .collect();
         let list = list.join(" ");
         self.in_the_end(&format!("pcs host auth {list} -u hacluster -p hapass"))?;
-        self.ok("nodo1", &format!("pcs cluster setup soak {list} transport {} --force", options.transport))?;
+        // Most absences in the steps must outlast the token timeout.
+        let totem = if options.stack == Stack::Relevo { "totem token=500 token_coefficient=0" } else { "" };
+        let transport = &options.transport;
+        self.ok("nodo1", &format!("pcs cluster setup soak {list} transport {transport} {totem} --force"))?;
         self.ok("nodo1", "pcs cluster start --all")?;
         self.ok("nodo1", "pcs cluster enable --all")?;
         let policy = if options.nodes == 2 { "ignore" } else { "stop" };
