@@ -1,4 +1,4 @@
-# What the Ansible role ha_cluster does not know of Debian: the names of packages and services. docs/install.md shows a
+# What the Ansible role ha_cluster does not know of Debian: the names of packages and services. docs/how-to/install.md shows a
 # playbook with it. The nodes have Relevo's repository already.
 __ha_cluster_role_essential_packages: [pcs, openssl, libxml2-utils]
 __ha_cluster_fullstack_node_packages: [corosync, pacemaker, pacemaker-cli-utils, resource-agents]
