@@ -8,14 +8,14 @@ use serde_json::Value;
 
 /// Layers, lowest first. A crate depends on crates of earlier lines only.
 const LAYERS: &[&[&str]] = &[
-    &["base"],
+    &["base", "test-support"],
     &["xml", "sys"],
     &["totem", "cib", "executor", "fencer", "attributes", "qb", "story"],
     &["engine", "scheduler", "clients", "knet"],
     &["controller", "status", "manager-client", "agents"],
     &["manager"],
     &["simulate", "sim", "corosync", "pacemakerd"],
-    &["picture"],
+    &["picture", "scheduler-tests"],
     &["page", "tools"],
     &["pcsd"],
     &["pcs", "crm"],

@@ -1,7 +1,7 @@
 //! Coverage-guided fuzzing with libFuzzer, on the ordinary toolchain.
 
 use std::path::PathBuf;
-use std::process::{Command, Stdio};
+use std::process::Command;
 use std::sync::{Mutex, PoisonError};
 
 use crate::run::{processors, root, side_by_side};
@@ -45,7 +45,7 @@ const FLAGS: &str = "-Cpasses=sancov-module -Cllvm-args=-sanitizer-coverage-leve
 /// When it cannot be built, or a target found a crash, a hang or too much memory.
 pub fn fuzz(arguments: &[String]) -> Result<(), String> {
     let (names, seconds) = parse(arguments)?;
-    let program = build(Command::new("cargo"))?;
+    let program = build()?;
     eprintln!("\n▸ fuzz {} for {seconds} s each", names.join(" "));
     let found = Mutex::new(Vec::new());
     side_by_side(names, processors(), |name| {
@@ -80,19 +80,12 @@ fn host() -> Result<String, String> {
     line.map(str::to_string).ok_or_else(|| "rustc -vV names no host".to_string())
 }
 
-/// Builds the fuzzer with the processor time that nobody else wants. A failure shows when [`fuzz`] builds it again.
-pub fn build_meanwhile() {
-    let mut cargo = Command::new("chrt");
-    cargo.args(["--idle", "0", "cargo"]).stderr(Stdio::null());
-    let _ = build(cargo);
-}
-
-fn build(mut cargo: Command) -> Result<PathBuf, String> {
+fn build() -> Result<PathBuf, String> {
     let target = root().join("target/fuzz");
     let host = host()?;
     eprintln!("\n▸ building the fuzzer");
     // With --target, build scripts and macros are left without instrumentation.
-    let status = cargo
+    let status = Command::new("cargo")
         .args(["build", "--quiet", "--release", "--target", &host, "--target-dir"])
         .arg(&target)
         .current_dir(root().join("fuzz"))
@@ -137,8 +130,7 @@ fn run(program: &PathBuf, name: &str, seconds: u64) -> Result<(), String> {
 
 /// Directories with inputs to begin from.
 fn seeds(name: &str) -> Vec<PathBuf> {
-    let suite = std::env::var_os("RELEVO_SHARED").map_or_else(|| root().join("../shared"), PathBuf::from);
-    let suite = suite.join("pacemaker-scheduler-suite");
+    let suite = scheduler_tests::suite::directory();
     let all = match name {
         "decision" | "xml" => vec![root().join("fuzz/seeds/cib"), suite.join("xml")],
         "manager" => vec![root().join("fuzz/seeds/cib"), suite.join("exp")],
@@ -148,7 +140,7 @@ fn seeds(name: &str) -> Vec<PathBuf> {
     };
     let (found, missing): (Vec<_>, Vec<_>) = all.into_iter().partition(|directory| directory.is_dir());
     for directory in missing.iter().filter(|directory| directory.starts_with(&suite)) {
-        crate::report::left_out(&format!("inputs to begin from: no {}", directory.display()));
+        crate::report::skipped(&format!("inputs to begin from: no {}", directory.display()));
     }
     found
 }

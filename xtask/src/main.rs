@@ -1,10 +1,12 @@
 //! Developer commands: `cargo xtask COMMAND`. `cargo xtask` alone lists them.
 
 mod bench;
+mod dependencies;
 mod edges;
 mod fuzz;
 mod notices;
 mod package;
+mod prerequisites;
 mod programs;
 mod report;
 mod run;
@@ -19,15 +21,16 @@ use std::process::ExitCode;
 const USAGE: &str = "\
 cargo xtask COMMAND
 
-  test [--quick]              everything that CI runs (--quick: without labs and simulator)
-  labs [NAME…]                the tests that have labs alone, side by side: corosync/votes relevo/ring packages …
+  test [--quick | --full]     what CI runs (--quick: without labs and simulator; --full: with the long tests)
+  labs [NAME…]                only lab tests, several at once: corosync/votes relevo/ring packages …
   twin check [--on MODE] [NAME…] | record NAME… | lint
                               play live scenarios and compare with Pacemaker's transcripts (needs root; tests/twin)
   edges                       check that dependencies point one way only
+  dependencies                check for unused dependencies and unsuitable licences
   scheduler-suite [ARGS…]     run Pacemaker's scheduler cases: [DIR] [NAME…] [--diff]
   scheduler-random [ARGS…]    decide random clusters beside the reference: [--seeds N] [--reference PATH]
   sim [--seeds N]             simulate clusters with faults, one per seed
-  package [--program PATH] [--check]
+  package [--program PATH] [--check [--suite bookworm|trixie]]
                               packages for Debian with an apt repository of them, and for rpm (--check: tried in a
                               minimal Debian and on nodes with systemd)
   fuzz [NAME…] [--seconds N]  look for inputs that crash a decoder or a core
@@ -46,9 +49,10 @@ fn main() -> ExitCode {
         Some("test") => test::test(rest),
         Some("labs") => test::labs(rest),
         Some("twin") => twin::twin(rest),
+        Some("dependencies") => dependencies::check(),
         Some("edges") => edges::check(),
-        Some("scheduler-suite") => run::cargo_run("simulate", "scheduler-suite", rest),
-        Some("scheduler-random") => run::cargo_run("simulate", "scheduler-random", rest),
+        Some("scheduler-suite") => run::cargo_run("scheduler-tests", "scheduler-suite", rest),
+        Some("scheduler-random") => run::cargo_run("scheduler-tests", "scheduler-random", rest),
         Some("sim") => run::cargo_run("sim", "sim", rest),
         Some("fuzz") => fuzz::fuzz(rest),
         Some("package") => package::package(rest),

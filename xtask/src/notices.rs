@@ -28,10 +28,7 @@ struct Linked {
 /// # Errors
 /// When cargo does not say what that is, or a crate is not there.
 pub fn collect() -> Result<String, String> {
-    let words = ["metadata", "--format-version", "1", "--locked", "--filter-platform", PLATFORM];
-    let output = Command::new("cargo").args(words).current_dir(root()).output();
-    let output = output.map_err(|error| format!("cargo metadata: {error}"))?;
-    let metadata: Value = serde_json::from_slice(&output.stdout).map_err(|error| error.to_string())?;
+    let metadata = metadata()?;
     let linked = linked(&metadata);
     if linked.is_empty() {
         return Err("cargo metadata names no crate that is linked in".to_owned());
@@ -42,16 +39,25 @@ pub fn collect() -> Result<String, String> {
     Ok(paragraphs(&crates?))
 }
 
-fn text(value: &Value) -> &str {
+/// Cargo's description of the workspace and of all its dependencies.
+pub fn metadata() -> Result<Value, String> {
+    let words = ["metadata", "--format-version", "1", "--locked", "--filter-platform", PLATFORM];
+    let output = Command::new("cargo").args(words).current_dir(root()).output();
+    let output = output.map_err(|error| format!("cargo metadata: {error}"))?;
+    let complaint = |_| format!("cargo metadata: {}", String::from_utf8_lossy(&output.stderr));
+    serde_json::from_slice(&output.stdout).map_err(complaint)
+}
+
+pub fn text(value: &Value) -> &str {
     value.as_str().unwrap_or_default()
 }
 
-fn list(value: &Value) -> &[Value] {
+pub fn list(value: &Value) -> &[Value] {
     value.as_array().map_or(&[], Vec::as_slice)
 }
 
 /// Ids of the packages that the program needs when it runs, not only while it is built or tested.
-fn linked(metadata: &Value) -> BTreeSet<&str> {
+pub fn linked(metadata: &Value) -> BTreeSet<&str> {
     let nodes: BTreeMap<&str, &Value> =
         list(&metadata["resolve"]["nodes"]).iter().map(|node| (text(&node["id"]), node)).collect();
     let mut found = BTreeSet::new();

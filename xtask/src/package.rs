@@ -4,7 +4,7 @@
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use crate::report::{Count, left_out};
+use crate::report::{Count, skipped};
 use crate::run::{command, is_installed, is_root, root, target};
 use crate::{notices, programs};
 
@@ -19,6 +19,9 @@ const NOTICES: &str = "notices";
 /// Where packages are tried, with the Debian that this begins with.
 const TRIAL: &str = "trial";
 
+/// The Debian releases that the packages are made for.
+pub const SUITES: [&str; 2] = ["bookworm", "trixie"];
+
 /// The most that the package with the program may take on a node, in MB.
 const INSTALLED_MAX_MB: f64 = 25.0;
 
@@ -30,12 +33,16 @@ const TOOLS: &[&str] = &["debhelper", "binutils", "apt-utils", "mmdebstrap", "ip
 pub fn package(arguments: &[String]) -> Result<(), String> {
     let mut program = None;
     let mut is_checked = false;
+    let mut suite = None;
     let mut words = arguments.iter();
     while let Some(word) = words.next() {
         match word.as_str() {
             "--check" => is_checked = true,
             "--program" => program = Some(built(words.next().ok_or("--program needs a path")?)?),
-            other => return Err(format!("package takes --program PATH and --check, not '{other}'")),
+            "--suite" => suite = Some(words.next().ok_or("--suite needs a Debian release, such as trixie")?),
+            other => {
+                return Err(format!("package takes --program PATH, --check and --suite NAME, not '{other}'"));
+            }
         }
     }
     let is_for_users = program.is_none();
@@ -60,7 +67,11 @@ pub fn package(arguments: &[String]) -> Result<(), String> {
         ));
     }
     if is_checked {
-        script("check", &[&repository, &target().join(TRIAL)])?;
+        let mut check = Command::new(root().join("packaging/check"));
+        check.envs(suite.map(|suite| ("SUITE", suite))).arg(&repository).arg(target().join(TRIAL));
+        if !check.status().map_err(|error| format!("packaging/check: {error}"))?.success() {
+            return Err("the packages have failed their tests".into());
+        }
     }
     Ok(())
 }
@@ -72,9 +83,8 @@ fn installed_mb(index: &str) -> Option<f64> {
     Some(size_kib * 1024.0 / 1e6)
 }
 
-/// Packages the program that the tests have built, and tries these packages. They are not those for users: built without
-/// optimization, and larger.
-pub fn tried() -> (Count, Result<(), String>) {
+/// Packages the unoptimized program that the tests have built, and tests these packages on a Debian release.
+pub fn tried(suite: &str) -> (Count, Result<(), String>) {
     let missing: Vec<&str> = TOOLS.iter().copied().filter(|name| !is_installed(name)).collect();
     let obstacle = match (is_root(), missing.is_empty()) {
         (false, _) => Some("not root".to_string()),
@@ -82,19 +92,19 @@ pub fn tried() -> (Count, Result<(), String>) {
         (true, true) => None,
     };
     if let Some(obstacle) = obstacle {
-        left_out(&format!("packages: {obstacle}"));
-        return (Count { left_out: 1, ..Count::default() }, Ok(()));
+        skipped(&format!("packages: {obstacle}"));
+        return (Count { skipped: 1, ..Count::default() }, Ok(()));
     }
     let notices = match collected_notices() {
         Ok(notices) => notices,
         Err(reason) => return (Count { failed: 1, ..Count::default() }, Err(reason)),
     };
-    let place = target().join(TRIAL);
+    let place = target().join(TRIAL).join(suite);
     let lines = r#""$0/build" "$1" "$2" "$3/apt" "$3/rpm" && exec "$0/check" "$3/apt" "$3""#;
     let mut command = Command::new("sh");
-    command.env("QUICK", "yes").args(["-c", lines]).arg(root().join("packaging"));
+    command.env("QUICK", "yes").env("SUITE", suite).args(["-c", lines]).arg(root().join("packaging"));
     command.args([target().join("debug/relevo"), notices, place]);
-    programs::run_script("packages", command)
+    programs::run_script(&format!("packages {suite}"), command)
 }
 
 /// A file with the notices of all foreign crates.

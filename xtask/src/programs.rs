@@ -1,5 +1,6 @@
 //! The test programs of the workspace, and what their output says.
 
+use std::collections::BTreeSet;
 use std::io::Write as _;
 use std::path::{Path, PathBuf};
 use std::process::{Command, ExitStatus, Stdio};
@@ -8,13 +9,11 @@ use std::time::Instant;
 
 use serde_json::Value;
 
-use crate::report::{Count, LEFT_OUT, doubt, note};
+use crate::report::{Count, SKIPPED, note};
 use crate::run::{root, side_by_side, target, without_package};
 
-/// Programs whose hosts are namespaces of their own and that mostly wait for them, so that some may run side by side. Each
-/// has one lab at a time. The longest come first, or the last one would run alone. What is not named here may use all
-/// processors and runs alone.
-const LABS: &[&str] = &[
+/// The longest lab programs, which start first so that none of them runs alone at the end.
+const LONGEST: &[&str] = &[
     "relevo/page_actions",
     "relevo/mixed",
     "corosync/knet",
@@ -24,26 +23,12 @@ const LABS: &[&str] = &[
     "relevo/cluster",
     "relevo/fencing_suite",
     "corosync/hostile",
-    "relevo/resources",
-    "relevo/agents",
-    "corosync/options",
-    "relevo/configuration",
-    "corosync/votes",
-    "relevo/predict",
     "relevo/fencing",
-    "lab/lab",
-    "relevo/manager",
-    "relevo/detection",
-    "relevo/access",
-    "relevo/schema",
-    "relevo/moves",
-    "relevo/faults",
-    "corosync/tools",
-    "relevo/devices",
-    "relevo/doctor",
-    "relevo/sbd",
-    "relevo/knet",
+    "relevo/resources",
 ];
+
+/// Long matrices for `--full`. Shorter tests in `relevo/ring` and `relevo/knet` cover the same capabilities.
+const FULL_ONLY: &[&str] = &["corosync/knet", "corosync/hostile"];
 
 /// A test program, ready to run.
 pub struct Program {
@@ -52,6 +37,8 @@ pub struct Program {
     path: PathBuf,
     /// Of its package; tests are run there.
     directory: PathBuf,
+    /// Its manifest says `test = false`. It has one lab at a time and mostly waits, so several can run at once.
+    is_lab: bool,
 }
 
 /// Programs that run alone, and those that have labs, longest first.
@@ -65,8 +52,8 @@ pub struct Programs {
 /// # Errors
 /// When something does not build.
 pub fn build() -> Result<Programs, String> {
-    let arguments =
-        ["test", "--quiet", "--workspace", "--no-run", "--message-format=json-render-diagnostics"];
+    let format = "--message-format=json-render-diagnostics";
+    let arguments = ["test", "--quiet", "--workspace", "--tests", "--test", "*", "--no-run", format];
     eprintln!("\n▸ cargo {}", arguments.join(" "));
     let mut command = Command::new("cargo");
     without_package(&mut command);
@@ -77,12 +64,12 @@ pub fn build() -> Result<Programs, String> {
     }
     let text = String::from_utf8_lossy(&output.stdout);
     let all: Vec<Program> = text.lines().filter_map(program).collect();
-    let (mut labs, alone): (Vec<_>, Vec<_>) =
-        all.into_iter().partition(|program| LABS.contains(&program.name.as_str()));
-    if let Some(unknown) = LABS.iter().find(|name| !labs.iter().any(|program| program.name == **name)) {
-        return Err(format!("there is no test program {unknown} (xtask/src/programs.rs)"));
+    let (mut labs, alone): (Vec<_>, Vec<_>) = all.into_iter().partition(|program| program.is_lab);
+    let mut named = LONGEST.iter().chain(FULL_ONLY);
+    if let Some(unknown) = named.find(|name| !labs.iter().any(|program| program.name == **name)) {
+        return Err(format!("there is no lab test program {unknown} (xtask/src/programs.rs)"));
     }
-    labs.sort_by_key(|program| LABS.iter().position(|name| *name == program.name));
+    labs.sort_by_key(|program| LONGEST.iter().position(|name| *name == program.name).unwrap_or(usize::MAX));
     Ok(Programs { alone, labs })
 }
 
@@ -95,10 +82,21 @@ fn program(line: &str) -> Option<Program> {
     let kind = target["kind"][0].as_str()?;
     let name = if kind == "test" { target["name"].as_str()? } else { kind };
     let package = directory.file_name()?.to_str()?;
-    Some(Program { name: format!("{package}/{name}"), path: path.into(), directory: directory.into() })
+    let is_lab = target["test"] == false;
+    Some(Program {
+        name: format!("{package}/{name}"),
+        path: path.into(),
+        directory: directory.into(),
+        is_lab,
+    })
 }
 
 impl Program {
+    /// Whether only `--full` runs it.
+    pub fn is_long(&self) -> bool {
+        FULL_ONLY.contains(&self.name.as_str())
+    }
+
     fn command(&self) -> Command {
         let mut command = Command::new(&self.path);
         without_package(&mut command);
@@ -129,7 +127,7 @@ impl Outcome {
 
     fn finish(self) -> (Count, Result<(), String>) {
         let result = match (self.failed.is_empty(), self.count.passed) {
-            (true, 0) if self.count.left_out == 0 => Err("no test ran".into()),
+            (true, 0) if self.count.skipped == 0 => Err("no test ran".into()),
             (true, _) => Ok(()),
             (false, _) => Err(self.failed.join("; ")),
         };
@@ -137,33 +135,14 @@ impl Outcome {
     }
 }
 
-/// Runs so many programs at a time, however many fail. What those say that pass is in `target/tests`, a file for each, but
-/// for what they left out.
-///
-/// Beside others a lab may miss its times on a slow machine. So what failed there runs once more, alone: only that
-/// result counts. The end of the run names it all the same, as the cause may be a race in the product.
+/// Runs the programs, so many at a time, each once. The output of each is in `target/tests`.
 pub fn run(programs: Vec<Program>, at_a_time: usize) -> (Count, Result<(), String>) {
     let outcome = Mutex::new(Outcome::default());
-    let again = Mutex::new(Vec::new());
     side_by_side(programs, at_a_time, |program| {
         let run = run_one(&program.name, program.command());
-        if at_a_time > 1 && run.fault.is_some() {
-            again.lock().unwrap_or_else(PoisonError::into_inner).push(program);
-        } else {
-            outcome.lock().unwrap_or_else(PoisonError::into_inner).add(&run);
-        }
+        outcome.lock().unwrap_or_else(PoisonError::into_inner).add(&run);
     });
-    let mut outcome = outcome.into_inner().unwrap_or_else(PoisonError::into_inner);
-    for program in again.into_inner().unwrap_or_else(PoisonError::into_inner) {
-        println!("  {} once more, alone:", program.name);
-        // Under a name of its own: what it said beside the others stays in its file.
-        let run = run_one(&format!("{} alone", program.name), program.command());
-        if run.fault.is_none() {
-            doubt(&program.name);
-        }
-        outcome.add(&run);
-    }
-    outcome.finish()
+    outcome.into_inner().unwrap_or_else(PoisonError::into_inner).finish()
 }
 
 /// Runs the examples in the documentation.
@@ -226,6 +205,7 @@ pub fn output(name: &str, command: &mut Command) -> Result<(ExitStatus, String),
 fn show(text: &str, count: &mut Count) {
     let mut output = std::io::stdout().lock();
     let mut is_shown = true;
+    let mut skipping = BTreeSet::new();
     for line in text.lines() {
         match line {
             "successes:" => is_shown = false,
@@ -237,17 +217,25 @@ fn show(text: &str, count: &mut Count) {
             count.add_result(numbers);
             continue;
         }
-        if let Some(reason) = line.strip_prefix(LEFT_OUT) {
+        if let Some(reason) = line.strip_prefix(SKIPPED) {
             note(reason);
-            count.left_out += 1;
+            // A test names itself in brackets and may skip several parts. A script counts its own results.
+            match reason.trim_start().strip_prefix('[').and_then(|rest| rest.split_once(']')) {
+                Some((test, _)) => _ = skipping.insert(test),
+                None => count.skipped += 1,
+            }
         }
         // Hundreds of lines say nothing but "ok".
         let is_plain =
             line.starts_with("running ") || (line.starts_with("test ") && line.ends_with(" ... ok"));
-        if (is_shown && !is_plain && !line.is_empty()) || line.starts_with(LEFT_OUT) {
+        if (is_shown && !is_plain && !line.is_empty()) || line.starts_with(SKIPPED) {
             let _ = writeln!(output, "{line}");
         }
     }
+    // The test harness has counted them as passed.
+    let tests = u64::try_from(skipping.len()).unwrap_or(u64::MAX);
+    count.passed = count.passed.saturating_sub(tests);
+    count.skipped += tests;
 }
 
 #[cfg(test)]
@@ -289,21 +277,9 @@ mod tests {
     }
 
     #[test]
-    fn what_fails_beside_others_runs_once_more_alone() {
-        let mark = std::env::temp_dir().join(format!("relevo-once-{}", std::process::id()));
-        let path = std::env::temp_dir().join(format!("relevo-program-{}", std::process::id()));
-        let text = format!(
-            "#!/bin/sh\nif [ -e {0} ]; then echo 'test result: ok. 1 passed;'; else touch {0}; exit 101; fi\n",
-            mark.display()
-        );
-        std::fs::write(&path, text).expect("a temporary file");
-        let executable = std::os::unix::fs::PermissionsExt::from_mode(0o755);
-        std::fs::set_permissions(&path, executable).expect("a file of ours");
-        let program = || Program { name: "once".into(), path: path.clone(), directory: std::env::temp_dir() };
-        assert!(run(vec![program()], 1).1.is_err(), "alone there is no second try");
-        std::fs::remove_file(&mark).expect("it has run");
-        let (count, result) = run(vec![program()], 2);
-        assert_eq!((count.passed, result), (1, Ok(())));
-        let _ = (std::fs::remove_file(&mark), std::fs::remove_file(&path));
+    fn a_skipped_test_does_not_count_as_passed() {
+        let mut count = Count::default();
+        show("SKIPPED: [a] no x\nSKIPPED: [a] no y\ntest result: ok. 3 passed; 0 failed;\n", &mut count);
+        assert_eq!((count.passed, count.skipped), (2, 1));
     }
 }

@@ -1,31 +1,21 @@
-//! What became of the test run: each step with its time, and what was left out.
+//! What became of the test run: each step with its time, and what was skipped.
 
 use std::fmt::Write as _;
 use std::sync::Mutex;
 use std::time::{Duration, Instant};
 
-/// How tests say that they cannot do their work here.
-pub const LEFT_OUT: &str = "LEFT OUT:";
+pub use test_support::SKIPPED;
 
 /// Reasons that no installed package removes.
 const LIMITS_OF_MACHINES: &[&str] =
     &["this kernel does not", "no right to lock memory", "systemd-nspawn cannot run here"];
 
-/// What was left out so far, by this program or by tests.
+/// What was skipped so far, by this program or by tests.
 static MISSED: Mutex<Vec<String>> = Mutex::new(Vec::new());
 
-/// Test programs that failed beside others and passed alone.
-static DOUBTFUL: Mutex<Vec<String>> = Mutex::new(Vec::new());
-
-pub fn doubt(program: &str) {
-    if let Ok(mut all) = DOUBTFUL.lock() {
-        all.push(program.to_string());
-    }
-}
-
 /// Notes, and says, that something was not tested.
-pub fn left_out(reason: &str) {
-    eprintln!("{LEFT_OUT} {reason}");
+pub fn skipped(reason: &str) {
+    eprintln!("{SKIPPED} {reason}");
     note(reason);
 }
 
@@ -46,8 +36,8 @@ pub struct Count {
     pub passed: u64,
     pub failed: u64,
     pub ignored: u64,
-    /// What a test could not do here, and said so.
-    pub left_out: u64,
+    /// Tests that reported a missing prerequisite. They are not among those that passed.
+    pub skipped: u64,
 }
 
 impl Count {
@@ -55,11 +45,11 @@ impl Count {
         self.passed += other.passed;
         self.failed += other.failed;
         self.ignored += other.ignored;
-        self.left_out += other.left_out;
+        self.skipped += other.skipped;
     }
 
-    fn skipped(&self) -> u64 {
-        self.ignored + self.left_out
+    fn not_run(&self) -> u64 {
+        self.ignored + self.skipped
     }
 
     /// Adds `ok. 12 passed; 0 failed; 1 ignored; …`.
@@ -94,9 +84,9 @@ type Outcome = (Count, Result<(), String>);
 pub fn counted(run: impl FnOnce() -> Result<(), String>) -> Outcome {
     let before = missed().len();
     let result = run();
-    let left_out = u64::try_from(missed().len() - before).unwrap_or(0);
-    let (passed, failed) = (u64::from(result.is_ok()), u64::from(result.is_err()));
-    (Count { passed, failed, left_out, ..Count::default() }, result)
+    let skipped = u64::try_from(missed().len() - before).unwrap_or(0);
+    let (passed, failed) = (u64::from(result.is_ok() && skipped == 0), u64::from(result.is_err()));
+    (Count { passed, failed, skipped, ..Count::default() }, result)
 }
 
 /// The steps of a run.
@@ -125,23 +115,6 @@ impl Report {
         self.add(name, start.elapsed(), outcome)
     }
 
-    /// Runs a step that counts its tests beside others, which `others` adds first. Says whether all of them passed.
-    pub fn beside(
-        &mut self,
-        name: &str,
-        run: impl FnOnce() -> Outcome + Send,
-        others: impl FnOnce(&mut Report) -> bool,
-    ) -> bool {
-        let start = Instant::now();
-        let (are_passed, ended) = std::thread::scope(|scope| {
-            let running = scope.spawn(move || (run(), Instant::now()));
-            (others(self), running.join())
-        });
-        let (outcome, end) =
-            ended.unwrap_or_else(|_| ((Count::default(), Err("it has panicked".into())), Instant::now()));
-        self.add(name, end - start, outcome) && are_passed
-    }
-
     fn add(&mut self, name: &str, took: Duration, (count, result): Outcome) -> bool {
         self.steps.push(Step { name: name.to_string(), seconds: took.as_secs_f64(), count });
         let is_passed = result.is_ok();
@@ -149,7 +122,7 @@ impl Report {
         is_passed
     }
 
-    /// Prints the table. `is_strict`: what could have been tested here counts as failed when it was left out.
+    /// Prints the table. `is_strict`: what could have been tested here counts as failed when it was skipped.
     ///
     /// # Errors
     /// When a step failed.
@@ -157,35 +130,29 @@ impl Report {
         let missed = missed();
         if is_strict {
             let avoidable = |reason: &&String| !LIMITS_OF_MACHINES.iter().any(|limit| reason.contains(limit));
-            self.faults.extend(missed.iter().filter(avoidable).map(|reason| format!("left out: {reason}")));
+            self.faults.extend(missed.iter().filter(avoidable).map(|reason| format!("skipped: {reason}")));
         }
         println!("\n{}", self.table());
         for reason in &missed {
-            println!("{LEFT_OUT} {reason}");
-        }
-        for program in DOUBTFUL.lock().iter().flat_map(|all| all.iter()) {
-            println!(
-                "LOOK AT {program}: it failed beside other labs and passed alone; target/tests has both"
-            );
+            println!("{SKIPPED} {reason}");
         }
         for fault in &self.faults {
             println!("FAILED: {fault}");
         }
         let sum = |of: fn(&Step) -> u64| self.steps.iter().map(of).sum::<u64>();
         let (passed, failed) = (sum(|step| step.count.passed), sum(|step| step.count.failed));
-        let skipped = sum(|step| step.count.skipped());
+        let skipped = sum(|step| step.count.not_run());
         println!("{passed} passed, {failed} failed, {skipped} skipped");
         if self.faults.is_empty() { Ok(()) } else { Err(format!("{} faults, see above", self.faults.len())) }
     }
 
     fn table(&self) -> String {
         let mut text =
-            format!("{:<28}{:>9}{:>9}{:>9}{:>10}\n", "step", "seconds", "passed", "failed", "left out");
+            format!("{:<28}{:>9}{:>9}{:>9}{:>10}\n", "step", "seconds", "passed", "failed", "skipped");
         for Step { name, seconds, count } in &self.steps {
-            let (Count { passed, failed, .. }, left_out) = (count, count.skipped());
-            let _ = writeln!(text, "{name:<28}{seconds:>9.0}{passed:>9}{failed:>9}{left_out:>10}");
+            let (Count { passed, failed, .. }, skipped) = (count, count.not_run());
+            let _ = writeln!(text, "{name:<28}{seconds:>9.0}{passed:>9}{failed:>9}{skipped:>10}");
         }
-        // Some steps run side by side.
         let seconds = self.start.elapsed().as_secs_f64();
         let _ = write!(text, "{:<28}{seconds:>9.0}", "all");
         text
@@ -197,13 +164,11 @@ mod tests {
     use super::{Count, Report};
 
     #[test]
-    fn a_step_beside_others_has_a_row_and_a_result_of_its_own() {
+    fn each_step_has_a_row_and_a_result_of_its_own() {
         let mut report = Report::default();
-        let fails = || (Count { passed: 2, left_out: 1, ..Count::default() }, Err("no network".to_string()));
-        let is_sound = report.beside("packages", fails, |report| {
-            report.tests("labs", || (Count { passed: 3, ..Count::default() }, Ok(())))
-        });
-        assert!(!is_sound);
+        let failing = Count { passed: 2, skipped: 1, ..Count::default() };
+        assert!(report.tests("labs", || (Count { passed: 3, ..Count::default() }, Ok(()))));
+        assert!(!report.tests("packages", || (failing, Err("no network".to_string()))));
         let rows: Vec<Vec<String>> =
             report.table().lines().map(|line| line.split_whitespace().map(str::to_owned).collect()).collect();
         assert_eq!(rows[1], ["labs", "0", "3", "0", "0"]);

@@ -58,6 +58,15 @@ pub fn is_root() -> bool {
     output.is_ok_and(|output| output.stdout.trim_ascii() == b"0")
 }
 
+/// Whether labs with upstream's daemons can run here; if not, `what` is reported as skipped.
+pub fn can_run_labs(what: &str) -> bool {
+    let can_run = is_root() && test_support::has_namespaces();
+    if !can_run {
+        crate::report::skipped(&format!("{what}: run it as root, outside a container"));
+    }
+    can_run
+}
+
 /// Whether Debian's package manager has this package.
 pub fn is_installed(package: &str) -> bool {
     let output = Command::new("dpkg-query").args(["-W", "-f=${Status}", package]).output();

@@ -1,68 +1,15 @@
-//! Everything that CI runs, in order of cost.
+//! `cargo xtask test`: everything that CI runs, in order of cost. `--full` adds the long tests.
 
 use std::process::Command;
 use std::sync::{Mutex, PoisonError};
 
-use crate::package;
 use crate::programs::{self, Program, Programs};
-use crate::report::{Report, counted, left_out};
-use crate::run::{command, is_installed, is_root, processors, side_by_side, target};
+use crate::report::{Report, counted, skipped};
+use crate::run::{can_run_labs, command, processors, side_by_side, target};
+use crate::{package, prerequisites, twin};
 
-/// Simulated clusters, one per seed.
-const SIMULATIONS: &str = "5000";
-
-/// Debian packages that the tests use, most as oracle and as clients. Tests that miss them say so.
-const PACKAGES: &[&str] = &[
-    "corosync",
-    "pacemaker",
-    "pacemaker-cli-utils",
-    "pcs",
-    "crmsh",
-    "resource-agents",
-    "iproute2",
-    "iputils-ping",
-    "nftables",
-    "libxml2-utils",
-    "curl",
-    "procps",
-    "corosync-vqsim",
-    "corosync-qdevice",
-    "corosync-qnetd",
-    "gcc",
-    "libc6-dev",
-    "libcpg-dev",
-    "libquorum-dev",
-    "libvotequorum-dev",
-    "libcmap-dev",
-    "libcfg-dev",
-    // Agents as on real servers, and what they and their devices in the tests need.
-    "fence-agents",
-    "dlm-controld",
-    "snmp",
-    "openssl",
-    "booth",
-    "booth-pacemaker",
-    // Shells whose completion is tried.
-    "zsh",
-    "fish",
-    // A browser, and what Debian has for monitoring.
-    "chromium-headless-shell",
-    "fonts-dejavu-core",
-    "prometheus-hacluster-exporter",
-    // The live comparison with Pacemaker, and its linters.
-    "python3-venv",
-    "shellcheck",
-    // To make packages and to try them.
-    "ansible-core",
-    "apt-utils",
-    "binutils",
-    "debhelper",
-    "lintian",
-    "mmdebstrap",
-    "openssh-client",
-    "rpm",
-    "systemd-container",
-];
+/// Simulated rings, one per seed; with `--full`, the second number.
+const SIMULATIONS: [&str; 2] = ["1000", "5000"];
 
 /// Clusters under random faults; `cargo xtask soak` takes ten minutes.
 const SOAKS: &[&str] = &[
@@ -73,97 +20,100 @@ const SOAKS: &[&str] = &[
 
 const PACKAGES_STEP: &str = "packages";
 
-/// What the lab says where it cannot be.
-pub const NO_NAMESPACES: &str = "cannot make namespaces";
-
 /// Seconds on a starved machine; `cargo xtask starve` takes ten minutes.
 const STARVE_SECONDS: u64 = 20;
 
 /// Seconds for each target of the fuzzer.
 const FUZZ_SECONDS: u64 = 10;
 
-/// Runs the tests and ends with a table of them. Where `CI` is set, a test that is left out for a reason that could be
-/// removed counts as failed.
+/// How much is tested.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Tier {
+    /// Neither labs nor the simulator, and nothing is installed.
+    Quick,
+    Standard,
+    Full,
+}
+
+/// Runs the tests and prints a summary. With `CI` set, a test that is skipped for a reason that could be removed fails.
 ///
 /// # Errors
 /// When any step fails.
 pub fn test(arguments: &[String]) -> Result<(), String> {
-    let is_quick = arguments.iter().any(|argument| argument == "--quick");
+    let tier = match arguments {
+        [] => Tier::Standard,
+        [word] if word == "--quick" => Tier::Quick,
+        [word] if word == "--full" => Tier::Full,
+        _ => return Err("usage: cargo xtask test [--quick | --full]".into()),
+    };
+    match tier {
+        Tier::Quick => {}
+        Tier::Standard => prerequisites::install(prerequisites::FOR_TESTS)?,
+        Tier::Full => prerequisites::install(&[prerequisites::FOR_TESTS, prerequisites::FOR_FULL].concat())?,
+    }
     let mut report = Report::default();
-    std::thread::scope(|scope| {
-        // Labs leave the processors idle for much of their time.
-        let mut building = None;
-        let before_labs = || building = Some(scope.spawn(crate::fuzz::build_meanwhile));
-        if run(&mut report, is_quick, before_labs) && !is_quick {
-            report.step("random faults", soak);
-            report.step("fuzzing", || {
-                let _ = building.map(std::thread::ScopedJoinHandle::join);
-                fuzz()
-            });
-            report.step("starved machine", starve);
-        }
-    });
-    report.finish(!is_quick && std::env::var_os("CI").is_some())
+    if run(&mut report, tier) && tier == Tier::Full {
+        packages(&mut report);
+        report.step("soak", soak);
+        report.step("fuzzing", fuzz);
+        report.step("starved machine", starve);
+    }
+    report.finish(tier != Tier::Quick && std::env::var_os("CI").is_some())
 }
 
-/// What must pass before longer tests make sense.
-fn run(report: &mut Report, is_quick: bool, before_labs: impl FnOnce()) -> bool {
-    let clippy = ["clippy", "--workspace", "--all-targets", "--quiet", "--", "-D", "warnings"];
-    let mut is_sound = report.step("dependencies", crate::edges::check);
+/// Returns whether everything passed.
+fn run(report: &mut Report, tier: Tier) -> bool {
+    // `--all-targets` leaves out the lab tests, which are marked `test = false`.
+    let clippy = ["clippy", "--workspace", "--all-targets", "--test", "*", "--quiet", "--", "-D", "warnings"];
+    let mut is_sound = report.step("layers", crate::edges::check);
+    is_sound &= report.step("dependencies", crate::dependencies::check);
     is_sound &= report.step("formatter", || command("cargo", &["fmt", "--all", "--check"]));
     is_sound &= report.step("clippy", || command("cargo", &clippy));
-    if !is_quick {
-        install();
-        is_sound &= report.step("twin linters", crate::twin::lint);
+    if tier != Tier::Quick {
+        is_sound &= report.step("script linters", twin::lint);
     }
     let mut built = None;
     report.step("build", || programs::build().map(|programs| built = Some(programs)));
-    let Some(Programs { alone, labs }) = built else { return false };
+    let Some(Programs { alone, mut labs }) = built else { return false };
     is_sound &= report.tests("tests", || programs::run(alone, 1));
     is_sound &= report.tests("examples", programs::run_examples);
-    if !is_quick {
-        let sim = target().join("debug/sim").to_string_lossy().into_owned();
-        is_sound &= report.step("simulated clusters", || command(&sim, &["--seeds", SIMULATIONS]));
-        before_labs();
-        is_sound &=
-            report.beside("twin", || counted(crate::twin::smoke), |report| labs_and_packages(report, labs));
+    if tier == Tier::Quick {
+        return is_sound;
     }
-    is_sound
+    let is_full = tier == Tier::Full;
+    let sim = target().join("debug/sim").to_string_lossy().into_owned();
+    is_sound &= report.step("simulator", || command(&sim, &["--seeds", SIMULATIONS[usize::from(is_full)]]));
+    labs.retain(|program| is_full || !program.is_long());
+    is_sound &= report.tests("labs", || programs::run(labs, labs_at_a_time()));
+    is_sound & report.tests("twin", || counted(|| twin::check(is_full)))
 }
 
-/// Runs the named test programs that have labs, or all. `packages` are among them.
+/// Runs the named lab test programs, or all of them. `packages` names the package tests.
 ///
 /// # Errors
 /// When one fails, or has another name.
 pub fn labs(names: &[String]) -> Result<(), String> {
-    if names == [PACKAGES_STEP] {
-        command("cargo", &["build", "--package", "relevo"])?;
-        let mut report = Report::default();
-        report.tests(PACKAGES_STEP, package::tried);
-        return report.finish(false);
-    }
-    let mut labs = programs::build()?.labs;
+    let mut labs: Vec<Program> = programs::build()?.labs;
     let is_known = |name: &str| name == PACKAGES_STEP || labs.iter().any(|program| program.name == name);
     if let Some(unknown) = names.iter().find(|name| !is_known(name)) {
         let known: Vec<&str> = labs.iter().map(|program| program.name.as_str()).collect();
         return Err(format!("no lab test '{unknown}': {PACKAGES_STEP} {}", known.join(" ")));
     }
-    let is_wanted = |name: &str| names.is_empty() || names.iter().any(|wanted| wanted == name);
-    labs.retain(|program| is_wanted(&program.name));
+    labs.retain(|program| names.is_empty() || names.contains(&program.name));
     let mut report = Report::default();
-    if is_wanted(PACKAGES_STEP) {
-        labs_and_packages(&mut report, labs);
-    } else {
+    if !labs.is_empty() {
         report.tests("labs", || programs::run(labs, labs_at_a_time()));
+    }
+    if names.iter().any(|name| name == PACKAGES_STEP) {
+        packages(&mut report);
     }
     report.finish(false)
 }
 
-/// Labs leave a processor free for half of their time, which the packages need.
-fn labs_and_packages(report: &mut Report, labs: Vec<Program>) -> bool {
-    report.beside(PACKAGES_STEP, package::tried, |report| {
-        labs.is_empty() || report.tests("labs", || programs::run(labs, labs_at_a_time()))
-    })
+fn packages(report: &mut Report) {
+    for suite in package::SUITES {
+        report.tests(&format!("{PACKAGES_STEP} on {suite}"), || package::tried(suite));
+    }
 }
 
 /// A lab mostly waits: three on two processors leave them idle for half of the time.
@@ -171,10 +121,9 @@ fn labs_at_a_time() -> usize {
     (processors() * 3).div_ceil(2)
 }
 
-/// Whole clusters under random faults, each for a short time, side by side as all labs.
+/// Whole clusters under random faults, each for a short time, several at once.
 fn soak() -> Result<(), String> {
-    if !is_root() {
-        left_out("soak: not root");
+    if !can_run_labs("soak") {
         return Ok(());
     }
     let this = std::env::current_exe().map_err(|error| error.to_string())?;
@@ -186,11 +135,7 @@ fn soak() -> Result<(), String> {
         let fault = match programs::output(&name, &mut command) {
             Ok((status, text)) => {
                 eprintln!("\n▸ {name}\n{text}");
-                let obstacle = text.lines().find(|line| line.contains(NO_NAMESPACES));
-                if let Some(reason) = obstacle {
-                    left_out(&format!("soak: {reason}"));
-                }
-                (!status.success() && obstacle.is_none()).then(|| format!("{name}: {status}"))
+                (!status.success()).then(|| format!("{name}: {status}"))
             }
             Err(reason) => Some(reason),
         };
@@ -200,46 +145,18 @@ fn soak() -> Result<(), String> {
     if faults.is_empty() { Ok(()) } else { Err(faults.join("; ")) }
 }
 
-/// A short time on a starved machine.
 fn starve() -> Result<(), String> {
-    if !is_root() {
-        left_out("starvation: not root");
+    if !can_run_labs("starvation") {
         return Ok(());
     }
     eprintln!("\n▸ starve --seconds {STARVE_SECONDS}");
-    let run = || crate::starve::starve(&["--seconds".to_string(), STARVE_SECONDS.to_string()]);
-    // With every fifth packet lost, chance alone may take all repeats of a token once in a long while: one failure
-    // is shown, two in a row are a fault.
-    run().or_else(|reason| {
-        eprintln!("  ✗ {reason}\n  once more:");
-        run()
-    })
+    crate::starve::starve(&["--seconds".to_string(), STARVE_SECONDS.to_string()])
 }
 
-/// A short look by the fuzzer at each target.
 fn fuzz() -> Result<(), String> {
     if Command::new("c++").arg("--version").output().is_err() {
-        left_out("fuzzing: libFuzzer needs a C++ compiler (apt install g++)");
+        skipped("fuzzing: libFuzzer needs a C++ compiler (apt install g++)");
         return Ok(());
     }
     crate::fuzz::fuzz(&["--seconds".to_string(), FUZZ_SECONDS.to_string()])
-}
-
-/// Installs what is missing, where that is permitted; what is then still missing, the tests name.
-fn install() {
-    let missing: Vec<&str> = PACKAGES.iter().copied().filter(|name| !is_installed(name)).collect();
-    if missing.is_empty() {
-        return;
-    }
-    if !is_root() {
-        left_out(&format!("not root, so these packages are not installed: {}", missing.join(" ")));
-        return;
-    }
-    let mut arguments =
-        vec!["DEBIAN_FRONTEND=noninteractive", "apt-get", "install", "-y", "--no-install-recommends"];
-    arguments.extend(&missing);
-    let installed = command("env", &["apt-get", "update", "-q"]).and_then(|()| command("env", &arguments));
-    if let Err(reason) = installed {
-        left_out(&format!("{reason}; tests that need the reference will say so"));
-    }
 }

@@ -4,8 +4,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use crate::programs;
-use crate::report::left_out;
-use crate::run::{command, is_root, root, target};
+use crate::run::{can_run_labs, command, root, target};
 
 /// The scenarios that `cargo xtask test` plays, about 90 s in all.
 const SMOKE: &[&str] = &[
@@ -45,28 +44,25 @@ fn runner(verb: &str) -> Command {
     runner
 }
 
-/// Plays the smoke selection with the program that is built already.
+/// Plays all scenarios, or the smoke selection, with the program that is built already.
 ///
 /// # Errors
 /// As [`twin`].
-pub fn smoke() -> Result<(), String> {
-    if !is_root() {
-        left_out("twin: not root");
+pub fn check(is_full: bool) -> Result<(), String> {
+    if !can_run_labs("twin") {
         return Ok(());
     }
+    let names = if is_full { &[] } else { SMOKE };
     let mut check = runner("check");
     check.args(["--dir", &format!("/run/lab-twin-{}", std::process::id())]);
-    check.arg("--keep").arg(target().join("tests/twin")).args(SMOKE);
+    check.arg("--keep").arg(target().join("tests/twin")).args(names);
     let (status, text) = programs::output("twin", &mut check)?;
-    eprintln!("\n▸ twin check {}\n{text}", SMOKE.join(" "));
-    match text.lines().find(|line| line.contains(crate::test::NO_NAMESPACES)) {
-        Some(reason) => left_out(&format!("twin: {reason}")),
-        None if !status.success() => {
-            return Err("a scenario differs from Pacemaker; see target/tests/twin".into());
-        }
-        None => {}
+    eprintln!("\n▸ twin check {}\n{text}", names.join(" "));
+    if status.success() {
+        Ok(())
+    } else {
+        Err("a scenario differs from Pacemaker; see target/tests/twin".into())
     }
-    Ok(())
 }
 
 /// Checks the runner with the pinned ruff and mypy, and its agents with shellcheck.

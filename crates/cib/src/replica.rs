@@ -2,7 +2,7 @@
 //!
 //! Read [`Replica::deliver`] first: a message comes in, and the driver is told what follows from it ([`Event`]). What
 //! happens at a node depends only on the messages and on who was in the group when, so all copies stay equal.
-//! `docs/configuration.md` tells why.
+//! `docs/reference/cib.md` tells why.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Deref;

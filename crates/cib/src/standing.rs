@@ -4,7 +4,7 @@
 //! cluster therefore has *terms*: a term begins when more than half of the configured nodes have the same
 //! configuration on their disks. Each node keeps with its copy the newest term that the copy lived in. Two groups
 //! of more than half share a node, and that node knows the older term, so terms rise and the higher one had quorum
-//! last. `docs/configuration.md` tells the whole story.
+//! last. `docs/reference/cib.md` tells the whole story.
 
 use std::cmp::Ordering;
 

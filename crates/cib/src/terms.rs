@@ -1,6 +1,6 @@
 //! Terms of a group of CIB managers: who has agreed to a new one, and what is on how many disks.
 //!
-//! Every manager sees the same messages in the same order and counts for itself; `docs/configuration.md` has the rules.
+//! Every manager sees the same messages in the same order and counts for itself; `docs/reference/cib.md` has the rules.
 
 use std::collections::{BTreeMap, BTreeSet};
 

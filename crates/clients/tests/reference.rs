@@ -20,11 +20,11 @@ const CONFIGURATION: &str = "totem {\n version: 2\n cluster_name: relevo-test\n 
 /// Makes namespaces for the calling thread and starts the engine in them.
 fn start() -> Option<Engine> {
     if !Path::new(PROGRAM).exists() {
-        println!("LEFT OUT: {PROGRAM} is not installed");
+        test_support::skip!("{PROGRAM} is not installed");
         return None;
     }
     if namespace::unshare(Kinds::NET.and(Kinds::MOUNT)).is_err() {
-        println!("LEFT OUT: no right to make namespaces");
+        test_support::skip!("no right to make namespaces");
         return None;
     }
     namespace::make_mounts_private().unwrap();

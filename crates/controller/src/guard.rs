@@ -240,8 +240,6 @@ impl Controller {
 
 #[cfg(test)]
 mod tests {
-    use std::path::{Path, PathBuf};
-
     use super::*;
 
     const NOW_S: i64 = 1_785_000_000;
@@ -362,18 +360,11 @@ mod tests {
         }
     }
 
-    fn suite() -> PathBuf {
-        let shared = std::env::var_os("RELEVO_SHARED").map(PathBuf::from);
-        let beside = || Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../shared");
-        shared.unwrap_or_else(beside).join("pacemaker-scheduler-suite/xml")
-    }
-
     /// The guards never stand in the way of what the reference does: none of its regression cases is refused anything.
     #[test]
     fn what_the_reference_does_is_never_refused() {
-        let Ok(files) = std::fs::read_dir(suite()) else {
-            return println!("LEFT OUT: the regression suite: {}", suite().display());
-        };
+        let Some(dir) = test_support::upstream_data(test_support::SCHEDULER_SUITE) else { return };
+        let files = std::fs::read_dir(dir.join("xml")).unwrap();
         let (mut refused, mut cases) = (Vec::new(), 0);
         for file in files {
             let path = file.unwrap().path();

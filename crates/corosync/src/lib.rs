@@ -77,16 +77,16 @@ pub fn daemon_main(args: Vec<OsString>) -> i32 {
     let line = match parse_command_line(&args) {
         Ok(line) => line,
         Err(problem) => {
-            eprintln!("{problem}");
-            eprint!("{USAGE}");
+            sys::errln!("{problem}");
+            sys::err!("{USAGE}");
             return EXIT_USAGE;
         }
     };
     if line.version {
-        println!("Corosync Cluster Engine, version '{VERSION}'");
-        println!("Relevo {}", env!("CARGO_PKG_VERSION"));
-        println!();
-        println!("Available transports: knet udp udpu");
+        let (own, transports) = (env!("CARGO_PKG_VERSION"), "Available transports: knet udp udpu");
+        let text = format!("Corosync Cluster Engine, version '{VERSION}'\nRelevo {own}\n\n{transports}\n");
+        // Scripts use `corosync -v` to see whether Corosync is installed, so it succeeds even if the write fails.
+        let _ = std::io::Write::write_all(&mut std::io::stdout(), text.as_bytes());
         return 0;
     }
     if line.test {
@@ -111,7 +111,7 @@ pub fn daemon_main(args: Vec<OsString>) -> i32 {
 }
 
 fn report(error: &StartError) -> i32 {
-    eprintln!("corosync: {error}");
+    sys::errln!("corosync: {error}");
     error.exit() as i32
 }
 
@@ -122,8 +122,8 @@ fn test_config(options: &Options) -> i32 {
     });
     match checked {
         Ok(notes) => {
-            notes.iter().for_each(|note| eprintln!("corosync: {note}"));
-            println!("Configuration {} is valid", options.config_file.display());
+            notes.iter().for_each(|note| sys::errln!("corosync: {note}"));
+            sys::outln!("Configuration {} is valid", options.config_file.display());
             0
         }
         Err(error) => report(&error),
@@ -135,7 +135,7 @@ fn run_in_background(args: &[OsString]) -> i32 {
     match daemon::background(args) {
         Ok(status) => status,
         Err(error) => {
-            eprintln!("corosync: cannot start in the background: {error}");
+            sys::errln!("corosync: cannot start in the background: {error}");
             Exit::Config as i32
         }
     }

@@ -1,7 +1,7 @@
 //! Knet in rings of our daemon and Debian's: every cipher, hash, compression and link policy; cables that
 //! are cut, packets that are lost, nodes that die, keys and links that change while messages flow.
 //!
-//! In the names of rings `o` is our daemon and `d` Debian's. Tests with `d` say LEFT OUT without it.
+//! In the names of rings `o` is our daemon and `d` Debian's. Tests with `d` say SKIPPED without it.
 
 #![allow(clippy::unwrap_used, reason = "a test says what it expects by panicking")]
 

@@ -76,7 +76,7 @@ fn answers(ring: &Ring) -> Option<String> {
     let libraries = ["-lcmap", "-lcpg", "-lvotequorum", "-lcfg"];
     let compiled = Command::new("cc").arg("-o").arg(&program).arg(&source).args(libraries).output();
     if !compiled.as_ref().is_ok_and(|output| output.status.success()) {
-        println!("LEFT OUT: the C program does not compile: {compiled:?}");
+        test_support::skip!("the C program does not compile: {compiled:?}");
         return None;
     }
     let text = ring.shell(1, &program.display().to_string());

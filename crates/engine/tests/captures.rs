@@ -45,7 +45,7 @@ fn engine() -> Engine {
 
 #[test]
 fn recorded_messages_are_understood() {
-    let Some(files) = pcap::captures() else { return };
+    let files = pcap::captures();
     let mut counts: BTreeMap<(Bytes, u32), usize> = BTreeMap::new();
     for path in files {
         let mut engine = engine();

@@ -11,13 +11,13 @@ use knet::wire::{self, Packet};
 use knet::{Config, Content, Crypto, Keys, Knet, LinkConfig, SALT_BYTES};
 use totem::Instant;
 
-use recorded::{Datagram, captures, datagrams, files, keys};
+use recorded::{Datagram, datagrams, files, keys};
 
 mod recorded;
 
 #[test]
 fn every_packet_is_written_again_byte_for_byte() {
-    let Some(dir) = captures() else { return };
+    let dir = test_support::captures();
     let crypto = Crypto::new(&keys(&dir)).unwrap();
     let mut kinds: BTreeMap<&str, usize> = BTreeMap::new();
     for (start, sealed) in [("knet-plain", false), ("knet-aes256", true)] {
@@ -71,7 +71,7 @@ fn config(node: u16, hosts: &[u16]) -> Config {
 /// probes are those that the real host 1 gave.
 #[test]
 fn pings_and_probes_are_answered_as_the_reference_answered() {
-    let Some(dir) = captures() else { return };
+    let dir = test_support::captures();
     let me = SocketAddr::from(([10, 77, 0, 11], 5405));
     for file in files(&dir, "knet-plain-2n") {
         let all = datagrams(&std::fs::read(&file).unwrap());
@@ -103,7 +103,7 @@ fn pings_and_probes_are_answered_as_the_reference_answered() {
 /// All messages that hosts 2 and 3 sent are put together as the reference did; each is a Totem packet.
 #[test]
 fn messages_are_put_together_from_recorded_fragments() {
-    let Some(dir) = captures() else { return };
+    let dir = test_support::captures();
     let me = SocketAddr::from(([10, 77, 0, 12], 5405));
     let mut largest = 0;
     for (start, sealed) in [("knet-plain-2n", false), ("knet-aes256-sha256-2n", true)] {

@@ -27,7 +27,7 @@ use knet::wire::{self, Beat, Header, Packet};
 use knet::{Config, Content, Crypto, Destination, Event, Keys, Knet, LinkConfig, SendFailure};
 use totem::Instant;
 
-use recorded::{captures, datagrams, files, keys};
+use recorded::{datagrams, files, keys};
 
 mod recorded;
 
@@ -654,7 +654,7 @@ impl Outcome {
 
 /// Plays all captures whose name starts so; at least so many data packets and answers must have been compared.
 fn play(start: &str, is_sealed: bool, least: (usize, usize)) {
-    let Some(dir) = captures() else { return };
+    let dir = test_support::captures();
     let keys = is_sealed.then(|| keys(&dir));
     let crypto = keys.as_ref().map(|keys| Crypto::new(keys).unwrap());
     let mut differences = Vec::new();

@@ -28,6 +28,8 @@ pub(crate) const BIN_DIRECTORY: &str = "/run/relevo/bin";
 pub(crate) const READY: u8 = b'R';
 /// Where distributions have systemctl; usually one directory under two names.
 const SYSTEMCTL_PATHS: [&str; 2] = ["/usr/bin/systemctl", "/bin/systemctl"];
+/// Where distributions have the unit of SBD.
+const SBD_UNITS: [&str; 2] = ["/usr/lib/systemd/system/sbd.service", "/lib/systemd/system/sbd.service"];
 /// Where machines have ping; without it our own stands in.
 const PING_PATHS: [&str; 4] = ["/usr/bin/ping", "/bin/ping", "/usr/sbin/ping", "/sbin/ping"];
 /// Where fence agents are installed, and where resource agents look for the cluster's tools (`HA_SBIN_DIR`).
@@ -62,6 +64,7 @@ pub(crate) fn boot(layout: &Layout, name: &str) -> Result<u32> {
     files.mount()?;
     overlay_sbin(&files.run, &commands);
     replace_systemctl(&plan)?;
+    hide_sbd_unit()?;
     // Last, because the lab's own files may be below the machine's /run.
     namespace::bind(&files.run, Path::new("/run")).context(|| "cannot mount /run".into())?;
     start_process_one(&host, &plan)
@@ -186,6 +189,15 @@ fn overlay_sbin(run: &Path, commands: &[String]) {
              call the machine's own cluster tools"
         );
     }
+}
+
+/// Masks the machine's unit of SBD, whose daemon a host never runs, so that pcs reports SBD as not installed.
+fn hide_sbd_unit() -> Result<()> {
+    for path in SBD_UNITS.map(Path::new).into_iter().filter(|path| path.is_file()) {
+        namespace::bind(Path::new("/dev/null"), path)
+            .context(|| format!("cannot hide {}", path.display()))?;
+    }
+    Ok(())
 }
 
 /// Programs that call systemctl by its path must reach the host's supervisor too.

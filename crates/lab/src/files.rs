@@ -99,7 +99,8 @@ impl HostFiles {
         }
         let Ok(entries) = fs::read_dir(machine) else { return Ok(()) };
         fs::create_dir_all(&own).context(|| format!("cannot make {}", own.display()))?;
-        for file in entries.flatten().filter(|entry| entry.path().is_file()) {
+        // A host starts without SBD, whether or not the machine has it.
+        for file in entries.flatten().filter(|entry| entry.path().is_file() && entry.file_name() != "sbd") {
             // What this user may not read, the daemons do without.
             let _ = fs::copy(file.path(), own.join(file.file_name()));
         }

@@ -56,7 +56,7 @@ fn run_all() {
 fn both_users(dir: &Path) {
     if sys::namespace::effective_uid() != 0 {
         scenario(&dir.join("lab"));
-        println!("LEFT OUT: the lab as root (this is an ordinary user)");
+        test_support::skip!("the lab as root (this is an ordinary user)");
         return;
     }
     scenario(&dir.join("root"));
@@ -103,13 +103,10 @@ impl Drop for Guard {
 fn scenario(dir: &Path) {
     let program = std::env::current_exe().unwrap();
     let options = LabOptions { nodes: 5, dir: Some(PathBuf::from(dir)), ..LabOptions::new(program) };
-    let lab = match Lab::up(&options) {
-        Err(e) if e.to_string().contains("ordinary users") => {
-            println!("LEFT OUT: {e}");
-            return;
-        }
-        other => Guard(other.unwrap()),
-    };
+    if !test_support::has_namespaces() {
+        return;
+    }
+    let lab = Guard(Lab::up(&options).unwrap());
     let lab = &lab.0;
     assert!(Lab::up(&options).unwrap_err().to_string().contains("up already"));
     hosts_are_apart(lab);
@@ -136,7 +133,7 @@ fn hosts_are_no_routers(lab: &Lab) {
 /// The agent that cluster managers find in each host.
 fn fencing(lab: &Lab) {
     if !lab.shell("nodo1", "test -x /usr/sbin/fence_lab").unwrap().status.success() {
-        println!("LEFT OUT: fence_lab (this machine gives /usr/sbin no layer)");
+        test_support::skip!("fence_lab (this machine gives /usr/sbin no layer)");
         return;
     }
     let agent = |line: &str| {
@@ -292,7 +289,7 @@ fn loss(lab: &Lab) {
     let watch = lab.watch(&watching(3)).unwrap();
     std::thread::sleep(Duration::from_millis(200));
     if let Err(e) = lab.loss("nodo3", 40.0) {
-        println!("LEFT OUT: {e}");
+        test_support::skip!("{e}");
         return;
     }
     std::thread::sleep(Duration::from_millis(1500));

@@ -126,7 +126,7 @@ impl Daemon {
         for name in settings.without_effect() {
             log.warning(
                 "pacemakerd",
-                &format!("PCMK_{name} has no effect here; docs/settings.md lists what has"),
+                &format!("PCMK_{name} has no effect here; docs/reference/settings.md lists what has"),
             );
         }
         for (name, value, known) in settings.misunderstood() {

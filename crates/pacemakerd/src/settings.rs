@@ -1,5 +1,5 @@
 //! `PCMK_*` settings: from the daemon's environment, else from the files in which distributions keep them.
-//! `docs/settings.md` says what each does here.
+//! `docs/reference/settings.md` says what each does here.
 
 use std::collections::BTreeMap;
 use std::path::Path;

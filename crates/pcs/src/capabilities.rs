@@ -1,4 +1,4 @@
-//! `docs/capabilities.md`: what of pcs there is here, as a table for people. `relevo capabilities` writes it.
+//! `docs/reference/capabilities.md`: what of pcs there is here, as a table for people. `relevo capabilities` writes it.
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
@@ -22,7 +22,7 @@ const NOTES: &[(&str, &str)] = &[
         "`pcs stonith update` does it, with a restart of what depends on the device",
     ),
     ("pcs.automatic-pcs-configs-sync", "sent to all nodes with each change instead"),
-    ("sbd", "with the package sbd, whose daemon has not been tried: [fencing.md](fencing.md)"),
+    ("sbd", "with the package sbd, not validated with a real watchdog: [SBD](../how-to/fencing.md#sbd)"),
 ];
 
 fn note(name: &str) -> &'static str {
@@ -48,9 +48,9 @@ pub fn page() -> String {
     let (there, absent): (Vec<&str>, Vec<&str>) = names.into_iter().partition(|name| is_there(name));
 
     let mut text = format!(
-        "# Capabilities of pcs\n\n\
-         What scripts ask `pcs --version --full` and `pcsd --version --full` for, in the words of pcs {PCS}: {} of {}. *Since* \
-         is the first pcs that had it. `relevo capabilities` writes this page.\n\n## Not there\n",
+        "# pcs capabilities\n\n\
+         Scripts read capabilities from `pcs --version --full` and `pcsd --version --full`. Relevo has these of pcs {PCS}: {} of {}. *Since* \
+         is the first pcs version with that capability. `relevo capabilities` generates this page.\n\n## Missing\n",
         there.len(),
         there.len() + absent.len()
     );
@@ -87,15 +87,18 @@ mod tests {
 
     #[test]
     fn the_page_is_up_to_date() {
-        let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/capabilities.md");
+        let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/reference/capabilities.md");
         let written = std::fs::read_to_string(path).unwrap_or_default();
-        assert!(written == page(), "make it anew: cargo run -p relevo -- capabilities >docs/capabilities.md");
+        assert!(
+            written == page(),
+            "make it anew: cargo run -p relevo -- capabilities >docs/reference/capabilities.md"
+        );
     }
 
     #[test]
     fn what_is_missing_says_what_to_do() {
         let page = page();
-        let missing = page.split("## Not there").nth(1).and_then(|rest| rest.split("\n## ").next()).unwrap();
+        let missing = page.split("## Missing").nth(1).and_then(|rest| rest.split("\n## ").next()).unwrap();
         let empty: Vec<&str> =
             missing.lines().filter(|line| line.starts_with("| `") && line.ends_with("|  |")).collect();
         assert!(empty.is_empty(), "{empty:?}");

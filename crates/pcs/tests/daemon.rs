@@ -39,7 +39,7 @@ fn main() {
         return;
     }
     if sys::accounts::groups_of("hacluster").iter().all(|group| group != "haclient") {
-        println!("LEFT OUT: there is no user hacluster of group haclient here");
+        test_support::skip!("there is no user hacluster of group haclient here");
         return;
     }
     let desk = Desk::open();

@@ -131,7 +131,7 @@ fn the_same_again_changes_nothing() {
 fn lists_are_those_of_the_reference() {
     let version = Command::new(REFERENCE).arg("--version").output();
     if !version.is_ok_and(|output| output.stdout.starts_with(b"0.11.")) {
-        println!("LEFT OUT: comparison with the reference's pcs 0.11, which is not installed here");
+        test_support::skip!("comparison with the reference's pcs 0.11, which is not installed here");
         return;
     }
     let copy = filled("lists");

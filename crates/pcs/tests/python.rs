@@ -42,7 +42,7 @@ for wrong in [dict(answer, state="?"), dict(answer, reports=3), {}]:
 #[test]
 fn calls_and_answers_are_objects() {
     let Ok(output) = Command::new("python3").args(["-Es", "-c", PROGRAM, PACKAGES]).output() else {
-        println!("LEFT OUT: the classes for Python: python3 is not installed here");
+        test_support::skip!("the classes for Python: python3 is not installed here");
         return;
     };
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));

@@ -216,7 +216,7 @@ fn differences(case: &Case) -> Vec<String> {
 #[test]
 fn the_reference_says_and_does_the_same() {
     if let Some(missing) = std::iter::once(REFERENCE).chain(AGENTS).find(|path| !Path::new(path).exists()) {
-        println!("LEFT OUT: comparison with the reference's pcs: {missing} is not installed here");
+        test_support::skip!("comparison with the reference's pcs: {missing} is not installed here");
         return;
     }
     let dir = std::env::temp_dir().join(format!("relevo-pcs-reference-{}", std::process::id()));

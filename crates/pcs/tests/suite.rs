@@ -2,7 +2,7 @@
 //! where the recordings are not there.
 //!
 //! `suite-accepted.txt` names the calls that are answered differently, under the reason that stands in
-//! `docs/differences.md`, or as missing. A call that is named there and answered as recorded is a failure too.
+//! `docs/reference/differences.md`, or as missing. A call that is named there and answered as recorded is a failure too.
 
 #![allow(clippy::unwrap_used, reason = "a test says what it expects by panicking")]
 #![allow(clippy::disallowed_methods, reason = "tests make their own files")]
@@ -23,7 +23,7 @@ use serde_json::Value;
 use machine::Machine;
 
 const ACCEPTED: &str = include_str!("suite-accepted.txt");
-const DIFFERENCES: &str = include_str!("../../../docs/differences.md");
+const DIFFERENCES: &str = include_str!("../../../docs/reference/differences.md");
 /// Heading of calls that are simply not done yet.
 const MISSING: &str = "missing";
 
@@ -34,14 +34,7 @@ pub struct Call {
 }
 
 fn suite() -> Option<PathBuf> {
-    let shared = std::env::var("RELEVO_SHARED")
-        .unwrap_or_else(|_| concat!(env!("CARGO_MANIFEST_DIR"), "/../../../shared").into());
-    let suite = Path::new(&shared).join("pcs-suite");
-    if !suite.is_dir() {
-        println!("LEFT OUT: the recorded calls of pcs are not here");
-        return None;
-    }
-    Some(suite)
+    test_support::upstream_data("pcs-suite")
 }
 
 fn calls(suite: &Path) -> Vec<Call> {
@@ -79,7 +72,7 @@ fn every_difference_has_its_reason() {
     let headings: BTreeSet<&str> = accepted().into_values().collect();
     for heading in headings.into_iter().filter(|heading| *heading != MISSING) {
         let row = format!("| {heading} |");
-        assert!(DIFFERENCES.contains(&row), "docs/differences.md has no row '{row}'");
+        assert!(DIFFERENCES.contains(&row), "docs/reference/differences.md has no row '{row}'");
     }
 }
 

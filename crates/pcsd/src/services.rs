@@ -15,7 +15,7 @@ const ENABLED: &[&str] = &["enabled", "enabled-runtime", "alias", "static", "ind
 
 /// Whether the service manager knows the service.
 pub fn has_unit(name: &str) -> bool {
-    let is_in = |root: &&str| Path::new(root).join(format!("systemd/system/{name}.service")).exists();
+    let is_in = |root: &&str| Path::new(root).join(format!("systemd/system/{name}.service")).is_file();
     OWN.contains(&name) || ["/etc", "/run", "/usr/local/lib", "/usr/lib", "/lib"].iter().any(is_in)
 }
 

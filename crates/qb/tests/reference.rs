@@ -63,12 +63,12 @@ fn serve(server: &mut Server, child: &mut std::process::Child) -> Vec<ServerEven
 #[test]
 fn the_reference_client_reads_a_key_from_our_server() {
     if !std::path::Path::new(PROGRAM).exists() {
-        println!("LEFT OUT: {PROGRAM} is not installed");
+        test_support::skip!("{PROGRAM} is not installed");
         return;
     }
     // Abstract sockets belong to a network namespace: a private one keeps away from a real cluster.
     if unshare(Kinds::NET).is_err() {
-        println!("LEFT OUT: no right to make a network namespace");
+        test_support::skip!("no right to make a network namespace");
         return;
     }
     let mut server = Server::bind("cmap", ServerOptions::new(1024 * 1024)).unwrap();

@@ -50,7 +50,7 @@ impl Agents {
     fn is_installed(&self) -> bool {
         let found = Path::new(AGENTS).join(self.provider).join(self.name).exists();
         if !found {
-            println!("LEFT OUT: ocf:{}:{} is not installed", self.provider, self.name);
+            test_support::skip!("ocf:{}:{} is not installed", self.provider, self.name);
         }
         found
     }
@@ -88,7 +88,7 @@ impl Agents {
         let output = command.output().unwrap();
         let story = String::from_utf8_lossy(&output.stdout).into_owned();
         if !output.status.success() {
-            println!("LEFT OUT: no namespaces: {}", String::from_utf8_lossy(&output.stderr));
+            test_support::skip!("no namespaces: {}", String::from_utf8_lossy(&output.stderr));
             return None;
         }
         let is_refused = story.contains(" of the package ") || story.contains(" for the packaged agent ");

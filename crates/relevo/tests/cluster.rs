@@ -19,6 +19,9 @@ const REFERENCE_ENGINE: &str = "/usr/sbin/corosync";
 
 /// The steps of the tutorial, with these options; they pass, or what is missing is said.
 fn tour(name: &str, options: &[&str]) {
+    if !test_support::has_namespaces() {
+        return;
+    }
     let _turn = turn();
     let output = Command::new(PROGRAM)
         .args(["lab", "tour"])
@@ -28,10 +31,6 @@ fn tour(name: &str, options: &[&str]) {
         .unwrap();
     let text =
         format!("{}{}", String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr));
-    if text.contains("cannot make namespaces") {
-        println!("LEFT OUT: {text}");
-        return;
-    }
     assert!(output.status.success() && text.contains(" 0 failed"), "{text}");
 }
 
@@ -44,7 +43,7 @@ fn the_tutorial_as_it_is_typed() {
 #[test]
 fn the_tutorial_on_the_references_engine() {
     if !Path::new(REFERENCE_ENGINE).exists() {
-        println!("LEFT OUT: {REFERENCE_ENGINE} (Debian: corosync) is not here");
+        test_support::skip!("{REFERENCE_ENGINE} (Debian: corosync) is not here");
         return;
     }
     tour("tour-engine", &["--engine", "reference"]);

@@ -117,7 +117,7 @@ fn split(command: &str) -> Vec<String> {
 
 /// Runs a group's cases in each of their formats against the transcript.
 fn check(groups: &[Group]) {
-    let Some(suite) = common::shared("pacemaker-cli-suite") else { return };
+    let Some(suite) = test_support::upstream_data("pacemaker-cli-suite") else { return };
     let wrong: Vec<String> = groups.iter().flat_map(|group| differences(group, &suite)).collect();
     assert!(wrong.is_empty(), "{} differ\n{}", wrong.len(), wrong.join("\n"));
 }
@@ -209,7 +209,7 @@ fn daemons_describe_the_options_that_the_reference_has() {
     for daemon in ["pacemaker-controld", "pacemaker-based", "pacemaker-schedulerd"] {
         let reference = Path::new("/usr/lib/pacemaker").join(daemon);
         let Ok(output) = Command::new(reference).arg("metadata").output() else {
-            println!("LEFT OUT: no {daemon} of the reference is here");
+            test_support::skip!("no {daemon} of the reference is here");
             continue;
         };
         let expected = describe(&String::from_utf8(output.stdout).unwrap());

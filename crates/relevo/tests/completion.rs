@@ -51,7 +51,7 @@ impl Desk {
         command.args(["60", shell]).args((shell == "zsh").then_some("-f")).args(["-c", script]);
         let output = command.env("PATH", path).env("TERM", "dumb").env("HOME", &self.0).output().unwrap();
         if matches!(output.status.code(), Some(126 | 127)) {
-            println!("LEFT OUT: completion in {shell}, which is not installed here");
+            test_support::skip!("completion in {shell}, which is not installed here");
             return None;
         }
         Some(String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned())

@@ -111,7 +111,7 @@ fn the_side_with_quorum_goes_on_and_the_other_ones_changes_are_kept() {
 #[test]
 fn a_real_pacemaker_gets_every_change() {
     if !Path::new(THEIR_MANAGER).exists() {
-        println!("LEFT OUT: {THEIR_MANAGER} (Debian: pacemaker) is not here");
+        test_support::skip!("{THEIR_MANAGER} (Debian: pacemaker) is not here");
         return;
     }
     let Some(c) = cluster("mixed", 2) else { return };

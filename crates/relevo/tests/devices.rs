@@ -12,7 +12,7 @@ use common::{Cluster, PASSWORD, machines};
 /// A pair of nodes that runs, and other hosts that it knows. `None` without namespaces or one of the programs.
 fn pair(name: &str, hosts: u8, programs: &[&str]) -> Option<Cluster> {
     if let Some(missing) = programs.iter().find(|program| !Path::new(program).exists()) {
-        println!("LEFT OUT: {missing} is not installed");
+        test_support::skip!("{missing} is not installed");
         return None;
     }
     let c = machines(name, hosts)?;
@@ -278,7 +278,7 @@ fn booth_is_served_and_asked() {
         return;
     };
     if c.run("nodo1", "grep ' /usr/sbin overlay ' /proc/mounts").0 != 0 {
-        println!("LEFT OUT: the hosts have no programs of their own here");
+        test_support::skip!("the hosts have no programs of their own here");
         return;
     }
     for node in ["nodo1", "nodo2", "nodo3"] {

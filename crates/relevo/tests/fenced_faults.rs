@@ -209,7 +209,7 @@ fn suffer(c: &Cluster, fault: &Fault) {
 fn all_faults(nodes: u8) {
     let Some(c) = cluster_over(&format!("fenced-faults-{nodes}"), nodes, "") else { return };
     if c.run("nodo1", "nft list tables").0 != 0 {
-        println!("LEFT OUT: nft (Debian: nftables) does not work here");
+        test_support::skip!("nft (Debian: nftables) does not work here");
         return;
     }
     let hosts = names(&c).iter().map(|node| format!("{node}.example.com")).collect::<Vec<_>>().join(" ");

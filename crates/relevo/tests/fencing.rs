@@ -140,13 +140,14 @@ const INSTALLED_CLIENT: &str = "/usr/sbin/stonith_admin";
 #[test]
 fn the_references_client_fences_confirms_and_registers() {
     if !std::path::Path::new(INSTALLED_CLIENT).exists() {
-        println!("LEFT OUT: {INSTALLED_CLIENT} (Debian: pacemaker-cli-utils) is not here");
+        test_support::skip!("{INSTALLED_CLIENT} (Debian: pacemaker-cli-utils) is not here");
         return;
     }
     let Some(c) = fenced_cluster("fencing-client") else { return };
     let (active, other) = c.active_and_other();
 
-    // A node that lives is switched off, and what it ran is here.
+    // A lab node reboots within the default token timeout, and could then get the address back.
+    c.ok(&other, "pcs cluster config update totem token=500");
     assert!(c.ok(&other, &format!("{CLIENT} --list {active}.example.com")).contains("plugs"));
     c.ok(&other, &format!("{CLIENT} --reboot {active}.example.com"));
     c.until("the other node takes over", |c| c.has_address(&other));
@@ -180,7 +181,7 @@ fn the_references_client_fences_confirms_and_registers() {
 fn the_lock_managers_client_has_a_node_fenced_once() {
     const DLM: &str = "/usr/sbin/dlm_stonith";
     if !std::path::Path::new(DLM).exists() {
-        println!("LEFT OUT: {DLM} (Debian: dlm-controld) is not here");
+        test_support::skip!("{DLM} (Debian: dlm-controld) is not here");
         return;
     }
     let Some(c) = fenced_cluster("fencing-dlm") else { return };
@@ -202,7 +203,7 @@ fn the_lock_managers_client_has_a_node_fenced_once() {
 fn a_device_that_was_changed_leaves_nothing_to_do() {
     const PROGRAM: &str = "/usr/sbin/crm_resource";
     if !std::path::Path::new(PROGRAM).exists() {
-        println!("LEFT OUT: {PROGRAM} (Debian: pacemaker-cli-utils) is not here");
+        test_support::skip!("{PROGRAM} (Debian: pacemaker-cli-utils) is not here");
         return;
     }
     let Some(c) = fenced_cluster("fencing-changed") else { return };
@@ -222,7 +223,7 @@ fn fencers_of_both_kinds_work_for_each_other() {
         INSTALLED_CLIENT.into(),
     ];
     if let Some(missing) = needed.iter().find(|path| !std::path::Path::new(path).exists()) {
-        println!("LEFT OUT: {missing} (Debian: pacemaker) is not here");
+        test_support::skip!("{missing} (Debian: pacemaker) is not here");
         return;
     }
     let Some(c) = cluster("fencing-mixed", 2) else { return };
@@ -416,7 +417,7 @@ fn disks_change_while_everything_runs() {
 #[test]
 fn all_installed_agents_are_understood() {
     if !std::path::Path::new("/usr/sbin/fence_apc").exists() {
-        println!("LEFT OUT: the agents of Debian's package fence-agents are not here");
+        test_support::skip!("the agents of Debian's package fence-agents are not here");
         return;
     }
     let Some(c) = common::machines("fencing-agents", 1) else { return };
@@ -452,7 +453,7 @@ fn real_agents_fence() {
         "/usr/bin/python3",
     ];
     if let Some(missing) = NEEDED.iter().find(|path| !std::path::Path::new(path).exists()) {
-        println!("LEFT OUT: {missing} (Debian: fence-agents, snmp, openssl) is not here");
+        test_support::skip!("{missing} (Debian: fence-agents, snmp, openssl) is not here");
         return;
     }
     let Some(c) = cluster("fencing-agents-real", 2) else { return };

@@ -14,11 +14,11 @@ const HELPER: &str = "cts-fence-helper";
 
 #[test]
 fn all_tests_that_use_stonith_admin_pass() {
-    let Some(suite) = common::shared("pacemaker-fencing-suite/tests.json") else { return };
-    let Some(runner) = common::shared("tools/daemonsuite.py") else { return };
+    let Some(suite) = test_support::upstream_data("pacemaker-fencing-suite/tests.json") else { return };
+    let Some(runner) = test_support::upstream_data("tools/daemonsuite.py") else { return };
     let probe = Command::new("unshare").args(["--mount", "python3", "--version"]).output();
     if !probe.is_ok_and(|output| output.status.success()) {
-        println!("LEFT OUT: the runner of Pacemaker's fencing tests needs root and python3");
+        test_support::skip!("the runner of Pacemaker's fencing tests needs root and python3");
         return;
     }
     let tests: Vec<Value> = serde_json::from_slice(&std::fs::read(&suite).unwrap()).unwrap();

@@ -59,7 +59,7 @@ fn alerts_are_sent_to_those_who_want_them() {
 #[test]
 fn instances_are_told_what_has_happened_to_the_others() {
     if !std::path::Path::new("/usr/lib/ocf/resource.d/pacemaker/Stateful").exists() {
-        println!("LEFT OUT: the agent ocf:pacemaker:Stateful is not installed");
+        test_support::skip!("the agent ocf:pacemaker:Stateful is not installed");
         return;
     }
     let Some(c) = cluster("notified", 2) else { return };
@@ -81,7 +81,7 @@ fn instances_are_told_what_has_happened_to_the_others() {
 fn a_configuration_of_a_newer_pacemaker_drives_no_older_one_out() {
     const THEIR_MANAGER: &str = "/usr/sbin/pacemakerd";
     if !std::path::Path::new(THEIR_MANAGER).exists() {
-        println!("LEFT OUT: {THEIR_MANAGER} (Debian: pacemaker) is not here");
+        test_support::skip!("{THEIR_MANAGER} (Debian: pacemaker) is not here");
         return;
     }
     let Some(c) = cluster("older", 3) else { return };

@@ -22,7 +22,7 @@ const THEIR_DAEMON: &str = "systemctl stop pcsd; export RACK_ENV=production PATH
 /// Three hosts without a cluster; `None`, aloud, where something is missing.
 fn hosts(name: &str) -> Option<Cluster> {
     if !Path::new(REFERENCE).exists() || !Path::new("/usr/share/pcsd/pcsd").exists() {
-        println!("LEFT OUT: the reference's pcs and pcsd are not installed here");
+        test_support::skip!("the reference's pcs and pcsd are not installed here");
         return None;
     }
     let c = machines(name, 3)?;
@@ -74,7 +74,7 @@ impl Cluster {
     fn switch_sbd(&self, pcs: &str) {
         // The reference calls the program by its path, where nothing but the mock may be.
         if self.run("nodo2", "test /usr/sbin/sbd -ef /run/relevo/bin/sbd").0 != 0 {
-            println!("LEFT OUT: SBD, as the hosts have no programs of their own here");
+            test_support::skip!("SBD, as the hosts have no programs of their own here");
             return;
         }
         for node in ["nodo1", "nodo2"] {
@@ -116,7 +116,7 @@ impl Cluster {
 
         if !Path::new("/usr/bin/corosync-qnetd").exists() || !Path::new("/usr/sbin/corosync-qdevice").exists()
         {
-            println!("LEFT OUT: the reference's quorum device is not installed here");
+            test_support::skip!("the reference's quorum device is not installed here");
             return;
         }
         self.ok("nodo3", "pcs qdevice setup model net --enable --start");
@@ -151,7 +151,7 @@ fn the_references_pcs_leads_hosts_with_our_daemon() {
 #[test]
 fn our_tools_speak_with_the_references_managers() {
     if !Path::new("/usr/sbin/pacemakerd").exists() || !Path::new(REFERENCE).exists() {
-        println!("LEFT OUT: the reference's pacemaker and pcs are not installed here");
+        test_support::skip!("the reference's pacemaker and pcs are not installed here");
         return;
     }
     let Some(c) = machines_with("managers", 2, lab::Stack::Reference) else { return };

@@ -92,9 +92,12 @@ fn the_pictures_of_the_docs_can_be_made() {
             bytes(&folder)
         );
     }
-    let page = std::fs::read_to_string(docs.join("page.md")).unwrap();
+    let page = std::fs::read_to_string(docs.join("how-to/web-ui.md")).unwrap();
     for name in PICTURES {
-        assert!(page.contains(&format!("(pictures/{name})")), "docs/page.md does not show {name}");
+        assert!(
+            page.contains(&format!("(../pictures/{name})")),
+            "docs/how-to/web-ui.md does not show {name}"
+        );
     }
 }
 
@@ -119,7 +122,7 @@ const STATES: [&str; 4] = [
 #[test]
 fn metrics_are_those_of_the_exporter() {
     if !std::path::Path::new("/usr/bin/ha_cluster_exporter").exists() {
-        println!("LEFT OUT: apt install prometheus-hacluster-exporter");
+        test_support::skip!("apt install prometheus-hacluster-exporter");
         return;
     }
     let Some(c) = cluster("metrics", 2) else { return };

@@ -49,7 +49,7 @@ impl Cluster {
 fn is_installed(agent: &str) -> bool {
     let found = Path::new("/usr/lib/ocf/resource.d").join(agent).exists();
     if !found {
-        println!("LEFT OUT: the agent {agent} is not installed");
+        test_support::skip!("the agent {agent} is not installed");
     }
     found
 }
@@ -378,7 +378,7 @@ fn a_unit_of_systemd() {
 #[test]
 fn settings_of_the_manager_are_honoured() {
     if !Path::new("/etc/default/pacemaker").exists() {
-        println!("LEFT OUT: there is no /etc/default/pacemaker to put another file over");
+        test_support::skip!("there is no /etc/default/pacemaker to put another file over");
         return;
     }
     let Some(c) = cluster("settings", 2) else { return };
@@ -414,7 +414,7 @@ fn pacemakerd_is_stopped_and_started_by_its_options() {
 fn a_start_that_outlives_its_manager_is_waited_for() {
     const AGENTS: &str = "/usr/lib/ocf/resource.d/heartbeat";
     if !Path::new(AGENTS).exists() {
-        println!("LEFT OUT: there is no {AGENTS} to put an agent in");
+        test_support::skip!("there is no {AGENTS} to put an agent in");
         return;
     }
     let Some(c) = cluster("outlived", 2) else { return };
@@ -497,7 +497,7 @@ fn not_every_bad_result_is_a_failure() {
 fn a_deleted_resource_with_a_broken_agent_keeps_nobody_busy() {
     const AGENTS: &str = "/usr/lib/ocf/resource.d/heartbeat";
     if !Path::new(AGENTS).exists() {
-        println!("LEFT OUT: there is no {AGENTS} to put an agent in");
+        test_support::skip!("there is no {AGENTS} to put an agent in");
         return;
     }
     let Some(c) = cluster("broken", 2) else { return };

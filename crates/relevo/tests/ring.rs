@@ -50,11 +50,11 @@ fn client(name: &str) -> Option<PathBuf> {
     match compiled {
         Ok(output) if output.status.success() => Some(target),
         Ok(output) => {
-            println!("LEFT OUT: the C client does not compile: {}", String::from_utf8_lossy(&output.stderr));
+            test_support::skip!("the C client does not compile: {}", String::from_utf8_lossy(&output.stderr));
             None
         }
         Err(error) => {
-            println!("LEFT OUT: no C compiler: {error}");
+            test_support::skip!("no C compiler: {error}");
             None
         }
     }
@@ -81,20 +81,14 @@ impl Ring {
     fn prepare(name: &str, engines: &[&'static str], totem: &str, quorum: &str) -> Option<Ring> {
         let turn = TURN.lock().unwrap_or_else(PoisonError::into_inner);
         if engines.contains(&THEIRS) && !Path::new(THEIRS).exists() {
-            println!("LEFT OUT: {THEIRS} is not installed (package corosync)");
+            test_support::skip!("{THEIRS} is not installed (package corosync)");
             return None;
         }
         let client = client(name)?;
         let mut options = LabOptions::new(PROGRAM);
         options.nodes = u8::try_from(engines.len()).unwrap();
         options.dir = Some(std::env::temp_dir().join(format!("relevo-ring-{name}-{}", std::process::id())));
-        let lab = match Lab::up(&options) {
-            Ok(lab) => lab,
-            Err(error) => {
-                println!("LEFT OUT: no lab can be made here: {error}");
-                return None;
-            }
-        };
+        let lab = test_support::has_namespaces().then(|| Lab::up(&options).unwrap())?;
         let ring = Ring { lab, engines: engines.to_vec(), daemons: Vec::new(), client, _turn: turn };
         ring.configure(&config(totem, engines.len(), quorum));
         Some(ring)
@@ -396,7 +390,7 @@ fn the_fast_profile() {
 fn a_quorum_device_breaks_the_tie() {
     for program in ["/usr/sbin/corosync-qdevice", "/usr/bin/corosync-qnetd"] {
         if !Path::new(program).exists() {
-            println!("LEFT OUT: {program} is not installed");
+            test_support::skip!("{program} is not installed");
             return;
         }
     }
@@ -432,7 +426,7 @@ fn a_quorum_device_breaks_the_tie() {
 fn the_reference_manager_on_our_engine() {
     const MANAGER: &str = "/usr/sbin/pacemakerd";
     if !Path::new(MANAGER).exists() {
-        println!("LEFT OUT: {MANAGER} is not installed (package pacemaker)");
+        test_support::skip!("{MANAGER} is not installed (package pacemaker)");
         return;
     }
     let Some(mut ring) = Ring::up("manager", &[OURS, OURS], "transport: udpu") else { return };

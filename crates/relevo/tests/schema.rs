@@ -111,7 +111,7 @@ fn the_reference_refuses_the_file(c: &Cluster) {
     std::fs::write(&file, c.ok("nodo1", "cibadmin -Q")).unwrap();
     for (program, option) in [("/usr/sbin/crm_verify", "-V"), ("/usr/sbin/crm_simulate", "-s")] {
         if !Path::new(program).exists() {
-            println!("LEFT OUT: {program} (Debian: pacemaker-cli-utils) is not here");
+            test_support::skip!("{program} (Debian: pacemaker-cli-utils) is not here");
             continue;
         }
         let output = Command::new(program).arg(option).arg("-x").arg(&file).output().unwrap();
@@ -124,23 +124,17 @@ const REFERENCE_CONF: &str = "totem {\\n version: 2\\n cluster_name: one\\n tran
      nodelist {\\n node {\\n  ring0_addr: 172.31.0.11\\n  name: nodo1.example.com\\n  nodeid: 1\\n }\\n}\\n\
      quorum {\\n provider: corosync_votequorum\\n}\\n";
 
-/// What Debian's Pacemaker makes of such a file: it ends, and stays down (`docs/differences.md` says what ours does).
+/// What Debian's Pacemaker makes of such a file: it ends, and stays down (`docs/reference/differences.md` says what ours does).
 #[test]
 fn the_reference_does_not_run_with_it() {
     if !Path::new("/usr/sbin/pacemakerd").exists() {
-        println!("LEFT OUT: /usr/sbin/pacemakerd (Debian: pacemaker) is not here");
+        test_support::skip!("/usr/sbin/pacemakerd (Debian: pacemaker) is not here");
         return;
     }
     let _turn = turn();
     let mut options = LabOptions::new(PROGRAM);
     (options.nodes, options.stack, options.dir) = (1, Stack::Reference, Some(directory("stored-theirs")));
-    let lab = match Lab::up(&options) {
-        Ok(lab) => lab,
-        Err(error) => {
-            println!("LEFT OUT: no lab can be made here: {error}");
-            return;
-        }
-    };
+    let Some(lab) = common::lab_up(&options) else { return };
     let run = |line: &str| {
         let output = lab.shell("nodo1", &format!("{line} 2>&1")).unwrap();
         (output.status.code(), String::from_utf8_lossy(&output.stdout).into_owned())

@@ -1,17 +1,14 @@
-//! crm_simulate: what-if runs over the scheduler, and the runner of its regression suite.
+//! crm_simulate: what-if runs over the scheduler.
 
 mod cli;
 pub mod execute;
 pub mod fake;
-pub mod generate;
 pub mod inject;
 mod profile;
 mod question;
-pub mod random;
 pub mod record;
 pub mod render;
 pub mod sim;
-pub mod suite;
 pub mod summary;
 pub mod what_if;
 pub mod why;

@@ -5,7 +5,7 @@ use std::collections::HashMap;
 use std::fs;
 
 use scheduler::{Decision, NodeIx, Options, RscIx, schedule, slot};
-use simulate::suite;
+use scheduler_tests::suite;
 use xml::Document;
 
 /// The same time for all cases; what they decide does not matter here.
@@ -46,11 +46,8 @@ fn breaks(decision: &Decision) -> Vec<String> {
 
 #[test]
 fn steps_are_chains_to_the_scores() {
-    let dir = suite::directory();
-    let Ok(names) = suite::names(&dir) else {
-        println!("LEFT OUT: the trail over the regression suite: no {}", dir.display());
-        return;
-    };
+    let Some(dir) = test_support::upstream_data(test_support::SCHEDULER_SUITE) else { return };
+    let names = suite::names(&dir).expect("the suite is readable");
     let mut found = Vec::new();
     for name in &names {
         let text = fs::read_to_string(dir.join("xml").join(format!("{name}.xml"))).expect("readable case");

@@ -1,7 +1,7 @@
 //! `relevo why` names the cause that really decided, and the command that takes it away.
 
 use scheduler::{Decision, Options, schedule};
-use simulate::suite;
+use scheduler_tests::suite;
 use simulate::why::{Answer, explain, explain_all, obstacle_now};
 use xml::Document;
 
@@ -344,11 +344,8 @@ fn an_unknown_resource_has_no_answer() {
 
 #[test]
 fn answers_agree_with_the_decision_over_the_suite() {
-    let dir = suite::directory();
-    let Ok(names) = suite::names(&dir) else {
-        println!("LEFT OUT: answers over the regression suite: no {}", dir.display());
-        return;
-    };
+    let Some(dir) = test_support::upstream_data(test_support::SCHEDULER_SUITE) else { return };
+    let names = suite::names(&dir).expect("the suite is readable");
     let options = Options { now_s: 1_785_000_000, trail: true, ..Options::default() };
     for name in names {
         let path = dir.join("xml").join(format!("{name}.xml"));

@@ -81,7 +81,7 @@ mod tests {
     #[test]
     fn large_untouched_buffers_stay_out_of_memory() {
         if unlimited_memlock().is_err() || lock_all().is_err() {
-            println!("LEFT OUT: no right to lock memory");
+            test_support::skip!("no right to lock memory");
             return;
         }
         let resident = || -> u64 {

@@ -123,7 +123,7 @@ mod tests {
     fn a_share_of_frames_is_lost() {
         std::thread::spawn(|| {
             if unshare(Kinds::NET).is_err() {
-                println!("LEFT OUT: no right to make a network namespace");
+                test_support::skip!("no right to make a network namespace");
                 return;
             }
             let mut rtnl = crate::rtnl::Rtnl::open().unwrap();

@@ -432,7 +432,7 @@ mod tests {
         // A thread of its own: its network namespace ends with it.
         std::thread::spawn(|| {
             if unshare(Kinds::NET).is_err() {
-                println!("LEFT OUT: no right to make a network namespace");
+                test_support::skip!("no right to make a network namespace");
                 return;
             }
             let mut rtnl = Rtnl::open().unwrap();

@@ -203,14 +203,14 @@ mod tests {
         let sender = std::net::UdpSocket::bind("127.0.0.1:0").unwrap();
         let receiver = std::net::UdpSocket::bind("127.0.0.1:0").unwrap();
         if let Err(errno) = set_coalescing(&receiver) {
-            println!("LEFT OUT: this kernel does not coalesce datagrams: {errno}");
+            test_support::skip!("this kernel does not coalesce datagrams: {errno}");
             return;
         }
         let bodies: Vec<Vec<u8>> =
             [100usize, 100, 100, 7].iter().zip(1u8..).map(|(length, value)| vec![value; *length]).collect();
         let parts: Vec<IoSlice<'_>> = bodies.iter().map(|body| IoSlice::new(body)).collect();
         if let Err(errno) = send_segments(&sender, receiver.local_addr().unwrap(), 100, &parts, true) {
-            println!("LEFT OUT: this kernel does not cut datagrams: {errno}");
+            test_support::skip!("this kernel does not cut datagrams: {errno}");
             return;
         }
         let mut got: Vec<Vec<u8>> = Vec::new();

@@ -14,7 +14,7 @@ relevo status - the state of the cluster
 
 Usage: relevo status [--json]
 
-  --json       For programs; docs/health.md has the fields
+  --json       For programs; docs/reference/json.md has the fields
   -?, --help   Show this help
 
 Exit status: 0; 102 when the cluster does not run here.

@@ -10,7 +10,7 @@ use pcap::{captures, udp_payloads};
 
 #[test]
 fn recorded_packets_survive_a_round_trip() {
-    let Some(files) = captures() else { return };
+    let files = captures();
     assert!(files.len() > 20, "the udp, udpu and pacemaker captures");
     let mut kinds = [0usize; 6];
     for path in files {
@@ -37,7 +37,7 @@ fn recorded_packets_survive_a_round_trip() {
 
 #[test]
 fn the_other_byte_order_reads_the_same() {
-    let Some(files) = captures() else { return };
+    let files = captures();
     for path in files.into_iter().take(6) {
         for payload in udp_payloads(&std::fs::read(&path).unwrap()) {
             let Ok((mut header, packet)) = wire::decode(&payload) else { continue };

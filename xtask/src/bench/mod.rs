@@ -14,7 +14,7 @@ use std::path::{Path, PathBuf};
 use crate::run::{command, is_root, root, target};
 use table::Table;
 
-const PAGE: &str = "docs/benchmarks.md";
+const PAGE: &str = "docs/reference/benchmarks.md";
 
 /// Runs one benchmark or all, prints the tables and writes them into the page.
 ///

@@ -10,7 +10,7 @@ use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
 use rustix::process::{Pid, PidfdFlags, pidfd_open};
-use simulate::generate::{Shape, cib};
+use scheduler_tests::generate::{Shape, cib};
 use sys::poll::Interest;
 
 use super::table::write_section;
@@ -117,7 +117,7 @@ fn programs(ours: &Path) -> Vec<Program> {
             Some(version) => {
                 all.push(Program { title: version, path, first: &[], limit: Some(LIMIT) });
             }
-            None => eprintln!("LEFT OUT: {} is no program of the reference", path.display()),
+            None => eprintln!("SKIPPED: {} is no program of the reference", path.display()),
         }
     }
     all

@@ -52,7 +52,7 @@ impl Table {
     /// As Markdown, a line for each row.
     pub fn text(&self) -> String {
         let mut text = format!("### {}\n\n", self.title);
-        text.push_str(&format!("| {} | Relevo | reference | ratio |\n|---|---|---|---|\n", self.unit));
+        text.push_str(&format!("| {} | Relevo | upstream | ratio |\n|---|---|---|---|\n", self.unit));
         for row in &self.rows {
             text.push_str(&row.text());
             text.push('\n');

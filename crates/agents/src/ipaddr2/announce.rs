@@ -151,7 +151,7 @@ mod tests {
         use std::os::fd::AsFd;
         std::thread::spawn(|| {
             if sys::namespace::unshare(sys::namespace::Kinds::NET).is_err() {
-                println!("LEFT OUT: no right to make a network namespace");
+                test_support::skip!("no right to make a network namespace");
                 return;
             }
             let mut kernel = Rtnl::open().unwrap();

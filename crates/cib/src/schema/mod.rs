@@ -256,12 +256,8 @@ mod tests {
     /// Every configuration of the shared suite that says it conforms to 3.x does so here.
     #[test]
     fn shared_configurations_conform() {
-        let shared = std::env::var("RELEVO_SHARED")
-            .unwrap_or_else(|_| concat!(env!("CARGO_MANIFEST_DIR"), "/../../../shared").into());
-        let Ok(files) = std::fs::read_dir(format!("{shared}/pacemaker-scheduler-suite/xml")) else {
-            println!("LEFT OUT: the scheduler suite's configurations are not here");
-            return;
-        };
+        let Some(dir) = test_support::upstream_data(test_support::SCHEDULER_SUITE) else { return };
+        let files = std::fs::read_dir(dir.join("xml")).unwrap();
         let mut wrong = Vec::new();
         for file in files {
             let path = file.unwrap().path();

@@ -125,7 +125,7 @@ fn a_configuration_of_3_10_conforms_as_in_the_reference() {
 fn a_configuration_of_3_9_conforms_as_in_the_installed_reference() {
     let has_validator = Command::new("xmllint").arg("--version").output().is_ok();
     if !has_validator || !Path::new(INSTALLED).exists() {
-        println!("LEFT OUT: {INSTALLED} or xmllint (Debian: pacemaker, libxml2-utils) is not here");
+        test_support::skip!("{INSTALLED} or xmllint (Debian: pacemaker, libxml2-utils) is not here");
         return;
     }
     let mut base = base("3.10");

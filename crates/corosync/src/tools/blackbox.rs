@@ -23,18 +23,18 @@ const PAUSE: Duration = Duration::from_millis(10);
 #[must_use]
 pub fn blackbox(args: Vec<OsString>) -> i32 {
     if let Some(word) = args.first() {
-        print!("{USAGE}");
+        sys::out!("{USAGE}");
         return if word == "-h" || word == "--help" { EXIT_OK } else { EXIT_FAILURE };
     }
     match dump() {
         Ok(text) => {
-            println!("Starting replay");
-            print!("{text}");
-            println!("Finishing replay: records found [{}]", text.lines().count());
+            sys::outln!("Starting replay");
+            sys::out!("{text}");
+            sys::outln!("Finishing replay: records found [{}]", text.lines().count());
             EXIT_OK
         }
         Err(problem) => {
-            eprintln!("{PROGRAM}: {problem}");
+            sys::errln!("{PROGRAM}: {problem}");
             EXIT_FAILURE
         }
     }

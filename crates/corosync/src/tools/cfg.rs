@@ -56,7 +56,7 @@ pub fn cfgtool(args: Vec<OsString>) -> i32 {
     let parsed = match arguments::parse(PROGRAM, &args, "i:snbrRLk:a:hHF", &long) {
         Ok(parsed) => parsed,
         Err(problem) => {
-            eprintln!("{problem}");
+            sys::errln!("{problem}");
             return EXIT_FAILURE;
         }
     };
@@ -74,7 +74,7 @@ pub fn cfgtool(args: Vec<OsString>) -> i32 {
             'F' => force = true,
             'k' | 'a' => {
                 let Some(id) = node() else {
-                    eprintln!("The nodeid was not valid, try a positive number");
+                    sys::errln!("The nodeid was not valid, try a positive number");
                     return EXIT_FAILURE;
                 };
                 action = if letter == 'k' { Action::Kill(id) } else { Action::Addresses(id) };
@@ -87,12 +87,12 @@ pub fn cfgtool(args: Vec<OsString>) -> i32 {
 
 fn run(action: &Action, brief: bool, force: bool) -> i32 {
     if matches!(action, Action::Usage) {
-        print!("{USAGE}");
+        sys::out!("{USAGE}");
         return EXIT_OK;
     }
     match action {
-        Action::Reload => println!("Reloading corosync.conf..."),
-        Action::Kill(id) => println!("Killing node {id}"),
+        Action::Reload => sys::outln!("Reloading corosync.conf..."),
+        Action::Kill(id) => sys::outln!("Killing node {id}"),
         _ => {}
     }
     let mut cfg = match Cfg::open() {
@@ -100,9 +100,12 @@ fn run(action: &Action, brief: bool, force: bool) -> i32 {
         Err(error) => {
             match action {
                 Action::Reload | Action::ReopenLogs => {
-                    eprintln!("Could not initialize corosync configuration API error {}", code(&error).name())
+                    sys::errln!(
+                        "Could not initialize corosync configuration API error {}",
+                        code(&error).name()
+                    )
                 }
-                _ => eprintln!("Could not initialize corosync configuration API error {}", code(&error).0),
+                _ => sys::errln!("Could not initialize corosync configuration API error {}", code(&error).0),
             }
             return EXIT_FAILURE;
         }
@@ -115,14 +118,14 @@ fn run(action: &Action, brief: bool, force: bool) -> i32 {
         Action::ReopenLogs => match cfg.reopen_logs() {
             Ok(()) => EXIT_OK,
             Err(error) => {
-                eprintln!("Could not reopen corosync logging files. Error {}", code(&error).name());
+                sys::errln!("Could not reopen corosync logging files. Error {}", code(&error).name());
                 code(&error).0
             }
         },
         Action::Kill(id) => match cfg.kill_node(*id, "Killed by corosync-cfgtool") {
             Ok(()) => EXIT_OK,
             Err(error) => {
-                eprintln!("Could not kill node (error = {})", code(&error).name());
+                sys::errln!("Could not kill node (error = {})", code(&error).name());
                 EXIT_FAILURE
             }
         },
@@ -134,16 +137,16 @@ fn run(action: &Action, brief: bool, force: bool) -> i32 {
 fn reload(cfg: &mut Cfg) -> i32 {
     match cfg.reload() {
         Ok(()) => {
-            println!("Done");
+            sys::outln!("Done");
             if let Some(warning) = said_of_reload("config.reload_warning") {
-                eprintln!("Warning: {warning}");
+                sys::errln!("Warning: {warning}");
             }
             EXIT_OK
         }
         Err(error) => {
-            eprintln!("Could not reload configuration. Error {}", code(&error).name());
+            sys::errln!("Could not reload configuration. Error {}", code(&error).name());
             if let Some(reason) = said_of_reload("config.reload_error_message") {
-                eprintln!("{reason}");
+                sys::errln!("{reason}");
             }
             code(&error).0
         }
@@ -157,15 +160,15 @@ fn said_of_reload(key: &str) -> Option<String> {
 }
 
 fn shutdown(cfg: &mut Cfg, force: bool) -> i32 {
-    println!("Shutting down corosync");
+    sys::outln!("Shutting down corosync");
     let kind = if force { ShutdownKind::Regardless } else { ShutdownKind::Request };
     match cfg.try_shutdown(kind) {
         // The engine may be gone before its answer is read.
         Ok(()) | Err(Error::Disconnected) => EXIT_OK,
         Err(error) => {
-            eprintln!("Could not shutdown (error = {})", code(&error).0);
+            sys::errln!("Could not shutdown (error = {})", code(&error).0);
             if code(&error) == Status::BUSY {
-                eprintln!("A client objects, such as a running manager: pcs cluster stop, or -H --force");
+                sys::errln!("A client objects, such as a running manager: pcs cluster stop, or -H --force");
             }
             EXIT_FAILURE
         }
@@ -176,11 +179,11 @@ fn addresses(cfg: &mut Cfg, id: u32) -> i32 {
     match cfg.node_addresses(id) {
         Ok(addresses) => {
             let list: Vec<String> = addresses.iter().map(ToString::to_string).collect();
-            println!("{}", list.join(" "));
+            sys::outln!("{}", list.join(" "));
             EXIT_OK
         }
         Err(_) => {
-            eprintln!("Could not get node address for nodeid {id}");
+            sys::errln!("Could not get node address for nodeid {id}");
             EXIT_FAILURE
         }
     }
@@ -200,12 +203,12 @@ struct StatusView {
 fn status(cfg: &mut Cfg, print: impl Fn(&StatusView)) -> i32 {
     match read_status(cfg) {
         Ok(view) => {
-            println!("Local node ID {}, transport {}", view.local, view.transport);
+            sys::outln!("Local node ID {}, transport {}", view.local, view.transport);
             print(&view);
             EXIT_OK
         }
         Err(problem) => {
-            eprintln!("{problem}");
+            sys::errln!("{problem}");
             EXIT_FAILURE
         }
     }
@@ -244,7 +247,7 @@ fn read_status(cfg: &mut Cfg) -> Result<StatusView, String> {
         let status = cfg.node_status(id);
         if let Err(error) = &status {
             let number = code(error).0;
-            eprintln!("Could not get the node status for nodeid {id}, the error is: {number}");
+            sys::errln!("Could not get the node status for nodeid {id}, the error is: {number}");
         }
         nodes.push((id, status.ok()));
     }
@@ -289,13 +292,13 @@ fn print_nodes(view: &StatusView) {
             let versions = (status.wire_min, status.wire_max, status.wire_version);
             line += &format!("   onwire (min/max/cur): {}, {}, {}", versions.0, versions.1, versions.2);
         }
-        println!("{line}");
+        sys::outln!("{line}");
         for link in status.links.iter().filter(|link| link.enabled) {
             let arrow = if view.transport == "knet" { "->" } else { "" };
             let carrier = view.link_transports.get(&link.link).map_or("", String::as_str);
             let connected = if link.connected { " connected" } else { "" };
             let dynamic = if link.dynamic_connected { " dynconnected" } else { "" };
-            println!(
+            sys::outln!(
                 "   LINK: {} {carrier} ({}{arrow}{}) enabled{connected}{dynamic} mtu: {}{}",
                 link.link,
                 link.source,
@@ -304,7 +307,7 @@ fn print_nodes(view: &StatusView) {
                 view.fault(status.node, link.link)
             );
         }
-        println!();
+        sys::out!("\n");
     }
 }
 
@@ -315,11 +318,11 @@ fn print_links(view: &StatusView, brief: bool) {
     let Some((_, Some(shown))) = other.or(view.nodes.first()) else { return };
     for link in shown.links.iter().filter(|link| link.enabled).take(most) {
         let carrier = view.link_transports.get(&link.link).map_or("", String::as_str);
-        println!("LINK ID {} {carrier}", link.link);
+        sys::outln!("LINK ID {} {carrier}", link.link);
         let interface =
             link.source.parse().ok().and_then(|address| crate::settings::interface_of(address, None));
         let zone = interface.map(|interface| format!("%{}", interface.name)).unwrap_or_default();
-        println!("\taddr\t= {}{zone}", link.source);
+        sys::outln!("\taddr\t= {}{zone}", link.source);
         let of = |status: &Option<NodeStatus>| {
             let found = status.as_ref().and_then(|s| s.links.iter().find(|l| l.link == link.link));
             found.map_or((false, false), |found| (found.enabled, found.connected))
@@ -333,17 +336,17 @@ fn print_links(view: &StatusView, brief: bool) {
                     (enabled, connected) => char::from(b'0' + u8::from(enabled) + 2 * u8::from(connected)),
                 })
                 .collect();
-            println!("\tstatus\t= {letters}");
+            sys::outln!("\tstatus\t= {letters}");
             continue;
         }
-        println!("\tstatus:");
+        sys::outln!("\tstatus:");
         for (id, status) in &view.nodes {
             let state = match of(status) {
                 _ if *id == view.local => "localhost",
                 (_, true) => "connected",
                 (_, false) => "disconnected",
             };
-            println!("\t\tnodeid: {id:>10}:\t{state}{}", view.fault(*id, link.link));
+            sys::outln!("\t\tnodeid: {id:>10}:\t{state}{}", view.fault(*id, link.link));
         }
     }
 }

@@ -39,15 +39,15 @@ struct Options {
 pub fn cmapctl(args: Vec<OsString>) -> i32 {
     match parse(&args) {
         Ok(Some(options)) => run(&options).unwrap_or_else(|problem| {
-            eprintln!("{problem}");
+            sys::errln!("{problem}");
             EXIT_FAILURE
         }),
         Ok(None) => {
-            print!("{}", help::USAGE);
+            sys::out!("{}", help::USAGE);
             EXIT_OK
         }
         Err(problem) => {
-            eprintln!("{problem}");
+            sys::errln!("{problem}");
             EXIT_FAILURE
         }
     }
@@ -164,7 +164,7 @@ fn print_prefixes(cmap: &mut Cmap, options: &Options) -> Result<i32, String> {
                 Ok(Some(value)) => print_line(&line(&key, &value, options)),
                 // Deleted in between.
                 Ok(None) => {}
-                Err(error) => eprintln!("Can't get value of {key}. Error {}", code(&error).name()),
+                Err(error) => sys::errln!("Can't get value of {key}. Error {}", code(&error).name()),
             }
         }
     }
@@ -239,7 +239,7 @@ fn read_bytes(file: &str) -> Result<Vec<u8>, String> {
 fn delete_prefix(cmap: &mut Cmap, prefix: &str) -> Result<(), String> {
     for key in cmap.keys(prefix).map_err(|error| cannot_iterate(&error))? {
         if let Err(error) = cmap.delete(&key) {
-            eprintln!("Can't delete key {key}. Error {}", code(&error).name());
+            sys::errln!("Can't delete key {key}. Error {}", code(&error).name());
         }
     }
     Ok(())
@@ -256,7 +256,7 @@ fn load(cmap: &mut Cmap, file: &str) -> Result<(), String> {
             delete_prefix(cmap, prefix)?;
         } else if let Some(key) = key.strip_prefix('^') {
             if let Err(error) = cmap.delete(key) {
-                eprintln!("Can't delete key {key}. Error {}", code(&error).name());
+                sys::errln!("Can't delete key {key}. Error {}", code(&error).name());
             }
         } else {
             let (Some(kind), Some(value)) = (words.next(), words.next()) else {
@@ -274,7 +274,7 @@ fn track_changes(cmap: &mut Cmap, options: &Options, prefix: bool) -> Result<i32
         cmap.track(key, kinds, 0)
             .map_err(|error| format!("Failed to add tracking function. Error {}", code(&error).name()))?;
     }
-    println!("Type \"q\" to finish");
+    sys::outln!("Type \"q\" to finish");
     let poller = Poller::new().map_err(|error| format!("poll: {error}"))?;
     let stdin = std::io::stdin();
     let failed = |error: sys::Errno| format!("poll: {error}");
@@ -287,6 +287,9 @@ fn track_changes(cmap: &mut Cmap, options: &Options, prefix: bool) -> Result<i32
             cmap.poll_event().map_err(|error| format!("Dispatch error {}", code(&error).name()))?
         {
             print_event(&event, options);
+        }
+        if sys::console::is_closed() {
+            return Ok(EXIT_OK);
         }
         if !always_ready {
             poller.wait(&mut ready, None).map_err(failed)?;

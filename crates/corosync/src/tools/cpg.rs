@@ -29,7 +29,7 @@ pub fn cpgtool(args: Vec<OsString>) -> i32 {
     let parsed = match arguments::parse(PROGRAM, &args, "hd:ne", &[]) {
         Ok(parsed) => parsed,
         Err(problem) => {
-            eprintln!("{problem}");
+            sys::errln!("{problem}");
             return EXIT_FAILURE;
         }
     };
@@ -38,7 +38,7 @@ pub fn cpgtool(args: Vec<OsString>) -> i32 {
     for (letter, value) in parsed.options {
         match letter {
             'h' => {
-                print!("{USAGE}");
+                sys::out!("{USAGE}");
                 return EXIT_OK;
             }
             'd' => format.delimiter = value.chars().next(),
@@ -49,14 +49,14 @@ pub fn cpgtool(args: Vec<OsString>) -> i32 {
     let mut cpg = match Cpg::open() {
         Ok(cpg) => cpg,
         Err(error) => {
-            eprintln!("Could not initialize corosync cpg API error {}", code(&error).0);
+            sys::errln!("Could not initialize corosync cpg API error {}", code(&error).0);
             return EXIT_FAILURE;
         }
     };
     let mut cfg = match Cfg::open() {
         Ok(cfg) => cfg,
         Err(error) => {
-            eprintln!("Could not initialize corosync configuration API error {}", code(&error).0);
+            sys::errln!("Could not initialize corosync configuration API error {}", code(&error).0);
             return EXIT_FAILURE;
         }
     };
@@ -68,7 +68,7 @@ pub fn cpgtool(args: Vec<OsString>) -> i32 {
             EXIT_OK
         }
         Err(error) => {
-            eprintln!("cpg iteration error {}", code(&error).0);
+            sys::errln!("cpg iteration error {}", code(&error).0);
             EXIT_FAILURE
         }
     }

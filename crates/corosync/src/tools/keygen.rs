@@ -38,7 +38,7 @@ struct Options {
 fn parse(args: &[OsString]) -> Result<Option<Options>, String> {
     let long = [("key-file", 'k'), ("random-file", 'r'), ("less-secure", 'l'), ("size", 's'), ("help", 'h')];
     let parsed = arguments::parse(PROGRAM, args, "hlk:r:m:s:", &long)
-        .inspect_err(|_| println!("Error parsing command line options."))?;
+        .inspect_err(|_| sys::outln!("Error parsing command line options."))?;
     let mut options =
         Options { key_file: PathBuf::from(KEY_FILE), random: PathBuf::from(RANDOM), size: SIZE_DEFAULT };
     for (letter, value) in parsed.options {
@@ -63,35 +63,35 @@ fn parse(args: &[OsString]) -> Result<Option<Options>, String> {
 pub fn main(args: Vec<OsString>) -> i32 {
     match parse(&args) {
         Ok(None) => {
-            println!("{USAGE}");
+            sys::outln!("{USAGE}");
             EXIT_OK
         }
         Ok(Some(options)) => write_key(&options),
         Err(problem) => {
-            eprintln!("{problem}");
+            sys::errln!("{problem}");
             EXIT_FAILURE
         }
     }
 }
 
 fn write_key(options: &Options) -> i32 {
-    println!("Corosync Cluster Engine Authentication key generator.");
-    println!("Gathering {} bits for key from {}.", options.size * 8, options.random.display());
+    sys::outln!("Corosync Cluster Engine Authentication key generator.");
+    sys::outln!("Gathering {} bits for key from {}.", options.size * 8, options.random.display());
     let key = match read_random(&options.random, options.size) {
         Ok(key) => key,
         Err(error) => {
-            eprintln!("{PROGRAM}: Failed to open random source: {}", reason(&error));
+            sys::errln!("{PROGRAM}: Failed to open random source: {}", reason(&error));
             return EXIT_FAILURE;
         }
     };
     let path = options.key_file.display();
     match store(&options.key_file, &key) {
         Ok(()) => {
-            println!("Writing corosync key to {path}.");
+            sys::outln!("Writing corosync key to {path}.");
             EXIT_OK
         }
         Err(error) => {
-            eprintln!("{PROGRAM}: Could not create {path}: {}", reason(&error));
+            sys::errln!("{PROGRAM}: Could not create {path}: {}", reason(&error));
             EXIT_NOT_WRITTEN
         }
     }

@@ -72,14 +72,14 @@ pub fn quorumtool(args: Vec<OsString>) -> i32 {
         Ok(Some(options)) => options,
         Ok(None) => return EXIT_OK,
         Err(problem) => {
-            eprint!("{problem}");
+            sys::err!("{problem}");
             return EXIT_FAILURE;
         }
     };
     let mut session = match Session::open() {
         Ok(session) => session,
         Err(problem) => {
-            eprintln!("{problem}");
+            sys::errln!("{problem}");
             return EXIT_FAILURE;
         }
     };
@@ -94,7 +94,7 @@ pub fn quorumtool(args: Vec<OsString>) -> i32 {
         Action::UnregisterDevice => session.unregister_device(),
     };
     outcome.unwrap_or_else(|problem| {
-        eprintln!("{problem}");
+        sys::errln!("{problem}");
         EXIT_FAILURE
     })
 }
@@ -102,7 +102,7 @@ pub fn quorumtool(args: Vec<OsString>) -> i32 {
 /// None: everything that was asked for has been printed.
 fn parse(args: &[OsString]) -> Result<Option<Options>, String> {
     let parsed = arguments::parse(PROGRAM, args, "VHaslpmfe:v:hin:o:", &[])
-        .inspect_err(|_| print!("{USAGE}"))
+        .inspect_err(|_| sys::out!("{USAGE}"))
         .map_err(|problem| format!("{problem}\n"))?;
     let mut options = Options {
         action: Action::Status,
@@ -152,11 +152,11 @@ fn parse(args: &[OsString]) -> Result<Option<Options>, String> {
                 }
             }
             'V' => {
-                println!("corosync-quorumtool version: {}", crate::VERSION);
+                sys::outln!("corosync-quorumtool version: {}", crate::VERSION);
                 return Ok(None);
             }
             _ => {
-                print!("{USAGE}");
+                sys::out!("{USAGE}");
                 return Ok(None);
             }
         }
@@ -216,7 +216,7 @@ impl Session {
             .map_err(|error| format!("Unable to start quorum status tracking: {}", code(&error).name()))?;
         let view = self.next_view(Some(EVENT_TIMEOUT))?;
         if let Err(error) = self.quorum.track_stop() {
-            eprintln!("Unable to stop quorum status tracking: {}", code(&error).name());
+            sys::errln!("Unable to stop quorum status tracking: {}", code(&error).name());
         }
         Ok(view)
     }
@@ -270,7 +270,7 @@ impl Session {
 
     fn monitor(&mut self, options: &Options) -> Result<i32, String> {
         if self.provider.is_none() {
-            println!("\nQuorum is not configured - cannot monitor");
+            sys::outln!("\nQuorum is not configured - cannot monitor");
             return self.show_status(options);
         }
         let failed = |error: clients::Error| {
@@ -280,28 +280,29 @@ impl Session {
         if let Some(votequorum) = &mut self.votequorum {
             votequorum.track(0, false, true).map_err(failed)?;
         }
-        loop {
+        while !sys::console::is_closed() {
             let view = self.next_view(None)?;
             let ring_node = self.ring_node(false, None)?;
             self.print_status(options, &view, ring_node)?;
-            println!();
+            sys::out!("\n");
         }
+        Ok(EXIT_OK)
     }
 
     fn print_status(&mut self, options: &Options, view: &View, ring_node: u32) -> Result<(), String> {
-        println!("Quorum information");
-        println!("------------------");
-        println!("Date:             {}", sys::clock::local_now().strftime("%a %b %e %H:%M:%S %Y"));
-        println!("Quorum provider:  {}", self.provider.as_deref().unwrap_or("Not configured"));
-        println!("Nodes:            {}", view.members.len());
-        println!("Node ID:          {}", id_text(self.local, options.hex));
+        sys::outln!("Quorum information");
+        sys::outln!("------------------");
+        sys::outln!("Date:             {}", sys::clock::local_now().strftime("%a %b %e %H:%M:%S %Y"));
+        sys::outln!("Quorum provider:  {}", self.provider.as_deref().unwrap_or("Not configured"));
+        sys::outln!("Nodes:            {}", view.members.len());
+        sys::outln!("Node ID:          {}", id_text(self.local, options.hex));
         let Some(votequorum) = &mut self.votequorum else {
-            println!("Ring ID:          {:x}", view.ring_sequence);
-            println!("Quorate:          {}", if view.quorate { "Yes" } else { "No" });
+            sys::outln!("Ring ID:          {:x}", view.ring_sequence);
+            sys::outln!("Quorate:          {}", if view.quorate { "Yes" } else { "No" });
             return Ok(());
         };
-        println!("Ring ID:          {ring_node:x}.{:x}", view.ring_sequence);
-        println!("Quorate:          {}", if view.quorate { "Yes" } else { "No" });
+        sys::outln!("Ring ID:          {ring_node:x}.{:x}", view.ring_sequence);
+        sys::outln!("Quorate:          {}", if view.quorate { "Yes" } else { "No" });
         let info = votequorum
             .info(self.local)
             .map_err(|error| format!("Unable to get node info: {}", code(&error).name()))?;
@@ -317,7 +318,7 @@ impl Session {
                     Ok(info) => {
                         infos.insert(*id, info);
                     }
-                    Err(_) => println!("Unable to get node {id} info"),
+                    Err(_) => sys::outln!("Unable to get node {id} info"),
                 }
             }
         }
@@ -331,8 +332,8 @@ impl Session {
             Order::Id => rows.sort(),
             Order::Name => rows.sort_by(|a, b| a.1.cmp(&b.1)),
         }
-        println!("\nMembership information");
-        println!("----------------------");
+        sys::outln!("\nMembership information");
+        sys::outln!("----------------------");
         let votes_column = self.votequorum.is_some();
         let device_column = votes_column && (has_device || options.machine);
         let mut header = format!("{:>10} ", "Nodeid");
@@ -342,7 +343,7 @@ impl Session {
         if device_column {
             header += &format!("{:>10} ", "Qdevice");
         }
-        println!("{header}Name");
+        sys::outln!("{header}Name");
         for (id, name) in &rows {
             let mut line = id_column(*id, options.hex);
             let info = infos.get(id);
@@ -353,7 +354,7 @@ impl Session {
                 line += &format!("{:>10} ", device_state(info.map_or(0, |info| info.flags)));
             }
             let local = if *id == self.local { " (local)" } else { "" };
-            println!("{line}{name}{local}");
+            sys::outln!("{line}{name}{local}");
         }
         if has_device {
             print_device(options, infos.get(&self.local));
@@ -370,7 +371,7 @@ impl Session {
         let addresses = match self.cfg.node_addresses(id) {
             Ok(addresses) => addresses,
             Err(error) => {
-                eprintln!("Unable to get node address for nodeid {id}: {}", code(&error).name());
+                sys::errln!("Unable to get node address for nodeid {id}: {}", code(&error).name());
                 return String::new();
             }
         };
@@ -440,13 +441,13 @@ fn id_column(id: u32, hex: bool) -> String {
 }
 
 fn print_votes(info: &NodeInfo) {
-    println!("\nVotequorum information");
-    println!("----------------------");
-    println!("Expected votes:   {}", info.expected_votes);
-    println!("Highest expected: {}", info.highest_expected);
-    println!("Total votes:      {}", info.total_votes);
+    sys::outln!("\nVotequorum information");
+    sys::outln!("----------------------");
+    sys::outln!("Expected votes:   {}", info.expected_votes);
+    sys::outln!("Highest expected: {}", info.highest_expected);
+    sys::outln!("Total votes:      {}", info.total_votes);
     let quorate = info.flags & info_flags::QUORATE != 0;
-    println!("Quorum:           {} {}", info.quorum, if quorate { " " } else { "Activity blocked" });
+    sys::outln!("Quorum:           {} {}", info.quorum, if quorate { " " } else { "Activity blocked" });
     let names = [
         (info_flags::TWO_NODE, "2Node "),
         (info_flags::QUORATE, "Quorate "),
@@ -458,7 +459,7 @@ fn print_votes(info: &NodeInfo) {
     ];
     let flags: String =
         names.iter().filter(|(bit, _)| info.flags & bit != 0).map(|(_, name)| *name).collect();
-    println!("Flags:            {flags}");
+    sys::outln!("Flags:            {flags}");
 }
 
 fn device_state(flags: u32) -> String {
@@ -479,5 +480,5 @@ fn print_device(options: &Options, own: Option<&NodeInfo>) {
     let casts = own.flags & info_flags::DEVICE_CAST_VOTE != 0;
     let votes = if casts { own.device_votes } else { 0 };
     let note = if casts { String::new() } else { format!(" (votes {})", own.device_votes) };
-    println!("{}{votes:>10}            {}{note}", id_column(0, options.hex), own.device_name);
+    sys::outln!("{}{votes:>10}            {}{note}", id_column(0, options.hex), own.device_name);
 }

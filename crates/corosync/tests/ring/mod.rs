@@ -63,7 +63,7 @@ impl Ring {
     pub fn new(kinds: &str, links: usize, totem: &str) -> Option<Self> {
         let turn = TURN.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some(obstacle) = obstacle(kinds) {
-            println!("LEFT OUT: ring {kinds}: {obstacle}");
+            test_support::skip!("ring {kinds}: {obstacle}");
             return None;
         }
         let number = NUMBER.fetch_add(1, Ordering::Relaxed);

@@ -456,7 +456,7 @@ fn verdicts_are_those_that_vqsim_gave() {
 #[test]
 fn verdicts_are_those_of_vqsim() {
     if Command::new("corosync-vqsim").arg("-h").output().is_err() {
-        println!("LEFT OUT: corosync-vqsim is not installed (package corosync-vqsim)");
+        test_support::skip!("corosync-vqsim is not installed (package corosync-vqsim)");
         return;
     }
     let record = std::env::var_os("VQSIM_RECORD");

@@ -1,21 +1,10 @@
-//! Recorded traffic of the reference, read from the shared directory.
+//! Reads captures of upstream traffic.
 
 use std::net::{Ipv4Addr, SocketAddr};
 use std::path::PathBuf;
 
 use knet::{CipherKind, HashKind, Keys};
 use totem::Instant;
-
-pub fn captures() -> Option<PathBuf> {
-    let shared = std::env::var_os("RELEVO_SHARED")
-        .map_or_else(|| PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("../../../shared"), PathBuf::from);
-    let dir = shared.join("captures");
-    if dir.is_dir() {
-        return Some(dir);
-    }
-    println!("LEFT OUT: no captures at {}", dir.display());
-    None
-}
 
 pub struct Datagram {
     pub at: Instant,

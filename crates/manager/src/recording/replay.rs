@@ -23,7 +23,9 @@ const PAUSE_MAX_MS: u64 = 1 << 40;
 pub enum Problem {
     #[error("it is empty: the manager has written nothing yet")]
     Empty,
-    #[error("line 1: this is no recording of a manager; PCMK_record=yes makes one (docs/recording.md)")]
+    #[error(
+        "line 1: this is no recording of a manager; PCMK_record=yes makes one (docs/how-to/bug-reports.md)"
+    )]
     Foreign,
     #[error("line 1: it has version {0}, and this program reads version {FORMAT}: play it with relevo {1}")]
     Version(u32, String),

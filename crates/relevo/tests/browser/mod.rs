@@ -11,7 +11,7 @@ pub fn scripts() -> Option<(PathBuf, String)> {
     // Once: a second copy would cut short the scripts of a test that runs already.
     static PLACE: OnceLock<Result<(PathBuf, String), String>> = OnceLock::new();
     let place = PLACE.get_or_init(install).clone();
-    place.inspect_err(|reason| println!("LEFT OUT: the page is not looked at: {reason}")).ok()
+    place.inspect_err(|reason| test_support::skip!("the page is not looked at: {reason}")).ok()
 }
 
 fn install() -> Result<(PathBuf, String), String> {

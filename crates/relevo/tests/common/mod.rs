@@ -38,16 +38,9 @@ pub fn directory(name: &str) -> std::path::PathBuf {
     std::env::temp_dir().join(format!("relevo-test-{name}-{}", std::process::id()))
 }
 
-/// Something of the reference's cases, which lie beside the checkout; `None` if it is not there.
-pub fn shared(part: &str) -> Option<std::path::PathBuf> {
-    let shared = std::env::var("RELEVO_SHARED")
-        .unwrap_or_else(|_| concat!(env!("CARGO_MANIFEST_DIR"), "/../../../shared").into());
-    let path = std::path::Path::new(&shared).join(part);
-    if !path.exists() {
-        println!("LEFT OUT: {part} of the shared directory (RELEVO_SHARED) is not here");
-        return None;
-    }
-    Some(path)
+/// Creates a lab; `None` if this user may not create namespaces. Any other error fails the test.
+pub fn lab_up(options: &LabOptions) -> Option<Lab> {
+    test_support::has_namespaces().then(|| Lab::up(options).unwrap())
 }
 
 /// A cluster of some nodes with the floating address of the tutorial; `None` without namespaces.
@@ -66,13 +59,7 @@ pub fn machines_with(name: &str, nodes: u8, stack: lab::Stack) -> Option<Cluster
     let mut options = LabOptions::new(PROGRAM);
     (options.nodes, options.stack) = (nodes, stack);
     options.dir = Some(directory(name));
-    let lab = match Lab::up(&options) {
-        Ok(lab) => lab,
-        Err(error) => {
-            println!("LEFT OUT: no lab can be made here: {error}");
-            return None;
-        }
-    };
+    let lab = lab_up(&options)?;
     Some(Cluster { lab, nodes, _turn: turn })
 }
 

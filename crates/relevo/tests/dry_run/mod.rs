@@ -108,7 +108,7 @@ fn dry_runs_tell_what_would_happen_and_touch_nothing() {
     if let Some(missing) =
         ["/usr/bin/corosync-qnetd", "/usr/sbin/booth"].iter().find(|p| !Path::new(p).exists())
     {
-        return println!("LEFT OUT: {missing} is not installed");
+        return test_support::skip!("{missing} is not installed");
     }
     let Some(c) = machines("dry-run", 3) else { return };
     for host in HOSTS {

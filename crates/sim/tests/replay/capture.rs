@@ -1,7 +1,7 @@
 //! Recorded traffic of the reference: what each node sent and received, and what was done to the nodes meanwhile.
 
 use std::collections::HashMap;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use totem::Instant;
 
@@ -64,18 +64,6 @@ impl Datagram {
     pub fn is_long(&self) -> bool {
         self.wire_len + IP_AND_UDP_BYTES > DROPPED_ABOVE_BYTES
     }
-}
-
-/// The directory of recorded traffic, or None (said aloud) where it is not at hand.
-pub fn directory() -> Option<PathBuf> {
-    let shared = std::env::var_os("RELEVO_SHARED")
-        .map_or_else(|| PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("../../../shared"), PathBuf::from);
-    let dir = shared.join("captures");
-    if dir.is_dir() {
-        return Some(dir);
-    }
-    println!("LEFT OUT: no captures in {}", dir.display());
-    None
 }
 
 /// All captures whose name starts so, in the order in which they were made.

@@ -62,7 +62,7 @@ fn mtu(start: &str) -> usize {
 
 /// Plays all captures whose name starts so; at least `least` packets must have been compared.
 fn play(start: &str, least: usize) {
-    let Some(dir) = capture::directory() else { return };
+    let dir = test_support::captures();
     let mut differences = Vec::new();
     let (mut compared, mut read_late) = (0, 0);
     for capture in capture::load(&dir, start) {
@@ -124,7 +124,7 @@ fn under_pacemaker() {
 /// replay of some capture differ.
 #[test]
 fn a_wrong_field_is_noticed() {
-    let Some(dir) = capture::directory() else { return };
+    let dir = test_support::captures();
     let mutations: [(&str, life::Mutation); 10] = [
         ("aru", |packet| with_token(packet, |token| token.aru ^= u32::from(token.aru > 10))),
         ("aru_addr", |packet| with_token(packet, |token| token.aru_addr ^= u32::from(token.seq > 10))),

@@ -2,15 +2,9 @@
 
 use std::path::PathBuf;
 
-/// Recorded traffic, or None (said aloud) where it is not at hand.
-pub fn captures() -> Option<Vec<PathBuf>> {
-    let shared = std::env::var_os("RELEVO_SHARED")
-        .map_or_else(|| PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("../../../shared"), PathBuf::from);
-    let dir = shared.join("captures");
-    let Ok(entries) = std::fs::read_dir(&dir) else {
-        println!("LEFT OUT: no captures in {}", dir.display());
-        return None;
-    };
+/// The captures of udp and udpu traffic.
+pub fn captures() -> Vec<PathBuf> {
+    let entries = std::fs::read_dir(test_support::captures()).expect("the captures are in the repository");
     let mut files: Vec<PathBuf> = entries
         .filter_map(|entry| Some(entry.ok()?.path()))
         .filter(|path| {
@@ -19,7 +13,7 @@ pub fn captures() -> Option<Vec<PathBuf>> {
         })
         .collect();
     files.sort();
-    Some(files)
+    files
 }
 
 /// UDP payloads of a pcap file with Ethernet frames, IP fragments put together.

@@ -1,0 +1,120 @@
+//! Types the guides of the manual into a lab and compares the output that they show.
+//!
+//! In a `console` block, a line that begins with a prompt is a command, and the lines after it must appear in its output.
+//! `…` matches any text.
+
+#![allow(clippy::unwrap_used, reason = "a test says what it expects by panicking")]
+
+mod common;
+
+use std::path::Path;
+use std::process::Command;
+
+use common::{Cluster, PROGRAM, directory, machines};
+
+/// Prompts and their hosts; `None` is the machine that runs the lab.
+const PROMPTS: [(&str, Option<&str>); 4] =
+    [("nodo1# ", Some("nodo1")), ("nodo2# ", Some("nodo2")), ("client$ ", Some("host")), ("$ ", None)];
+/// Commands that change nothing. A reader types slower than this test, so they are repeated until the cluster has caught up.
+const QUERIES: [&str; 9] = [
+    "pcs status",
+    "pcs stonith status",
+    "pcs stonith history",
+    "pcs resource failcount show",
+    "relevo why",
+    "relevo events",
+    "ip ",
+    "ping ",
+    "curl ",
+];
+
+struct Step<'a> {
+    host: Option<&'a str>,
+    command: &'a str,
+    expected: Vec<&'a str>,
+}
+
+fn page(name: &str) -> String {
+    std::fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs").join(name)).unwrap()
+}
+
+fn steps(page: &str) -> Vec<Step<'_>> {
+    let mut steps: Vec<Step<'_>> = Vec::new();
+    let blocks = page.split("```console\n").skip(1).map(|rest| rest.split_once("```").unwrap().0);
+    for line in blocks.flat_map(str::lines) {
+        match PROMPTS.iter().find_map(|(prompt, host)| Some((*host, line.strip_prefix(prompt)?))) {
+            Some((host, command)) => steps.push(Step { host, command, expected: Vec::new() }),
+            None => steps.last_mut().unwrap().expected.push(line),
+        }
+    }
+    assert!(!steps.is_empty());
+    steps
+}
+
+/// Whether the expected lines appear in this order, ignoring the amount of white space.
+fn shows(output: &str, expected: &[&str]) -> bool {
+    let plain = |text: &str| text.split_whitespace().collect::<Vec<_>>().join(" ");
+    let matches = |line: &str, pattern: &str| {
+        let mut rest = line;
+        pattern.split('…').all(|part| rest.split_once(part).map(|(_, after)| rest = after).is_some())
+    };
+    let mut lines = output.lines().map(plain);
+    let mut patterns =
+        expected.iter().map(|line| plain(line)).filter(|line| !matches!(line.as_str(), "" | "…"));
+    patterns.all(|pattern| lines.any(|line| matches(&line, &pattern)))
+}
+
+fn play(c: &Cluster, lab: &str, steps: &[Step<'_>]) {
+    for Step { host, command, expected } in steps {
+        let Some(host) = host else {
+            let words = command.strip_prefix("relevo ").unwrap().split(' ');
+            let status =
+                Command::new(PROGRAM).args(words).env("RELEVO_LAB_DIR", directory(lab)).status().unwrap();
+            assert!(status.success(), "{command}");
+            continue;
+        };
+        if QUERIES.iter().any(|query| command.starts_with(query)) {
+            c.until(&format!("{command} shows {expected:?}"), |c| shows(&c.run(host, command).1, expected));
+        } else {
+            let output = c.ok(host, command);
+            assert!(shows(&output, expected), "{command} does not show {expected:?}\n{output}");
+        }
+    }
+}
+
+fn fresh_nodes(lab: &str) -> Option<Cluster> {
+    let c = machines(lab, 2)?;
+    for node in ["nodo1", "nodo2"] {
+        c.until("pcsd listens", |c| c.run(node, "curl -sk https://localhost:2224/healthz").0 == 0);
+    }
+    Some(c)
+}
+
+#[test]
+fn getting_started() {
+    let Some(c) = fresh_nodes("english") else { return };
+    play(&c, "english", &steps(&page("getting-started.md")));
+}
+
+#[test]
+fn primeros_pasos() {
+    let Some(c) = fresh_nodes("spanish") else { return };
+    play(&c, "spanish", &steps(&page("primeros-pasos.md")));
+}
+
+#[test]
+fn web_server() {
+    if !Path::new("/usr/sbin/nginx").exists() {
+        return test_support::skip!("nginx is not installed (apt install nginx)");
+    }
+    let Some(c) = fresh_nodes("web-server") else { return };
+    let start = page("getting-started.md");
+    play(&c, "web-server", &steps(start.split_once("\n## 5. ").unwrap().0));
+    play(&c, "web-server", &steps(&page("how-to/web-server.md")));
+}
+
+#[test]
+fn output_that_differs_is_noticed() {
+    assert!(shows("a  b\nc 12 d\n", &["a b", "…", "c … d"]));
+    assert!(!shows("a b\nc d\n", &["c d", "a b"]) && !shows("c 12 e\n", &["c … d"]));
+}

@@ -1,0 +1,6 @@
+//! Compares the scheduler with Pacemaker's: [`suite`] runs its regression suite, [`random`] generates clusters for both, and
+//! [`generate`] makes large configurations for benchmarks.
+
+pub mod generate;
+pub mod random;
+pub mod suite;

@@ -1,0 +1,83 @@
+//! Checks the manual: its links, its table of contents, and the Prometheus rules that it offers.
+
+#![allow(clippy::unwrap_used, reason = "a test says what it expects by panicking")]
+
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+use pulldown_cmark::{Event, Options, Parser, Tag, TagEnd};
+
+fn root() -> &'static Path {
+    Path::new(env!("CARGO_MANIFEST_DIR")).parent().unwrap()
+}
+
+fn markdown_in(directory: &Path, is_recursive: bool) -> Vec<PathBuf> {
+    let mut pages = Vec::new();
+    for path in std::fs::read_dir(directory).unwrap().map(|entry| entry.unwrap().path()) {
+        if path.is_dir() && is_recursive {
+            pages.extend(markdown_in(&path, true));
+        } else if path.extension().is_some_and(|extension| extension == "md") {
+            pages.push(path);
+        }
+    }
+    pages
+}
+
+/// The targets of a page's links and images, and the anchors of its headings.
+fn links_and_anchors(page: &Path) -> (Vec<String>, Vec<String>) {
+    let text = std::fs::read_to_string(page).unwrap();
+    let (mut links, mut anchors, mut heading) = (Vec::new(), Vec::new(), None);
+    for event in Parser::new_ext(&text, Options::ENABLE_TABLES) {
+        match event {
+            Event::Start(Tag::Link { dest_url, .. } | Tag::Image { dest_url, .. }) => {
+                links.push(dest_url.to_string())
+            }
+            Event::Start(Tag::Heading { .. }) => heading = Some(String::new()),
+            Event::End(TagEnd::Heading(_)) => anchors.extend(heading.take()),
+            Event::Text(words) | Event::Code(words) => {
+                let kept = words.to_lowercase().replace(' ', "-");
+                let kept = kept.chars().filter(|c| c.is_alphanumeric() || matches!(c, '-' | '_'));
+                if let Some(heading) = &mut heading {
+                    heading.extend(kept);
+                }
+            }
+            _ => {}
+        }
+    }
+    (links, anchors)
+}
+
+#[test]
+fn every_relative_link_leads_somewhere() {
+    let mut broken = Vec::new();
+    for page in [markdown_in(root(), false), markdown_in(&root().join("docs"), true)].concat() {
+        for link in links_and_anchors(&page).0.iter().filter(|link| !link.contains("://")) {
+            let (file, anchor) = link.split_once('#').unwrap_or((link, ""));
+            let target = if file.is_empty() { page.clone() } else { page.with_file_name(file) };
+            let has_anchor =
+                || anchor.is_empty() || links_and_anchors(&target).1.iter().any(|known| known == anchor);
+            if !target.exists() || !has_anchor() {
+                broken.push(format!("{}: {link}", page.display()));
+            }
+        }
+    }
+    assert!(broken.is_empty(), "{broken:#?}");
+}
+
+#[test]
+fn every_page_is_in_the_table_of_contents() {
+    let (docs, summary) = (root().join("docs"), root().join("docs/SUMMARY.md"));
+    let listed: Vec<PathBuf> = links_and_anchors(&summary).0.iter().map(|link| docs.join(link)).collect();
+    let mut missing = markdown_in(&docs, true);
+    missing.retain(|page| *page != summary && !listed.contains(page));
+    assert!(missing.is_empty(), "{missing:#?}");
+}
+
+#[test]
+fn promtool_accepts_the_alert_rules() {
+    let rules = root().join("contrib/prometheus/relevo.rules.yml");
+    let Ok(output) = Command::new("promtool").args(["check", "rules"]).arg(rules).output() else {
+        return test_support::skip!("promtool is not installed (apt install prometheus)");
+    };
+    assert!(output.status.success(), "{output:?}");
+}
