@@ -53,7 +53,8 @@ pub struct Programs {
 /// When something does not build.
 pub fn build() -> Result<Programs, String> {
     let format = "--message-format=json-render-diagnostics";
-    let arguments = ["test", "--quiet", "--workspace", "--tests", "--test", "*", "--no-run", format];
+    // `--tests` would override the pattern, and leave out the lab tests.
+    let arguments = ["test", "--quiet", "--workspace", "--lib", "--bins", "--test", "*", "--no-run", format];
     eprintln!("\n▸ cargo {}", arguments.join(" "));
     let mut command = Command::new("cargo");
     without_package(&mut command);

@@ -63,12 +63,10 @@ pub fn test(arguments: &[String]) -> Result<(), String> {
 
 /// Returns whether everything passed.
 fn run(report: &mut Report, tier: Tier) -> bool {
-    // `--all-targets` leaves out the lab tests, which are marked `test = false`.
-    let clippy = ["clippy", "--workspace", "--all-targets", "--test", "*", "--quiet", "--", "-D", "warnings"];
     let mut is_sound = report.step("layers", crate::edges::check);
     is_sound &= report.step("dependencies", crate::dependencies::check);
     is_sound &= report.step("formatter", || command("cargo", &["fmt", "--all", "--check"]));
-    is_sound &= report.step("clippy", || command("cargo", &clippy));
+    is_sound &= report.step("clippy", clippy);
     if tier != Tier::Quick {
         is_sound &= report.step("script linters", twin::lint);
     }
@@ -86,6 +84,16 @@ fn run(report: &mut Report, tier: Tier) -> bool {
     labs.retain(|program| is_full || !program.is_long());
     is_sound &= report.tests("labs", || programs::run(labs, labs_at_a_time()));
     is_sound & report.tests("twin", || counted(|| twin::check(is_full)))
+}
+
+/// `--all-targets` leaves out the lab tests, which are marked `test = false`, and would override a pattern given with it.
+fn clippy() -> Result<(), String> {
+    [["--all-targets"].as_slice(), &["--test", "*"]].into_iter().try_for_each(|targets| {
+        command(
+            "cargo",
+            &[&["clippy", "--workspace", "--quiet"], targets, &["--", "-D", "warnings"]].concat(),
+        )
+    })
 }
 
 /// Runs the named lab test programs, or all of them. `packages` names the package tests.

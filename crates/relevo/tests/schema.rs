@@ -10,7 +10,7 @@ use std::process::Command;
 use std::time::{Duration, Instant};
 
 use common::{Cluster, PROGRAM, cluster, directory, turn};
-use lab::{Lab, LabOptions, Stack};
+use lab::{LabOptions, Stack};
 
 const STORED: &str = "/var/lib/pacemaker/cib/cib.xml";
 const SIGNATURE: &str = "/var/lib/pacemaker/cib/cib.xml.sig";
