@@ -344,11 +344,13 @@ fn show(found: &Document, bits: u32) {
 
 fn failed(error: &Error) -> ExitCode {
     err(&format!("cibadmin: CIB API call failed: {error}"));
-    // Upstream prints the objects that were refused, but nothing for a change that does not conform to the schema.
-    if let Error::Refused { details: Some(details), .. } = error
-        && error.exit() != ExitCode::CONFIG
-    {
-        out_raw(&details.to_pretty());
+    if let Error::Refused { details: Some(details), .. } = error {
+        // Upstream prints the refused objects, but no output for a schema violation; those details are a diagnostic.
+        if error.exit() == ExitCode::CONFIG {
+            err(details.to_pretty().trim_end());
+        } else {
+            out_raw(&details.to_pretty());
+        }
     }
     error.exit()
 }
