@@ -14,8 +14,9 @@ const MAX_PULLS: usize = 200;
 /// Longest delay that can be asked for.
 const MAX_DELAY_MS: u32 = 600_000;
 
-/// How long a rebooted host is off, unless another pause is asked for: machines do not start at once.
-const PAUSE: Duration = Duration::from_secs(3);
+/// How long a rebooted host is off, unless another pause is asked for. Like a real reboot, it outlasts the default token
+/// timeout.
+const PAUSE: Duration = Duration::from_secs(5);
 
 /// What a strip does with an order.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]

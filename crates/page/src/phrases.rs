@@ -311,8 +311,8 @@ fn became(l: Language, node: &str, change: Change, noticed_after_ms: Option<u64>
         Change::Left => say!(l, "{node} left.", "{node} se fue."),
         Change::Stalled => say!(
             l,
-            "{node} stood still, and the others went on without it.",
-            "{node} se quedó parado, y los demás siguieron sin él."
+            "The other nodes formed a ring without {node}: it stalled, or they restarted.",
+            "Los demás nodos formaron un anillo sin {node}: se detuvo un momento, o ellos se reiniciaron."
         ),
         Change::Lost => match noticed_after_ms.map(story::seconds) {
             Some(after) => {

@@ -146,8 +146,7 @@ fn the_references_client_fences_confirms_and_registers() {
     let Some(c) = fenced_cluster("fencing-client") else { return };
     let (active, other) = c.active_and_other();
 
-    // A lab node reboots within the default token timeout, and could then get the address back.
-    c.ok(&other, "pcs cluster config update totem token=500");
+    // A live node is rebooted, and its resources move.
     assert!(c.ok(&other, &format!("{CLIENT} --list {active}.example.com")).contains("plugs"));
     c.ok(&other, &format!("{CLIENT} --reboot {active}.example.com"));
     c.until("the other node takes over", |c| c.has_address(&other));

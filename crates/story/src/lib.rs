@@ -64,7 +64,7 @@ pub enum Event {
         from: Option<String>,
         to: Option<String>,
     },
-    /// This host stood still for a while, and the others went on without it.
+    /// The other nodes formed a ring without this one. It stalled, or they restarted within the token timeout.
     Stalled {
         node: String,
     },

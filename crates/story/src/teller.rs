@@ -71,7 +71,9 @@ impl Teller {
                 let ran = (!effect.ran.is_empty()).then(|| format!("; it ran {}", effect.ran.join(", ")));
                 format!("{node} was lost{}{}", noticed.unwrap_or_default(), ran.unwrap_or_default())
             }
-            Event::Stalled { node } => format!("{node} stood still, and the others went on without it"),
+            Event::Stalled { node } => {
+                format!("the other nodes formed a ring without {node}: it stalled, or they restarted")
+            }
             Event::Quorum { has: true } => "there is quorum".into(),
             Event::Quorum { has: false } => "quorum is lost: what needs it is stopped".into(),
             Event::Fenced { node, action, by, failure } => fenced(node, action, by, failure.as_deref()),
