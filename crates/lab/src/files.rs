@@ -13,7 +13,7 @@ const CLUSTER_UID: u32 = 189;
 const CLUSTER_GID: u32 = 189;
 
 /// Entries of /etc that each host has for itself.
-const OWN_ETC: [&str; 18] = [
+const OWN_ETC: [&str; 22] = [
     ".pwd.lock",
     "gshadow-",
     "booth",
@@ -28,6 +28,10 @@ const OWN_ETC: [&str; 18] = [
     "group",
     "group-",
     "gshadow",
+    "subuid",
+    "subuid-",
+    "subgid",
+    "subgid-",
     "resolv.conf",
     "relevo-lab",
     SETTINGS[0],
