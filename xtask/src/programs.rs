@@ -1,7 +1,7 @@
 //! The test programs of the workspace, and what their output says.
 
 use std::collections::BTreeSet;
-use std::io::Write as _;
+use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::process::{Command, ExitStatus, Stdio};
 use std::sync::{Mutex, PoisonError};
@@ -84,6 +84,10 @@ fn program(line: &str) -> Option<Program> {
     let name = if kind == "test" { target["name"].as_str()? } else { kind };
     let package = directory.file_name()?.to_str()?;
     let is_lab = target["test"] == false;
+    if is_lab && kind != "test" {
+        // A helper program of the tests.
+        return None;
+    }
     Some(Program {
         name: format!("{package}/{name}"),
         path: path.into(),
@@ -172,7 +176,7 @@ fn run_one(name: &str, mut command: Command) -> Run {
     let mut count = Count::default();
     let fault = match result {
         Ok((status, text)) => {
-            show(&text, &mut count);
+            show(&text, &mut count, &mut std::io::stdout().lock());
             match (status.success(), count.failed) {
                 (true, _) => None,
                 (false, 0) => Some(format!("ended early, {status}")),
@@ -203,8 +207,7 @@ pub fn output(name: &str, command: &mut Command) -> Result<(ExitStatus, String),
 }
 
 /// Prints what deserves to be seen, notes what was left out, and counts.
-fn show(text: &str, count: &mut Count) {
-    let mut output = std::io::stdout().lock();
+fn show(text: &str, count: &mut Count, output: &mut impl Write) {
     let mut is_shown = true;
     let mut skipping = BTreeSet::new();
     for line in text.lines() {
@@ -280,7 +283,11 @@ mod tests {
     #[test]
     fn a_skipped_test_does_not_count_as_passed() {
         let mut count = Count::default();
-        show("SKIPPED: [a] no x\nSKIPPED: [a] no y\ntest result: ok. 3 passed; 0 failed;\n", &mut count);
+        show(
+            "SKIPPED: [a] no x\nSKIPPED: [a] no y\ntest result: ok. 3 passed; 0 failed;\n",
+            &mut count,
+            &mut std::io::sink(),
+        );
         assert_eq!((count.passed, count.skipped), (2, 1));
     }
 }

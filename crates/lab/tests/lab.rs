@@ -178,7 +178,11 @@ fn nothing_outlives_the_keeper(options: &LabOptions) {
         assert!(start.elapsed() < Duration::from_secs(10), "the host outlives its keeper");
         std::thread::sleep(Duration::from_millis(10));
     }
-    assert!(lab.0.status().unwrap_err().to_string().contains("no lab is up"));
+    // The kernel may end the host before it closes the keeper's socket, which resets a connection made in between.
+    while !lab.0.status().unwrap_err().to_string().contains("no lab is up") {
+        assert!(start.elapsed() < Duration::from_secs(10), "the keeper's socket stays open");
+        std::thread::sleep(Duration::from_millis(10));
+    }
     std::fs::remove_dir_all(dir).unwrap();
 }
 

@@ -180,7 +180,6 @@ fn addresses_that_are_not_taken() {
     for more in [
         ("mac", "01:00:5e:00:00:01"),
         ("lvs_support", "true"),
-        ("lvs_ipv6_addrlabel", "true"),
         ("CRM_meta_clone_max", "2"),
         ("unique_clone_address", "true"),
         ("flush_routes", "true"),
@@ -191,6 +190,7 @@ fn addresses_that_are_not_taken() {
     ] {
         ADDRESS.compare(true, "", &[ip, more]);
     }
+    ADDRESS.compare(true, "", &[("ip", "fd00::100"), ("lvs_ipv6_addrlabel", "true")]);
     // What is wrong is wrong for both, when it is started and when it is checked. A stop of ours never fails for it.
     let start = Agents { steps: "start:0 validate-all:0", ..ADDRESS };
     for wrong in [

@@ -7,6 +7,7 @@
 
 mod common;
 
+use std::collections::BTreeSet;
 use std::path::Path;
 use std::process::Command;
 
@@ -76,7 +77,11 @@ fn play(c: &Cluster, lab: &str, steps: &[Step<'_>]) {
         if QUERIES.iter().any(|query| command.starts_with(query)) {
             c.until(&format!("{command} shows {expected:?}"), |c| shows(&c.run(host, command).1, expected));
         } else {
-            let output = c.ok(host, command);
+            let mut output = c.ok(host, command);
+            if command.starts_with("pcs host auth") {
+                // The nodes answer in any order.
+                output = output.lines().collect::<BTreeSet<_>>().into_iter().collect::<Vec<_>>().join("\n");
+            }
             assert!(shows(&output, expected), "{command} does not show {expected:?}\n{output}");
         }
     }

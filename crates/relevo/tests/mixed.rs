@@ -12,8 +12,10 @@ use common::{Cluster, PASSWORD, machines, machines_with};
 /// The reference's command line and, beside it, its daemon.
 const REFERENCE: &str = "/usr/sbin/pcs";
 
-/// Puts the reference's node daemon in the place of ours; it consists of two programs.
-const THEIR_DAEMON: &str = "systemctl stop pcsd; export RACK_ENV=production PATH=/usr/sbin:/usr/bin:/sbin:/bin; \
+/// Puts the reference's node daemon in the place of ours; it consists of two programs. It also gets upstream's `crm_mon`,
+/// because it validates the status against the schema of the installed Pacemaker, which is older than our output.
+const THEIR_DAEMON: &str = "systemctl stop pcsd; rm /run/relevo/bin/crm_mon; \
+    export RACK_ENV=production PATH=/usr/sbin:/usr/bin:/sbin:/bin; \
     cd /usr/share/pcsd; setsid /usr/share/pcsd/pcsd </dev/null >/run/ruby.log 2>&1 & \
     for i in $(seq 600); do [ -S /run/pcsd-ruby.socket ] && break; sleep 0.1; done; \
     setsid /usr/sbin/pcsd </dev/null >/run/python.log 2>&1 & \
