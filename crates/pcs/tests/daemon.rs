@@ -13,6 +13,7 @@ mod stand_in;
 
 use std::io::{Read, Write};
 use std::os::unix::net::UnixStream;
+use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
@@ -42,6 +43,7 @@ fn main() {
         test_support::skip!("there is no user hacluster of group haclient here");
         return;
     }
+    hide_service_manager();
     let desk = Desk::open();
     for (name, test) in TESTS {
         test(&desk);
@@ -56,6 +58,24 @@ fn main() {
     println!("\ntest result: ok. {} passed; 0 failed; 0 ignored", TESTS.len());
     // The daemon ends with this process.
     std::process::exit(0);
+}
+
+/// Restarts this process with a `systemctl` that knows no service, so that the machine's services do not affect the tests.
+fn hide_service_manager() {
+    let bin = folder().join("bin");
+    let path = std::env::var_os("PATH").unwrap();
+    if std::env::split_paths(&path).any(|directory| directory == bin) {
+        return;
+    }
+    std::fs::create_dir_all(&bin).unwrap();
+    std::os::unix::fs::symlink("/bin/false", bin.join("systemctl")).unwrap();
+    let path = std::env::join_paths([bin].into_iter().chain(std::env::split_paths(&path))).unwrap();
+    let error = std::process::Command::new(std::env::current_exe().unwrap()).env("PATH", path).exec();
+    panic!("cannot restart the test: {error}");
+}
+
+fn folder() -> PathBuf {
+    std::env::temp_dir().join(format!("relevo-daemon-{}", std::process::id()))
 }
 
 type Test = fn(&Desk);
@@ -86,7 +106,7 @@ const CIB: &str = "<cib validate-with=\"pacemaker-3.9\" epoch=\"1\" num_updates=
 impl Desk {
     /// A daemon with folders and a port of its own, on a configuration in a file.
     fn open() -> Desk {
-        let folder = std::env::temp_dir().join(format!("relevo-daemon-{}", std::process::id()));
+        let folder = folder();
         std::fs::create_dir_all(&folder).unwrap();
         std::fs::write(folder.join("cib.xml"), CIB).unwrap();
         let tokens = json!([{"username": "hacluster", "token": TOKEN}]);
