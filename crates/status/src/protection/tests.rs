@@ -1,0 +1,290 @@
+use super::*;
+use crate::fencing::FenceHistory;
+use scheduler::Options;
+use xml::Document;
+
+/// Two nodes; the second one is lost if it has no state.
+fn cluster(options: &str, resources: &str, rest: &str, status: &str) -> Cluster {
+    let text = format!(
+        "<cib crm_feature_set='3.16.1' have-quorum='1' dc-uuid='1'><configuration><crm_config>\
+             <cluster_property_set id='o'>{options}</cluster_property_set></crm_config><nodes><node id='1' uname='n1'/>\
+             <node id='2' uname='n2'/></nodes><resources>{resources}</resources><constraints/>{rest}</configuration>\
+             <status><node_state id='1' uname='n1' in_ccm='true' crmd='online' join='member' expected='member'/>{status}\
+             </status></cib>"
+    );
+    Cluster::unpack(&Document::parse(&text).unwrap(), &Options { now_s: 1_000, ..Options::default() })
+}
+
+fn device(id: &str, parameters: &[(&str, &str)], meta: &str) -> String {
+    let pairs: String = parameters
+        .iter()
+        .map(|(name, value)| format!("<nvpair id='{id}-{name}' name='{name}' value='{value}'/>"))
+        .collect();
+    format!(
+        "<primitive id='{id}' class='stonith' type='fence_x'><instance_attributes id='{id}-i'>{pairs}\
+             </instance_attributes>{meta}</primitive>"
+    )
+}
+
+const OFF: &str = "<nvpair id='s' name='stonith-enabled' value='false'/>";
+
+#[test]
+fn each_state_has_one_line_and_the_next_command() {
+    let own = [("a", "n1"), ("b", "n2")].map(|(id, node)| device(id, &[("pcmk_host_list", node)], ""));
+    let disabled =
+        "<meta_attributes id='m'><nvpair id='m1' name='target-role' value='Stopped'/></meta_attributes>";
+    let level =
+        "<fencing-topology><fencing-level id='l' target='n2' index='1' devices='z'/></fencing-topology>";
+    let pattern = "<fencing-topology><fencing-level id='l' target-pattern='n[12]' index='3' devices='z'/>\
+                       </fencing-topology>";
+    let level_b = "<fencing-topology><fencing-level id='l' target-pattern='n' index='1' devices='b'/>\
+                       </fencing-topology>";
+    let watchdog = |name: &str| {
+        format!(
+            "<nvpair id='h' name='have-watchdog' value='true'/><nvpair id='w' name='{name}' value='10s'/>"
+        )
+    };
+    for name in ["stonith-watchdog-timeout", "fencing-watchdog-timeout"] {
+        let line = protection(&cluster(&watchdog(name), "", "", "")).unwrap().to_string();
+        assert!(line.ends_with("each node can be fenced by its watchdog."), "{name}: {line}");
+    }
+    for (options, resources, rest, expected) in [
+        (OFF, String::new(), "", "fencing is off, and there is no fence device. Next: pcs stonith list"),
+        (OFF, device("a", &[], ""), "", "fencing is off. Next: pcs property set stonith-enabled=true"),
+        (
+            "",
+            String::new(),
+            "",
+            "Services do not start: fencing is on, and there is no fence device. Next: pcs",
+        ),
+        (
+            "",
+            device("a", &[], ""),
+            "",
+            "Protected against running services twice: each node can be fenced by a.",
+        ),
+        ("", own.concat(), "", "Protected against running services twice: n1 by a, n2 by b."),
+        ("", own[0].clone(), "", "n2 cannot be fenced: no fence device is for it. Next: pcs stonith config"),
+        (
+            "",
+            device("a", &[], disabled),
+            "",
+            "n1 cannot be fenced: a is disabled. Next: pcs stonith enable a",
+        ),
+        (
+            "",
+            device("a", &[], ""),
+            level,
+            "level 1 names the device z, which there is not. Next: pcs stonith level",
+        ),
+        (
+            "",
+            device("a", &[], "") + &device("b", &[], disabled),
+            level_b,
+            "n1 cannot be fenced: b of level 1 is disabled. Next: pcs stonith enable b",
+        ),
+        (
+            "",
+            device("a", &[], ""),
+            pattern,
+            "level 3 names the device z, which there is not. Next: pcs stonith level remove 3 target 'regexp%n[12]'",
+        ),
+        (
+            "",
+            device("a", &[("pcmk_host_list", "n1 n2")], "") + &device("b", &[("pcmk_host_list", "n1")], ""),
+            level_b,
+            "n2 cannot be fenced: b of level 1 is not for it. Next: pcs stonith config b",
+        ),
+        (
+            "",
+            device("a", &[("pcmk_host_check", "statik")], ""),
+            "",
+            "a is for nobody, because its pcmk_host_check is statik. Next: pcs stonith update a pcmk_host_check=",
+        ),
+        (
+            "",
+            device("a", &[("pcmk_host_check", "static-list")], ""),
+            "",
+            "and it has no list. Next: pcs stonith update a pcmk_host_list=NODE",
+        ),
+        (
+            "",
+            device("a", &[("pcmk_host_map", "n1:1;n2:1")], ""),
+            "",
+            "the wrong one would be switched off. Next: pcs stonith update a pcmk_host_map=\"n1:1;n2:PLUG\"",
+        ),
+        (
+            "",
+            device("a", &[("pcmk_host_map", "n1:A;M2:B")], ""),
+            "",
+            "n2 cannot be fenced: a is for m2, which is no node. Next: pcs stonith update a pcmk_host_map=\"n1:A;n2:B\"",
+        ),
+        (
+            "",
+            device("a", &[("pcmk_host_map", "n1:A;bm2;M2:m2;n3,4")], ""),
+            "",
+            "a is for m2, which is no node. Next: pcs stonith update a pcmk_host_map=\"n1:A;n2:m2\"",
+        ),
+        (
+            "",
+            device("a", &[("pcmk_host_map", "n1:1,n2:2")], ""),
+            "",
+            "in the pcmk_host_map of a is not NODE:PLUG. Next: pcs stonith update a pcmk_host_map=\"n1:1;n2:2\"",
+        ),
+        (
+            "",
+            device("a", &[("pcmk_host_list", "web7")], ""),
+            "",
+            "a is for web7, and no node is called so. Next: pcs stonith update a pcmk_host_list=NODE",
+        ),
+        (
+            "",
+            device("a", &[("pcmk_host_map", "n1:A;N2,4;x")], ""),
+            "",
+            "'N2,4' in the pcmk_host_map of a is not NODE:PLUG. Next: pcs stonith update a pcmk_host_map=\"n1:A;n2:4\"",
+        ),
+        (
+            "",
+            device("a", &[("pcmk_host_map", "n1:A;n2")], ""),
+            "",
+            "'n2' in the pcmk_host_map of a is not NODE:PLUG. Next: pcs stonith config a",
+        ),
+    ] {
+        let line = protection(&cluster(options, &resources, rest, "")).unwrap().to_string();
+        assert!(line.contains(expected), "{line}");
+    }
+}
+
+#[test]
+fn a_device_that_fails_everywhere_protects_nobody() {
+    let failed = "<node_state id='2' uname='n2' in_ccm='true' crmd='online' join='member' expected='member'><lrm id='2'>\
+            <lrm_resources><lrm_resource id='a' class='stonith' type='fence_x'><lrm_rsc_op id='a_last_failure_0' \
+            operation_key='a_start_0' operation='start' interval='0' call-id='5' rc-code='1' op-status='4' \
+            transition-key='1:1:0:x' transition-magic='4:1;1:1:0:x' exit-reason='wrong password' last-rc-change='900'/>\
+            <lrm_rsc_op id='a_last_0' operation_key='a_stop_0' operation='stop' interval='0' call-id='6' rc-code='0' \
+            op-status='0' transition-key='2:2:0:x' transition-magic='0:0;2:2:0:x' last-rc-change='901'/></lrm_resource></lrm_resources></lrm></node_state>";
+    let line = protection(&cluster("", &device("a", &[], ""), "", failed)).unwrap().to_string();
+    // Earlier versions wrote the second reason.
+    for reason in ["Fence agent did not complete within 20s", "start took longer than 20000 ms"] {
+        let slow = failed.replace("wrong password", reason).replace("op-status='4'", "op-status='2'");
+        let slow = protection(&cluster("", &device("a", &[], ""), "", &slow)).unwrap().to_string();
+        assert!(slow.ends_with("pcs stonith update a op start timeout=60s"), "{slow}");
+    }
+    assert!(line.contains("n1 cannot be fenced: a does not work (wrong password)"), "{line}");
+    assert!(line.ends_with("pcs stonith cleanup a"), "{line}");
+}
+
+#[test]
+fn an_agent_that_only_the_lost_node_has_protects_nobody() {
+    let missing = "<node_state id='2' uname='n2' in_ccm='true' crmd='online' join='member' expected='member'><lrm id='2'>\
+            <lrm_resources><lrm_resource id='a' class='stonith' type='fence_x'><lrm_rsc_op id='a_last_failure_0' \
+            operation_key='a_start_0' operation='start' interval='0' call-id='5' rc-code='5' op-status='7' \
+            transition-key='1:1:0:x' transition-magic='7:5;1:1:0:x' last-rc-change='900'/></lrm_resource></lrm_resources>\
+            </lrm></node_state>";
+    let own = "<lrm id='1'><lrm_resources><lrm_resource id='a' class='stonith' type='fence_x'><lrm_rsc_op id='a_last_0' \
+            operation_key='a_start_0' operation='start' interval='0' call-id='5' rc-code='0' op-status='0' \
+            transition-key='1:1:0:x' transition-magic='0:0;1:1:0:x' last-rc-change='900'/></lrm_resource></lrm_resources></lrm>";
+    let doc = cluster("", &device("a", &[], ""), "", missing).doc.to_text();
+    let doc = doc.replacen("expected=\"member\"/>", &format!("expected=\"member\">{own}</node_state>"), 1);
+    let cluster =
+        Cluster::unpack(&Document::parse(&doc).unwrap(), &Options { now_s: 1_000, ..Options::default() });
+    let line = protection(&cluster).unwrap().to_string();
+    assert!(
+        line.contains("n1 cannot be fenced: fence_x is not installed on n2. Next: apt install"),
+        "{line}"
+    );
+}
+
+#[test]
+fn a_device_without_a_plug_of_the_nodes_name_is_not_for_it() {
+    let started = |said: &str| {
+        format!(
+            "<node_state id='2' uname='n2' in_ccm='true' crmd='online' join='member' expected='member'><lrm id='2'>\
+                 <lrm_resources><lrm_resource id='a' class='stonith' type='fence_x'><lrm_rsc_op id='a_last_0' \
+                 operation_key='a_start_0' operation='start' interval='0' call-id='5' rc-code='0' op-status='0' \
+                 transition-key='1:1:0:x' transition-magic='0:0;1:1:0:x' exit-reason='{said}' last-rc-change='900'/>\
+                 </lrm_resource></lrm_resources></lrm></node_state>"
+        )
+    };
+    for (map, said, expected) in [
+        (
+            "",
+            "no plug for N1, n2 among 1, 2",
+            "n1 cannot be fenced: a has the plugs 1, 2, and none is called n1. Next: pcs stonith update a \
+                 pcmk_host_map=\"n1:PLUG;n2:PLUG\"",
+        ),
+        (
+            "",
+            "no plug for n2",
+            "n2 cannot be fenced: a does not say whom it is for. Next: pcs stonith update a pcmk_host_list=NODE",
+        ),
+        ("", "", "each node can be fenced by a."),
+        (
+            "n2:7;n1:1",
+            "no plug for n2 (7) among 1, 2",
+            "n2 cannot be fenced: a has the plugs 1, 2, and none is called 7. Next: pcs stonith update a \
+                 pcmk_host_map=\"n2:PLUG;n1:1\"",
+        ),
+        // It was corrected since.
+        ("n1:1;n2:2", "no plug for n2 (7) among 1, 2", "each node can be fenced by a."),
+    ] {
+        let parameters = [("pcmk_host_map", map)];
+        let line = protection(&cluster("", &device("a", &parameters, ""), "", &started(said)));
+        let line = line.unwrap().to_string();
+        assert!(line.contains(expected), "{line}");
+    }
+}
+
+#[test]
+fn a_wrong_plug_is_told_though_another_device_has_the_node() {
+    let started = "<node_state id='2' uname='n2' in_ccm='true' crmd='online' join='member' expected='member'><lrm id='2'>\
+            <lrm_resources><lrm_resource id='b' class='stonith' type='fence_x'><lrm_rsc_op id='b_last_0' \
+            operation_key='b_start_0' operation='start' interval='0' call-id='5' rc-code='0' op-status='0' \
+            transition-key='1:1:0:x' transition-magic='0:0;1:1:0:x' exit-reason='no plug for n2 (7) among 1, 2' \
+            last-rc-change='900'/></lrm_resource></lrm_resources></lrm></node_state>";
+    let both =
+        device("a", &[("pcmk_host_list", "n1 n2")], "") + &device("b", &[("pcmk_host_map", "n1:1;n2:7")], "");
+    let line = protection(&cluster("", &both, "", started)).unwrap().to_string();
+    assert_eq!(
+        line,
+        "b cannot fence n2: b has the plugs 1, 2, and none is called 7. Next: pcs stonith update b \
+             pcmk_host_map=\"n1:1;n2:PLUG\""
+    );
+}
+
+#[test]
+fn a_node_that_waits_says_since_when_for_what_and_what_a_person_can_do() {
+    let lost = "<node_state id='2' uname='n2' in_ccm='false' crmd='offline' join='down' expected='member'/>";
+    let cluster = cluster("", &device("a", &[], ""), "", lost);
+    let history = "<st_history><st_execute st_target='n2' st_device_action='reboot' st_state='1' \
+            relevo-lost-since='60' relevo-device='a' relevo-worker='n1'/><st_execute st_target='n2' \
+            st_device_action='reboot' st_state='4' st_date='70' exit-reason='jammed' relevo-lost-since='60'/></st_history>";
+    let known = Some(Ok(FenceHistory::read(&Document::parse(history).unwrap())));
+    let lines = notices(&cluster, || known);
+    assert_eq!(lines.len(), 1, "{lines:?}");
+    for part in [
+        "n2 waits for its fencing since ",
+        "a is being tried on n1; before, it failed: jammed",
+        "pcs stonith confirm n2",
+    ] {
+        assert!(lines[0].contains(part), "{lines:?}");
+    }
+    assert!(notices(&cluster, || None)[0].contains("it has not begun yet"));
+}
+
+#[test]
+fn confirming_is_not_suggested_for_a_node_that_may_be_running() {
+    let with = |member: bool| {
+        let state = format!(
+            "<node_state id='2' uname='n2' in_ccm='{member}' crmd='offline' join='down' expected='member'/>"
+        );
+        cluster("", &device("a", &[], ""), "", &state)
+    };
+    let member = with(true);
+    let node = member.find_node("n2").unwrap();
+    assert!(member.nodes[node].unclean && !may_be_off(&member, node));
+    let mut minority = with(false);
+    minority.config.quorate = false;
+    let lines = notices(&minority, || None);
+    assert!(lines[0].ends_with("It may still be running") && !lines[0].contains("confirm"), "{lines:?}");
+}
