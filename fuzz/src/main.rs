@@ -5,7 +5,7 @@
 mod documents;
 // This file alone: the crate around it would bring forty more to build.
 #[allow(dead_code, reason = "only what reads is fuzzed")]
-#[path = "../../crates/pacemakerd/src/frame.rs"]
+#[path = "../../crates/pacemaker/pacemakerd/src/frame.rs"]
 mod frame;
 mod input;
 mod links;

@@ -7,7 +7,7 @@ use crate::frame;
 pub fn conf(data: &[u8]) {
     let Some(text) = text(data) else { return };
     let Ok(section) = corosync::conf::parse("corosync.conf", text) else { return };
-    let mut map = engine::Map::default();
+    let mut map = corosync_core::Map::default();
     let _ = corosync::conf::load("corosync.conf", &section, &mut map);
     let _ = corosync::conf::uidgid_keys("uidgid", &section, &mut map);
 }
@@ -21,7 +21,7 @@ pub fn frames(data: &[u8]) {
         let again = frame::ClientMessage::decode(&message.encode(usize::MAX));
         assert_eq!(again.as_ref(), Ok(&message));
     }
-    let _ = manager_client::Frame::decode(data);
+    let _ = pacemaker_client::Frame::decode(data);
 }
 
 /// Operations, as other nodes' managers send them.
@@ -69,8 +69,8 @@ pub fn fencer(data: &[u8]) {
 
 /// A recording of a manager, played to its end.
 pub fn recording(data: &[u8]) {
-    use manager::OwnAgents;
-    use manager::recording::Replay;
+    use pacemaker_core::OwnAgents;
+    use pacemaker_core::recording::Replay;
     let Ok(text) = std::str::from_utf8(data) else { return };
     let agents = OwnAgents { is_instant: |_| false, metadata: |_| None };
     let Ok(replay) = Replay::new(text, agents) else { return };

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use engine::{Client, Config, Engine, Map, Output, Service};
+use corosync_core::{Client, Config, Engine, Map, Output, Service};
 use totem::{ByteOrder, Configuration, Delivery, Event, Instant, RingId};
 
 use crate::input::Input;

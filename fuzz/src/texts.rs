@@ -2,9 +2,9 @@
 //! page. What is understood is written in a way that means the same.
 
 use crm::{configure, input, render};
-use page::View;
 use pcs::model::{booth::Booth, conf::Section, quorum_state::QuorumState, rule, sbd};
 use pcs::remote::hosts::KnownHosts;
+use web::View;
 use xml::Document;
 
 use crate::documents::text;

@@ -134,7 +134,7 @@ fn seeds(name: &str) -> Vec<PathBuf> {
     let all = match name {
         "decision" | "xml" => vec![root().join("fuzz/seeds/cib"), suite.join("xml")],
         "manager" => vec![root().join("fuzz/seeds/cib"), suite.join("exp")],
-        "recording" => vec![root().join("crates/manager/tests/recordings")],
+        "recording" => vec![root().join("crates/pacemaker/pacemaker-core/tests/recordings")],
         "cib" | "patch" => vec![root().join("fuzz/seeds/cib")],
         _ => vec![root().join("fuzz/seeds").join(name)],
     };

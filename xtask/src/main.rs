@@ -53,7 +53,7 @@ fn main() -> ExitCode {
         Some("edges") => edges::check(),
         Some("scheduler-suite") => run::cargo_run("scheduler-tests", "scheduler-suite", rest),
         Some("scheduler-random") => run::cargo_run("scheduler-tests", "scheduler-random", rest),
-        Some("sim") => run::cargo_run("sim", "sim", rest),
+        Some("sim") => run::cargo_run("cluster-sim", "cluster-sim", rest),
         Some("fuzz") => fuzz::fuzz(rest),
         Some("package") => package::package(rest),
         Some("soak") => soak::soak(rest),

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::ffi::OsString;
 use std::process::{Command, Stdio};
 
-use manager_client::{Cib, Place};
+use pacemaker_client::{Cib, Place};
 use pcs::router::TOPICS;
 
 /// Most of a description: a line of a terminal.

@@ -6,7 +6,7 @@ use std::process::Command;
 use std::time::Duration;
 
 use base::ExitCode;
-use manager_client::Launcher;
+use pacemaker_client::Launcher;
 use tools::options::{Parsed, Tool, Value, opt, start};
 
 const NAME: &str = "pacemakerd";
@@ -64,9 +64,9 @@ fn shut_down() -> i32 {
         Ok(()) => 0,
         Err(error) => {
             let reason = match error {
-                manager_client::Error::NotConnected => "Pacemaker does not run on this node".to_owned(),
-                manager_client::Error::Denied => "only root may stop Pacemaker".to_owned(),
-                manager_client::Error::Timeout => {
+                pacemaker_client::Error::NotConnected => "Pacemaker does not run on this node".to_owned(),
+                pacemaker_client::Error::Denied => "only root may stop Pacemaker".to_owned(),
+                pacemaker_client::Error::Timeout => {
                     "Pacemaker still runs; crm_mon -1 shows what does not stop".to_owned()
                 }
                 ref other => other.to_string(),

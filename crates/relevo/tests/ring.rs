@@ -39,7 +39,7 @@ impl Drop for Ring {
 
 /// The C client, compiled; `None` (said aloud) where that cannot be done.
 fn client(name: &str) -> Option<PathBuf> {
-    let source = Path::new(env!("CARGO_MANIFEST_DIR")).join("../corosync/tests/c/ring.c");
+    let source = Path::new(env!("CARGO_MANIFEST_DIR")).join("../corosync/corosync/tests/c/ring.c");
     let target = std::env::temp_dir().join(format!("relevo-ring-client-{name}-{}", std::process::id()));
     let compiled = Command::new("cc")
         .args(["-O1", "-o"])

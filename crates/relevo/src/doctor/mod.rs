@@ -9,7 +9,7 @@ use std::os::unix::fs::MetadataExt as _;
 use std::path::Path;
 use std::process::{Command, Stdio};
 
-use clients::Detection;
+use corosync_client::Detection;
 use serde::{Deserialize, Serialize};
 use simulate::what_if::detection;
 use sys::networkd;
@@ -69,7 +69,7 @@ pub fn main(args: Vec<OsString>) -> i32 {
         return print_json(findings, timeouts.as_ref());
     }
     if !has("--local") && !has("--resources") {
-        findings.extend(others::look(&others::nodes(&picture::live::host_name())));
+        findings.extend(others::look(&others::nodes(&snapshot::live::host_name())));
     }
     let mut is_healthy = true;
     for finding in findings {

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::time::Duration;
 
-use clients::{Cfg, Cmap, Map};
+use corosync_client::{Cfg, Cmap, Map};
 use pcs::remote::{Body, Call, Fleet, Host, KnownHosts, ReplyError};
 
 use super::{CONFIGURATION, Finding, Report};

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::io::Write as _;
 use std::time::{Duration, Instant};
 
-use clients::{Cpg, CpgEvent, Error, Guarantee};
+use corosync_client::{Cpg, CpgEvent, Error, Guarantee};
 
 use super::bare;
 

@@ -1,0 +1,106 @@
+//! `docs/reference/capabilities.md`: what of pcs there is here, as a table for people. `relevo capabilities` writes it.
+
+use std::collections::BTreeMap;
+use std::fmt::Write as _;
+
+use pacemaker_client::versions::{PCS, Part, capabilities};
+
+/// How names begin, and what is to be said of these capabilities. The first that fits counts.
+const NOTES: &[(&str, &str)] = &[
+    ("booth", "with the package booth"),
+    ("cluster.create.transport.knet", "without sctp, and without compression by lzma and lzo2"),
+    ("corosync.qdevice", "with the package corosync-qnetd"),
+    ("corosync.quorum.device", "with the package corosync-qdevice"),
+    (
+        "node.guest",
+        "host and configuration are prepared; no connection yet, so the resource does not run either",
+    ),
+    ("node.remote", "host and configuration are prepared; no connection yet"),
+    ("pcmk.resource.bundle", "can be configured; containers do not start"),
+    (
+        "pcmk.stonith.update.scsi-devices",
+        "`pcs stonith update` does it, with a restart of what depends on the device",
+    ),
+    ("pcs.automatic-pcs-configs-sync", "sent to all nodes with each change instead"),
+    ("sbd", "with the package sbd, not validated with a real watchdog: [SBD](../how-to/fencing.md#sbd)"),
+];
+
+fn note(name: &str) -> &'static str {
+    let begins = |start: &str| {
+        name.strip_prefix(start).is_some_and(|rest| rest.is_empty() || rest.starts_with(['.', '-']))
+    };
+    NOTES.iter().find(|(start, _)| begins(start)).map_or("", |(_, note)| note)
+}
+
+/// The page.
+pub fn page() -> String {
+    let since: BTreeMap<&str, &str> = include_str!("capabilities.txt")
+        .lines()
+        .filter(|line| !line.starts_with('#'))
+        .filter_map(|line| line.split_once(' '))
+        .collect();
+    let parts = [capabilities(Part::Pcs), capabilities(Part::Pcsd)];
+    let is_there = |name: &str| parts.iter().any(|part| part.contains(&name));
+    let mut names: Vec<&str> = since.keys().copied().chain(parts.iter().flatten().copied()).collect();
+    let area_of = |name: &str| name.split('.').next().unwrap_or_default().to_string();
+    names.sort_by_cached_key(|name| (area_of(name), *name));
+    names.dedup();
+    let (there, absent): (Vec<&str>, Vec<&str>) = names.into_iter().partition(|name| is_there(name));
+
+    let mut text = format!(
+        "# pcs capabilities\n\n\
+         Scripts read capabilities from `pcs --version --full` and `pcsd --version --full`. Relevo has these of pcs {PCS}: {} of {}. *Since* \
+         is the first pcs version with that capability. `relevo capabilities` generates this page.\n\n## Missing\n",
+        there.len(),
+        there.len() + absent.len()
+    );
+    let since = |name: &str| since.get(name).copied().unwrap_or_default();
+    text.push_str("\n| capability | since | instead |\n|---|---|---|\n");
+    for name in absent {
+        let _ = writeln!(text, "| `{name}` | {} | {} |", since(name), note(name));
+    }
+    let mut area = String::new();
+    for name in there {
+        let own = area_of(name);
+        if own != area {
+            let _ = write!(
+                text,
+                "\n## {own}\n\n| capability | pcs | pcsd | since | notes |\n|---|---|---|---|---|\n"
+            );
+            area = own;
+        }
+        let [pcs, pcsd] = parts.each_ref().map(|part| if part.contains(&name) { "yes" } else { "" });
+        let _ = writeln!(text, "| `{name}` | {pcs} | {pcsd} | {} | {} |", since(name), note(name));
+    }
+    text
+}
+
+/// Prints the page.
+pub fn main(_: Vec<std::ffi::OsString>) -> i32 {
+    sys::out!("{}", page());
+    0
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_page_is_up_to_date() {
+        let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../../../docs/reference/capabilities.md");
+        let written = std::fs::read_to_string(path).unwrap_or_default();
+        assert!(
+            written == page(),
+            "make it anew: cargo run -p relevo -- capabilities >docs/reference/capabilities.md"
+        );
+    }
+
+    #[test]
+    fn what_is_missing_says_what_to_do() {
+        let page = page();
+        let missing = page.split("## Missing").nth(1).and_then(|rest| rest.split("\n## ").next()).unwrap();
+        let empty: Vec<&str> =
+            missing.lines().filter(|line| line.starts_with("| `") && line.ends_with("|  |")).collect();
+        assert!(empty.is_empty(), "{empty:?}");
+    }
+}

@@ -1,0 +1,206 @@
+//! `pcs config checkpoint`: earlier configurations, which the manager of each node keeps (`cib-N.raw`).
+
+use std::path::PathBuf;
+use std::time::SystemTime;
+
+use similar::{ChangeTag, TextDiff};
+use xml::Document;
+
+use super::config::cib_lines;
+use crate::context::Context;
+use crate::report::{Failure, Outcome};
+use crate::router::Command;
+
+pub const COMMANDS: &[Command] = &[
+    Command {
+        path: "config checkpoint",
+        synopsis: "",
+        about: "List the earlier configurations that this node keeps.",
+        options: &[],
+        run: list,
+    },
+    Command {
+        path: "config checkpoint list",
+        synopsis: "",
+        about: "Same as 'pcs config checkpoint'.",
+        options: &[],
+        run: list,
+    },
+    Command {
+        path: "config checkpoint view",
+        synopsis: "<checkpoint number>",
+        about: "Show an earlier configuration.",
+        options: &[],
+        run: view,
+    },
+    Command {
+        path: "config checkpoint diff",
+        synopsis: "<checkpoint number> <checkpoint number>",
+        about: "Show what differs between two earlier configurations; 'live' stands for the present one.",
+        options: &["-f"],
+        run: diff,
+    },
+    Command {
+        path: "config checkpoint restore",
+        synopsis: "<checkpoint number>",
+        about: "Bring an earlier configuration back; the state of the cluster stays.",
+        options: &["-f"],
+        run: restore,
+    },
+];
+
+fn path(context: &Context<'_>, number: &str) -> PathBuf {
+    // Nothing but a number leads to a file.
+    let digits: String = number.chars().filter(char::is_ascii_digit).collect();
+    context.paths.cib_dir.join(format!("cib-{digits}.raw"))
+}
+
+fn read(context: &Context<'_>, number: &str) -> Result<Document, String> {
+    if number.is_empty() || !number.chars().all(|c| c.is_ascii_digit()) {
+        return Err("it has no number (pcs config checkpoint lists them)".into());
+    }
+    pacemaker_client::read_document(&path(context, number)).map_err(|error| error.to_string())
+}
+
+fn list(context: &mut Context<'_>, words: &[String]) -> Outcome {
+    if !words.is_empty() {
+        return Err(Failure::USAGE);
+    }
+    let entries = std::fs::read_dir(&context.paths.cib_dir)
+        .map_err(|error| Failure::Error(format!("unable to list checkpoints: {error}")))?;
+    let mut found: Vec<(SystemTime, String)> = entries
+        .flatten()
+        .filter_map(|entry| {
+            let name = entry.file_name().into_string().ok()?;
+            let number = name.strip_prefix("cib-")?.strip_suffix(".raw")?;
+            let is_number = number.chars().all(|c| c.is_ascii_digit());
+            Some((entry.metadata().ok()?.modified().ok()?, number.to_string())).filter(|_| is_number)
+        })
+        .collect();
+    found.sort();
+    if found.is_empty() {
+        context.info("No checkpoints available");
+        return Ok(());
+    }
+    let line = |(time, number): (SystemTime, String)| {
+        format!("checkpoint {number}: date {}", local_time(time).unwrap_or_default())
+    };
+    context.lines(&found.into_iter().map(line).collect::<Vec<_>>());
+    Ok(())
+}
+
+fn local_time(time: SystemTime) -> Option<String> {
+    let time = jiff::Timestamp::try_from(time).ok()?;
+    let offset = jiff::tz::Offset::from_seconds(sys::clock::utc_offset_s(time.as_second())).ok()?;
+    Some(offset.to_datetime(time).strftime("%Y-%m-%d %H:%M:%S").to_string())
+}
+
+fn view(context: &mut Context<'_>, words: &[String]) -> Outcome {
+    let [number] = words else { return Err(Failure::USAGE) };
+    let doc = read(context, number)
+        .map_err(|reason| Failure::Error(format!("unable to read the checkpoint: {reason}")))?;
+    let lines = cib_lines(&doc);
+    context.lines(&lines);
+    Ok(())
+}
+
+fn diff(context: &mut Context<'_>, words: &[String]) -> Outcome {
+    let [one, other] = words else { return Err(Failure::USAGE) };
+    if one == other {
+        return Err(Failure::error("cannot diff a checkpoint against itself"));
+    }
+    let mut texts = Vec::new();
+    let mut faults = Vec::new();
+    for word in [one, other] {
+        let doc = match word.as_str() {
+            "live" => context.load().map_err(|_| "unable to read live configuration".to_string()),
+            number => read(context, number)
+                .map_err(|reason| format!("unable to read checkpoint '{number}': {reason}")),
+        };
+        match doc {
+            Ok(doc) => texts.push(cib_lines(&doc).join("\n") + "\n"),
+            Err(fault) => faults.push(fault),
+        }
+    }
+    let [before, after] = texts.as_slice() else { return Err(Failure::Error(faults.join("\n"))) };
+    let title = |word: &str| match word {
+        "live" => "live configuration".to_string(),
+        number => format!("checkpoint {number}"),
+    };
+    let mut lines = vec![format!("Differences between {} (-) and {} (+):", title(one), title(other))];
+    for change in TextDiff::from_lines(before, after).iter_all_changes() {
+        let mark = match change.tag() {
+            ChangeTag::Equal => " ",
+            ChangeTag::Delete => "-",
+            ChangeTag::Insert => "+",
+        };
+        lines.push(format!("{mark} {}", change.value().trim_end()).trim_end().to_string());
+    }
+    context.lines(&lines);
+    Ok(())
+}
+
+fn restore(context: &mut Context<'_>, words: &[String]) -> Outcome {
+    let [number] = words else { return Err(Failure::USAGE) };
+    let unreadable = |reason| Failure::Error(format!("unable to read the checkpoint: {reason}"));
+    let old = read(context, number).map_err(unreadable)?;
+    let source =
+        old.child(old.root(), "configuration").ok_or_else(|| unreadable("it has no configuration".into()))?;
+    context.change(|_, doc| {
+        let target = doc.child(doc.root(), "configuration");
+        let target = target.ok_or_else(|| Failure::error("unable to get cib, there is no configuration"))?;
+        doc.overwrite(target, &old, source);
+        Ok(())
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::context::Paths;
+    use crate::report::{Kept, Message};
+    use crate::store::MemoryStore;
+    use crate::testing::{cib, dummy};
+
+    #[test]
+    fn an_earlier_configuration_is_shown_compared_and_brought_back() {
+        let folder = std::env::temp_dir().join(format!("relevo-checkpoints-{}", std::process::id()));
+        std::fs::create_dir_all(&folder).unwrap();
+        std::fs::write(folder.join("cib-7.raw"), cib(&dummy("A")).to_text()).unwrap();
+        std::fs::write(folder.join("cib-7.raw.sig"), "x").unwrap();
+        let mut sink = Kept::default();
+        let mut context = Context {
+            options: crate::options::Options::default(),
+            paths: Paths { cib_dir: folder.clone(), ..Paths::default() },
+            store: Box::new(MemoryStore(cib(&dummy("B")))),
+            sink: &mut sink,
+            command: "",
+        };
+        let words = |text: &str| text.split_whitespace().map(str::to_string).collect::<Vec<_>>();
+        list(&mut context, &[]).unwrap();
+        diff(&mut context, &words("7 live")).unwrap();
+        assert!(view(&mut context, &words("8")).is_err());
+        assert!(view(&mut context, &words("../7")).is_err());
+        restore(&mut context, &words("7")).unwrap();
+        let now = context.load().unwrap().to_text();
+        assert!(now.contains("id=\"A\"") && !now.contains("id=\"B\""), "{now}");
+        drop(context);
+        let said: Vec<String> = sink
+            .0
+            .into_iter()
+            .filter_map(|message| if let Message::Output(text) = message { Some(text) } else { None })
+            .collect();
+        assert!(said[0].starts_with("checkpoint 7: date 20") && !said[0].contains('\n'), "{said:?}");
+        assert!(
+            said[1].starts_with(
+                "Differences between checkpoint 7 (-) and live configuration (+):\n  Resources:\n"
+            )
+        );
+        assert!(
+            said[1].contains("\n-   Resource: A ") && said[1].contains("\n+   Resource: B "),
+            "{}",
+            said[1]
+        );
+        std::fs::remove_dir_all(&folder).unwrap();
+    }
+}

@@ -1,0 +1,635 @@
+//! `pcs status`: the state of the cluster.
+
+mod warnings;
+
+use pacemaker_client::{Error, Overview};
+use scheduler::iso8601::Zone;
+use scheduler::{Cluster, Options};
+use status::{Outside, Sections, Show, tree};
+
+use super::cluster::services::{ask, members};
+use super::host::{call_all, load, timeout};
+use crate::context::{Context, Wait};
+use crate::model::find;
+use crate::remote::{Body, Host};
+use crate::report::{Failure, Issue, Outcome, nearest};
+use crate::router::Command;
+
+pub const COMMANDS: &[Command] = &[
+    Command {
+        path: "status status",
+        synopsis: "[--full] [--hide-inactive]",
+        about: "Show everything: cluster, nodes, resources, services. With --full in more detail, with \
+                --hide-inactive without resources that do not run.",
+        options: &["--full", "--hide-inactive", "-f"],
+        run: full,
+    },
+    Command {
+        path: "status resources",
+        synopsis: "[<resource id>] [node=<node>] [--hide-inactive]",
+        about: "Show the state of resources.",
+        options: &["--hide-inactive", "-f"],
+        run: resources,
+    },
+    Command {
+        path: "status cluster",
+        synopsis: "",
+        about: "Show the state of the cluster and of the node daemons.",
+        options: &["-f"],
+        run: cluster,
+    },
+    Command {
+        path: "status nodes",
+        synopsis: "[corosync | both | config]",
+        about: "Show the nodes by state.",
+        options: &["-f"],
+        run: node_list,
+    },
+    Command {
+        path: "status pcsd",
+        synopsis: "[<node>]...",
+        about: "Show whether the node daemons answer.",
+        options: &[],
+        run: pcsd,
+    },
+    Command {
+        path: "status quorum",
+        synopsis: "",
+        about: "Show the state of the quorum.",
+        options: &[],
+        run: votes,
+    },
+    Command {
+        path: "status corosync",
+        synopsis: "",
+        about: "Show the members as the engine sees them.",
+        options: &[],
+        run: ring,
+    },
+    Command {
+        path: "status xml",
+        synopsis: "",
+        about: "Show the state as XML, as crm_mon does.",
+        options: &["-f"],
+        run: as_xml,
+    },
+    Command {
+        path: "status wait",
+        synopsis: "[<timeout>]",
+        about: "Wait until the cluster has nothing left to do, for so many seconds at most.",
+        options: &[],
+        run: wait,
+    },
+    Command {
+        path: "resource status",
+        synopsis: "[<resource id>] [node=<node>] [--hide-inactive]",
+        about: "Show the state of all resources, or of those named.",
+        options: &["--hide-inactive", "-f"],
+        run: resources,
+    },
+    Command {
+        path: "stonith status",
+        synopsis: "[<stonith id>] [node=<node>] [--hide-inactive]",
+        about: "Show the state of fence devices.",
+        options: &["--hide-inactive", "-f"],
+        run: stonith,
+    },
+    Command {
+        path: "cluster status",
+        synopsis: "",
+        about: "Show the state of the cluster and of the node daemons.",
+        options: &["-f"],
+        run: cluster,
+    },
+    Command {
+        path: "pcsd status",
+        synopsis: "[<node>]...",
+        about: "Show whether the node daemons answer.",
+        options: &[],
+        run: pcsd,
+    },
+    Command {
+        path: "quorum status",
+        synopsis: "",
+        about: "Show the state of the quorum.",
+        options: &[],
+        run: votes,
+    },
+];
+
+/// Version of the document that programs read.
+const API: &str = "2.25";
+
+/// A display, described by what differs from the plain one.
+fn shown(change: impl FnOnce(&mut Show)) -> Show {
+    let mut show = Show::default();
+    change(&mut show);
+    show
+}
+
+/// State and configuration; from a file with `-f`.
+fn overview(context: &Context<'_>) -> Result<Overview, Error> {
+    pacemaker_client::overview("pcs", &context.store.place())
+}
+
+/// What goes wrong when no state can be had.
+fn unavailable(error: &Error) -> Failure {
+    match error {
+        Error::NotConnected => Failure::error(
+            "error running crm_mon, is pacemaker running?\n  error: Could not connect to launcher: Connection \
+             refused\n  crm_mon: Connection to cluster failed: Connection refused",
+        ),
+        other => Failure::Error(format!("error running crm_mon, is pacemaker running?\n  {other}")),
+    }
+}
+
+fn unpack(overview: &Overview) -> Cluster {
+    let zone = Zone::Local(sys::clock::utc_offset_s);
+    let options = Options { now_s: sys::clock::now_s(), zone, ..Options::default() };
+    Cluster::unpack(&overview.cib, &options)
+}
+
+/// `Status of pacemakerd: …`.
+fn manager_line(overview: &Overview) -> String {
+    let Some(manager) = &overview.manager else { return String::new() };
+    let seen = jiff::Timestamp::from_second(manager.last_good_s)
+        .map(|t| t.strftime("%Y-%m-%d %H:%M:%SZ").to_string())
+        .unwrap_or_default();
+    format!("Status of pacemakerd: '{}' (last updated {seen})\n", manager.state_text())
+}
+
+fn full(context: &mut Context<'_>, words: &[String]) -> Outcome {
+    if !words.is_empty() {
+        return Err(Failure::USAGE);
+    }
+    // systemctl stops answering at a service that is not installed. So SBD comes last, and pacemaker_remote is asked
+    // about only where it is installed.
+    let mut names = vec!["corosync", "pacemaker", "pacemaker_remote", "pcsd", "sbd"];
+    names.retain(|name| *name == "sbd" || pcsd::services::has_unit(name));
+    let daemons = context.store.is_live().then(|| ["is-active", "is-enabled"].map(|what| ask(what, &names)));
+    let overview = overview(context).map_err(|e| unavailable(&e))?;
+    let detail = context.options.has("--full");
+    let show = shown(|show| {
+        show.inactive = !context.options.has("--hide-inactive");
+        show.node_ids = detail;
+        show.clone_detail = detail;
+        show.implicit = detail;
+        show.failed_detail = detail;
+        show.description = detail;
+        show.feature_set = detail;
+        show.pending = true;
+    });
+    let mut sections = Sections::MON;
+    if detail {
+        sections = Sections { operations: false, options: false, tickets: false, ..Sections::ALL };
+    }
+    let mut lines = vec![format!("Cluster name: {}", super::config::cluster_name(context, &overview.cib))];
+    let daemons = daemons.map(|[active, enabled]| {
+        active.which("active").into_iter().zip(enabled.which("enabled")).collect::<Vec<_>>()
+    });
+    let has_sbd = daemons.as_ref().and_then(|all| all.last()).is_some_and(|(is_active, _)| *is_active);
+    let mut cluster = unpack(&overview);
+    let fencing = status::fencing::known(overview.fence_history("pcs"));
+    let mut warnings = warnings::of_configuration(&overview.cib, has_sbd);
+    if overview.manager.is_some() {
+        warnings.extend(status::unserved(&overview.cib).iter().map(ToString::to_string));
+        warnings.extend(status::notices(&cluster, || fencing.clone()));
+    }
+    let items = status::sections(&mut cluster, &show, &sections, &Outside { fencing, ..Outside::default() });
+    // The list of bans has needed them already.
+    if !sections.bans {
+        cluster.unpack_constraints();
+    }
+    warnings.extend(warnings::errors(&overview.cib, &cluster));
+    if let Some(daemons) = &daemons {
+        // The services of the cluster stand first.
+        let is_started = daemons.iter().take(2).all(|(_, is_enabled)| *is_enabled);
+        warnings.extend(warnings::of_running_cluster(context, &overview.cib, is_started, &warnings));
+    }
+    if !warnings.is_empty() {
+        lines.push(String::new());
+        lines.push("WARNINGS:".into());
+        lines.extend(warnings);
+        lines.push(String::new());
+    }
+    lines.push(format!("{}{}", manager_line(&overview), tree::text(&items).trim_end()));
+    if detail {
+        lines.extend([String::new(), "Tickets:".into()]);
+        lines.extend(cluster.tickets.iter().map(|ticket| ticket_line(&cluster, ticket)));
+        lines.extend(daemon_lines(context)?);
+    }
+    if let Some(daemons) = daemons {
+        lines.push(String::new());
+        lines.push("Daemon Status:".into());
+        for (name, (is_active, is_enabled)) in names.iter().zip(daemons) {
+            if matches!(*name, "pacemaker_remote" | "sbd") && !is_active && !is_enabled {
+                continue;
+            }
+            let active = if is_active { "active" } else { "inactive" };
+            let enabled = if is_enabled { "enabled" } else { "disabled" };
+            lines.push(format!("  {name}: {active}/{enabled}"));
+        }
+    }
+    context.lines(&lines);
+    Ok(())
+}
+
+/// A ticket with all that is recorded of it.
+fn ticket_line(cluster: &Cluster, ticket: &scheduler::Ticket) -> String {
+    let detail = |name: &str, value: &str| match (name, value.parse()) {
+        ("last-granted" | "expires", Ok(at_s)) => {
+            format!("{name}={}", status::time_text(at_s, cluster.opts.zone))
+        }
+        _ => format!("{name}={value}"),
+    };
+    let details: Vec<String> = ticket
+        .state
+        .iter()
+        .filter(|(name, _)| &***name != "id")
+        .map(|(name, value)| detail(name, value))
+        .collect();
+    let details = if details.is_empty() { String::new() } else { format!("\t({})", details.join(", ")) };
+    let state = if ticket.granted { "granted" } else { "revoked" };
+    format!("  {}\t{state}{}{details}", ticket.id, if ticket.standby { " [standby]" } else { "" })
+}
+
+/// Lines about these resources, or about all, without the title of the list, which is for longer displays.
+fn resource_lines(overview: &Overview, ids: Vec<String>, node: Option<&str>, hide: bool) -> Vec<String> {
+    let show = shown(|show| {
+        show.inactive = !hide;
+        show.only_rscs = ids;
+        show.only_nodes = node.into_iter().map(str::to_string).collect();
+        show.pending = true;
+    });
+    let sections = Sections { nodes: false, ..Sections::SHORT };
+    let items = status::sections(&mut unpack(overview), &show, &sections, &Outside::default());
+    let text = tree::text(&items);
+    let lines = text.lines().skip(1).filter(|line| !line.starts_with("  * No "));
+    lines.map(str::to_string).collect()
+}
+
+fn shown_resources(context: &mut Context<'_>, words: &[String], stonith: bool) -> Outcome {
+    // The first word that is no option names a resource.
+    let at = words.iter().position(|word| !word.contains('='));
+    let id = at.and_then(|at| words.get(at));
+    let rest: Vec<&String> =
+        words.iter().enumerate().filter(|(n, _)| Some(*n) != at).map(|(_, word)| word).collect();
+    let options = crate::words::pairs(&rest)?;
+    crate::words::only(&options, &["node"])?;
+    let node = options.value("node");
+    if node == Some("") {
+        return Err(Failure::error("missing value of 'node' option"));
+    }
+    let overview = overview(context).map_err(|error| match error {
+        Error::NotConnected => Failure::error(
+            "unable to get cluster status from crm_mon\nerror: Could not connect to launcher: Connection refused\n\
+             crm_mon: Connection to cluster failed: Connection refused\n",
+        ),
+        other => Failure::Error(format!("unable to get cluster status from crm_mon\n{other}\n")),
+    })?;
+    let hide = context.options.has("--hide-inactive");
+    let wanted = id.map(|id| named(&overview, id)).transpose()?.unwrap_or_default();
+    let mut lines = resource_lines(&overview, wanted, node, hide);
+    // Nothing of this kind is one thing, nothing at all another.
+    let is_all_hidden = lines.is_empty() && (hide || node.is_some());
+    lines.retain(|line| id.is_some() || line.contains("stonith:") == stonith);
+    if !lines.is_empty() {
+        context.lines(&lines);
+    } else if id.is_some() || is_all_hidden {
+        context.output("No active resources");
+    } else if stonith {
+        context.output("NO stonith devices configured");
+    } else {
+        context.output("NO resources configured");
+    }
+    let levels = super::level_config::lines(&overview.cib);
+    if stonith && words.is_empty() && !levels.is_empty() {
+        context.output("\nFencing Levels:");
+        context.lines(&levels.iter().map(|line| format!("  {line}")).collect::<Vec<_>>());
+    }
+    if stonith && overview.manager.is_some() {
+        let history = || status::fencing::known(overview.fence_history("pcs"));
+        status::notices(&unpack(&overview), history).into_iter().for_each(|notice| context.warn(notice));
+    }
+    Ok(())
+}
+
+/// The resource of this name, or the members of a tag.
+fn named(overview: &Overview, id: &str) -> Result<Vec<String>, Failure> {
+    if find::resource(&overview.cib, id).is_some() {
+        return Ok(vec![id.to_string()]);
+    }
+    let tags = overview.cib.root_element().path(&["configuration", "tags"]);
+    let tag = tags.into_iter().flat_map(|tags| tags.children()).find(|tag| tag.attr("id") == Some(id));
+    if let Some(tag) = tag {
+        return Ok(tag.children().filter_map(|member| member.attr("id").map(str::to_string)).collect());
+    }
+    let ids = crate::model::resource_ids(&overview.cib);
+    let hint = nearest(id, ids.iter().map(String::as_str))
+        .map(|n| format!("\nHint: did you mean '{n}'?"))
+        .unwrap_or_default();
+    Err(Failure::Error(format!("resource or tag id '{id}' not found{hint}")))
+}
+
+fn resources(context: &mut Context<'_>, words: &[String]) -> Outcome {
+    shown_resources(context, words, false)
+}
+
+fn stonith(context: &mut Context<'_>, words: &[String]) -> Outcome {
+    shown_resources(context, words, true)
+}
+
+fn cluster(context: &mut Context<'_>, words: &[String]) -> Outcome {
+    if !words.is_empty() {
+        return Err(Failure::USAGE);
+    }
+    let overview =
+        overview(context).map_err(|_| Failure::error("cluster is not currently running on this node"))?;
+    let show = Show::default();
+    let sections = Sections {
+        resources: false,
+        failures: false,
+        fence_failed: false,
+        fence_pending: false,
+        ..Sections::MON
+    };
+    let items = status::sections(&mut unpack(&overview), &show, &sections, &Outside::default());
+    let text = format!("{}{}", manager_line(&overview), tree::text(&items));
+    let mut lines = vec!["Cluster Status:".to_string()];
+    lines.extend(text.lines().filter(|l| !l.is_empty()).map(|l| format!(" {l}")));
+    lines.extend(daemon_lines(context)?);
+    context.lines(&lines);
+    Ok(())
+}
+
+/// `PCSD Status:` with a line per node, after an empty one. A file has no daemons, and a remote node does not know them.
+fn daemon_lines(context: &mut Context<'_>) -> Result<Vec<String>, Failure> {
+    let Some(mut names) = members(context).ok().filter(|_| context.store.is_live()) else {
+        return Ok(Vec::new());
+    };
+    names.sort();
+    let mut lines = vec![String::new(), "PCSD Status:".to_string()];
+    lines.extend(reachability(context, &names)?.into_iter().map(|line| format!("  {line}")));
+    Ok(lines)
+}
+
+fn reachability(context: &mut Context<'_>, names: &[String]) -> Result<Vec<String>, Failure> {
+    let known = load(context)?;
+    let hosts: Vec<Host> = names.iter().map(|name| known.find(name)).collect();
+    let limit = timeout(context);
+    let path = "remote/check_auth?check_auth_only=1";
+    let replies = call_all(context, &hosts, path, &Body::None, limit, |_, _, _| {})?;
+    Ok(replies
+        .into_iter()
+        .map(|(name, reply)| {
+            let state = match reply {
+                Err(crate::remote::ReplyError::Unreachable { .. }) => "Offline",
+                Err(crate::remote::ReplyError::Unauthorized(_)) => "Unable to authenticate",
+                _ => "Online",
+            };
+            format!("{name}: {state}")
+        })
+        .collect())
+}
+
+fn pcsd(context: &mut Context<'_>, words: &[String]) -> Outcome {
+    let names = if words.is_empty() { members(context)? } else { words.to_vec() };
+    let lines = reachability(context, &names)?;
+    let offline = lines.iter().any(|l| !l.ends_with(": Online"));
+    let lines: Vec<String> = lines.into_iter().map(|l| format!("  {l}")).collect();
+    context.lines(&lines);
+    if offline { Err(Failure::Exit(2)) } else { Ok(()) }
+}
+
+fn node_list(context: &mut Context<'_>, words: &[String]) -> Outcome {
+    match words {
+        [] => {}
+        [which] if which == "config" => {
+            let doc = context.load()?;
+            let lines = super::config::node_lines(context, &doc);
+            context.lines(&lines);
+            return Ok(());
+        }
+        [which] if which == "corosync" || which == "both" => {
+            let lines = engine_nodes(context)?;
+            context.lines(&lines);
+            if which == "corosync" {
+                return Ok(());
+            }
+        }
+        _ => return Err(Failure::USAGE),
+    }
+    let overview = overview(context).map_err(|e| unavailable(&e))?;
+    let cluster = unpack(&overview);
+    let mut lines = Vec::new();
+    for (title, is_remote) in [("Pacemaker Nodes:", false), ("Pacemaker Remote Nodes:", true)] {
+        lines.push(title.to_string());
+        let listed = cluster.node_order.iter().map(|node| &cluster.nodes[*node]);
+        lines.extend(by_state(listed.filter(|node| node.is_remote == is_remote)));
+    }
+    context.lines(&lines);
+    Ok(())
+}
+
+/// A line for each state with the nodes that are in it. A node in standby may be in maintenance as well.
+fn by_state<'a>(nodes: impl Iterator<Item = &'a scheduler::Node>) -> Vec<String> {
+    let titles = ["Online", "Standby", "Standby with resource(s) running", "Maintenance", "Offline"];
+    let mut groups: [Vec<&str>; 5] = Default::default();
+    for node in nodes {
+        let is_standby = node.is(scheduler::nf::STANDBY);
+        let is_in = [
+            node.online && !is_standby && !node.maintenance,
+            node.online && is_standby && node.running.is_empty(),
+            node.online && is_standby && !node.running.is_empty(),
+            node.online && node.maintenance,
+            !node.online,
+        ];
+        for (group, _) in groups.iter_mut().zip(is_in).filter(|(_, is_in)| *is_in) {
+            group.push(&node.name);
+        }
+    }
+    let line = |(title, names): (&str, Vec<&str>)| {
+        format!(" {title}:{}", names.iter().map(|name| format!(" {name}")).collect::<String>())
+    };
+    titles.into_iter().zip(groups).map(line).collect()
+}
+
+/// Configured nodes by whether the engine has them in its ring.
+fn engine_nodes(context: &mut Context<'_>) -> Result<Vec<String>, Failure> {
+    // `--corosync_conf` stays allowed: it only tells which nodes there are.
+    if context.options.has("-f") {
+        return Err(Failure::unsupported(&["-f"], None));
+    }
+    context.need_live()?;
+    let output = crate::program::output(&mut std::process::Command::new("corosync-cmapctl"));
+    let text = output.map(|output| String::from_utf8_lossy(&output.stdout).into_owned()).unwrap_or_default();
+    let all = members(context)?;
+    let members = members_of(&text);
+    let (mut online, mut offline): (Vec<String>, Vec<String>) =
+        all.into_iter().partition(|name| members.contains(&name.as_str()));
+    online.sort();
+    offline.sort();
+    let line = |title: &str, names: &[String]| {
+        format!(" {title}:{}", names.iter().map(|name| format!(" {name}")).collect::<String>())
+    };
+    Ok(vec!["Corosync Nodes:".into(), line("Online", &online), line("Offline", &offline)])
+}
+
+/// Names of the nodes that have joined, from the engine's keys.
+fn members_of(keys: &str) -> Vec<&str> {
+    let pairs = keys.lines().filter_map(|line| {
+        let (key, rest) = line.split_once(" (")?;
+        Some((key, rest.split_once(" = ")?.1))
+    });
+    let pairs: Vec<(&str, &str)> = pairs.collect();
+    let value = |key: &str| pairs.iter().find(|(known, _)| *known == key).map(|(_, value)| *value);
+    let named = pairs.iter().filter_map(|(key, name)| {
+        let place = key.strip_prefix("nodelist.node.")?.strip_suffix(".name")?;
+        let id = value(&format!("nodelist.node.{place}.nodeid"))?;
+        (value(&format!("runtime.members.{id}.status")) == Some("joined")).then_some(*name)
+    });
+    named.collect()
+}
+
+fn votes(context: &mut Context<'_>, words: &[String]) -> Outcome {
+    show_quorum_tool(context, words, "-p", |why| format!("Unable to get quorum status: {why}"))
+}
+
+fn ring(context: &mut Context<'_>, words: &[String]) -> Outcome {
+    show_quorum_tool(context, words, "-l", |why| format!("corosync not running\nHint: it failed with: {why}"))
+}
+
+fn show_quorum_tool(
+    context: &mut Context<'_>,
+    words: &[String],
+    option: &str,
+    failure: fn(&str) -> String,
+) -> Outcome {
+    if !words.is_empty() {
+        return Err(Failure::USAGE);
+    }
+    context.need_live()?;
+    let output = crate::program::output(std::process::Command::new("corosync-quorumtool").arg(option))
+        .map_err(|e| Failure::Error(failure(&format!("corosync-quorumtool: {e}"))))?;
+    let text = String::from_utf8_lossy(&output.stdout).into_owned();
+    // The tool leaves with 2 when there is no quorum: that is an answer too.
+    if !matches!(output.status.code(), Some(0 | 2)) {
+        let why = String::from_utf8_lossy(&output.stderr).trim().to_string();
+        return Err(Failure::Error(failure(&format!("{why}{}", text.trim()))));
+    }
+    context.output(text.trim_end());
+    Ok(())
+}
+
+fn wait(context: &mut Context<'_>, words: &[String]) -> Outcome {
+    context.need_live()?;
+    let limit = match words {
+        [] => Wait::Forever,
+        [text] => match crate::words::seconds(text) {
+            Some(0) => Wait::Forever,
+            Some(s) => Wait::Seconds(s),
+            None => {
+                let text = format!("'{text}' is not a valid number of seconds to wait");
+                return Err(Failure::issue(Issue::new(text)));
+            }
+        },
+        _ => return Err(Failure::USAGE),
+    };
+    context.settle_wait(limit)
+}
+
+fn as_xml(context: &mut Context<'_>, _: &[String]) -> Outcome {
+    let doc = state_document(context)?;
+    context.output(doc.to_pretty().trim_end());
+    Ok(())
+}
+
+/// The state as `crm_mon` gives it to programs.
+pub(super) fn state_document(context: &Context<'_>) -> Result<xml::Document, Failure> {
+    let overview = overview(context).map_err(|e| unavailable(&e))?;
+    let mut doc = xml::Document::new("pacemaker-result");
+    let root = doc.root();
+    doc.set_attr(root, "api-version", API);
+    doc.set_attr(root, "request", "crm_mon --one-shot --inactive --output-as xml");
+    let show = shown(|show| {
+        show.inactive = true;
+        show.timing = true;
+        show.pending = true;
+    });
+    let sections = Sections { bans: false, ..Sections::ALL };
+    let outside =
+        Outside { fencing: status::fencing::known(overview.fence_history("pcs")), ..Outside::default() };
+    status::xml::xml(&mut doc, root, &mut unpack(&overview), &show, &sections, &outside);
+    doc.append_with(root, "status", &[("code", "0"), ("message", "OK")]);
+    Ok(doc)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::context::Paths;
+    use crate::report::{Kept, Message};
+    use crate::store::FileStore;
+    use crate::testing::cib;
+
+    #[test]
+    fn members_are_read_from_the_engines_keys() {
+        let keys = "nodelist.node.0.name (str) = n1\nnodelist.node.0.nodeid (u32) = 4\nnodelist.node.1.name (str) = n2\n\
+            nodelist.node.1.nodeid (u32) = 5\nnodelist.node.2.name (str) = n3\nnodelist.node.2.nodeid (u32) = 6\n\
+            runtime.members.4.status (str) = joined\nruntime.members.5.status (str) = left\n";
+        assert_eq!(members_of(keys), ["n1"]);
+    }
+
+    /// What a command prints about a file with these nodes and this status.
+    fn printed(nodes: &str, status: &str, line: &str) -> String {
+        let text = cib("").to_text().replace("</nodes>", &format!("{nodes}</nodes>"));
+        let text = text.replace("<status/>", &format!("<status>{status}</status>"));
+        run_on_file(&xml::Document::parse(&text).unwrap(), line)
+    }
+
+    #[test]
+    fn nodes_are_listed_by_their_numbers() {
+        let text = printed("<node id='10' uname='nodo10.example.com'/>", "", "status nodes");
+        assert!(
+            text.contains(" Offline: nodo1.example.com nodo2.example.com nodo10.example.com\n"),
+            "{text}"
+        );
+    }
+
+    #[test]
+    fn the_full_status_has_a_name_and_ends_with_the_tickets() {
+        let text = printed("", "", "status --full");
+        assert!(text.starts_with("Cluster name: \n") && text.ends_with("\n\nTickets:"), "{text}");
+        let state = "<tickets><ticket_state id='T' granted='true' owner='1'/></tickets>";
+        let text = printed("", state, "status --full");
+        assert!(text.ends_with("\n\nTickets:\n  T\tgranted\t(granted=true, owner=1)"), "{text}");
+    }
+
+    #[test]
+    fn what_the_cluster_ignores_is_among_the_warnings() {
+        let order = "<constraints><rsc_order id='o' first='o' then='o'/></constraints>";
+        let doc = xml::Document::parse(&cib("").to_text().replace("<constraints/>", order)).unwrap();
+        for line in ["status", "status --full"] {
+            let text = run_on_file(&doc, line);
+            let errors: Vec<&str> = text.lines().filter(|line| line.starts_with("error: ")).collect();
+            assert_eq!(errors, ["error: Ignoring constraint 'o' because 'o' is not a valid resource or tag"]);
+        }
+    }
+
+    /// The state is read from the store's place, so it needs a real file.
+    fn run_on_file(doc: &xml::Document, line: &str) -> String {
+        let name = format!("relevo-status-{}-{:?}.xml", std::process::id(), std::thread::current().id());
+        let file = std::env::temp_dir().join(name);
+        std::fs::write(&file, doc.to_text()).unwrap();
+        let words: Vec<String> = line.split(' ').map(str::to_string).collect();
+        let mut said = Kept::default();
+        let (options, words) = crate::options::split(&words, &mut said).unwrap();
+        let paths = Paths { corosync_conf: "/nonexistent".into(), ..Paths::default() };
+        let store = Box::new(FileStore::new(pacemaker_client::Place::File(file.clone())));
+        let outcome =
+            crate::router::run(&mut Context { options, paths, store, sink: &mut said, command: "" }, &words);
+        std::fs::remove_file(&file).unwrap();
+        assert_eq!(outcome, Ok(()));
+        said.0.iter().filter_map(Message::text_for_programs).collect()
+    }
+}

@@ -1,0 +1,245 @@
+//! The warnings of `pcs status`: what an administrator should put right.
+
+use std::collections::BTreeSet;
+
+use pacemaker_client::LostChanges;
+use scheduler::iso8601::Zone;
+use scheduler::{Cluster, Level};
+use xml::{Document, Element};
+
+use crate::cmd::qdevice::member;
+use crate::cmd::{constraint, property, quorum};
+use crate::context::Context;
+use crate::model::find;
+use crate::report::quoted_list;
+use crate::words::is_true;
+
+/// Fence agents that know no other method than `cycle`.
+const ALWAYS_CYCLING: &[&str] = &["fence_sbd", "fence_heuristics_ping"];
+
+/// What the configuration alone shows.
+pub(super) fn of_configuration(cib: &Document, has_sbd: bool) -> Vec<String> {
+    let mut found = of_devices(cib, has_sbd);
+    let moved = constraint::moved_resources(cib);
+    if !moved.is_empty() {
+        found.push(format!(
+            "Following resources have been moved and their move constraints are still in place: {}",
+            quoted_list(moved)
+        ));
+        found.push(
+            "Run 'pcs constraint location' or 'pcs resource clear <resource id>' to view or remove the constraints, \
+             respectively"
+                .to_string(),
+        );
+    }
+    found.extend(find::unsupported_bundles(cib));
+    found
+}
+
+fn of_devices(cib: &Document, has_sbd: bool) -> Vec<String> {
+    let mut found = Vec::new();
+    let switch = |name| property::value(cib, name);
+    let enabled = switch("fencing-enabled").or(switch("stonith-enabled")).is_none_or(is_true);
+    let devices: Vec<_> = find::all(cib).into_iter().filter(|r| find::is_stonith(*r)).collect();
+    if enabled && devices.is_empty() && !has_sbd {
+        found.push("No stonith devices and stonith-enabled is not false".to_string());
+    }
+    // Each set counts: a rule may choose another one on each node.
+    let with = |name: &str, is_bad: &dyn Fn(&str, &str) -> bool| {
+        let is_so = |device: &&Element<'_>| {
+            let pairs = device.children_named("instance_attributes").flat_map(Element::children);
+            let mut values =
+                pairs.filter(|pair| pair.attr("name") == Some(name)).filter_map(|pair| pair.attr("value"));
+            values.any(|value| is_bad(device.attr("type").unwrap_or_default(), value))
+        };
+        let ids: Vec<&str> = devices.iter().filter(is_so).filter_map(|device| device.attr("id")).collect();
+        (!ids.is_empty()).then(|| quoted_list(ids))
+    };
+    found.extend(with("action", &|_, value| !value.is_empty()).map(|list| {
+        format!(
+            "Following stonith devices have the 'action' option set, it is recommended to set 'pcmk_off_action', \
+             'pcmk_reboot_action' instead: {list}"
+        )
+    }));
+    found.extend(with("method", &|agent, value| value == "cycle" && !ALWAYS_CYCLING.contains(&agent)).map(|list| {
+        format!(
+            "Following stonith devices have the 'method' option set to 'cycle' which is potentially dangerous, please \
+             consider using 'onoff': {list}"
+        )
+    }));
+    found
+}
+
+/// What the cluster has found wrong while it read resources and constraints, each once.
+pub(super) fn errors(cib: &Document, cluster: &Cluster) -> Vec<String> {
+    // Access rules hide parts from some users, with the version. What is left of it cannot be judged.
+    if cib.root_element().attr("epoch").is_none() {
+        return Vec::new();
+    }
+    if cib::schema::validate(cib).is_err() {
+        let text = "The configuration does not conform to its schema, and changes are refused (see 'pcs cluster verify')";
+        return vec![text.to_string()];
+    }
+    let mut seen = BTreeSet::new();
+    let all =
+        cluster.messages.iter().filter(|message| message.level == Level::Error).map(|message| &message.text);
+    // That fence devices are missing has a line of its own.
+    let others = all.filter(|text| !text.starts_with("Resource start-up disabled") && seen.insert(*text));
+    others.map(|text| format!("error: {text}")).collect()
+}
+
+/// What only a running cluster shows, beyond what is `said` already. `is_started`: it starts with this node.
+pub(super) fn of_running_cluster(
+    context: &mut Context<'_>,
+    cib: &Document,
+    is_started: bool,
+    said: &[String],
+) -> Vec<String> {
+    // What is said of the fencing that lacks it need not be said of the device as well, and what keeps everything from
+    // running not of each resource.
+    let is_all_down = said.iter().any(|warning| warning.starts_with("Services do not start"));
+    let is_said = |line: &String| {
+        if is_all_down && line.contains(simulate::why::WITHOUT_DEVICES) {
+            return true;
+        }
+        let device = line.split(" does not run").next().unwrap_or_default();
+        said.iter().any(|warning| warning.contains(&format!(" {device} does not work (")))
+    };
+    let stays_off = if is_started { None } else { context.local_node().ok() };
+    let mut found = advice(cib, snapshot::live::votes(), stays_off);
+    found.retain(|line| !is_said(line));
+    found.extend(silent_device(context));
+    found.extend(pacemaker_client::lost_changes().iter().map(lost_changes));
+    found
+}
+
+/// Why resources that should run do not, with the command that would change it, those with one cause together; then what
+/// will go wrong when the next node fails.
+fn advice(cib: &Document, votes: Option<snapshot::Votes>, stays_off: Option<String>) -> Vec<String> {
+    let zone = Zone::Local(sys::clock::utc_offset_s);
+    let now_s = sys::clock::now_s();
+    let outside = snapshot::Outside { now_s, zone, votes, stays_off, ..snapshot::Outside::default() };
+    let Ok(picture) = snapshot::Picture::new(&std::sync::Arc::new(cib.clone()), &outside) else {
+        return Vec::new();
+    };
+    // What keeps everything from running is said once.
+    let is_own = |reason: &snapshot::Reason| picture.has_quorum || !reason.text.contains("has no quorum");
+    let causes: Vec<_> = picture.causes().into_iter().filter(|cause| is_own(cause.reason)).collect();
+    let line = |snapshot::Cause { reason, stopped, following }: &snapshot::Cause<'_>| {
+        // The command names the first of several.
+        let is_enough = |fix: &&String| stopped.len() == 1 || stopped.iter().all(|id| !fix.contains(id));
+        let next = reason.fix.as_ref().filter(is_enough);
+        let ids: Vec<&str> = stopped.iter().chain(following).copied().collect();
+        let verb = if ids.len() == 1 { "does" } else { "do" };
+        let next = next.map(|fix| format!(". Next: {fix}")).unwrap_or_default();
+        format!("{} {verb} not run: {}{next}", ids.join(", "), reason.text)
+    };
+    // A command that was named for what does not run need not be named again.
+    let is_new = |warning: &&snapshot::Warning| {
+        warning.fix.is_none() || causes.iter().all(|cause| cause.reason.fix != warning.fix)
+    };
+    let foreseen: Vec<_> =
+        picture.warnings.iter().filter(|warning| warning.is_for_status()).filter(is_new).collect();
+    let foreseen = foreseen.into_iter().map(|warning| match &warning.fix {
+        Some(fix) => format!("{}. Next: {fix}", warning.text),
+        None => warning.text.clone(),
+    });
+    causes.iter().map(line).chain(foreseen).collect()
+}
+
+fn lost_changes(lost: &LostChanges) -> String {
+    let LostChanges { file, show_command, apply_command } = lost;
+    format!(
+        "Changes made on this node gave way to the configuration of others after a split; to see them: {show_command}; \
+         to make them now: {apply_command}; then delete {file}"
+    )
+}
+
+/// A quorum device that does not vote for this node is missed when the next node is.
+fn silent_device(context: &Context<'_>) -> Option<String> {
+    let conf = quorum::read(context).ok()?;
+    member::device(&conf)?;
+    let votes = corosync_client::VoteQuorum::open().ok()?.info(0).ok()?;
+    (votes.flags & corosync_client::info_flags::DEVICE_CAST_VOTE == 0)
+        .then(|| "The quorum device does not vote for this node. Next: pcs quorum device status".to_string())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::testing::{cib, dummy};
+
+    #[test]
+    fn moves_are_named_until_they_expire() {
+        let until = |id: &str, year: u32| {
+            format!(
+                "<rsc_location id='cli-ban-{id}' rsc='{id}'><rule id='r{id}' score='-INFINITY'><date_expression id='e{id}' \
+                 operation='lt' end='{year}-01-01'/></rule></rsc_location>"
+            )
+        };
+        let constraints = format!(
+            "<constraints><rsc_location id='cli-prefer-A' rsc='A' node='n' score='1'/><rsc_location id='cli-ban-A' rsc='A' \
+             node='m' score='-1'/>{}{}<rsc_location id='own' rsc='D' node='n' score='1'/></constraints>",
+            until("B", 2001),
+            until("C", 2999)
+        );
+        let text =
+            cib(&["A", "B", "C", "D"].map(dummy).concat()).to_text().replace("<constraints/>", &constraints);
+        assert_eq!(
+            of_configuration(&Document::parse(&text).unwrap(), true)[0],
+            "Following resources have been moved and their move constraints are still in place: 'A', 'C'"
+        );
+    }
+
+    #[test]
+    fn devices_are_judged_by_all_their_sets_and_bundles_by_their_containers() {
+        let set = |method: &str| {
+            format!("<instance_attributes><nvpair name='method' value='{method}'/></instance_attributes>")
+        };
+        let doc = cib(&format!(
+            "<primitive id='ping' class='stonith' type='fence_heuristics_ping'>{0}</primitive>\
+             <primitive id='ipmi' class='stonith' type='fence_ipmilan'>{1}{0}</primitive>\
+             <bundle id='old'><rkt image='i'/></bundle><bundle id='new'><podman image='i'/></bundle>",
+            set("cycle"),
+            set("onoff")
+        ));
+        let found = of_configuration(&doc, false);
+        let [cycle, bundle] = found.as_slice() else { panic!("{found:?}") };
+        assert!(
+            cycle.ends_with("'onoff': 'ipmi'") && bundle.starts_with("Bundle 'old' uses unsupported"),
+            "{found:?}"
+        );
+    }
+
+    #[test]
+    fn what_does_not_run_has_its_reason_once_for_each_cause() {
+        let ban = |id: &str| {
+            let nodes = ["1", "2"].map(|n| {
+                format!("<rsc_location id='cli-ban-{id}-{n}' rsc='{id}' node='n{n}' score='-INFINITY'/>")
+            });
+            nodes.concat()
+        };
+        let state = |n: &str| {
+            format!(
+                "<node_state id='{n}' uname='n{n}' in_ccm='true' crmd='online' join='member' expected='member'/>"
+            )
+        };
+        let text = format!(
+            "<cib crm_feature_set='3.16.1' have-quorum='1' dc-uuid='1'><configuration><crm_config><cluster_property_set id='o'>\
+             <nvpair id='s' name='stonith-enabled' value='false'/></cluster_property_set></crm_config>\
+             <nodes><node id='1' uname='n1'/><node id='2' uname='n2'/></nodes><resources>\
+             <primitive id='a' class='ocf' provider='pacemaker' type='Dummy'/><primitive id='off' class='ocf' provider='pacemaker' \
+             type='Dummy'><meta_attributes id='m'><nvpair id='m1' name='target-role' value='Stopped'/></meta_attributes></primitive>\
+             </resources><constraints>{}</constraints></configuration><status>{}{}</status></cib>",
+            ban("a"),
+            state("1"),
+            state("2")
+        );
+        let lines = advice(&Document::parse(&text).unwrap(), None, None);
+        assert_eq!(lines.len(), 1, "{lines:?}");
+        assert!(
+            lines[0].starts_with("a does not run: ") && lines[0].ends_with("Next: pcs resource clear a"),
+            "{lines:?}"
+        );
+    }
+}

@@ -1,0 +1,180 @@
+//! The pcs command line: a word grammar over library calls.
+//!
+//! Start with [`router`] (words to commands), then [`context`] (what a command works with) and
+//! [`cmd`] (the commands, one module per topic). Commands report through [`report`]; only
+//! [`main`] prints. [`library`] has the same commands for programs.
+
+#![cfg_attr(test, allow(clippy::disallowed_methods, reason = "tests make their own files"))]
+
+#[allow(clippy::disallowed_methods, reason = "agents are asked to describe and to check, nothing else")]
+pub mod agent;
+pub mod capabilities;
+pub mod check;
+pub mod cmd;
+mod completion;
+pub mod context;
+mod dry_run;
+pub mod export;
+#[allow(clippy::disallowed_methods, reason = "a dry run is asked here")]
+pub mod files;
+#[allow(clippy::disallowed_methods, reason = "calls of programs have no dry run")]
+pub mod library;
+#[allow(clippy::disallowed_methods, reason = "a dry run has a copy in its place")]
+mod live;
+mod local;
+pub mod model;
+pub mod options;
+#[allow(clippy::disallowed_methods, reason = "a dry run is asked here")]
+mod orders;
+#[allow(clippy::disallowed_methods, reason = "a dry run is asked here")]
+pub mod program;
+#[allow(clippy::disallowed_methods, reason = "a dry run is asked here")]
+pub mod remote;
+pub mod report;
+pub mod router;
+#[allow(clippy::disallowed_methods, reason = "a dry run has a copy in its place")]
+pub mod store;
+#[cfg(test)]
+mod testing;
+pub mod words;
+
+use std::ffi::OsString;
+
+use pacemaker_client::Place;
+
+use context::{Context, Paths};
+use report::{CLOSING, Console, Failure, Issue, Message, Sink, Weight};
+use store::{FileStore, NewFileStore, Store};
+
+/// An entry point: arguments without the name → exit status.
+pub type Entry = fn(Vec<OsString>) -> i32;
+
+/// Programs of this crate: name and entry point.
+pub const ENTRIES: &[(&str, Entry)] = &[("pcs", main)];
+
+/// Exit status of every failure.
+const FAILED: i32 = 1;
+
+/// `pcs`: arguments without the program's name; returns the exit status.
+pub fn main(arguments: Vec<OsString>) -> i32 {
+    let mut console = Console::default();
+    // Compared before the arguments are resolved: pcsd passes those of its users on standard input.
+    if arguments == [library::WORD] {
+        return library::serve();
+    }
+    let arguments = match sys::arguments::resolve(arguments) {
+        Ok(arguments) => arguments,
+        Err(error) => {
+            console.take(Message::Error(error.to_string()));
+            return FAILED;
+        }
+    };
+    let mut words = Vec::with_capacity(arguments.len());
+    for argument in arguments {
+        match argument.into_string() {
+            Ok(word) => words.push(word),
+            Err(_) => {
+                console.take(Message::Error("arguments must be valid UTF-8".into()));
+                return FAILED;
+            }
+        }
+    }
+    if let Some(text) = completion::answer() {
+        sys::outln!("{text}");
+        return 0;
+    }
+    run(&words, local::paths(), &mut console)
+}
+
+/// Runs one command line against the given files and sink; returns the exit status.
+pub fn run(arguments: &[String], mut paths: Paths, sink: &mut dyn Sink) -> i32 {
+    let tried = dry_run::without_option(arguments);
+    let (mut options, mut words) = match options::split(tried.as_deref().unwrap_or(arguments), sink) {
+        Ok(parsed) => parsed,
+        Err(message) => {
+            // Usage helps whoever does not know the options, not whoever repeats one or has been told the one that was meant.
+            let is_known =
+                message.ends_with(options::ONCE) || (sink.is_for_people() && message.ends_with("?)"));
+            sink.take(Message::Error(message));
+            if !is_known {
+                sink.take(Message::Info(router::main_usage()));
+            }
+            return FAILED;
+        }
+    };
+    if options.has("--version") {
+        sink.take(Message::Output(pacemaker_client::versions::pcs(
+            pacemaker_client::versions::Part::Pcs,
+            options.has("--full"),
+        )));
+        return 0;
+    }
+    if options.has("--help") || options.has("--fullhelp") {
+        words.insert(words.len().min(1), "help".into());
+    }
+    if let Some(conf) = options.value("--corosync_conf") {
+        paths.corosync_conf = conf.into();
+    }
+    let store: Box<dyn Store> = match Place::chosen(options.file().map(AsRef::as_ref)) {
+        Ok(Place::Live) => Box::new(live::LiveStore::default()),
+        Ok(Place::File(path)) if options.file().is_some() && !path.exists() => {
+            let text = format!("'{}' is not there: this is a new configuration", path.display());
+            sink.take(Message::Warning(text));
+            Box::new(NewFileStore(path))
+        }
+        Ok(place) => Box::new(FileStore::new(place)),
+        Err(error) => {
+            sink.take(Message::Error(error.to_string()));
+            return FAILED;
+        }
+    };
+    if tried.is_some() {
+        // The node daemon must hear of it too, where it runs the command.
+        options.give(dry_run::OPTION, "");
+    }
+    let mut context = Context { options, paths, store, sink, command: "" };
+    if let Some(status) = local::delegate(&context.options.clone(), &words, &mut context) {
+        return status;
+    }
+    let carry_out = if tried.is_some() { dry_run::run } else { router::run };
+    carry_out(&mut context, &words).map_or_else(|failure| finish(&mut context, failure), |()| 0)
+}
+
+/// Says why a command failed.
+fn finish(context: &mut Context<'_>, failure: Failure) -> i32 {
+    match failure {
+        Failure::Exit(status) => return status,
+        Failure::Usage { message, hint } => {
+            match message {
+                Some(message) => context.message(Message::Error(message)),
+                None => context.error_text(&router::main_usage()),
+            }
+            if let Some(hint) = hint {
+                context.info(format!("Hint: {hint}"));
+            }
+        }
+        Failure::Error(message) => context.message(Message::Error(message)),
+        Failure::Issues(issues) => {
+            show_issues(context, &issues);
+            context.message(Message::Error(CLOSING.into()));
+        }
+    }
+    FAILED
+}
+
+/// Every problem, then the names that were probably meant or the commands that help.
+pub(crate) fn show_issues(context: &mut Context<'_>, issues: &[Issue]) {
+    for issue in issues {
+        context.message(issue.to_message());
+    }
+    for issue in issues.iter().filter(|issue| issue.weight == Weight::Fault) {
+        match (&issue.near, &issue.next) {
+            (Some(near), None) => context.info(format!("Hint: did you mean '{near}'?")),
+            (Some(near), Some(next)) => {
+                context.info(format!("Hint: did you mean '{near}'? Otherwise try: {next}"));
+            }
+            (None, Some(command)) => context.info(format!("Hint: try: {command}")),
+            (None, None) => {}
+        }
+    }
+}

@@ -1,0 +1,474 @@
+//! `relevo failover-time`: how long services can be away when a node is lost, part by part, and how long they were.
+//!
+//! The scheduler decides what would be done. The longest way through its graph to the last service that runs again, with each
+//! action at its time-out, is the worst case; what the engine and a tie of two nodes may take comes before it.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::ffi::OsString;
+use std::path::PathBuf;
+use std::sync::Arc;
+
+use base::ExitCode;
+use corosync_client::Detection;
+use event_log::seconds;
+use lexopt::{Arg, Parser, ValueExt};
+use scheduler::iso8601::Zone;
+use scheduler::{Cluster, Options, Role};
+use serde_json::json;
+use xml::{Document, Element};
+
+use super::{Places, Supposed, at_rest, detection, injections, node_named, places, text::list};
+use crate::Live;
+use crate::question::{self, Failure};
+use crate::sim::{Request, run_shared};
+
+const HELP: &str = "\
+relevo failover-time - how long services can be away when a node is lost
+
+Usage: relevo failover-time [options] [NODE…]
+
+  -x, --xml-file=FILE   Take this CIB instead of the running cluster's (- for standard input)
+  --output-as=FORMAT    text (default) or json
+  -?, --help            Show this help
+
+The worst case is that every action takes as long as its time-out allows. A shorter one: pcs resource update web op start
+timeout=20s
+";
+/// What nodes take to notice a loss where the engine does not say it: Corosync's defaults, in ms.
+const NOTICING_MS: u64 = 3_000 + 3_600;
+/// How long the remaining nodes may take to form a new ring once they agree, in ms.
+const FORMING_MS: u64 = 100;
+/// `stonith-timeout` when it is not set, in ms.
+const FENCING_MS: u64 = 60_000;
+/// Without a configured delay, so long the one of two nodes waits at most that must not fence first, in ms.
+const TIE_MS: u64 = 10_000;
+
+/// An outage on record.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Outage {
+    pub node: String,
+    /// When the node was lost, as text.
+    pub at: String,
+    /// What was away for longest.
+    pub resource: String,
+    pub away_ms: u64,
+}
+
+/// What the command has to know beside the configuration.
+pub struct Facts<'a> {
+    pub live: Live<'a>,
+    /// Whether the others have quorum when the nodes with these ids are lost; nothing when the engine does not answer.
+    pub keeps_quorum: &'a dyn Fn(&[u32]) -> Option<bool>,
+    /// The timeouts in force; nothing when Corosync does not answer.
+    pub detection: &'a dyn Fn() -> Option<Detection>,
+    pub outages: &'a dyn Fn() -> Vec<Outage>,
+}
+
+/// What can happen when one node is lost.
+#[derive(Debug, Default, PartialEq, Eq)]
+struct Case {
+    node: String,
+    has_quorum: bool,
+    /// Services that run elsewhere then, and those that do not.
+    back: Vec<String>,
+    away: Vec<String>,
+    parts: Vec<Part>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+struct Part {
+    text: String,
+    limit_ms: u64,
+}
+
+impl Case {
+    /// In whole seconds if it is long: "at most" must stay true.
+    fn total_ms(&self) -> u64 {
+        let total_ms: u64 = self.parts.iter().map(|part| part.limit_ms).sum();
+        if total_ms < 10_000 { total_ms } else { total_ms.next_multiple_of(1_000) }
+    }
+}
+
+#[derive(Default)]
+struct Args {
+    nodes: Vec<String>,
+    file: Option<PathBuf>,
+    json: bool,
+    help: bool,
+}
+
+/// Runs `relevo failover-time` with these words; returns the exit status.
+pub fn main(words: Vec<OsString>, facts: &Facts<'_>) -> i32 {
+    question::print("relevo failover-time", parse(words).and_then(|args| run(&args, facts)))
+}
+
+fn parse(words: Vec<OsString>) -> Result<Args, Failure> {
+    let usage =
+        |error: lexopt::Error| Failure(ExitCode::USAGE, format!("{error} (relevo failover-time --help)"));
+    let mut args = Args::default();
+    let mut parser = Parser::from_args(words);
+    while let Some(arg) = parser.next().map_err(usage)? {
+        match arg {
+            Arg::Short('?' | 'h') | Arg::Long("help") => args.help = true,
+            Arg::Short('x') | Arg::Long("xml-file") => {
+                args.file = Some(parser.value().map_err(usage)?.into())
+            }
+            Arg::Long("output-as") => {
+                let format = parser.value().and_then(ValueExt::string).map_err(usage)?;
+                args.json = question::is_json(&format)?;
+            }
+            Arg::Value(node) => args.nodes.push(node.string().map_err(usage)?),
+            other => return Err(usage(other.unexpected())),
+        }
+    }
+    Ok(args)
+}
+
+fn run(args: &Args, facts: &Facts<'_>) -> Result<String, Failure> {
+    if args.help {
+        return Ok(HELP.to_string());
+    }
+    let wrong = |text: String| Failure(ExitCode::DATAERR, text);
+    let (now_s, zone) = (sys::clock::now_s(), Zone::Local(sys::clock::utc_offset_s));
+    let cib = question::load(args.file.as_deref(), facts.live)?;
+    let cib = Arc::new(at_rest(cib, now_s, zone).map_err(wrong)?);
+    let cluster = Cluster::unpack_shared(cib.clone(), &Options { now_s, zone, ..Options::default() });
+    let nodes: Result<Vec<String>, String> = match args.nodes.as_slice() {
+        [] => Ok(cluster.nodes.iter().filter(|node| node.online).map(|node| node.name.to_string()).collect()),
+        named => named.iter().map(|name| node_named(&cluster, name).map(str::to_string)).collect(),
+    };
+    let is_live = args.file.is_none();
+    let timeouts = is_live.then(|| (facts.detection)()).flatten();
+    let noticing_ms =
+        timeouts.as_ref().map_or(NOTICING_MS, |now| now.token_ms + now.consensus_ms + FORMING_MS);
+    let before = places(&cluster);
+    let all = services(&cluster, &before);
+    let mut cases = Vec::new();
+    for node in nodes.map_err(wrong)? {
+        if all.iter().all(|service| service.node != node) {
+            continue;
+        }
+        let has_quorum = keeps_quorum(&cluster, &node, facts, is_live);
+        let mut case = Case { node: node.clone(), has_quorum, ..Case::default() };
+        case.parts.push(Part { text: "until the others notice".into(), limit_ms: noticing_ms });
+        let supposed = Supposed { lost: vec![node], keeps_quorum: has_quorum, failed: Vec::new() };
+        let injections = injections(&cluster, &supposed).map_err(wrong)?;
+        let request =
+            Request { injections, zone, process: true, simulate: false, ..Request::full(now_s, None) };
+        let run = run_shared(cib.clone(), &request).map_err(|error| wrong(error.to_string()))?;
+        if let Some((decided, graph)) = run.decided {
+            let wait_ms = wait_ms(&cib, cluster.nodes.iter().filter(|node| !node.is_remote).count());
+            follow(&decided.graph_xml(&graph), &all, wait_ms, &mut case);
+        }
+        cases.push(case);
+    }
+    let outages = if is_live { (facts.outages)() } else { Vec::new() };
+    if args.json {
+        return Ok(json_of(&cases, &outages, timeouts.as_ref()));
+    }
+    let timeouts = timeouts.as_ref().map(detection::text).unwrap_or_default();
+    Ok(answer(&cases, &outages, state(&cluster, &before)) + &timeouts)
+}
+
+fn is_device(cluster: &Cluster, id: &str) -> bool {
+    cluster.find_rsc(id).is_some_and(|rsc| cluster.rscs[rsc].meta.get("class") == Some("stonith"))
+}
+
+/// Resources that run on one node only or are promoted, with that node and the operation that brings them back. Fence devices
+/// are no services.
+fn services<'a>(cluster: &Cluster, places: &'a Places) -> Vec<Service<'a>> {
+    let mut found = Vec::new();
+    for (id, on) in places.iter().filter(|(id, _)| !is_device(cluster, id)) {
+        for (node, role) in on.iter().filter(|(_, role)| on.len() == 1 || **role == Role::Promoted) {
+            found.push(Service {
+                id,
+                node,
+                back_by: if *role == Role::Promoted { "promote" } else { "start" },
+            });
+        }
+    }
+    found
+}
+
+struct Service<'a> {
+    id: &'a str,
+    node: &'a str,
+    back_by: &'static str,
+}
+
+fn keeps_quorum(cluster: &Cluster, lost: &str, facts: &Facts<'_>, is_live: bool) -> bool {
+    let full = || cluster.nodes.iter().filter(|node| !node.is_remote);
+    let id = full().find(|node| &*node.name == lost).and_then(|node| node.id.parse().ok());
+    if let Some(answer) = id.filter(|_| is_live).and_then(|id| (facts.keeps_quorum)(&[id])) {
+        return answer;
+    }
+    let (all, left) = (full().count(), full().filter(|node| node.online && &*node.name != lost).count());
+    left * 2 > all || (all == 2 && left == 1)
+}
+
+/// An action of a graph.
+struct Step<'a> {
+    action: Element<'a>,
+    limit_ms: u64,
+    after: Vec<&'a str>,
+}
+
+/// How long nodes wait before they fence: as configured, or so that two do not fence each other.
+fn wait_ms(cib: &Document, nodes: usize) -> u64 {
+    let longest = |names: &[&str]| {
+        let is_meant = |pair: &Element<'_>| {
+            pair.name() == "nvpair" && pair.attr("name").is_some_and(|name| names.contains(&name))
+        };
+        let values = cib.root_element().descendants().filter(is_meant).filter_map(|pair| pair.attr("value"));
+        // `5s`, or `nodo1:5s;nodo2:10s`.
+        let times = values.flat_map(|text| text.split([';', ',', ' ']));
+        times.filter_map(|time| base::configured_interval_ms(time.rsplit(':').next()?)).max().unwrap_or(0)
+    };
+    match longest(&["pcmk_delay_base", "pcmk_delay_max"]) + longest(&["priority-fencing-delay"]) {
+        0 if nodes == 2 => TIE_MS,
+        configured_ms => configured_ms,
+    }
+}
+
+/// The longest way to the last service that comes back: of the lost node, or of another one where it has to restart.
+fn follow(graph: &Document, all: &[Service<'_>], wait_ms: u64, case: &mut Case) {
+    let root = graph.root_element();
+    let timeout = ["fencing-timeout", "stonith-timeout"].iter().find_map(|name| root.attr(name));
+    let fencing_ms = timeout.and_then(base::configured_interval_ms).unwrap_or(FENCING_MS);
+    let steps: BTreeMap<&str, Step<'_>> =
+        root.children_named("synapse").filter_map(|synapse| step(synapse, fencing_ms)).collect();
+    let back_by: BTreeMap<&str, &str> = all.iter().map(|service| (service.id, service.back_by)).collect();
+    let service = |step: &Step<'_>| {
+        let id = step.action.child("primitive").and_then(|primitive| primitive.attr("id"))?;
+        let id = id.split(':').next().unwrap_or(id).to_string();
+        (step.action.attr("operation")? == *back_by.get(id.as_str())?).then_some(id)
+    };
+    let back: BTreeSet<String> = steps.values().filter_map(&service).collect();
+    let ran = all.iter().filter(|service| service.node == case.node).map(|service| service.id.to_string());
+    case.away = ran.filter(|id| !back.contains(id)).collect();
+    let mut known = BTreeMap::new();
+    let last = steps
+        .iter()
+        .filter(|(_, step)| service(step).is_some())
+        .map(|(id, _)| (end_ms(&steps, id, &mut known), *id))
+        .max();
+    case.back = back.into_iter().collect();
+    let mut way = Vec::new();
+    let mut at = last.map(|(_, id)| id);
+    while let Some(step) = at.and_then(|id| steps.get(id)) {
+        if step.limit_ms > 0 {
+            way.push(Part { text: words(step.action), limit_ms: step.limit_ms });
+        }
+        if step.action.name() == "crm_event"
+            && step.action.attr("operation") == Some("stonith")
+            && wait_ms > 0
+        {
+            way.push(Part { text: "until it may be fenced".into(), limit_ms: wait_ms });
+        }
+        at = step.after.iter().copied().max_by_key(|id| known.get(id).copied().unwrap_or(0));
+    }
+    case.parts.extend(way.into_iter().rev());
+}
+
+fn step(synapse: Element<'_>, fencing_ms: u64) -> Option<(&str, Step<'_>)> {
+    let action = synapse.child("action_set")?.children().next()?;
+    let meta = |name: &str| action.child("attributes").and_then(|all| all.attr(name));
+    let number = |name: &str| meta(name).and_then(|text| text.parse::<u64>().ok());
+    let is_repeated = number("CRM_meta_interval").is_some_and(|interval| interval > 0);
+    let limit_ms = match (action.name(), action.attr("operation")) {
+        // Nothing waits for what is repeated.
+        ("rsc_op", _) if !is_repeated => number("CRM_meta_timeout").unwrap_or(0),
+        ("crm_event", Some("stonith")) => fencing_ms,
+        _ => 0,
+    };
+    let inputs = synapse.child("inputs").into_iter().flat_map(|inputs| inputs.children());
+    let after = inputs.filter_map(|trigger| trigger.children().next()?.attr("id")).collect();
+    Some((action.attr("id")?, Step { action, limit_ms, after }))
+}
+
+/// When an action has ended at the latest, in ms. A graph may be deep, so what has to come before is kept in a list.
+fn end_ms<'a>(steps: &BTreeMap<&'a str, Step<'a>>, id: &'a str, known: &mut BTreeMap<&'a str, u64>) -> u64 {
+    let mut open = vec![id];
+    while let Some(id) = open.last().copied() {
+        let Some(step) = steps.get(id).filter(|_| !known.contains_key(id)) else {
+            open.pop();
+            continue;
+        };
+        let next = step.after.iter().find(|before| {
+            steps.contains_key(*before) && !known.contains_key(*before) && !open.contains(before)
+        });
+        if let Some(before) = next {
+            open.push(before);
+            continue;
+        }
+        let begins_ms = step.after.iter().filter_map(|before| known.get(before)).max().copied().unwrap_or(0);
+        known.insert(id, begins_ms + step.limit_ms);
+        open.pop();
+    }
+    known.get(id).copied().unwrap_or(0)
+}
+
+fn words(action: Element<'_>) -> String {
+    let node = action.attr("on_node").unwrap_or_default();
+    let operation = action.attr("operation").unwrap_or_default();
+    match action.child("primitive").and_then(|primitive| primitive.attr("id")) {
+        Some(id) => format!("{operation} of {id} on {node}"),
+        None => format!("fencing of {node}"),
+    }
+}
+
+/// What has to be known beside the cases.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum State {
+    NoQuorum,
+    /// No service runs.
+    Idle,
+    Normal,
+}
+
+fn state(cluster: &Cluster, places: &Places) -> State {
+    let mut services = places.iter().filter(|(id, _)| !is_device(cluster, id));
+    match cluster.config.quorate {
+        false => State::NoQuorum,
+        true if services.all(|(_, on)| on.is_empty()) => State::Idle,
+        true => State::Normal,
+    }
+}
+
+fn answer(cases: &[Case], outages: &[Outage], state: State) -> String {
+    let mut out = String::new();
+    let mut line = |text: String| {
+        out.push_str(&text);
+        out.push('\n');
+    };
+    for case in cases {
+        let node = &case.node;
+        if case.back.is_empty() {
+            line(format!("When {node} is lost:"));
+        } else {
+            let verb = if case.back.len() == 1 { "is" } else { "are" };
+            let total = seconds(case.total_ms());
+            line(format!("When {node} is lost, {} {verb} back after at most {total}:", list(&case.back)));
+            case.parts.iter().for_each(|part| line(format!("{:>10}  {}", seconds(part.limit_ms), part.text)));
+        }
+        if !case.has_quorum {
+            line("  The nodes that are left have no quorum.".into());
+        }
+        if !case.away.is_empty() {
+            let (which, verb) = (list(&case.away), if case.away.len() == 1 { "runs" } else { "run" });
+            line(format!("  {which} {verb} nowhere then. Why: relevo what-if --node-down {node}"));
+        }
+    }
+    if state == State::NoQuorum {
+        let text =
+            "This part of the cluster has no quorum: what needs one is away now, and nothing is taken over.";
+        line(format!("{text} Next: corosync-quorumtool"));
+    } else if state == State::Idle {
+        line("No service runs now. Why: relevo why".into());
+    } else if cases.is_empty() {
+        line("No service runs on one node only, so none is away when a node is lost.".into());
+    }
+    if !outages.is_empty() {
+        line("On record:".into());
+        for Outage { node, at, resource, away_ms } in outages {
+            line(format!("{:>10}  {resource}, when {node} was lost ({at})", seconds(*away_ms)));
+        }
+    }
+    out
+}
+
+fn json_of(cases: &[Case], outages: &[Outage], timeouts: Option<&Detection>) -> String {
+    let of_case = |case: &Case| {
+        let parts = case.parts.iter().map(|part| json!({ "text": part.text, "limit_ms": part.limit_ms }));
+        json!({
+            "node": case.node,
+            "quorum": case.has_quorum,
+            "back": case.back,
+            "nowhere": case.away,
+            "limit_ms": case.total_ms(),
+            "parts": parts.collect::<Vec<_>>(),
+        })
+    };
+    let of_outage = |outage: &Outage| {
+        let Outage { node, at, resource, away_ms } = outage;
+        json!({ "node": node, "at": at, "resource": resource, "away_ms": away_ms })
+    };
+    let answer = json!({
+        "nodes": cases.iter().map(of_case).collect::<Vec<_>>(),
+        "on_record": outages.iter().map(of_outage).collect::<Vec<_>>(),
+        "detection": timeouts.map(detection::json),
+    });
+    format!("{answer:#}\n")
+}
+
+#[cfg(test)]
+#[allow(clippy::unwrap_used, reason = "a test says what it expects by panicking")]
+mod tests {
+    use super::*;
+
+    /// Two services one after the other beside a third one: the longer way counts, and monitors do not.
+    #[test]
+    fn the_longest_way_to_the_last_service_is_told_part_by_part() {
+        let start = |id: &str, resource: &str, timeout_ms: u32, after: &str| {
+            let inputs: String = after
+                .split_whitespace()
+                .map(|id| format!("<trigger><rsc_op id='{id}'/></trigger>"))
+                .collect();
+            format!(
+                "<synapse><action_set><rsc_op id='{id}' operation='start' on_node='n2'><primitive id='{resource}'/>\
+                 <attributes CRM_meta_timeout='{timeout_ms}'/></rsc_op></action_set><inputs>{inputs}</inputs></synapse>"
+            )
+        };
+        let text = format!(
+            "<transition_graph fencing-timeout='70s'><synapse><action_set><crm_event id='1' operation='stonith' \
+             on_node='n1'/></action_set><inputs/></synapse>{}{}{}<synapse><action_set><rsc_op \
+             id='5' operation='monitor' on_node='n2'><primitive id='web'/><attributes CRM_meta_interval='10000' \
+             CRM_meta_timeout='900000'/></rsc_op></action_set><inputs><trigger><rsc_op id='3'/></trigger></inputs></synapse>\
+             </transition_graph>",
+            start("2", "vip", 20_000, "1"),
+            start("3", "web", 40_000, "2"),
+            start("4", "db", 50_000, "1") + &start("6", "old", 90_000, "1"),
+        );
+        // web has to restart on its node; old starts, but nobody promotes it.
+        let ran =
+            [("vip", "n1", "start"), ("web", "n2", "start"), ("db", "n1", "start"), ("old", "n1", "promote")]
+                .map(|(id, node, back_by)| Service { id, node, back_by });
+        let mut case = Case { node: "n1".into(), has_quorum: true, ..Case::default() };
+        follow(&Document::parse(&text).unwrap(), &ran, 10_000, &mut case);
+        assert_eq!((case.back.join(" "), case.away.join(" ")), ("db vip web".into(), "old".into()));
+        let parts: Vec<&str> = case.parts.iter().map(|part| part.text.as_str()).collect();
+        assert_eq!(
+            parts,
+            ["until it may be fenced", "fencing of n1", "start of vip on n2", "start of web on n2"]
+        );
+        assert_eq!(case.total_ms(), 140_000);
+        let without = answer(&[], &[], State::NoQuorum);
+        assert!(
+            without.starts_with("This part of the cluster has no quorum") && !without.contains("none is")
+        );
+        let said = answer(&[case], &[], State::Normal);
+        assert!(said.starts_with("When n1 is lost, db, vip and web are back after at most 140 s:"), "{said}");
+    }
+
+    #[test]
+    fn the_promoted_instance_is_a_service() {
+        let on = |roles: [Role; 2]| ["n1", "n2"].map(str::to_string).into_iter().zip(roles).collect();
+        let places = Places::from([
+            ("db".into(), on([Role::Unpromoted, Role::Promoted])),
+            ("ping".into(), on([Role::Started; 2])),
+        ]);
+        let cluster = Cluster::unpack(&cib::empty_cib(), &Options::default());
+        let found: Vec<_> =
+            services(&cluster, &places).iter().map(|one| (one.id, one.node, one.back_by)).collect();
+        assert_eq!(found, [("db", "n2", "promote")]);
+    }
+
+    #[test]
+    fn two_nodes_wait_unless_a_delay_is_configured() {
+        let cib = |pairs: &str| Document::parse(&format!("<cib>{pairs}</cib>")).unwrap();
+        assert_eq!((wait_ms(&cib(""), 2), wait_ms(&cib(""), 3)), (TIE_MS, 0));
+        let base = "<nvpair name='pcmk_delay_base' value='n1:3s;n2:15s'/>";
+        let priority = "<nvpair name='priority-fencing-delay' value='5s'/>";
+        assert_eq!(wait_ms(&cib(&format!("{base}{priority}")), 2), 20_000);
+    }
+}

@@ -1,0 +1,178 @@
+//! What will go wrong next time although all is well now: services that nobody would take over, a quorum that hangs on each
+//! node, and actions that nearly took as long as they may.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use scheduler::{Options, schedule};
+use simulate::why::Reason;
+use xml::{Document, Element, NodeId};
+
+use crate::lacks::{self, Lack};
+use crate::warnings::{Warning, Weight, warning};
+use crate::{Collection, Operation, Picture, Resource, State};
+
+/// Nodes times nodes times resources: beyond that it would take longer than somebody waits for a status. `relevo what-if`
+/// answers for any cluster.
+const SIZE_MAX: usize = 4_000;
+/// An action that needed this share of its time, in percent, will sooner or later need all of it.
+const SHARE_MAX: u64 = 75;
+/// What is shorter is a matter of chance, in ms.
+const SHORT_MS: u64 = 2_000;
+/// The time of an action for which nobody has set one, in ms.
+const TIMEOUT_MS: u64 = 20_000;
+/// The scheduler's words for what an agent that is not there leaves behind.
+const FAILED: [&str; 3] = ["hard-error", "fatal-error", "masked-probe-failure"];
+
+pub(crate) fn all(picture: &Picture, cib: &Arc<Document>, options: &Options) -> Vec<Warning> {
+    let mut found = Vec::new();
+    let mut lacks = lacks::all(picture, cib.root_element());
+    if !picture.is_maintenance && picture.has_quorum {
+        found.extend(quorum(picture));
+        found.extend(survivors(picture, cib, options, &mut lacks));
+    }
+    found.extend(lacks.into_iter().map(Warning::from));
+    found.extend(times(picture, cib.root_element()));
+    found
+}
+
+/// Whether the loss of one more node stops everything.
+fn quorum(picture: &Picture) -> Option<Warning> {
+    let votes = picture.votes.filter(|votes| !votes.can_shrink)?;
+    let there: Vec<_> = picture.nodes.iter().filter(|node| node.state.is_there()).collect();
+    let needed = |votes_of: u32| votes.present.saturating_sub(votes_of) < votes.quorum;
+    let is_tight = there.len() > 1 && there.iter().any(|node| needed(node.votes.unwrap_or(1)));
+    let text = "If one more node fails, the others have no quorum and stop their services".to_string();
+    let fix = Some("corosync-quorumtool".to_string());
+    is_tight.then(|| warning("last-vote", Weight::Notice, "", text, fix))
+}
+
+/// Services that would run nowhere without the node on which they are.
+fn survivors(
+    picture: &Picture,
+    cib: &Arc<Document>,
+    options: &Options,
+    lacks: &mut Vec<Lack>,
+) -> Vec<Warning> {
+    let usable: Vec<&str> =
+        picture.nodes.iter().filter(|node| node.state.is_usable()).map(|node| node.name.as_str()).collect();
+    let primitives = picture.primitives();
+    let is_one = |(resource, around): &&(&Resource, Vec<&str>)| {
+        let is_alone = |id: &&str| picture.resource(id).is_none_or(|one| one.collection == Collection::Group);
+        resource.state == State::Running && !resource.is_fence_device && around.iter().all(is_alone)
+    };
+    let services: Vec<(&str, &str)> = primitives
+        .iter()
+        .filter(is_one)
+        .filter_map(|(resource, _)| match resource.places.as_slice() {
+            [place] => Some((resource.id.as_str(), place.node.as_str())),
+            _ => None,
+        })
+        .collect();
+    let size = usable.len() * usable.len() * primitives.len();
+    if usable.len() < 2 || size > SIZE_MAX {
+        return Vec::new();
+    }
+    let mut found = Vec::new();
+    for node in usable {
+        let here: Vec<&str> = services.iter().filter(|(_, on)| *on == node).map(|(id, _)| *id).collect();
+        let without = if here.is_empty() { None } else { without(cib, node) };
+        let options = Options { trail: true, ..options.clone() };
+        let Some(decision) = without.and_then(|cib| schedule(&cib, &options).ok()) else { continue };
+        let mut reasons: Vec<(&str, Reason)> = Vec::new();
+        for id in here {
+            if let Some(mut reason) = simulate::why::obstacle(&decision, id) {
+                // What the node lacks says more than that it failed there, and need not be said twice.
+                let known =
+                    lacks.iter().position(|lack| lack.id == id && FAILED.contains(&reason.cause.as_str()));
+                if let Some(lack) = known.map(|at| lacks.remove(at)) {
+                    (reason.text, reason.fix) = (lack.text, Some(lack.fix));
+                }
+                reasons.push((id, reason));
+            }
+        }
+        let mut causes: BTreeMap<&str, (Vec<&str>, Option<String>)> = BTreeMap::new();
+        for (id, reason) in &reasons {
+            let first = first_cause(&reasons, reason, |reason| reason.fix.as_deref());
+            causes.entry(&first.text).or_insert_with(|| (Vec::new(), first.fix.clone())).0.push(id);
+        }
+        found.extend(causes.into_iter().map(|(reason, (ids, fix))| {
+            let verb = if ids.len() == 1 { "runs" } else { "run" };
+            let text = format!("If {node} fails, {} {verb} nowhere: {reason}", ids.join(", "));
+            warning("no-survivor", Weight::Notice, ids[0], text, fix)
+        }));
+    }
+    found
+}
+
+/// What only follows something else runs nowhere for the reason of that.
+pub(crate) fn first_cause<'a, R>(
+    reasons: &'a [(&str, R)],
+    reason: &'a R,
+    fix: impl Fn(&R) -> Option<&str>,
+) -> &'a R {
+    let mut found = reason;
+    for _ in reasons {
+        let followed = fix(found).and_then(|fix| fix.strip_prefix("relevo why "));
+        match reasons.iter().find(|(id, _)| Some(*id) == followed) {
+            Some((_, next)) => found = next,
+            None => break,
+        }
+    }
+    found
+}
+
+/// The configuration as it would be after this node has failed and is known to be off.
+fn without(cib: &Document, node: &str) -> Option<Document> {
+    let mut cib = cib.clone();
+    let status = cib.child(cib.root(), "status")?;
+    let is_meant = |id: &NodeId| cib.attr(*id, "uname") == Some(node);
+    let state = cib.child_elements(status).into_iter().find(is_meant)?;
+    for part in cib.child_elements(state) {
+        cib.remove(part);
+    }
+    for (name, value) in [("in_ccm", "false"), ("crmd", "offline"), ("join", "down"), ("expected", "down")] {
+        cib.set_attr(state, name, value);
+    }
+    Some(cib)
+}
+
+/// Actions that last needed most of the time that they may take.
+fn times(picture: &Picture, cib: Element<'_>) -> Vec<Warning> {
+    let default = picture.operation_defaults.iter().find(|(name, _)| name == "timeout");
+    let default_ms = default.and_then(|(_, value)| base::configured_interval_ms(value)).unwrap_or(TIMEOUT_MS);
+    let histories = cib.child("status").into_iter().flat_map(|status| status.descendants());
+    let mut found: BTreeMap<(&str, &str), (u64, u64, String)> = BTreeMap::new();
+    for history in histories.filter(|element| element.name() == "lrm_resource") {
+        let id = history.attr("id").unwrap_or_default().split(':').next().unwrap_or_default();
+        let Some(resource) = picture.resource(id).filter(|one| !one.is_removed) else { continue };
+        for done in history.children_named("lrm_rsc_op") {
+            let number = |name: &str| done.attr(name).and_then(|text| text.parse::<u64>().ok()).unwrap_or(0);
+            let (name, took_ms) = (done.attr("operation").unwrap_or_default(), number("exec-time"));
+            // A probe is a monitor without an interval, and has its time from one that has.
+            let own = resource.operations.iter().filter(|own| own.name == name);
+            let of = |own: &Operation| {
+                (base::configured_interval_ms(&own.timeout).unwrap_or(default_ms), own.interval.clone())
+            };
+            let (limit_ms, interval) = own.map(of).max().unwrap_or((default_ms, String::new()));
+            let is_over = number("op-status") == 0 && took_ms >= SHORT_MS;
+            if is_over && took_ms * 100 >= limit_ms * SHARE_MAX && took_ms <= limit_ms {
+                let longest = found.entry((&resource.id, name)).or_default();
+                *longest = longest.clone().max((took_ms, limit_ms, interval));
+            }
+        }
+    }
+    let tell = |((id, name), (took_ms, limit_ms, interval)): ((&str, &str), (u64, u64, String))| {
+        let (took, limit) = (event_log::seconds(took_ms), event_log::seconds(limit_ms));
+        let text =
+            format!("{name} of {id} took {took} and may take {limit}: a slower one will count as failed");
+        let repeated = base::configured_interval_ms(&interval).is_some_and(|interval_ms| interval_ms > 0);
+        let interval = if repeated { format!("interval={interval} ") } else { String::new() };
+        let fix = format!(
+            "pcs resource update {id} op {name} {interval}timeout={}s",
+            (took_ms * 3).div_ceil(1_000)
+        );
+        warning("short-timeout", Weight::Notice, id, text, Some(fix))
+    };
+    found.into_iter().map(tell).collect()
+}

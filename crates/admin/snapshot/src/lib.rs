@@ -1,0 +1,356 @@
+//! The cluster as one value: what a page, a monitoring system or a script shows of it.
+//!
+//! [`Picture::new`] takes a CIB and what the CIB does not say ([`Outside`]); it asks the scheduler why something does not
+//! run. There is no text for a particular language in here but that of the parts that are asked, and nothing is decided.
+
+mod constraints;
+mod events;
+mod foresight;
+mod lacks;
+pub mod live;
+mod nodes;
+mod resources;
+pub mod story;
+mod warnings;
+
+use std::sync::Arc;
+
+use scheduler::iso8601::Zone;
+use scheduler::{Cluster, Options, schedule_shared};
+use serde::Serialize;
+use xml::{Document, Element};
+
+pub use constraints::{Constraint, Kind, Member};
+pub use events::{Change, Event, What};
+pub use nodes::{Link, Node, NodeKind, NodeState};
+pub use resources::{Collection, Failure, Operation, Place, Reason, Resource, State};
+pub use warnings::{Warning, Weight};
+
+/// Version of the JSON form.
+pub const SCHEMA: &str = "1";
+
+/// Everything that is shown of a cluster.
+#[derive(Debug, Clone, Default, Serialize)]
+pub struct Picture {
+    pub cluster_name: String,
+    /// Version of the configuration, such as `0.12.3`.
+    pub version: String,
+    pub change: LastChange,
+    /// The node that leads, if one does.
+    pub dc: Option<String>,
+    pub has_quorum: bool,
+    /// Nothing when the engine was not asked.
+    pub votes: Option<Votes>,
+    /// The cluster leaves everything as it is.
+    pub is_maintenance: bool,
+    /// This and the next as the scheduler has them: `properties` has them as they are written, which may be `no` or `0`.
+    #[serde(skip)]
+    pub is_fencing_off: bool,
+    /// Resources run only where a constraint lets them (`symmetric-cluster`).
+    #[serde(skip)]
+    pub is_opt_in: bool,
+    pub nodes: Vec<Node>,
+    /// In the order of the configuration; what is inside of others is inside of them here too.
+    pub resources: Vec<Resource>,
+    pub constraints: Vec<Constraint>,
+    pub levels: Vec<Level>,
+    /// The latest first.
+    pub events: Vec<Event>,
+    pub protection: Option<Protection>,
+    pub warnings: Vec<Warning>,
+    /// Properties of the cluster that are set.
+    pub properties: Vec<(String, String)>,
+    pub resource_defaults: Vec<(String, String)>,
+    pub operation_defaults: Vec<(String, String)>,
+    pub access: Access,
+}
+
+/// Votes in this part of the cluster, and how many are needed.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+pub struct Votes {
+    pub present: u32,
+    pub quorum: u32,
+    pub expected: u32,
+    pub highest_expected: u32,
+    /// The engine may do with fewer votes when nodes go one after the other.
+    #[serde(skip)]
+    pub can_shrink: bool,
+    #[serde(skip)]
+    pub is_quorate: bool,
+    /// There would be votes enough, but the engine has not seen all nodes since it was started.
+    #[serde(skip)]
+    pub waits_for_all: bool,
+}
+
+/// Who changed the configuration last, and when.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
+pub struct LastChange {
+    pub time: String,
+    pub user: String,
+    pub client: String,
+    pub node: String,
+}
+
+/// How the cluster is protected against running something twice.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub struct Protection {
+    pub text: String,
+    /// What has to be done about it, if something has.
+    pub next: Option<String>,
+}
+
+/// Devices that are tried together, one level after the other.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub struct Level {
+    pub index: String,
+    /// A node's name, a pattern, or `NAME=VALUE` of a node attribute.
+    pub target: String,
+    pub devices: Vec<String>,
+}
+
+/// Access rules.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
+pub struct Access {
+    pub is_enabled: bool,
+    pub roles: Vec<Role>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub struct Role {
+    pub id: String,
+    pub description: String,
+    pub permissions: Vec<Permission>,
+    pub users: Vec<String>,
+    pub groups: Vec<String>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub struct Permission {
+    pub id: String,
+    /// `read`, `write` or `deny`.
+    pub kind: String,
+    /// The XPath or the id that it is about.
+    pub about: String,
+}
+
+/// A node as the engine knows it.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Host {
+    pub id: String,
+    pub addresses: Vec<String>,
+    pub votes: Option<u32>,
+    pub links: Vec<Link>,
+}
+
+/// What the CIB does not say.
+#[derive(Debug, Clone, Default)]
+pub struct Outside {
+    pub now_s: i64,
+    pub zone: Zone,
+    /// The engine's name for the cluster, for when the CIB has none.
+    pub cluster_name: String,
+    pub hosts: Vec<Host>,
+    pub votes: Option<Votes>,
+    pub fencing: status::fencing::Known,
+    /// This node, if its cluster is not started when it boots.
+    pub stays_off: Option<String>,
+    /// What this node has kept of the cluster's story, for those who may see everything.
+    pub story: Vec<event_log::Entry>,
+}
+
+/// One reason, and all that does not run because of it.
+#[derive(Debug)]
+pub struct Cause<'a> {
+    pub reason: &'a Reason,
+    pub stopped: Vec<&'a str>,
+    /// What would run if those did.
+    pub following: Vec<&'a str>,
+}
+
+impl Picture {
+    /// With the version of this form, for programs, and without secrets. What has a name now keeps it; new things come
+    /// under new names.
+    ///
+    /// # Errors
+    /// Never for a picture: `serde_json` has to say so.
+    pub fn to_json(&self) -> serde_json::Result<String> {
+        let mut shown = self.clone();
+        resources::mask(&mut shown.resources);
+        shown.nodes.iter_mut().for_each(|node| mask(&mut node.attributes));
+        for pairs in [&mut shown.properties, &mut shown.resource_defaults, &mut shown.operation_defaults] {
+            mask(pairs);
+        }
+        let mut all = serde_json::to_value(shown)?;
+        all["schema"] = SCHEMA.into();
+        all["is_running"] = true.into();
+        serde_json::to_string_pretty(&all)
+    }
+
+    /// Reads everything out of a CIB.
+    ///
+    /// # Errors
+    /// When the document is no CIB that this program can read.
+    pub fn new(cib: &Arc<Document>, outside: &Outside) -> Result<Picture, scheduler::Error> {
+        let options = Options { now_s: outside.now_s, zone: outside.zone, ..Options::default() };
+        scheduler::check_input(cib)?;
+        let cluster = Cluster::unpack_shared(cib.clone(), &options);
+        let root = cib.root_element();
+        let text = |name: &str| root.attr(name).unwrap_or_default().to_string();
+        let configuration = root.child("configuration");
+        let name = cluster.option("cluster-name");
+        let mut picture = Picture {
+            cluster_name: if name.is_empty() { outside.cluster_name.clone() } else { name.to_string() },
+            version: format!("{}.{}.{}", text("admin_epoch"), text("epoch"), text("num_updates")),
+            change: LastChange {
+                time: text("cib-last-written"),
+                user: text("update-user"),
+                client: text("update-client"),
+                node: text("update-origin"),
+            },
+            dc: cluster.dc.map(|dc| cluster.node_name(dc).to_string()),
+            // Who may read a part of the configuration only is not told.
+            has_quorum: (cluster.config.quorate || root.attr("have-quorum").is_none())
+                && outside.votes.is_none_or(|votes| votes.is_quorate),
+            votes: outside.votes,
+            is_maintenance: cluster.config.maintenance,
+            is_fencing_off: !cluster.config.fencing_enabled,
+            is_opt_in: !cluster.config.symmetric,
+            nodes: nodes::all(&cluster, &outside.hosts),
+            resources: resources::all(&cluster),
+            constraints: constraints::all(configuration),
+            levels: levels(configuration),
+            events: events::all(&cluster, &outside.fencing, &outside.story),
+            protection: status::protection(&cluster)
+                .map(|found| Protection { text: found.text, next: found.next }),
+            warnings: Vec::new(),
+            properties: pairs(section(configuration, "crm_config"), "cluster_property_set"),
+            resource_defaults: pairs(section(configuration, "rsc_defaults"), "meta_attributes"),
+            operation_defaults: pairs(section(configuration, "op_defaults"), "meta_attributes"),
+            access: access(configuration, ::cib::acl::are_enabled(cib)),
+        };
+        let mut displaced = Vec::new();
+        if resources::wants_reasons(&picture.resources) || warnings::may_be_displaced(&picture) {
+            let decision = schedule_shared(cib.clone(), &Options { trail: true, ..options.clone() })?;
+            resources::give_reasons(&mut picture.resources, &decision);
+            displaced = warnings::displaced(&decision);
+        }
+        picture.warnings = warnings::all(&picture, &cluster, &outside.fencing);
+        picture.warnings.extend(displaced);
+        // Guides for replicated databases disable the start at boot: a failed primary must be rebuilt before it rejoins.
+        if picture.resources.iter().all(|resource| resource.collection != Collection::Promotable) {
+            picture.warnings.extend(outside.stays_off.as_deref().map(warnings::boot));
+        }
+        picture.warnings.extend(foresight::all(&picture, cib, &options));
+        Ok(picture)
+    }
+
+    /// A resource, wherever it is.
+    pub fn resource(&self, id: &str) -> Option<&Resource> {
+        resources::find(&self.resources, id)
+    }
+
+    pub fn node(&self, name: &str) -> Option<&Node> {
+        self.nodes.iter().find(|node| node.name == name)
+    }
+
+    /// Why things do not run that should.
+    pub fn causes(&self) -> Vec<Cause<'_>> {
+        let stopped =
+            self.primitives().into_iter().filter_map(|(one, _)| Some((&*one.id, one.reason.as_ref()?)));
+        let all: Vec<(&str, &Reason)> = stopped.collect();
+        let mut causes: Vec<Cause<'_>> = Vec::new();
+        for (id, reason) in &all {
+            let first = *foresight::first_cause(&all, reason, |reason| reason.fix.as_deref());
+            let at = causes.iter().position(|known| known.reason.text == first.text).unwrap_or_else(|| {
+                causes.push(Cause { reason: first, stopped: Vec::new(), following: Vec::new() });
+                causes.len() - 1
+            });
+            let is_own = std::ptr::eq(first, *reason);
+            if is_own { causes[at].stopped.push(id) } else { causes[at].following.push(id) }
+        }
+        causes
+    }
+
+    /// All primitives, each with the ids of what it is in, the outermost first.
+    pub fn primitives(&self) -> Vec<(&Resource, Vec<&str>)> {
+        let mut found = Vec::new();
+        let mut around = Vec::new();
+        resources::primitives(&self.resources, &mut around, &mut found);
+        found
+    }
+}
+
+fn mask(pairs: &mut [(String, String)]) {
+    for (name, value) in pairs {
+        *value = base::shown_value(name, value).to_string();
+    }
+}
+
+fn section<'a>(configuration: Option<Element<'a>>, name: &str) -> Option<Element<'a>> {
+    configuration?.child(name)
+}
+
+/// Names and values in the sets of this kind, without those that hold by a rule.
+fn pairs(owner: Option<Element<'_>>, set: &str) -> Vec<(String, String)> {
+    let sets = owner.into_iter().flat_map(|owner| owner.children()).filter(|found| found.name() == set);
+    let plain = sets.filter(|set| set.child("rule").is_none());
+    let all = plain.flat_map(|set| set.children_named("nvpair"));
+    all.filter_map(|pair| {
+        Some((pair.attr("name")?.to_string(), pair.attr("value").unwrap_or_default().to_string()))
+    })
+    .collect()
+}
+
+fn levels(configuration: Option<Element<'_>>) -> Vec<Level> {
+    let all = section(configuration, "fencing-topology").into_iter().flat_map(|all| all.children());
+    let levels = all.filter(|level| level.name() == "fencing-level").map(|level| {
+        let text = |name: &str| level.attr(name).map(str::to_string);
+        let by_attribute = || Some(format!("{}={}", text("target-attribute")?, text("target-value")?));
+        let devices = level.attr("devices").unwrap_or_default().split(',').map(str::trim);
+        Level {
+            index: text("index").unwrap_or_default(),
+            target: text("target")
+                .or_else(|| text("target-pattern"))
+                .or_else(by_attribute)
+                .unwrap_or_default(),
+            devices: devices.filter(|id| !id.is_empty()).map(str::to_string).collect(),
+        }
+    });
+    levels.collect()
+}
+
+fn access(configuration: Option<Element<'_>>, is_enabled: bool) -> Access {
+    let all = || section(configuration, "acls").into_iter().flat_map(|all| all.children());
+    let members = |kind: &str, role: &str| -> Vec<String> {
+        let has_role =
+            |entry: &Element<'_>| entry.children_named("role").any(|own| own.attr("id") == Some(role));
+        all()
+            .filter(|entry| entry.name() == kind && has_role(entry))
+            .filter_map(|entry| entry.attr("name").or(entry.attr("id")).map(str::to_string))
+            .collect()
+    };
+    let role = |role: Element<'_>| {
+        let text = |element: Element<'_>, name: &str| element.attr(name).unwrap_or_default().to_string();
+        let id = text(role, "id");
+        let permission = |entry: Element<'_>| Permission {
+            id: text(entry, "id"),
+            kind: text(entry, "kind"),
+            about: ["xpath", "reference", "object-type"]
+                .iter()
+                .find_map(|name| entry.attr(name))
+                .unwrap_or_default()
+                .to_string(),
+        };
+        Role {
+            description: text(role, "description"),
+            permissions: role.children_named("acl_permission").map(permission).collect(),
+            users: members("acl_target", &id),
+            groups: members("acl_group", &id),
+            id,
+        }
+    };
+    Access { is_enabled, roles: all().filter(|entry| entry.name() == "acl_role").map(role).collect() }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,148 @@
+//! What the daemons of this node know, for a picture.
+
+use std::time::Duration;
+
+use corosync_client::info_flags::{
+    ALLOW_DOWNSCALE, AUTO_TIE_BREAKER, LAST_MAN_STANDING, QUORATE, WAIT_FOR_ALL,
+};
+use pacemaker_client::{Error, Overview, Place};
+use scheduler::iso8601::Zone;
+
+use crate::{Host, Link, Outside, Votes};
+
+/// The name under which the fencer is asked.
+const CLIENT: &str = "picture";
+const COROSYNC_CONF: &str = "/etc/corosync/corosync.conf";
+/// Links that a node can have.
+const LINKS: u8 = 8;
+
+/// What the CIB does not say.
+#[derive(Debug, Clone, PartialEq)]
+pub struct Facts {
+    pub cluster_name: String,
+    /// Nodes of `corosync.conf`: name and first address.
+    pub nodes: Vec<(String, String)>,
+    pub hosts: Vec<Host>,
+    /// Name of this node.
+    pub here: String,
+    pub votes: Option<Votes>,
+    /// Whether the cluster is started when this node boots, for those who have asked.
+    pub starts_at_boot: Option<bool>,
+    pub fencing: status::fencing::Known,
+    pub story: Vec<event_log::Entry>,
+}
+
+impl Facts {
+    /// For a picture of now.
+    pub fn outside(&self) -> Outside {
+        Outside {
+            now_s: sys::clock::now_s(),
+            zone: Zone::Local(sys::clock::utc_offset_s),
+            cluster_name: self.cluster_name.clone(),
+            hosts: self.hosts.clone(),
+            votes: self.votes,
+            stays_off: (self.starts_at_boot == Some(false)).then(|| self.here.clone()),
+            fencing: self.fencing.clone(),
+            story: self.story.clone(),
+        }
+    }
+}
+
+/// The kernel's name of this host.
+pub fn host_name() -> String {
+    std::fs::read_to_string("/proc/sys/kernel/hostname").unwrap_or_default().trim().to_string()
+}
+
+/// The same host, with or without its domain.
+fn is_same_host(one: &str, other: &str) -> bool {
+    let short = |name: &str| name.split('.').next().unwrap_or_default().to_ascii_lowercase();
+    one.eq_ignore_ascii_case(other)
+        || (one.contains('.') != other.contains('.') && short(one) == short(other))
+}
+
+fn own_votes() -> Option<corosync_client::NodeInfo> {
+    let mut votes = corosync_client::VoteQuorum::open().ok()?;
+    votes.set_retry(Duration::ZERO);
+    votes.info(0).ok()
+}
+
+fn votes_of(own: &corosync_client::NodeInfo) -> Votes {
+    let is_quorate = own.flags & QUORATE != 0;
+    Votes {
+        expected: own.expected_votes,
+        highest_expected: own.highest_expected,
+        present: own.total_votes,
+        quorum: own.quorum,
+        is_quorate,
+        waits_for_all: !is_quorate && own.flags & WAIT_FOR_ALL != 0 && own.total_votes >= own.quorum,
+        can_shrink: own.flags & (LAST_MAN_STANDING | AUTO_TIE_BREAKER | ALLOW_DOWNSCALE) != 0,
+    }
+}
+
+/// The votes of this part of the cluster, if its engine answers.
+pub fn votes() -> Option<Votes> {
+    own_votes().map(|own| votes_of(&own))
+}
+
+/// What `corosync.conf` and the engine know; nothing where there is no cluster.
+pub fn facts(overview: Option<&Overview>) -> Option<Facts> {
+    let text = std::fs::read_to_string(COROSYNC_CONF).ok()?;
+    let conf = corosync::conf::parse(COROSYNC_CONF, &text).ok()?;
+    let totem = conf.sections("totem").find_map(|totem| totem.value("cluster_name")).unwrap_or_default();
+    let mut engine = overview.and_then(|_| corosync_client::Cfg::open().ok());
+    if let Some(engine) = &mut engine {
+        engine.set_retry(Duration::ZERO);
+    }
+    let own = engine.as_ref().and_then(|_| own_votes());
+    let own_id = own.as_ref().map(|own| own.node.to_string());
+    let votes = own.map(|own| votes_of(&own));
+    let (mut nodes, mut hosts, mut here) = (Vec::new(), Vec::new(), host_name());
+    for node in conf.sections("nodelist").flat_map(|list| list.sections("node")) {
+        let value = |key: &str| node.value(key).map(str::to_string);
+        let addresses: Vec<String> =
+            (0..LINKS).filter_map(|link| value(&format!("ring{link}_addr"))).collect();
+        let Some(first) = addresses.first().cloned() else { continue };
+        let name = value("name").unwrap_or_else(|| first.clone());
+        let id = value("nodeid").unwrap_or_default();
+        let is_here = own_id.as_ref().map_or_else(|| is_same_host(&name, &here), |own| *own == id);
+        if is_here {
+            here.clone_from(&name);
+        }
+        let links =
+            engine.as_mut().filter(|_| !is_here).and_then(|engine| engine.node_status(id.parse().ok()?).ok());
+        let links = links.into_iter().flat_map(|status| status.links).filter(|link| link.enabled);
+        let links =
+            links.map(|link| Link { number: link.link, address: link.destination, is_up: link.connected });
+        let own_votes = value("quorum_votes").and_then(|votes| votes.parse().ok()).or(Some(1));
+        nodes.push((name, first));
+        hosts.push(Host { id, addresses, votes: own_votes, links: links.collect() });
+    }
+    let fencing = status::fencing::known(overview.and_then(|overview| overview.fence_history(CLIENT)));
+    let story = if overview.is_some() { crate::story::latest() } else { Vec::new() };
+    let cluster_name = totem.to_string();
+    Some(Facts { cluster_name, nodes, hosts, here, votes, starts_at_boot: None, fencing, story })
+}
+
+/// The CIB as this user may see it; all of it without a user. The connection stays open.
+///
+/// # Errors
+/// When the manager does not answer.
+pub fn connect(client: &str, user: &str) -> Result<Overview, Error> {
+    let mut overview = pacemaker_client::overview(client, &Place::Live)?;
+    if !user.is_empty() {
+        overview.source.act_for(user);
+        overview.cib = overview.source.query(None, 0)?;
+    }
+    Ok(overview)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_host_is_known_with_and_without_its_domain() {
+        assert!(is_same_host("nodo1", "nodo1.example.com") && is_same_host("NODO1", "nodo1"));
+        assert!(!is_same_host("nodo1", "nodo2.example.com") && !is_same_host("n.a.com", "n.b.com"));
+    }
+}

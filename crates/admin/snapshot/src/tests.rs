@@ -1,0 +1,413 @@
+use super::*;
+
+const CIB: &str = "<cib crm_feature_set='3.16.1' admin_epoch='0' epoch='12' num_updates='3' have-quorum='1' dc-uuid='1' \
+    update-user='ana' update-client='cibadmin' update-origin='n1' cib-last-written='Mon Dec 21 10:00:00 2026'><configuration>\
+    <crm_config><cluster_property_set id='o'><nvpair id='a' name='cluster-name' value='demo'/>\
+    <nvpair id='s' name='stonith-enabled' value='false'/></cluster_property_set></crm_config>\
+    <nodes><node id='1' uname='n1'/><node id='2' uname='n2'><instance_attributes id='n2-i'>\
+    <nvpair id='n2-s' name='standby' value='on'/><nvpair id='n2-r' name='rack' value='b'/></instance_attributes></node></nodes>\
+    <resources><group id='g'><primitive id='ip' class='ocf' provider='heartbeat' type='IPaddr2'><instance_attributes id='ip-i'>\
+    <nvpair id='ip-ip' name='ip' value='10.0.0.1'/></instance_attributes><operations>\
+    <op id='ip-m' name='monitor' interval='10s' timeout='20s'/></operations></primitive>\
+    <primitive id='web' class='ocf' provider='heartbeat' type='apache'/></group>\
+    <primitive id='off' class='ocf' provider='pacemaker' type='Dummy'><meta_attributes id='m'>\
+    <nvpair id='m1' name='target-role' value='Stopped'/></meta_attributes></primitive>\
+    <primitive id='lone' class='ocf' provider='pacemaker' type='Dummy'/></resources>\
+    <constraints><rsc_location id='cli-ban-lone-on-n1' rsc='lone' node='n1' score='-INFINITY'/>\
+    <rsc_location id='l' rsc='off'><rule id='r' score='5' boolean-op='or'><expression id='e' attribute='#uname' operation='eq' value='n1'/>\
+    <expression id='f' attribute='rack' operation='defined'/></rule></rsc_location>\
+    <rsc_order id='o1' first='ip' then='off' kind='Optional'/></constraints></configuration><status>\
+    <node_state id='1' uname='n1' in_ccm='true' crmd='online' join='member' expected='member'><lrm id='1'><lrm_resources>\
+    <lrm_resource id='ip' class='ocf' provider='heartbeat' type='IPaddr2'><lrm_rsc_op id='ip_last_0' operation_key='ip_start_0' \
+    operation='start' interval='0' call-id='5' rc-code='0' op-status='0' transition-key='1:1:0:x' \
+    transition-magic='0:0;1:1:0:x' last-rc-change='900' exec-time='21'/></lrm_resource>\
+    <lrm_resource id='web' class='ocf' provider='heartbeat' type='apache'><lrm_rsc_op id='web_last_failure_0' \
+    operation_key='web_monitor_10000' operation='monitor' interval='10000' call-id='8' rc-code='7' op-status='0' \
+    transition-key='1:1:0:x' transition-magic='0:7;1:1:0:x' last-rc-change='950' exit-reason='no answer'/>\
+    <lrm_rsc_op id='web_last_0' operation_key='web_start_0' operation='start' interval='0' call-id='7' rc-code='0' op-status='0' \
+    transition-key='2:1:0:x' transition-magic='0:0;2:1:0:x' last-rc-change='910'/></lrm_resource></lrm_resources></lrm></node_state>\
+    <node_state id='2' uname='n2' in_ccm='true' crmd='online' join='member' expected='member'/></status></cib>";
+
+fn picture() -> Picture {
+    let cib = Arc::new(Document::parse(CIB).unwrap());
+    Picture::new(&cib, &Outside { now_s: 1_000, ..Outside::default() }).unwrap()
+}
+
+/// The metric and the page say that fencing is on or off; the scheduler takes more words for "off" than one.
+#[test]
+fn fencing_is_off_when_the_scheduler_takes_it_so() {
+    let is_off = |value: &str| {
+        let cib = Document::parse(&CIB.replace("value='false'", &format!("value='{value}'"))).unwrap();
+        Picture::new(&Arc::new(cib), &Outside::default()).unwrap().is_fencing_off
+    };
+    assert_eq!(["false", "no", "0", "true", "flase"].map(is_off), [true, true, true, false, false]);
+}
+
+#[test]
+fn a_ban_of_the_promoted_role_is_told_as_that() {
+    let cib = Document::parse(&CIB.replace("rsc='lone' node='n1'", "rsc='lone' role='Promoted' node='n1'"));
+    let warnings = Picture::new(&Arc::new(cib.unwrap()), &Outside::default()).unwrap().warnings;
+    assert!(warnings.iter().any(|one| one.text.starts_with("lone is not promoted on n1")), "{warnings:?}");
+}
+
+#[test]
+fn resources_are_as_the_configuration_has_them() {
+    let picture = picture();
+    let top: Vec<&str> = picture.resources.iter().map(|one| one.id.as_str()).collect();
+    assert_eq!(top, ["g", "off", "lone"]);
+    let ip = picture.resource("ip").unwrap();
+    assert_eq!((ip.state, ip.agent.as_str()), (State::Running, "ocf:heartbeat:IPaddr2"));
+    assert_eq!(ip.places, [Place { node: "n1".into(), role: "Started" }]);
+    assert_eq!(ip.option("ip"), Some("10.0.0.1"));
+    let web = picture.resource("web").unwrap();
+    assert_eq!(web.state, State::Failed);
+    assert_eq!(web.failures[0].text, "no answer");
+    assert_eq!(picture.resource("g").unwrap().state, State::Failed, "a collection is as its worst member");
+    assert_eq!(picture.resource("off").unwrap().state, State::Disabled);
+    assert!(picture.resource("off").unwrap().reason.is_none(), "who switched it off knows why");
+}
+
+#[test]
+fn what_does_not_run_has_a_reason_and_a_way_out() {
+    let picture = picture();
+    let lone = picture.resource("lone").unwrap();
+    assert_eq!(lone.state, State::Stopped);
+    let reason = lone.reason.as_ref().unwrap();
+    assert_eq!(reason.fix.as_deref(), Some("pcs resource clear lone"));
+    let codes: Vec<&str> = picture.warnings.iter().map(|warning| warning.code).collect();
+    assert_eq!(codes, ["protection", "left-over"]);
+}
+
+/// `lone` is banned, and `off` is to be where it is.
+#[test]
+fn what_follows_something_is_named_with_its_cause() {
+    let text = CIB.replace("name='target-role' value='Stopped'", "name='priority' value='0'").replace(
+        "<rsc_order id='o1'",
+        "<rsc_colocation id='c1' rsc='off' with-rsc='lone' score='INFINITY'/><rsc_order id='o1'",
+    );
+    let cib = Arc::new(Document::parse(&text).unwrap());
+    let picture = Picture::new(&cib, &Outside { now_s: 1_000, ..Outside::default() }).unwrap();
+    let causes = picture.causes();
+    assert_eq!(causes.len(), 1, "{causes:?}");
+    assert_eq!((&causes[0].stopped[..], &causes[0].following[..]), (&["lone"][..], &["off"][..]));
+    assert_eq!(causes[0].reason.fix.as_deref(), Some("pcs resource clear lone"));
+}
+
+#[test]
+fn nodes_constraints_and_the_last_change() {
+    let picture = picture();
+    assert_eq!((picture.cluster_name.as_str(), picture.version.as_str()), ("demo", "0.12.3"));
+    assert_eq!((picture.change.user.as_str(), picture.dc.as_deref()), ("ana", Some("n1")));
+    let states: Vec<NodeState> = picture.nodes.iter().map(|node| node.state).collect();
+    assert_eq!(states, [NodeState::Online, NodeState::Standby]);
+    assert_eq!(picture.nodes[1].attributes, [("rack".to_string(), "b".to_string())]);
+    let Kind::Location { rule, .. } = &picture.constraints[1].kind else {
+        panic!("{:?}", picture.constraints)
+    };
+    assert_eq!(rule.as_deref(), Some("#uname eq n1 or defined rack"));
+    assert!(matches!(&picture.constraints[2].kind, Kind::Order { is_optional: true, .. }));
+}
+
+#[test]
+fn events_are_what_changed_something_the_latest_first() {
+    let picture = picture();
+    let told: Vec<(i64, String, bool)> = picture
+        .events
+        .iter()
+        .map(|event| match &event.what {
+            What::Operation { resource, operation, .. } => {
+                (event.at_s, format!("{operation} {resource}"), event.failure.is_some())
+            }
+            other => (event.at_s, format!("{other:?}"), false),
+        })
+        .collect();
+    assert_eq!(
+        told,
+        [
+            (950, "monitor web".into(), true),
+            (910, "start web".into(), false),
+            (900, "start ip".into(), false)
+        ]
+    );
+}
+
+/// What the story has, the records need not tell once more; what was before it, they do.
+#[test]
+fn the_story_goes_on_where_the_records_end() {
+    use event_log::{Entry, Event};
+    let operation = |at_ms, resource: &str, node: &str| {
+        let [resource, operation, node] = [resource, "start", node].map(str::to_string);
+        {
+            let event =
+                Event::Operation { resource, operation, node, took_ms: 10, failure: None, is_address: false };
+            Entry { at_ms, event, is_late: false }
+        }
+    };
+    let lost = Event::Lost { node: "n2".into(), noticed_after_ms: Some(300), resources: Default::default() };
+    let story = vec![
+        operation(905_000, "web", "n2"),
+        Entry { at_ms: 960_000, event: lost, is_late: false },
+        operation(960_200, "web", "n1"),
+    ];
+    let cib = Arc::new(Document::parse(CIB).unwrap());
+    let picture = Picture::new(&cib, &Outside { now_s: 1_000, story, ..Outside::default() }).unwrap();
+    let told: Vec<(i64, &What)> = picture.events.iter().map(|event| (event.at_s, &event.what)).collect();
+    assert!(matches!(told[0], (960, What::Operation { away_ms: Some(500), .. })), "{told:?}");
+    assert!(matches!(told[1], (960, What::Node { change: Change::Lost, noticed_after_ms: Some(300) })));
+    assert!(matches!(told[2], (905, What::Operation { away_ms: None, .. })));
+    assert!(matches!(told[3], (900, What::Operation { resource, .. }) if resource == "ip"), "{told:?}");
+    assert_eq!(told.len(), 4);
+}
+
+#[test]
+fn a_node_without_a_state_is_away_and_its_links_are_those_of_the_engine() {
+    let text = CIB.replace(
+        "<node_state id='2' uname='n2' in_ccm='true' crmd='online' join='member' expected='member'/>",
+        "",
+    );
+    let cib = Arc::new(Document::parse(&text).unwrap());
+    let link = Link { number: 0, address: "10.0.0.2".into(), is_up: false };
+    let host = Host {
+        id: "2".into(),
+        addresses: vec!["10.0.0.2".into()],
+        votes: Some(1),
+        links: vec![link.clone()],
+    };
+    let picture =
+        Picture::new(&cib, &Outside { now_s: 1_000, hosts: vec![host], ..Outside::default() }).unwrap();
+    assert_eq!((picture.nodes[1].state, &picture.nodes[1].links), (NodeState::Offline, &vec![link]));
+}
+
+#[test]
+fn no_cib_is_refused() {
+    let other = Arc::new(Document::parse("<other/>").unwrap());
+    assert!(Picture::new(&other, &Outside::default()).is_err());
+}
+
+#[test]
+fn json_has_its_version_and_no_secret() {
+    let text = CIB.replace(
+        "<nvpair id='ip-ip' name='ip' value='10.0.0.1'/>",
+        "<nvpair id='ip-p' name='passwd' value='hidden'/>",
+    );
+    let cib = Arc::new(Document::parse(&text).unwrap());
+    let json = Picture::new(&cib, &Outside::default()).unwrap().to_json().unwrap();
+    assert!(
+        json.contains("\"schema\": \"1\"") && json.contains("\"passwd\"") && !json.contains("hidden"),
+        "{json}"
+    );
+}
+
+/// That `log` was started.
+const LOG: &str = "<lrm_resource id='log' class='ocf' provider='heartbeat' type='Dummy'><lrm_rsc_op id='log_last_0' \
+    operation_key='log_start_0' operation='start' interval='0' call-id='9' rc-code='0' op-status='0' transition-key='1:1:0:x' \
+    transition-magic='0:0;1:1:0:x' last-rc-change='900' exec-time='21'/></lrm_resource>";
+
+/// `ip` and `web` are on n1; n2 may run only the first of them.
+#[test]
+fn what_the_next_failure_will_do_is_said_before() {
+    let whole = CIB
+        .replace("name='standby' value='on'", "name='standby' value='off'")
+        .replace("cli-ban-lone-on-n1", "away")
+        .replace("exec-time='21'", "exec-time='17000'")
+        .replace("rc-code='7'", "rc-code='0'");
+    let foreseen = |text: &str, votes: Option<Votes>| -> Vec<(String, Option<String>)> {
+        let cib = Arc::new(Document::parse(text).unwrap());
+        let picture = Picture::new(&cib, &Outside { now_s: 1_000, votes, ..Outside::default() }).unwrap();
+        let told = picture.warnings.into_iter().filter(Warning::is_for_status);
+        told.map(|warning| (warning.text, warning.fix)).collect()
+    };
+    let slow = (
+        "start of ip took 17 s and may take 20 s: a slower one will count as failed".to_string(),
+        Some("pcs resource update ip op start timeout=51s".to_string()),
+    );
+    assert_eq!(foreseen(&whole, None), std::slice::from_ref(&slow));
+
+    let rule = "<rsc_location id='here' rsc='web' node='n2' score='-INFINITY'/><rsc_order id='o1'";
+    let bound = whole.replace("<rsc_order id='o1'", rule);
+    let lone = (
+        "If n1 fails, web runs nowhere: location constraint here".to_string(),
+        Some("pcs constraint config --full   (shows the constraints)".to_string()),
+    );
+    assert_eq!(foreseen(&bound, None), [lone.clone(), slow.clone()]);
+
+    // What follows another one is named with it, and not for a reason of its own.
+    let chained = bound
+        .replace(
+            "</resources>",
+            "<primitive id='log' class='ocf' provider='heartbeat' type='Dummy'/></resources>",
+        )
+        .replace(rule, &format!("<rsc_colocation id='c9' rsc='log' with-rsc='web' score='INFINITY'/>{rule}"))
+        .replace("</lrm_resources>", &format!("{LOG}</lrm_resources>"));
+    let both = ("If n1 fails, web, log run nowhere: location constraint here".to_string(), lone.1);
+    assert_eq!(foreseen(&chained, None)[0], both);
+
+    // Two nodes whose engine does not know that they are two.
+    let votes = |quorum, can_shrink| {
+        Some(Votes {
+            present: 2,
+            quorum,
+            expected: 2,
+            highest_expected: 2,
+            can_shrink,
+            is_quorate: true,
+            waits_for_all: false,
+        })
+    };
+    assert_eq!(foreseen(&whole, votes(1, false)), std::slice::from_ref(&slow));
+    assert_eq!(foreseen(&whole, votes(2, true)), [slow]);
+    assert!(foreseen(&whole, votes(2, false))[0].0.starts_with("If one more node fails"));
+}
+
+/// One of two nodes has started alone: nobody leads, nobody is lost, and there is one way on.
+#[test]
+fn who_waits_for_the_others_after_a_start_is_told_how_to_go_on() {
+    let start = CIB.split("<status>").next().unwrap().replace(" have-quorum='1' dc-uuid='1'", "");
+    let cib =
+        Arc::new(Document::parse(&format!("{start}<status/></cib>").replace("'false'", "'true'")).unwrap());
+    let votes = Votes {
+        present: 1,
+        quorum: 1,
+        expected: 2,
+        highest_expected: 2,
+        can_shrink: false,
+        is_quorate: false,
+        waits_for_all: true,
+    };
+    let link = Link { number: 0, address: "10.0.0.2".into(), is_up: false };
+    let host = |id: &str, links| Host { id: id.into(), addresses: Vec::new(), votes: Some(1), links };
+    let hosts = vec![host("1", Vec::new()), host("2", vec![link])];
+    let outside = Outside { now_s: 1_000, votes: Some(votes), hosts, ..Outside::default() };
+    let picture = Picture::new(&cib, &outside).unwrap();
+    assert!(!picture.has_quorum);
+    assert_eq!([picture.nodes[0].state, picture.nodes[1].state], [NodeState::Pending, NodeState::Offline]);
+    let fixes: Vec<&str> = picture.warnings.iter().filter_map(|warning| warning.fix.as_deref()).collect();
+    assert!(fixes.iter().any(|fix| fix.starts_with("pcs quorum unblock ")), "{fixes:?}");
+    assert!(
+        !fixes.iter().any(|fix| fix.contains("stonith confirm")),
+        "nobody is known to be lost: {fixes:?}"
+    );
+}
+
+#[test]
+fn clocks_and_services_that_are_not_as_they_should_be_are_named() {
+    let attribute = "<transient_attributes id='2'><instance_attributes id='t'><nvpair id='t1' name='#clock-ahead' value='-35'/>\
+        </instance_attributes></transient_attributes>";
+    let state = "<node_state id='2' uname='n2' in_ccm='true' crmd='online' join='member' expected='member'";
+    let text = CIB.replace(&format!("{state}/>"), &format!("{state}>{attribute}</node_state>"));
+    let cib = Arc::new(Document::parse(&text).unwrap());
+    let outside = Outside { now_s: 1_000, stays_off: Some("n1".into()), ..Outside::default() };
+    let told = Picture::new(&cib, &outside).unwrap().warnings;
+    let of =
+        |code: &str| told.iter().find(|warning| warning.code == code).map(|warning| warning.text.as_str());
+    assert!(of("clocks").unwrap().starts_with("The clock of n2 is 35 s behind that of n1"), "{told:?}");
+    assert_eq!(of("boot"), Some("The cluster does not start when n1 boots"));
+}
+
+/// A fact that each node tells, and another one that its history tells.
+#[test]
+fn a_node_that_would_lose_an_address_or_lacks_an_agent_is_named() {
+    let attribute = "<transient_attributes id='1'><instance_attributes id='t'><nvpair id='t1' name='#network-forgets' \
+        value='10-eth0.network'/></instance_attributes></transient_attributes><lrm id='1'>";
+    let lacking = "expected='member'><lrm id='2'><lrm_resources><lrm_resource id='web' class='ocf' provider='heartbeat' \
+        type='apache'><lrm_rsc_op id='web_last_0' operation_key='web_monitor_0' operation='monitor' interval='0' call-id='3' \
+        rc-code='5' op-status='0' transition-key='1:1:7:x' transition-magic='0:5;1:1:7:x' last-rc-change='900'/></lrm_resource>\
+        </lrm_resources></lrm></node_state></status>";
+    let text = CIB
+        .replace("name='standby' value='on'", "name='standby' value='off'")
+        .replace("cli-ban-lone-on-n1", "away")
+        .replace("rc-code='7'", "rc-code='0'")
+        .replace("<lrm id='1'>", attribute)
+        .replace("expected='member'/></status>", lacking);
+    let told = |text: &str| -> Vec<(&'static str, String, Option<String>)> {
+        let cib = Arc::new(Document::parse(text).unwrap());
+        let picture = Picture::new(&cib, &Outside { now_s: 1_000, ..Outside::default() }).unwrap();
+        let told = picture.warnings.into_iter().filter(Warning::is_for_status);
+        told.map(|warning| (warning.code, warning.text, warning.fix)).collect()
+    };
+    let all = told(&text);
+    assert_eq!(all.len(), 2, "{all:?}");
+    assert_eq!(all[0].0, "network");
+    assert!(all[0].1.starts_with("systemd-networkd on n1 takes floating addresses away"), "{all:?}");
+    assert!(
+        all[0].2.as_ref().unwrap().contains("/etc/systemd/network/10-eth0.network.d/keep.conf"),
+        "{all:?}"
+    );
+    let missing = "ocf:heartbeat:apache, which web needs, is not installed on n2";
+    assert_eq!(
+        (all[1].0, all[1].1.clone()),
+        ("no-survivor", format!("If n1 fails, web runs nowhere: {missing}"))
+    );
+
+    // A third node could take it over: that the second one cannot is still worth a line.
+    let third = "<node_state id='3' uname='n3' in_ccm='true' crmd='online' join='member' expected='member'/></status>";
+    let three =
+        text.replace("<node id='2'", "<node id='3' uname='n3'/><node id='2'").replace("</status>", third);
+    assert_eq!(told(&three)[1].1, missing);
+    // Who keeps it away from there has nothing to install.
+    let rule = "<rsc_location id='away' rsc='web' node='n2' score='-INFINITY'/><rsc_order id='o1'";
+    assert_eq!(told(&three.replace("<rsc_order id='o1'", rule)).len(), 1);
+    // A value that is no file's name is no command either.
+    assert_eq!(told(&text.replace("10-eth0.network", "x; reboot"))[0].2, None);
+}
+
+/// The group runs on n1.
+#[test]
+fn what_is_not_where_it_is_preferred_says_why() {
+    let told = |text: &str, node: &str, more: &str| -> Vec<String> {
+        let rules = format!("<rsc_location id='wish' rsc='g' node='{node}' score='50'/>{more}</constraints>");
+        let cib = Arc::new(Document::parse(&text.replace("</constraints>", &rules)).unwrap());
+        let picture = Picture::new(&cib, &Outside { now_s: 1_000, ..Outside::default() }).unwrap();
+        let all = picture.warnings.into_iter().filter(|one| one.code == "displaced" && one.is_for_status());
+        all.map(|one| format!("{}; {}", one.text, one.fix.unwrap())).collect()
+    };
+    let because = |rest: &str| [format!("g runs on n1, not on its preferred n2: {rest}")];
+    assert!(told(CIB, "n1", "").is_empty());
+    assert_eq!(told(CIB, "n2", ""), because("that node is in standby; pcs node unstandby n2"));
+    let whole = CIB.replace("name='standby' value='on'", "name='standby' value='off'");
+    assert!(told(&whole, "n2", "").is_empty(), "it is on its way there");
+    let ban = "<rsc_location id='no' rsc='web' node='n2' score='-INFINITY'/>";
+    assert_eq!(
+        told(&whole, "n2", ban),
+        because("location constraint no; pcs constraint config --full   (shows the constraints)")
+    );
+    let sticky = "<group id='g'><meta_attributes id='gm'><nvpair id='gs' name='resource-stickiness' value='100'/></meta_attributes>";
+    let held = whole.replace("<group id='g'>", sticky);
+    assert_eq!(told(&held, "n2", ""), because("resource-stickiness holds it where it is; relevo why g"));
+}
+
+#[test]
+fn a_small_score_against_the_last_node_is_the_reason() {
+    let cib = Arc::new(Document::parse(&CIB.replace("score='-INFINITY'", "score='-10'")).unwrap());
+    let picture = Picture::new(&cib, &Outside { now_s: 1_000, ..Outside::default() }).unwrap();
+    let reason = picture.resource("lone").unwrap().reason.as_ref().unwrap();
+    assert!(reason.text.contains("cli-ban-lone-on-n1"), "{reason:?}");
+}
+
+fn with_configuration(sections: &str) -> Picture {
+    let text = format!(
+        "<cib validate-with='pacemaker-3.9' epoch='1'><configuration>{sections}<nodes/><resources/><constraints/>\
+         </configuration><status/></cib>"
+    );
+    Picture::new(&Arc::new(Document::parse(&text).unwrap()), &Outside::default()).unwrap()
+}
+
+#[test]
+fn secrets_in_defaults_are_hidden_in_json() {
+    let picture = with_configuration(
+        "<crm_config/><rsc_defaults><meta_attributes id='d'><nvpair id='d-1' name='community' value='hush'/>\
+         </meta_attributes></rsc_defaults>",
+    );
+    let json = picture.to_json().unwrap();
+    assert!(json.contains("community") && !json.contains("hush"), "{json}");
+}
+
+/// The web UI filters what it shows only while this flag is set.
+#[test]
+fn acls_count_as_enabled_whenever_the_cib_manager_enforces_them() {
+    let picture = with_configuration(
+        "<crm_config><cluster_property_set id='s'><rule id='r'><date_expression id='d' operation='lt' end='1960-01-01'/>\
+         </rule><nvpair id='s-1' name='enable-acl' value='true'/></cluster_property_set></crm_config>",
+    );
+    assert!(picture.access.is_enabled);
+}

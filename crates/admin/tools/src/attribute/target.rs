@@ -1,0 +1,324 @@
+//! The attributes that a command line speaks of: finding, showing, setting, deleting them.
+
+use base::{ExitCode, Score};
+use pacemaker_client::{Cib, Error, Place, Update};
+use regex_lite::Regex;
+use xml::{Document, NodeId};
+
+use super::wait;
+use crate::output::answer;
+use crate::{err, out, session};
+
+/// Which attributes of a set.
+pub(super) enum Names<'a> {
+    All,
+    One(&'a str),
+    Matching(&'a str, Regex),
+}
+
+impl Names<'_> {
+    fn fit(&self, name: &str) -> bool {
+        match self {
+            Names::All => true,
+            Names::One(wanted) => *wanted == name,
+            Names::Matching(_, pattern) => pattern.is_match(name),
+        }
+    }
+}
+
+/// Attributes to look at or change.
+pub(super) struct Target<'a> {
+    pub tool: &'static str,
+    pub names: Names<'a>,
+    /// None: options of the cluster or defaults.
+    pub node: Option<String>,
+    pub section: &'static str,
+    /// They live until the node's next start.
+    pub transient: bool,
+    pub utilization: bool,
+    /// Only those in the set with this id.
+    pub set: Option<&'a str>,
+    /// Only the one with this id.
+    pub id: Option<&'a str>,
+}
+
+impl Target<'_> {
+    fn fail(&self, error: &Error) -> ExitCode {
+        err(&format!("{}: Error performing operation: {error}", self.tool));
+        error.exit()
+    }
+
+    fn missing(&self) -> ExitCode {
+        err(&format!("{}: Error performing operation: No such device or address", self.tool));
+        ExitCode::NOSUCH
+    }
+
+    /// The node's elements in the configuration and in the state.
+    fn node(&self, doc: &Document, name: &str) -> Result<(NodeId, Option<NodeId>), ExitCode> {
+        let root = doc.root_element();
+        let named = |section: Option<xml::Element<'_>>| {
+            section.and_then(|s| s.children().find(|n| is_named(*n, name))).map(|n| n.id())
+        };
+        let Some(node) = named(root.path(&["configuration", "nodes"])) else {
+            err(&format!("{}: Could not map name={name} to a UUID", self.tool));
+            return Err(ExitCode::NOSUCH);
+        };
+        Ok((node, named(root.child("status"))))
+    }
+
+    /// The element that owns the sets.
+    fn owner(&self, doc: &Document) -> Result<Option<NodeId>, ExitCode> {
+        let Some(name) = &self.node else {
+            return Ok(doc.root_element().path(&["configuration", self.section]).map(|s| s.id()));
+        };
+        let (node, state) = self.node(doc, name)?;
+        Ok(if self.transient { state.and_then(|s| doc.child(s, "transient_attributes")) } else { Some(node) })
+    }
+
+    fn kind(&self) -> &'static str {
+        match self.section {
+            "crm_config" => "cluster_property_set",
+            "rsc_defaults" | "op_defaults" => "meta_attributes",
+            _ if self.utilization => "utilization",
+            _ => "instance_attributes",
+        }
+    }
+
+    pub(super) fn pairs(&self, doc: &Document) -> Result<Vec<NodeId>, ExitCode> {
+        let Some(owner) = self.owner(doc)? else { return Ok(Vec::new()) };
+        let sets = doc.element(owner).children().filter(|s| s.name() == self.kind());
+        Ok(sets
+            .filter(|s| self.set.is_none_or(|wanted| s.attr("id") == Some(wanted)))
+            .flat_map(|s| s.children())
+            .filter(|p| p.name() == "nvpair" && p.attr("name").is_some_and(|name| self.names.fit(name)))
+            .filter(|p| self.id.is_none_or(|wanted| p.attr("id") == Some(wanted)))
+            .map(|p| p.id())
+            .collect())
+    }
+
+    pub(super) fn query(&self, default: Option<&str>, quiet: bool) -> Result<(), ExitCode> {
+        let (_, doc) = session::load_cib(self.tool)?;
+        let pairs = self.pairs(&doc)?;
+        for pair in &pairs {
+            let text = |name| doc.attr(*pair, name).unwrap_or_default();
+            self.show(text("name"), text("value"), quiet);
+        }
+        match (&self.names, default) {
+            _ if !pairs.is_empty() => Ok(()),
+            (Names::One(name), Some(value)) => {
+                self.show(name, value, quiet);
+                Ok(())
+            }
+            _ => Err(self.missing()),
+        }
+    }
+
+    pub(super) fn show(&self, name: &str, value: &str, quiet: bool) {
+        let scope = self.section;
+        answer(
+            || {
+                if quiet {
+                    format!("{value}\n")
+                } else {
+                    format!("scope={scope}  name={name} value={value}\n")
+                }
+            },
+            |doc, root| {
+                doc.append_with(root, "attribute", &[("name", name), ("value", value), ("scope", scope)]);
+            },
+        );
+    }
+
+    /// The one attribute that is meant, if there is one; a pattern may mean several.
+    fn chosen(&self, doc: &Document) -> Result<Vec<NodeId>, ExitCode> {
+        let pairs = self.pairs(doc)?;
+        let Names::One(name) = self.names else { return Ok(pairs) };
+        if pairs.len() < 2 {
+            return Ok(pairs);
+        }
+        err(&format!(
+            "{}: Please choose from one of the matches below and supply the 'id' with --attr-id",
+            self.tool
+        ));
+        out(&format!("Multiple attributes match name={name}"));
+        for pair in pairs {
+            let text = |name| doc.attr(pair, name).unwrap_or_default();
+            out(&format!("  Value: {} \t(id={})", text("value"), text("id")));
+        }
+        Err(ExitCode::MULTIPLE)
+    }
+
+    pub(super) fn update(&self, value: &str) -> Result<(), ExitCode> {
+        if self.is_in_memory()? {
+            return self.send(Some(value));
+        }
+        let refused = |error: &Error| {
+            let (Names::One(name) | Names::Matching(name, _)) = self.names else { return };
+            let (section, set) = (self.section, self.set.unwrap_or("<null>"));
+            err(&format!("Error setting {name}={value} (section={section}, set={set}): {error}"));
+        };
+        self.change(refused, |doc, before| {
+            let pairs = self.chosen(before)?;
+            for pair in &pairs {
+                let old = before.attr(*pair, "value").unwrap_or_default();
+                doc.set_attr(*pair, "value", &counted_up(old, value).unwrap_or_else(|| value.to_string()));
+            }
+            match self.names {
+                Names::One(name) if pairs.is_empty() => self.insert(doc, before, name, value),
+                _ => Ok(()),
+            }
+        })
+    }
+
+    /// Whether the attributes are kept by the running cluster's manager of attributes.
+    fn is_in_memory(&self) -> Result<bool, ExitCode> {
+        let place = Place::chosen(None).map_err(|e| self.fail(&e))?;
+        Ok(self.transient && place.is_live())
+    }
+
+    fn change(
+        &self,
+        refused: impl FnOnce(&Error),
+        change: impl FnOnce(&mut Document, &Document) -> Result<(), ExitCode>,
+    ) -> Result<(), ExitCode> {
+        let (mut cib, before): (Cib, Document) = session::load_cib(self.tool)?;
+        let mut after = before.clone();
+        change(&mut after, &before)?;
+        cib.apply(&before, &after).map_err(|error| {
+            refused(&error);
+            self.fail(&error)
+        })
+    }
+
+    fn insert(
+        &self,
+        after: &mut Document,
+        before: &Document,
+        name: &str,
+        value: &str,
+    ) -> Result<(), ExitCode> {
+        let owner = match self.owner(before)? {
+            Some(owner) => owner,
+            None => self.new_owner(after, before)?,
+        };
+        // Not just any set: another one may hold only by a rule, or be outranked.
+        let set_id = self.set.map_or_else(|| self.new_set_id(after, owner), str::to_string);
+        let existing =
+            after.element(owner).children_named(self.kind()).find(|set| set.attr("id") == Some(&set_id));
+        let set = existing.map(|set| set.id());
+        let set = set.unwrap_or_else(|| after.append_with(owner, self.kind(), &[("id", &set_id)]));
+        let id = format!("{}-{}", after.attr(set, "id").unwrap_or_default(), sanitize(name));
+        after.append_with(set, "nvpair", &[("id", self.id.unwrap_or(&id)), ("name", name), ("value", value)]);
+        Ok(())
+    }
+
+    fn new_set_id(&self, doc: &Document, owner: NodeId) -> String {
+        let node = doc.attr(owner, "id").unwrap_or_default();
+        match self.section {
+            "crm_config" => "cib-bootstrap-options".into(),
+            "nodes" if self.utilization => format!("nodes-{node}-utilization"),
+            "nodes" => format!("nodes-{node}"),
+            "status" => format!("status-{node}"),
+            section => format!("{section}-options"),
+        }
+    }
+
+    fn new_owner(&self, after: &mut Document, before: &Document) -> Result<NodeId, ExitCode> {
+        let root = after.root();
+        let Some(name) = &self.node else {
+            let configuration = after.child(root, "configuration").ok_or_else(|| self.missing())?;
+            return Ok(after.append(configuration, self.section));
+        };
+        let (node, state) = self.node(before, name)?;
+        let [id, name] = ["id", "uname"].map(|name| before.attr(node, name).unwrap_or_default());
+        let state = match state {
+            Some(state) => state,
+            None => {
+                let status = after.child(root, "status").unwrap_or_else(|| after.append(root, "status"));
+                after.append_with(status, "node_state", &[("id", id), ("uname", name)])
+            }
+        };
+        Ok(after.append_with(state, "transient_attributes", &[("id", id)]))
+    }
+
+    pub(super) fn delete(&self) -> Result<(), ExitCode> {
+        if self.is_in_memory()? {
+            return self.send(None);
+        }
+        let mut gone = Vec::new();
+        self.change(
+            |_| {},
+            |doc, before| {
+                for pair in self.chosen(before)? {
+                    let text = |name| before.attr(pair, name).unwrap_or_default();
+                    gone.push(format!("id={} name={}", text("id"), text("name")));
+                    doc.remove(pair);
+                }
+                Ok(())
+            },
+        )?;
+        gone.iter().for_each(|what| self.say_deleted(what));
+        Ok(())
+    }
+
+    fn say_deleted(&self, what: &str) {
+        let kind = if self.node.is_some() { "attribute" } else { "option" };
+        answer(|| format!("Deleted {} {kind}: {what}\n", self.section), |_, _| {});
+    }
+
+    /// Waits, if the user wants to, for a change of what is kept in memory. Another one is there when it has been made.
+    pub(super) fn arrived(&self, waits: bool, value: Option<&str>) -> Result<(), ExitCode> {
+        let Names::One(name) = self.names else { return Ok(()) };
+        if !waits || !self.is_in_memory()? {
+            return Ok(());
+        }
+        let arrived = session::attributes(self.tool)
+            .and_then(|mut attributes| wait::until(&mut attributes, name, self.node.as_deref(), value));
+        arrived.map_err(|error| self.fail(&error))
+    }
+
+    fn send(&self, value: Option<&str>) -> Result<(), ExitCode> {
+        let (name, pattern) = match &self.names {
+            Names::One(name) => (*name, false),
+            Names::Matching(pattern, _) => (*pattern, true),
+            Names::All => return Err(self.missing()),
+        };
+        // The attribute manager accepts any node name, but could never write the value of an unknown node.
+        let (node, (_, doc)) = (self.node.as_deref(), session::load_cib(self.tool)?);
+        node.map(|name| self.node(&doc, name)).transpose()?;
+        let (set, utilization) = (self.set, self.utilization);
+        let update = Update { name, value, node, set, pattern, utilization, ..Update::default() };
+        session::attributes(self.tool).and_then(|mut a| a.update(&update)).map_err(|e| self.fail(&e))
+    }
+}
+
+/// What `value++` and `value+=N` make of the present value; `None` for all other texts.
+fn counted_up(old: &str, text: &str) -> Option<String> {
+    let score = |text: &str| i64::from(text.parse::<Score>().unwrap_or(Score::ZERO).value());
+    let step = if text == "value++" { 1 } else { score(text.strip_prefix("value+=")?) };
+    Some(Score::new(score(old) + step).value().to_string())
+}
+
+/// Whether a `<node>` or `<node_state>` is that of this node. Node names compare without case.
+pub(super) fn is_named(element: xml::Element<'_>, node: &str) -> bool {
+    element.attr("uname").is_some_and(|name| name.eq_ignore_ascii_case(node))
+}
+
+fn sanitize(name: &str) -> String {
+    name.chars().map(|c| if c.is_alphanumeric() || "-_.".contains(c) { c } else { '.' }).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn values_count_up() {
+        assert_eq!(counted_up("5", "value++").as_deref(), Some("6"));
+        assert_eq!(counted_up("5", "value+=2").as_deref(), Some("7"));
+        assert_eq!(counted_up("999999", "value+=2").as_deref(), Some("1000000"));
+        assert_eq!(counted_up("INFINITY", "value+=-1").as_deref(), Some("999999"));
+        assert_eq!(counted_up("5", "value"), None);
+        assert_eq!(counted_up("5", "on"), None);
+    }
+}

@@ -1,0 +1,78 @@
+//! `--wait`: a program that changes an attribute returns when the change has arrived.
+
+use std::time::{Duration, Instant};
+
+use base::ExitCode;
+use pacemaker_client::{Attributes, Error, Value as Found};
+
+use crate::err;
+use crate::options::{Opt, Parsed, Value, opt};
+
+pub(super) const WAIT: Opt = opt(
+    "wait",
+    Some('W'),
+    Value::Required("UNTIL"),
+    "Return at once (no), or when the change has arrived: local or cluster",
+);
+
+const POLL: Duration = Duration::from_millis(10);
+/// Longest wait. A change arrives in milliseconds, or not at all.
+const LIMIT: Duration = Duration::from_secs(10);
+
+/// Whether the user wants to wait. All nodes get changes in the same order: what is there here is on its way to all.
+pub(super) fn is_wanted(parsed: &Parsed, tool: &str) -> Result<bool, ExitCode> {
+    match parsed.value("wait") {
+        None | Some("no") => Ok(false),
+        Some("local" | "cluster") => Ok(true),
+        Some(_) => {
+            err(&format!("{tool}: --wait= must be one of 'no', 'local', 'cluster'"));
+            Err(ExitCode::USAGE)
+        }
+    }
+}
+
+/// Waits until an attribute has this value, or is gone.
+pub(super) fn until(
+    attributes: &mut Attributes,
+    name: &str,
+    node: Option<&str>,
+    value: Option<&str>,
+) -> Result<(), Error> {
+    let deadline = Instant::now() + LIMIT;
+    while !has_arrived(&attributes.query(name, node)?, value) {
+        if Instant::now() >= deadline {
+            return Err(Error::Timeout);
+        }
+        std::thread::sleep(POLL);
+    }
+    Ok(())
+}
+
+/// A value that counts up (`value++`) is not known in advance.
+fn has_arrived(found: &[Found], value: Option<&str>) -> bool {
+    let is_counted = value.is_some_and(|value| value.starts_with("value+"));
+    let mut all = found.iter().map(|found| found.value.as_deref());
+    is_counted
+        || if value.is_none() {
+            all.all(|found| found.is_none())
+        } else {
+            all.flatten().any(|found| value.is_some_and(|v| v.eq_ignore_ascii_case(found)))
+        }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_change_has_arrived_when_it_can_be_read() {
+        let found = |value: Option<&str>| vec![Found { node: "n1".into(), value: value.map(str::to_string) }];
+        assert!(has_arrived(&found(Some("1")), Some("1")) && !has_arrived(&found(Some("0")), Some("1")));
+        assert!(
+            has_arrived(&found(None), None)
+                && has_arrived(&[], None)
+                && !has_arrived(&found(Some("0")), None)
+        );
+        assert!(has_arrived(&found(Some("5")), Some("value++")));
+    }
+}

@@ -1,0 +1,356 @@
+//! `cibadmin`: query and change the configuration as XML.
+
+use std::ffi::OsString;
+
+use base::{CibError, ExitCode};
+use cib::{Operation, options as flags};
+use pacemaker_client::{Change, Cib, Error};
+use xml::Document;
+
+use crate::access::{self, Style};
+use crate::options::{Parsed, Tool, Value, opt, start};
+use crate::output::{answer, verbatim};
+use crate::{err, out, out_raw};
+
+const TOOL: Tool = Tool {
+    name: "cibadmin",
+    about: "Query and edit the cluster's configuration as XML.",
+    rest: "",
+    groups: &[
+        (
+            "Commands",
+            &[
+                opt("query", Some('Q'), Value::None, "Show the configuration or a part of it"),
+                opt("create", Some('C'), Value::None, "Add an object; it must not exist"),
+                opt(
+                    "modify",
+                    Some('M'),
+                    Value::None,
+                    "Change an object; it must exist unless --allow-create",
+                ),
+                opt("replace", Some('R'), Value::None, "Put an object in the place of the existing one"),
+                opt("delete", Some('D'), Value::None, "Delete the first object that matches the input"),
+                opt(
+                    "delete-all",
+                    Some('d'),
+                    Value::None,
+                    "Delete everything that --xpath matches (needs --force)",
+                ),
+                opt("erase", Some('E'), Value::None, "Empty the configuration (needs --force)"),
+                opt(
+                    "upgrade",
+                    Some('u'),
+                    Value::None,
+                    "Bring the configuration to the newest schema (needs --force)",
+                ),
+                opt("bump", Some('B'), Value::None, "Count up the version"),
+                opt("patch", Some('P'), Value::None, "Apply a patch made by crm_diff"),
+                opt("empty", Some('a'), Value::None, "Show an empty configuration"),
+                opt(
+                    "md5-sum",
+                    Some('5'),
+                    Value::None,
+                    "Show the digest of the input as it is written to disk",
+                ),
+                opt(
+                    "md5-sum-versioned",
+                    Some('6'),
+                    Value::None,
+                    "Show the digest of the input as nodes compare it",
+                ),
+            ],
+        ),
+        (
+            "Data",
+            &[
+                opt("xml-text", Some('X'), Value::Required("TEXT"), "Input: this text"),
+                opt("xml-file", Some('x'), Value::Required("FILE"), "Input: this file"),
+                opt("xml-pipe", Some('p'), Value::None, "Input: standard input"),
+                opt("scope", Some('o'), Value::Required("SECTION"), "Only this section"),
+                opt("xpath", Some('A'), Value::Required("XPATH"), "Only what this XPath finds"),
+                opt("node-path", Some('e'), Value::None, "With --xpath: show paths instead of content"),
+            ],
+        ),
+        (
+            "Additional options",
+            &[
+                opt("force", Some('f'), Value::None, "Do what is dangerous, also without quorum"),
+                opt("timeout", Some('t'), Value::Required("SECONDS"), "Time for the call"),
+                opt("user", Some('U'), Value::Required("NAME"), "With the permissions of this user"),
+                opt("sync-call", Some('s'), Value::None, "Wait for the call to complete"),
+                opt("local", Some('l'), Value::None, "Only this node's copy (use it for queries only)"),
+                opt(
+                    "score",
+                    None,
+                    Value::None,
+                    "With -M: name++ and name+=N count up, as they do without it",
+                ),
+                opt("allow-create", Some('c'), Value::None, "With --modify: make what does not exist"),
+                opt("no-children", Some('n'), Value::None, "With --query: without what is inside"),
+                opt(
+                    "show-access",
+                    Some('S'),
+                    Value::Optional("auto|color|text|namespace"),
+                    "With --query and --user: mark what this user may read and write",
+                ),
+                opt("no-bcast", Some('b'), Value::None, ""),
+                opt("node", Some('N'), Value::Required("NODE"), ""),
+                opt("host", Some('h'), Value::Required("NODE"), ""),
+            ],
+        ),
+    ],
+};
+
+const COMMANDS: &[&str] = &[
+    "query",
+    "create",
+    "modify",
+    "replace",
+    "delete",
+    "delete-all",
+    "erase",
+    "upgrade",
+    "bump",
+    "patch",
+    "empty",
+    "md5-sum",
+    "md5-sum-versioned",
+];
+
+pub fn main(arguments: Vec<OsString>) -> i32 {
+    if arguments.is_empty() {
+        err(&TOOL.help());
+        return ExitCode::USAGE.0;
+    }
+    start(&TOOL, arguments, run)
+}
+
+fn run(parsed: &Parsed) -> ExitCode {
+    if !parsed.words.is_empty() {
+        err(&format!("non-option ARGV-elements: {}", parsed.words.join(" ")));
+        return ExitCode::USAGE;
+    }
+    let Some(command) = parsed.last_of(COMMANDS) else {
+        err(&TOOL.help());
+        return ExitCode::USAGE;
+    };
+    if command == "empty" {
+        out_raw(&cib::empty_cib().to_pretty());
+        return ExitCode::OK;
+    }
+    let dangerous = matches!(command, "delete-all" | "erase" | "upgrade") || parsed.has("no-bcast");
+    if dangerous && !parsed.has("force") {
+        err(
+            "cibadmin: The supplied command is considered dangerous. To prevent accidental destruction of the cluster, \
+             the --force flag is required in order to proceed.",
+        );
+        return ExitCode::UNSAFE;
+    }
+    let input = match input(parsed) {
+        Ok(input) => input,
+        Err(text) => {
+            err(&text);
+            return ExitCode::CONFIG;
+        }
+    };
+    match command {
+        "md5-sum" | "md5-sum-versioned" => digest(command, input.as_ref()),
+        _ => call(command, parsed, input),
+    }
+}
+
+/// The XML that goes with the command.
+fn input(parsed: &Parsed) -> Result<Option<Document>, String> {
+    let file = parsed.value("xml-file").or(parsed.has("xml-pipe").then_some("-"));
+    if let Some(path) = file {
+        let source = if path == "-" { "STDIN" } else { path };
+        return pacemaker_client::read_document(path.as_ref())
+            .map(Some)
+            .map_err(|error| format!("{error}\nCouldn't parse input from {source}."));
+    }
+    let Some(text) = parsed.value("xml-text") else { return Ok(None) };
+    Document::parse(text)
+        .map(Some)
+        .map_err(|error| format!("{error}\nCouldn't parse input from input string."))
+}
+
+fn digest(command: &str, input: Option<&Document>) -> ExitCode {
+    let Some(input) = input else {
+        err("Please supply XML to process with -X, -x or -p");
+        return ExitCode::USAGE;
+    };
+    if command == "md5-sum" {
+        tell_digest(&input.digest_on_disk());
+    } else {
+        tell_digest(&input.digest_filtered());
+    }
+    ExitCode::OK
+}
+
+fn tell_digest(digest: &str) {
+    answer(
+        || format!("{digest}\n"),
+        |doc, root| {
+            doc.append_with(root, "md5-sum", &[("digest", digest)]);
+        },
+    );
+}
+
+fn option_bits(command: &str, parsed: &Parsed) -> u32 {
+    let mut bits = 0;
+    for (name, bit) in [
+        ("xpath", flags::XPATH),
+        ("node-path", flags::XPATH_ADDRESS),
+        ("allow-create", flags::CAN_CREATE),
+        ("no-children", flags::NO_CHILDREN),
+        ("local", flags::SCOPE_LOCAL),
+        ("force", flags::QUORUM_OVERRIDE),
+    ] {
+        if parsed.has(name) {
+            bits |= bit;
+        }
+    }
+    if command == "delete-all" {
+        bits |= flags::MULTIPLE;
+    }
+    bits
+}
+
+fn call(command: &str, parsed: &Parsed, mut input: Option<Document>) -> ExitCode {
+    let mut cib = match crate::open_cib("cibadmin") {
+        Ok(cib) => cib,
+        Err(error) => {
+            err(&format!(
+                "Could not connect to the CIB: {error}\nInit failed, could not perform requested operations"
+            ));
+            return error.exit();
+        }
+    };
+    match parsed.time("timeout") {
+        Ok(limit) => limit.into_iter().for_each(|limit| cib.limit(limit)),
+        Err(text) => {
+            err(&format!("cibadmin: {text}"));
+            return ExitCode::USAGE;
+        }
+    }
+    if parsed.has("show-access") {
+        return show_access(&mut cib, command, parsed);
+    }
+    if let Some(user) = parsed.value("user") {
+        cib.act_for(user);
+    }
+    let section = parsed.value("xpath").or(parsed.value("scope"));
+    let bits = option_bits(command, parsed);
+    if command == "query" {
+        return match cib.query(section, bits) {
+            Ok(found) => {
+                show(&found, bits);
+                ExitCode::OK
+            }
+            Err(error) => failed(&error),
+        };
+    }
+    let operation = match command {
+        "create" => Operation::Create,
+        "modify" => Operation::Modify,
+        "replace" => Operation::Replace,
+        "delete" | "delete-all" => Operation::Delete,
+        "erase" => Operation::Erase,
+        "upgrade" => Operation::Upgrade,
+        "patch" => Operation::ApplyPatch,
+        _ => Operation::Bump,
+    };
+    let twin = input.as_ref().filter(|_| operation == Operation::Modify);
+    if let Some(twin) = twin.and_then(|input| cib::with_a_twin(input.root_element())) {
+        err(&format!(
+            "cibadmin: the input has two different <{}> with the id '{}', which would become one: nothing was changed. Give each \
+             its own id",
+            twin.name(),
+            twin.attr("id").unwrap_or_default()
+        ));
+        return ExitCode::CONFIG;
+    }
+    if operation == Operation::Replace
+        && let Some(doc) = input.as_mut().filter(|d| d.root_element().name() == "cib")
+        && doc.child(doc.root(), "status").is_none()
+    {
+        let root = doc.root();
+        doc.append(root, "status");
+    }
+    let change = Change { operation, section, input: input.as_ref(), options: bits };
+    match cib.change(&change) {
+        Ok(answer) => {
+            if let Some(found) = answer {
+                show(&found, bits);
+            }
+            ExitCode::OK
+        }
+        Err(error) if error.cib() == Some(CibError::SchemaUnchanged) => {
+            out(&format!("Upgrade unnecessary: {}", CibError::SchemaUnchanged));
+            ExitCode::OK
+        }
+        Err(error) => failed(&error),
+    }
+}
+
+/// The whole configuration with what a user may do to it.
+fn show_access(cib: &mut Cib, command: &str, parsed: &Parsed) -> ExitCode {
+    let style = match Style::of(parsed.value("show-access")) {
+        Ok(style) => style,
+        Err(text) => {
+            err(&format!("cibadmin: {text}"));
+            return ExitCode::USAGE;
+        }
+    };
+    let Some(user) = parsed.value("user").filter(|_| command == "query") else {
+        err("cibadmin: The supplied command is only valid with --query and --user");
+        return ExitCode::USAGE;
+    };
+    match cib.query(None, 0) {
+        Ok(found) => {
+            match access::render(&found, user, style) {
+                Some(text) => out_raw(&text),
+                None => {
+                    err(&format!(
+                        "cibadmin: No access rules hold for {user} (see the cluster property enable-acl)"
+                    ));
+                    return ExitCode::NOSUCH;
+                }
+            }
+            ExitCode::OK
+        }
+        Err(error) => failed(&error),
+    }
+}
+
+fn show(found: &Document, bits: u32) {
+    if bits & flags::XPATH_ADDRESS == 0 {
+        answer(
+            || found.to_pretty(),
+            |doc, root| {
+                let place = doc.append(root, "output");
+                verbatim(doc, place, &found.to_pretty());
+            },
+        );
+        return;
+    }
+    let root = found.root_element();
+    if root.name() == "xpath-query" {
+        root.children().filter_map(|c| c.attr("id")).for_each(out);
+    } else if let Some(id) = root.attr("id") {
+        out(id);
+    }
+}
+
+fn failed(error: &Error) -> ExitCode {
+    err(&format!("cibadmin: CIB API call failed: {error}"));
+    if let Error::Refused { details: Some(details), .. } = error {
+        // Upstream prints the refused objects, but no output for a schema violation; those details are a diagnostic.
+        if error.exit() == ExitCode::CONFIG {
+            err(details.to_pretty().trim_end());
+        } else {
+            out_raw(&details.to_pretty());
+        }
+    }
+    error.exit()
+}

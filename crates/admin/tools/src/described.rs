@@ -1,0 +1,279 @@
+//! `--list-options`: the options of clusters, primitives and fence devices, as text and as agents describe theirs.
+
+use base::ExitCode;
+use pacemaker_client::properties::{Kind, PROPERTIES, Property, Use};
+use xml::{Document, Element, NodeId};
+
+use crate::err;
+use crate::options::Parsed;
+use crate::output::answer;
+
+/// What can be listed, with the name of the list, its title, and what the options are for.
+struct List {
+    name: &'static str,
+    title: &'static str,
+    about: &'static str,
+    options: Vec<Listed>,
+}
+
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+struct Listed {
+    name: String,
+    short: String,
+    /// As `short`, where there is no more to say.
+    long: String,
+    kind: String,
+    /// Nothing: there is none, or it depends.
+    default: Option<String>,
+    choices: Vec<String>,
+    is_advanced: bool,
+    is_deprecated: bool,
+    /// The name that has taken its place.
+    today: Option<String>,
+    /// The cluster itself sets it.
+    is_generated: bool,
+}
+
+/// Prints the list that the options ask for, of those that the tool has.
+pub(crate) fn show(parsed: &Parsed, tool: &str, lists: &[&str]) -> Result<(), ExitCode> {
+    let wanted = parsed.value("list-options").unwrap_or_default();
+    let list = match wanted {
+        _ if !lists.contains(&wanted) => None,
+        "cluster" => Some(cluster()),
+        "primitive" => Some(primitive()),
+        _ => Some(fencing()),
+    };
+    let Some(list) = list else {
+        let allowed = lists.join(", ");
+        err(&format!("{tool}: Invalid --list-options value '{wanted}'. Allowed values: {allowed}"));
+        return Err(ExitCode::USAGE);
+    };
+    answer(|| list.text(parsed.has("all")), |doc, root| list.element(doc, root));
+    Ok(())
+}
+
+fn cluster() -> List {
+    let choices =
+        |property: &Property| property.choices().unwrap_or_default().into_iter().map(str::to_string);
+    let one = |property: &Property| Listed {
+        name: property.name.to_string(),
+        short: property.about.to_string(),
+        long: property.about.to_string(),
+        kind: property.kind_name().to_string(),
+        default: Some(property.default.to_string()).filter(|text| !text.is_empty()),
+        choices: choices(property).collect(),
+        is_advanced: property.is_advanced(),
+        is_deprecated: property.whose == Use::Deprecated || property.today().is_some(),
+        today: property.today().map(str::to_string),
+        is_generated: property.is_read_only() && property.name != "cluster-name",
+    };
+    List {
+        name: "cluster-options",
+        title: "Pacemaker cluster options",
+        about: "Also called properties: they hold for the whole cluster and are in the section crm_config.",
+        options: PROPERTIES.iter().filter(|property| !property.is_hidden()).map(one).collect(),
+    }
+}
+
+/// Name, type, default, choices, and what it is for.
+type Meta = (&'static str, Kind, &'static str, &'static str);
+
+const ROLES: Kind = Kind::OneOf(&["Stopped", "Started", "Unpromoted", "Promoted"]);
+const NEEDS: Kind = Kind::OneOf(&["nothing", "quorum", "fencing", "unfencing"]);
+const ACTIVE_TWICE: Kind = Kind::OneOf(&["block", "stop_only", "stop_start", "stop_unexpected"]);
+
+const PRIMITIVE: &[Meta] = &[
+    ("priority", Kind::Score, "0", "Where not all can run, those of higher priority do."),
+    ("critical", Kind::Boolean, "true", "Whether those that it is colocated with move for its sake."),
+    ("target-role", ROLES, "Started", "The most that the cluster makes of the resource."),
+    ("is-managed", Kind::Boolean, "true", "Whether the cluster starts, stops, promotes and demotes it."),
+    ("maintenance", Kind::Boolean, "false", "Leave the resource alone, and do not even monitor it."),
+    ("resource-stickiness", Kind::Score, "", "How much it wants to stay where it runs."),
+    ("requires", NEEDS, "", "What must be sure before the resource starts."),
+    (
+        "migration-threshold",
+        Kind::Score,
+        "INFINITY",
+        "Failures after which it leaves a node; 0: it never does.",
+    ),
+    ("failure-timeout", Kind::Time, "0", "After this time a failure is forgotten; 0: never."),
+    ("multiple-active", ACTIVE_TWICE, "stop_start", "What happens if it is found running on several nodes."),
+    ("allow-migrate", Kind::Boolean, "", "Whether it moves without a stop, if its agent can."),
+    ("allow-unhealthy-nodes", Kind::Boolean, "false", "Whether it runs on nodes that are not healthy."),
+    (
+        "container-attribute-target",
+        Kind::Text,
+        "",
+        "host: in a container, node attributes are those of its host.",
+    ),
+    (
+        "remote-node",
+        Kind::Text,
+        "",
+        "The resource is a virtual machine, and this the name of the node in it.",
+    ),
+    ("remote-addr", Kind::Text, "", "Address of that node; without, its name."),
+    ("remote-port", Kind::Port, "3121", "Port of that node."),
+    ("remote-connect-timeout", Kind::Watchdog, "60s", "How long a connection to that node may take."),
+    (
+        "remote-allow-migrate",
+        Kind::Boolean,
+        "true",
+        "Whether the connection to that node moves without a stop.",
+    ),
+];
+
+fn primitive() -> List {
+    let one = |(name, kind, default, about): &Meta| {
+        let choices = if let Kind::OneOf(all) = kind { *all } else { &[] };
+        Listed {
+            name: (*name).to_string(),
+            short: (*about).to_string(),
+            long: (*about).to_string(),
+            kind: kind.name().to_string(),
+            default: Some((*default).to_string()).filter(|text| !text.is_empty()),
+            choices: choices.iter().map(ToString::to_string).collect(),
+            ..Listed::default()
+        }
+    };
+    List {
+        name: "primitive-meta",
+        title: "Primitive meta-attributes",
+        about: "Options of a primitive for the cluster, not for its agent.",
+        options: PRIMITIVE.iter().map(one).collect(),
+    }
+}
+
+const ADVANCED: &str = "Advanced use only: ";
+
+/// Those that the fencer says it has.
+fn fencing() -> List {
+    let options = Document::parse(&fencer::metadata()).ok().map(|doc| {
+        let parameters = doc.root_element().child("parameters").into_iter();
+        parameters.flat_map(|all| all.children_named("parameter")).map(parameter).collect()
+    });
+    List {
+        name: "fence-attributes",
+        title: "Fencing resource common parameters",
+        about: "Every fence device has them, whatever its agent: they are for the fencer.",
+        options: options.unwrap_or_default(),
+    }
+}
+
+fn parameter(parameter: Element<'_>) -> Listed {
+    let text = |name: &str| parameter.child(name).map(Element::text).unwrap_or_default();
+    let short = text("shortdesc");
+    let content = parameter.child("content");
+    let of_content = |name: &str| content.and_then(|content| content.attr(name)).map(str::to_string);
+    Listed {
+        name: parameter.attr("name").unwrap_or_default().to_string(),
+        is_advanced: short.starts_with(ADVANCED),
+        short: short.trim_start_matches(ADVANCED).to_string(),
+        long: text("longdesc"),
+        kind: of_content("type").map_or_else(String::new, |kind| kind.replace("time", "duration")),
+        default: of_content("default").filter(|text| !text.is_empty()),
+        ..Listed::default()
+    }
+}
+
+impl Listed {
+    fn text(&self, indent: &str) -> String {
+        let Listed { name, short, long, .. } = self;
+        let more = if long == short { String::new() } else { format!("{indent}  * {long}\n") };
+        let who = if self.is_generated { " (generated by Pacemaker)" } else { "" };
+        let mark = |choice: &String| {
+            format!("\"{choice}\"{}", if self.default.as_ref() == Some(choice) { " (default)" } else { "" })
+        };
+        let values = match &self.default {
+            _ if !self.choices.is_empty() => self.choices.iter().map(mark).collect::<Vec<_>>().join(", "),
+            Some(default) => format!("{} (default: {default})", self.kind),
+            None => format!("{} (no default)", self.kind),
+        };
+        format!("{indent}* {name}: {short}\n{more}{indent}  * Possible values{who}: {values}\n")
+    }
+
+    fn element(&self, doc: &mut Document, list: NodeId) {
+        let flag = |is_set: bool| if is_set { "1" } else { "0" };
+        let about = [
+            ("name", self.name.as_str()),
+            ("advanced", flag(self.is_advanced)),
+            ("generated", flag(self.is_generated)),
+        ];
+        let entry = doc.append_with(list, "parameter", &about);
+        if self.is_deprecated {
+            let place = doc.append(entry, "deprecated");
+            if let Some(today) = &self.today {
+                doc.append_with(place, "replaced-with", &[("name", today)]);
+            }
+        }
+        describe(doc, entry, &self.long, &self.short);
+        let kind = if self.choices.is_empty() { self.kind.as_str() } else { "select" };
+        let content = doc.append_with(entry, "content", &[("type", kind)]);
+        if let Some(default) = &self.default {
+            doc.set_attr(content, "default", default);
+        }
+        for choice in &self.choices {
+            doc.append_with(content, "option", &[("value", choice)]);
+        }
+    }
+}
+
+fn describe(doc: &mut Document, at: NodeId, long: &str, short: &str) {
+    for (name, text) in [("longdesc", long), ("shortdesc", short)] {
+        let place = doc.append_with(at, name, &[("lang", "en")]);
+        doc.append_text(place, text);
+    }
+}
+
+impl List {
+    /// For people: what they may set first; the rest only if they want all.
+    fn text(&self, all: bool) -> String {
+        let part = |indent: &str, wanted: &dyn Fn(&Listed) -> bool| {
+            let of_part = self.options.iter().filter(|option| wanted(option));
+            of_part.map(|option| option.text(indent)).collect::<Vec<_>>().join("\n")
+        };
+        let usual = part("  ", &|option| !option.is_advanced && !option.is_deprecated);
+        let mut text = format!("{}\n\n{}\n\n{usual}", self.title, self.about);
+        let advanced = part("    ", &|option| option.is_advanced && !option.is_deprecated);
+        let deprecated = part("    ", &|option| option.is_deprecated);
+        for (title, part) in [
+            ("ADVANCED OPTIONS", advanced),
+            ("DEPRECATED OPTIONS (will be removed in a future release)", deprecated),
+        ] {
+            if all && !part.is_empty() {
+                text.push_str(&format!("\n  * {title}:\n\n{part}"));
+            }
+        }
+        text
+    }
+
+    fn element(&self, doc: &mut Document, root: NodeId) {
+        let about = [("name", self.name), ("version", base::PACEMAKER_VERSION)];
+        let agent = doc.append_with(root, "resource-agent", &about);
+        let version = doc.append(agent, "version");
+        doc.append_text(version, "1.1");
+        describe(doc, agent, self.about, self.title);
+        let list = doc.append(agent, "parameters");
+        self.options.iter().for_each(|option| option.element(doc, list));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn lists_say_what_can_be_set() {
+        let text = cluster().text(false);
+        assert!(text.contains("  * no-quorum-policy: ") && text.contains("\"stop\" (default)"), "{text}");
+        assert!(!text.contains("stonith-enabled") && !text.contains("election-timeout"), "{text}");
+        let text = cluster().text(true);
+        assert!(text.contains("    * stonith-enabled: ") && text.contains("ADVANCED OPTIONS:"), "{text}");
+        // Facts of the reference's lists.
+        assert_eq!(
+            (cluster().options.len(), primitive().options.len(), fencing().options.len()),
+            (56, 18, 25)
+        );
+        assert_eq!(fencing().options.iter().filter(|option| option.is_advanced).count(), 19);
+    }
+}

@@ -1,0 +1,192 @@
+//! `crm_diff`.
+
+use std::ffi::OsString;
+
+use base::{CibError, ExitCode};
+use xml::Document;
+
+use crate::err;
+use crate::options::{Parsed, Tool, Value, opt, start};
+use crate::output::{answer, verbatim};
+
+const DIFF: Tool = Tool {
+    name: "crm_diff",
+    about: "Compare two configurations, or apply a patch to one.",
+    rest: "",
+    groups: &[(
+        "Options",
+        &[
+            opt(
+                "original",
+                Some('o'),
+                Value::Required("FILE"),
+                "The original (-: standard input, for all files)",
+            ),
+            opt("original-string", Some('O'), Value::Required("XML"), "The original"),
+            opt("new", Some('n'), Value::Required("FILE"), "The new version"),
+            opt("new-string", Some('N'), Value::Required("XML"), "The new version"),
+            opt("patch", Some('p'), Value::Required("FILE"), "Apply this patch to the original"),
+            opt("cib", Some('c'), Value::None, "Treat both as configurations: with versions and a digest"),
+            opt("stdin", Some('s'), Value::None, "The original comes from standard input"),
+            opt("no-version", Some('u'), Value::None, "Leave the versions out of the patch"),
+        ],
+    )],
+};
+
+pub fn crm_diff(arguments: Vec<OsString>) -> i32 {
+    start(&DIFF, arguments, |parsed| diff(parsed).unwrap_or_else(|status| status))
+}
+
+fn read(parsed: &Parsed, file: &str, text: &str) -> Result<Option<Document>, ExitCode> {
+    let bad = |error: &dyn std::fmt::Display| {
+        err(&format!("crm_diff: Could not parse the XML: {error}"));
+        ExitCode::DATAERR
+    };
+    if let Some(text) = parsed.value(text) {
+        return Document::parse(text).map(Some).map_err(|error| bad(&error));
+    }
+    let path = match parsed.value(file) {
+        Some(path) => path,
+        None if file == "original" && parsed.has("stdin") => "-",
+        None => return Ok(None),
+    };
+    pacemaker_client::read_document(path.as_ref()).map(Some).map_err(|error| {
+        bad(&error);
+        error.exit()
+    })
+}
+
+/// What makes `new` out of `original`; without versions, a newer one alone is no difference. Between configurations the
+/// order of attributes says nothing, and whoever applies the patch can check what comes of it.
+fn patch(original: &Document, mut new: Document, parsed: &Parsed) -> Option<Document> {
+    let (without_version, as_cib) = (parsed.has("no-version"), parsed.has("cib"));
+    let root = new.root();
+    for name in ["admin_epoch", "epoch", "num_updates"].into_iter().filter(|_| without_version) {
+        if let Some(value) = original.root_element().attr(name) {
+            new.set_attr(root, name, value);
+        }
+    }
+    let patch = xml::patch::fine_diff(original, &new, !as_cib)?;
+    if without_version {
+        return Some(patch);
+    }
+    let mut patch = cib::with_versions(patch, original, &new);
+    if as_cib {
+        // Of what comes of it: attributes that only changed places stay where they were.
+        let mut made = original.clone();
+        let digest = match xml::patch::apply(&mut made, patch.root_element()) {
+            Ok(()) => made.digest_filtered(),
+            Err(_) => new.digest_filtered(),
+        };
+        let root = patch.root();
+        patch.set_attr(root, "digest", &digest);
+    }
+    Some(patch)
+}
+
+/// Applies a patch. Only to a configuration it has to be the one for this very version.
+fn apply(original: &mut Document, patch: &Document, as_cib: bool) -> Result<(), CibError> {
+    let patch = patch.root_element();
+    if as_cib {
+        cib::starts_from(original, patch)?;
+    }
+    xml::patch::apply(original, patch).map_err(|_| CibError::DiffFailed)?;
+    match patch.attr("digest") {
+        Some(digest) if digest != original.digest_filtered() => Err(CibError::DiffFailed),
+        _ => Ok(()),
+    }
+}
+
+/// A document in the answer.
+fn tell(name: &str, doc: &Document) {
+    answer(
+        || doc.to_pretty(),
+        |answer, root| {
+            let place = answer.append(root, name);
+            verbatim(answer, place, &doc.to_pretty());
+        },
+    );
+}
+
+fn diff(parsed: &Parsed) -> Result<ExitCode, ExitCode> {
+    if parsed.has("cib") && parsed.has("no-version") {
+        err("crm_diff: -u/--no-version incompatible with -c/--cib");
+        return Err(ExitCode::USAGE);
+    }
+    let piped = ["original", "new", "patch"].iter().filter(|file| parsed.value(file) == Some("-")).count();
+    if piped + usize::from(parsed.has("stdin")) > 1 {
+        err("crm_diff: Only one of the files can be standard input");
+        return Err(ExitCode::USAGE);
+    }
+    let Some(mut original) = read(parsed, "original", "original-string")? else {
+        err("crm_diff: Either --original or --original-string must be specified");
+        return Err(ExitCode::USAGE);
+    };
+    if let Some(patch) = read(parsed, "patch", "")? {
+        if parsed.has("no-version") {
+            err("Warning: -u/--no-version ignored with -p/--patch");
+        }
+        apply(&mut original, &patch, parsed.has("cib")).map_err(|error| {
+            err(&format!("crm_diff: Could not apply patch: {error}"));
+            if error == CibError::DiffFailed { ExitCode::ERROR } else { error.exit() }
+        })?;
+        tell("updated", &original);
+        return Ok(ExitCode::OK);
+    }
+    let Some(new) = read(parsed, "new", "new-string")? else {
+        err("crm_diff: Either --new, --new-string, or --patch must be specified");
+        return Err(ExitCode::USAGE);
+    };
+    match patch(&original, new, parsed) {
+        None => Ok(ExitCode::OK),
+        Some(patch) => {
+            tell("patchset", &patch);
+            // A difference is no failure, but scripts want to know.
+            Ok(ExitCode::ERROR)
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_newer_version_alone_is_no_difference() {
+        let cib = |epoch: u32, inside: &str| {
+            let text = format!(
+                "<cib admin_epoch=\"0\" epoch=\"{epoch}\" num_updates=\"0\"><configuration>{inside}</configuration></cib>"
+            );
+            Document::parse(&text).unwrap()
+        };
+        let options = |words: &str| DIFF.parse(words.split_whitespace().map(Into::into).collect()).unwrap();
+        let (plain, without) = (options(""), options("--no-version"));
+        assert!(patch(&cib(1, ""), cib(7, ""), &without).is_none());
+        assert!(patch(&cib(1, ""), cib(7, ""), &plain).is_some());
+        let text = patch(&cib(1, ""), cib(7, "<nodes/>"), &without).unwrap().to_pretty();
+        assert!(text.contains("nodes") && !text.contains("epoch"), "{text}");
+    }
+
+    #[test]
+    fn the_digest_is_that_of_what_comes_of_a_patch() {
+        let cib = |inside: &str| Document::parse(&format!("<cib epoch='1'>{inside}</cib>")).unwrap();
+        let (mut old, new) = (cib("<a id='1' x='2' y='3'/>"), cib("<a id='1' y='3' x='2'/><b/>"));
+        let options = DIFF.parse(vec!["--cib".into()]).unwrap();
+        let made = patch(&old, new, &options).unwrap();
+        assert_eq!(apply(&mut old, &made, true), Ok(()));
+        assert!(old.to_text().contains("<b/>"));
+    }
+
+    #[test]
+    fn a_patch_of_a_configuration_fits_no_other_version() {
+        let cib = |epoch: u32| {
+            Document::parse(&format!("<cib admin_epoch='0' epoch='{epoch}' num_updates='0'/>")).unwrap()
+        };
+        let options = DIFF.parse(vec!["--cib".into()]).unwrap();
+        let made = patch(&cib(1), cib(2), &options).unwrap();
+        assert_eq!(apply(&mut cib(2), &made, true), Err(CibError::OldData));
+        let mut target = cib(1);
+        assert_eq!(apply(&mut target, &made, true), Ok(()));
+        assert_eq!(target.to_text(), cib(2).to_text());
+    }
+}

@@ -1,0 +1,173 @@
+//! `relevo events`: the story of the cluster in plain words.
+
+use std::ffi::OsString;
+use std::time::Duration;
+
+use base::{ExitCode, parse_interval_ms};
+use event_log::{Entry, Teller};
+use jiff::civil::DateTime;
+use jiff::{Timestamp, tz::TimeZone};
+
+use crate::{err, out, out_raw};
+
+const HELP: &str = "\
+relevo events - what happened in the cluster, in plain words
+
+Usage: relevo events [OPTIONS] [WORD…]
+
+  WORD…          Only entries with these words: a node, a resource, 'fenced'
+  --since WHEN   '2h', '3d', '2026-12-24', '2026-12-24 18:00'
+  --follow       Go on with what happens from now on
+  --json         One object a line
+  -?, --help     Show this help
+
+All nodes have the same story, for weeks; who was away is told what happened meanwhile.
+
+Examples: relevo events --since 1h
+          relevo events vip
+";
+/// How often the files are looked at for more.
+const LOOK_EVERY: Duration = Duration::from_millis(200);
+
+/// What was asked for.
+#[derive(Debug, Default, PartialEq, Eq)]
+struct Wish {
+    words: Vec<String>,
+    since_ms: Option<i64>,
+    follows: bool,
+    is_json: bool,
+}
+
+/// The command: words after its name, to an exit status.
+pub fn main(arguments: Vec<OsString>) -> i32 {
+    let words: Vec<String> = arguments.iter().map(|word| word.to_string_lossy().into_owned()).collect();
+    if words.iter().any(|word| ["--help", "-?", "-h"].contains(&word.as_str())) {
+        out_raw(HELP);
+        return 0;
+    }
+    match read(&words, Timestamp::now(), &TimeZone::system()) {
+        Ok(wish) => show(&wish).0,
+        Err(problem) => {
+            err(&format!("relevo events: {problem} (relevo events --help)"));
+            ExitCode::USAGE.0
+        }
+    }
+}
+
+fn read(words: &[String], now: Timestamp, zone: &TimeZone) -> Result<Wish, String> {
+    let mut wish = Wish::default();
+    let mut rest = words.iter();
+    while let Some(word) = rest.next() {
+        match word.as_str() {
+            "--follow" | "-f" => wish.follows = true,
+            "--json" => wish.is_json = true,
+            "--since" | "-S" => {
+                let text = rest.next().ok_or("--since needs a time, such as 2h")?;
+                wish.since_ms = Some(moment(text, now, zone)?);
+            }
+            option if option.starts_with("--since=") => {
+                wish.since_ms = Some(moment(&option["--since=".len()..], now, zone)?);
+            }
+            option if option.starts_with('-') => return Err(format!("unknown option '{option}'")),
+            word => wish.words.push(word.to_lowercase()),
+        }
+    }
+    Ok(wish)
+}
+
+/// A moment in ms since 1970: so long ago, or a date with or without a time of the day.
+fn moment(text: &str, now: Timestamp, zone: &TimeZone) -> Result<i64, String> {
+    let days = text.strip_suffix('d').and_then(|days| days.parse::<u64>().ok());
+    let ago = days.and_then(|days| days.checked_mul(86_400_000)).or_else(|| parse_interval_ms(text));
+    if let Some(ago) = ago.filter(|_| text.ends_with(|last: char| last.is_ascii_alphabetic())) {
+        return Ok(now.as_millisecond().saturating_sub(i64::try_from(ago).unwrap_or(i64::MAX)));
+    }
+    let local = text.parse::<DateTime>().ok().and_then(|date| date.to_zoned(zone.clone()).ok());
+    local
+        .map(|found| found.timestamp().as_millisecond())
+        .ok_or_else(|| format!("'{text}' is no time: say '2h', '3d', '2026-12-24' or '2026-12-24 18:00'"))
+}
+
+fn show(wish: &Wish) -> ExitCode {
+    let (mut teller, mut told) = (Teller::default(), 0);
+    loop {
+        let entries = match snapshot::story::entries() {
+            Ok(entries) => entries,
+            Err(error) => {
+                err(&format!(
+                    "relevo events: the story cannot be read: {error}. Root may read it: sudo relevo events"
+                ));
+                return ExitCode::NOPERM;
+            }
+        };
+        if entries.is_empty() && !wish.follows {
+            err(
+                "relevo events: nothing is on record here: no cluster has run on this node yet. Start it: pcs cluster start",
+            );
+            return ExitCode::NOSUCH;
+        }
+        // The older of the two files went, and with it some that were told.
+        if entries.len() < told {
+            (teller, told) = (Teller::default(), 0);
+        }
+        let (new, count) = (entries[told..].to_vec(), entries.len());
+        // Whoever follows hears afterwards what was told afterwards.
+        let new = if told == 0 { event_log::in_order(new) } else { new };
+        for entry in &new {
+            let text = teller.tell(entry);
+            if is_meant(wish, entry, &text) {
+                out(&if wish.is_json { entry.to_line() } else { line(entry, &text) });
+            }
+        }
+        told = count;
+        if !wish.follows || sys::console::is_closed() {
+            return ExitCode::OK;
+        }
+        std::thread::sleep(LOOK_EVERY);
+    }
+}
+
+fn is_meant(wish: &Wish, entry: &Entry, text: &str) -> bool {
+    let text = text.to_lowercase();
+    wish.since_ms.is_none_or(|since_ms| entry.at_ms >= since_ms)
+        && wish.words.iter().all(|word| text.contains(word.as_str()))
+}
+
+fn line(entry: &Entry, text: &str) -> String {
+    format!("{} {text}", time(entry.at_ms))
+}
+
+/// A time in ms since 1970 as people read it here.
+pub(crate) fn time(at_ms: i64) -> String {
+    let at = Timestamp::from_millisecond(at_ms).unwrap_or_default().to_zoned(TimeZone::system());
+    at.strftime("%Y-%m-%d %H:%M:%S%.3f").to_string()
+}
+
+#[cfg(test)]
+#[allow(clippy::unwrap_used, reason = "a test says what it expects by panicking")]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn times_are_read_as_people_write_them() {
+        let now: Timestamp = "2026-12-24T18:00:00Z".parse().unwrap();
+        let since = |text: &str| {
+            let wish = read(&["--since".into(), text.into()], now, &TimeZone::UTC)?;
+            Ok::<i64, String>((now.as_millisecond() - wish.since_ms.unwrap()) / 60_000)
+        };
+        for (text, minutes) in [
+            ("30min", 30),
+            ("2h", 120),
+            ("3d", 3 * 1_440),
+            ("2026-12-24", 18 * 60),
+            ("2026-12-24 17:30", 30),
+            ("2026-12-24T17:30:00", 30),
+        ] {
+            assert_eq!(since(text), Ok(minutes), "{text}");
+        }
+        for wrong in ["yesterdax", "", "24.12.2026"] {
+            assert!(since(wrong).unwrap_err().contains("is no time"), "{wrong}");
+        }
+        assert!(read(&["--sicne".into()], now, &TimeZone::UTC).unwrap_err().contains("--sicne"));
+    }
+}

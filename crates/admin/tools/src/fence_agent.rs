@@ -1,0 +1,141 @@
+//! Fence agents as programs: which there are, what they say of themselves, whether they accept options. Nothing here
+//! fences, and no cluster is needed. (Pacemaker `lib/fencing/st_rhcs.c`.)
+
+use std::path::PathBuf;
+use std::time::{Duration, Instant};
+
+use pacemaker_client::FenceFailure;
+use sys::child::{ChildExit, Spawn};
+use xml::Document;
+
+use crate::child;
+
+const DIRECTORY: &str = "/usr/sbin";
+/// A target that options are tried with: which node it is does not matter for their validity.
+const ANY_TARGET: &str = "node1";
+
+/// Installed agents, by name.
+pub(crate) fn installed() -> Vec<String> {
+    let entries = std::fs::read_dir(DIRECTORY).into_iter().flatten().flatten();
+    let mut names: Vec<String> = entries
+        .filter(|entry| entry.path().is_file())
+        .filter_map(|entry| entry.file_name().into_string().ok())
+        .filter(|name| name.starts_with("fence_"))
+        .collect();
+    names.sort();
+    names
+}
+
+fn find(agent: &str) -> Option<PathBuf> {
+    let is_name = agent.starts_with("fence_") && !agent.contains('/');
+    Some(PathBuf::from(DIRECTORY).join(agent)).filter(|path| is_name && path.is_file())
+}
+
+/// What an agent said in the end.
+pub(crate) struct Said {
+    pub succeeded: bool,
+    pub output: String,
+    pub errors: String,
+}
+
+fn run(agent: &str, options: &[(String, String)], timeout: Duration) -> Result<Said, FenceFailure> {
+    let program = find(agent).ok_or(FenceFailure::NoDevice)?;
+    let input: String = options.iter().map(|(name, value)| format!("{name}={value}\n")).collect();
+    let mut spawn = Spawn::new(program);
+    spawn.stdin = Some(input.into_bytes());
+    // Metadata may be long.
+    spawn.output_limit_bytes = 4 << 20;
+    let ended = child::run(&spawn, timeout).map_err(|_| FenceFailure::Failed)?;
+    let Some((exit, child)) = ended else { return Err(FenceFailure::TimedOut) };
+    let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
+    Ok(Said {
+        succeeded: exit == ChildExit::Code(0),
+        output: text(child.stdout()),
+        errors: text(child.stderr()),
+    })
+}
+
+/// An agent's metadata, with what the cluster adds to it: start and stop, and options that need not be given.
+pub(crate) fn metadata(agent: &str, timeout: Duration) -> Result<Document, FenceFailure> {
+    let said = run(agent, &[("action".to_string(), "metadata".to_string())], timeout)?;
+    if !said.succeeded {
+        return Err(FenceFailure::Failed);
+    }
+    let mut doc = Document::parse(&said.output).map_err(|_| FenceFailure::Invalid)?;
+    let names: Vec<_> = doc
+        .root_element()
+        .descendants()
+        .filter(|e| e.name() == "parameter" && matches!(e.attr("name"), Some("action" | "plug" | "port")))
+        .map(|e| e.id())
+        .collect();
+    names.into_iter().for_each(|parameter| doc.set_attr(parameter, "required", "0"));
+    let actions = doc
+        .root_element()
+        .child("actions")
+        .map(|actions| (actions.id(), actions.children().any(|action| action.attr("name") == Some("stop"))));
+    if let Some((actions, false)) = actions {
+        for name in ["stop", "start"] {
+            doc.append_with(actions, "action", &[("name", name), ("timeout", "20s")]);
+        }
+    }
+    Ok(doc)
+}
+
+/// Options that are for the cluster, not for agents.
+fn is_for_cluster(name: &str) -> bool {
+    matches!(name, "provides" | "stonith-timeout") || name.starts_with("pcmk_")
+}
+
+/// Asks an agent whether it could work with these options.
+pub(crate) fn validate(
+    agent: &str,
+    options: &[(String, String)],
+    timeout: Duration,
+) -> Result<Said, FenceFailure> {
+    let deadline = Instant::now() + timeout;
+    let given = |name: &str| options.iter().rfind(|(n, _)| n == name).map(|(_, value)| value.as_str());
+    let host_option = match given("pcmk_host_argument") {
+        Some("none") => None,
+        Some(name) => Some(name.to_string()),
+        None => target_option(&metadata(agent, timeout)?),
+    };
+    let mut passed = vec![("action".to_string(), "validate-all".to_string())];
+    passed.push(("nodename".into(), ANY_TARGET.into()));
+    if let Some(name) = host_option.filter(|name| matches!(given(name), None | Some("dynamic"))) {
+        passed.push((name, ANY_TARGET.into()));
+    }
+    let is_passed = |name: &str| !is_for_cluster(name) && name != "action" && !name.starts_with("CRM_meta_");
+    passed.extend(options.iter().filter(|(name, _)| is_passed(name)).cloned());
+    run(agent, &passed, deadline.saturating_duration_since(Instant::now()))
+}
+
+/// The option that names what is to be fenced.
+fn target_option(metadata: &Document) -> Option<String> {
+    let has = |wanted: &str| {
+        let mut all = metadata.root_element().descendants();
+        all.any(|e| e.name() == "parameter" && e.attr("name") == Some(wanted))
+    };
+    ["plug", "port"].into_iter().find(|name| has(name)).map(str::to_string)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::child::TICK;
+
+    #[test]
+    fn a_name_is_no_path() {
+        for name in ["../bin/sh", "fence_/../../bin/sh", "sh", ""] {
+            assert_eq!(find(name), None, "{name}");
+            assert!(matches!(metadata(name, TICK), Err(FenceFailure::NoDevice)));
+        }
+    }
+
+    #[test]
+    fn the_option_that_names_the_target() {
+        let of = |text: &str| target_option(&Document::parse(text).unwrap());
+        assert_eq!(of("<a><parameter name='port'/><parameter name='plug'/></a>").as_deref(), Some("plug"));
+        assert_eq!(of("<a><parameter name='port'/></a>").as_deref(), Some("port"));
+        assert_eq!(of("<a><parameter name='ip'/></a>"), None);
+    }
+}

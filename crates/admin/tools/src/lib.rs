@@ -1,0 +1,72 @@
+//! The manager's command line tools.
+//!
+//! Each tool is a module with an option table ([`options::Tool`]) and a `main`; [`ENTRIES`] lists
+//! them by name. What several tools need is in [`session`] (calls) and [`options`].
+
+pub mod options;
+
+mod access;
+mod attribute;
+mod bug_report;
+mod child;
+mod cibadmin;
+mod codes;
+mod dates;
+mod described;
+mod difference;
+mod events;
+mod fence_agent;
+mod mon;
+mod node;
+mod output;
+mod report;
+mod resource;
+mod secret;
+pub mod session;
+mod shadow;
+mod state;
+mod stonith;
+mod ticket;
+pub mod verify;
+mod what_if;
+
+use std::ffi::OsString;
+
+/// An entry point: arguments without the name → exit status.
+pub type Entry = fn(Vec<OsString>) -> i32;
+
+/// Programs of this crate: name and entry point.
+pub const ENTRIES: &[(&str, Entry)] = &[
+    ("cibadmin", cibadmin::main),
+    ("crm_mon", mon::main),
+    ("crm_resource", resource::main),
+    ("crm_verify", verify::crm_verify),
+    ("crm_node", node::crm_node),
+    ("crmadmin", node::crmadmin),
+    ("crm_attribute", attribute::crm_attribute),
+    ("crm_standby", attribute::crm_standby),
+    ("crm_failcount", attribute::crm_failcount),
+    ("crm_master", attribute::crm_master),
+    ("crm_shadow", shadow::crm_shadow),
+    ("crm_ticket", ticket::crm_ticket),
+    ("attrd_updater", attribute::attrd_updater),
+    ("crm_diff", difference::crm_diff),
+    ("crm_error", codes::main),
+    ("crm_rule", dates::crm_rule),
+    ("iso8601", dates::iso8601),
+    ("stonith_admin", stonith::main),
+    ("crm_simulate", what_if::crm_simulate),
+    ("cibsecret", secret::main),
+    ("crm_report", bug_report::main),
+];
+
+pub use events::main as events;
+use output::{err, out, out_raw};
+pub use resource::agents::{MetadataError, agent_metadata};
+pub use state::main as status;
+pub use what_if::{failover_time, what_if, why};
+
+/// Opens the configuration that this process's environment names.
+fn open_cib(client: &str) -> Result<pacemaker_client::Cib, pacemaker_client::Error> {
+    pacemaker_client::Cib::open(client, &pacemaker_client::Place::chosen(None)?)
+}

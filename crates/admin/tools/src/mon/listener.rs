@@ -1,0 +1,194 @@
+//! `crm_mon --external-agent`: a program that hears of every result while crm_mon runs, as `ocf:pacemaker:ClusterMon`
+//! uses it. The cluster itself can do this too, without a crm_mon: `pcs alert create`.
+
+use std::collections::HashSet;
+use std::process::{Child, Command, Stdio};
+
+use base::OcfExit;
+use pacemaker_client::Overview;
+use scheduler::text::{parse_op_key, parse_transition_magic};
+use status::fencing::{FenceEvent, FenceState};
+use xml::{Document, Element};
+
+use crate::err;
+use crate::options::Parsed;
+
+/// Programs that may run at once: one that hangs must not fill the host.
+const RUNNING_MAX: usize = 64;
+/// The status of an operation that has run to its end.
+const DONE: i32 = 0;
+
+/// What the program hears of one event: names without their prefix, and values.
+type Facts = Vec<(&'static str, String)>;
+
+pub(super) struct Listener {
+    program: String,
+    recipient: Option<String>,
+    running: Vec<Child>,
+    /// Results that it has heard of, or that were there before: when a node joins, its whole history is written anew.
+    /// `None` until the first look, as with fencings.
+    results: Option<HashSet<Mark>>,
+    fencings: Option<HashSet<(String, i64, u32)>>,
+}
+
+/// What tells one result from another.
+type Mark = [String; 5];
+
+fn mark(op: Element<'_>) -> Mark {
+    ["on_node", "operation_key", "transition-magic", "call-id", "last-rc-change"]
+        .map(|name| op.attr(name).unwrap_or_default().to_string())
+}
+
+impl Listener {
+    pub(super) fn of(parsed: &Parsed) -> Option<Listener> {
+        let program = parsed.value("external-agent")?.to_string();
+        if !std::path::Path::new(&program).is_file() {
+            err(&format!("crm_mon: warning: --external-agent {program}: there is no such program"));
+        }
+        let recipient = parsed.value("external-recipient").map(str::to_string);
+        Some(Listener { program, recipient, running: Vec::new(), results: None, fencings: None })
+    }
+
+    /// A change of the configuration, as the manager tells of it.
+    pub(super) fn hear(&mut self, notification: &Document) {
+        let known = self.results.get_or_insert_default();
+        for facts in results(notification.root_element(), known) {
+            self.tell(&facts);
+        }
+    }
+
+    /// The state as it is now: what it holds at the first look is no news later on.
+    pub(super) fn see(&mut self, overview: &Overview) {
+        let present: HashSet<Mark> = operations(overview.cib.root_element()).map(mark).collect();
+        match &mut self.results {
+            // What is new there may still be on its way as a notification.
+            Some(known) => known.retain(|mark| present.contains(mark)),
+            None => self.results = Some(present),
+        }
+        self.look_for_fencings(overview);
+    }
+
+    /// Fencings are not part of the configuration: what is new in their history is told.
+    fn look_for_fencings(&mut self, overview: &Overview) {
+        let Some(Ok(history)) = status::fencing::known(overview.fence_history("crm_mon")) else { return };
+        let ended = || history.events().iter().filter(|event| !event.is_pending());
+        let key = |event: &FenceEvent| (event.target.clone(), event.completed.0, event.completed.1);
+        let Some(known) = self.fencings.replace(ended().map(key).collect()) else { return };
+        for event in ended().filter(|event| !known.contains(&key(event))) {
+            self.tell(&fencing(event));
+        }
+    }
+
+    fn tell(&mut self, facts: &Facts) {
+        self.running.retain_mut(|child| matches!(child.try_wait(), Ok(None)));
+        if self.running.len() >= RUNNING_MAX {
+            err(&format!("crm_mon: {} does not keep up: an event is left out", self.program));
+            return;
+        }
+        let mut command = Command::new(&self.program);
+        command.stdin(Stdio::null());
+        for (name, value) in facts {
+            command.env(format!("CRM_notify_{name}"), value);
+        }
+        if let Some(recipient) = &self.recipient {
+            command.env("CRM_notify_recipient", recipient);
+        }
+        match command.spawn() {
+            Ok(child) => self.running.push(child),
+            Err(error) => err(&format!("crm_mon: {} cannot be run: {error}", self.program)),
+        }
+    }
+}
+
+fn operations(root: Element<'_>) -> impl Iterator<Item = Element<'_>> {
+    root.descendants().filter(|element| element.name() == "lrm_rsc_op")
+}
+
+/// The results in a notification that are not known yet. One that is kept twice, as the last one and as the last failure,
+/// counts once.
+fn results(notification: Element<'_>, known: &mut HashSet<Mark>) -> Vec<Facts> {
+    operations(notification).filter(|op| known.insert(mark(*op))).filter_map(result).collect()
+}
+
+fn result(op: Element<'_>) -> Option<Facts> {
+    let (status, rc, key) = parse_transition_magic(op.attr("transition-magic")?)?;
+    let (resource, task, _) = parse_op_key(op.attr("operation_key").or(op.attr("id"))?)?;
+    let is_expected = status == DONE && rc == key.target_rc;
+    // A look that finds nothing where nothing should be is no news, and one that has not ended is none yet.
+    if status < DONE || is_expected && rc == OcfExit::NOT_RUNNING.0 {
+        return None;
+    }
+    let description = match status {
+        _ if is_expected => "OK",
+        DONE => OcfExit(rc).text(),
+        _ => status::status_text(i64::from(status)),
+    };
+    let facts = [
+        ("node", op.attr("on_node").unwrap_or_default()),
+        ("rsc", resource),
+        ("task", task),
+        ("desc", description),
+        ("rc", &rc.to_string()),
+        ("target_rc", &key.target_rc.to_string()),
+        ("status", &status.to_string()),
+    ];
+    Some(facts.map(|(name, value)| (name, value.to_string())).to_vec())
+}
+
+fn fencing(event: &FenceEvent) -> Facts {
+    let is_done = event.state == FenceState::Done;
+    let result = if is_done { "OK" } else { event.exit_reason.as_deref().unwrap_or("Error") };
+    let FenceEvent { target, action, client, origin, .. } = event;
+    let description =
+        format!("Operation {action} requested by {client} on {origin} for peer {target}: {result}");
+    let facts = [
+        ("node", target.as_str()),
+        ("task", action),
+        ("desc", &description),
+        ("rc", if is_done { "0" } else { "1" }),
+        ("target_rc", "0"),
+        ("status", "0"),
+    ];
+    facts.map(|(name, value)| (name, value.to_string())).to_vec()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn told(ops: &str, known: &mut HashSet<Mark>) -> Vec<String> {
+        let text =
+            format!("<notify><cib_update_result><diff format='2'>{ops}</diff></cib_update_result></notify>");
+        let notification = Document::parse(&text).unwrap();
+        let line = |facts: Facts| facts.into_iter().map(|(_, value)| value).collect::<Vec<_>>().join(" ");
+        results(notification.root_element(), known).into_iter().map(line).collect()
+    }
+
+    #[test]
+    fn each_result_is_told_once_and_what_was_expected_to_be_off_is_no_news() {
+        let op = |id: &str, key: &str, magic: &str| {
+            format!(
+                "<lrm_rsc_op id='{id}' operation_key='{key}' on_node='nodo1' transition-magic='{magic}' call-id='7'/>"
+            )
+        };
+        let uuid = "01234567-89ab-cdef-0123-456789abcdef";
+        let start = op("web_last_0", "web_start_0", &format!("0:0;5:1:0:{uuid}"));
+        let failed = format!("0:1;6:1:0:{uuid}");
+        let monitor =
+            op("web_last_0", "web_monitor_0", &failed) + &op("web_last_failure_0", "web_monitor_0", &failed);
+        let probe = op("ip_last_0", "ip_monitor_0", &format!("0:7;2:1:7:{uuid}"));
+        let late = op("db_last_0", "db_start_0", &format!("2:1;9:1:0:{uuid}"));
+        let running = op("db_last_0", "db_stop_0", &format!("-1:193;9:1:0:{uuid}"));
+        let changes = format!(
+            "<change operation='modify' path='/x'><change-result>{start}</change-result></change>\
+             <change operation='create' path='/y'>{monitor}{probe}{late}{running}</change>"
+        );
+        // The words are the reference's, which scripts look for.
+        let mut known = HashSet::new();
+        assert_eq!(
+            told(&changes, &mut known),
+            ["nodo1 web start OK 0 0 0", "nodo1 web monitor error 1 0 0", "nodo1 db start Timed out 1 0 2"]
+        );
+        assert!(told(&changes, &mut known).is_empty(), "a history that is written again is no news");
+    }
+}

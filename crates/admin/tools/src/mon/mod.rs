@@ -1,0 +1,362 @@
+//! `crm_mon`: the state of the cluster, once or continuously.
+
+mod background;
+mod listener;
+mod pager;
+mod screen;
+mod shape;
+
+use std::ffi::OsString;
+use std::io::IsTerminal;
+use std::sync::Arc;
+
+use base::ExitCode;
+use pacemaker_client::{Error, Overview, Place};
+use scheduler::{Cluster, Level, nf};
+use status::{Outside, Sections, tree};
+
+use crate::options::{Parsed, Tool, Value, opt, start};
+use crate::session;
+use crate::{err, out, out_raw};
+use listener::Listener;
+use shape::{Format, Shape};
+
+const TOOL: Tool = Tool {
+    name: "crm_mon",
+    about: "Show the state of the cluster: nodes, resources, failures.",
+    rest: "",
+    groups: &[
+        (
+            "Mode",
+            &[
+                opt("one-shot", Some('1'), Value::None, "Show the state once and leave"),
+                opt("interval", Some('i'), Value::Required("TIMESPEC"), "Update at least this often"),
+                opt("daemonize", Some('d'), Value::None, "Run in the background (with --output-to)"),
+                opt(
+                    "pid-file",
+                    Some('p'),
+                    Value::Required("FILE"),
+                    "With --daemonize: its process id goes here",
+                ),
+                opt(
+                    "external-agent",
+                    Some('E'),
+                    Value::Required("FILE"),
+                    "Run this program for each result and fencing, with CRM_notify_* in its environment",
+                ),
+                opt("external-recipient", Some('e'), Value::Required("RCPT"), "CRM_notify_recipient for it"),
+                opt("watch-fencing", Some('W'), Value::None, ""),
+                opt("disable-ncurses", Some('N'), Value::None, "Do not use the whole screen"),
+                opt("xml-file", Some('x'), Value::Required("FILE"), ""),
+            ],
+        ),
+        (
+            "Display",
+            &[
+                opt("include", Some('I'), Value::Required("SECTION,…"), "Show these sections as well"),
+                opt("exclude", Some('U'), Value::Required("SECTION,…"), "Leave these sections out"),
+                opt("node", None, Value::Required("NODE"), "Only this node"),
+                opt("resource", None, Value::Required("RSC"), "Only this resource"),
+                opt("group-by-node", Some('n'), Value::None, "Resources below their nodes"),
+                opt("inactive", Some('r'), Value::None, "Inactive resources as well"),
+                opt("failcounts", Some('f'), Value::None, "Fail counts"),
+                opt("operations", Some('o'), Value::None, "History of operations"),
+                opt("timing-details", Some('t'), Value::None, "History with times"),
+                opt("tickets", Some('c'), Value::None, "Tickets"),
+                opt(
+                    "fence-history",
+                    Some('m'),
+                    Value::Optional("LEVEL"),
+                    "Fencing: 0 none, 1 failed and pending, 2 or 3 all (2)",
+                ),
+                opt("neg-locations", Some('L'), Value::Optional("PREFIX"), "Bans"),
+                opt("show-node-attributes", Some('A'), Value::None, "Node attributes"),
+                opt("hide-headers", Some('D'), Value::None, "Without the summary"),
+                opt("show-detail", Some('R'), Value::None, "More detail: node ids, every clone instance"),
+                opt("show-description", None, Value::None, "Descriptions of resources"),
+                opt("brief", Some('b'), Value::None, "Counts instead of resources"),
+                opt("pending", Some('j'), Value::None, ""),
+                opt("simple-status", Some('s'), Value::None, "One line"),
+            ],
+        ),
+        (
+            "Output",
+            &[
+                opt("output-as", None, Value::Required("text|xml|html|console"), "Format"),
+                opt("output-to", None, Value::Required("FILE"), "To a file"),
+                opt("as-xml", Some('X'), Value::None, ""),
+                opt("as-html", Some('h'), Value::Required("FILE"), ""),
+                opt("web-cgi", Some('w'), Value::None, ""),
+                opt("html-cgi", None, Value::None, "With a header, as a web server wants it"),
+                opt("html-title", None, Value::Required("TITLE"), "Title of the page"),
+            ],
+        ),
+    ],
+};
+
+pub fn main(arguments: Vec<OsString>) -> i32 {
+    let command = arguments.iter().map(|a| a.to_string_lossy()).collect::<Vec<_>>().join(" ");
+    let again = arguments.clone();
+    start(&TOOL, arguments, |parsed| run(parsed, command.trim(), &again))
+}
+
+fn run(parsed: &Parsed, command: &str, arguments: &[OsString]) -> ExitCode {
+    let shape = match Shape::of(parsed) {
+        Ok(shape) => shape,
+        Err(text) => {
+            err(&format!("crm_mon: {text}"));
+            return ExitCode::USAGE;
+        }
+    };
+    let listener = Listener::of(parsed);
+    if parsed.has("daemonize") {
+        return if background::is_there() {
+            screen::into_file(&shape, command, listener)
+        } else {
+            background::go(&shape, parsed.value("pid-file"), arguments)
+        };
+    }
+    let file = parsed.value("xml-file");
+    if shape.watch && file.is_none() {
+        return screen::run(&shape, command, listener);
+    }
+    if listener.is_some() {
+        err("crm_mon: warning: --external-agent hears of events only while crm_mon goes on running");
+    }
+    let mut overview = match connect(&shape, command, file) {
+        Ok(overview) => overview,
+        Err(status) => return status,
+    };
+    complaints(&shape, &overview);
+    let text = render(&shape, &mut overview, command);
+    deliver(&shape, &text)
+}
+
+/// The exit status that Nagios reads as critical.
+const NAGIOS_CRITICAL: ExitCode = ExitCode(2);
+
+/// The CIB from this file, or from where the environment says. A failure has been reported.
+fn connect(shape: &Shape, command: &str, file: Option<&str>) -> Result<Overview, ExitCode> {
+    let place = Place::chosen(file.map(AsRef::as_ref));
+    let overview = place.and_then(|place| pacemaker_client::overview("crm_mon", &place));
+    overview.map_err(|error| unreachable_cluster(shape, command, &error))
+}
+
+/// Reports that the cluster's state is not available, in the format that was asked for.
+fn unreachable_cluster(shape: &Shape, command: &str, error: &Error) -> ExitCode {
+    let is_down = matches!(error, Error::NotConnected);
+    let reason = if is_down { "Connection refused".to_string() } else { error.to_string() };
+    if shape.simple {
+        err(&format!("crm_mon: CLUSTER CRIT: Connection to cluster failed: {reason}"));
+        return NAGIOS_CRITICAL;
+    }
+    let launcher = is_down.then(|| format!("error: Could not connect to launcher: {reason}"));
+    let lines: Vec<String> =
+        launcher.into_iter().chain([format!("crm_mon: Connection to cluster failed: {reason}")]).collect();
+    if shape.format == Format::Xml {
+        let mut doc = xml_frame(shape, command);
+        if !shape.old_xml {
+            crate::report::close(&mut doc, error.exit(), lines.iter().map(String::as_str));
+        }
+        deliver(shape, &doc.to_pretty());
+    }
+    if shape.format != Format::Xml || shape.old_xml {
+        lines.iter().for_each(|line| err(line));
+    }
+    error.exit()
+}
+
+/// What the cluster is asked for and does not do; with -V, what the scheduler complains about.
+fn complaints(shape: &Shape, overview: &Overview) {
+    unserved(shape, overview).iter().for_each(|line| err(line));
+    if shape.verbose == 0 {
+        return;
+    }
+    for message in session::cluster(&overview.cib).messages {
+        let word = match message.level {
+            Level::Error => "error",
+            Level::Warning | Level::Situation if shape.verbose > 1 => "warning",
+            Level::Notice if shape.verbose > 2 => "notice",
+            _ => continue,
+        };
+        err(&format!("(unpack_resources) \t{word}: {}", message.text));
+    }
+}
+
+/// What the running cluster does not carry out, and what it lacks to be safe, for people.
+fn unserved(shape: &Shape, overview: &Overview) -> Vec<String> {
+    if overview.manager.is_none() || shape.simple || shape.format != Format::Text {
+        return Vec::new();
+    }
+    let cluster = Cluster::unpack(&overview.cib, &session::options());
+    // Who has switched fencing off knows it: `pcs status` reminds people, and no timer's mail has to.
+    let notices = if cluster.config.fencing_enabled {
+        status::notices(&cluster, || status::fencing::known(overview.fence_history("crm_mon")))
+    } else {
+        Vec::new()
+    };
+    let all = session::unserved(&overview.cib).into_iter().chain(notices).chain(reasons(overview));
+    all.map(|found| format!("Warning: {found}")).collect()
+}
+
+/// Why something does not run, or not where it is preferred. Only for who looks at a terminal: scripts search the output for
+/// the names of resources and nodes.
+fn reasons(overview: &Overview) -> Vec<String> {
+    if !std::io::stdout().is_terminal() {
+        return Vec::new();
+    }
+    let scheduler::Options { now_s, zone, .. } = session::options();
+    let outside = snapshot::Outside { now_s, zone, ..snapshot::Outside::default() };
+    let Ok(picture) = snapshot::Picture::new(&Arc::new(overview.cib.clone()), &outside) else {
+        return Vec::new();
+    };
+    let next = |fix: Option<&String>| fix.map(|fix| format!(". Next: {fix}")).unwrap_or_default();
+    // The line about the fencing says that already.
+    let causes =
+        picture.causes().into_iter().filter(|cause| cause.reason.text != simulate::why::WITHOUT_DEVICES);
+    let stopped = causes.map(|snapshot::Cause { reason, stopped, following }| {
+        let ids = [stopped, following].concat();
+        let verb = if ids.len() == 1 { "does" } else { "do" };
+        format!("{} {verb} not run: {}{}", ids.join(", "), reason.text, next(reason.fix.as_ref()))
+    });
+    let displaced = picture.warnings.iter().filter(|warning| warning.code == "displaced");
+    stopped
+        .chain(displaced.map(|warning| format!("{}{}", warning.text, next(warning.fix.as_ref()))))
+        .collect()
+}
+
+fn deliver(shape: &Shape, text: &str) -> ExitCode {
+    let Some(path) = &shape.file else {
+        out_raw(text);
+        return ExitCode::OK;
+    };
+    match std::fs::write(path, text) {
+        Ok(()) => ExitCode::OK,
+        Err(error) => {
+            err(&format!("crm_mon: Could not write {path}: {error}"));
+            ExitCode::CANTCREAT
+        }
+    }
+}
+
+/// The display for a state.
+pub(crate) fn render(shape: &Shape, overview: &mut Overview, command: &str) -> String {
+    let mut cluster = session::cluster(&overview.cib);
+    if shape.simple {
+        return simple(&cluster);
+    }
+    let outside = Outside { fencing: fencing(shape, overview), ..Outside::default() };
+    match shape.format {
+        Format::Xml => xml(shape, &mut cluster, overview, command, &outside),
+        Format::Html => {
+            let items = status::sections(&mut cluster, &shape.show, &shape.sections, &outside);
+            let header = if shape.cgi { "Content-Type: text/html\n\n" } else { "" };
+            format!("{header}{}", tree::html(&shape.title, &items))
+        }
+        Format::Text => {
+            let items = status::sections(&mut cluster, &shape.show, &shape.sections, &outside);
+            format!("{}{}", header(shape, overview), tree::text(&items))
+        }
+    }
+}
+
+/// `Status of pacemakerd: …`, unless the summary is left out.
+fn header(shape: &Shape, overview: &Overview) -> String {
+    let Some(manager) = overview.manager.as_ref().filter(|_| shape.sections.stack) else {
+        return String::new();
+    };
+    format!(
+        "Status of pacemakerd: '{}' (last updated {})\n",
+        manager.state_text(),
+        utc_text(manager.last_good_s)
+    )
+}
+
+/// `2026-11-22 14:16:25Z`.
+fn utc_text(epoch_s: i64) -> String {
+    jiff::Timestamp::from_second(epoch_s)
+        .map(|t| t.strftime("%Y-%m-%d %H:%M:%SZ").to_string())
+        .unwrap_or_default()
+}
+
+/// What the fencer knows, as far as it is to be shown. Who keeps watching is shown the last event of each kind only.
+fn fencing(shape: &Shape, overview: &Overview) -> status::fencing::Known {
+    let Sections { fence_failed, fence_pending, fence_worked, .. } = shape.sections;
+    if !(fence_failed || fence_pending || fence_worked) {
+        return None;
+    }
+    let known = status::fencing::known(overview.fence_history("crm_mon"))?;
+    let whole = !shape.watch || (fence_failed && fence_pending && fence_worked);
+    Some(if whole { known } else { known.map(|history| history.reduced()) })
+}
+
+/// The root element of an XML answer.
+fn xml_frame(shape: &Shape, command: &str) -> ::xml::Document {
+    let mut doc = ::xml::Document::new(if shape.old_xml { "crm_mon" } else { "pacemaker-result" });
+    let root = doc.root();
+    if shape.old_xml {
+        doc.set_attr(root, "version", pacemaker_client::versions::PACEMAKER);
+    } else {
+        doc.set_attr(root, "api-version", "2.25");
+        doc.set_attr(root, "request", format!("crm_mon {command}").trim());
+    }
+    doc
+}
+
+fn xml(
+    shape: &Shape,
+    cluster: &mut Cluster,
+    overview: &Overview,
+    command: &str,
+    outside: &Outside,
+) -> String {
+    let mut doc = xml_frame(shape, command);
+    let root = doc.root();
+    if let Some(manager) = &overview.manager {
+        let seen = utc_text(manager.last_good_s);
+        let attributes = [
+            ("sys_from", manager.from.as_str()),
+            ("state", manager.state.as_str()),
+            ("last_updated", seen.as_str()),
+        ];
+        doc.append_with(root, "pacemakerd", &attributes);
+    }
+    status::xml::xml(&mut doc, root, cluster, &shape.show, &shape.sections, outside);
+    if !shape.old_xml {
+        doc.append_with(root, "status", &[("code", "0"), ("message", "OK")]);
+    }
+    doc.to_pretty()
+}
+
+/// One line for Nagios: how many nodes and resources there are, or what is wrong.
+fn simple(cluster: &Cluster) -> String {
+    let (mut online, mut standby, mut maintenance, mut offline) = (0, 0, 0, Vec::new());
+    for node in cluster.node_order.iter().map(|node| &cluster.nodes[*node]) {
+        if !node.online {
+            offline.push(format!("offline node: {}", node.name));
+        } else if node.is(nf::STANDBY) {
+            standby += 1;
+        } else if node.maintenance {
+            maintenance += 1;
+        } else {
+            online += 1;
+        }
+    }
+    let mut problems: Vec<String> = cluster.dc.is_none().then(|| "No DC".into()).into_iter().collect();
+    problems.extend((!offline.is_empty()).then(|| offline.join(" ")));
+    if !problems.is_empty() {
+        return format!("CLUSTER WARN: {}\n", problems.join(", "));
+    }
+    let counted = |count: usize, noun: &str| format!("{count} {noun}{}", if count == 1 { "" } else { "s" });
+    let mut parts = vec![format!("{} online", counted(online, "node"))];
+    parts.extend((standby > 0).then(|| counted(standby, "standby node")));
+    parts.extend((maintenance > 0).then(|| counted(maintenance, "maintenance node")));
+    let (instances, ..) = status::sections::counts(cluster);
+    parts.push(format!("{} configured", counted(instances, "resource instance")));
+    format!("CLUSTER OK: {}\n", parts.join(", "))
+}
+
+/// A line on standard output, for the watcher.
+fn say(line: &str) {
+    out(line);
+}

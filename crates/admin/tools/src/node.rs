@@ -1,0 +1,331 @@
+//! `crm_node` and `crmadmin`: nodes and controllers.
+
+use std::ffi::OsString;
+
+use base::ExitCode;
+use cib::Operation;
+use pacemaker_client::{Change, ClusterNode, Controller, Error, Launcher};
+use xml::{Document, Element};
+
+use crate::options::{Parsed, Tool, Value, opt, start};
+use crate::output::answer;
+use crate::{err, out, session};
+
+const NODE: Tool = Tool {
+    name: "crm_node",
+    about: "Show what the cluster layer knows of nodes.",
+    rest: "",
+    groups: &[
+        (
+            "Commands",
+            &[
+                opt("cluster-id", Some('i'), Value::None, "Id of this node"),
+                opt("list", Some('l'), Value::None, "All known nodes"),
+                opt("name", Some('n'), Value::None, "Name of this node"),
+                opt("partition", Some('p'), Value::None, "Members of this node's partition"),
+                opt("quorum", Some('q'), Value::None, "1 if this partition has quorum, 0 if not"),
+                opt("name-for-id", Some('N'), Value::Required("ID"), "Name of the node with this id"),
+                opt(
+                    "remove",
+                    Some('R'),
+                    Value::Required("NAME"),
+                    "Forget a node that has left for good (with --force)",
+                ),
+            ],
+        ),
+        (
+            "Additional options",
+            &[
+                opt("force", Some('f'), Value::None, "Force the action"),
+                // Of old, when there were other engines than Corosync.
+                opt("corosync", Some('C'), Value::None, ""),
+            ],
+        ),
+    ],
+};
+
+pub fn crm_node(arguments: Vec<OsString>) -> i32 {
+    start(&NODE, arguments, |parsed| node(parsed).err().unwrap_or(ExitCode::OK))
+}
+
+fn not_connected(error: &Error) -> ExitCode {
+    match error {
+        Error::NotConnected => err("error: Could not connect to controller: Connection refused"),
+        other => err(&format!("error: Could not connect to controller: {other}")),
+    }
+    error.exit()
+}
+
+fn node(parsed: &Parsed) -> Result<(), ExitCode> {
+    const COMMANDS: &[&str] = &["cluster-id", "list", "name", "partition", "quorum", "name-for-id", "remove"];
+    let Some(command) = parsed.last_of(COMMANDS) else {
+        err("crm_node: Must specify a command option");
+        return Err(ExitCode::USAGE);
+    };
+    let mut controller = session::controller("crm_node").map_err(|e| not_connected(&e))?;
+    match command {
+        "list" | "partition" => {
+            let mut nodes = controller.nodes().map_err(|e| not_connected(&e))?;
+            nodes.sort_by_key(|n| n.id.parse::<u64>().unwrap_or(u64::MAX));
+            if command == "partition" {
+                nodes.retain(|n| n.state == "member");
+            }
+            let line = |n: &ClusterNode| format!("{} {} {}\n", n.id, n.name, n.state);
+            let text = || match command {
+                "list" => nodes.iter().map(line).collect(),
+                _ => nodes.iter().map(|n| format!("{} ", n.name)).collect::<String>() + "\n",
+            };
+            answer(text, |doc, root| {
+                let list = doc.append(root, "nodes");
+                for n in &nodes {
+                    let about =
+                        [("id", n.id.as_str()), ("name", n.name.as_str()), ("state", n.state.as_str())];
+                    doc.append_with(list, "node", &about);
+                }
+            });
+            Ok(())
+        }
+        "remove" => remove(parsed, &mut controller),
+        _ => {
+            let id = match parsed.value("name-for-id") {
+                Some(text) => Some(text.parse::<u32>().map_err(|_| {
+                    err(&format!("crm_node: Invalid ID: {text}"));
+                    ExitCode(2)
+                })?),
+                None => None,
+            };
+            let info = controller.node_info(id).map_err(|e| not_connected(&e))?;
+            let id = info.id.to_string();
+            match command {
+                "cluster-id" => tell(&id, "node-info", &[("nodeid", &id)]),
+                "quorum" if info.quorate => tell("1", "cluster-info", &[("quorum", "true")]),
+                "quorum" => tell("0", "cluster-info", &[("quorum", "false")]),
+                _ => match info.name {
+                    Some(name) => tell(&name, "node-info", &[("nodeid", &id), ("uname", &name)]),
+                    None => {
+                        err("Node is not known to cluster");
+                        return Err(ExitCode::NOHOST);
+                    }
+                },
+            }
+            Ok(())
+        }
+    }
+}
+
+/// A word of an answer, or the element that says the same.
+fn tell(text: &str, element: &str, attributes: &[(&str, &str)]) {
+    answer(
+        || format!("{text}\n"),
+        |doc, root| {
+            doc.append_with(root, element, attributes);
+        },
+    );
+}
+
+/// Removes a node from the memories of all daemons and from the configuration.
+fn remove(parsed: &Parsed, controller: &mut Controller) -> Result<(), ExitCode> {
+    let name = parsed.value("remove").unwrap_or_default();
+    if !parsed.has("force") {
+        err(
+            "The supplied command is considered dangerous.  To prevent accidental destruction of the cluster, \
+             the --force flag is required in order to proceed.",
+        );
+        return Err(ExitCode::USAGE);
+    }
+    let active = controller.nodes().map_err(|e| not_connected(&e))?;
+    let known = active.iter().find(|n| n.name.eq_ignore_ascii_case(name) || n.id == name);
+    if known.is_some_and(|n| n.state == "member") {
+        err(&format!(
+            "crm_node: Node {name} is still an active member of the cluster: stop the cluster there first"
+        ));
+        return Err(ExitCode(1));
+    }
+    let (mut cib, doc) = session::load_cib("crm_node")?;
+    let configured = all_nodes(&doc).into_iter().find(|(_, known, _)| known.eq_ignore_ascii_case(name));
+    let name = known.map(|n| n.name.as_str()).or(configured.map(|(_, name, _)| name)).unwrap_or(name);
+    controller.forget_node(None, name).map_err(|e| not_connected(&e))?;
+    if let Ok(mut attributes) = session::attributes("crm_node") {
+        attributes.purge(name).map_err(|e| not_connected(&e))?;
+    }
+    for (section, element) in [("nodes", "node"), ("status", "node_state")] {
+        let mut object = Document::new(element);
+        let root = object.root();
+        object.set_attr(root, "uname", name);
+        let change =
+            Change { operation: Operation::Delete, section: Some(section), input: Some(&object), options: 0 };
+        match cib.change(&change) {
+            Ok(_) => {}
+            Err(error) if error.cib() == Some(base::CibError::NotFound) => {}
+            Err(error) => {
+                err(&format!("crm_node: Could not remove {name} from the CIB: {error}"));
+                return Err(error.exit());
+            }
+        }
+    }
+    Ok(())
+}
+
+const ADMIN: Tool = Tool {
+    name: "crmadmin",
+    about: "Ask controllers.",
+    rest: "",
+    groups: &[
+        (
+            "Commands",
+            &[
+                opt("status", Some('S'), Value::Required("NODE"), "State of a node's controller"),
+                opt("pacemakerd", Some('P'), Value::None, "State of the launcher on this node"),
+                opt("dc_lookup", Some('D'), Value::None, "The node that coordinates"),
+                opt("nodes", Some('N'), Value::Optional("TYPE"), "Nodes by type"),
+                opt("election", Some('E'), Value::None, ""),
+                opt("kill", Some('K'), Value::Required("NODE"), ""),
+                opt("health", Some('H'), Value::None, ""),
+            ],
+        ),
+        (
+            "Additional options",
+            &[
+                opt("timeout", Some('t'), Value::Required("TIME"), "Time for the call"),
+                opt("bash-export", Some('B'), Value::None, "With --nodes: lines for a shell"),
+                opt("ipc-name", Some('i'), Value::Required("NAME"), ""),
+            ],
+        ),
+    ],
+};
+
+pub fn crmadmin(arguments: Vec<OsString>) -> i32 {
+    start(&ADMIN, arguments, |parsed| admin(parsed).err().unwrap_or(ExitCode::OK))
+}
+
+/// A node: its kind, name, and id.
+type Listed<'a> = (&'static str, &'a str, &'a str);
+
+/// Cluster nodes, guests, and remote nodes, in this order.
+fn all_nodes(cib: &Document) -> Vec<Listed<'_>> {
+    let configuration = |name| cib.root_element().path(&["configuration", name]);
+    let of = |is_remote: bool| {
+        let nodes = configuration("nodes").into_iter().flat_map(|nodes| nodes.children_named("node"));
+        nodes.filter(move |node| (node.attr("type") == Some("remote")) == is_remote)
+    };
+    let primitives = || {
+        let all = configuration("resources").into_iter().flat_map(Element::descendants);
+        all.filter(|element| element.name() == "primitive")
+    };
+    let guests =
+        primitives().flat_map(|resource| resource.children_named("meta_attributes")).filter_map(|set| {
+            set.children_named("nvpair").find(|pair| pair.attr("name") == Some("remote-node"))?.attr("value")
+        });
+    let is_connection = |resource: &Element<'_>| {
+        resource.attr("provider") == Some("pacemaker") && resource.attr("type") == Some("remote")
+    };
+    let connections = primitives().filter(is_connection).filter_map(|resource| resource.attr("id"));
+    let mut all: Vec<Listed<'_>> =
+        of(false).filter_map(|node| Some(("cluster", node.attr("uname")?, node.attr("id")?))).collect();
+    all.extend(guests.map(|name| ("guest", name, name)));
+    let remotes = of(true).filter_map(|node| node.attr("uname")).chain(connections);
+    for name in remotes {
+        if !all.iter().any(|(_, known, _)| *known == name) {
+            all.push(("remote", name, name));
+        }
+    }
+    all
+}
+
+fn list_nodes(parsed: &Parsed, cib: &Document) {
+    let wanted = parsed.value("nodes").filter(|kinds| *kinds != "all");
+    let mut all = all_nodes(cib);
+    all.retain(|(kind, ..)| wanted.is_none_or(|kinds| kinds.split(',').any(|wanted| wanted == *kind)));
+    let line = |(kind, name, id): &Listed<'_>| {
+        if parsed.has("quiet") {
+            format!("{name}\n")
+        } else if parsed.has("bash-export") {
+            format!("export {name}={id}\n")
+        } else {
+            format!("{kind} node: {name} ({id})\n")
+        }
+    };
+    answer(
+        || all.iter().map(line).collect(),
+        |answer, root| {
+            let list = answer.append(root, "nodes");
+            for (kind, name, id) in &all {
+                answer.append_with(list, "node", &[("type", kind), ("name", name), ("id", id)]);
+            }
+        },
+    );
+}
+
+/// A connection that waits as long as the user says.
+fn patient(parsed: &Parsed) -> Result<Controller, ExitCode> {
+    let limit = parsed.time("timeout").map_err(|text| {
+        err(&format!("crmadmin: {text}"));
+        ExitCode::USAGE
+    })?;
+    let mut controller = session::controller("crmadmin").map_err(|e| not_connected(&e))?;
+    limit.into_iter().for_each(|limit| controller.limit(limit));
+    Ok(controller)
+}
+
+/// What `crmadmin` could do once, and what does it now.
+const GONE: &[(&str, &str)] = &[
+    ("election", "the nodes elect a coordinator when they need one"),
+    ("kill", "use 'pcs cluster stop NODE', or 'systemctl stop pacemaker' there"),
+    ("health", "use 'crm_mon -1' or 'pcs status'"),
+];
+
+fn admin(parsed: &Parsed) -> Result<(), ExitCode> {
+    let quiet = parsed.has("quiet");
+    if let Some((name, way)) = GONE.iter().find(|(name, _)| parsed.has(name)) {
+        err(&format!("crmadmin: --{name} is not there any more: {way}"));
+        return Err(ExitCode::UNIMPLEMENTED);
+    }
+    if parsed.has("dc_lookup") {
+        let info = patient(parsed)?.ping(None).map_err(|e| not_connected(&e))?;
+        match info.host {
+            Some(host) if quiet => out(&host),
+            Some(host) => out(&format!("Designated Controller is: {host}")),
+            None => {
+                out("Designated Controller is: not yet elected");
+                return Err(ExitCode::NOHOST);
+            }
+        }
+        return Ok(());
+    }
+    if let Some(node) = parsed.value("status") {
+        let mut controller = patient(parsed)?;
+        let nodes = controller.nodes().map_err(|e| not_connected(&e))?;
+        let node = nodes.iter().find(|n| n.name.eq_ignore_ascii_case(node)).map_or(node, |n| &n.name);
+        let info = controller.ping(Some(node)).map_err(|e| not_connected(&e))?;
+        if quiet {
+            out(&info.state);
+        } else {
+            out(&format!("Controller on {node} in state {}: {}", info.state, info.result));
+        }
+        return Ok(());
+    }
+    if parsed.has("pacemakerd") {
+        let ping = Launcher::open(parsed.value("ipc-name").unwrap_or("crmadmin"))
+            .and_then(|mut l| l.ping())
+            .map_err(|error| {
+                err(&format!("error: Could not connect to launcher: {error}"));
+                error.exit()
+            })?;
+        let seen = jiff::Timestamp::from_second(ping.last_good_s)
+            .map(|t| t.strftime("%Y-%m-%d %H:%M:%SZ").to_string())
+            .unwrap_or_default();
+        if quiet {
+            out(&ping.state);
+        } else {
+            out(&format!("Status of pacemakerd: '{}' (last updated {seen})", ping.state_text()));
+        }
+        return Ok(());
+    }
+    if parsed.has("nodes") {
+        let (_, doc) = session::load_cib("crmadmin")?;
+        list_nodes(parsed, &doc);
+        return Ok(());
+    }
+    err("crmadmin: Must specify a command option");
+    Err(ExitCode::USAGE)
+}

@@ -1,0 +1,346 @@
+//! Option tables: what a tool understands, its help, and the parsed command line. Long options may
+//! be cut short while unique; short ones may be joined; both spellings of values are understood.
+
+use std::ffi::OsString;
+use std::time::Duration;
+
+use lexopt::Arg;
+
+use base::ExitCode;
+
+use crate::{output, report};
+
+/// What an option takes.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Value {
+    None,
+    /// Must be given; the name is for the help.
+    Required(&'static str),
+    /// May be given: joined, or as the next word unless that looks like an option.
+    Optional(&'static str),
+}
+
+/// One option.
+#[derive(Debug, Clone, Copy)]
+pub struct Opt {
+    pub long: &'static str,
+    pub short: Option<char>,
+    pub value: Value,
+    /// Empty hides it from the help.
+    pub about: &'static str,
+}
+
+/// Shorthand for tables.
+pub const fn opt(long: &'static str, short: Option<char>, value: Value, about: &'static str) -> Opt {
+    Opt { long, short, value, about }
+}
+
+/// A tool's name, what it does, and its options in groups with titles.
+#[derive(Debug, Clone, Copy)]
+pub struct Tool {
+    pub name: &'static str,
+    pub about: &'static str,
+    /// What follows the options in the usage line.
+    pub rest: &'static str,
+    pub groups: &'static [(&'static str, &'static [Opt])],
+}
+
+/// Options of every tool.
+const COMMON: &[Opt] = &[
+    opt("help", Some('?'), Value::None, "Show this help"),
+    opt("version", Some('$'), Value::None, "Show the version"),
+    opt("verbose", Some('V'), Value::None, "Say more; may be given several times"),
+    opt("quiet", Some('Q'), Value::None, ""),
+    opt("output-as", None, Value::Required("text|xml"), "Format of the answer"),
+    opt("output-to", None, Value::Required("FILE"), "Write the answer to this file"),
+    opt("text-fancy", None, Value::None, ""),
+];
+
+/// Names that options had in older versions, with today's. They count where a tool has no option of this name.
+const OLD_NAMES: &[(&str, &str)] = &[
+    ("attr-id", "id"),
+    ("attr-name", "name"),
+    ("attr-value", "update"),
+    ("delete-attr", "delete"),
+    ("get-value", "query"),
+    ("host-uname", "node"),
+    ("node-uname", "node"),
+    ("resource-id", "resource"),
+    ("uname", "node"),
+];
+
+/// The same for letters.
+const OLD_LETTERS: &[(char, &str)] =
+    &[('h', "help"), ('q', "quiet"), ('Q', "quiet"), ('U', "node"), ('H', "node"), ('v', "update")];
+
+/// Options of the reference's programs that change nothing, and why: taken, so that old scripts go on, with a warning.
+const WITHOUT_EFFECT: &[(&str, &str, &str)] = &[
+    ("cibadmin", "node", "every node carries out each change"),
+    ("cibadmin", "host", "every node carries out each change"),
+    ("crm_attribute", "inhibit-policy-engine", "the cluster looks at each change"),
+    ("crm_ticket", "set-name", "a ticket has no sets"),
+    ("crm_ticket", "nvpair", "a ticket has no pairs with ids"),
+];
+
+/// A parsed command line.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Parsed {
+    /// Long names with values, in order.
+    pub given: Vec<(&'static str, Option<String>)>,
+    pub words: Vec<String>,
+}
+
+impl Parsed {
+    pub fn has(&self, long: &str) -> bool {
+        self.given.iter().any(|(name, _)| *name == long)
+    }
+
+    pub fn count(&self, long: &str) -> usize {
+        self.given.iter().filter(|(name, _)| *name == long).count()
+    }
+
+    /// The last value given.
+    pub fn value(&self, long: &str) -> Option<&str> {
+        self.given.iter().rev().find(|(name, _)| *name == long).and_then(|(_, v)| v.as_deref())
+    }
+
+    /// A time that an option gives, such as `30`, `500ms` or `2min`; 0 is as good as nothing.
+    ///
+    /// # Errors
+    /// The message for something else.
+    pub fn time(&self, long: &str) -> Result<Option<Duration>, String> {
+        let Some(text) = self.value(long) else { return Ok(None) };
+        match base::parse_interval_ms(text) {
+            Some(ms) => Ok(Some(Duration::from_millis(ms)).filter(|time| !time.is_zero())),
+            None => Err(format!("'{text}' is no time for --{long}: use for example 30s, 500ms or 5min")),
+        }
+    }
+
+    /// The last of several options that exclude each other.
+    pub fn last_of(&self, longs: &[&'static str]) -> Option<&'static str> {
+        self.given.iter().rev().map(|(name, _)| *name).find(|name| longs.contains(name))
+    }
+}
+
+/// Why there is nothing to run.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Stop {
+    /// Print to standard output and leave with success.
+    Show(String),
+    /// Print to standard error and leave with this status.
+    Fail(String, ExitCode),
+}
+
+impl Tool {
+    fn all(&self) -> impl Iterator<Item = &'static Opt> {
+        let own: &'static [(&'static str, &'static [Opt])] = self.groups;
+        own.iter().flat_map(|(_, group)| group.iter()).chain(
+            COMMON
+                .iter()
+                .filter(move |common| !own.iter().any(|(_, g)| g.iter().any(|o| o.long == common.long))),
+        )
+    }
+
+    fn by_short(&self, letter: char) -> Option<&'static Opt> {
+        let old =
+            || OLD_LETTERS.iter().find(|(old, _)| *old == letter).and_then(|(_, name)| self.named(name));
+        self.all().find(|o| o.short == Some(letter)).or_else(old)
+    }
+
+    fn named(&self, name: &str) -> Option<&'static Opt> {
+        self.all().find(|o| o.long == name)
+    }
+
+    fn by_long(&self, name: &str) -> Option<&'static Opt> {
+        let old = || OLD_NAMES.iter().find(|(old, _)| *old == name).and_then(|(_, name)| self.named(name));
+        if let Some(exact) = self.named(name).or_else(old) {
+            return Some(exact);
+        }
+        // The reference splits its help into groups: --help-all, --help-output …
+        if name.starts_with("help-") {
+            return self.named("help");
+        }
+        let mut near = self.all().filter(|o| o.long.starts_with(name));
+        near.next().filter(|_| near.next().is_none())
+    }
+
+    fn unknown(&self, option: &str) -> Stop {
+        let hint = option
+            .strip_prefix("--")
+            .and_then(|name| base::nearest(name, self.all().map(|o| o.long)))
+            .map(|near| format!(" (did you mean --{near}?)"))
+            .unwrap_or_default();
+        Stop::Fail(format!("{}: Unknown option {option}{hint}", self.name), ExitCode::USAGE)
+    }
+
+    /// Parses arguments without the program's name.
+    ///
+    /// # Errors
+    /// [`Stop`] for help, version, and wrong options.
+    pub fn parse(&self, arguments: Vec<OsString>) -> Result<Parsed, Stop> {
+        let mut parser = lexopt::Parser::from_args(arguments);
+        let mut parsed = Parsed::default();
+        let fail = |text: String| Stop::Fail(format!("{}: {text}", self.name), ExitCode::USAGE);
+        while let Some(argument) = parser.next().map_err(|e| fail(e.to_string()))? {
+            let found = match argument {
+                Arg::Short(letter) => {
+                    self.by_short(letter).ok_or_else(|| self.unknown(&format!("-{letter}")))?
+                }
+                Arg::Long(name) => {
+                    let name = name.to_string();
+                    self.by_long(&name).ok_or_else(|| self.unknown(&format!("--{name}")))?
+                }
+                Arg::Value(word) => {
+                    parsed.words.push(text(word).map_err(fail)?);
+                    continue;
+                }
+            };
+            let value = match found.value {
+                Value::None => None,
+                Value::Optional(_) => {
+                    let next = |parser: &mut lexopt::Parser| {
+                        let is_value = |word: &std::ffi::OsStr| !word.as_encoded_bytes().starts_with(b"-");
+                        parser.try_raw_args().and_then(|mut words| words.next_if(is_value))
+                    };
+                    let value = parser.optional_value().or_else(|| next(&mut parser));
+                    value.map(text).transpose().map_err(fail)?
+                }
+                Value::Required(_) => {
+                    let value =
+                        parser.value().map_err(|_| fail(format!("Missing argument for --{}", found.long)))?;
+                    Some(text(value).map_err(fail)?)
+                }
+            };
+            parsed.given.push((found.long, value));
+        }
+        if parsed.has("help") {
+            return Err(Stop::Show(self.help()));
+        }
+        if parsed.has("version") {
+            return Err(Stop::Show(pacemaker_client::versions::pacemaker()));
+        }
+        Ok(parsed)
+    }
+
+    /// The help text.
+    pub fn help(&self) -> String {
+        let mut out = format!("Usage:\n  {} [OPTION…] {}\n\n{}\n", self.name, self.rest, self.about);
+        for (title, group) in self.groups {
+            let shown: String = group.iter().filter(|o| !o.about.is_empty()).map(line).collect();
+            if !shown.is_empty() {
+                out.push_str(&format!("\n{title}:\n{shown}"));
+            }
+        }
+        out.push_str("\nGeneral options:\n");
+        for option in COMMON.iter().filter(|o| !o.about.is_empty()) {
+            out.push_str(&line(option));
+        }
+        out.truncate(out.trim_end().len());
+        out
+    }
+}
+
+fn text(value: OsString) -> Result<String, String> {
+    value.into_string().map_err(|_| "arguments must be valid UTF-8".to_string())
+}
+
+fn line(option: &Opt) -> String {
+    let short = option.short.map(|c| format!("-{c}, ")).unwrap_or_default();
+    let long = match option.value {
+        Value::None => format!("--{}", option.long),
+        Value::Required(name) => format!("--{}={name}", option.long),
+        Value::Optional(name) => format!("--{}[={name}]", option.long),
+    };
+    format!("  {:<32} {}\n", format!("{short}{long}"), option.about)
+}
+
+/// Runs a tool: parses, prints what stops it, or calls `run`, whose answer has the format that the options ask for.
+pub fn start(tool: &Tool, arguments: Vec<OsString>, run: impl FnOnce(&Parsed) -> ExitCode) -> i32 {
+    let command = report::command_line(tool.name, &arguments);
+    let parsed = match tool.parse(arguments) {
+        Ok(parsed) => parsed,
+        Err(Stop::Show(text)) => {
+            crate::out(&text);
+            return ExitCode::OK.0;
+        }
+        Err(Stop::Fail(text, status)) => {
+            crate::err(&text);
+            return status.0;
+        }
+    };
+    // A tool with an option of this name of its own has its own formats.
+    let own_formats = tool.groups.iter().any(|(_, group)| group.iter().any(|o| o.long == "output-as"));
+    if !own_formats
+        && let Err((text, status)) =
+            output::begin(&command, parsed.value("output-as"), parsed.value("output-to"))
+    {
+        crate::err(&format!("{}: {text}", tool.name));
+        return status.0;
+    }
+    let useless = WITHOUT_EFFECT.iter().filter(|(name, option, _)| *name == tool.name && parsed.has(option));
+    for (_, option, why) in useless {
+        crate::err(&format!("Warning: --{option} changes nothing: {why}"));
+    }
+    let status = run(&parsed);
+    output::end(status);
+    status.0
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const TOOL: Tool = Tool {
+        name: "t",
+        about: "x",
+        rest: "",
+        groups: &[(
+            "Options",
+            &[
+                opt("resource", Some('r'), Value::Required("ID"), "a"),
+                opt("resume", None, Value::None, "b"),
+                opt("output-as", None, Value::Required("FORMAT"), "c"),
+            ],
+        )],
+    };
+
+    fn parse(line: &str) -> Result<Parsed, Stop> {
+        TOOL.parse(line.split_whitespace().map(OsString::from).collect())
+    }
+
+    #[test]
+    fn long_short_joined_and_cut() {
+        for line in ["-r A", "-rA", "--resource A", "--resource=A", "--reso=A"] {
+            assert_eq!(parse(line).unwrap().value("resource"), Some("A"), "{line}");
+        }
+        assert!(matches!(parse("--res"), Err(Stop::Fail(..))));
+        assert_eq!(parse("-VV word").unwrap().count("verbose"), 2);
+    }
+
+    #[test]
+    fn unknown_options_say_so() {
+        let refused = |text: &str| Err(Stop::Fail(text.into(), ExitCode::USAGE));
+        assert_eq!(parse("--nonsense"), refused("t: Unknown option --nonsense"));
+        assert_eq!(parse("--resuorce=A"), refused("t: Unknown option --resuorce (did you mean --resource?)"));
+    }
+
+    #[test]
+    fn times_are_read_or_refused() {
+        let time = |text: &str| parse(&format!("--resource {text}")).unwrap().time("resource");
+        assert_eq!(time("500ms"), Ok(Some(Duration::from_millis(500))));
+        assert_eq!(time("2"), Ok(Some(Duration::from_secs(2))));
+        assert_eq!(time("0"), Ok(None));
+        assert!(time("soon").is_err());
+    }
+
+    #[test]
+    fn names_of_older_versions() {
+        assert_eq!(parse("--resource-id=A").unwrap().value("resource"), Some("A"));
+        assert!(parse("-q").unwrap().has("quiet") && parse("-Q").unwrap().has("quiet"));
+        for help in ["-h", "-?", "--help", "--help-all", "--help-output"] {
+            assert!(matches!(parse(help), Err(Stop::Show(_))), "{help}");
+        }
+        // There is no --node that it could stand for.
+        assert!(parse("--uname=n1").is_err());
+    }
+}

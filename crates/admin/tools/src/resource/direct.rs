@@ -1,0 +1,387 @@
+//! `--force-*` and `--validate`: running an agent on this node, past the cluster.
+
+use std::path::Path;
+use std::process::Command;
+use std::time::Duration;
+
+use base::{ExitCode, OcfExit};
+use pacemaker_client::{Controller, Place};
+use scheduler::{Cluster, RscIx, Variant};
+use sys::child::{ChildExit, Spawn};
+use xml::{Document, NodeId};
+
+use super::act::connection;
+use super::agents::{OCF_ROOT, ocf_command};
+use super::query::load;
+use super::{AGENT_COMMANDS, find_configured, pairs, time_limit, unpacked};
+use crate::options::Parsed;
+use crate::output::answer;
+use crate::{child, err, secret, session};
+
+pub(super) const LSB_ROOT: &str = "/etc/init.d";
+const REASON: &str = "ocf-exit-reason:";
+/// As long as an operation may take for which nothing else is configured.
+const DEFAULT_TIMEOUT: Duration = Duration::from_secs(20);
+
+/// Whether options of the resource may follow as `NAME=VALUE`.
+pub(super) fn takes_options(command: &str) -> bool {
+    command == "digests" || AGENT_COMMANDS.contains(&command)
+}
+
+/// An agent, and what it is told.
+struct Call {
+    /// What the user named; nothing for an agent without a resource.
+    resource: Option<String>,
+    /// The name that the agent knows it by.
+    instance: String,
+    class: String,
+    provider: Option<String>,
+    kind: String,
+    parameters: Vec<(String, String)>,
+    /// Parameters that the user gave for this time.
+    given: Vec<(String, String)>,
+    /// Time for the operation.
+    limit: Duration,
+}
+
+/// Runs an agent for which there is no resource.
+pub(super) fn agent(parsed: &Parsed, command: &str) -> Result<(), ExitCode> {
+    let text = |name: &str| parsed.value(name).unwrap_or_default().to_string();
+    let options = parsed.given.iter().filter(|(name, _)| *name == "option");
+    let given = pairs(options.filter_map(|(_, value)| value.as_deref()))?;
+    Call {
+        resource: None,
+        instance: "test".to_string(),
+        class: text("class"),
+        provider: parsed.value("provider").map(str::to_string),
+        kind: text("agent"),
+        parameters: given,
+        given: Vec::new(),
+        limit: time_limit(parsed)?.unwrap_or(DEFAULT_TIMEOUT),
+    }
+    .run(parsed, command)
+}
+
+/// Runs the agent of a resource with the options that the cluster would give it.
+pub(super) fn resource(parsed: &Parsed, command: &str, id: &str) -> Result<(), ExitCode> {
+    let given = pairs(parsed.words.iter().map(String::as_str))?;
+    let changes_something = !matches!(command, "force-check" | "validate");
+    if changes_something {
+        must_be_meant(command)?;
+    }
+    let doc = load(parsed)?;
+    find_configured(&doc, id)?;
+    let mut cluster = session::cluster(&doc);
+    let named = unpacked(&cluster, id)?;
+    if matches!(command, "force-start" | "force-promote" | "force-demote") && !parsed.has("force") {
+        refuse_twice(&cluster, named, command)?;
+    }
+    let instance = match cluster.rscs[named].variant {
+        Variant::Clone => cluster.rscs[named].children.first().copied().unwrap_or(named),
+        _ => named,
+    };
+    let rsc = &cluster.rscs[instance];
+    if rsc.variant != Variant::Primitive {
+        let kind = if rsc.variant == Variant::Group { "group" } else { "bundle" };
+        err(&format!("Sorry, the {command} option doesn't support {kind} resources"));
+        return Err(session::failed(ExitCode::UNIMPLEMENTED));
+    }
+    let text = |field: &Option<scheduler::text::Str>| field.as_ref().map(ToString::to_string);
+    let mut parameters: Vec<(String, String)> = rsc
+        .meta
+        .iter()
+        .map(|(name, value)| (format!("CRM_meta_{}", name.replace('-', "_")), value.to_string()))
+        .collect();
+    let (class, provider, kind) = (text(&rsc.class), text(&rsc.provider), text(&rsc.agent));
+    let name = rsc.xml_id.to_string();
+    parameters.extend(cluster.parameters(instance, None));
+    for (parameter, value) in &mut parameters {
+        if value == secret::MARK {
+            *value = secret::value(&name, parameter).map_err(|text| {
+                err(&format!("crm_resource: {text}"));
+                session::failed(ExitCode::OSFILE)
+            })?;
+        }
+    }
+    let configured = Duration::from_millis(cluster.timeout_ms(instance, action(command)));
+    parameters.retain(|(name, _)| !given.iter().any(|(other, _)| other == name));
+    parameters.extend(given.iter().cloned());
+    Call {
+        resource: Some(id.to_string()),
+        instance: name,
+        class: class.unwrap_or_default(),
+        provider,
+        kind: kind.unwrap_or_default(),
+        parameters,
+        given,
+        limit: time_limit(parsed)?.unwrap_or(configured),
+    }
+    .run(parsed, command)
+}
+
+/// Who works on a copy of the configuration means no resource of the running cluster. Where no cluster runs, a copy is the
+/// way to start something without one.
+fn must_be_meant(command: &str) -> Result<(), ExitCode> {
+    let place = Place::chosen(None).map_err(connection)?;
+    let action = command.trim_start_matches("force-");
+    match place.must_be_live(&format!("{action} would act on this node, where the cluster runs")) {
+        Err(error) if Controller::open("crm_resource", &Place::Live).is_ok() => Err(connection(error)),
+        _ => Ok(()),
+    }
+}
+
+/// What is active already would run twice.
+fn refuse_twice(cluster: &Cluster, rsc: RscIx, command: &str) -> Result<(), ExitCode> {
+    let action = command.trim_start_matches("force-");
+    let id = cluster.printable_id(rsc);
+    let here = session::local_node("crm_resource").ok();
+    let is_elsewhere = |rsc: RscIx| {
+        let nodes = cluster.rscs[rsc].active_nodes.iter();
+        action == "start" && nodes.into_iter().any(|node| Some(cluster.node_name(*node)) != here.as_deref())
+    };
+    let is_unsafe = match cluster.rscs[rsc].variant {
+        Variant::Clone => cluster.is_active(rsc, false),
+        // An instance of a clone may run on each node.
+        _ => !cluster.is_clone(cluster.top_of(rsc, false)) && is_elsewhere(rsc),
+    };
+    if !is_unsafe {
+        return Ok(());
+    }
+    err(&format!("It is not safe to {action} {id} here: the cluster claims it is already active"));
+    err("Try setting target-role=Stopped first or specifying the force option");
+    Err(session::failed(ExitCode::UNSAFE))
+}
+
+/// What the agent is told to do.
+fn action(command: &str) -> &str {
+    match command {
+        "force-check" => "monitor",
+        "validate" => "validate-all",
+        other => other.trim_start_matches("force-"),
+    }
+}
+
+/// How it ended.
+enum End {
+    /// The exit status as that of an OCF agent.
+    Ran(OcfExit, Said),
+    Not(ExitCode, String),
+    TimedOut,
+}
+
+struct Said {
+    stdout: Vec<u8>,
+    stderr: Vec<u8>,
+}
+
+impl Call {
+    fn run(&self, parsed: &Parsed, command: &str) -> Result<(), ExitCode> {
+        let level = match parsed.value(command).map(str::parse::<u32>) {
+            None => None,
+            Some(Ok(level)) => Some(level),
+            Some(Err(_)) => {
+                let text = parsed.value(command).unwrap_or_default();
+                err(&format!("crm_resource: Invalid check level setting: {text}"));
+                return Err(ExitCode::USAGE);
+            }
+        };
+        let end = self.execute(command, level, parsed.count("verbose"));
+        // What a check of options prints is mostly said again as its reason.
+        let is_quiet = command == "validate" && !parsed.has("verbose");
+        let status = match &end {
+            End::Ran(exit, _) => ExitCode(exit.0),
+            End::Not(status, _) => *status,
+            End::TimedOut => ExitCode::ERROR,
+        };
+        if status != ExitCode::OK {
+            err(&format!("crm_resource: Error performing operation: {}", status.text()));
+        }
+        answer(|| self.text(command, &end, is_quiet), |doc, root| self.element(doc, root, command, &end));
+        if status == ExitCode::OK { Ok(()) } else { Err(status) }
+    }
+
+    fn execute(&self, command: &str, level: Option<u32>, verbose: usize) -> End {
+        let action = action(command);
+        let is_script = Path::new(LSB_ROOT).join(&self.kind).exists();
+        let class = match self.class.as_str() {
+            "service" if is_script => "lsb",
+            "service" => "systemd",
+            class => class,
+        };
+        let is_status = class == "lsb" && action == "monitor";
+        let mut agent = match (class, &self.provider) {
+            _ if self.kind.contains('/') => return End::Not(ExitCode::USAGE, "a slash in a name".into()),
+            ("ocf", Some(provider)) => match ocf_command(provider, &self.kind) {
+                Some(agent) => agent,
+                None => {
+                    let path = format!("{OCF_ROOT}/resource.d/{provider}/{}", self.kind);
+                    return End::Not(
+                        ExitCode(5),
+                        format!("Not installed: {path}: No such file or directory"),
+                    );
+                }
+            },
+            ("lsb", _) if !is_script => {
+                let text = format!("Not installed: {LSB_ROOT}/{}: No such file or directory", self.kind);
+                return End::Not(ExitCode(5), text);
+            }
+            ("lsb", _) => Command::new(Path::new(LSB_ROOT).join(&self.kind)),
+            ("systemd", _) => {
+                let mut agent = Command::new(sys::child::own_program());
+                agent.arg("systemd-unit");
+                agent
+            }
+            (other, _) => {
+                let text = format!("Error: Manual execution of the {other} standard is unsupported");
+                return End::Not(ExitCode::UNIMPLEMENTED, text);
+            }
+        };
+        agent.arg(if is_status { "status" } else { action });
+        match class {
+            "systemd" => drop(agent.arg(&self.kind)),
+            "ocf" => self.set_environment(&mut agent, level, verbose),
+            _ => {}
+        }
+        match child::run(&as_spawn(&agent), self.limit) {
+            Ok(Some((exit, child))) => {
+                let rc = if let ChildExit::Code(rc) = exit { rc } else { 1 };
+                let said = Said { stdout: child.stdout().to_vec(), stderr: child.stderr().to_vec() };
+                End::Ran(OcfExit(if is_status { of_status(rc) } else { rc }), said)
+            }
+            Ok(None) => End::TimedOut,
+            Err(error) => End::Not(ExitCode::ERROR, format!("Error: {error}")),
+        }
+    }
+
+    /// Why an agent was stopped.
+    fn too_late(&self) -> String {
+        format!("Process did not exit within {} ms (see --timeout)", self.limit.as_millis())
+    }
+
+    fn set_environment(&self, agent: &mut Command, level: Option<u32>, verbose: usize) {
+        for (name, value) in [
+            ("OCF_ROOT", OCF_ROOT),
+            ("OCF_RA_VERSION_MAJOR", "1"),
+            ("OCF_RA_VERSION_MINOR", "1"),
+            ("OCF_EXIT_REASON_PREFIX", REASON),
+            ("OCF_OUTPUT_FORMAT", "text"),
+            ("OCF_RESOURCE_INSTANCE", &self.instance),
+            ("OCF_RESOURCE_TYPE", &self.kind),
+            ("OCF_RESOURCE_PROVIDER", self.provider.as_deref().unwrap_or_default()),
+            ("OCF_RESKEY_CRM_meta_timeout", &self.limit.as_millis().to_string()),
+            ("OCF_RESKEY_crm_feature_set", base::CRM_FEATURE_SET),
+            ("HA_logfacility", "none"),
+            ("HA_debug", if verbose > 0 { "1" } else { "0" }),
+        ] {
+            agent.env(name, value);
+        }
+        if verbose > 1 {
+            agent.env("OCF_TRACE_RA", "1").env("OCF_TRACE_FILE", "/dev/stderr");
+        }
+        if let Some(level) = level {
+            agent.env("OCF_CHECK_LEVEL", level.to_string());
+        }
+        let can_be_told = |(name, value): &&(String, String)| {
+            !name.contains(['=', '\0']) && !name.is_empty() && !value.contains('\0')
+        };
+        for (name, value) in self.parameters.iter().filter(can_be_told) {
+            agent.env(format!("OCF_RESKEY_{name}"), value);
+        }
+    }
+
+    fn text(&self, command: &str, end: &End, is_quiet: bool) -> String {
+        let of = self.resource.as_ref().map(|id| format!(" for {id}")).unwrap_or_default();
+        let provider = self.provider.as_ref().map(|name| format!(":{name}")).unwrap_or_default();
+        let who = format!("Operation {command}{of} ({}{provider}:{})", self.class, self.kind);
+        match end {
+            End::Not(_, reason) => format!("{who} could not be executed ({reason})\n"),
+            End::TimedOut => format!("{who} could not be executed (Timed Out: {})\n", self.too_late()),
+            End::Ran(exit, output) => {
+                let reason = reason(output).map(|reason| format!(": {reason}")).unwrap_or_default();
+                let said = [&output.stdout, &output.stderr].map(|text| String::from_utf8_lossy(text));
+                let said = if is_quiet { String::new() } else { said.concat() };
+                format!("{who} returned {} ({}{reason})\n{said}", exit.0, ExitCode(exit.0).text())
+            }
+        }
+    }
+
+    fn element(&self, doc: &mut Document, root: NodeId, command: &str, end: &End) {
+        let place =
+            doc.append_with(root, "resource-agent-action", &[("action", command), ("class", &self.class)]);
+        doc.set_attr(place, "type", &self.kind);
+        for (name, value) in [("rsc", &self.resource), ("provider", &self.provider)] {
+            if let Some(value) = value {
+                doc.set_attr(place, name, value);
+            }
+        }
+        let list = doc.append(place, "overrides");
+        for (name, value) in &self.given {
+            let about = [("name", name.as_str()), ("value", value.as_str())];
+            let entry = doc.append_with(list, "override", &about);
+            if let Some(id) = &self.resource {
+                doc.set_attr(entry, "rsc", id);
+            }
+        }
+        let status = doc.append(place, "agent-status");
+        let mut set = |name: &str, value: &str| doc.set_attr(status, name, value);
+        match end {
+            End::Not(code, why) => {
+                set("code", &code.0.to_string());
+                set("execution_code", "4");
+                set("execution_message", "Error");
+                set("reason", why);
+            }
+            End::TimedOut => {
+                set("code", "1");
+                set("execution_code", "2");
+                set("execution_message", "Timed Out");
+                set("reason", &self.too_late());
+            }
+            End::Ran(exit, output) => {
+                set("code", &exit.0.to_string());
+                set("message", ExitCode(exit.0).text());
+                set("execution_code", "0");
+                set("execution_message", "Done");
+                if let Some(reason) = reason(output) {
+                    set("reason", &reason);
+                }
+                let texts = [("stdout", &output.stdout), ("stderr", &output.stderr)];
+                let texts = texts.into_iter().filter(|(_, text)| !text.is_empty());
+                let mut said = None;
+                for (source, text) in texts {
+                    let at = *said.get_or_insert_with(|| {
+                        doc.append_with(place, "command", &[("code", &exit.0.to_string())])
+                    });
+                    let entry = doc.append_with(at, "output", &[("source", source)]);
+                    doc.append_text(entry, &String::from_utf8_lossy(text));
+                }
+            }
+        }
+    }
+}
+
+fn as_spawn(command: &Command) -> Spawn {
+    let mut spawn = Spawn::new(command.get_program());
+    spawn.args = command.get_args().map(Into::into).collect();
+    let set = command.get_envs().filter_map(|(name, value)| Some((name.into(), value?.into())));
+    spawn.environment = set.collect();
+    spawn
+}
+
+/// An init script's answer to `status` as that of an OCF agent.
+fn of_status(rc: i32) -> i32 {
+    match rc {
+        0 => OcfExit::OK.0,
+        1..=3 => OcfExit::NOT_RUNNING.0,
+        150 => OcfExit::NOT_INSTALLED.0,
+        151 => OcfExit::INSUFFICIENT_PRIV.0,
+        _ => OcfExit::UNKNOWN_ERROR.0,
+    }
+}
+
+/// The last reason that the agent gave.
+fn reason(output: &Said) -> Option<String> {
+    let text = String::from_utf8_lossy(&output.stderr);
+    let found = text.lines().rev().find_map(|line| line.split_once(REASON));
+    found.map(|(_, reason)| reason.trim().to_string())
+}

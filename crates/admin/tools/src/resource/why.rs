@@ -1,0 +1,186 @@
+//! `crm_resource --why`: whether resources run, and what in the configuration keeps them from it.
+
+use base::ExitCode;
+use scheduler::{Cluster, NodeIx, Role, RscIx, rf};
+use status::instances;
+use xml::{Document, NodeId};
+
+use super::query::load;
+use super::{named_node, unpacked};
+use crate::options::Parsed;
+use crate::output::{answer, is_xml};
+use crate::{out, session};
+
+/// What keeps a resource where it is, or from running.
+#[derive(Debug, Default, PartialEq, Eq)]
+struct Checks {
+    remains_stopped: bool,
+    is_not_promoted: bool,
+    is_unmanaged: bool,
+    locked_to: Option<String>,
+    is_unhealthy: bool,
+}
+
+impl Checks {
+    /// On one node, or on all that it may run on.
+    fn of(cluster: &Cluster, rsc: RscIx, on: Option<NodeIx>) -> Checks {
+        let resource = &cluster.rscs[rsc];
+        let target = Role::parse(resource.meta.get("target-role"));
+        let top = cluster.top_of(rsc, false);
+        let mut nodes = on.map_or_else(|| cluster.nodes.indices().collect(), |node| vec![node]).into_iter();
+        Checks {
+            remains_stopped: target == Role::Stopped,
+            is_not_promoted: target == Role::Unpromoted && cluster.rscs[top].is(rf::PROMOTABLE),
+            is_unmanaged: !resource.is(rf::MANAGED),
+            locked_to: resource.lock_node.map(|node| cluster.node_name(node).to_string()),
+            is_unhealthy: !cluster.nodes.is_empty() && nodes.all(|node| cluster.is_unhealthy(node)),
+        }
+    }
+
+    fn text(&self, id: &str) -> Vec<String> {
+        let says = "Configuration specifies";
+        let all = [
+            (self.remains_stopped, format!("{says} '{id}' should remain stopped")),
+            (self.is_not_promoted, format!("{says} '{id}' should not be promoted")),
+            (
+                self.is_unmanaged,
+                format!("Configuration prevents cluster from stopping or starting unmanaged '{id}'"),
+            ),
+            (
+                self.locked_to.is_some(),
+                format!(
+                    "'{id}' is locked to node {} due to shutdown",
+                    self.locked_to.as_deref().unwrap_or_default()
+                ),
+            ),
+            (self.is_unhealthy, format!("'{id}' cannot run on unhealthy nodes (see node-health-strategy)")),
+        ];
+        all.into_iter().filter(|(holds, _)| *holds).map(|(_, text)| text).collect()
+    }
+
+    fn element(&self, doc: &mut Document, parent: NodeId, id: &str) {
+        let check = doc.append_with(parent, "check", &[("id", id)]);
+        for (holds, name, value) in [
+            (self.remains_stopped, "remain_stopped", "true"),
+            (self.is_not_promoted, "promotable", "false"),
+            (self.is_unmanaged, "unmanaged", "true"),
+            (self.locked_to.is_some(), "locked-to", self.locked_to.as_deref().unwrap_or_default()),
+            (self.is_unhealthy, "unhealthy", "true"),
+        ] {
+            if holds {
+                doc.set_attr(check, name, value);
+            }
+        }
+    }
+}
+
+/// Says why a resource may stay as it is although its failures are forgotten.
+pub(super) fn tell_checks(cluster: &Cluster, rsc: RscIx, on: Option<&str>) {
+    let id = cluster.printable_id(cluster.top_of(rsc, false)).to_string();
+    let checks = Checks::of(cluster, rsc, on.and_then(|name| cluster.find_node(name)));
+    answer(
+        || checks.text(&id).iter().map(|line| format!("  * {line}\n")).collect(),
+        |doc, root| checks.element(doc, root, &id),
+    );
+}
+
+pub(super) fn run(parsed: &Parsed, id: Option<&str>) -> Result<(), ExitCode> {
+    let doc = load(parsed)?;
+    let cluster = session::cluster(&doc);
+    let node = named_node(&cluster, parsed)?;
+    let node = node.as_deref();
+    let wanted: Vec<RscIx> = match id {
+        Some(id) => vec![unpacked(&cluster, id)?],
+        None => cluster.top.clone(),
+    };
+    if is_xml() {
+        answer(String::new, |doc, root| elements(doc, root, &cluster, &wanted, id.is_some(), node));
+        return Ok(());
+    }
+    for rsc in wanted {
+        let name = &cluster.rscs[rsc].id;
+        let found = instances(&cluster, rsc);
+        match (found.as_slice(), node) {
+            (list, Some(node)) if list.iter().any(|(_, n)| cluster.node_name(*n) == node) => {
+                out(&format!("Resource {name} is running on host {node}"));
+            }
+            (_, Some(node)) => out(&format!("Resource {name} is not running on host {node}")),
+            ([], None) => out(&format!("Resource {name} is not running")),
+            (_, None) => out(&format!("Resource {name} is running")),
+        }
+        tell_checks(&cluster, rsc, node);
+        if found.is_empty() {
+            let ids = [name.to_string()];
+            let histories = pacemaker_client::histories(&doc, Some(&ids), node);
+            for history in histories.iter().filter(|history| history.failed) {
+                out(&format!("  * Resource {name} has failed on host {}", history.node));
+            }
+        }
+    }
+    Ok(())
+}
+
+fn elements(
+    doc: &mut Document,
+    root: NodeId,
+    cluster: &Cluster,
+    wanted: &[RscIx],
+    is_one: bool,
+    node: Option<&str>,
+) {
+    let top = doc.append(root, "reason");
+    let list = if is_one { top } else { doc.append(top, "resources") };
+    let on = node.and_then(|name| cluster.find_node(name));
+    for rsc in wanted {
+        let name = &*cluster.rscs[*rsc].id;
+        let found = instances(cluster, *rsc);
+        let is_here = node.is_none_or(|node| found.iter().any(|(_, at)| cluster.node_name(*at) == node));
+        let is_running = !found.is_empty() && is_here;
+        let text = if is_running { "true" } else { "false" };
+        let place = if is_one { top } else { doc.append_with(list, "resource", &[("id", name)]) };
+        match node {
+            None => doc.set_attr(place, "running", text),
+            Some(node) if is_one && is_running => doc.set_attr(place, "running_on", node),
+            Some(_) if is_one => {}
+            Some(node) => {
+                doc.set_attr(place, "running", text);
+                doc.set_attr(place, "host", node);
+            }
+        }
+        Checks::of(cluster, *rsc, on).element(doc, place, name);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn what_keeps_a_resource_from_running() {
+        let nodes: String = (1..=2)
+            .map(|n| {
+                format!(
+                    "<node id='{n}' uname='n{n}'><instance_attributes id='h{n}'>\
+                     <nvpair id='h{n}-1' name='#health-disk' value='{}'/></instance_attributes></node>",
+                    if n == 1 { "red" } else { "green" }
+                )
+            })
+            .collect();
+        let cib = Document::parse(&format!(
+            "<cib validate-with='pacemaker-3.9'><configuration><crm_config><cluster_property_set id='o'>\
+             <nvpair id='o1' name='node-health-strategy' value='migrate-on-red'/></cluster_property_set></crm_config>\
+             <nodes>{nodes}</nodes><resources><primitive id='A' class='ocf' provider='pacemaker' type='Dummy'>\
+             <meta_attributes id='m'><nvpair id='m1' name='target-role' value='Stopped'/>\
+             <nvpair id='m2' name='is-managed' value='false'/></meta_attributes></primitive></resources><constraints/>\
+             </configuration><status/></cib>"
+        ))
+        .unwrap();
+        let cluster = session::cluster(&cib);
+        let rsc = cluster.find_rsc("A").unwrap();
+        let on = |node| Checks::of(&cluster, rsc, cluster.find_node(node));
+        assert!(on("n1").is_unhealthy && !on("n2").is_unhealthy);
+        let all = Checks::of(&cluster, rsc, None);
+        assert_eq!(all, Checks { remains_stopped: true, is_unmanaged: true, ..Checks::default() });
+        assert_eq!(all.text("A").len(), 2);
+    }
+}

@@ -1,0 +1,109 @@
+//! The other nodes, which need the same secrets.
+
+use std::ffi::OsStr;
+use std::path::Path;
+use std::process::{Command, Stdio};
+
+use base::ExitCode;
+
+use super::Failure;
+use super::files::Secret;
+use crate::{out, session};
+
+/// No questions, and no long wait for a node that is away. A host that was never seen is taken for itself, one with a
+/// new key is not.
+const SSH_OPTIONS: [&str; 6] =
+    ["-o", "BatchMode=yes", "-o", "ConnectTimeout=5", "-o", "StrictHostKeyChecking=accept-new"];
+
+/// What the other nodes are to do.
+pub enum Delivery<'a> {
+    /// Have all secrets of this node, and no others.
+    All(&'a Path),
+    One(&'a Secret),
+    Gone(&'a Secret),
+}
+
+/// Names of the other nodes, and whether the cluster has each of them now.
+pub struct Peers(Vec<(String, bool)>);
+
+impl Peers {
+    /// # Errors
+    /// When no manager runs here.
+    pub fn find() -> Result<Peers, Failure> {
+        let unavailable = |error: pacemaker_client::Error| {
+            let text = format!("{error}; cibsecret needs the cluster on this node: pcs cluster start");
+            (text, ExitCode::UNAVAILABLE)
+        };
+        let mut controller = session::controller("cibsecret").map_err(unavailable)?;
+        let own = controller.node_info(None).map_err(unavailable)?.name;
+        let all = controller.nodes().map_err(unavailable)?;
+        let others = all.into_iter().filter(|node| Some(&node.name) != own.as_ref());
+        Ok(Peers(others.map(|node| (node.name, node.state == "member")).collect()))
+    }
+
+    /// # Errors
+    /// When a node that takes part in the cluster did not do it.
+    pub fn tell(&self, delivery: &Delivery<'_>) -> Result<(), Failure> {
+        for (node, is_member) in &self.0 {
+            let Err(reason) = tell_one(node, delivery) else { continue };
+            if *is_member {
+                let text = format!(
+                    "node {node} has not got the change: {reason}; root needs an ssh key for it, then: cibsecret sync"
+                );
+                return Err((text, ExitCode::ERROR));
+            }
+            out(&format!("WARNING: node {node} is down"));
+            out("WARNING: you'll need to update it using \"cibsecret sync\" later");
+        }
+        Ok(())
+    }
+}
+
+fn tell_one(node: &str, delivery: &Delivery<'_>) -> Result<(), String> {
+    let quoted = |path: &Path| format!("'{}'", path.display());
+    match delivery {
+        Delivery::Gone(secret) => {
+            let [value, sum] = secret.paths();
+            ssh(node, &format!("rm -f {} {}", quoted(&value), quoted(&sum)), Stdio::null())
+        }
+        Delivery::One(secret) => {
+            let names = secret.paths().map(|path| path.file_name().unwrap_or_default().to_owned());
+            let names: Vec<&OsStr> = names.iter().map(AsRef::as_ref).collect();
+            let to = quoted(&secret.directory);
+            send(node, &secret.directory, &names, &format!("umask 077; mkdir -p {to} && tar -C {to} -xpf -"))
+        }
+        Delivery::All(top) => {
+            let to = quoted(top);
+            let take = format!("umask 077; rm -rf {to} && mkdir -p {to} && tar -C {to} -xpf -");
+            // Without any secrets here the others have none either.
+            let _ = std::fs::create_dir_all(top);
+            send(node, top, &[OsStr::new(".")], &take)
+        }
+    }
+}
+
+/// Packs files and has the node unpack them.
+fn send(node: &str, directory: &Path, names: &[&OsStr], take: &str) -> Result<(), String> {
+    let mut tar = Command::new("tar")
+        .arg("-C")
+        .arg(directory)
+        .args(["-cf", "-", "--"])
+        .args(names)
+        .stdout(Stdio::piped())
+        .spawn()
+        .map_err(|error| format!("tar: {error}"))?;
+    let packed = tar.stdout.take().map_or_else(Stdio::null, Stdio::from);
+    let sent = ssh(node, take, packed);
+    let is_packed = tar.wait().is_ok_and(|status| status.success());
+    sent.and(if is_packed { Ok(()) } else { Err("tar has failed".to_owned()) })
+}
+
+fn ssh(node: &str, command: &str, input: Stdio) -> Result<(), String> {
+    let output = Command::new("ssh").args(SSH_OPTIONS).args(["--", node, command]).stdin(input).output();
+    let output = output.map_err(|error| format!("ssh: {error}"))?;
+    if output.status.success() {
+        return Ok(());
+    }
+    let text = String::from_utf8_lossy(&output.stderr);
+    Err(text.lines().last().unwrap_or("ssh has failed").trim().to_owned())
+}

@@ -1,0 +1,188 @@
+//! `crm_verify`: is a configuration well-formed, does it conform, does it make sense?
+
+use std::ffi::OsString;
+
+use base::ExitCode;
+use cib::upgrade::{self, Goal, Note};
+use scheduler::Level;
+use xml::Document;
+
+use crate::options::{Parsed, Tool, Value, opt, start};
+use crate::report::{self, command_line};
+use crate::{err, out_raw, session};
+
+const VERIFY: Tool = Tool {
+    name: "crm_verify",
+    about: "Check a configuration for syntax and sense.",
+    rest: "",
+    groups: &[
+        (
+            "Data sources",
+            &[
+                opt("live-check", Some('L'), Value::None, "The running cluster's configuration"),
+                opt("xml-file", Some('x'), Value::Required("FILE"), "A file"),
+                opt("xml-pipe", Some('p'), Value::None, "Standard input"),
+                opt("xml-text", Some('X'), Value::Required("TEXT"), "This text"),
+            ],
+        ),
+        (
+            "Additional options",
+            &[
+                opt("save-xml", Some('S'), Value::Required("FILE"), "Save what was checked"),
+                opt("output-as", None, Value::Required("text|xml"), "Format"),
+            ],
+        ),
+    ],
+};
+
+pub(crate) fn crm_verify(arguments: Vec<OsString>) -> i32 {
+    let command = command_line("crm_verify", &arguments);
+    start(&VERIFY, arguments, |parsed| verify(parsed, &command))
+}
+
+fn source(parsed: &Parsed) -> Result<Document, ExitCode> {
+    let file = parsed.value("xml-file").or(parsed.has("xml-pipe").then_some("-"));
+    let doc = if let Some(text) = parsed.value("xml-text") {
+        Document::parse(text).map_err(|error| {
+            err(&format!("crm_verify: Couldn't parse input: {error}"));
+            ExitCode::DATAERR
+        })?
+    } else if let Some(path) = file {
+        pacemaker_client::read_document(path.as_ref()).map_err(|error| {
+            err(&format!("crm_verify: Couldn't parse input: {error}"));
+            error.exit()
+        })?
+    } else if parsed.has("live-check") {
+        let loaded = crate::open_cib("crm_verify").and_then(|mut cib| cib.query(None, 0));
+        let doc = loaded.map_err(|error| {
+            err(&format!("crm_verify: CIB query failed: {error}"));
+            error.exit()
+        })?;
+        // Who may read only parts gets the elements around them without their attributes. That is no fault of theirs.
+        if doc.attr(doc.root(), "epoch").is_none() && session::is_live() {
+            err(
+                "crm_verify: The access rules show only a part of the configuration to this user, and a part cannot be \
+                 checked; as root: crm_verify -L",
+            );
+            return Err(ExitCode::INSUFFICIENT_PRIV);
+        }
+        return Ok(doc);
+    } else {
+        err("crm_verify: No configuration source specified.  Use --help for usage information.");
+        return Err(ExitCode::ERROR);
+    };
+    if doc.name(doc.root()) != "cib" {
+        err("crm_verify: This tool can only check complete configurations (those starting with <cib>).");
+        return Err(ExitCode::DATAERR);
+    }
+    Ok(doc)
+}
+
+/// What was found, as lines, and what it comes to.
+#[derive(Debug, Default)]
+pub struct Found {
+    pub lines: Vec<String>,
+    has_errors: bool,
+    has_warnings: bool,
+}
+
+fn check(doc: &Document, verbose: usize) -> Found {
+    match cib::schema::validate(doc) {
+        Ok(()) => of_conforming(doc, verbose),
+        Err(faults) => Found::faults(&faults).closed(),
+    }
+}
+
+/// What the scheduler finds in a configuration that conforms to its schema.
+pub fn of_conforming(doc: &Document, verbose: usize) -> Found {
+    let mut found = Found::default();
+    if verbose > 0 {
+        for note in upgrade::transform(&mut doc.clone(), Goal::V4) {
+            if let Note::Obsolete(text) = note {
+                found.lines.push(format!("notice: {text}"));
+            }
+        }
+    }
+    match scheduler::schedule(doc, &session::options()) {
+        Ok(decision) => found.take(&decision.cluster.messages, verbose),
+        Err(error) => found = Found::faults(&[error]),
+    }
+    found.closed()
+}
+
+impl Found {
+    fn faults(faults: &[impl std::fmt::Display]) -> Found {
+        let lines = faults.iter().map(|fault| format!("error: {fault}")).collect();
+        Found { lines, has_errors: true, has_warnings: false }
+    }
+
+    /// With the last line of the reference, which speaks of the schema after any error.
+    fn closed(mut self) -> Found {
+        self.lines.extend(self.has_errors.then(|| "error: CIB did not pass schema validation".into()));
+        self
+    }
+
+    fn take(&mut self, messages: &[scheduler::Message], verbose: usize) {
+        for message in messages {
+            let word = match message.level {
+                Level::Error => "error",
+                Level::Warning => "warning",
+                Level::Situation if verbose > 1 => "warning",
+                Level::Notice if verbose > 1 => "notice",
+                Level::Notice | Level::Situation => continue,
+            };
+            self.has_errors |= message.level == Level::Error;
+            self.has_warnings |= message.level == Level::Warning;
+            self.lines.push(format!("{word}: {}", message.text));
+        }
+    }
+
+    /// The verdict in a line; `None` when there is nothing to say.
+    pub fn verdict(&self) -> Option<&'static str> {
+        match (self.has_errors, self.has_warnings) {
+            (true, _) => Some("Configuration invalid"),
+            (_, true) => Some("Configuration may need attention"),
+            _ => None,
+        }
+    }
+}
+
+fn verify(parsed: &Parsed, command: &str) -> ExitCode {
+    let doc = match source(parsed).and_then(|doc| save(parsed, doc)) {
+        Ok(doc) => doc,
+        Err(status) => return status,
+    };
+    let verbose = parsed.count("verbose");
+    let found = check(&doc, verbose);
+    let status = if found.verdict().is_some() { ExitCode::CONFIG } else { ExitCode::OK };
+    let verdict = found.verdict().filter(|_| !parsed.has("quiet"));
+    if parsed.has("live-check") && session::is_live() {
+        // They are no fault of the configuration, so the status stays.
+        session::unserved(&doc).iter().for_each(|found| err(&format!("warning: {found}")));
+    }
+    if parsed.value("output-as") == Some("xml") {
+        let errors = found.lines.iter().map(String::as_str).chain(verdict);
+        let (mut result, _) = report::open(command);
+        report::close(&mut result, status, errors);
+        out_raw(&result.to_pretty());
+        return status;
+    }
+    if verbose > 0 {
+        found.lines.iter().for_each(|line| err(line));
+    }
+    if let Some(verdict) = verdict {
+        let hint = if verbose == 0 { " (-V may provide more detail)" } else { "" };
+        err(&format!("{verdict}{hint}"));
+    }
+    status
+}
+
+fn save(parsed: &Parsed, doc: Document) -> Result<Document, ExitCode> {
+    if let Some(path) = parsed.value("save-xml") {
+        std::fs::write(path, doc.to_pretty()).map_err(|error| {
+            err(&format!("crm_verify: Could not save XML to {path}: {error}"));
+            ExitCode::CANTCREAT
+        })?;
+    }
+    Ok(doc)
+}

@@ -1,0 +1,150 @@
+//! `crm_simulate`, `relevo why` and `relevo what-if` on the configuration of the running cluster.
+
+use std::ffi::OsString;
+use std::fs::OpenOptions;
+use std::io::Write;
+use std::os::unix::fs::OpenOptionsExt;
+use std::path::PathBuf;
+use std::process::{Command, Stdio};
+
+use simulate::what_if::failover;
+
+/// Outages on record that are told.
+const OUTAGES_MAX: usize = 10;
+
+/// The program: words after its name, to an exit status.
+pub fn crm_simulate(arguments: Vec<OsString>) -> i32 {
+    let place = pacemaker_client::Place::chosen(None).unwrap_or_default();
+    simulate::main_on(arguments, &|| live("crm_simulate"), place.path())
+}
+
+/// `relevo why`: words after it, to an exit status.
+pub fn why(arguments: Vec<OsString>) -> i32 {
+    simulate::why::main(arguments, &|| live("relevo why"))
+}
+
+/// `relevo what-if`: words after it, to an exit status.
+pub fn what_if(arguments: Vec<OsString>) -> i32 {
+    let programs = simulate::what_if::Programs {
+        live: &|| live("relevo what-if"),
+        keeps_quorum: &|lost| keeps_quorum(lost).ok(),
+        pcs: &|cib, words| after_pcs(cib, words),
+    };
+    match sys::arguments::resolve(arguments) {
+        Ok(arguments) => simulate::what_if::main(arguments, &programs),
+        Err(error) => {
+            crate::err(&format!("relevo what-if: {error}"));
+            base::ExitCode::USAGE.0
+        }
+    }
+}
+
+/// `relevo failover-time`: words after it, to an exit status.
+pub fn failover_time(arguments: Vec<OsString>) -> i32 {
+    let facts = failover::Facts {
+        live: &|| live("relevo failover-time"),
+        keeps_quorum: &|lost| keeps_quorum(lost).ok(),
+        detection: &|| corosync_client::Detection::read().ok().flatten(),
+        outages: &outages,
+    };
+    failover::main(arguments, &facts)
+}
+
+/// What was away for longest when nodes were lost, the latest last.
+fn outages() -> Vec<failover::Outage> {
+    let mut teller = event_log::Teller::default();
+    let mut found: Vec<failover::Outage> = Vec::new();
+    // Of the node that was lost last: what ran there and is not back.
+    let mut missing: Vec<String> = Vec::new();
+    for entry in snapshot::story::entries().unwrap_or_default() {
+        let effect = teller.follow(&entry);
+        match &entry.event {
+            event_log::Event::Lost { node, .. } if !effect.missing.is_empty() => {
+                missing = effect.missing;
+                let at = crate::events::time(entry.at_ms);
+                found.push(failover::Outage { node: node.clone(), at, resource: String::new(), away_ms: 0 });
+            }
+            event_log::Event::Operation { resource, .. } => {
+                let away_ms = effect.away_ms.and_then(|ms| u64::try_from(ms).ok());
+                let place = missing.iter().position(|id| id == resource);
+                if let (Some(away_ms), Some(place), Some(outage)) = (away_ms, place, found.last_mut()) {
+                    missing.swap_remove(place);
+                    if away_ms >= outage.away_ms {
+                        (outage.resource, outage.away_ms) = (resource.clone(), away_ms);
+                    }
+                }
+            }
+            _ => {}
+        }
+    }
+    found.retain(|outage| !outage.resource.is_empty());
+    found.split_off(found.len().saturating_sub(OUTAGES_MAX))
+}
+
+/// Whether the votes suffice that are left when these nodes are lost.
+fn keeps_quorum(lost: &[u32]) -> Result<bool, corosync_client::Error> {
+    let mut engine = corosync_client::VoteQuorum::open()?;
+    engine.set_retry(std::time::Duration::ZERO);
+    let here = engine.info(0)?;
+    let mut left = here.total_votes;
+    for node in lost {
+        let node = engine.info(*node)?;
+        let is_member = node.state == corosync_client::NodeState::Member;
+        left = left.saturating_sub(if is_member { node.votes } else { 0 });
+    }
+    Ok(left >= here.quorum)
+}
+
+/// Carries out a command of pcs on a copy. With `-f`, pcs refuses every command that would touch anything else.
+fn after_pcs(cib: &xml::Document, words: &[String]) -> Result<xml::Document, String> {
+    let copy =
+        Copy::new(&cib.to_text()).map_err(|error| format!("cannot make a copy to work on: {error}"))?;
+    let run = || {
+        let arguments = [&["-f".to_string(), copy.0.display().to_string()], words].concat();
+        let input = sys::arguments::encode(&arguments)?;
+        let mut pcs = Command::new(sys::child::own_program());
+        pcs.args(["pcs", sys::arguments::FROM_STDIN]).stdin(Stdio::piped());
+        let mut pcs = pcs.stdout(Stdio::null()).stderr(Stdio::piped()).spawn()?;
+        pcs.stdin.take().map_or(Ok(()), |mut stdin| stdin.write_all(&input))?;
+        pcs.wait_with_output()
+    };
+    let done = run().map_err(|error| format!("cannot run pcs: {error}"))?;
+    if !done.status.success() {
+        let said = String::from_utf8_lossy(&done.stderr).trim().to_string();
+        let command = words.iter().map(|word| base::shown_argument(word)).collect::<Vec<_>>().join(" ");
+        if said.contains("'-f' is not supported") {
+            return Err(format!(
+                "'pcs {command}' does more than change the configuration, so it cannot be tried on a copy. Next: pcs \
+                 {command} --dry-run"
+            ));
+        }
+        return Err(format!("pcs {command}: {said}"));
+    }
+    let changed = std::fs::read(&copy.0).map_err(|error| format!("{}: {error}", copy.0.display()))?;
+    xml::Document::parse_bytes(&changed).map_err(|error| error.to_string())
+}
+
+/// A file that only we can read, gone when we are done with it.
+struct Copy(PathBuf);
+
+impl Copy {
+    fn new(text: &str) -> std::io::Result<Copy> {
+        let name = format!("relevo-what-if-{}-{}.xml", std::process::id(), sys::clock::now_s());
+        let path = std::env::temp_dir().join(name);
+        // Nobody can have put a link there: the file must be new.
+        let mut file = OpenOptions::new().write(true).create_new(true).mode(0o600).open(&path)?;
+        let copy = Copy(path);
+        file.write_all(text.as_bytes()).map(|()| copy)
+    }
+}
+
+impl Drop for Copy {
+    fn drop(&mut self) {
+        let _ = std::fs::remove_file(&self.0);
+    }
+}
+
+fn live(client: &str) -> Result<xml::Document, String> {
+    let loaded = crate::open_cib(client).and_then(|mut cib| cib.query(None, 0));
+    loaded.map_err(|error| error.to_string())
+}

@@ -1,0 +1,217 @@
+//! The page around the views: head, navigation, what is wrong, and the form of an action.
+
+use maud::{DOCTYPE, Markup, PreEscaped, html};
+use snapshot::{Picture, State};
+
+use crate::parts::pill;
+use crate::phrases::Tone;
+use crate::words::say;
+use crate::{Draft, Language, Panel, SCRIPT, STYLE, Scene, Told, View, Viewer, panel, permits, views};
+
+/// `is_waiting`: the page loads itself anew where no script does it. Style and script are within the page: the browser paints
+/// it without asking again.
+fn head(title: &str, is_waiting: bool) -> Markup {
+    html! {
+        head {
+            meta charset="utf-8";
+            meta name="viewport" content="width=device-width, initial-scale=1";
+            meta name="color-scheme" content="light dark";
+            @if is_waiting { noscript { meta http-equiv="refresh" content="3"; } }
+            title { (title) " · Relevo" }
+            link rel="icon" href={ "/assets/icon.svg" };
+            style { (PreEscaped(STYLE)) }
+        }
+    }
+}
+
+/// A form above a view.
+#[derive(Debug, Clone, Copy)]
+pub enum Sheet<'a> {
+    Action(&'a Panel),
+    Permit(&'a Draft),
+}
+
+/// The whole page.
+pub fn document(
+    scene: &Scene,
+    view: &View,
+    viewer: &Viewer,
+    sheet: Option<Sheet<'_>>,
+    told: Option<&Told>,
+) -> String {
+    let l = viewer.language;
+    let name = match scene {
+        Scene::Running(running) => running.picture.cluster_name.as_str(),
+        Scene::Stopped(stopped) => stopped.cluster_name.as_str(),
+        Scene::New => "",
+    };
+    let title = if name.is_empty() { l.say("Cluster", "Clúster") } else { name };
+    let page = html! {
+        (DOCTYPE)
+        html lang=(l.code()) {
+            (head(title, matches!(view, View::Work(_))))
+            body data-at=(view.address()) {
+                a.skip href="#content" { (l.say("Skip to the content", "Ir al contenido")) }
+                div #live { (content(scene, view, viewer, sheet, told)) }
+                script { (PreEscaped(SCRIPT)) }
+            }
+        }
+    };
+    page.into_string()
+}
+
+/// What changes while somebody looks.
+pub fn live(scene: &Scene, view: &View, viewer: &Viewer) -> String {
+    content(scene, view, viewer, None, None).into_string()
+}
+
+fn content(
+    scene: &Scene,
+    view: &View,
+    viewer: &Viewer,
+    sheet: Option<Sheet<'_>>,
+    told: Option<&Told>,
+) -> Markup {
+    let picture = match scene {
+        Scene::Running(running) => Some(&running.picture),
+        _ => None,
+    };
+    html! {
+        (header(scene, view, viewer))
+        main #content tabindex="-1" {
+            div #told data-keep="" {
+                @if let Some(told) = told { (outcome(viewer.language, told)) }
+            }
+            @if !matches!(view, View::Work(_)) { (views::notices(viewer)) }
+            @match sheet {
+                Some(Sheet::Action(panel)) => (panel::render(panel, view, viewer, picture)),
+                Some(Sheet::Permit(draft)) => (permits::render(draft, viewer)),
+                None => div #panel data-keep="" {},
+            }
+            @match (view, scene) {
+                // They are no matter of the cluster's state.
+                (View::Clusters, _) => (views::clusters(viewer)),
+                (View::Daemons, _) => (views::daemons(view, viewer)),
+                (View::Permissions, _) => (permits::list(viewer)),
+                (View::Watchdogs, _) => (views::watchdogs(view, viewer)),
+                (View::Work(id), _) => (views::work(id, viewer)),
+                (_, Scene::Running(running)) => (views::render(running, view, viewer)),
+                (_, Scene::Stopped(stopped)) => (views::stopped(stopped, view, viewer)),
+                (_, Scene::New) => (views::new(view, viewer)),
+            }
+        }
+    }
+}
+
+fn outcome(l: Language, told: &Told) -> Markup {
+    let tone = if told.is_good { Tone::Good } else { Tone::Bad };
+    html! {
+        div class={ "notice " (tone.class()) } role="status" tabindex="-1" {
+            div {
+                strong { (if told.is_good { l.say("Done.", "Hecho.") } else { l.say("That failed.", "Eso ha fallado.") }) } " "
+                code { (told.command) }
+                @match told.text.lines().count() {
+                    0 => {}
+                    1 => { br; (told.text) }
+                    _ => details { summary { (l.say("What it said", "Qué dijo")) } pre { (told.text) } },
+                }
+            }
+        }
+    }
+}
+
+fn header(scene: &Scene, view: &View, viewer: &Viewer) -> Markup {
+    let l = viewer.language;
+    let chapter = view.chapter();
+    let chapters = [
+        (View::Overview, l.say("Overview", "Resumen")),
+        (View::Resources, l.say("Resources", "Recursos")),
+        (View::Nodes, l.say("Nodes", "Nodos")),
+        (View::Rules, l.say("Rules", "Reglas")),
+        (View::Fencing, l.say("Fencing", "Aislamiento")),
+        (View::Story, l.say("Story", "Historia")),
+        (View::Settings, l.say("Settings", "Ajustes")),
+    ];
+    let other = l.other();
+    html! {
+        header {
+            @match scene {
+                Scene::Running(running) => {
+                    b { (running.picture.cluster_name) }
+                    (summary(l, &running.picture))
+                }
+                Scene::Stopped(stopped) => {
+                    b { (stopped.cluster_name) }
+                    @if !stopped.is_hidden { (pill(Tone::Bad, &{ let here = &viewer.here; say!(l, "stopped on {here}", "parado en {here}") })) }
+                }
+                Scene::New => b { "Relevo" },
+            }
+            @if matches!(scene, Scene::Running(_)) {
+                nav aria-label=(l.say("Views", "Vistas")) {
+                    @for (target, name) in &chapters {
+                        a href=(target.address()) aria-current=[(*target == chapter).then_some("page")] { (name) }
+                    }
+                }
+            }
+            @if !viewer.neighbours.is_empty() && *view != View::Clusters {
+                a href=(View::Clusters.address()) { (l.say("Other clusters", "Otros clústeres")) }
+            }
+            // The script says here how old the state is.
+            span #age data-keep="" role="status"
+                data-live=(l.say("live", "en directo"))
+                data-silent=(l.say("This node does not answer. What you see is from", "Este nodo no responde. Lo que ve es de las"))
+                data-stale=(l.say("The cluster does not answer. What you see is from", "El clúster no responde. Lo que ve es de las")) {}
+            span.soft.user { (viewer.user) }
+            a.soft href=(view.with(&[("lang", other.code())])) hreflang=(other.code()) lang=(other.code()) {
+                (other.say("English", "Español"))
+            }
+            form method="post" action="/logout" { button.plain { (l.say("Log out", "Salir")) } }
+        }
+    }
+}
+
+/// How the nodes and the services are, in a few words.
+fn summary(l: Language, picture: &Picture) -> Markup {
+    let services: Vec<_> =
+        picture.resources.iter().filter(|one| !one.is_fence_device && one.state != State::Disabled).collect();
+    let (all, down) = (services.len(), services.iter().filter(|one| one.is_in_trouble()).count());
+    let is_unprotected = picture.protection.as_ref().is_some_and(|protection| protection.next.is_some());
+    let (nodes, away) =
+        (picture.nodes.len(), picture.nodes.iter().filter(|node| !node.state.is_there()).count());
+    html! {
+        @if !picture.has_quorum { (pill(Tone::Bad, l.say("no quorum", "sin quórum"))) }
+        @if away > 0 { (pill(Tone::Warn, &say!(l, "{away} of {nodes} nodes away", "{away} de {nodes} nodos ausentes"))) }
+        @if down > 0 {
+            (pill(Tone::Bad, &say!(l, "{down} of {all} services down", "{down} de {all} servicios caídos")))
+        } @else if all > 0 {
+            @let all = if all == 1 { l.say("the service runs", "el servicio funciona").to_string() } else { say!(l, "all {all} services run", "los {all} servicios funcionan") };
+            @let all = if services.len() == 2 { l.say("both services run", "los dos servicios funcionan").to_string() } else { all };
+            (pill(Tone::Good, &all))
+        }
+        @if is_unprotected { (pill(Tone::Warn, l.say("not protected", "sin protección"))) }
+    }
+}
+
+/// The log-in form; with a note after a refusal.
+pub fn login(l: Language, note: &str) -> String {
+    let page = html! {
+        (DOCTYPE)
+        html lang=(l.code()) {
+            (head(l.say("Log in", "Entrar"), false))
+            body.login {
+                main {
+                    h1 { "Relevo" }
+                    p.soft { (l.say("Log in as a user of the cluster, for instance ", "Entre como usuario del clúster, por ejemplo ")) code { "hacluster" } "." }
+                    @if !note.is_empty() { p.bad role="alert" { (note) } }
+                    form method="post" action="/login" {
+                        label { span { (l.say("User name", "Usuario")) } input name="username" autocomplete="username" autofocus required; }
+                        label { span { (l.say("Password", "Contraseña")) } input name="password" type="password" autocomplete="current-password" required; }
+                        button.a.p { (l.say("Log in", "Entrar")) }
+                    }
+                }
+                script { (PreEscaped(SCRIPT)) }
+            }
+        }
+    };
+    page.into_string()
+}

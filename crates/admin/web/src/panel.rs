@@ -1,0 +1,507 @@
+//! The form of an action, what would come of it, and the button that does it.
+
+use maud::{Markup, html};
+use serde::Deserialize;
+use snapshot::Picture;
+
+use crate::actions::{Action, Slot, SlotKind};
+use crate::{Foreseen, Form, Language, View, Viewer};
+
+/// A field that says that the object of the action was chosen before the form was opened.
+const FIXED: &str = "fixed";
+
+/// An action that somebody is about to do.
+#[derive(Debug, Clone)]
+pub struct Panel {
+    pub action: &'static Action,
+    pub form: Form,
+    pub stage: Stage,
+    /// Agents to choose from.
+    pub agents: Vec<String>,
+    /// The chosen agent.
+    pub agent: Option<Agent>,
+    /// What may be set where a form asks for a name and a value.
+    pub names: Vec<Parameter>,
+    /// What the object of the action looked like when the form was made; see [`fingerprint`].
+    pub seen: String,
+}
+
+#[derive(Debug, Clone)]
+pub enum Stage {
+    /// Something is missing.
+    Asking,
+    Ready {
+        command: String,
+        /// What the scheduler says, where it can be asked.
+        foreseen: Option<Foreseen>,
+    },
+    /// It was tried, and refused. Some refusals can be overruled with these options.
+    Refused { command: String, text: String, overrule: String },
+    /// Somebody else has changed the same object since the form was made.
+    Overtaken { by: String },
+    /// Meanwhile the object is no longer there.
+    Gone { by: String },
+}
+
+/// What an agent says of itself.
+#[derive(Debug, Clone, Default, Deserialize)]
+pub struct Agent {
+    #[serde(default)]
+    pub shortdesc: Option<String>,
+    #[serde(default)]
+    pub parameters: Vec<Parameter>,
+}
+
+#[derive(Debug, Clone, Default, Deserialize)]
+pub struct Parameter {
+    pub name: String,
+    #[serde(default)]
+    pub shortdesc: Option<String>,
+    #[serde(default)]
+    pub longdesc: Option<String>,
+    #[serde(default)]
+    pub r#type: Option<String>,
+    #[serde(default)]
+    pub default: Option<String>,
+    #[serde(default, alias = "enum")]
+    pub enum_values: Option<Vec<String>>,
+    #[serde(default)]
+    pub required: bool,
+    #[serde(default)]
+    pub advanced: bool,
+    #[serde(default)]
+    pub deprecated: bool,
+}
+
+impl Parameter {
+    fn choices(&self) -> Vec<String> {
+        match self.r#type.as_deref() {
+            Some("boolean") => vec!["true".to_string(), "false".to_string()],
+            _ => self.enum_values.clone().unwrap_or_default(),
+        }
+    }
+
+    /// The words for no value.
+    fn unset(&self, l: Language) -> String {
+        let default = self.default.as_ref().filter(|value| !value.is_empty());
+        default.map_or_else(
+            || "–".to_string(),
+            |value| format!("{} ({value})", l.say("default", "predeterminado")),
+        )
+    }
+}
+
+/// How a field is filled in.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Input {
+    Text,
+    Node,
+    Resource,
+    Group,
+    Agent,
+    Choice(&'static [(&'static str, &'static str, &'static str)]),
+}
+
+#[derive(Debug)]
+pub(crate) struct Field {
+    name: &'static str,
+    label: (&'static str, &'static str),
+    input: Input,
+    /// What it is when nothing is given.
+    preset: &'static str,
+}
+
+const fn field_of(name: &'static str, label: (&'static str, &'static str), input: Input) -> Field {
+    Field { name, label, input, preset: "" }
+}
+
+const fn preset(preset: &'static str, field: Field) -> Field {
+    Field { preset, ..field }
+}
+
+const FIELDS: &[Field] = &[
+    field_of("resource", ("Resource", "Recurso"), Input::Resource),
+    field_of(
+        "resources",
+        (
+            "Resources in their order, with spaces between them",
+            "Recursos en su orden, separados por espacios",
+        ),
+        Input::Text,
+    ),
+    field_of("other", ("The other one", "El otro"), Input::Resource),
+    field_of("node", ("Node", "Nodo"), Input::Node),
+    field_of("name", ("Name", "Nombre"), Input::Text),
+    field_of("value", ("Value (empty: remove)", "Valor (vacío: quitar)"), Input::Text),
+    field_of(
+        "group",
+        ("Group (a new name makes a new one)", "Grupo (un nombre nuevo crea uno)"),
+        Input::Group,
+    ),
+    field_of("id", ("Name", "Nombre"), Input::Text),
+    field_of("agent", ("Agent", "Agente"), Input::Agent),
+    field_of(
+        "address",
+        ("Address (if its name does not lead to it)", "Dirección (si el nombre no lleva a él)"),
+        Input::Text,
+    ),
+    field_of("nodes", ("Names of all nodes", "Nombres de todos los nodos"), Input::Text),
+    preset(
+        "INFINITY",
+        field_of("score", ("Weight (INFINITY: always)", "Peso (INFINITY: siempre)"), Input::Text),
+    ),
+    field_of("ticket", ("Ticket", "Tique"), Input::Text),
+    field_of("rule", ("Rule, such as: rack eq b", "Regla, por ejemplo: rack eq b"), Input::Text),
+    field_of("constraint", ("Rule", "Regla"), Input::Text),
+    preset("1", field_of("level", ("Level", "Nivel"), Input::Text)),
+    field_of("devices", ("Devices, tried together", "Dispositivos, usados juntos"), Input::Text),
+    field_of("watchdog", ("Watchdog (empty: /dev/watchdog)", "Watchdog (vacío: /dev/watchdog)"), Input::Text),
+    field_of("disk", ("Shared disk (empty: none)", "Disco compartido (vacío: ninguno)"), Input::Text),
+    field_of(
+        "seconds",
+        (
+            "Seconds until a node resets itself (empty: 5)",
+            "Segundos hasta que un nodo se reinicia (vacío: 5)",
+        ),
+        Input::Text,
+    ),
+    field_of("description", ("Description", "Descripción"), Input::Text),
+    preset(
+        "read",
+        field_of(
+            "permission",
+            ("Permission", "Permiso"),
+            Input::Choice(&[
+                ("read", "read", "leer"),
+                ("write", "write", "escribir"),
+                ("deny", "deny", "denegar"),
+            ]),
+        ),
+    ),
+    preset(
+        "/cib",
+        field_of(
+            "xpath",
+            ("Part of the configuration (XPath)", "Parte de la configuración (XPath)"),
+            Input::Text,
+        ),
+    ),
+    field_of("role", ("Role", "Rol"), Input::Text),
+    field_of("permission-id", ("Permission", "Permiso"), Input::Text),
+    field_of("user", ("User", "Usuario"), Input::Text),
+];
+
+pub(crate) fn field(name: &str) -> Option<&'static Field> {
+    FIELDS.iter().find(|field| field.name == name)
+}
+
+/// What an object looks like in the configuration, in a few letters. Nothing when the action is about no object.
+pub fn fingerprint(cib: &xml::Document, id: &str) -> String {
+    let configuration = cib.child(cib.root(), "configuration");
+    let found = configuration.filter(|_| !id.is_empty()).and_then(|top| {
+        let by_name =
+            || cib.element(top).descendants().find(|one| one.attr("uname") == Some(id)).map(|one| one.id());
+        cib.find_id(top, id).or_else(by_name)
+    });
+    found.map(|node| xml::md5_hex(cib.node_to_text(node).as_bytes())).unwrap_or_default()
+}
+
+impl Panel {
+    /// The form behind a control: what the control is about is not asked again.
+    pub fn open(action: &'static Action, mut form: Form, picture: Option<&Picture>) -> Panel {
+        if form.has(action.about) {
+            form.set(FIXED, "yes");
+        }
+        Panel::new(action, form, picture)
+    }
+
+    /// A form with what is given already. Options that are as they were are no change, and neither are empty ones of something new.
+    pub fn new(action: &'static Action, mut form: Form, picture: Option<&Picture>) -> Panel {
+        for slot in action.slots() {
+            if let Some(known) =
+                field(slot.name).filter(|known| !known.preset.is_empty() && !form.has(known.name))
+            {
+                form.set(known.name, known.preset);
+            }
+        }
+        let resource = picture.and_then(|picture| picture.resource(form.text("resource")));
+        let is_as_before = |name: &str, value: &str| match resource {
+            Some(resource) => {
+                let own = resource.option(name).unwrap_or_default();
+                // The form has a placeholder instead of a secret.
+                value == own || value == base::shown_value(name, own)
+            }
+            None => value.is_empty(),
+        };
+        let kept = form.pairs().filter(|(name, value)| {
+            name.strip_prefix("o_").is_none_or(|option| !is_as_before(option, value.trim()))
+        });
+        let mut reduced = Form::default();
+        kept.for_each(|(name, value)| reduced.set(name, value));
+        Panel {
+            action,
+            form: reduced,
+            stage: Stage::Asking,
+            agents: Vec::new(),
+            agent: None,
+            names: Vec::new(),
+            seen: String::new(),
+        }
+    }
+
+    /// The agent whose settings the form has.
+    pub fn agent_name(&self, picture: Option<&Picture>) -> Option<String> {
+        if !self.action.slots().iter().any(|slot| slot.kind == SlotKind::Pairs) {
+            return None;
+        }
+        let existing = picture.and_then(|picture| picture.resource(self.form.text("resource")));
+        let name = existing.map_or(self.form.text("agent"), |resource| resource.agent.as_str());
+        Some(name.to_string()).filter(|name| !name.is_empty())
+    }
+
+    /// Whether the user has seen the settings of the agent that is chosen now.
+    pub fn has_been_asked(&self) -> bool {
+        !self.action.creates() || self.form.text("asked") == self.form.text("agent")
+    }
+
+    /// What is known of the name that is given.
+    fn named(&self) -> Option<&Parameter> {
+        self.names.iter().find(|one| one.name == self.form.text("name"))
+    }
+
+    /// What the user is told of: the object of the action.
+    fn about(&self) -> &str {
+        self.form.text(self.action.about)
+    }
+}
+
+fn choice(name: &str, given: &str, options: &[(&str, String)]) -> Markup {
+    html! {
+        select name=(name) {
+            @for (value, text) in options { option value=(value) selected[*value == given] { (text) } }
+        }
+    }
+}
+
+fn input(l: Language, panel: &Panel, slot: Slot, known: &Field, picture: Option<&Picture>) -> Markup {
+    let given = panel.form.text(known.name);
+    let is_needed = matches!(slot.kind, SlotKind::Needed | SlotKind::List);
+    let nodes = || picture.into_iter().flat_map(|picture| &picture.nodes).map(|node| node.name.as_str());
+    let none =
+        (!is_needed).then(|| ("", l.say("as the cluster likes", "como quiera el clúster").to_string()));
+    let label = l.say(known.label.0, known.label.1);
+    html! {
+        label {
+            span { (label) }
+            @match known.input {
+                Input::Choice(options) => {
+                    @let options: Vec<(&str, String)> = options.iter().map(|(value, en, es)| (*value, l.say(en, es).to_string())).collect();
+                    (choice(known.name, given, &options))
+                }
+                Input::Node => {
+                    @let options: Vec<(&str, String)> = none.into_iter().chain(nodes().map(|name| (name, name.to_string()))).collect();
+                    (choice(known.name, given, &options))
+                }
+                Input::Resource => {
+                    @let all: Vec<&str> = ids(picture, |_| true).into_iter().filter(|id| known.name != "other" || *id != panel.about()).collect();
+                    @let options: Vec<(&str, String)> = all.iter().map(|id| (*id, id.to_string())).collect();
+                    (choice(known.name, given, &options))
+                }
+                Input::Group => {
+                    input name=(known.name) value=(given) list="groups" required[is_needed] autocomplete="off";
+                    datalist id="groups" { @for id in ids(picture, |one| one.collection == snapshot::Collection::Group) { option value=(id); } }
+                }
+                Input::Agent => {
+                    input name=(known.name) value=(given) list="agents" required[is_needed] autocomplete="off";
+                    datalist id="agents" { @for agent in &panel.agents { option value=(agent); } }
+                }
+                Input::Text if known.name == "name" && !panel.names.is_empty() => {
+                    input name="name" value=(given) list="names" required autocomplete="off";
+                    datalist id="names" {
+                        @for one in panel.names.iter().filter(|one| !one.deprecated) {
+                            option value=(one.name) { (one.shortdesc.as_deref().unwrap_or_default()) }
+                        }
+                    }
+                }
+                Input::Text if known.name == "value" && panel.named().is_some() => {
+                    @if let Some(named) = panel.named() { (value(l, named, given)) }
+                }
+                Input::Text => input name=(known.name) value=(given) required[is_needed] autocomplete="off";,
+            }
+        }
+    }
+}
+
+/// Ids of resources and of what they are in.
+fn ids(picture: Option<&Picture>, fits: fn(&snapshot::Resource) -> bool) -> Vec<&str> {
+    fn collect<'a>(
+        all: &'a [snapshot::Resource],
+        fits: fn(&snapshot::Resource) -> bool,
+        found: &mut Vec<&'a str>,
+    ) {
+        for one in all {
+            if fits(one) {
+                found.push(&one.id);
+            }
+            collect(&one.members, fits, found);
+        }
+    }
+    let mut found = Vec::new();
+    collect(picture.map(|picture| picture.resources.as_slice()).unwrap_or_default(), fits, &mut found);
+    found
+}
+
+/// Possible values, or the default and a place for another one; an empty one is the default again.
+fn value(l: Language, named: &Parameter, given: &str) -> Markup {
+    let choices = named.choices();
+    let is_listed = choices.iter().any(|choice| choice == given) || given.is_empty();
+    html! {
+        @if !choices.is_empty() && is_listed {
+            @let options: Vec<(&str, String)> = [("", named.unset(l))].into_iter().chain(choices.iter().map(|one| (one.as_str(), one.clone()))).collect();
+            (choice("value", given, &options))
+        } @else {
+            input name="value" value=(given) placeholder=(named.default.as_deref().unwrap_or_default()) autocomplete="off";
+        }
+        @if let Some(text) = named.longdesc.as_deref().or(named.shortdesc.as_deref()) { small { (text) } }
+    }
+}
+
+fn parameter(
+    l: Language,
+    panel: &Panel,
+    current: Option<&snapshot::Resource>,
+    parameter: &Parameter,
+) -> Markup {
+    let name = format!("o_{}", parameter.name);
+    let own = current.and_then(|resource| resource.option(&parameter.name)).unwrap_or_default();
+    let own = base::shown_value(&parameter.name, own);
+    let given = if panel.form.pairs().any(|(known, _)| known == name) { panel.form.text(&name) } else { own };
+    let (choices, unset) = (parameter.choices(), parameter.unset(l));
+    let is_listed = choices.iter().any(|choice| choice == given) || given.is_empty();
+    html! {
+        label title=(parameter.longdesc.as_deref().unwrap_or_default()) {
+            span {
+                b { (parameter.name) }
+                @if let Some(text) = parameter.shortdesc.as_deref().filter(|text| *text != parameter.name) { " " (text) }
+            }
+            @if !choices.is_empty() && is_listed {
+                @let options: Vec<(&str, String)> = [("", unset)].into_iter().chain(choices.iter().map(|one| (one.as_str(), one.clone()))).collect();
+                (choice(&name, given, &options))
+            } @else {
+                input name=(name) value=(given) placeholder=(parameter.default.as_deref().unwrap_or_default())
+                    type=(if base::is_secret_name(&parameter.name) { "password" } else { "text" }) required[parameter.required] autocomplete="off";
+            }
+        }
+    }
+}
+
+fn parameters(l: Language, panel: &Panel, picture: Option<&Picture>) -> Markup {
+    let Some(agent) = &panel.agent else { return html! {} };
+    let current = picture.and_then(|picture| picture.resource(panel.form.text("resource")));
+    let is_set = |one: &Parameter| {
+        current.is_some_and(|resource| resource.option(&one.name).is_some())
+            || panel.form.has(&format!("o_{}", one.name))
+    };
+    let shown = agent.parameters.iter().filter(|one| !one.deprecated || is_set(one));
+    let (first, more): (Vec<&Parameter>, Vec<&Parameter>) =
+        shown.partition(|one| one.required || is_set(one));
+    html! {
+        @if panel.action.creates() { input type="hidden" name="asked" value=(panel.form.text("agent")); }
+        @if let Some(text) = &agent.shortdesc { p.soft { (text) } }
+        @for one in first { (parameter(l, panel, current, one)) }
+        @if !more.is_empty() {
+            details {
+                summary { (l.say("More settings", "Más ajustes")) " (" (more.len()) ")" }
+                @for one in more { (parameter(l, panel, current, one)) }
+            }
+        }
+    }
+}
+
+/// The form with its preview.
+pub fn render(panel: &Panel, view: &View, viewer: &Viewer, picture: Option<&Picture>) -> Markup {
+    let l = viewer.language;
+    let action = panel.action;
+    let is_chosen = |slot: &Slot| slot.name == action.about && panel.form.has(FIXED) && !action.creates();
+    let asked: Vec<(Slot, &Field)> = action
+        .slots()
+        .into_iter()
+        .filter(|slot| !is_chosen(slot))
+        .filter_map(|slot| Some((slot, field(slot.name)?)))
+        .collect();
+    let has_fields = !asked.is_empty() || panel.agent.is_some() || !action.logs_in_to.is_empty();
+    let note = l.say(action.note.0, action.note.1);
+    let ready = matches!(panel.stage, Stage::Ready { .. });
+    let overrule = match &panel.stage {
+        Stage::Refused { overrule, .. } => overrule.as_str(),
+        _ => "",
+    };
+    let can_force = !overrule.is_empty();
+    html! {
+        section #panel .panel.preview data-keep="" aria-label=(action.title(l)) {
+            h2 { (action.title(l)) @if !panel.about().is_empty() && !action.creates() { ": " (panel.about()) } }
+            @if !note.is_empty() { p { (note) } }
+            form method="post" action="/manage/do" {
+                input type="hidden" name="do" value=(action.name);
+                input type="hidden" name="back" value=(view.address());
+                input type="hidden" name="seen" value=(panel.seen);
+                input type="hidden" name=(FIXED) value=(panel.form.text(FIXED));
+                @for slot in action.slots().iter().filter(|slot| is_chosen(slot)) {
+                    input type="hidden" name=(slot.name) value=(panel.form.text(slot.name));
+                }
+                @for (slot, known) in asked { (input(l, panel, slot, known, picture)) }
+                (parameters(l, panel, picture))
+                @if !action.logs_in_to.is_empty() {
+                    label {
+                        span { (l.say("Password of hacluster on the nodes", "Contraseña de hacluster en los nodos")) }
+                        input name="password" type="password" autocomplete="off" required;
+                    }
+                }
+                (outcome(l, panel))
+                @if can_force {
+                    label.check { input type="checkbox" name="force" value=(overrule); span { (l.say("Do it all the same", "Hacerlo de todos modos")) } }
+                }
+                div.acts {
+                    @if !action.words.is_empty() && (ready || can_force || !action.logs_in_to.is_empty()) {
+                        button.a.p name="step" value="go" { (l.say("Do it now", "Hacerlo ahora")) }
+                    }
+                    @if matches!(panel.stage, Stage::Refused { .. }) && !has_fields && !can_force {
+                        button.a name="step" value="look" { (l.say("Try again", "Probar de nuevo")) }
+                    }
+                    @if has_fields && action.logs_in_to.is_empty() {
+                        button.a name="step" value="look" { (l.say("Show what would happen", "Ver qué pasaría")) }
+                    }
+                    a.a href=(view.address()) { (l.say("Cancel", "Cancelar")) }
+                }
+            }
+        }
+    }
+}
+
+fn outcome(l: Language, panel: &Panel) -> Markup {
+    html! {
+        @match &panel.stage {
+            Stage::Asking => {}
+            Stage::Overtaken { by } => p.bad role="alert" {
+                (l.say("Meanwhile somebody has changed this: ", "Mientras tanto alguien ha cambiado esto: ")) (by)
+                (l.say(". What you see now is how it is. Look again, and decide.", ". Ahora ve cómo está. Mírelo de nuevo y decida."))
+            },
+            Stage::Gone { by } => p.bad role="alert" {
+                (panel.about()) (l.say(" is not there any more. Nothing was done. The last change was made by ", " ya no está. No se ha hecho nada. El último cambio lo hizo ")) (by) "."
+            },
+            Stage::Refused { command, text, .. } => {
+                p.bad role="alert" { (text) }
+                p { code { (command) } }
+            }
+            Stage::Ready { command, foreseen } => {
+                input type="hidden" name="looked" value=(command);
+                @if let Some(foreseen) = foreseen {
+                    ul.effects {
+                        @for one in foreseen.sentences(l) { li class=(if one.is_loss { "bad" } else { "" }) { (one.text) } }
+                    }
+                }
+                @if !command.is_empty() { p { code { (command) } } }
+            }
+        }
+    }
+}

@@ -1,0 +1,50 @@
+//! Access rules: who may read and change which part of the configuration.
+
+use maud::{Markup, html};
+use snapshot::Picture;
+
+use crate::parts::{act, pill};
+use crate::phrases::Tone;
+use crate::{View, Viewer};
+
+pub(super) fn render(picture: &Picture, view: &View, viewer: &Viewer) -> Markup {
+    let l = viewer.language;
+    let access = &picture.access;
+    let (tone, text) = match access.is_enabled {
+        true => (Tone::Good, l.say("applied", "se aplican")),
+        false => (Tone::Warn, l.say("not applied", "no se aplican")),
+    };
+    html! {
+        div.title {
+            h1 { (l.say("Access rules", "Reglas de acceso")) } (pill(tone, text))
+            (act(viewer, view, if access.is_enabled { "acl-disable" } else { "acl-enable" }, &[]))
+            (act(viewer, view, "role-create", &[]))
+        }
+        p.soft {
+            (l.say(
+                "They hold for users of the group haclient, but not for root and hacluster.",
+                "Valen para los usuarios del grupo haclient, pero no para root ni hacluster.",
+            ))
+        }
+        @for role in &access.roles {
+            section.panel {
+                h2 { (role.id) } p.soft { (role.description) }
+                ul.rows {
+                    @for one in &role.permissions {
+                        li { span { strong { (one.kind) } " " code { (one.about) } } (act(viewer, view, "permission-delete", &[("permission-id", &one.id)])) }
+                    }
+                    @for user in &role.users {
+                        li { span { (l.say("user ", "usuario ")) strong { (user) } } (act(viewer, view, "user-remove", &[("role", &role.id), ("user", user)])) }
+                    }
+                    @for group in &role.groups {
+                        li { span { (l.say("group ", "grupo ")) strong { (group) } } (act(viewer, view, "group-remove", &[("role", &role.id), ("name", group)])) }
+                    }
+                }
+                div.acts {
+                    @for name in ["permission-add", "user-create", "group-create", "assign", "role-delete"] { (act(viewer, view, name, &[("role", &role.id)])) }
+                }
+            }
+        }
+        @if access.roles.is_empty() { p { (l.say("There is no role yet.", "Aún no hay ningún rol.")) } }
+    }
+}

@@ -1,0 +1,55 @@
+//! Properties and defaults of the cluster.
+
+use maud::{Markup, html};
+use snapshot::Picture;
+
+use crate::parts::{act, act_named};
+use crate::{View, Viewer};
+
+pub(super) fn render(picture: &Picture, view: &View, viewer: &Viewer) -> Markup {
+    let l = viewer.language;
+    let lists = [
+        ("property", l.say("Properties", "Propiedades"), &picture.properties),
+        (
+            "default",
+            l.say("Defaults of resources", "Valores predeterminados de recursos"),
+            &picture.resource_defaults,
+        ),
+        (
+            "op-default",
+            l.say("Defaults of operations", "Valores predeterminados de operaciones"),
+            &picture.operation_defaults,
+        ),
+    ];
+    html! {
+        div.title {
+            h1 { (l.say("Settings", "Ajustes")) }
+            a.a href=(View::Permissions.address()) { (l.say("Permissions", "Permisos")) }
+            a.a href=(View::Access.address()) { (l.say("Access rules", "Reglas de acceso")) }
+            a.a href=(View::Clusters.address()) { (l.say("Other clusters", "Otros clústeres")) }
+        }
+        @for (action, title, pairs) in lists {
+            section.panel {
+                h2 { (title) }
+                ul.rows {
+                    @for (name, value) in pairs {
+                        li {
+                            span { (name) " = " strong { (crate::parts::masked(name, value)) } }
+                            // What the manager writes itself is nothing to set.
+                            @if !matches!(name.as_str(), "have-watchdog" | "dc-version" | "cluster-infrastructure") {
+                                (act_named(viewer, view, action, &[("name", name), ("value", if base::is_secret_name(name) { "" } else { value })], l.say("Change", "Cambiar")))
+                            }
+                        }
+                    }
+                }
+                @if pairs.is_empty() { p.soft { (l.say("All are as they come.", "Todos están como vienen.")) } }
+                div.acts { (act(viewer, view, action, &[])) }
+            }
+        }
+        section.panel {
+            h2 { (l.say("The whole cluster", "Todo el clúster")) }
+            div.acts { (act(viewer, view, "stop-all", &[])) (act(viewer, view, "destroy", &[])) }
+        }
+        p.soft { (l.say("Version of the configuration: ", "Versión de la configuración: ")) (picture.version) }
+    }
+}

@@ -1,0 +1,172 @@
+//! Keys and values that are accepted and do not do what they seem to say. Whoever set them is told, in the log and by
+//! `corosync -t`.
+
+use corosync_core::Map;
+
+/// Keys with this start and this end, unless their value asks for nothing.
+struct Inert {
+    start: &'static str,
+    end: &'static str,
+    idle_values: &'static [&'static str],
+    why: &'static str,
+}
+
+const fn inert(start: &'static str, idle_values: &'static [&'static str], why: &'static str) -> Inert {
+    Inert { start, end: "", idle_values, why }
+}
+
+const PLUGINS: &str = "corosync has had no plugins since version 2; Pacemaker is a service of its own";
+const NO_HEARTBEAT: &str = "there is no heartbeat beside the token";
+const SHARED_MEMORY: &str = "clients are served over shared memory only";
+
+const INERT: &[Inert] = &[
+    // Of earlier releases.
+    inert("compatibility", &[], "all nodes speak the same protocol"),
+    inert("totem.vsftype", &[], "the ring protocol itself agrees on the members"),
+    inert("totem.rrp_", &[], "links have taken the place of redundant rings, see link_mode"),
+    inert("totem.threads", &["0"], "the ring has one thread"),
+    inert("totem.crypto_type", &[], "see crypto_cipher and crypto_hash"),
+    inert("totem.crypto_accept", &[], "see crypto_cipher and crypto_hash"),
+    inert("totem.retransmits_before_loss", &[], "it is called token_retransmits_before_loss_const now"),
+    inert("totem.fail_to_recv_const", &[], "it is called fail_recv_const now"),
+    Inert { end: ".tags", ..inert("logging.", &[], "see debug") },
+    inert("quorum.disallowed", &[], "votequorum has no such mode any more"),
+    inert("quorum.quorumdev_poll", &[], "see section quorum.device"),
+    inert("event.", &[], PLUGINS),
+    inert("amf.", &[], PLUGINS),
+    inert("aisexec.", &[], PLUGINS),
+    inert("service.", &[], PLUGINS),
+    inert("qb.", &["native", "shm"], SHARED_MEMORY),
+    // Of the present one, but not of this engine.
+    inert("totem.heartbeat_failures_allowed", &["0"], NO_HEARTBEAT),
+    inert("totem.max_network_delay", &[], NO_HEARTBEAT),
+    inert("totem.downcheck", &[], "an address that comes back is used at once"),
+    inert("system.qb_ipc_type", &["native", "shm"], SHARED_MEMORY),
+    inert("system.move_to_root_cgroup", &["no", "auto"], "the daemon stays in the group it is started in"),
+    inert("resources.", &["", "off"], "this engine uses no watchdog"),
+    inert("nozzle.", &[], "there is no network interface inside the ring"),
+    inert("pload.", &[], "there is no load generator"),
+];
+
+/// A switch of section `totem` that knows two words. Any other word counts as one of them, as with Debian's daemon: all
+/// nodes of a cluster must take it for the same.
+struct Switch {
+    name: &'static str,
+    words: [&'static str; 2],
+    otherwise: &'static str,
+}
+
+const fn switch(name: &'static str, words: [&'static str; 2], otherwise: &'static str) -> Switch {
+    Switch { name, words, otherwise }
+}
+
+const SWITCHES: &[Switch] = &[
+    switch("secauth", ["on", "off"], "off"),
+    switch("clear_node_high_bit", ["yes", "no"], "no"),
+    switch("cancel_token_hold_on_retransmit", ["yes", "no"], "no"),
+    switch("block_unlisted_ips", ["yes", "no"], "yes"),
+    switch("broadcast", ["yes", "no"], "no"),
+];
+
+/// A line for a switch that is set to a word that it does not know.
+fn odd_switch(map: &Map, key: &str) -> Option<String> {
+    let name = key.rsplit('.').next();
+    let Switch { words, otherwise, .. } = SWITCHES.iter().find(|switch| Some(switch.name) == name)?;
+    let value = map.text(key).filter(|value| !words.contains(value))?;
+    let [yes, no] = words;
+    Some(format!("{key}: {value} in corosync.conf counts as {otherwise}; write {yes} or {no}"))
+}
+
+/// A line for each key, or each section, that is set in vain or means something else than it seems to.
+#[must_use]
+pub fn misleading_keys(map: &Map) -> Vec<String> {
+    let line = |inert: &Inert| {
+        let fits = |key: &str| key.ends_with(inert.end);
+        let asks = |key: &str| !map.text(key).is_some_and(|value| inert.idle_values.contains(&value));
+        let is_zero = |key: &str| inert.idle_values.contains(&"0") && map.number(key) == Some(0);
+        let mut keys = map.with_prefix(inert.start).map(|(key, _)| key);
+        let key = keys.find(|key| fits(key) && asks(key) && !is_zero(key))?;
+        Some(format!("{key} in corosync.conf has no effect: {}", inert.why))
+    };
+    let switches = map.with_prefix("totem.").filter_map(|(key, _)| odd_switch(map, key));
+    INERT.iter().filter_map(line).chain(switches).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::conf::{load, parse};
+
+    fn notes(text: &str) -> Vec<String> {
+        let mut map = Map::default();
+        load("corosync.conf", &parse("corosync.conf", text).expect("form"), &mut map).expect("names");
+        misleading_keys(&map)
+    }
+
+    #[test]
+    fn the_manual_has_every_key_with_effect() {
+        use crate::conf::keys::SCHEMAS;
+        // Other spellings of keys that are there, and parts of a line that there is none of.
+        const ELSEWHERE: [&str; 8] = [
+            "to_file",
+            "syslog_level",
+            "name",
+            "ringnumber",
+            "fileline",
+            "function_name",
+            "blackbox",
+            "memberaddr",
+        ];
+        let page =
+            include_str!(concat!(env!("CARGO_MANIFEST_DIR"), "/../../../packaging/pages/corosync.conf.5"));
+        for schema in SCHEMAS.iter().filter(|schema| !schema.open) {
+            for (key, _) in schema.keys {
+                let path = format!("{}.{key}", schema.path);
+                let is_inert = INERT.iter().any(|inert| {
+                    path.trim_start_matches('.').starts_with(inert.start) && path.ends_with(inert.end)
+                });
+                let is_link = key.starts_with("ring") && key.ends_with("_addr");
+                assert!(is_inert || is_link || ELSEWHERE.contains(key) || page.contains(key), "{path}");
+            }
+        }
+    }
+
+    #[test]
+    fn keys_of_former_manuals_are_a_note() {
+        let former = "compatibility: whitetank\n\
+            totem {\n version: 2\n secauth: off\n threads: 0\n rrp_mode: none\n rrp_problem_count_threshold: 10\n}\n\
+            logging {\n to_file: yes\n syslog_level: info\n logger_subsys {\n subsys: AMF\n debug: off\n \
+            tags: enter|leave|trace1\n }\n}\n\
+            amf {\n mode: disabled\n}\nservice {\n name: pacemaker\n ver: 1\n}\nqb {\n ipc_type: native\n}\n";
+        let notes = notes(former);
+        let keys: Vec<&str> = notes.iter().filter_map(|note| note.split(' ').next()).collect();
+        let expected =
+            ["compatibility", "totem.rrp_mode", "logging.logger_subsys.AMF.tags", "amf.mode", "service.name"];
+        assert_eq!(keys, expected);
+    }
+
+    /// Whoever writes "yes" for "on" would think that the ring is encrypted.
+    #[test]
+    fn a_switch_that_is_set_to_another_word_says_what_that_means() {
+        let odd = "totem {\n version: 2\n secauth: yes\n clear_node_high_bit: true\n block_unlisted_ips: off\n \
+            interface {\n linknumber: 0\n broadcast: on\n }\n}\n";
+        let notes = notes(odd);
+        let expected = [
+            "totem.block_unlisted_ips: off in corosync.conf counts as yes; write yes or no",
+            "totem.clear_node_high_bit: true in corosync.conf counts as no; write yes or no",
+            "totem.interface.0.broadcast: on in corosync.conf counts as no; write yes or no",
+            "totem.secauth: yes in corosync.conf counts as off; write on or off",
+        ];
+        assert_eq!(notes, expected);
+    }
+
+    #[test]
+    fn what_this_engine_lacks_is_said_if_it_was_asked_for() {
+        let asked = "totem {\n heartbeat_failures_allowed: 3\n}\nsystem {\n qb_ipc_type: socket\n \
+            move_to_root_cgroup: yes\n}\nnozzle {\n name: noz0\n}\nresources {\n watchdog_device: /dev/watchdog\n}\n";
+        assert_eq!(notes(asked).len(), 5, "{:?}", notes(asked));
+        let idle = "totem {\n heartbeat_failures_allowed: 0\n token: 1000\n}\nsystem {\n qb_ipc_type: native\n \
+            move_to_root_cgroup: auto\n}\nresources {\n watchdog_device: off\n}\n";
+        assert_eq!(notes(idle), Vec::<String>::new());
+    }
+}

@@ -1,0 +1,32 @@
+//! The programs `corosync-*`. Each takes the words after its name and returns its exit status.
+
+mod arguments;
+mod blackbox;
+mod cfg;
+mod cmap;
+mod cpg;
+mod keygen;
+mod quorum;
+
+pub use blackbox::blackbox;
+pub use cfg::cfgtool;
+pub use cmap::cmapctl;
+pub use cpg::cpgtool;
+pub use keygen::main as keygen;
+pub use quorum::quorumtool;
+
+use corosync_client::{Error, Status};
+
+const EXIT_OK: i32 = 0;
+const EXIT_FAILURE: i32 = 1;
+
+/// What the system says of an error, without Rust's number behind it.
+fn reason(error: &std::io::Error) -> String {
+    let text = error.to_string();
+    text.split_once(" (os error").map_or(text.clone(), |(words, _)| words.to_owned())
+}
+
+/// The code that the reference's libraries would return.
+fn code(error: &Error) -> Status {
+    error.status().unwrap_or(Status::LIBRARY)
+}

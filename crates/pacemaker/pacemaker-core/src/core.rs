@@ -1,0 +1,485 @@
+//! The state machine: what arrives, what is wanted, and what the cores say to each other.
+
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::net::IpAddr;
+
+use attributes::Attributes;
+use controller::{Age, Controller, Env};
+use event_log::Event;
+use executor::{Agent, Executor, Finish, Operation};
+use scheduler::iso8601::Zone;
+use serde::{Deserialize, Serialize};
+use xml::Document;
+
+use crate::alerts::Alerts;
+use crate::alone::Alone;
+use crate::clients::{Clients, Request, Service};
+use crate::described::Described;
+use crate::fence::Fences;
+use crate::floating::Floating;
+use crate::history::History;
+use crate::output::{Group, Log, Members, Output};
+use crate::results::Results;
+use crate::short_timeouts::ShortTimeouts;
+use crate::started::{Start, Started};
+
+/// A wall clock that has gone so much more or less than the monotonic one between two turns, in s, was set by somebody.
+const CLOCK_SET_S: i64 = 5;
+
+/// The time of an input.
+#[derive(Debug, Clone, Copy)]
+pub struct Now {
+    /// Of the monotonic clock, in ms.
+    pub ms: u64,
+    /// Seconds since 1970, and the nanoseconds after them.
+    pub wall_s: i64,
+    pub wall_ns: u32,
+    /// CPU time that the manager has used.
+    pub age: Age,
+}
+
+impl Now {
+    pub fn of_fencer(self) -> fencer::Now {
+        fencer::Now { ms: self.ms, wall: (self.wall_s, self.wall_ns) }
+    }
+}
+
+/// This node and the configured nodes.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct Identity {
+    pub id: u32,
+    pub name: String,
+    pub cluster_name: String,
+    pub nodes: Vec<(u32, String)>,
+}
+
+/// Agents that are part of the program, as far as the manager has to know them.
+#[derive(Debug, Clone, Copy)]
+pub struct OwnAgents {
+    /// Whether an operation ends at once, without a process.
+    pub is_instant: fn(&Operation) -> bool,
+    /// What the agent in the program that stands for this one says of itself.
+    pub metadata: fn(&Agent) -> Option<String>,
+}
+
+/// Facts that do not change while the manager runs.
+#[derive(Debug, Clone)]
+pub struct Config {
+    /// Identifies this run of the manager: a random UUID.
+    pub uuid: String,
+    pub pid: u32,
+    /// For ids and delays of the fencer.
+    pub seed: u64,
+    pub zone: Zone,
+    /// The settings `node_start_state` and `node_action_limit` of this node, as they are written.
+    pub start_state: Option<String>,
+    pub action_limit: Option<String>,
+    pub processors: usize,
+    /// `None`: no operation is left to them.
+    pub agents: Option<OwnAgents>,
+}
+
+/// The manager of one node. The order of its outputs is the order in which to fulfil them; an output may be answered
+/// while others wait.
+#[derive(Debug)]
+pub struct Manager {
+    pub(crate) config: Config,
+    pub(crate) identity: Identity,
+    /// The time of the last input.
+    pub(crate) now: Now,
+    pub(crate) clients: Clients,
+    pub(crate) cib: cib::Replica,
+    /// Numbers of the newest state that was to be written to the disk, and of the newest that is done.
+    pub(crate) save: u64,
+    pub(crate) saved: u64,
+    /// Clients of the CIB that wait for their answer.
+    pub(crate) answers: cib::Answers,
+    pub(crate) controller: Controller,
+    pub(crate) executor: Executor,
+    pub(crate) attributes: Attributes,
+    pub(crate) attribute_members: crate::attrd::Membership,
+    pub(crate) shutdown: crate::pacemakerd::Shutdown,
+    pub(crate) described: Described,
+    pub(crate) started: Started,
+    pub(crate) observer: event_log::Observer,
+    /// The host's one-minute load average, in hundredths.
+    pub(crate) load: u32,
+    /// Version of the configuration in which strays were looked for last.
+    pub(crate) strays_looked_for: Option<[String; 2]>,
+    pub(crate) locks: controller::Locks,
+    /// Strays whose agents did not say whether they run, and the version of the CIB then.
+    pub(crate) unclear_strays: BTreeMap<String, [String; 2]>,
+    /// Whether this node has joined since its manager was started.
+    pub(crate) has_joined: bool,
+    pub(crate) alerts: Alerts,
+    /// Version of the configuration that was looked into for options of this node.
+    pub(crate) options_read: Option<cib::Epochs>,
+    pub(crate) history: History,
+    /// Messages that we sent to ourselves.
+    pub(crate) loopback: VecDeque<Document>,
+    pub(crate) fences: Fences,
+    pub(crate) floating: Floating,
+    pub(crate) short_timeouts: ShortTimeouts,
+    pub(crate) results: Results,
+    pub(crate) log: Log,
+    pub(crate) outputs: VecDeque<Output>,
+    /// The engine is gone.
+    pub(crate) alone: Option<Alone>,
+    /// The time of the last turn.
+    last_turn: Now,
+    /// Something has happened since the copy of the CIB was looked after.
+    is_stirred: bool,
+}
+
+/// The world as the controller sees it; a macro because it borrows one field of many.
+macro_rules! env {
+    ($manager:expr) => {
+        Env {
+            now_ms: $manager.now.ms,
+            wall_s: $manager.now.wall_s,
+            zone: $manager.config.zone,
+            age: $manager.now.age,
+            cib: &$manager.cib,
+            standing: $manager.cib.standing(),
+        }
+    };
+}
+pub(crate) use env;
+
+impl Manager {
+    /// The manager of a node with what was on its disk, and with what the resources that run there were started with.
+    pub fn new(
+        now: Now,
+        identity: Identity,
+        config: Config,
+        state: cib::State,
+        started: BTreeMap<String, Start>,
+    ) -> Manager {
+        let mut controller = Controller::new(controller::Config {
+            id: identity.id,
+            name: identity.name.clone(),
+            cluster_name: identity.cluster_name.clone(),
+            nodes: identity.nodes.clone(),
+            version: base::PACEMAKER_VERSION.to_string(),
+            uuid: config.uuid.clone(),
+        });
+        if let Some(agents) = config.agents {
+            controller.set_builtin_agents(agents.is_instant);
+        }
+        Manager {
+            now,
+            clients: Clients::new(&config.uuid),
+            cib: cib::Replica::new(identity.id, &identity.name, &identity.nodes, &config.uuid, state),
+            save: 0,
+            saved: 0,
+            answers: cib::Answers::default(),
+            controller,
+            executor: Executor::new(),
+            attributes: Attributes::new(),
+            attribute_members: Default::default(),
+            shutdown: Default::default(),
+            described: Described::new(config.agents),
+            started: Started::new(started),
+            observer: event_log::Observer::default(),
+            load: 0,
+            strays_looked_for: None,
+            locks: controller::Locks::default(),
+            unclear_strays: BTreeMap::new(),
+            has_joined: false,
+            alerts: Alerts::default(),
+            options_read: None,
+            history: History::new(identity.id),
+            loopback: VecDeque::new(),
+            fences: Fences::new(&identity, &config),
+            floating: Floating::default(),
+            short_timeouts: ShortTimeouts::default(),
+            results: Results::default(),
+            log: Log::default(),
+            outputs: VecDeque::new(),
+            alone: None,
+            last_turn: now,
+            is_stirred: false,
+            config,
+            identity,
+        }
+    }
+
+    /// The next wish; `None` until there is another input.
+    pub fn poll_output(&mut self) -> Option<Output> {
+        loop {
+            let line = self.log.poll().map(Output::Log);
+            let next = line.or_else(|| self.clients.poll_answer().map(Output::Answer));
+            match next.or_else(|| self.outputs.pop_front()) {
+                Some(Output::Send { group, to, text }) if let Some(alone) = &mut self.alone => {
+                    alone.keep(group, to.as_deref(), text);
+                }
+                Some(output) => return Some(output),
+                None if self.advance() => {}
+                None if std::mem::take(&mut self.is_stirred) => self.look_after_cib(),
+                None if self.hear_itself() => {}
+                None => return None,
+            }
+        }
+    }
+
+    /// When [`Input::Timeout`](crate::Input::Timeout) is due, in ms of the monotonic clock.
+    pub fn poll_timeout(&self) -> Option<u64> {
+        let next = [
+            self.controller.poll_timeout(),
+            self.executor.poll_timeout(),
+            self.attributes.poll_timeout(),
+            self.fences.poll_timeout(),
+            self.answers.poll_timeout(),
+            self.results.poll_timeout(),
+            self.short_timeouts.poll_timeout(),
+            self.alone.as_ref().and_then(Alone::poll_timeout),
+        ];
+        next.into_iter().flatten().min()
+    }
+
+    /// This node's copy of the CIB.
+    pub fn copy(&self) -> &cib::Replica {
+        &self.cib
+    }
+
+    pub fn controller(&self) -> &Controller {
+        &self.controller
+    }
+
+    pub(crate) fn handle_timeout(&mut self, now: Now) {
+        self.begin(now);
+        self.look_at_clock();
+        let due = |at: Option<u64>| at.is_some_and(|at| at <= now.ms);
+        if due(self.controller.poll_timeout()) {
+            self.controller.handle_timeout(&env!(self));
+        }
+        if due(self.executor.poll_timeout()) {
+            self.executor.handle_timeout(now.ms, now.wall_s);
+        }
+        if due(self.attributes.poll_timeout()) {
+            self.attributes_timeout();
+        }
+        self.drop_attributes_of_absent();
+        if due(self.fences.poll_timeout()) {
+            self.fences_timeout(now.ms);
+        }
+        if due(self.alone.as_ref().and_then(Alone::poll_timeout)) {
+            self.handle_engine_lost(now);
+        }
+        if due(self.short_timeouts.poll_timeout()) {
+            self.schedule_deferred();
+        }
+        // Running actions end first: the result of a stop can spare this node its fencing.
+        if self.controller.is_shutdown_overdue() && !self.executor.is_busy() {
+            self.controller.force_shutdown();
+        }
+        self.follow_configuration();
+        self.look_for_strays();
+        self.configure_fencer();
+    }
+
+    /// Whether somebody has set the wall clock since the last turn.
+    fn look_at_clock(&mut self) {
+        let last = std::mem::replace(&mut self.last_turn, self.now);
+        let passed_s = i64::try_from(self.now.ms.saturating_sub(last.ms) / 1_000).unwrap_or(i64::MAX);
+        let set_s = self.now.wall_s.saturating_sub(last.wall_s).saturating_sub(passed_s);
+        if set_s.abs() < CLOCK_SET_S {
+            return;
+        }
+        let (by_s, where_to) = (set_s.abs(), if set_s > 0 { "forward" } else { "back" });
+        let text = format!("The clock of this host was set {where_to} by {by_s} s");
+        self.log.notice("pacemaker-controld", &text);
+        self.controller.handle_clock_set(&env!(self));
+    }
+
+    pub(crate) fn know_nodes(&mut self, nodes: &[(u32, String)]) {
+        self.identity.nodes = nodes.to_vec();
+        self.controller.know_nodes(nodes);
+    }
+
+    pub(crate) fn handle_membership(&mut self, now: Now, members: &[u32], quorate: bool) {
+        self.begin(now);
+        if quorate != self.controller.is_quorate() {
+            self.note(Event::Quorum { has: quorate });
+        }
+        self.controller.handle_membership(&env!(self), members, quorate);
+        self.alert_members(members);
+    }
+
+    pub(crate) fn handle_members(&mut self, now: Now, group: Group, members: &Members) {
+        self.begin(now);
+        if !members.dead.is_empty() {
+            self.note_node_loss();
+        }
+        match group {
+            Group::Controller => {
+                self.note_members(members);
+                self.controller.note_hosts_that_answer(&members.hosts_up);
+                if members.after_pause {
+                    self.controller.handle_own_pause();
+                }
+                self.controller.handle_processes(&env!(self), &members.nodes, &members.dead);
+            }
+            Group::Attributes => self.attribute_members(members),
+            Group::Cib => self.cib.handle_members(&members.nodes),
+            Group::Fencer => self.fencer_members(&members.nodes),
+            Group::Manager => {}
+        }
+    }
+
+    pub(crate) fn handle_message(
+        &mut self,
+        now: Now,
+        group: Group,
+        node: u32,
+        from: &str,
+        message: Document,
+    ) {
+        self.begin(now);
+        match group {
+            Group::Cib => self.cib_message(node, from, message),
+            Group::Controller => self.controller_message(node, from, message),
+            Group::Attributes => self.attribute_message(from, &message),
+            Group::Fencer => self.fencer_message(node, from, message),
+            Group::Manager => {}
+        }
+    }
+
+    pub(crate) fn handle_unreadable(
+        &mut self,
+        now: Now,
+        group: Group,
+        from: &str,
+        is_direct: bool,
+        text: &str,
+    ) {
+        self.begin(now);
+        self.log.error("pacemakerd", &format!("A message of {from} is not XML"));
+        // What is for everybody is no order for a resource of ours.
+        if group == Group::Controller
+            && is_direct
+            && let Some(order) = crate::orders::salvage(text)
+        {
+            self.refuse_order(order.root_element(), "the order is not XML");
+        }
+    }
+
+    pub(crate) fn handle_request(&mut self, now: Now, request: Request) {
+        self.begin(now);
+        match request.service {
+            Service::CibReadOnly | Service::CibReadWrite | Service::CibShared => self.cib_request(request),
+            Service::Controller => self.controller_request(request),
+            Service::Attributes => self.attribute_request(request),
+            Service::Manager => self.manager_request(request),
+            Service::Fencer => self.fencer_request(request),
+            Service::Executor => self.clients.acknowledge(&request, base::ExitCode::PROTOCOL.0),
+        }
+    }
+
+    pub(crate) fn handle_decision(
+        &mut self,
+        now: Now,
+        id: u32,
+        decision: Result<(&Document, Option<u64>), &str>,
+    ) {
+        self.begin(now);
+        match decision {
+            Ok((graph, recheck_ms)) => {
+                self.controller.handle_decision(&env!(self), id, graph, recheck_ms);
+            }
+            Err(reason) => self.controller.handle_no_decision(&env!(self), id, reason),
+        }
+    }
+
+    pub(crate) fn handle_operation_end(&mut self, now: Now, call_id: i32, finish: Finish) {
+        self.begin(now);
+        self.executor.finished(now.ms, now.wall_s, call_id, finish);
+    }
+
+    pub(crate) fn handle_addresses_gone(&mut self, now: Now, gone: Option<&BTreeSet<IpAddr>>) {
+        self.begin(now);
+        for resource in self.floating.lost(gone) {
+            let text = format!("The address of {resource} has gone: checking it now");
+            self.log.notice("pacemaker-execd", &text);
+            self.executor.recheck(&resource, now.ms, now.wall_s);
+        }
+    }
+
+    /// Addresses that resources hold here.
+    pub fn floating(&self) -> impl Iterator<Item = &IpAddr> + Clone {
+        self.floating.addresses()
+    }
+
+    /// All nodes are to know it: whoever looks at the cluster may look from another one.
+    pub(crate) fn handle_network_forgets(&mut self, now: Now, file: Option<&str>) {
+        self.begin(now);
+        let name = self.identity.name.clone();
+        self.send_attribute(&name, base::NETWORK_ATTRIBUTE, file);
+    }
+
+    pub(crate) fn begin(&mut self, now: Now) {
+        self.now = now;
+        self.is_stirred = true;
+    }
+
+    /// Does the next thing that a core wants; false if there is none.
+    fn advance(&mut self) -> bool {
+        if let Some(output) = self.controller.poll_output() {
+            self.controller_output(output);
+        } else if let Some(output) = self.executor.poll_output() {
+            self.executor_output(output);
+        } else if let Some(message) = self.loopback.pop_front() {
+            let name = self.identity.name.clone();
+            self.controller_message(self.identity.id, &name, message);
+        } else {
+            return self.fencer_output();
+        }
+        true
+    }
+
+    fn controller_output(&mut self, output: controller::Output) {
+        use controller::Output as Wish;
+        match output {
+            Wish::Send { host, message } => self.send_controller(host.as_deref(), message),
+            Wish::Cib { call, operation, section, options, data } => {
+                self.internal_cib(call, operation, section.as_deref(), options, data.as_ref());
+            }
+            Wish::SyncOurs => self.sync_ours(),
+            Wish::SyncFrom(node) => self.ask_for_cib(&node, Some(&BTreeSet::from([self.identity.id]))),
+            Wish::Schedule(id) => self.schedule(id),
+            Wish::Attribute { node, name, value } => self.send_attribute(&node, &name, value.as_deref()),
+            Wish::ClearFailures { resource, node, operation } => {
+                self.send_clear_failures(Some(&resource), Some(&node), operation.as_ref());
+            }
+            Wish::Fence { action, node, how, delay_s, digests } => {
+                self.fence(action, &node, &how, delay_s, digests);
+            }
+            Wish::KeepTurns(turns) => self.outputs.push_back(Output::KeepTurns(turns)),
+            Wish::StillRuns(resources) => self.leave_behind(&resources),
+            Wish::SelfFence => {
+                self.log.error(
+                    "pacemaker-controld",
+                    "Quorum lost: resetting this host, as no-quorum-policy requires",
+                );
+                self.outputs.push_back(Output::EndHost);
+            }
+            Wish::Exit => {
+                self.log.notice("pacemaker-controld", "Leaving the cluster");
+                self.note(Event::Stopped { node: self.identity.name.clone() });
+                self.outputs.push_back(Output::SaveAttributes(None));
+                self.outputs.push_back(Output::Leave);
+            }
+            Wish::Log(text) if text.starts_with("BROKEN") => self.log.error("pacemaker-controld", &text),
+            Wish::Log(text) => self.log.notice("pacemaker-controld", &text),
+        }
+        self.attributes.set_writer(self.controller.is_leader());
+    }
+
+    pub(crate) fn send(&mut self, group: Group, to: Option<&str>, text: String) {
+        if group == Group::Cib {
+            // Changes stay in their order.
+            self.write_results();
+        }
+        self.outputs.push_back(Output::Send { group, to: to.map(str::to_string), text });
+    }
+}

@@ -1,0 +1,236 @@
+//! Isolating nodes: the fencer of this node, its clients, and what the manager itself wants of it.
+//!
+//! `service` has the core; `orders` has the DC's wishes, `resources` devices that are started and watched like other
+//! resources, `devices` what the CIB says, `watchdog` whether nodes reset themselves.
+
+mod devices;
+mod orders;
+mod resources;
+mod service;
+mod watchdog;
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use controller::Env;
+use controller::alerts::Event;
+use fencer::{Conclusion, Ended, Status, Trust, is_fencing};
+use scheduler::ClusterOptions;
+use xml::Document;
+
+use crate::clients::Request;
+use crate::core::{Config, Identity, Manager, Now, env};
+use crate::output::{Group, Level, Output};
+pub use service::{FenceService, Todo};
+pub(crate) use watchdog::Sbd;
+
+const DAEMON: &str = "pacemaker-fenced";
+
+/// The fencer in the manager.
+#[derive(Debug)]
+pub(crate) struct Fences {
+    pub service: FenceService,
+    orders: orders::Orders,
+    /// Operations of the executor that wait for the fencer, by the numbers of their calls.
+    operations: BTreeMap<i32, resources::Running>,
+    last_call: i32,
+    own_pid: u32,
+    /// What was read of the CIB last.
+    configured: Option<String>,
+    pub looked_at: Option<[String; 2]>,
+    /// What waits for the word on a watchdog before the fencer gets it.
+    awaits_watchdog: Option<Document>,
+    /// Why this node would not reset itself in time, and whether that was written into the CIB.
+    objection: Option<&'static str>,
+    is_objection_told: bool,
+    /// The node of the last order that ended well.
+    just_confirmed: Option<String>,
+    /// Fenced nodes that the CIB does not show as gone yet: one of them was the DC.
+    unrecorded: BTreeSet<String>,
+}
+
+impl Fences {
+    pub fn new(identity: &Identity, config: &Config) -> Fences {
+        Fences {
+            service: FenceService::new(identity, &config.uuid, config.pid, config.seed),
+            orders: orders::Orders::default(),
+            operations: BTreeMap::new(),
+            last_call: 0,
+            own_pid: config.pid,
+            configured: None,
+            looked_at: None,
+            awaits_watchdog: None,
+            objection: None,
+            is_objection_told: true,
+            just_confirmed: None,
+            unrecorded: BTreeSet::new(),
+        }
+    }
+
+    pub fn poll_timeout(&self) -> Option<u64> {
+        [self.service.core.poll_timeout(), self.orders.poll_timeout()].into_iter().flatten().min()
+    }
+
+    /// Asks the core as its clients do.
+    fn ask(
+        &mut self,
+        now: fencer::Now,
+        who: &str,
+        op: &str,
+        bits: u32,
+        timeout_s: i64,
+        data: &Document,
+    ) -> i32 {
+        self.last_call = self.last_call.checked_add(1).unwrap_or(1);
+        let mut message = Document::new("stonith_command");
+        let root = message.root();
+        let (call, bits, timeout) = (self.last_call.to_string(), bits.to_string(), timeout_s.to_string());
+        for (name, value) in [
+            ("t", "stonith-ng"),
+            ("st_op", op),
+            ("st_callid", &call),
+            ("st_callopt", &bits),
+            ("st_timeout", &timeout),
+            ("st_delay", data.root_element().attr("st_delay").unwrap_or("0")),
+        ] {
+            message.set_attr(root, name, value);
+        }
+        let wrapper = message.append(root, "st_calldata");
+        message.import(wrapper, data, data.root());
+        let client = self.service.own_client(who);
+        let name = format!("{who}.{}", self.own_pid);
+        self.service.core.handle_client(now, &client, &name, Trust::Full, message);
+        self.last_call
+    }
+}
+
+impl Manager {
+    pub(crate) fn fencer_request(&mut self, request: Request) {
+        let readable = self.readable_resources(&request);
+        self.fences.service.request(self.now.of_fencer(), &mut self.clients, request, readable);
+    }
+
+    /// A fence agent has ended, or could not be run.
+    pub(crate) fn handle_fence_agent_end(&mut self, now: Now, run: u64, ended: Ended) {
+        self.begin(now);
+        self.fences.service.core.handle_agent(now.of_fencer(), run, ended);
+    }
+
+    /// A message of a node's fencer, ours included.
+    pub(crate) fn fencer_message(&mut self, node: u32, from: &str, message: Document) {
+        self.fences.service.core.handle_peer(self.now.of_fencer(), node, from, message);
+    }
+
+    pub(crate) fn fencer_members(&mut self, nodes: &[u32]) {
+        self.fences.service.core.handle_members(self.now.of_fencer(), nodes);
+        self.report_failures_now();
+    }
+
+    pub(crate) fn fences_timeout(&mut self, now_ms: u64) {
+        self.fences.service.core.handle_timeout(self.now.of_fencer());
+        self.orders_timeout(now_ms);
+    }
+
+    /// Does the next thing that the fencer wants; false if there is none.
+    pub(crate) fn fencer_output(&mut self) -> bool {
+        self.record_fenced();
+        match self.fences.service.next(&mut self.clients) {
+            None => return false,
+            Some(Todo::Run(order)) => self.outputs.push_back(Output::RunFenceAgent(order)),
+            Some(Todo::Kill(run)) => self.outputs.push_back(Output::KillFenceAgent(run)),
+            Some(Todo::Send { to, text }) => self.send(Group::Fencer, to.as_deref(), text),
+            Some(Todo::Log(level, text)) => self.log.line(DAEMON, level, &text),
+            Some(Todo::Concluded(conclusion)) => self.fencing_concluded(&conclusion),
+            Some(Todo::Answered { client, message }) => {
+                if client == self.fences.service.own_client(orders::CLIENT) {
+                    self.order_answered(&message);
+                } else {
+                    self.device_answered(&message);
+                }
+            }
+            Some(Todo::EndHost) => self.outputs.push_back(Output::EndHost),
+        }
+        true
+    }
+
+    /// The end of a fencing, whoever wanted it.
+    fn fencing_concluded(&mut self, conclusion: &Conclusion) {
+        let Conclusion { target, action, outcome, client_name, originator, .. } = conclusion;
+        let by = conclusion.delegate.as_deref().unwrap_or("the cluster");
+        let is_success = outcome.is_success();
+        self.note(event_log::Event::Fenced {
+            node: target.clone(),
+            action: action.clone(),
+            by: by.to_string(),
+            failure: (!is_success).then(|| outcome.text()),
+        });
+        let what = match (is_fencing(action), is_success) {
+            (true, true) => "was fenced",
+            (true, false) => "was not fenced",
+            (false, true) => "was unfenced",
+            (false, false) => "was not unfenced",
+        };
+        let text = format!(
+            "{target} {what} ({action}) by {by} on behalf of {client_name}@{originator}: {}",
+            outcome.text()
+        );
+        let level = if is_success { Level::Notice } else { Level::Warning };
+        self.log.line("pacemaker-controld", level, &text);
+        self.alert(&Event::fencing(target, &alert_description(conclusion), outcome.legacy()));
+        if !is_success || !is_fencing(action) || conclusion.is_outdated {
+            return;
+        }
+        if target.eq_ignore_ascii_case(&self.identity.name) {
+            return self.told_of_own_fencing(by);
+        }
+        let known = self.controller.peers().find(|peer| peer.name.eq_ignore_ascii_case(target));
+        let Some(target) = known.map(|peer| peer.name.clone()) else { return };
+        self.controller.note_fenced(&env!(self), &target);
+        let may_have_led = self.controller.dc_name().is_none_or(|dc| dc == target);
+        // The answer to an order of our own came just before this, and said the same.
+        let is_known = self.fences.just_confirmed.take().as_ref() == Some(&target);
+        if !self.confirm_orders(&target) && !is_known && (self.controller.is_leader() || may_have_led) {
+            self.fences.unrecorded.insert(target);
+        }
+    }
+
+    /// The others start elsewhere what runs here: it must end here at once.
+    fn told_of_own_fencing(&mut self, by: &str) {
+        let text = format!(
+            "We were allegedly just fenced by {by}, and are still here: the others start elsewhere what runs here, so it \
+             is stopped, and this manager ends. Does the fence device really switch this node off? Then start it again: \
+             pcs cluster start"
+        );
+        self.log.error("pacemaker-controld", &text);
+        self.end_host_if_asked();
+        self.outputs.push_back(Output::Part { is_asked: false });
+    }
+
+    /// What runs here may run elsewhere, too: the configuration says whether that is worth a host.
+    pub(crate) fn end_host_if_asked(&mut self) {
+        if fencing_option(&self.options(), ["fencing-reaction", "fence-reaction"])
+            .is_some_and(|how| how.eq_ignore_ascii_case("panic"))
+        {
+            self.outputs.push_back(Output::EndHost);
+        }
+    }
+}
+
+/// `CRM_alert_desc` of a fencing, in the form that alert agents parse.
+fn alert_description(conclusion: &Conclusion) -> String {
+    let Conclusion { id, target, action, outcome, client_name, originator, .. } = conclusion;
+    let by = conclusion.delegate.as_deref().unwrap_or("the cluster");
+    let status = match outcome.status {
+        _ if outcome.is_success() => "OK",
+        Status::Done => Status::Error.text(),
+        status => status.text(),
+    };
+    let reason = outcome.reason.as_ref().map(|reason| format!(" ({reason})")).unwrap_or_default();
+    format!(
+        "Operation {action} of {target} by {by} for {client_name}@{originator}: {status}{reason} (ref={id})"
+    )
+}
+
+/// A cluster option about fencing. The first name is today's; configurations may have the old one.
+fn fencing_option<'a>(options: &'a ClusterOptions, names: [&str; 2]) -> Option<&'a str> {
+    names.into_iter().find_map(|name| options.get(name))
+}

@@ -1,0 +1,169 @@
+//! What the manager wants of the program around it, and the words of its inputs.
+
+use std::collections::VecDeque;
+
+use controller::Tie;
+use controller::alerts::{Alert, Event};
+use executor::{Agent, Operation};
+use serde::{Deserialize, Serialize};
+use xml::Document;
+
+use crate::clients::Answer;
+use crate::started::Start;
+
+/// A process group of the managers.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Group {
+    Cib,
+    Controller,
+    Attributes,
+    Fencer,
+    Manager,
+}
+
+impl Group {
+    pub const ALL: [Group; 5] =
+        [Group::Cib, Group::Controller, Group::Attributes, Group::Fencer, Group::Manager];
+}
+
+/// Who is in a process group after a change.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Members {
+    /// Nodes with a process in the group now.
+    pub nodes: Vec<u32>,
+    /// Nodes that have left as a whole.
+    pub dead: Vec<u32>,
+    /// Those of them whose engine alone is gone.
+    pub hosts_up: Vec<u32>,
+    /// They have left because this node stood still.
+    pub after_pause: bool,
+}
+
+/// How serious a line is: the numbers of syslog(3).
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Level {
+    Error = 3,
+    Warning = 4,
+    Notice = 5,
+    Info = 6,
+    Debug = 7,
+}
+
+impl Level {
+    pub fn name(self) -> &'static str {
+        match self {
+            Level::Error => "error",
+            Level::Warning => "warning",
+            Level::Notice => "notice",
+            Level::Info => "info",
+            Level::Debug => "debug",
+        }
+    }
+}
+
+/// A line for the log, under the name of the daemon whose work it is about.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Line {
+    pub daemon: &'static str,
+    pub level: Level,
+    pub text: String,
+}
+
+/// A wish to the driver, in the order in which to fulfil them.
+#[derive(Debug)]
+pub enum Output {
+    Log(Line),
+    /// To a client.
+    Answer(Answer),
+    /// To one node's process in a group, or to all, ours included.
+    Send {
+        group: Group,
+        to: Option<String>,
+        text: String,
+    },
+    /// Run an agent; answer with [`Input::OperationEnd`](crate::Input::OperationEnd).
+    Run {
+        call_id: i32,
+        operation: Operation,
+    },
+    /// End an agent and all that it started; its end is awaited all the same.
+    Kill {
+        call_id: i32,
+    },
+    /// Look at an agent's file; answer with [`Input::AgentFile`](crate::Input::AgentFile).
+    LookAtAgent(Agent),
+    /// Keep what a resource is started with for the next manager of this node, or (`None`) forget it.
+    Remember {
+        resource: String,
+        start: Option<Start>,
+    },
+    /// Keep the turns of two nodes that have lost each other for the next manager of this node, which gets them as
+    /// [`Input::Turns`](crate::Input::Turns), or (`None`) forget them.
+    KeepTurns(Option<Tie>),
+    /// Save this node's transient attributes for a restart after a crash, or (`None`) discard them. They must not outlive
+    /// the Corosync process.
+    SaveAttributes(Option<Document>),
+    /// Run a fence agent; answer with [`Input::FenceAgentEnd`](crate::Input::FenceAgentEnd).
+    RunFenceAgent(fencer::Run),
+    KillFenceAgent(u64),
+    /// See whether a watchdog's daemon runs; answer with [`Input::Watchdog`](crate::Input::Watchdog).
+    LookForWatchdog,
+    /// Call an alert's program; `number` counts this node's calls.
+    Alert {
+        alert: Alert,
+        event: Event,
+        number: u64,
+    },
+    /// Decide on this CIB; answer with [`Input::Decision`](crate::Input::Decision).
+    Schedule {
+        id: u32,
+        cib: Document,
+        now_s: i64,
+    },
+    /// Write this to the disk, unless a newer one comes first; answer with
+    /// [`Input::Saved`](crate::Input::Saved).
+    Save {
+        number: u64,
+        state: Box<cib::State>,
+    },
+    /// Keep changes that gave way to another configuration.
+    Keep(Box<cib::Lost>),
+    /// Keep this for people who ask what happened.
+    Note(event_log::Entry),
+    /// End this host at once.
+    EndHost,
+    /// Hear and tell the other nodes nothing any more, and answer with
+    /// [`Input::EngineLost`](crate::Input::EngineLost). It is a failure unless an administrator has asked for it.
+    Part {
+        is_asked: bool,
+    },
+    /// End the manager when all that it has sent is on its way.
+    Leave,
+}
+
+/// Lines that the driver has not taken yet.
+#[derive(Debug, Default)]
+pub(crate) struct Log(VecDeque<Line>);
+
+impl Log {
+    pub fn line(&mut self, daemon: &'static str, level: Level, text: &str) {
+        self.0.push_back(Line { daemon, level, text: text.to_string() });
+    }
+
+    pub fn notice(&mut self, daemon: &'static str, text: &str) {
+        self.line(daemon, Level::Notice, text);
+    }
+
+    pub fn warning(&mut self, daemon: &'static str, text: &str) {
+        self.line(daemon, Level::Warning, text);
+    }
+
+    pub fn error(&mut self, daemon: &'static str, text: &str) {
+        self.line(daemon, Level::Error, text);
+    }
+
+    pub fn poll(&mut self) -> Option<Line> {
+        self.0.pop_front()
+    }
+}

@@ -1,0 +1,67 @@
+//! What this node keeps of the cluster's story: the same as every other node, as all see the same messages.
+
+use cib::Before;
+use controller::{Env, Role};
+use event_log::{Entry, Event};
+use xml::{Document, Element};
+
+use crate::core::{Manager, env};
+use crate::output::{Members, Output};
+
+impl Manager {
+    fn wall_ms(&self) -> i64 {
+        self.now.wall_s.saturating_mul(1_000).saturating_add(i64::from(self.now.wall_ns / 1_000_000))
+    }
+
+    pub(crate) fn note(&mut self, event: Event) {
+        self.outputs.push_back(Output::Note(Entry { at_ms: self.wall_ms(), event, is_late: false }));
+    }
+
+    /// To be called before the controller hears who takes part now. Whoever is there when this node comes is no news.
+    pub(crate) fn note_members(&mut self, members: &Members) {
+        if self.controller.role() == Role::Starting {
+            return;
+        }
+        if members.after_pause {
+            return self.note(Event::Stalled { node: self.identity.name.clone() });
+        }
+        let mut news = Vec::new();
+        for peer in self.controller.peers().filter(|peer| peer.id != self.identity.id) {
+            let (node, is_there) = (peer.name.clone(), members.nodes.contains(&peer.id));
+            match (peer.is_running, is_there) {
+                (false, true) => news.push(Event::Joined { node }),
+                (true, false) if self.controller.is_expected_to_go(&env!(self), peer.id) => {
+                    news.push(Event::Left { node });
+                }
+                (true, false) if !members.dead.contains(&peer.id) => news.push(Event::Crashed { node }),
+                (true, false) => {
+                    let resources = event_log::active_on(&self.cib, &node);
+                    news.push(Event::Lost { node, noticed_after_ms: None, resources });
+                }
+                _ => {}
+            }
+        }
+        news.into_iter().for_each(|event| self.note(event));
+    }
+
+    /// A message has changed the CIB: results of resources, and what people have changed.
+    pub(crate) fn note_change(&mut self, message: &Document, before: &Before, patch: Option<Element<'_>>) {
+        let at_ms = self.wall_ms();
+        let entries = self.observer.entries(message, before.document(), &self.cib, at_ms);
+        self.outputs.extend(entries.into_iter().map(Output::Note));
+        let root = message.root_element();
+        let is_by_client = root.attr("cib_clientid").is_some_and(|id| id != cib::message::INTERNAL)
+            && root.attr("cib_delegated_from").is_some();
+        if !is_by_client {
+            return;
+        }
+        let own = if patch.is_none() { before.patch_to(&self.cib) } else { None };
+        let patch = patch.or_else(|| own.as_ref().map(Document::root_element));
+        let changes = patch.map(|patch| event_log::changes(patch, &self.cib)).unwrap_or_default();
+        if !changes.is_empty() {
+            let text = |name: &str| root.attr(name).unwrap_or("?").to_string();
+            let (user, client, node) = (text("cib_user"), text("cib_clientname"), text("cib_delegated_from"));
+            self.note(Event::Changed { user, client, node, changes });
+        }
+    }
+}

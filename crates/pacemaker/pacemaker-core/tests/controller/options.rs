@@ -1,0 +1,110 @@
+//! Cluster options that tune the controller.
+
+use pacemaker_core::Input;
+
+use crate::cluster::{Cluster, Script};
+use crate::{on_n2, primitive};
+
+const SLOW_STOPS: Script = |call| (None, if call.label() == "stop" { 10_000 } else { 0 });
+
+fn six_resources(options: &str) -> Cluster {
+    let resources: String = ["A", "B", "C", "D", "E", "F"].map(|id| primitive(id, "")).concat();
+    let mut cluster = Cluster::running(&on_n2(options, &resources));
+    cluster.script = SLOW_STOPS;
+    cluster
+}
+
+#[test]
+fn a_loaded_node_gets_fewer_actions() {
+    // Two processors: the levels begin at 1.92, 2.56 and 3.2.
+    for (options, load, jobs) in [
+        ("", 100, 4),
+        ("", 200, 2),
+        ("", 9_900, 1),
+        ("load-threshold=400%", 900, 4),
+        ("load-threshold=0", 9_900, 4),
+    ] {
+        let mut cluster = six_resources(options);
+        cluster.tell(2, Input::Load(load));
+        cluster.set_option("stop-all-resources", "true");
+        assert_eq!(cluster.labels(2).len(), jobs, "{options} at {load}");
+        cluster.wait(60_000);
+        assert_eq!(cluster.labels(2).len(), 6);
+    }
+}
+
+#[test]
+fn an_aborted_transition_drops_the_actions_that_wait_for_their_node() {
+    let mut cluster = six_resources("node-action-limit=2");
+    cluster.set_option("stop-all-resources", "true");
+    cluster.set_option("maintenance-mode", "true");
+    cluster.wait(60_000);
+    assert_eq!(cluster.labels(2), ["stop", "stop"]);
+}
+
+#[test]
+fn an_action_does_not_time_out_while_it_waits_for_its_node() {
+    let slow = primitive("A", "<op id='stop' name='stop' interval='0' timeout='10min'/>");
+    let mut cluster = Cluster::running(&on_n2("node-action-limit=1", &(slow + &primitive("B", ""))));
+    cluster.script = |call| (None, if call.operation.resource == "A" { 300_000 } else { 0 });
+    cluster.set_option("stop-all-resources", "true");
+    cluster.wait(400_000);
+    assert_eq!(cluster.labels(2), ["stop", "stop"]);
+    assert!(!cluster.cib(1).contains("fail-count"));
+}
+
+#[test]
+fn every_change_restarts_the_transition_delay() {
+    let mut cluster = Cluster::running(&on_n2("", &primitive("A", "")));
+    cluster.set_option("transition-delay", "5s");
+    cluster.wait(4_000);
+    cluster.set_option("stop-all-resources", "true");
+    let changed_ms = cluster.now_ms;
+    cluster.wait(10_000);
+    assert_eq!(cluster.calls.iter().map(|call| call.at_ms - changed_ms).collect::<Vec<_>>(), [5_000]);
+}
+
+#[test]
+fn a_shutdown_that_is_blocked_is_escalated() {
+    let mut cluster = Cluster::running(&on_n2("shutdown-escalation=30s", &primitive("A", "")));
+    cluster.script = |call| (Some(1).filter(|_| call.label() == "stop"), 0);
+    cluster.tell(2, Input::ShutdownRequest);
+    cluster.wait(29_000);
+    assert!(!cluster.has_noted(2, "Leave"));
+    cluster.wait(2_000);
+    assert!(cluster.has_noted(2, "Leave"));
+}
+
+#[test]
+fn an_escalated_shutdown_waits_for_a_running_stop() {
+    let mut cluster = Cluster::running(&on_n2("shutdown-escalation=3s", &primitive("A", "")));
+    cluster.script = SLOW_STOPS;
+    cluster.tell(2, Input::ShutdownRequest);
+    cluster.wait(9_000);
+    assert!(!cluster.has_noted(2, "Leave"));
+    cluster.wait(2_000);
+    assert!(cluster.has_noted(2, "Leave"));
+}
+
+#[test]
+fn a_hung_controller_holds_up_an_election_and_a_join_only_until_their_timeouts() {
+    let mut cluster = Cluster::running(&on_n2("election-timeout=10s join-integration-timeout=20s", ""));
+    cluster.hung.insert(3);
+    cluster.form(&[2, 3]);
+    for (ms, state) in [(9_000, "S_ELECTION"), (2_000, "S_INTEGRATION"), (20_000, "S_IDLE")] {
+        cluster.wait(ms);
+        assert_eq!(cluster.state(2), state);
+    }
+}
+
+#[test]
+fn a_join_that_is_not_confirmed_starts_over() {
+    let mut cluster = Cluster::new(&on_n2("join-finalization-timeout=10s", ""));
+    cluster.loses = |node, text| node == 3 && text.contains("join_confirm");
+    cluster.form(&[1, 2, 3]);
+    cluster.wait(9_000);
+    assert_eq!(cluster.state(1), "S_INTEGRATION");
+    cluster.loses = |_, _| false;
+    cluster.wait(2_000);
+    assert_eq!(cluster.state(1), "S_IDLE");
+}

@@ -1,0 +1,94 @@
+//! Losing and gaining quorum.
+
+use pacemaker_core::Input;
+
+use crate::cluster::Cluster;
+use crate::{on_n2, primitive, promotable};
+
+const DEVICE: &str = "<primitive id='power' class='stonith' type='fence_test'><meta_attributes id='off'>\
+                      <nvpair id='role' name='target-role' value='Stopped'/></meta_attributes></primitive>";
+
+fn set_attribute(cluster: &mut Cluster, name: &str, value: &str) {
+    let pair = format!("<nvpair id='status-2-{name}' name='{name}' value='{value}'/>");
+    let set = format!("<instance_attributes id='status-2'>{pair}</instance_attributes>");
+    cluster.modify(
+        "status",
+        &format!("<node_state id='2'><transient_attributes id='2'>{set}</transient_attributes></node_state>"),
+    );
+}
+
+#[test]
+fn a_clone_is_notified_when_its_node_loses_quorum() {
+    let mut cluster = Cluster::running(&promotable("", ""));
+    cluster.form(&[2]);
+    cluster.wait(1_000);
+    assert_eq!(cluster.labels(2), ["pre-demote", "demote", "post-demote", "pre-stop", "stop"]);
+}
+
+#[test]
+fn transient_attributes_still_count_without_quorum() {
+    let needs_ping = "<rsc_location id='ping' rsc='P-clone'><rule id='rule' score='-INFINITY'>\
+                      <expression id='e' attribute='pingd' operation='not_defined'/></rule></rsc_location>";
+    let mut cluster = Cluster::running(&promotable("no-quorum-policy=demote", needs_ping));
+    set_attribute(&mut cluster, "pingd", "1");
+    cluster.calls.clear();
+    cluster.form(&[2]);
+    cluster.wait(1_000);
+    assert_eq!(cluster.labels(2), ["pre-demote", "demote", "post-demote"]);
+}
+
+#[test]
+fn the_suicide_policy_fences_only_a_partition_that_had_quorum() {
+    let configuration =
+        on_n2("stonith-enabled=true no-quorum-policy=suicide", &(primitive("A", "") + DEVICE));
+    let mut cluster = Cluster::running(&configuration);
+    cluster.form(&[2]);
+    cluster.wait(1_000);
+    assert!(cluster.has_noted(2, "Requesting fencing (reboot) targeting node n2"));
+    assert!(cluster.labels(2).is_empty() && !cluster.has_noted(2, "EndHost"));
+
+    let mut cluster = Cluster::new(&configuration);
+    cluster.form(&[2]);
+    cluster.wait(60_000);
+    assert_eq!(cluster.state(2), "S_IDLE");
+    assert!(!cluster.has_noted(2, "Requesting fencing"));
+}
+
+#[test]
+fn with_sbd_the_suicide_policy_resets_the_host() {
+    let mut cluster = Cluster::running(&on_n2("no-quorum-policy=suicide", ""));
+    cluster.tell(2, Input::Watchdog { runs: true, timeout_ms: None });
+    cluster.form(&[2]);
+    assert!(cluster.has_noted(2, "EndHost"));
+}
+
+#[test]
+fn the_node_that_brings_quorum_does_not_get_a_slower_one_fenced() {
+    for (late_ms, is_fenced) in [(4_000, false), (6_000, true)] {
+        let mut cluster = Cluster::new(&on_n2("stonith-enabled=true", &(primitive("A", "") + DEVICE)));
+        cluster.form(&[1]);
+        cluster.wait(30_000);
+        cluster.hung.remove(&2);
+        cluster.form(&[1, 2]);
+        cluster.wait(late_ms);
+        assert_eq!(cluster.has_noted(1, "targeting node n3"), is_fenced);
+        if !is_fenced {
+            cluster.hung.clear();
+            cluster.form(&[1, 2, 3]);
+            cluster.wait(100);
+            assert_eq!(cluster.labels(2), ["probe", "start"]);
+        }
+    }
+}
+
+#[test]
+fn startup_fencing_spares_a_node_that_runs_only_corosync() {
+    let mut cluster = Cluster::new(&on_n2("stonith-enabled=true", &(primitive("A", "") + DEVICE)));
+    cluster.form(&[1, 2]);
+    for node in [1, 2] {
+        cluster.tell(node, Input::Membership { members: vec![1, 2, 3], quorate: true });
+    }
+    cluster.wait(30_000);
+    assert!(!cluster.has_noted(1, "Requesting fencing"));
+    assert_eq!(cluster.labels(2), ["probe"], "the start waits for a probe on the pending node");
+}

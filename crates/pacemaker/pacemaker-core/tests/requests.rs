@@ -1,0 +1,148 @@
+//! One manager whose messages come back to itself, and the requests of its clients and peers.
+
+#![allow(clippy::unwrap_used, reason = "a test says what it expects by panicking")]
+
+use std::collections::{BTreeMap, VecDeque};
+
+use cib::{Operation, options};
+use controller::Age;
+use pacemaker_core::{Config, Group, Identity, Input, Manager, Members, Now, Output, Request, Service};
+use scheduler::iso8601::Zone;
+use xml::Document;
+
+/// `reader` may read everything except the device `hidden`, and may change `shown`.
+const CIB: &str = "<cib crm_feature_set='3.16.1' validate-with='pacemaker-3.9' epoch='1' num_updates='0' admin_epoch='0'>\
+    <configuration><crm_config><cluster_property_set id='o'><nvpair id='acl' name='enable-acl' value='true'/>\
+    </cluster_property_set></crm_config><nodes><node id='1' uname='n1'/></nodes><resources>\
+    <primitive id='shown' class='stonith' type='fence_x'/><primitive id='hidden' class='stonith' type='fence_x'/>\
+    </resources><constraints/><acls><acl_role id='r'><acl_permission id='p1' kind='read' xpath='/cib'/>\
+    <acl_permission id='p2' kind='deny' xpath=\"//primitive[@id='hidden']\"/>\
+    <acl_permission id='p3' kind='write' reference='shown'/></acl_role>\
+    <acl_target id='reader'><role id='r'/></acl_target></acls></configuration><status/></cib>";
+const ROOT: u64 = 1;
+const READER: u64 = 2;
+const NOW: Now = Now { ms: 1, wall_s: 1_800_000_000, wall_ns: 0, age: Age { seconds: 0, nanoseconds: 1 } };
+
+struct Node(Manager);
+
+impl Node {
+    fn new() -> Node {
+        let identity =
+            Identity { id: 1, name: "n1".into(), cluster_name: "c".into(), nodes: vec![(1, "n1".into())] };
+        let config = Config {
+            uuid: "life".into(),
+            pid: 1,
+            seed: 1,
+            zone: Zone::Fixed(0),
+            start_state: None,
+            action_limit: None,
+            processors: 1,
+            agents: None,
+        };
+        let state =
+            cib::State { cib: Document::parse(CIB).unwrap(), standing: Default::default(), base: None };
+        let mut node = Node(Manager::new(NOW, identity, config, state, BTreeMap::new()));
+        node.handle(Input::Start);
+        node.handle(Input::Members {
+            group: Group::Cib,
+            members: Members { nodes: vec![1], ..Members::default() },
+        });
+        node.handle(Input::Timeout);
+        for service in [Service::CibReadWrite, Service::Fencer] {
+            for (conn, uid, user) in [(ROOT, 0, "root"), (READER, 1_000, "reader")] {
+                node.handle(Input::Connected { service, conn, name: "9".into(), uid, user: user.into() });
+            }
+        }
+        node
+    }
+
+    /// Returns the answers to clients, and the messages for other nodes.
+    fn handle(&mut self, input: Input) -> Vec<Output> {
+        let (mut inputs, mut outputs) = (VecDeque::from([input]), Vec::new());
+        while let Some(input) = inputs.pop_front() {
+            self.0.handle(NOW, input);
+            while let Some(output) = self.0.poll_output() {
+                match output {
+                    Output::Send { group, to: None, text } => {
+                        let content = Document::parse(&text).unwrap();
+                        inputs.push_back(Input::Message { group, node: 1, from: "n1".into(), content });
+                    }
+                    Output::RunFenceAgent(order) => {
+                        let (end, output) = (fencer::End::Exited(0), "<resource-agent/>".into());
+                        let ended = fencer::Ended { end, pid: 1, output, errors: String::new() };
+                        inputs.push_back(Input::FenceAgentEnd { run: order.run, ended });
+                    }
+                    other => outputs.push(other),
+                }
+            }
+        }
+        outputs
+    }
+
+    /// What root and the reader receive after a request on connection `conn`.
+    fn ask(&mut self, service: Service, conn: u64, message: Document) -> [String; 2] {
+        let request =
+            Request { service, conn, id: 1, wants_response: true, message: Some(message), groups: None };
+        let outputs = self.handle(Input::Request(request));
+        [ROOT, READER].map(|conn| {
+            let answers = outputs.iter().filter_map(|output| match output {
+                Output::Answer(answer) if answer.conn == conn => Some(answer.text.as_str()),
+                _ => None,
+            });
+            answers.collect()
+        })
+    }
+
+    fn describe(&mut self, conn: u64, resource: &str, bits: u32) -> [String; 2] {
+        let data = Document::parse(&format!("<primitive id='{resource}' description='new'/>")).unwrap();
+        let bits = bits | options::QUORUM_OVERRIDE;
+        let change = cib::message::change("", 1, Operation::Modify, Some("resources"), bits, Some(&data));
+        self.ask(Service::CibReadWrite, conn, change)
+    }
+}
+
+#[test]
+fn notifications_have_only_what_the_user_may_read() {
+    let mut node = Node::new();
+    let subscribe = "<c cib_op='cib_notify' cib_notify_type='cib_diff_notify' cib_notify_activate='1'/>";
+    for conn in [ROOT, READER] {
+        node.ask(Service::CibReadWrite, conn, Document::parse(subscribe).unwrap());
+    }
+    let [root, reader] = node.describe(ROOT, "hidden", 0);
+    assert!(root.contains("id=\"hidden\""), "{root}");
+    assert!(!reader.contains("hidden"), "{reader}");
+    let [_, reader] = node.describe(ROOT, "shown", 0);
+    assert!(reader.contains("cib_diff_notify") && reader.contains("description=\"new\""), "{reader}");
+}
+
+#[test]
+fn a_dry_run_has_only_what_the_user_may_read() {
+    let [_, reader] = Node::new().describe(READER, "shown", options::DRY_RUN);
+    assert!(reader.contains("description=\"new\"") && !reader.contains("id=\"hidden\""), "{reader}");
+}
+
+#[test]
+fn the_list_of_fence_devices_has_only_what_the_user_may_read() {
+    let mut node = Node::new();
+    let query = || Document::parse("<c t='stonith-ng' st_op='st_query' st_callopt='4096'/>").unwrap();
+    let [root, _] = node.ask(Service::Fencer, ROOT, query());
+    assert!(root.contains("\"shown\"") && root.contains("\"hidden\""), "{root}");
+    let [_, reader] = node.ask(Service::Fencer, READER, query());
+    assert!(reader.contains("\"shown\"") && !reader.contains("hidden"), "{reader}");
+}
+
+/// Pacemaker's attribute manager writes nothing until every member has answered its vote.
+#[test]
+fn a_vote_for_the_attribute_writer_is_answered() {
+    let content =
+        Document::parse("<r crm_task='vote' election-owner='2' election-id='7' version='3.16.2'/>").unwrap();
+    let outputs =
+        Node::new().handle(Input::Message { group: Group::Attributes, node: 2, from: "n2".into(), content });
+    let [Output::Send { group: Group::Attributes, to: Some(to), text }] = outputs.as_slice() else {
+        panic!("{outputs:?}")
+    };
+    let answer = Document::parse(text).unwrap();
+    let found =
+        ["crm_task", "election-owner", "election-id"].map(|name| answer.root_element().attr(name).unwrap());
+    assert_eq!((to.as_str(), found), ("n2", ["no-vote", "2", "7"]));
+}

@@ -1,0 +1,146 @@
+//! Running the programs of alerts: a few at once, each with an end, and never in the way of the cluster.
+
+use std::collections::{BTreeMap, VecDeque};
+
+use controller::alerts::{Alert, Event, Moment};
+use pacemaker_core::Level;
+use sys::accounts::{group_id, user_id};
+use sys::child::{Child, ChildExit, Spawn};
+use sys::poll::Interest;
+
+use crate::daemon::Daemon;
+
+/// First of the poller's tokens for them.
+pub(crate) const FIRST_TOKEN: u64 = 1 << 41;
+const LOG_NAME: &str = "pacemaker-execd";
+/// Programs that run at once. When a thousand resources start, the machine has more to do than to tell of it.
+const RUNNING_MAX: usize = 8;
+/// Programs that may wait for their turn; more events are not told.
+const WAITING_MAX: usize = 10_000;
+const SIGKILL: i32 = 9;
+
+/// A program that is to be run.
+#[derive(Debug)]
+struct Call {
+    id: String,
+    path: String,
+    timeout_ms: u64,
+    environment: Vec<(String, String)>,
+}
+
+#[derive(Debug)]
+struct Running {
+    child: Child,
+    id: String,
+    until_ms: u64,
+}
+
+/// The alerts of this node.
+#[derive(Debug, Default)]
+pub(crate) struct Alerts {
+    waiting: VecDeque<Call>,
+    running: BTreeMap<u64, Running>,
+    next_token: u64,
+}
+
+impl Alerts {
+    pub fn poll_timeout(&self) -> Option<u64> {
+        self.running.values().map(|running| running.until_ms).min()
+    }
+
+    /// Notes whom to call for an event. False: there is no room for it.
+    fn note(&mut self, alert: &Alert, event: &Event, number: u64) -> bool {
+        if self.waiting.len() >= WAITING_MAX {
+            return false;
+        }
+        let now = sys::clock::local_now();
+        let print = |format: &str| jiff::fmt::strtime::format(format, &now).ok();
+        let microseconds = now.timestamp().subsec_microsecond().unsigned_abs();
+        let moment = Moment { epoch_s: now.timestamp().as_second(), microseconds, print: &print };
+        self.waiting.push_back(Call {
+            id: alert.id.clone(),
+            path: alert.path.clone(),
+            timeout_ms: alert.timeout_ms,
+            environment: alert.environment(event, number, base::PACEMAKER_VERSION, &moment),
+        });
+        true
+    }
+}
+
+impl Daemon {
+    /// An alert is to tell of an event.
+    pub(crate) fn alert(&mut self, alert: &Alert, event: &Event, number: u64) {
+        if !self.alerts.note(alert, event, number) {
+            let text = "So many alerts wait for their programs that some are not sent";
+            self.log.warning(LOG_NAME, text);
+        }
+        self.run_alerts();
+    }
+
+    fn run_alerts(&mut self) {
+        while self.alerts.running.len() < RUNNING_MAX {
+            let Some(call) = self.alerts.waiting.pop_front() else { return };
+            let mut spawn = Spawn::new(&call.path).env("LC_ALL", "C");
+            for (name, value) in call.environment {
+                spawn = spawn.env(name, value);
+            }
+            // As the reference does: a program that only tells something needs no power over the host.
+            spawn.user = user_id("hacluster")
+                .zip(group_id("haclient"))
+                .filter(|_| rustix::process::geteuid().is_root());
+            let child = match spawn.start() {
+                Ok(child) => child,
+                Err(error) => {
+                    let text = format!("Could not send alert {}: {}: {error}", call.id, call.path);
+                    self.log.notice(LOG_NAME, &text);
+                    continue;
+                }
+            };
+            let token = FIRST_TOKEN + self.alerts.next_token;
+            self.alerts.next_token += 1;
+            let fds = [Some(child.exit_fd()), child.stdout_fd(), child.stderr_fd()];
+            for fd in fds.into_iter().flatten() {
+                let _ = self.poller.add(fd, token, Interest::READ);
+            }
+            let until_ms = sys::clock::monotonic_ms().saturating_add(call.timeout_ms);
+            self.alerts.running.insert(token, Running { child, id: call.id, until_ms });
+        }
+    }
+
+    /// A program has said something, or has ended.
+    pub(crate) fn alert_ready(&mut self, token: u64) {
+        let Some(running) = self.alerts.running.get_mut(&token) else { return };
+        running.child.read_output();
+        let Some(exit) = running.child.try_wait().ok().flatten() else { return };
+        let Some(mut running) = self.alerts.running.remove(&token) else { return };
+        for fd in [Some(running.child.exit_fd()), running.child.stdout_fd(), running.child.stderr_fd()] {
+            let _ = fd.map(|fd| self.poller.remove(fd));
+        }
+        running.child.read_output();
+        let end = match exit {
+            ChildExit::Code(0) => None,
+            ChildExit::Code(code) => Some(format!("exited with status {code}")),
+            ChildExit::Signal(signal) => Some(format!("was ended by signal {signal}")),
+        };
+        let level = if end.is_some() { Level::Notice } else { Level::Debug };
+        if let Some(end) = end {
+            self.log.notice(LOG_NAME, &format!("Alert {} {end}", running.id));
+        }
+        for line in String::from_utf8_lossy(running.child.stderr()).lines().take(MAX_LOGGED_LINES) {
+            self.log.line(LOG_NAME, level, &format!("alert {} error output [ {line} ]", running.id));
+        }
+        self.run_alerts();
+    }
+
+    /// Ends programs that take too long.
+    pub(crate) fn alerts_timeout(&mut self, now_ms: u64) {
+        for running in self.alerts.running.values_mut().filter(|running| running.until_ms <= now_ms) {
+            self.log.notice(LOG_NAME, &format!("Alert {} takes too long: ending it", running.id));
+            let _ = running.child.signal_group(SIGKILL);
+            running.until_ms = u64::MAX;
+        }
+    }
+}
+
+/// Lines of a program's errors that go into the log.
+const MAX_LOGGED_LINES: usize = 20;

@@ -1,0 +1,166 @@
+//! The process groups of the manager: one connection per group, sends in order, retried while the
+//! engine is busy.
+
+use std::collections::VecDeque;
+use std::os::fd::BorrowedFd;
+use std::time::Duration;
+
+use corosync_client::Error;
+use corosync_client::{Cpg, CpgEvent, Guarantee, Losses};
+use pacemaker_core::{Group, Members};
+
+use crate::frame::PeerMessage;
+
+/// Messages that may wait for one group while the engine is busy.
+const MAX_QUEUED: usize = 10_000;
+
+/// The name of a group on the ring, with its NUL, and the kind of daemon that its messages are from.
+fn facts(group: Group) -> (&'static [u8], i32) {
+    match group {
+        Group::Cib => (b"cib\0", 3),
+        Group::Controller => (b"crmd\0", 4),
+        Group::Attributes => (b"attrd\0", 5),
+        Group::Fencer => (b"stonith-ng\0", 9),
+        Group::Manager => (b"pacemakerd\0", 1),
+    }
+}
+
+/// One group's connection.
+#[derive(Debug)]
+pub struct Member {
+    pub group: Group,
+    cpg: Cpg,
+    queue: VecDeque<Vec<u8>>,
+    /// How much of the first one the engine has taken.
+    sent: usize,
+    counter: u32,
+    own_name: String,
+}
+
+/// What a group reports.
+#[derive(Debug)]
+pub enum BusEvent {
+    Message {
+        node: u32,
+        message: PeerMessage,
+    },
+    Members(Members),
+    /// A message that cannot be read.
+    Garbled {
+        node: u32,
+        reason: String,
+    },
+}
+
+impl Member {
+    /// # Errors
+    /// What the engine says.
+    pub fn join(group: Group, own_name: &str) -> Result<Member, Error> {
+        let mut cpg = Cpg::open()?;
+        cpg.join(facts(group).0, false)?;
+        Ok(Member { group, cpg, queue: VecDeque::new(), sent: 0, counter: 0, own_name: own_name.to_string() })
+    }
+
+    pub fn fd(&self) -> BorrowedFd<'_> {
+        self.cpg.fd()
+    }
+
+    /// Queues a message for one node (by name) or all.
+    ///
+    /// # Errors
+    /// [`Error::TryAgain`] when too many wait: the engine is stuck.
+    pub fn send(&mut self, to: Option<&str>, text: String) -> Result<(), Error> {
+        if self.queue.len() >= MAX_QUEUED {
+            return Err(Error::TryAgain);
+        }
+        self.counter = self.counter.wrapping_add(1);
+        let message = PeerMessage {
+            to_id: 0,
+            to_name: to.unwrap_or("").to_string(),
+            from_id: 0,
+            from_pid: std::process::id(),
+            from_name: self.own_name.clone(),
+            kind: facts(self.group).1,
+            message_id: self.counter,
+            text,
+        };
+        self.queue.push_back(message.encode());
+        self.flush()
+    }
+
+    /// Sends what waits, as far as the engine takes it.
+    ///
+    /// # Errors
+    /// What the engine says, but for "try again".
+    pub fn flush(&mut self) -> Result<(), Error> {
+        self.cpg.set_retry(Duration::ZERO);
+        while let Some(frame) = self.queue.front() {
+            match self.cpg.mcast_on(Guarantee::Agreed, frame, &mut self.sent) {
+                Ok(()) => {
+                    self.sent = 0;
+                    self.queue.pop_front();
+                }
+                Err(Error::TryAgain) => return Ok(()),
+                Err(error) => return Err(error),
+            }
+        }
+        Ok(())
+    }
+
+    pub fn has_queue(&self) -> bool {
+        !self.queue.is_empty()
+    }
+
+    /// The next thing that happened.
+    ///
+    /// # Errors
+    /// What the engine says; the connection is of no more use then.
+    pub fn poll(&mut self) -> Result<Option<BusEvent>, Error> {
+        next(|| self.cpg.poll_event())
+    }
+}
+
+/// The next event that means something. `None` only when nothing is left: until then the engine takes us for awake
+/// and does not wake us.
+fn next(mut poll: impl FnMut() -> Result<Option<CpgEvent>, Error>) -> Result<Option<BusEvent>, Error> {
+    while let Some(event) = poll()? {
+        if let Some(event) = report(event) {
+            return Ok(Some(event));
+        }
+    }
+    Ok(None)
+}
+
+/// What an event of the group means for the manager, if anything: the quorum service tells of changes of the ring.
+fn report(event: CpgEvent) -> Option<BusEvent> {
+    match event {
+        CpgEvent::Message { node, data, .. } => Some(match PeerMessage::decode(&data) {
+            Ok(message) => BusEvent::Message { node, message },
+            Err(error) => BusEvent::Garbled { node, reason: error.to_string() },
+        }),
+        CpgEvent::Membership { members, left, .. } => {
+            let Losses { dead, hosts_up, after_pause } = Losses::of(&left);
+            let nodes = members.iter().map(|member| member.node).collect();
+            Some(BusEvent::Members(Members { nodes, dead, hosts_up, after_pause }))
+        }
+        CpgEvent::Ring { .. } => None,
+    }
+}
+
+#[cfg(test)]
+#[allow(clippy::unwrap_used, reason = "a test says what it expects by panicking")]
+mod tests {
+    use super::*;
+    use corosync_client::RingId;
+
+    #[test]
+    fn what_follows_a_change_of_the_ring_is_not_left_behind() {
+        let ring = || CpgEvent::Ring { ring: RingId { node: 1, sequence: 4 }, members: vec![1, 2] };
+        let message = CpgEvent::Message { group: b"cib\0".to_vec(), node: 2, pid: 5, data: vec![1, 2, 3] };
+        let mut waiting = VecDeque::from([ring(), ring(), message, ring()]);
+        let first = next(|| Ok(waiting.pop_front())).unwrap();
+        assert!(matches!(first, Some(BusEvent::Garbled { node: 2, .. })), "{first:?}");
+        assert!(next(|| Ok(waiting.pop_front())).unwrap().is_none());
+        assert!(waiting.is_empty(), "the ring's event was left");
+    }
+}

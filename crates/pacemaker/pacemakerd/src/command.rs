@@ -1,0 +1,135 @@
+//! Which program carries out an operation, and what it finds in its environment.
+
+use std::ffi::OsString;
+use std::os::unix::fs::MetadataExt;
+use std::path::{Path, PathBuf};
+
+use executor::{Agent, Finish, FinishStatus, Operation};
+use pacemaker_core::Stamp;
+use sys::child::Spawn;
+
+/// Where OCF agents live.
+const OCF_ROOT: &str = "/usr/lib/ocf";
+const LSB_ROOT: &str = "/etc/init.d";
+pub const OCF_REASON: &str = "ocf-exit-reason:";
+/// Bytes of an agent's output that are kept.
+const OUTPUT_LIMIT_BYTES: usize = 64 << 10;
+/// The same of its metadata.
+const METADATA_LIMIT_BYTES: usize = 1 << 20;
+
+/// The file of an OCF agent.
+fn ocf_file(agent: &Agent) -> PathBuf {
+    let provider = agent.provider.as_deref().unwrap_or("heartbeat");
+    [OCF_ROOT, "resource.d", provider, &agent.kind].iter().collect()
+}
+
+/// Tells an OCF agent's file from the one that an upgrade puts in its place.
+pub fn stamp(agent: &Agent) -> Option<Stamp> {
+    let file = std::fs::metadata(ocf_file(agent)).ok()?;
+    Some((file.ino(), file.mtime(), file.size()))
+}
+
+/// The agent in this program that stands for an OCF agent.
+pub fn own_agent(agent: &Agent) -> Option<&'static agents::Agent> {
+    let provider = agent.provider.as_deref().unwrap_or("heartbeat");
+    (agent.class == "ocf").then(|| agents::find(provider, &agent.kind)).flatten()
+}
+
+/// Class of an agent of class `service`: an init script if there is one, else systemd's.
+pub fn class(agent: &Agent) -> &str {
+    match agent.class.as_str() {
+        "service" if Path::new(LSB_ROOT).join(&agent.kind).exists() => "lsb",
+        "service" => "systemd",
+        class => class,
+    }
+}
+
+/// The program of an operation. `surroundings` are the variables that all agents get.
+///
+/// # Errors
+/// The end of the operation when there is no such program.
+pub fn command(operation: &Operation, surroundings: &[(&'static str, String)]) -> Result<Spawn, Finish> {
+    let agent = &operation.agent;
+    let refuse = |reason: String| Finish::new(FinishStatus::NotInstalled, 5, reason);
+    if [Some(&agent.kind), agent.provider.as_ref()].into_iter().flatten().any(|part| part.contains('/')) {
+        return Err(refuse("a slash in the name of an agent".into()));
+    }
+    let mut spawn = match class(agent) {
+        "ocf" => {
+            let path = ocf_file(agent);
+            let spawn = match (path.exists(), own_agent(agent)) {
+                (true, _) => Spawn::new(path),
+                // Without the package our own agent is there all the same.
+                (false, Some(own)) => Spawn::new(sys::child::own_program()).arg(own.name),
+                _ => return Err(refuse(format!("{} is not installed", path.display()))),
+            };
+            with_parameters(spawn.arg(&operation.name), operation)
+        }
+        "lsb" => Spawn::new(Path::new(LSB_ROOT).join(&agent.kind)).arg(lsb_action(&operation.name)),
+        "systemd" => {
+            Spawn::new(sys::child::own_program()).arg("systemd-unit").arg(&operation.name).arg(&agent.kind)
+        }
+        other => return Err(refuse(format!("agents of class '{other}' cannot be run here"))),
+    };
+    for (name, value) in surroundings {
+        spawn = spawn.env(*name, value);
+    }
+    // Whoever has this may tell systemd that the manager is ready, or has gone.
+    spawn = spawn.without_env("NOTIFY_SOCKET");
+    let is_metadata = operation.name == "meta-data";
+    spawn.output_limit_bytes = if is_metadata { METADATA_LIMIT_BYTES } else { OUTPUT_LIMIT_BYTES };
+    Ok(spawn)
+}
+
+fn lsb_action(name: &str) -> &str {
+    if name == "monitor" { "status" } else { name }
+}
+
+fn with_parameters(mut spawn: Spawn, operation: &Operation) -> Spawn {
+    let agent = &operation.agent;
+    for (name, value) in [
+        ("OCF_RA_VERSION_MAJOR", "1"),
+        ("OCF_RA_VERSION_MINOR", "1"),
+        ("OCF_ROOT", OCF_ROOT),
+        ("OCF_EXIT_REASON_PREFIX", OCF_REASON),
+        ("OCF_RESOURCE_INSTANCE", &operation.resource),
+        ("OCF_RESOURCE_TYPE", &agent.kind),
+        ("OCF_RESOURCE_PROVIDER", agent.provider.as_deref().unwrap_or("")),
+    ] {
+        spawn = spawn.env(name, value);
+    }
+    for (name, value) in &operation.parameters {
+        // Names and values end at a NUL there, and a name at "=".
+        if name.contains(['=', '\0']) || value.contains('\0') {
+            continue;
+        }
+        let name: OsString = match name.as_str() {
+            "OCF_CHECK_LEVEL" => name.into(),
+            name => format!("OCF_RESKEY_{name}").into(),
+        };
+        spawn = spawn.env(name, value);
+    }
+    spawn
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn what_an_agent_finds_in_its_environment() {
+        let order = xml::Document::parse(
+            "<rsc_op operation='monitor'><primitive id='r' class='ocf' provider='pacemaker' type='Stateful'/>\
+             <attributes OCF_CHECK_LEVEL='20' CRM_meta_interval='5'><param name='my option' value='x'/></attributes>\
+             </rsc_op>",
+        );
+        let operation = Operation::read(order.unwrap().root_element()).unwrap();
+        let spawn = command(&operation, &[("HA_LOGFILE", "/log".into())]).unwrap();
+        let has = |name: &str, value: &str| spawn.environment.contains(&(name.into(), value.into()));
+        assert!(
+            has("OCF_CHECK_LEVEL", "20") && has("OCF_RESKEY_my option", "x") && has("HA_LOGFILE", "/log")
+        );
+        assert!(has("OCF_RESKEY_CRM_meta_interval", "5"));
+        assert_eq!(spawn.removed_environment, ["NOTIFY_SOCKET"]);
+    }
+}

@@ -1,0 +1,573 @@
+//! The daemon's loop around the manager: everything that has a descriptor, in one poller.
+
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::path::Path;
+use std::rc::Rc;
+use std::sync::Arc;
+use std::time::Duration;
+
+use cib::message::GROUPS;
+use controller::Age;
+use corosync_client::{Cfg, CfgEvent, Quorum, QuorumEvent};
+use pacemaker_core::recording::Origin;
+use pacemaker_core::{Group, Identity, Input, Level, Manager, Now, Output, Request};
+use scheduler::iso8601::Zone;
+use sys::accounts::groups_of;
+use sys::poll::{Interest, Poller, Ready};
+use sys::rtnl::Watcher;
+use sys::signal::SignalFd;
+use xml::Document;
+
+use crate::addresses::{Network, Vanished};
+use crate::alerts::Alerts;
+use crate::bus::{BusEvent, Member};
+use crate::endpoints::{Endpoints, SERVICES};
+use crate::fence::agents::Agents;
+use crate::inputs::Series;
+use crate::load::LoadSampler;
+use crate::log::Log;
+use crate::missed::{self, Gap, Told};
+use crate::policy::{Decision, Policy};
+use crate::recording::Recording;
+use crate::runner::{Runner, own_agents};
+use crate::saver::Saver;
+use crate::settings::{EMERGENCY_KEYS, Settings, end_host, is_on_host};
+use crate::short_timeouts::ShortTimeouts;
+use crate::story::{self, Story};
+use crate::{attributes, debug, starts, turns};
+
+const TOKEN_SIGNAL: u64 = 1;
+const TOKEN_QUORUM: u64 = 2;
+const TOKEN_POLICY: u64 = 3;
+const TOKEN_SAVED: u64 = 4;
+const TOKEN_ADDRESSES: u64 = 5;
+const TOKEN_CFG: u64 = 6;
+const TOKEN_GROUP: u64 = 10;
+const TOKEN_SERVICE: u64 = 30;
+const TOKEN_AGENT: u64 = 1_000;
+/// Signals that ask the node to leave the cluster.
+pub const LEAVE_SIGNALS: &[i32] = &[15, 2];
+/// Outputs carried out in one turn before other inputs are looked at again.
+const MAX_PUMP: usize = 100_000;
+/// How soon a send that the engine did not take is tried again.
+const RETRY: Duration = Duration::from_millis(1);
+/// Exit status after a fault of our own (EX_SOFTWARE).
+pub(crate) const EXIT_FAULT: i32 = 70;
+
+/// Why the daemon could not start.
+#[derive(Debug, thiserror::Error)]
+pub enum StartError {
+    #[error("corosync does not answer ({0}); start it first: systemctl start corosync")]
+    Engine(#[from] corosync_client::Error),
+    #[error("{0}; is another pacemakerd running? (systemctl status pacemaker)")]
+    Endpoint(#[from] qb::ServerError),
+    #[error("the kernel refuses what is needed: {0}")]
+    System(#[from] sys::Errno),
+}
+
+/// The whole daemon.
+pub struct Daemon {
+    pub(crate) identity: Identity,
+    pub(crate) settings: Arc<Settings>,
+    pub(crate) log: Log,
+    pub(crate) poller: Poller,
+    signals: Rc<SignalFd>,
+    pub(crate) quorum: Quorum,
+    /// Asks us before the engine ends on somebody's wish.
+    pub(crate) cfg: Cfg,
+    pub(crate) bus: Vec<Member>,
+    pub(crate) endpoints: Endpoints,
+    pub(crate) manager: Manager,
+    /// What happens to the manager, written down if the administrator wants it.
+    recording: Option<Recording>,
+    pub(crate) saver: Saver,
+    pub(crate) story: Story,
+    /// What this node has not seen, until another one is asked for it.
+    missed: Option<Gap>,
+    pub(crate) runner: Runner,
+    pub(crate) fence_agents: Agents,
+    pub(crate) alerts: Alerts,
+    pub(crate) policy: Policy,
+    load: LoadSampler,
+    /// Without it (no netlink) lost addresses are noticed at the next monitor only.
+    pub(crate) watcher: Option<Watcher>,
+    pub(crate) vanished: Vanished,
+    pub(crate) network: Network,
+    short_timeouts: ShortTimeouts,
+    pub(crate) leave_at_ms: Option<u64>,
+    /// When the node list is to be read again.
+    pub(crate) learn_at_ms: Option<u64>,
+    pub(crate) exit: Option<i32>,
+    /// The engine is gone.
+    pub(crate) orphan: Option<crate::orphan::Orphan>,
+}
+
+pub(crate) fn now() -> Now {
+    let (wall_ns, cpu_ns) = (sys::clock::realtime_ns(), sys::clock::thread_cpu_ns());
+    Now {
+        ms: sys::clock::monotonic_ms(),
+        wall_s: (wall_ns / 1_000_000_000) as i64,
+        wall_ns: (wall_ns % 1_000_000_000) as u32,
+        age: Age { seconds: cpu_ns / 1_000_000_000, nanoseconds: cpu_ns % 1_000_000_000 },
+    }
+}
+
+impl Daemon {
+    /// Connects to the engine and opens everything. `signals` must be older than any thread, or a signal
+    /// would end the process instead of being read.
+    ///
+    /// # Errors
+    /// [`StartError`]; an engine that is not there yet may be asked again.
+    pub fn connect(verbose: bool, signals: Rc<SignalFd>) -> Result<Daemon, StartError> {
+        let local_id = corosync_client::Cpg::open()?.local_node()?;
+        let identity = crate::node::identity(local_id)?;
+        let settings = Arc::new(Settings::load());
+        let log = Log::start(settings.clone(), &identity.name, verbose);
+        for name in settings.without_effect() {
+            log.warning(
+                "pacemakerd",
+                &format!("PCMK_{name} has no effect here; docs/reference/settings.md lists what has"),
+            );
+        }
+        for (name, value, known) in settings.misunderstood() {
+            let text = format!("PCMK_{name}={value} is not understood, the default holds; use {known}");
+            log.warning("pacemakerd", &text);
+        }
+        let poller = Poller::new()?;
+        poller.add(&*signals, TOKEN_SIGNAL, Interest::READ)?;
+        let uuid = random_uuid();
+        let endpoints = Endpoints::open()?;
+        for (index, (_, server)) in endpoints.servers().enumerate() {
+            poller.add(server.fd(), TOKEN_SERVICE + index as u64, Interest::READ)?;
+        }
+        let (saver, state) = Saver::open(&log)?;
+        poller.add(saver.wake(), TOKEN_SAVED, Interest::READ)?;
+        let watcher = Watcher::open().ok();
+        if let Some(watcher) = &watcher {
+            poller.add(watcher, TOKEN_ADDRESSES, Interest::READ)?;
+        }
+        let policy = Policy::start()?;
+        poller.add(policy.wake(), TOKEN_POLICY, Interest::READ)?;
+        let mut quorum = Quorum::open()?;
+        quorum.track(true, true)?;
+        poller.add(quorum.fd(), TOKEN_QUORUM, Interest::READ)?;
+        let mut cfg = Cfg::open()?;
+        cfg.track()?;
+        let nodes = crate::node::addresses(&mut cfg, &identity);
+        poller.add(cfg.fd(), TOKEN_CFG, Interest::READ)?;
+        let mut bus = Vec::new();
+        for (index, group) in Group::ALL.into_iter().enumerate() {
+            let member = Member::join(group, &identity.name)?;
+            poller.add(member.fd(), TOKEN_GROUP + index as u64, Interest::READ)?;
+            bus.push(member);
+        }
+        let missed = Gap::before((sys::clock::realtime_ns() / 1_000_000) as i64, &story::file());
+        let started = starts::read_all(Path::new(starts::DIRECTORY));
+        let (now, config) = (now(), facts(&settings, uuid));
+        let origin = Origin { now, identity: &identity, config: &config, state: &state, started: &started };
+        let recording = Recording::start(&settings, &log, &origin);
+        let manager = Manager::new(now, identity.clone(), config, state, started);
+        log.notice("pacemakerd", &format!("Started on {} (node {})", identity.name, identity.id));
+        Ok(Daemon {
+            identity,
+            runner: Runner::new(TOKEN_AGENT, settings.for_agents("pacemaker-execd"), nodes),
+            fence_agents: Agents::new(settings.for_agents("pacemaker-fenced")),
+            settings,
+            log,
+            poller,
+            signals,
+            quorum,
+            cfg,
+            bus,
+            endpoints,
+            manager,
+            recording,
+            saver,
+            story: Story::start(Path::new(story::DIRECTORY)),
+            missed: Some(missed),
+            alerts: Alerts::default(),
+            policy,
+            load: LoadSampler::new(now.ms),
+            watcher,
+            vanished: Vanished::default(),
+            network: Network::default(),
+            short_timeouts: ShortTimeouts::default(),
+            leave_at_ms: None,
+            learn_at_ms: None,
+            exit: None,
+            orphan: None,
+        })
+    }
+
+    /// Serves until the node leaves; gives the exit status. A fault of our own ends the manager, whom a supervisor starts
+    /// again, or the whole host if `PCMK_fail_fast` asks for it.
+    pub fn run(mut self) -> i32 {
+        let status = catch_unwind(AssertUnwindSafe(|| self.serve())).unwrap_or(EXIT_FAULT);
+        if status == EXIT_FAULT {
+            self.log.error("pacemakerd", "A fault of the manager itself: it ends");
+            self.fail_fast();
+        }
+        if status == 0 {
+            // The other nodes do not wait for sbd.
+            self.bus.clear();
+            crate::sbd::report_shutdown(&self.manager, self.endpoints, &self.log);
+        }
+        // The log's thread writes what it has.
+        std::thread::sleep(Duration::from_millis(5));
+        status
+    }
+
+    fn fail_fast(&self) {
+        if self.settings.is_on("fail_fast") {
+            self.end_host("PCMK_fail_fast");
+        }
+    }
+
+    /// Ends the whole host, as `option` asks.
+    fn end_host(&self, option: &str) {
+        if !is_on_host() {
+            self.log
+                .error("pacemakerd", &format!("{option} is left alone: the host of a container is not ours"));
+            return;
+        }
+        let (action, sync) = self.settings.panic_action();
+        self.log.error("pacemakerd", &format!("Ending this host ({action:?}), as {option} asks"));
+        if sync {
+            rustix::fs::sync();
+        }
+        if let Err(error) = end_host(action, Path::new(EMERGENCY_KEYS)) {
+            self.log.error("pacemakerd", &format!("{EMERGENCY_KEYS}: {error}"));
+        }
+    }
+
+    fn serve(&mut self) -> i32 {
+        if let Some(saved) = attributes::read(Path::new(attributes::FILE), &attributes::engine()) {
+            self.tell(Input::SavedAttributes(saved));
+        }
+        self.tell(Input::Start);
+        if crate::sbd::runs() {
+            self.tell(crate::sbd::look());
+        }
+        if let Some(turns) = turns::read(Path::new(turns::FILE)) {
+            self.tell(Input::Turns(turns));
+        }
+        if let Some(since_ms) = crate::node::ring_since_ms(self.identity.id, sys::clock::monotonic_ms()) {
+            self.tell(Input::Ring { since_ms });
+        }
+        let mut ready: Vec<Ready> = Vec::new();
+        loop {
+            self.pump();
+            while self.write_collected() {
+                self.pump();
+            }
+            if let Some(status) = self.exit {
+                self.log.notice("pacemakerd", "Stopped");
+                return status;
+            }
+            if let Err(error) = self.poller.wait(&mut ready, self.timeout()) {
+                self.log.error("pacemakerd", &format!("Cannot wait for events: {error}"));
+                return 71;
+            }
+            for event in &ready {
+                self.dispatch(event.token);
+            }
+            self.timers();
+        }
+    }
+
+    fn timeout(&self) -> Option<Duration> {
+        let now = sys::clock::monotonic_ms();
+        let next = [
+            self.manager.poll_timeout(),
+            self.leave_at_ms,
+            self.learn_at_ms,
+            Some(self.load.next_ms),
+            self.alerts.poll_timeout(),
+            self.short_timeouts.poll_timeout(),
+            self.vanished.poll_timeout(),
+            self.orphan.as_ref().and_then(crate::orphan::Orphan::poll_timeout),
+        ];
+        let wait = next.into_iter().flatten().min().map(|at| Duration::from_millis(at.saturating_sub(now)));
+        if self.bus.iter().any(Member::has_queue) {
+            Some(wait.map_or(RETRY, |wait| wait.min(RETRY)))
+        } else {
+            wait
+        }
+    }
+
+    fn timers(&mut self) {
+        let now_ms = sys::clock::monotonic_ms();
+        let due = |at: Option<u64>| at.is_some_and(|at| at <= now_ms);
+        if due(self.alerts.poll_timeout()) {
+            self.alerts_timeout(now_ms);
+        }
+        if due(self.orphan.as_ref().and_then(crate::orphan::Orphan::poll_timeout)) {
+            self.look_for_engine(now_ms);
+        }
+        if due(self.learn_at_ms) {
+            self.learn_nodes();
+        }
+        if let Some(load) = self.load.sample(now_ms) {
+            self.tell(Input::Load(load));
+        }
+        if due(self.leave_at_ms) {
+            self.exit = Some(self.exit_status());
+        }
+        self.look_at_network(now_ms);
+        self.short_timeouts.discard_events();
+        self.tell(Input::Timeout);
+        for index in 0..self.bus.len() {
+            if let Err(error) = self.bus[index].flush() {
+                self.lost_engine(&error);
+            }
+        }
+    }
+
+    fn dispatch(&mut self, token: u64) {
+        match token {
+            TOKEN_SIGNAL => {
+                while let Some(signal) = self.signals.next_signal() {
+                    self.log.notice("pacemakerd", &format!("Told to leave by signal {signal}"));
+                    self.tell(Input::ShutdownRequest);
+                }
+            }
+            TOKEN_QUORUM => self.quorum_events(),
+            TOKEN_CFG => self.cfg_events(),
+            TOKEN_POLICY => self.decisions(),
+            TOKEN_ADDRESSES => self.note_address_changes(),
+            TOKEN_SAVED => {
+                if let Some((number, kept)) = self.saver.told(&self.log) {
+                    self.tell(Input::Saved { number, kept });
+                }
+            }
+            token if token >= crate::alerts::FIRST_TOKEN => self.alert_ready(token),
+            token if token >= crate::fence::agents::TOKEN => {
+                if let Some((run, ended)) = self.fence_agents.ready(&self.poller, token) {
+                    self.tell(Input::FenceAgentEnd { run, ended });
+                }
+            }
+            token if token >= TOKEN_AGENT => self.agent_ready(token),
+            token if token >= TOKEN_SERVICE => {
+                if let Some((service, _)) = SERVICES.get((token - TOKEN_SERVICE) as usize) {
+                    self.endpoints.make_room(*service, self.manager.copy().text_bytes());
+                    for input in self.endpoints.dispatch(*service) {
+                        match input {
+                            // Without the engine it cannot be carried out; the connection ends soon.
+                            Input::Request(_) if self.orphan.is_some() => {}
+                            Input::Request(request) => self.client_request(request),
+                            other => self.tell(other),
+                        }
+                    }
+                }
+            }
+            token => {
+                let index = (token - TOKEN_GROUP) as usize;
+                self.bus_events(index);
+            }
+        }
+    }
+
+    fn client_request(&mut self, mut request: Request) {
+        let user = self.manager.asks_groups_for(&request);
+        request.groups = user.map(|user| groups_of(&user).join(" "));
+        self.tell(Input::Request(request));
+        self.pump();
+    }
+
+    fn quorum_events(&mut self) {
+        loop {
+            match self.quorum.poll_event() {
+                Ok(Some(
+                    QuorumEvent::State { quorate, members, .. }
+                    | QuorumEvent::Quorum { quorate, members, .. },
+                )) => {
+                    self.note_members(&members);
+                    self.tell(Input::Membership { members, quorate });
+                    self.pump();
+                }
+                Ok(Some(QuorumEvent::Nodes { .. })) => {}
+                Ok(None) => return,
+                Err(error) => return self.lost_engine(&error),
+            }
+        }
+    }
+
+    /// The engine must not end below a manager that runs, as with the reference's: `pcs cluster stop`
+    /// is the way.
+    fn cfg_events(&mut self) {
+        loop {
+            match self.cfg.poll_event() {
+                Ok(Some(CfgEvent::ShutdownAsked { .. })) => {
+                    let text = "The engine was asked to end; refused as long as the manager runs";
+                    self.log.notice("pacemakerd", text);
+                    if let Err(error) = self.cfg.reply_to_shutdown(false) {
+                        return self.lost_engine(&error);
+                    }
+                }
+                Ok(None) => return,
+                Err(error) => return self.lost_engine(&error),
+            }
+        }
+    }
+
+    fn bus_events(&mut self, index: usize) {
+        loop {
+            let Some(member) = self.bus.get_mut(index) else { return };
+            let group = member.group;
+            match member.poll() {
+                Ok(Some(event)) => {
+                    self.bus_event(group, event);
+                    self.pump();
+                }
+                Ok(None) => return,
+                Err(error) => return self.lost_engine(&error),
+            }
+        }
+    }
+
+    fn bus_event(&mut self, group: Group, event: BusEvent) {
+        match event {
+            BusEvent::Members(members) => {
+                if group == Group::Manager {
+                    self.ask_what_was_missed(&members.nodes);
+                }
+                self.tell(Input::Members { group, members });
+            }
+            BusEvent::Garbled { node, reason } => {
+                self.log.error("pacemakerd", &format!("A message of node {node} cannot be read: {reason}"));
+            }
+            BusEvent::Message { node, message } => {
+                let is_direct = !message.to_name.is_empty();
+                if is_direct && message.to_name != self.identity.name {
+                    return;
+                }
+                let (from, text) = (message.from_name, message.text);
+                match Document::parse(&text) {
+                    Ok(content) if group == Group::Manager => self.hear_what_was_missed(&from, &content),
+                    Ok(content) => self.hand_over(group, node, from, content),
+                    Err(_) => self.tell(Input::Unreadable { group, from, is_direct, text }),
+                }
+            }
+        }
+    }
+
+    /// Once, as soon as somebody else is there.
+    fn ask_what_was_missed(&mut self, members: &[u32]) {
+        let other = members.iter().find(|id| **id != self.identity.id);
+        if let Some((other, gap)) = other.and_then(|id| Some((*id, self.missed.take()?))) {
+            self.send(Group::Manager, None, gap.question(other).to_text());
+        }
+    }
+
+    fn hear_what_was_missed(&mut self, from: &str, message: &Document) {
+        match missed::read(message.root_element(), self.identity.id, &story::file()) {
+            Some(Told::Answer(answer)) => self.send(Group::Manager, Some(from), answer),
+            Some(Told::Entries(entries)) => entries.into_iter().for_each(|entry| self.story.note(entry)),
+            None => {}
+        }
+    }
+
+    /// Gives a message of a group to the manager.
+    fn hand_over(&mut self, group: Group, node: u32, from: String, mut content: Document) {
+        if group == Group::Cib
+            && let Some(user) = self.manager.asks_groups_of(&content)
+        {
+            let root = content.root();
+            content.set_attr(root, GROUPS, &groups_of(&user).join(" "));
+        }
+        self.tell(Input::Message { group, node, from, content });
+    }
+
+    fn decisions(&mut self) {
+        self.policy.wake().clear();
+        while let Some(decision) = self.policy.take() {
+            self.tell_of_input(&decision);
+            let Decision { id, graph, recheck_ms, .. } = decision;
+            self.tell(match graph {
+                Ok(graph) => Input::Decision { id, recheck_ms, graph },
+                Err(reason) => Input::NoDecision { id, reason },
+            });
+        }
+    }
+
+    fn tell_of_input(&self, decision: &Decision) {
+        let Some(input) = &decision.input else { return };
+        let (level, with) = match decision.series {
+            Series::Input => (Level::Notice, ""),
+            Series::Warning => (Level::Warning, " (with warnings)"),
+            Series::Error => (Level::Error, " (with errors)"),
+        };
+        let text =
+            format!("Calculated transition {}{with}, saving inputs in {}", decision.id, input.display());
+        self.log.line("pacemaker-schedulerd", level, &text);
+    }
+
+    /// Gives the manager an input.
+    pub(crate) fn tell(&mut self, input: Input) {
+        let now = now();
+        Recording::go_on(&mut self.recording, |recorder| Some(recorder.input(now, &input)));
+        self.log.debug(|| debug::of_input(&input));
+        self.manager.handle(now, input);
+    }
+
+    fn write_collected(&mut self) -> bool {
+        let now = now();
+        let has_written = self.manager.write_collected(now);
+        if has_written {
+            Recording::go_on(&mut self.recording, |recorder| Some(recorder.input(now, &Input::Collected)));
+        }
+        has_written
+    }
+
+    fn poll_output(&mut self) -> Option<Output> {
+        let output = self.manager.poll_output();
+        self.short_timeouts.follow(self.manager.wants_short_timeouts() && self.orphan.is_none());
+        Recording::go_on(&mut self.recording, |recorder| recorder.output(output.as_ref()));
+        self.log.debug(|| output.as_ref().and_then(debug::of_output));
+        output
+    }
+
+    /// Carries out what the manager wants until it wants nothing more.
+    pub(crate) fn pump(&mut self) {
+        for _ in 0..MAX_PUMP {
+            match self.poll_output() {
+                Some(output) => self.carry_out(output),
+                None => return,
+            }
+        }
+    }
+}
+
+/// What the manager has to know of this run and this host.
+fn facts(settings: &Settings, uuid: String) -> pacemaker_core::Config {
+    pacemaker_core::Config {
+        uuid,
+        pid: std::process::id(),
+        seed: random_seed(),
+        zone: Zone::Local(sys::clock::utc_offset_s),
+        start_state: settings.text("node_start_state").map(str::to_ascii_lowercase),
+        action_limit: settings.text("node_action_limit").map(str::to_string),
+        processors: std::thread::available_parallelism().map_or(1, usize::from),
+        agents: (!agents::installed::prefers_packaged()).then(own_agents),
+    }
+}
+
+pub(crate) fn random_seed() -> u64 {
+    let mut seed = [0; 8];
+    if getrandom::fill(&mut seed).is_err() {
+        seed = (sys::clock::realtime_ns() as u64).to_ne_bytes();
+    }
+    u64::from_ne_bytes(seed)
+}
+
+pub(crate) fn random_uuid() -> String {
+    let mut bytes = [0u8; 16];
+    if getrandom::fill(&mut bytes).is_err() {
+        bytes[..8].copy_from_slice(&sys::clock::realtime_ns().to_ne_bytes());
+        bytes[8..12].copy_from_slice(&std::process::id().to_ne_bytes());
+    }
+    bytes[6] = bytes[6] & 0x0f | 0x40;
+    bytes[8] = bytes[8] & 0x3f | 0x80;
+    let hex: String = bytes.iter().map(|byte| format!("{byte:02x}")).collect();
+    format!("{}-{}-{}-{}-{}", &hex[..8], &hex[8..12], &hex[12..16], &hex[16..20], &hex[20..])
+}

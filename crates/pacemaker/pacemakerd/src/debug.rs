@@ -1,0 +1,138 @@
+//! What happens to the manager and what it wants, a line each, for whoever sets `PCMK_debug`. Contents stay out of it:
+//! parameters of resources and parts of the configuration may hold passwords.
+
+use pacemaker_core::{Group, Input, Output, Service};
+use xml::Element;
+
+/// A daemon's name, and what to write behind it.
+type Told = Option<(&'static str, String)>;
+
+const BASED: &str = "pacemaker-based";
+const CONTROLD: &str = "pacemaker-controld";
+const EXECD: &str = "pacemaker-execd";
+const FENCED: &str = "pacemaker-fenced";
+const SCHEDULERD: &str = "pacemaker-schedulerd";
+
+/// Attributes that name what a message wants, in the languages of the daemons.
+const OPERATIONS: [&str; 5] = ["cib_op", "crm_task", "st_op", "lrmd_op", "task"];
+
+fn of_group(group: Group) -> &'static str {
+    match group {
+        Group::Cib => BASED,
+        Group::Controller => CONTROLD,
+        Group::Attributes => "pacemaker-attrd",
+        Group::Fencer => FENCED,
+        Group::Manager => "pacemakerd",
+    }
+}
+
+fn of_service(service: Service) -> &'static str {
+    match service {
+        Service::CibReadOnly | Service::CibReadWrite | Service::CibShared => BASED,
+        Service::Controller => CONTROLD,
+        Service::Attributes => "pacemaker-attrd",
+        Service::Fencer => FENCED,
+        Service::Manager => "pacemakerd",
+        Service::Executor => EXECD,
+    }
+}
+
+/// What a message wants; those that do not say it have it in their names.
+fn operation(message: Element<'_>) -> &str {
+    OPERATIONS.iter().find_map(|name| message.attr(name)).unwrap_or(message.name())
+}
+
+/// The line for something that has happened. What comes by in each turn has none.
+pub fn of_input(input: &Input) -> Told {
+    let told = match input {
+        Input::Connected { service, conn, name, user, .. } => {
+            (of_service(*service), format!("Connection {conn}: {name}, of {user}"))
+        }
+        Input::Disconnected { service, conn } => (of_service(*service), format!("Connection {conn}: closed")),
+        Input::Request(request) => {
+            let wanted =
+                request.message.as_ref().map_or("no XML", |message| operation(message.root_element()));
+            let text = format!("Connection {}: request {} ({wanted})", request.conn, request.id);
+            (of_service(request.service), text)
+        }
+        Input::Membership { members, quorate } => {
+            let quorum = if *quorate { "with" } else { "without" };
+            (CONTROLD, format!("Nodes in the ring: {members:?}, {quorum} quorum"))
+        }
+        Input::Members { group, members } => (
+            of_group(*group),
+            format!("Nodes with this daemon: {:?}, lost: {:?}", members.nodes, members.dead),
+        ),
+        Input::Message { group, from, content, .. } => {
+            (of_group(*group), format!("From {from}: {}", operation(content.root_element())))
+        }
+        Input::Decision { id, .. } => (SCHEDULERD, format!("Decision {id} is made")),
+        Input::OperationEnd { call_id, finish } => {
+            (EXECD, format!("Call {call_id} has ended: {} ({:?})", finish.rc, finish.status))
+        }
+        Input::FenceAgentEnd { run, ended } => {
+            (FENCED, format!("Run {run} of an agent has ended: {:?}", ended.end))
+        }
+        Input::AddressesGone(gone) => (EXECD, format!("Addresses that this host has lost: {gone:?}")),
+        Input::Saved { number, .. } => (BASED, format!("State {number} is on the disk")),
+        _ => return None,
+    };
+    Some(told)
+}
+
+/// The line for something that the manager wants.
+pub fn of_output(output: &Output) -> Told {
+    let told = match output {
+        // What goes to all comes back in its place among the others' messages.
+        Output::Send { group, to: Some(to), text } => {
+            (of_group(*group), format!("To {to}: {} bytes", text.len()))
+        }
+        Output::Run { call_id, operation } => {
+            let (resource, name) = (&operation.resource, &operation.name);
+            let (interval_ms, timeout_ms) = (operation.interval_ms, operation.timeout_ms);
+            let text =
+                format!("Call {call_id}: {resource}_{name}_{interval_ms}, which may take {timeout_ms} ms");
+            (EXECD, text)
+        }
+        Output::Kill { call_id } => (EXECD, format!("Call {call_id} is ended")),
+        Output::RunFenceAgent(order) => {
+            let device = order.device.as_deref().unwrap_or("no device");
+            (FENCED, format!("Run {}: {} {} for {device}", order.run, order.agent, order.action))
+        }
+        Output::KillFenceAgent(run) => (FENCED, format!("Run {run} is ended")),
+        Output::Schedule { id, .. } => (SCHEDULERD, format!("Decision {id} is asked for")),
+        Output::Save { number, .. } => (BASED, format!("State {number} goes to the disk")),
+        _ => return None,
+    };
+    Some(told)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use executor::Operation;
+    use pacemaker_core::Request;
+    use xml::Document;
+
+    #[test]
+    fn what_is_told_has_the_names_and_no_contents() {
+        let order = "<rsc_op operation='start'><primitive id='db' class='ocf' type='pgsql'/>\
+                     <attributes password='secret' CRM_meta_timeout='5000'/></rsc_op>";
+        let operation = Operation::read(Document::parse(order).unwrap().root_element()).unwrap();
+        let (daemon, text) = of_output(&Output::Run { call_id: 7, operation }).unwrap();
+        assert_eq!((daemon, text.as_str()), (EXECD, "Call 7: db_start_0, which may take 5000 ms"));
+
+        let message = "<cib_command cib_op='cib_modify'><cib_calldata><nvpair value='secret'/></cib_calldata></cib_command>";
+        let request = Request {
+            service: Service::CibReadWrite,
+            conn: 3,
+            id: 9,
+            wants_response: true,
+            message: Some(Document::parse(message).unwrap()),
+            groups: None,
+        };
+        let told = of_input(&Input::Request(request)).unwrap();
+        assert_eq!(told, (BASED, "Connection 3: request 9 (cib_modify)".to_string()));
+        assert_eq!(of_input(&Input::Timeout), None);
+    }
+}

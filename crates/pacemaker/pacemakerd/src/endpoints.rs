@@ -1,0 +1,131 @@
+//! The manager's IPC endpoints.
+
+use std::collections::BTreeMap;
+
+use pacemaker_core::{Answer, DAEMON_USER, Input, Request, Service};
+use qb::{ConnId, Server, ServerEvent, ServerOptions};
+use sys::accounts;
+use xml::Document;
+
+use crate::frame::{ClientMessage, FLAG_CLIENT_RESPONSE, FLAG_SERVER_EVENT};
+
+/// Bytes of the largest message that every client can send and take.
+const MAX_MESSAGE_BYTES: usize = 8 << 20;
+/// The group whose members may connect.
+pub const DAEMON_GROUP: &str = "haclient";
+
+/// The endpoints by their libqb names.
+pub const SERVICES: [(Service, &str); 8] = [
+    (Service::CibReadOnly, "cib_ro"),
+    (Service::CibReadWrite, "cib_rw"),
+    (Service::CibShared, "cib_shm"),
+    (Service::Controller, "crmd"),
+    (Service::Attributes, "attrd"),
+    (Service::Fencer, "stonith-ng"),
+    (Service::Manager, "pacemakerd"),
+    (Service::Executor, "lrmd"),
+];
+
+/// All endpoints.
+pub struct Endpoints(BTreeMap<Service, Server>);
+
+impl Endpoints {
+    /// # Errors
+    /// When a name is taken (another manager runs) or cannot be bound.
+    pub fn open() -> Result<Endpoints, qb::ServerError> {
+        Endpoints::open_some(|_| true)
+    }
+
+    /// Only some of them.
+    ///
+    /// # Errors
+    /// As [`Endpoints::open`].
+    pub fn open_some(wanted: impl Fn(Service) -> bool) -> Result<Endpoints, qb::ServerError> {
+        let (user, group) = (accounts::user_id(DAEMON_USER), accounts::group_id(DAEMON_GROUP));
+        let mut servers = BTreeMap::new();
+        for (service, name) in SERVICES.into_iter().filter(|(service, _)| wanted(*service)) {
+            let options = ServerOptions::new(MAX_MESSAGE_BYTES).access(move |who| {
+                let known = who.uid == 0
+                    || who.gid == 0
+                    || user == Some(who.uid)
+                    || group == Some(who.gid)
+                    || accounts::groups_of(&user_name(who.uid)).iter().any(|group| group == DAEMON_GROUP);
+                if known { Ok(()) } else { Err(libc_eacces()) }
+            });
+            servers.insert(service, Server::bind(name, options)?);
+        }
+        Ok(Endpoints(servers))
+    }
+
+    /// Closes all other endpoints and their connections.
+    pub fn keep_only(&mut self, service: Service) {
+        self.0.retain(|known, _| *known == service);
+    }
+
+    pub fn servers(&self) -> impl Iterator<Item = (Service, &Server)> {
+        self.0.iter().map(|(service, server)| (*service, server))
+    }
+
+    /// Who connects from now on to ask for a CIB of so many bytes can take it as it is. It gets more room than that, as
+    /// the CIB may grow.
+    pub fn make_room(&mut self, service: Service, cib_bytes: usize) {
+        let is_asked = matches!(service, Service::CibReadOnly | Service::CibReadWrite | Service::CibShared);
+        if let Some(server) = self.0.get_mut(&service).filter(|_| is_asked) {
+            server.set_max_message_size(MAX_MESSAGE_BYTES.max(cib_bytes.saturating_mul(2)));
+        }
+    }
+
+    /// What clients of one endpoint have sent, and who has come and gone.
+    pub fn dispatch(&mut self, service: Service) -> Vec<Input> {
+        let Some(server) = self.0.get_mut(&service) else { return Vec::new() };
+        let mut inputs = Vec::new();
+        for event in server.dispatch() {
+            match event {
+                ServerEvent::Connected(conn, who) => inputs.push(Input::Connected {
+                    service,
+                    conn: conn.0,
+                    name: who.pid.to_string(),
+                    uid: who.uid,
+                    user: user_name(who.uid),
+                }),
+                ServerEvent::Disconnected(conn) => inputs.push(Input::Disconnected { service, conn: conn.0 }),
+                ServerEvent::Request(conn, bytes) => match ClientMessage::decode(&bytes) {
+                    Ok(message) => inputs.push(Input::Request(Request {
+                        service,
+                        conn: conn.0,
+                        id: message.id,
+                        wants_response: message.flags & FLAG_CLIENT_RESPONSE != 0,
+                        message: Document::parse(&message.text).ok(),
+                        groups: None,
+                    })),
+                    // What cannot be read cannot be answered either: this client is of no use.
+                    Err(_) => server.disconnect(conn),
+                },
+            }
+        }
+        inputs
+    }
+
+    /// Sends a message to a client. One that is gone needs none.
+    pub fn answer(&mut self, answer: Answer) {
+        let Some(server) = self.0.get_mut(&answer.service) else { return };
+        let (conn, text) = (ConnId(answer.conn), answer.text);
+        let Some(most_bytes) = server.max_message_size(conn) else { return };
+        let _ = match answer.request {
+            Some(id) => server.respond(conn, &ClientMessage { id, flags: 0, text }.encode(most_bytes)),
+            None => {
+                let event = ClientMessage { id: 0, flags: FLAG_SERVER_EVENT, text };
+                server.event(conn, &event.encode(most_bytes))
+            }
+        };
+    }
+}
+
+fn libc_eacces() -> i32 {
+    13
+}
+
+/// Name of a user, or its number.
+fn user_name(uid: u32) -> String {
+    accounts::user_name(uid).unwrap_or_else(|| uid.to_string())
+}

@@ -1,0 +1,254 @@
+//! `pacemaker-fenced --stand-alone`: a fencer without a manager, whose devices come from `stonith_admin` alone.
+
+use std::ffi::OsString;
+use std::fs::File;
+use std::io::Write;
+use std::path::Path;
+use std::time::Duration;
+
+use pacemaker_core::fence::{FenceService, Todo};
+use pacemaker_core::{Clients, Group, Input, Level, Service};
+use sys::poll::{Interest, Poller, Ready};
+use sys::signal::SignalFd;
+use xml::Document;
+
+use crate::bus::{BusEvent, Member};
+use crate::daemon::now;
+use crate::endpoints::Endpoints;
+use crate::fence::agents::{self, Agents};
+use crate::{daemon, node, owned};
+
+const TOKEN_SIGNAL: u64 = 1;
+const TOKEN_GROUP: u64 = 2;
+const TOKEN_CLIENTS: u64 = 3;
+const SIGTERM: i32 = 15;
+const SIGINT: i32 = 2;
+const EXIT_USAGE: i32 = 64;
+const EXIT_FATAL: i32 = 100;
+const EXIT_DISCONNECTED: i32 = 102;
+/// How soon a message that the engine did not take is sent again.
+const RETRY: Duration = Duration::from_millis(1);
+const USAGE: &str = "pacemaker-fenced: isolates nodes by their fence devices\n\n\
+    Usage: pacemaker-fenced --stand-alone [--logfile FILE]…\n\n\
+    In a cluster pacemakerd does this itself: systemctl start pacemaker";
+
+/// What the command line asks for.
+#[derive(Debug, Default)]
+struct Wanted {
+    is_alone: bool,
+    log_files: Vec<OsString>,
+    is_verbose: bool,
+}
+
+/// `pacemaker-fenced`.
+pub fn main(args: Vec<OsString>) -> i32 {
+    let wanted = match read(args) {
+        Ok(wanted) => wanted,
+        Err(status) => return status,
+    };
+    if !wanted.is_alone {
+        sys::errln!("{USAGE}");
+        return EXIT_USAGE;
+    }
+    sys::signal::ignore_sigpipe();
+    match Alone::open(&wanted) {
+        Ok(mut alone) => alone.run(),
+        Err(error) => {
+            sys::errln!("pacemaker-fenced: {error}");
+            EXIT_FATAL
+        }
+    }
+}
+
+/// # Errors
+/// The exit status when there is nothing more to do.
+fn read(args: Vec<OsString>) -> Result<Wanted, i32> {
+    use lexopt::prelude::*;
+    let mut parser = lexopt::Parser::from_args(args);
+    let mut wanted = Wanted::default();
+    let complain = |error: lexopt::Error| {
+        sys::errln!("pacemaker-fenced: {error}");
+        EXIT_USAGE
+    };
+    while let Some(argument) = parser.next().map_err(complain)? {
+        match argument {
+            Long("stand-alone") | Short('s') => wanted.is_alone = true,
+            Long("logfile") | Short('l') => wanted.log_files.push(parser.value().map_err(complain)?),
+            Long("verbose") | Short('V') => wanted.is_verbose = true,
+            Value(word) if word == "metadata" => {
+                sys::out!("{}", fencer::metadata());
+                return Err(0);
+            }
+            Long("version") | Short('$') => {
+                sys::outln!("Pacemaker {}\nWritten afresh as Relevo", base::PACEMAKER_VERSION);
+                return Err(0);
+            }
+            Long("help") | Short('?' | 'h') => {
+                sys::outln!("{USAGE}");
+                return Err(0);
+            }
+            other => return Err(complain(other.unexpected())),
+        }
+    }
+    Ok(wanted)
+}
+
+struct Alone {
+    service: FenceService,
+    agents: Agents,
+    clients: Clients,
+    endpoints: Endpoints,
+    poller: Poller,
+    signals: SignalFd,
+    group: Member,
+    logs: Vec<File>,
+    host: String,
+    is_verbose: bool,
+}
+
+impl Alone {
+    fn open(wanted: &Wanted) -> Result<Alone, daemon::StartError> {
+        let signals = SignalFd::new(&[SIGTERM, SIGINT])?;
+        let identity = node::identity(corosync_client::Cpg::open()?.local_node()?)?;
+        let uuid = daemon::random_uuid();
+        let endpoints = Endpoints::open_some(|service| service == Service::Fencer)?;
+        let poller = Poller::new()?;
+        poller.add(&signals, TOKEN_SIGNAL, Interest::READ)?;
+        for (_, server) in endpoints.servers() {
+            poller.add(server.fd(), TOKEN_CLIENTS, Interest::READ)?;
+        }
+        let group = Member::join(Group::Fencer, &identity.name)?;
+        poller.add(group.fd(), TOKEN_GROUP, Interest::READ)?;
+        let mut logs = Vec::new();
+        for path in &wanted.log_files {
+            match owned::append(Path::new(path), 0o660) {
+                Ok(file) => logs.push(file),
+                Err(error) => sys::errln!("pacemaker-fenced: {}: {error}", Path::new(path).display()),
+            }
+        }
+        let host = identity.name.clone();
+        let service = FenceService::new(&identity, &uuid, std::process::id(), daemon::random_seed());
+        Ok(Alone {
+            service,
+            agents: Agents::new(crate::settings::Settings::load().for_agents("pacemaker-fenced")),
+            clients: Clients::new(&uuid),
+            endpoints,
+            poller,
+            signals,
+            group,
+            logs,
+            host,
+            is_verbose: wanted.is_verbose,
+        })
+    }
+
+    fn run(&mut self) -> i32 {
+        self.log(Level::Notice, "Pacemaker fencer successfully started and accepting connections");
+        let mut ready: Vec<Ready> = Vec::new();
+        loop {
+            if let Err(error) = self.pump() {
+                self.log(Level::Error, &format!("The connection to corosync is lost: {error}"));
+                return EXIT_DISCONNECTED;
+            }
+            let now_ms = sys::clock::monotonic_ms();
+            let next = self.service.core.poll_timeout();
+            let wait = next.map(|at| Duration::from_millis(at.saturating_sub(now_ms)));
+            let wait = if self.group.has_queue() { Some(RETRY) } else { wait };
+            if let Err(error) = self.poller.wait(&mut ready, wait) {
+                self.log(Level::Error, &format!("Cannot wait for events: {error}"));
+                return EXIT_FATAL;
+            }
+            for event in &ready {
+                match event.token {
+                    TOKEN_SIGNAL => {
+                        if let Some(signal) = self.signals.next_signal() {
+                            self.log(Level::Info, &format!("Terminating on signal {signal}"));
+                            return 0;
+                        }
+                    }
+                    TOKEN_CLIENTS => {
+                        for input in self.endpoints.dispatch(Service::Fencer) {
+                            self.client(input);
+                        }
+                    }
+                    token if token >= agents::TOKEN => {
+                        if let Some((run, ended)) = self.agents.ready(&self.poller, token) {
+                            self.service.core.handle_agent(now().of_fencer(), run, ended);
+                        }
+                    }
+                    // The group is read below in any case.
+                    _ => {}
+                }
+            }
+            self.service.core.handle_timeout(now().of_fencer());
+        }
+    }
+
+    fn client(&mut self, input: Input) {
+        match input {
+            Input::Connected { service, conn, name, uid, user } => {
+                self.clients.add(service, conn, name, (uid, user));
+            }
+            Input::Disconnected { service, conn } => self.clients.remove(service, conn),
+            Input::Request(request) => {
+                self.service.request(now().of_fencer(), &mut self.clients, request, None);
+            }
+            _ => {}
+        }
+    }
+
+    /// Reads the group, and does what the fencer wants, until there is nothing left.
+    fn pump(&mut self) -> Result<(), corosync_client::Error> {
+        loop {
+            while let Some(todo) = self.service.next(&mut self.clients) {
+                match todo {
+                    Todo::Run(order) => {
+                        let run = order.run;
+                        if let Some(ended) = self.agents.start(&self.poller, order) {
+                            self.service.core.handle_agent(now().of_fencer(), run, ended);
+                        }
+                    }
+                    Todo::Kill(run) => self.agents.kill(run),
+                    Todo::Send { to, text } => self.group.send(to.as_deref(), text)?,
+                    Todo::Log(level, text) => self.log(level, &text),
+                    Todo::EndHost => self.log(Level::Error, "A stand-alone fencer leaves this host alone"),
+                    Todo::Concluded(_) | Todo::Answered { .. } => {}
+                }
+            }
+            while let Some(answer) = self.clients.poll_answer() {
+                self.endpoints.answer(answer);
+            }
+            self.group.flush()?;
+            match self.group.poll()? {
+                Some(BusEvent::Members(members)) => {
+                    self.service.core.handle_members(now().of_fencer(), &members.nodes);
+                }
+                Some(BusEvent::Message { node, message }) => {
+                    let is_ours = message.to_name.is_empty() || message.to_name == self.host;
+                    if let Some(content) = Document::parse(&message.text).ok().filter(|_| is_ours) {
+                        self.service.core.handle_peer(now().of_fencer(), node, &message.from_name, content);
+                    }
+                }
+                Some(BusEvent::Garbled { .. }) => {}
+                None => return Ok(()),
+            }
+        }
+    }
+
+    fn log(&mut self, level: Level, text: &str) {
+        if level == Level::Debug && !self.is_verbose {
+            return;
+        }
+        let time = sys::clock::local_now().strftime("%b %d %H:%M:%S%.3f").to_string();
+        let name = format!("{level:?}").to_lowercase();
+        let line =
+            format!("{time} {} pacemaker-fenced    [{}] {name}: {text}\n", self.host, std::process::id());
+        if self.is_verbose {
+            sys::err!("{line}");
+        }
+        for file in &mut self.logs {
+            // A full disk: there is nowhere to tell it.
+            let _ = file.write_all(line.as_bytes());
+        }
+    }
+}

@@ -1,0 +1,124 @@
+//! The manager daemon: the manager ([`pacemaker_core::Manager`]) with its sockets, files and processes.
+//!
+//! Read [`daemon::Daemon`] first: one thread, one poller. Every input (a client's request, a message
+//! from another node, an agent's end, a timer) is handled to its end; what the manager wants is then
+//! carried out until there is nothing left (`outputs.rs`).
+
+mod adapter;
+mod addresses;
+mod alerts;
+mod attributes;
+mod bus;
+mod command;
+mod daemon;
+mod debug;
+mod disk;
+mod endpoints;
+mod fence;
+pub mod frame;
+mod inputs;
+mod load;
+mod log;
+mod missed;
+mod node;
+mod orphan;
+mod outputs;
+mod owned;
+mod policy;
+mod recording;
+mod refusal;
+mod replay;
+mod runner;
+mod saver;
+mod sbd;
+mod secrets;
+mod settings;
+mod short_timeouts;
+mod starts;
+mod story;
+mod turns;
+mod unfinished;
+
+pub use fence::alone::main as fenced_main;
+pub use replay::main as replay_main;
+
+use std::time::Duration;
+
+/// Exit status that asks a supervisor not to start us again.
+const EXIT_FATAL: i32 = 100;
+/// New files are not readable by other users.
+const UMASK: u32 = 0o026;
+/// The working directory, where core dumps go.
+const CORE_DIRECTORY: &str = "/var/lib/pacemaker/cores";
+/// How long a start waits for the engine, and how often it asks.
+const ENGINE_WAIT: Duration = Duration::from_secs(30);
+const ENGINE_POLL: Duration = Duration::from_millis(20);
+
+/// The manager: runs until it is told to leave.
+pub fn run(verbose: bool) -> i32 {
+    sys::signal::ignore_sigpipe();
+    let signals = match sys::signal::SignalFd::new(daemon::LEAVE_SIGNALS) {
+        Ok(signals) => std::rc::Rc::new(signals),
+        Err(error) => {
+            sys::errln!("pacemakerd: signals cannot be read: {error}");
+            return EXIT_FATAL;
+        }
+    };
+    prepare_process();
+    match sbd::await_start(&signals) {
+        Ok(pacemaker_core::HandshakeEnd::Done) => {}
+        Ok(pacemaker_core::HandshakeEnd::Cancelled) => return 0,
+        Err(error) => {
+            sys::errln!("pacemakerd: {error}");
+            return EXIT_FATAL;
+        }
+    }
+    let mut start = std::time::Instant::now();
+    loop {
+        match daemon::Daemon::connect(verbose, signals.clone()) {
+            Ok(daemon) => match daemon.run() {
+                // As after a crash of this daemon: what runs is found and taken over.
+                orphan::ENGINE_IS_BACK => start = std::time::Instant::now(),
+                status => {
+                    if status == EXIT_FATAL {
+                        end_engine();
+                    }
+                    return status;
+                }
+            },
+            Err(daemon::StartError::Engine(error)) if start.elapsed() < ENGINE_WAIT => {
+                if verbose {
+                    sys::errln!("pacemakerd: waiting for corosync: {error}");
+                }
+                std::thread::sleep(ENGINE_POLL);
+            }
+            Err(error) => {
+                sys::errln!("pacemakerd: {error}");
+                return match error {
+                    daemon::StartError::Engine(_) => 69,
+                    _ => EXIT_FATAL,
+                };
+            }
+        }
+    }
+}
+
+/// Sets what agents, and the services that they start, inherit under Pacemaker.
+fn prepare_process() {
+    rustix::process::umask(rustix::fs::Mode::from_raw_mode(UMASK));
+    let directory = std::path::Path::new(CORE_DIRECTORY);
+    let parent = directory.parent().map_or(Ok(()), |parent| owned::directory(parent, 0o750));
+    let entered = parent.and_then(|()| owned::directory(directory, 0o750));
+    if let Err(error) = entered.and_then(|()| std::env::set_current_dir(directory)) {
+        sys::errln!("pacemakerd: cannot change to {CORE_DIRECTORY}: {error}");
+    }
+}
+
+/// This manager ends for good, and what it ran is for others. As long as its engine is in the ring they wait for it.
+fn end_engine() {
+    let ended = corosync_client::Cfg::open()
+        .and_then(|mut cfg| cfg.try_shutdown(corosync_client::ShutdownKind::Immediate));
+    if let Err(error) = ended {
+        sys::errln!("pacemakerd: corosync stays though this node takes no part any more: {error}");
+    }
+}

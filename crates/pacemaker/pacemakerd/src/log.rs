@@ -1,0 +1,175 @@
+//! Log lines in the reference's form: all of them into a file, what matters to everybody also to the system's log.
+//! A thread of its own writes them, so that a slow disk delays nothing else.
+
+use std::fs::File;
+use std::io::Write;
+use std::os::unix::net::UnixDatagram;
+use std::sync::Arc;
+use std::sync::mpsc::{Receiver, SyncSender, TrySendError, sync_channel};
+use std::time::Duration;
+
+use pacemaker_core::Level;
+
+use crate::owned;
+use crate::settings::Settings;
+
+/// Lines that may wait for the disk; more are dropped.
+const MAX_QUEUED: usize = 4_096;
+/// After a line the writer lets so much time pass: those that come meanwhile are written together, and who logs them need
+/// not wake it for each.
+const PAUSE: Duration = Duration::from_millis(1);
+const SYSTEM_LOG: &str = "/dev/log";
+const FILE_MODE: u32 = 0o660;
+const DIRECTORY_MODE: u32 = 0o770;
+
+/// A line on its way to the places that want it.
+struct Line {
+    file: Option<String>,
+    system: Option<String>,
+}
+
+/// A handle for writing; cheap to copy.
+#[derive(Clone)]
+pub struct Log {
+    lines: SyncSender<Line>,
+    host: String,
+    also_stderr: bool,
+    settings: Arc<Settings>,
+    /// Lines up to this number go to the system's log, under this facility.
+    system: Option<(u8, u8)>,
+    /// Somebody wants to see debug messages, at least those of one daemon.
+    has_debug: bool,
+}
+
+impl Log {
+    /// Starts the writer. Without a usable file only the system's log is written, and standard error if asked for.
+    pub fn start(settings: Arc<Settings>, host: &str, also_stderr: bool) -> Log {
+        let (lines, receiver) = sync_channel(MAX_QUEUED);
+        let wanted = settings.clone();
+        std::thread::spawn(move || write(&wanted, &receiver));
+        let system = facility(&settings.log_facility().to_ascii_lowercase()).map(|facility| {
+            (settings.text("logpriority").and_then(priority).unwrap_or(Level::Notice as u8), facility)
+        });
+        let also_stderr = also_stderr || settings.is_on_for("stderr", "pacemakerd");
+        let has_debug = settings.has_debug() || system.is_some_and(|(most, _)| most >= Level::Debug as u8);
+        Log { lines, host: host.to_string(), also_stderr, settings, system, has_debug }
+    }
+
+    pub fn line(&self, daemon: &str, level: Level, text: &str) {
+        // The system's log has a threshold of its own.
+        let system = self.system.filter(|(most, _)| level as u8 <= *most);
+        let is_for_file = level != Level::Debug || self.settings.is_on_for("debug", daemon);
+        if !is_for_file && system.is_none() {
+            return;
+        }
+        let now = sys::clock::local_now();
+        let (pid, name) = (std::process::id(), level.name());
+        let file = is_for_file.then(|| {
+            let time = now.strftime("%b %d %H:%M:%S%.3f");
+            format!("{time} {} {daemon:<20}[{pid}] {name}: {text}\n", self.host)
+        });
+        if let Some(file) = file.as_ref().filter(|_| self.also_stderr) {
+            sys::err!("{file}");
+        }
+        let system = system.map(|(_, facility)| {
+            let number = facility * 8 + level as u8;
+            format!("<{number}>{} {daemon}[{pid}]:  {name}: {text}", now.strftime("%b %e %H:%M:%S"))
+        });
+        if let Err(TrySendError::Full(_)) = self.lines.try_send(Line { file, system }) {
+            // Dropped: waiting here would hold up the cluster for a log line.
+        }
+    }
+
+    /// A debug message under a daemon's name. It is put together only if somebody wants to see such messages.
+    pub fn debug(&self, line: impl FnOnce() -> Option<(&'static str, String)>) {
+        if self.has_debug
+            && let Some((daemon, text)) = line()
+        {
+            self.line(daemon, Level::Debug, &text);
+        }
+    }
+
+    pub fn notice(&self, daemon: &str, text: &str) {
+        self.line(daemon, Level::Notice, text);
+    }
+
+    pub fn warning(&self, daemon: &str, text: &str) {
+        self.line(daemon, Level::Warning, text);
+    }
+
+    pub fn error(&self, daemon: &str, text: &str) {
+        self.line(daemon, Level::Error, text);
+    }
+}
+
+fn write(settings: &Settings, lines: &Receiver<Line>) {
+    let mut file = settings.log_file().and_then(|path| open(settings, path).ok());
+    let mut system: Option<UnixDatagram> = None;
+    while let Ok(first) = lines.recv() {
+        let mut text = String::new();
+        let mut may_connect = true;
+        for line in std::iter::once(first).chain(lines.try_iter().take(MAX_QUEUED)) {
+            text.push_str(line.file.as_deref().unwrap_or_default());
+            let Some(line) = &line.system else { continue };
+            let send = |socket: &UnixDatagram| socket.send(line.as_bytes()).is_ok();
+            // Who listens there may have been started anew, or is not there at all.
+            if !system.as_ref().is_some_and(send) && std::mem::take(&mut may_connect) {
+                system = connect().ok().filter(send);
+            }
+        }
+        if let Some(file) = file.as_mut() {
+            // A full disk: there is nowhere to tell it.
+            let _ = file.write_all(text.as_bytes());
+        }
+        std::thread::sleep(PAUSE);
+    }
+}
+
+/// Readable and writable for the cluster's group: agents add their own lines, and log files are rotated as that group.
+fn open(settings: &Settings, path: &std::path::Path) -> std::io::Result<File> {
+    if let Some(parent) = path.parent() {
+        owned::directory(parent, DIRECTORY_MODE)?;
+    }
+    let mode = settings.text("logfile_mode").and_then(|text| u32::from_str_radix(text, 8).ok());
+    owned::append(path, mode.filter(|mode| *mode <= 0o7777).unwrap_or(FILE_MODE))
+}
+
+fn connect() -> std::io::Result<UnixDatagram> {
+    let socket = UnixDatagram::unbound()?;
+    socket.set_nonblocking(true)?;
+    socket.connect(SYSTEM_LOG)?;
+    Ok(socket)
+}
+
+/// Number of a facility; `None` for "none" and what is no facility.
+fn facility(name: &str) -> Option<u8> {
+    match name {
+        "user" => Some(1),
+        "daemon" => Some(3),
+        _ => name
+            .strip_prefix("local")?
+            .parse::<u8>()
+            .ok()
+            .filter(|number| *number < 8)
+            .map(|number| 16 + number),
+    }
+}
+
+pub(crate) fn priority(name: &str) -> Option<u8> {
+    let names = ["emerg", "alert", "crit", "error", "warning", "notice", "info", "debug"];
+    names
+        .iter()
+        .position(|known| known.eq_ignore_ascii_case(name))
+        .and_then(|number| u8::try_from(number).ok())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn facilities_and_priorities() {
+        assert_eq!(["daemon", "local7", "local8", "none"].map(facility), [Some(3), Some(23), None, None]);
+        assert_eq!(["emerg", "notice", "trace"].map(priority), [Some(0), Some(5), None]);
+    }
+}

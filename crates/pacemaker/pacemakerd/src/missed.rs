@@ -1,0 +1,126 @@
+//! What happened in the cluster while this node was away: the first of the others tells it, so that all have the same story.
+
+use std::fs::File;
+use std::io::{BufRead, BufReader, Seek, SeekFrom};
+use std::path::Path;
+
+use event_log::{Entry, Event};
+use xml::{Document, Element};
+
+/// Kind of these messages. Real Pacemakers pass over what they do not know.
+const TASK: &str = "relevo_story";
+/// How much of the end of the file is looked at, in bytes: some 1,000 entries.
+const LATEST_BYTES: u64 = 128 << 10;
+
+/// From the last entry of an earlier manager to the start of this one, in ms since 1970.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Gap {
+    pub since_ms: i64,
+    pub until_ms: i64,
+}
+
+impl Gap {
+    pub fn before(now_ms: i64, file: &Path) -> Gap {
+        let last = latest(file).iter().map(|entry| entry.at_ms).max();
+        Gap { since_ms: last.unwrap_or(0), until_ms: now_ms }
+    }
+
+    /// The question, to the node with this id.
+    pub fn question(self, node: u32) -> Document {
+        let mut message = Document::new(TASK);
+        let root = message.root();
+        message.set_attr(root, "crm_task", TASK);
+        message.set_attr(root, "node", &node.to_string());
+        message.set_attr(root, "since_ms", &self.since_ms.to_string());
+        message.set_attr(root, "until_ms", &self.until_ms.to_string());
+        message
+    }
+
+    /// What a question to the node `own` asks for.
+    fn asked(message: Element<'_>, own: u32) -> Option<Gap> {
+        let number = |name: &str| message.attr(name)?.parse::<i64>().ok();
+        let is_own = number("node") == Some(i64::from(own));
+        is_own.then_some(Gap { since_ms: number("since_ms")?, until_ms: number("until_ms")? })
+    }
+}
+
+/// What is to be done with a message of this kind.
+pub enum Told {
+    /// To be sent to who has asked.
+    Answer(String),
+    /// To be written into our own story.
+    Entries(Vec<Entry>),
+}
+
+/// Reads a message; nothing if it is of another kind or not for this node.
+pub fn read(message: Element<'_>, own: u32, file: &Path) -> Option<Told> {
+    if message.attr("crm_task") != Some(TASK) {
+        return None;
+    }
+    if let Some(gap) = Gap::asked(message, own) {
+        let mut answer = Document::new(TASK);
+        let root = answer.root();
+        answer.set_attr(root, "crm_task", TASK);
+        let is_meant = |entry: &Entry| {
+            let is_news = !matches!(entry.event, Event::Started { .. });
+            is_news && gap.since_ms < entry.at_ms && entry.at_ms < gap.until_ms
+        };
+        for entry in latest(file).into_iter().filter(is_meant) {
+            answer.append_with(root, "entry", &[("line", &entry.to_line())]);
+        }
+        return Some(Told::Answer(answer.to_text()));
+    }
+    let lines = message.children_named("entry").filter_map(|entry| entry.attr("line"));
+    Some(Told::Entries(lines.filter_map(Entry::read).map(|entry| Entry { is_late: true, ..entry }).collect()))
+}
+
+fn latest(file: &Path) -> Vec<Entry> {
+    let open = || {
+        let mut file = File::open(file)?;
+        let start = file.metadata()?.len().saturating_sub(LATEST_BYTES);
+        file.seek(SeekFrom::Start(start))?;
+        Ok::<File, std::io::Error>(file)
+    };
+    let Ok(file) = open() else { return Vec::new() };
+    // Of the first line only the end may be there; it is no entry then.
+    let lines = BufReader::new(file).split(b'\n').map_while(Result::ok);
+    lines.filter_map(|line| Entry::read(std::str::from_utf8(&line).ok()?)).collect()
+}
+
+#[cfg(test)]
+#[allow(clippy::unwrap_used, reason = "a test says what it expects by panicking")]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_node_that_was_away_hears_what_it_has_missed() {
+        let file = std::env::temp_dir().join(format!("relevo-missed-{}", std::process::id()));
+        let node = || "n1".to_string();
+        let entry = |at_ms, event| Entry { at_ms, event, is_late: false }.to_line() + "\n";
+        let all = [
+            entry(10, Event::Joined { node: node() }),
+            entry(20, Event::Left { node: "<n2>\"".into() }),
+            entry(30, Event::Started { node: node() }),
+            entry(40, Event::Quorum { has: false }),
+            entry(50, Event::Quorum { has: true }),
+        ];
+        std::fs::write(&file, all.concat()).unwrap();
+        assert_eq!(Gap::before(99, &file), Gap { since_ms: 50, until_ms: 99 });
+
+        let question = Gap { since_ms: 10, until_ms: 50 }.question(3);
+        let sent = Document::parse(&question.to_text()).unwrap();
+        assert!(
+            matches!(read(sent.root_element(), 4, &file), Some(Told::Entries(none)) if none.is_empty()),
+            "it is for another node"
+        );
+        let Some(Told::Answer(answer)) = read(sent.root_element(), 3, &file) else { panic!("no answer") };
+        let sent = Document::parse(&answer).unwrap();
+        let Some(Told::Entries(entries)) = read(sent.root_element(), 1, &file) else { panic!("no entries") };
+        let told: Vec<(i64, bool)> = entries.iter().map(|entry| (entry.at_ms, entry.is_late)).collect();
+        assert_eq!(told, [(20, true), (40, true)]);
+        assert_eq!(entries[0].event, Event::Left { node: "<n2>\"".into() });
+        let other = Document::parse("<x crm_task='quit'/>").unwrap();
+        assert!(read(other.root_element(), 1, &file).is_none());
+        std::fs::remove_file(&file).unwrap();
+    }
+}

@@ -1,0 +1,120 @@
+//! What the engine knows of this node and the cluster.
+
+use std::net::IpAddr;
+use std::path::Path;
+use std::time::SystemTime;
+
+use corosync_client::{Cfg, Cmap, Error};
+use pacemaker_core::{Identity, Input};
+
+use crate::daemon::Daemon;
+
+/// Where the engine keeps its files unless `system.state_dir` says otherwise.
+const STATE_DIRECTORY: &str = "/var/lib/corosync";
+/// Most links of a node.
+const MAX_LINKS: usize = 8;
+/// Most entries of the node list that are looked at.
+const MAX_NODES: usize = 384;
+/// How long after a change of the membership the node list is read again.
+const LEARN_AFTER_MS: u64 = 300;
+
+/// Asks the engine.
+///
+/// # Errors
+/// When the engine does not answer.
+pub fn identity(local_id: u32) -> Result<Identity, Error> {
+    let mut cmap = Cmap::open()?;
+    let mut text = |key: &str| -> Result<Option<String>, Error> {
+        Ok(cmap.find(key)?.and_then(|value| value.as_str().map(str::to_string)))
+    };
+    let cluster_name = text("totem.cluster_name")?.unwrap_or_default();
+    let mut nodes = Vec::new();
+    for index in 0..MAX_NODES {
+        let Some(id) = cmap.find(&format!("nodelist.node.{index}.nodeid"))?.and_then(|value| value.as_u64())
+        else {
+            break;
+        };
+        let mut text = |key: &str| -> Result<Option<String>, Error> {
+            let value = cmap.find(&format!("nodelist.node.{index}.{key}"))?;
+            Ok(value.and_then(|value| value.as_str().map(str::to_string)))
+        };
+        let name = match text("name")? {
+            Some(name) => Some(name),
+            // An address is no name; a host name in its place is.
+            None => text("ring0_addr")?.filter(|addr| addr.parse::<std::net::IpAddr>().is_err()),
+        };
+        let id = u32::try_from(id).unwrap_or(0);
+        let name = name.unwrap_or_else(|| if id == local_id { host_name() } else { format!("node{id}") });
+        nodes.push((id, name));
+    }
+    let name = nodes.iter().find(|(id, _)| *id == local_id).map_or_else(host_name, |(_, name)| name.clone());
+    Ok(Identity { id: local_id, name, cluster_name, nodes })
+}
+
+/// Since when the engine's present ring has stood, in ms of the monotonic clock: the engine stores the ring's number as it
+/// forms it, ours and the reference's alike.
+pub fn ring_since_ms(id: u32, now_ms: u64) -> Option<u64> {
+    let configured = Cmap::open().and_then(|mut cmap| cmap.find("system.state_dir")).ok().flatten();
+    let directory = configured.as_ref().and_then(|value| value.as_str()).unwrap_or(STATE_DIRECTORY);
+    let formed =
+        std::fs::metadata(Path::new(directory).join(format!("ringid_{id}"))).ok()?.modified().ok()?;
+    let age = SystemTime::now().duration_since(formed).ok()?;
+    now_ms.checked_sub(u64::try_from(age.as_millis()).ok()?)
+}
+
+/// Addresses that the nodes talk to each other with.
+pub fn addresses(cfg: &mut Cfg, identity: &Identity) -> Vec<(IpAddr, String)> {
+    let mut found = Vec::new();
+    for (index, (id, name)) in identity.nodes.iter().enumerate() {
+        let mut own = cfg.node_addresses(*id).unwrap_or_default();
+        if own.is_empty() {
+            // The engine speaks only of nodes that it reaches. A node is configured before it is there.
+            own = configured_addresses(index);
+        }
+        found.extend(own.into_iter().map(|ip| (ip, name.clone())));
+    }
+    found
+}
+
+/// Addresses that the node list has for a node, as far as they are no host names.
+fn configured_addresses(index: usize) -> Vec<IpAddr> {
+    let Ok(mut cmap) = Cmap::open() else { return Vec::new() };
+    let mut address = |link: usize| {
+        let value = cmap.find(&format!("nodelist.node.{index}.ring{link}_addr")).ok()??;
+        value.as_str()?.parse().ok()
+    };
+    (0..MAX_LINKS).filter_map(&mut address).collect()
+}
+
+impl Daemon {
+    /// The membership has changed: nodes may have been added to the cluster, or taken out of it. To ask the engine takes
+    /// longer than a decision about a lost node, so it is done afterwards, unless somebody unknown is there.
+    pub(crate) fn note_members(&mut self, members: &[u32]) {
+        let is_known = |id: &u32| self.identity.nodes.iter().any(|(known, _)| known == id);
+        if members.iter().all(is_known) {
+            self.learn_at_ms = Some(sys::clock::monotonic_ms() + LEARN_AFTER_MS);
+        } else {
+            self.learn_nodes();
+        }
+    }
+
+    /// Reads the node list again. No resource may have the address of a node.
+    pub(crate) fn learn_nodes(&mut self) {
+        self.learn_at_ms = None;
+        let Ok(identity) = identity(self.identity.id) else { return };
+        let is_changed = identity.nodes != self.identity.nodes;
+        if is_changed || !self.runner.knows_all(&identity.nodes) {
+            self.runner.know_nodes(addresses(&mut self.cfg, &identity));
+        }
+        if is_changed {
+            self.identity.nodes = identity.nodes;
+            self.tell(Input::Nodes(self.identity.nodes.clone()));
+        }
+    }
+}
+
+fn host_name() -> String {
+    let text = std::fs::read_to_string("/proc/sys/kernel/hostname").unwrap_or_default();
+    let name = text.trim();
+    if name.is_empty() { "localhost".to_string() } else { name.to_string() }
+}

@@ -1,0 +1,84 @@
+//! The engine is gone. What the manager does then is its own business (`pacemaker_core::Input::EngineGone`); the daemon looks for
+//! the engine, and begins anew with it when it is back in time.
+
+use pacemaker_core::{ENGINE_WAIT_MS, Input};
+use sys::child::{Child, Spawn};
+
+use crate::daemon::Daemon;
+
+/// Status of [`Daemon::run`] when the daemon is to begin anew.
+pub const ENGINE_IS_BACK: i32 = -1;
+/// Exit status when the resources were stopped because the engine did not come back (CRM_EX_DISCONNECT).
+const EXIT_DISCONNECTED: i32 = 102;
+/// Pause between two looks for the engine, in ms.
+const LOOK_EVERY_MS: u64 = 20;
+
+/// State of a daemon without an engine.
+pub(crate) struct Orphan {
+    /// `None`: its engine is of no use any more.
+    next_look_ms: Option<u64>,
+    /// Status with which the daemon ends when everything is stopped.
+    exit: i32,
+    /// The service manager's command that starts the engine.
+    starter: Option<Child>,
+}
+
+impl Orphan {
+    pub fn poll_timeout(&self) -> Option<u64> {
+        self.next_look_ms
+    }
+}
+
+impl Daemon {
+    pub(crate) fn lost_engine(&mut self, error: &corosync_client::Error) {
+        if self.exit.is_some() || self.orphan.is_some() {
+            return;
+        }
+        let text = format!(
+            "The connection to corosync is lost: {error}. The resources go on running; they are stopped if it is not \
+             back within {ENGINE_WAIT_MS} ms"
+        );
+        self.log.error("pacemakerd", &text);
+        // A service manager starts it with this daemon, which does not end. Without one it must come back by itself.
+        let starter = Spawn::new("systemctl").arg("start").arg("corosync").start().ok();
+        let next_look_ms = Some(sys::clock::monotonic_ms());
+        self.disconnect(Orphan { next_look_ms, exit: EXIT_DISCONNECTED, starter });
+        self.tell(Input::EngineGone);
+    }
+
+    /// Leaves the others for good: everything that runs here is stopped, then the daemon ends with this status.
+    pub(crate) fn part_from_others(&mut self, exit: i32) {
+        if self.exit.is_some() || self.orphan.is_some() {
+            return;
+        }
+        self.disconnect(Orphan { next_look_ms: None, exit, starter: None });
+        self.tell(Input::EngineLost);
+    }
+
+    fn disconnect(&mut self, orphan: Orphan) {
+        // Closed connections would be reported for ever.
+        let _ = self.poller.remove(self.quorum.fd());
+        let _ = self.poller.remove(self.cfg.fd());
+        self.bus.clear();
+        self.orphan = Some(orphan);
+    }
+
+    pub(crate) fn look_for_engine(&mut self, now_ms: u64) {
+        let Some(orphan) = &mut self.orphan else { return };
+        if orphan.starter.as_mut().is_some_and(|child| !matches!(child.try_wait(), Ok(None))) {
+            orphan.starter = None;
+        }
+        // Who has begun to stop everything does not turn back. The starter is looked after all the same.
+        orphan.next_look_ms =
+            Some(now_ms + LOOK_EVERY_MS).filter(|_| orphan.starter.is_some() || !self.manager.gives_up());
+        if !self.manager.gives_up() && corosync_client::Cpg::open().is_ok() {
+            self.log.notice("pacemakerd", "corosync is back: beginning anew with it");
+            self.exit = Some(ENGINE_IS_BACK);
+        }
+    }
+
+    /// Status with which the daemon ends when the controller has nothing left to do.
+    pub(crate) fn exit_status(&self) -> i32 {
+        self.orphan.as_ref().map_or(0, |orphan| orphan.exit)
+    }
+}

@@ -1,0 +1,138 @@
+//! Carrying out what the manager wants.
+
+use std::path::Path;
+
+use executor::{Finish, Operation};
+use pacemaker_core::{Group, Input, Level, Output, Start};
+
+use crate::command::stamp;
+use crate::daemon::{Daemon, EXIT_FAULT};
+use crate::runner::Ended;
+use crate::settings::{EMERGENCY_KEYS, end_host, is_on_host};
+use crate::{attributes, sbd, starts, turns};
+
+/// How long a leaving node waits for its last words to be sent, in ms.
+const LEAVE_GRACE_MS: u64 = 300;
+/// Exit status that asks the supervisor not to start the manager again.
+const EXIT_FATAL: i32 = 100;
+/// Lines of an agent's output that go into the log.
+const MAX_LOGGED_LINES: usize = 200;
+
+impl Daemon {
+    pub(crate) fn carry_out(&mut self, output: Output) {
+        match output {
+            Output::Log(line) => self.log.line(line.daemon, line.level, &line.text),
+            Output::Answer(answer) => self.endpoints.answer(answer),
+            Output::Send { group, to, text } => self.send(group, to.as_deref(), text),
+            Output::Run { call_id, operation } => self.run_agent(call_id, operation),
+            Output::Kill { call_id } => self.runner.kill(call_id),
+            Output::LookAtAgent(agent) => {
+                let stamp = stamp(&agent);
+                self.tell(Input::AgentFile { agent, stamp });
+            }
+            Output::Remember { resource, start } => self.remember(&resource, start.as_ref()),
+            Output::KeepTurns(kept) => {
+                if let Err(error) = turns::keep(Path::new(turns::FILE), kept) {
+                    let text =
+                        format!("When the other node was lost cannot be kept in {}: {error}", turns::FILE);
+                    self.log.warning("pacemaker-controld", &text);
+                }
+            }
+            Output::SaveAttributes(saved) => {
+                if let Err(error) =
+                    attributes::save(Path::new(attributes::FILE), &attributes::engine(), saved)
+                {
+                    let text = format!("Cannot save this node's attributes to {}: {error}", attributes::FILE);
+                    self.log.warning("pacemaker-attrd", &text);
+                }
+            }
+            Output::RunFenceAgent(order) => {
+                let run = order.run;
+                if let Some(ended) = self.fence_agents.start(&self.poller, order) {
+                    self.tell(Input::FenceAgentEnd { run, ended });
+                }
+            }
+            Output::KillFenceAgent(run) => self.fence_agents.kill(run),
+            Output::LookForWatchdog => self.tell(sbd::look()),
+            Output::Alert { alert, event, number } => self.alert(&alert, &event, number),
+            Output::Schedule { id, cib, now_s } => {
+                if !self.policy.ask(id, cib, now_s) {
+                    self.log.error("pacemaker-schedulerd", "The scheduler's thread is gone");
+                    self.exit = Some(EXIT_FAULT);
+                }
+            }
+            Output::Save { number, state } => self.saver.save(number, state),
+            Output::Keep(lost) => self.saver.keep(lost),
+            Output::Note(entry) => self.story.note(entry),
+            Output::EndHost => self.end_as_fenced(),
+            Output::Part { is_asked } => self.part_from_others(if is_asked { 0 } else { EXIT_FATAL }),
+            Output::Leave => {
+                self.leave_at_ms.get_or_insert(sys::clock::monotonic_ms() + LEAVE_GRACE_MS);
+                if self.bus.iter().all(|member| !member.has_queue()) {
+                    self.exit = Some(self.exit_status());
+                }
+            }
+        }
+    }
+
+    pub(crate) fn send(&mut self, group: Group, to: Option<&str>, text: String) {
+        let member = self.bus.iter_mut().find(|member| member.group == group);
+        if let Some(Err(error)) = member.map(|member| member.send(to, text)) {
+            self.lost_engine(&error);
+        }
+    }
+
+    fn run_agent(&mut self, call_id: i32, operation: Operation) {
+        if let Some(finish) = self.runner.start(&self.poller, call_id, operation) {
+            self.operation_ended(call_id, finish);
+        }
+    }
+
+    fn operation_ended(&mut self, call_id: i32, finish: Finish) {
+        self.tell(Input::OperationEnd { call_id, finish });
+    }
+
+    pub(crate) fn agent_ready(&mut self, token: u64) {
+        if !self.runner.owns(token) {
+            return;
+        }
+        if let Some(ended) = self.runner.ready(&self.poller, token) {
+            self.log_output(&ended);
+            self.operation_ended(ended.call_id, ended.finish);
+        }
+    }
+
+    /// What an agent has said: a failure's words matter to everybody, others to those who look for them.
+    fn log_output(&self, ended: &Ended) {
+        let failed = ended.finish.rc != 0;
+        let errors = if failed { Level::Notice } else { Level::Info };
+        let output = if failed && ended.errors.is_empty() { Level::Notice } else { Level::Debug };
+        for (bytes, what, level) in
+            [(&ended.errors, "error output", errors), (&ended.output, "output", output)]
+        {
+            for line in String::from_utf8_lossy(bytes).lines().take(MAX_LOGGED_LINES) {
+                self.log.line("pacemaker-execd", level, &format!("{} {what} [ {line} ]", ended.label));
+            }
+        }
+    }
+
+    fn remember(&self, resource: &str, start: Option<&Start>) {
+        let directory = Path::new(starts::DIRECTORY);
+        let Some(start) = start else { return starts::forget(directory, resource) };
+        if let Err(error) = starts::keep(directory, resource, start) {
+            let text =
+                format!("What {resource} was started with cannot be kept in {}: {error}", starts::DIRECTORY);
+            self.log.warning("pacemaker-execd", &text);
+        }
+    }
+
+    fn end_as_fenced(&self) {
+        const NAME: &str = "pacemaker-fenced";
+        if !is_on_host() {
+            return self.log.error(NAME, "This host is to end, and is a container's: it is left alone");
+        }
+        if let Err(error) = end_host(self.settings.panic_action().0, Path::new(EMERGENCY_KEYS)) {
+            self.log.error(NAME, &format!("{EMERGENCY_KEYS}: {error}"));
+        }
+    }
+}

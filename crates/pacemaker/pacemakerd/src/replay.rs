@@ -1,0 +1,139 @@
+//! `relevo replay`: plays a recording of a manager with the manager of this program, and tells what happened.
+
+use std::ffi::OsString;
+use std::io::{self, BufWriter, Write};
+use std::path::Path;
+
+use jiff::Timestamp;
+use jiff::tz::{Offset, TimeZone};
+use pacemaker_core::Now;
+use pacemaker_core::recording::{Difference, Ending, Replay, Step};
+
+use crate::runner::own_agents;
+
+const EXIT_USAGE: i32 = 64;
+const EXIT_DATA: i32 = 65;
+const EXIT_NO_INPUT: i32 = 66;
+/// Today's program acts otherwise.
+const EXIT_DIFFERS: i32 = 1;
+const USAGE: &str = "relevo replay: what has happened to a manager, and whether this program would do the same\n\n\
+    Usage: relevo replay FILE\n\n\
+    FILE is written by pacemakerd when /etc/default/pacemaker says PCMK_record=yes: /var/log/pacemaker/recording.\n\
+    The exit status is 0 if this program does the same, 1 if not, 65 if the file is damaged.";
+
+/// The entry point.
+pub fn main(args: Vec<OsString>) -> i32 {
+    let file = match args.as_slice() {
+        [word] if matches!(word.to_str(), Some("--help" | "-h")) => {
+            sys::outln!("{USAGE}");
+            return 0;
+        }
+        [file] if !file.to_string_lossy().starts_with('-') => Path::new(file),
+        _ => {
+            sys::errln!("{USAGE}");
+            return EXIT_USAGE;
+        }
+    };
+    let complain = |cause: &dyn std::fmt::Display| sys::errln!("relevo replay: {}: {cause}", file.display());
+    let bytes = match sys::file::read_input(file) {
+        Ok(bytes) => bytes,
+        Err(error) => {
+            complain(&error);
+            return EXIT_NO_INPUT;
+        }
+    };
+    let mut out = BufWriter::new(sys::console::Stdout);
+    let ended = text_of(&bytes).and_then(|text| play(text, &mut out));
+    // Whoever reads may have seen enough.
+    let _ = out.flush();
+    match ended {
+        Ok(status) => status,
+        Err(cause) => {
+            complain(&cause);
+            EXIT_DATA
+        }
+    }
+}
+
+fn text_of(bytes: &[u8]) -> Result<&str, String> {
+    std::str::from_utf8(bytes).map_err(|error| {
+        let before = bytes.get(..error.valid_up_to()).unwrap_or_default();
+        format!("line {}: this is no text", before.iter().filter(|byte| **byte == b'\n').count() + 1)
+    })
+}
+
+/// Tells the story; gives the exit status.
+fn play(text: &str, out: &mut impl Write) -> Result<i32, String> {
+    let mut replay = Replay::new(text, own_agents()).map_err(|problem| problem.to_string())?;
+    let _ = writeln!(out, "{}", replay.title());
+    let (mut inputs, mut others) = (0, 0);
+    // A turn of the loop is told if something comes of it.
+    let mut untold = None;
+    let ending = loop {
+        let step = replay.step().map_err(|problem| problem.to_string())?;
+        let told = match step {
+            Some(Step::Input { line, now, text, otherwise }) => {
+                inputs += 1;
+                let time = time(now, replay.utc_offset_s());
+                untold = text.is_none().then(|| time.clone());
+                let told = text.map_or(Ok(()), |text| writeln!(out, "{time} {text}"));
+                match otherwise {
+                    Some(difference) => {
+                        others += 1;
+                        let head = format!("Line {line}: the scheduler of this program wants other actions");
+                        told.and_then(|()| tell_difference(out, &head, &difference))
+                    }
+                    None => told,
+                }
+            }
+            Some(Step::Wish(text) | Step::Log(text)) => {
+                let turn = untold.take().map_or(Ok(()), |time| writeln!(out, "{time} time has passed"));
+                turn.and_then(|()| writeln!(out, "                    -> {text}"))
+            }
+            Some(Step::End(ending)) => break ending,
+            None => break Ending::Open,
+        };
+        if told.is_err() {
+            return Ok(0);
+        }
+    };
+    let same = match others {
+        0 => "this program does the same".to_string(),
+        _ => format!("this program does the same, but for {others} decisions of its scheduler, see above"),
+    };
+    let (end, differs) = match ending {
+        Ending::Open => (same, others > 0),
+        Ending::Said(reason) => (format!("{same}. The recording ends there: {reason}"), others > 0),
+        Ending::Cut(line) => (
+            format!("{same}. Line {line} was never finished: the manager was killed, or the file was cut"),
+            others > 0,
+        ),
+        Ending::Differs(difference) => {
+            let head = format!("From line {} on this program acts otherwise", difference.line);
+            let _ = tell_difference(out, &head, &difference);
+            ("the rest was not played".to_string(), true)
+        }
+    };
+    let _ = writeln!(out, "{inputs} inputs: {end}");
+    Ok(if differs { EXIT_DIFFERS } else { 0 })
+}
+
+fn tell_difference(out: &mut impl Write, head: &str, difference: &Difference) -> io::Result<()> {
+    writeln!(out, "{head}:")?;
+    for (when, wishes) in [("then", &difference.then), ("now", &difference.now)] {
+        if wishes.is_empty() {
+            writeln!(out, "    {when}: nothing more")?;
+        }
+        for wish in wishes {
+            writeln!(out, "    {when}: {wish}")?;
+        }
+    }
+    Ok(())
+}
+
+/// A time as in the node's log.
+fn time(now: Now, utc_offset_s: i32) -> String {
+    let zone = Offset::from_seconds(utc_offset_s).map_or(TimeZone::UTC, TimeZone::fixed);
+    let at = Timestamp::new(now.wall_s, i32::try_from(now.wall_ns).unwrap_or(0)).unwrap_or_default();
+    at.to_zoned(zone).strftime("%b %d %H:%M:%S%.3f").to_string()
+}

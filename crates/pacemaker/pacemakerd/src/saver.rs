@@ -1,0 +1,298 @@
+//! The CIB on its way to disk and back: written by a thread of its own, read once at the start.
+
+use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, channel};
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::{Duration, Instant};
+
+use cib::{Kept, Lost, State, Version};
+use pacemaker_core::DAEMON_USER;
+use sys::accounts;
+use sys::poll::EventFd;
+use xml::Document;
+
+use crate::disk::{Loaded, Store};
+use crate::endpoints::DAEMON_GROUP;
+use crate::log::Log;
+
+const CIB_DIRECTORY: &str = "/var/lib/pacemaker/cib";
+const LOG_NAME: &str = "pacemaker-based";
+/// How often a state that could not be written is tried again.
+const RETRY: Duration = Duration::from_secs(1);
+/// How long clients wait for a disk that refuses to be written. Their changes are made all the same, and a cluster must
+/// be able to move its resources while a disk is full.
+const PATIENCE: Duration = Duration::from_secs(5);
+/// How long the end of the manager waits for the last state to be written.
+const LAST_WRITE_WAIT: Duration = Duration::from_secs(2);
+
+/// Writes the CIB to disk on a thread of its own. Of the states that wait only the newest is written, so many changes
+/// share one write.
+pub struct Saver {
+    jobs: Option<Sender<Job>>,
+    told: Arc<Mutex<Told>>,
+    wake: Arc<EventFd>,
+    /// Closed by the thread when it ends.
+    end: Receiver<()>,
+}
+
+enum Job {
+    State(u64, Box<State>),
+    Keep(Box<Lost>),
+}
+
+/// What the thread has to say.
+#[derive(Debug, Default)]
+struct Told {
+    /// Number of the newest state that was written, or that nobody shall wait for any longer, and what it is.
+    done: Option<(u64, Kept)>,
+    /// Lines for the log: an error or a notice.
+    lines: Vec<Result<String, String>>,
+}
+
+impl Saver {
+    /// Reads the state that was written last, and starts the thread that writes the next ones.
+    ///
+    /// # Errors
+    /// What the kernel says; a state that cannot be read is told in the log only.
+    pub fn open(log: &Log) -> Result<(Saver, State), sys::Errno> {
+        let owner = accounts::user_id(DAEMON_USER).zip(accounts::group_id(DAEMON_GROUP));
+        let store = Store::new(CIB_DIRECTORY, owner);
+        if let Err(error) = store.put_right() {
+            let text = format!("The owners of the files in {CIB_DIRECTORY} could not be put right: {error}");
+            log.error(LOG_NAME, &text);
+        }
+        let state = load(&store, log);
+        Ok((Saver::start(store, RETRY, PATIENCE)?, state))
+    }
+
+    fn start(store: Store, retry: Duration, patience: Duration) -> Result<Saver, sys::Errno> {
+        let (jobs, inbox) = channel::<Job>();
+        let (ended, end) = channel::<()>();
+        let told = Arc::new(Mutex::new(Told::default()));
+        let wake = Arc::new(EventFd::new()?);
+        let (told_too, wake_too) = (told.clone(), wake.clone());
+        let mut writer = Writer {
+            store,
+            retry,
+            patience,
+            told: told_too,
+            wake: wake_too,
+            waiting: None,
+            refuses_since: None,
+        };
+        std::thread::spawn(move || {
+            writer.run(&inbox);
+            drop(ended);
+        });
+        Ok(Saver { jobs: Some(jobs), told, wake, end })
+    }
+
+    /// Writes a state, unless a newer one comes first. Later ones have higher numbers.
+    pub fn save(&self, number: u64, state: Box<State>) {
+        self.send(Job::State(number, state));
+    }
+
+    /// Keeps changes that gave way to another configuration.
+    pub fn keep(&self, lost: Box<Lost>) {
+        self.send(Job::Keep(lost));
+    }
+
+    fn send(&self, job: Job) {
+        // Only a dead thread refuses, and it dies with the process only.
+        let _ = self.jobs.as_ref().map(|jobs| jobs.send(job));
+    }
+
+    /// Readable when the thread has something to say.
+    pub fn wake(&self) -> &EventFd {
+        &self.wake
+    }
+
+    /// To be called when [`Saver::wake`] is readable. Gives the newest state that is on the disk, or that the disk has
+    /// refused for long, if that is news.
+    pub fn told(&self, log: &Log) -> Option<(u64, Kept)> {
+        self.wake.clear();
+        let told = std::mem::take(&mut *self.told.lock().unwrap_or_else(PoisonError::into_inner));
+        for line in told.lines {
+            match line {
+                Ok(notice) => log.notice(LOG_NAME, &notice),
+                Err(error) => log.error(LOG_NAME, &error),
+            }
+        }
+        told.done
+    }
+}
+
+impl Drop for Saver {
+    /// What was changed last is written before the process ends, unless the disk hangs.
+    fn drop(&mut self) {
+        self.jobs = None;
+        let _ = self.end.recv_timeout(LAST_WRITE_WAIT);
+    }
+}
+
+/// The thread's side.
+struct Writer {
+    store: Store,
+    retry: Duration,
+    patience: Duration,
+    told: Arc<Mutex<Told>>,
+    wake: Arc<EventFd>,
+    /// The newest state that is not on the disk.
+    waiting: Option<(u64, Box<State>)>,
+    /// When the disk began to refuse.
+    refuses_since: Option<Instant>,
+}
+
+impl Writer {
+    fn run(&mut self, inbox: &Receiver<Job>) {
+        loop {
+            let job = match self.waiting {
+                Some(_) => inbox.recv_timeout(self.retry),
+                None => inbox.recv().map_err(|_| RecvTimeoutError::Disconnected),
+            };
+            let mut next = match job {
+                Ok(job) => Some(job),
+                Err(RecvTimeoutError::Timeout) => None,
+                Err(RecvTimeoutError::Disconnected) => return,
+            };
+            while let Some(job) = next {
+                match job {
+                    Job::State(number, state) => self.waiting = Some((number, state)),
+                    Job::Keep(lost) => self.keep(&lost),
+                }
+                next = inbox.try_recv().ok();
+            }
+            self.write();
+        }
+    }
+
+    fn write(&mut self) {
+        let Some((number, state)) = self.waiting.take() else { return };
+        let done = Some((number, state.kept()));
+        let Err(error) = self.store.save(&state) else {
+            let is_back = self.refuses_since.take().is_some();
+            return self
+                .tell(done, is_back.then(|| Ok("The configuration is on the disk again".to_string())));
+        };
+        self.waiting = Some((number, state));
+        let is_news = self.refuses_since.is_none();
+        let since = *self.refuses_since.get_or_insert_with(Instant::now);
+        let line = is_news.then(|| {
+            Err(format!(
+                "The configuration could not be written to {CIB_DIRECTORY}: {error}; make room there. It goes on in \
+                 memory and is written as soon as that works"
+            ))
+        });
+        self.tell(done.filter(|_| since.elapsed() >= self.patience), line);
+    }
+
+    fn keep(&mut self, lost: &Lost) {
+        let version = Version::of(lost.ours.root_element());
+        let start = format!(
+            "The configuration of this node ({version}) gave way to that of {} ({}), which had quorum or more changes",
+            lost.winner, lost.version
+        );
+        let line = match self.store.keep(lost) {
+            Ok(note) => Ok(format!(
+                "{start}. What was changed here is kept; to see it: {}; to make the same changes now: {}",
+                note.show_command(CIB_DIRECTORY),
+                note.apply_command(CIB_DIRECTORY)
+            )),
+            Err(error) => Err(format!("{start}. What was changed here could not be kept: {error}")),
+        };
+        self.tell(None, Some(line));
+    }
+
+    fn tell(&self, done: Option<(u64, Kept)>, line: Option<Result<String, String>>) {
+        let mut told = self.told.lock().unwrap_or_else(PoisonError::into_inner);
+        told.done = done.or(told.done);
+        told.lines.extend(line);
+        drop(told);
+        self.wake.notify();
+    }
+}
+
+fn load(store: &Store, log: &Log) -> State {
+    let empty = || State { cib: cib::empty_cib(), standing: cib::Standing::default(), base: None };
+    let mut state = match store.load() {
+        Loaded::Current(state) => state,
+        Loaded::History(state, reason) => {
+            log.error(LOG_NAME, &format!("{reason}: using the newest earlier state"));
+            state
+        }
+        Loaded::Nothing => empty(),
+        Loaded::Unusable(reason) => {
+            log.error(LOG_NAME, &format!("{reason}: starting with an empty configuration"));
+            empty()
+        }
+    };
+    state.cib = cib::without_status(state.cib);
+    tell_faults(log, &state.cib);
+    state
+}
+
+/// Somebody has changed the file by hand: the cluster is managed all the same, but no change will be taken.
+fn tell_faults(log: &Log, cib: &Document) {
+    /// More of them are likely of one cause, and `crm_verify` tells all.
+    const FAULTS_MAX: usize = 20;
+    let Err(faults) = cib::schema::validate(cib) else { return };
+    for fault in faults.iter().take(FAULTS_MAX) {
+        log.error(LOG_NAME, &fault.to_string());
+    }
+    let schema = cib.attr(cib.root(), "validate-with").unwrap_or("no schema specified");
+    let text = format!(
+        "CIB does not validate with {schema}: changes are refused until it does (crm_verify -LV, cibadmin --replace)"
+    );
+    log.error(LOG_NAME, &text);
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn state(epoch: u32) -> Box<State> {
+        let text = format!("<cib admin_epoch='0' epoch='{epoch}' num_updates='0'><configuration/></cib>");
+        let cib = Document::parse(&text).expect("a CIB");
+        Box::new(State { cib, standing: cib::Standing::default(), base: None })
+    }
+
+    /// Waits until nobody has to wait for this state any longer; gives the lines for the log.
+    fn wait(saver: &Saver, number: u64) -> Vec<Result<String, String>> {
+        let (mut lines, mut done) = (Vec::new(), 0);
+        while done < number {
+            std::thread::sleep(Duration::from_millis(1));
+            let mut told = saver.told.lock().expect("no panic");
+            lines.append(&mut told.lines);
+            done = told.done.map_or(0, |(number, _)| number);
+        }
+        lines
+    }
+
+    #[test]
+    fn what_a_full_disk_refused_is_written_when_there_is_room_without_another_change() {
+        let directory = std::env::temp_dir().join(format!("relevo-saver-{}", std::process::id()));
+        let _ = std::fs::remove_dir_all(&directory);
+        let store = || Store::new(&directory, None);
+        let (retry, patience) = (Duration::from_millis(5), Duration::from_millis(100));
+        let saver = Saver::start(store(), retry, patience).expect("a thread");
+        saver.save(1, state(1));
+        assert!(wait(&saver, 1).is_empty());
+        // A directory in the place of the temporary file refuses as a full disk does.
+        let obstacle = directory.join(".cib.xml.new");
+        std::fs::create_dir(&obstacle).expect("room");
+        let start = Instant::now();
+        saver.save(2, state(2));
+        let lines = wait(&saver, 2);
+        assert!(start.elapsed() >= patience, "answered at once");
+        assert!(matches!(lines.as_slice(), [Err(line)] if line.contains("make room there")), "{lines:?}");
+        saver.save(3, state(3));
+        assert!(wait(&saver, 3).is_empty(), "told once");
+        std::fs::remove_dir(&obstacle).expect("it is ours");
+        let is_there =
+            || matches!(store().load(), Loaded::Current(state) if state.cib.to_text().contains("\"3\""));
+        while !is_there() {
+            std::thread::sleep(Duration::from_millis(1));
+        }
+        drop(saver);
+        std::fs::remove_dir_all(&directory).expect("it is ours");
+    }
+}

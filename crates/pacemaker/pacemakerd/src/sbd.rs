@@ -1,0 +1,123 @@
+//! SBD, the daemon that resets this host with a watchdog: its settings, and the handshake at start and shutdown.
+
+use std::fs::{self, read_to_string};
+use std::path::Path;
+use std::time::Duration;
+
+use pacemaker_core::{HandshakeEnd, Input, Manager, SbdHandshake, Service};
+use sys::env_file::assignments;
+use sys::poll::{Interest, Poller};
+use sys::signal::SignalFd;
+
+use crate::daemon::{StartError, now};
+use crate::endpoints::Endpoints;
+use crate::log::Log;
+use crate::settings::{is_false, is_true};
+
+const PID_FILE: &str = "/run/sbd.pid";
+/// Debian's place and Red Hat's.
+const SETTINGS_FILES: [&str; 2] = ["/etc/default/sbd", "/etc/sysconfig/sbd"];
+const TIMEOUT: &str = "SBD_WATCHDOG_TIMEOUT";
+const SYNC: &str = "SBD_SYNC_RESOURCE_STARTUP";
+/// Holds the pid of the sbd that is watching Pacemaker. After a crash its watchdog is already counting down, so the restarted
+/// daemon does not wait for another ping.
+const WATCHER_FILE: &str = "/run/relevo/sbd-watcher";
+/// How often a handshake checks that sbd still runs.
+const CHECK_INTERVAL: Duration = Duration::from_secs(1);
+
+fn pid() -> Option<u32> {
+    let pid = read_to_string(PID_FILE).ok()?.trim().parse::<u32>().ok()?;
+    read_to_string(format!("/proc/{pid}/comm")).ok()?.starts_with("sbd").then_some(pid)
+}
+
+pub(crate) fn runs() -> bool {
+    pid().is_some()
+}
+
+fn setting(name: &str) -> Option<String> {
+    let in_file = |path: &&str| {
+        let text = read_to_string(path).ok()?;
+        assignments(&text).filter(|(known, _)| known == name).last().map(|(_, value)| value)
+    };
+    // Under systemd the environment has the setting that SBD was started with, even if the file has changed since.
+    std::env::var(name).ok().or_else(|| SETTINGS_FILES.iter().find_map(in_file))
+}
+
+pub(crate) fn look() -> Input {
+    Input::Watchdog {
+        runs: runs(),
+        timeout_ms: setting(TIMEOUT).as_deref().and_then(base::configured_interval_ms),
+    }
+}
+
+/// `None` if the setting is missing or invalid; sbd then uses a default that depends on how it was built.
+fn is_synchronised() -> Option<bool> {
+    setting(SYNC).filter(|text| is_true(text) || is_false(text)).map(|text| is_true(&text))
+}
+
+/// Waits for sbd's first ping, if the settings ask for it.
+///
+/// # Errors
+/// When the endpoint cannot be opened.
+pub(crate) fn await_start(signals: &SignalFd) -> Result<HandshakeEnd, StartError> {
+    let Some(pid) = pid().map(|pid| pid.to_string()) else { return Ok(HandshakeEnd::Done) };
+    if is_synchronised() != Some(true) || read_to_string(WATCHER_FILE).is_ok_and(|known| known == pid) {
+        return Ok(HandshakeEnd::Done);
+    }
+    let endpoints = Endpoints::open_some(|service| service == Service::Manager)?;
+    sys::errln!("pacemakerd: Waiting for startup-trigger from SBD, as {SYNC} asks");
+    let end = serve(SbdHandshake::at_start(), endpoints, Some(signals))?;
+    if end == HandshakeEnd::Done
+        && let Err(error) = crate::starts::write(Path::new(WATCHER_FILE), &pid)
+    {
+        sys::errln!("pacemakerd: cannot write {WATCHER_FILE}: {error}");
+    }
+    Ok(end)
+}
+
+/// Tells sbd of a clean shutdown. After any other end sbd is not told, and resets the host if it has no disk.
+pub(crate) fn report_shutdown(manager: &Manager, mut endpoints: Endpoints, log: &Log) {
+    if !manager.has_shut_down_cleanly() || !runs() || !is_synchronised().unwrap_or(manager.has_sbd_pinged()) {
+        return;
+    }
+    // If the file stays, the next start does not wait for sbd, which pings it all the same.
+    let _ = fs::remove_file(WATCHER_FILE);
+    endpoints.keep_only(Service::Manager);
+    log.notice("pacemakerd", "Waiting for SBD to pick up shutdown-complete-state");
+    match serve(SbdHandshake::at_shutdown(), endpoints, None) {
+        Ok(_) => log.notice("pacemakerd", "Shutdown-complete-state passed to SBD"),
+        Err(error) => log.error("pacemakerd", &format!("Cannot tell SBD of the shutdown: {error}")),
+    }
+}
+
+/// Answers on the `pacemakerd` endpoint until the handshake ends, sbd is gone, or one of the `signals` arrives.
+fn serve(
+    mut handshake: SbdHandshake,
+    mut endpoints: Endpoints,
+    signals: Option<&SignalFd>,
+) -> Result<HandshakeEnd, sys::Errno> {
+    let poller = Poller::new()?;
+    for (_, server) in endpoints.servers() {
+        poller.add(server.fd(), 0, Interest::READ)?;
+    }
+    if let Some(signals) = signals {
+        poller.add(signals, 1, Interest::READ)?;
+    }
+    let mut ready = Vec::new();
+    while runs() {
+        if signals.is_some_and(|signals| signals.next_signal().is_some()) {
+            return Ok(HandshakeEnd::Cancelled);
+        }
+        for input in endpoints.dispatch(Service::Manager) {
+            let end = handshake.handle(now().wall_s, input);
+            while let Some(answer) = handshake.poll_answer() {
+                endpoints.answer(answer);
+            }
+            if let Some(end) = end {
+                return Ok(end);
+            }
+        }
+        poller.wait(&mut ready, Some(CHECK_INTERVAL))?;
+    }
+    Ok(HandshakeEnd::Done)
+}

@@ -1,0 +1,48 @@
+//! Tells Corosync whether this node wants the short failure-detection timeouts, by membership of a process group.
+
+use std::time::Duration;
+
+use corosync_client::{Cpg, Error};
+use corosync_core::SHORT_TIMEOUTS_GROUP;
+
+/// How soon a join is tried again that Corosync did not take, for example during a membership change.
+const RETRY_MS: u64 = 50;
+
+#[derive(Debug, Default)]
+pub(crate) struct ShortTimeouts {
+    /// Closing the connection leaves the group, which cannot fail.
+    connection: Option<Cpg>,
+    retry_at_ms: Option<u64>,
+}
+
+impl ShortTimeouts {
+    pub fn follow(&mut self, is_wanted: bool) {
+        if !is_wanted {
+            *self = Self::default();
+        } else if self.connection.is_none() {
+            let now_ms = sys::clock::monotonic_ms();
+            if self.retry_at_ms.is_none_or(|at| at <= now_ms) {
+                self.connection = join().ok();
+                self.retry_at_ms = self.connection.is_none().then_some(now_ms + RETRY_MS);
+            }
+        }
+    }
+
+    /// Discards the group's membership events, so that they do not pile up in Corosync.
+    pub fn discard_events(&mut self) {
+        if let Some(connection) = &mut self.connection {
+            while let Ok(Some(_)) = connection.poll_event() {}
+        }
+    }
+
+    pub fn poll_timeout(&self) -> Option<u64> {
+        self.retry_at_ms
+    }
+}
+
+fn join() -> Result<Cpg, Error> {
+    let mut connection = Cpg::open()?;
+    connection.set_retry(Duration::ZERO);
+    connection.join(SHORT_TIMEOUTS_GROUP, false)?;
+    Ok(connection)
+}

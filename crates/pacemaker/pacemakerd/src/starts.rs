@@ -1,0 +1,121 @@
+//! What resources were started with, while the manager is away: a file for each. The files are below `/run`, so none
+//! outlives the resources, and only root reads them, as there are passwords among the parameters.
+
+use std::collections::BTreeMap;
+use std::fs::{self, DirBuilder, OpenOptions};
+use std::io::{self, Write};
+use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
+use std::path::{Path, PathBuf};
+
+use executor::Agent;
+use pacemaker_core::Start;
+use xml::Document;
+
+pub const DIRECTORY: &str = "/run/relevo/started";
+/// Version of the files' format: a manager that takes the place of another one on a running node reads them.
+const FORMAT: &str = "1";
+
+/// Reads what an earlier manager of this node has left.
+pub fn read_all(directory: &Path) -> BTreeMap<String, Start> {
+    let files = fs::read_dir(directory).into_iter().flatten().flatten().map(|file| file.path());
+    // The others are files that were never finished.
+    let whole = files.filter(|path| path.extension().is_some_and(|extension| extension == "xml"));
+    whole.filter_map(|path| read(&fs::read_to_string(path).ok()?)).collect()
+}
+
+/// Keeps what a resource is started with from now on.
+///
+/// # Errors
+/// What the system says; then a restart of the manager forgets it.
+pub fn keep(directory: &Path, resource: &str, start: &Start) -> io::Result<()> {
+    write(&file_of(directory, resource), &written(resource, start))
+}
+
+/// Writes a file whole or not at all.
+pub fn write(file: &Path, text: &str) -> io::Result<()> {
+    let directory = file.parent().unwrap_or(Path::new("/"));
+    let new = directory.join(".new");
+    let open = || OpenOptions::new().write(true).create(true).truncate(true).mode(0o600).open(&new);
+    let mut opened = match open() {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => {
+            DirBuilder::new().recursive(true).mode(0o700).create(directory)?;
+            open()?
+        }
+        other => other?,
+    };
+    opened.write_all(text.as_bytes())?;
+    fs::rename(&new, file)
+}
+
+/// The resource does not run any more.
+pub fn forget(directory: &Path, resource: &str) {
+    // If it stays: the next manager finds the resource stopped, and forgets it then.
+    let _ = fs::remove_file(file_of(directory, resource));
+}
+
+fn file_of(directory: &Path, resource: &str) -> PathBuf {
+    // Ids have no slash; what came from elsewhere stays in the directory all the same.
+    directory.join(format!("{}.xml", resource.replace('/', "%2f")))
+}
+
+fn written(resource: &str, start: &Start) -> String {
+    let mut doc = Document::new("started");
+    let root = doc.root();
+    let agent = &start.agent;
+    for (name, value) in
+        [("version", FORMAT), ("resource", resource), ("class", &agent.class), ("type", &agent.kind)]
+    {
+        doc.set_attr(root, name, value);
+    }
+    if let Some(provider) = &agent.provider {
+        doc.set_attr(root, "provider", provider);
+    }
+    for (name, value) in &start.parameters {
+        doc.append_with(root, "nvpair", &[("name", name), ("value", value)]);
+    }
+    doc.to_text()
+}
+
+fn read(text: &str) -> Option<(String, Start)> {
+    let doc = Document::parse(text).ok()?;
+    let root = doc.root_element();
+    let attr = |name: &str| root.attr(name).map(str::to_string);
+    if root.attr("version") != Some(FORMAT) {
+        return None;
+    }
+    let pairs = root.children_named("nvpair");
+    let pairs = pairs.map(|pair| (pair.attr("name").unwrap_or(""), pair.attr("value").unwrap_or("")));
+    let start = Start {
+        agent: Agent { class: attr("class")?, provider: attr("provider"), kind: attr("type")? },
+        parameters: pairs.map(|(name, value)| (name.to_string(), value.to_string())).collect(),
+    };
+    Some((attr("resource")?, start))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use std::os::unix::fs::PermissionsExt;
+
+    #[test]
+    fn the_next_manager_finds_what_a_resource_was_started_with() {
+        let directory = std::env::temp_dir().join(format!("relevo-started-{}", std::process::id()));
+        let _ = fs::remove_dir_all(&directory);
+        let start = Start {
+            agent: Agent { class: "ocf".into(), provider: Some("heartbeat".into()), kind: "IPaddr2".into() },
+            parameters: vec![("ip".into(), "10.0.0.1".into()), ("my \"option".into(), "a\nb".into())],
+        };
+        keep(&directory, "vip", &start).unwrap();
+        let mode = |path: &Path| fs::metadata(path).unwrap().permissions().mode() & 0o777;
+        assert_eq!((mode(&directory), mode(&directory.join("vip.xml"))), (0o700, 0o600));
+
+        // An earlier manager ended in the middle of a file.
+        let unfinished =
+            fs::read_to_string(directory.join("vip.xml")).unwrap().replace("10.0.0.1", "10.0.0.9");
+        fs::write(directory.join(".new"), unfinished).unwrap();
+        assert_eq!(read_all(&directory), BTreeMap::from([("vip".to_string(), start)]));
+        forget(&directory, "vip");
+        assert!(read_all(&directory).is_empty());
+        fs::remove_dir_all(directory).unwrap();
+    }
+}

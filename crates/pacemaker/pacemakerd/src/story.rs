@@ -1,0 +1,145 @@
+//! Keeps the cluster's story in a file, for weeks and in bounded space. A thread of its own writes, and a disk that is full or
+//! slow is no matter of the manager: what it cannot take is missing in the story.
+
+use std::fs::{self, File};
+use std::io::{self, Read, Seek, SeekFrom, Write};
+use std::path::{Path, PathBuf};
+use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
+
+use corosync_client::{Cmap, Map};
+use event_log::{Entry, Event};
+
+use crate::owned;
+
+pub const DIRECTORY: &str = "/var/lib/pacemaker/story";
+const FILE: &str = "story.jsonl";
+/// The file before this one.
+const OLD: &str = "story.old.jsonl";
+const DIRECTORY_MODE: u32 = 0o750;
+/// As that of `cib.xml`: access rules hide a part of the configuration, and the story tells of all.
+const FILE_MODE: u32 = 0o600;
+/// Size at which another file is begun, in bytes: two of them have some 50,000 entries.
+const FILE_BYTES_MAX: u64 = 4 << 20;
+/// Entries that may wait for the disk; more are dropped.
+const WAITING_MAX: usize = 10_000;
+
+/// The newer of the two files.
+pub fn file() -> PathBuf {
+    Path::new(DIRECTORY).join(FILE)
+}
+
+/// Where entries go.
+pub struct Story(SyncSender<Entry>);
+
+impl Story {
+    pub fn start(directory: &Path) -> Story {
+        let (entries, waiting) = sync_channel(WAITING_MAX);
+        let directory = directory.to_path_buf();
+        std::thread::spawn(move || write(&directory, &waiting));
+        Story(entries)
+    }
+
+    pub fn note(&self, entry: Entry) {
+        // Without room for it the disk has stood still for long, and the entry is lost.
+        let _ = self.0.try_send(entry);
+    }
+}
+
+fn write(directory: &Path, waiting: &Receiver<Entry>) {
+    let mut file = None;
+    while let Ok(first) = waiting.recv() {
+        let lines = std::iter::once(first).chain(waiting.try_iter().take(WAITING_MAX)).map(with_interruption);
+        let text: String = lines.map(|entry| entry.to_line() + "\n").collect();
+        let written = add(directory, &mut file, &text);
+        if written.is_err() {
+            // It is opened anew, and an unfinished line is ended then.
+            file = None;
+        }
+    }
+}
+
+/// What it took to notice the loss of a node. It is asked for here, as the manager has better things to do then.
+fn with_interruption(mut entry: Entry) -> Entry {
+    // What another node has told afterwards has the time that was measured there.
+    if !entry.is_late
+        && let Event::Lost { noticed_after_ms, .. } = &mut entry.event
+    {
+        let told =
+            Cmap::open_map(Map::Statistics).and_then(|mut map| map.find("stats.relevo.interruption_ms"));
+        // An engine of another kind does not know it.
+        *noticed_after_ms = told.ok().flatten().and_then(|value| value.as_u64());
+    }
+    entry
+}
+
+fn add(directory: &Path, file: &mut Option<File>, text: &str) -> io::Result<()> {
+    let path = directory.join(FILE);
+    if fs::metadata(&path).is_ok_and(|found| found.len() >= FILE_BYTES_MAX) {
+        fs::rename(&path, directory.join(OLD))?;
+        *file = None;
+    }
+    let open = match file {
+        // Somebody may have removed it.
+        Some(open) if path.exists() => open,
+        _ => file.insert(open(directory, &path)?),
+    };
+    open.write_all(text.as_bytes())
+}
+
+/// Opens the file to add to it. A line that was not written to its end must not spoil the next one.
+fn open(directory: &Path, path: &PathBuf) -> io::Result<File> {
+    owned::directory(directory, DIRECTORY_MODE)?;
+    let mut file = owned::append(path, FILE_MODE)?;
+    let mut last = [b'\n'];
+    if let Ok(mut whole) = File::open(path)
+        && whole.seek(SeekFrom::End(-1)).is_ok()
+    {
+        whole.read_exact(&mut last)?;
+    }
+    if last != [b'\n'] {
+        file.write_all(b"\n")?;
+    }
+    Ok(file)
+}
+
+#[cfg(test)]
+#[allow(clippy::unwrap_used, reason = "a test says what it expects by panicking")]
+mod tests {
+    use super::*;
+
+    fn line(at_ms: i64) -> String {
+        Entry { at_ms, event: Event::Joined { node: "n1".into() }, is_late: false }.to_line() + "\n"
+    }
+
+    #[test]
+    fn a_loss_that_was_told_afterwards_keeps_its_time() {
+        let event =
+            Event::Lost { node: "n1".into(), noticed_after_ms: Some(752), resources: Default::default() };
+        let entry = Entry { at_ms: 1, event, is_late: true };
+        assert_eq!(with_interruption(entry.clone()), entry);
+    }
+
+    #[test]
+    fn an_unfinished_line_costs_one_entry_and_the_space_is_bounded() {
+        let directory = std::env::temp_dir().join(format!("relevo-story-{}", std::process::id()));
+        let _ = fs::remove_dir_all(&directory);
+        let path = directory.join(FILE);
+        add(&directory, &mut None, &line(1)).unwrap();
+        let whole = fs::read_to_string(&path).unwrap();
+        fs::write(&path, whole + "{\"at_ms\":2,\"ev").unwrap();
+        let mut file = None;
+        add(&directory, &mut file, &line(3)).unwrap();
+        let read = |name: &str| {
+            let text = fs::read_to_string(directory.join(name)).unwrap();
+            text.lines().filter_map(Entry::read).map(|entry| entry.at_ms).collect::<Vec<_>>()
+        };
+        assert_eq!(read(FILE), [1, 3]);
+        file.as_ref().unwrap().write_all(&vec![b'\n'; FILE_BYTES_MAX as usize]).unwrap();
+        add(&directory, &mut file, &line(4)).unwrap();
+        assert_eq!((read(OLD), read(FILE)), (vec![1, 3], vec![4]));
+        fs::remove_file(&path).unwrap();
+        add(&directory, &mut file, &line(5)).unwrap();
+        assert_eq!(read(FILE), [5]);
+        fs::remove_dir_all(&directory).unwrap();
+    }
+}

@@ -1,0 +1,223 @@
+//! Agents of resources and of fence devices: they work, fail, hang, or answer late.
+
+use std::time::Duration;
+
+use executor::{Finish, FinishStatus, Operation};
+use fencer::{End, Ended};
+use pacemaker_core::{Input, META_DATA};
+
+use super::configuration::{FENCE_AGENTS, FENCE_METADATA, METADATA, name, number};
+use super::scenario::Does;
+use super::{Broken, Cluster, Future};
+
+const RUNNING_NOT: i32 = 7;
+const SIGKILL: i32 = 9;
+/// An agent that never ends by itself.
+const FOR_EVER: Duration = Duration::from_secs(3_000);
+
+/// How the agent of a resource ends.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum AgentEnd {
+    Exits(i32),
+    /// It says that it has started the resource, and nothing runs.
+    StartsNothing,
+}
+
+/// A device switches a node off.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Cut {
+    pub target: u32,
+    /// Its own manager has asked for it: nobody else was there to do it.
+    pub is_own: bool,
+    /// So late that whoever ordered it has given it up.
+    pub is_late: bool,
+}
+
+impl Cluster {
+    pub(super) fn run_agent(&mut self, id: u32, call: i32, operation: Operation) {
+        let name = operation.name.clone();
+        if matches!(name.as_str(), "start" | "migrate_from") {
+            self.check_start(id, &operation.resource);
+            self.check_ticket(id, &operation.resource);
+        }
+        if self.promotables.contains(&operation.resource) {
+            self.instance_called(id, &operation);
+        }
+        let is_to_fail = self.script.as_mut().is_some_and(|script| script.note_operation(id, &operation));
+        let Some(host) = self.hosts.get_mut(&id) else { return };
+        let (life, resource) = (host.life, operation.resource.clone());
+        let mut after = self.random.micros(200, 40_000);
+        let mut end = AgentEnd::Exits(0);
+        // It may hold what it works with from its first moment to its last.
+        if name == "start" {
+            host.active.insert(resource.clone());
+        }
+        host.agents.insert(call, operation);
+        // Without fencing a stop that fails is for people to mend.
+        if !self.is_calm && (name == "start" || name == "promote" || name == "stop" && self.has_fencing) {
+            match self.random.below(100) {
+                0..=2 => end = AgentEnd::Exits(1),
+                3 => after = FOR_EVER,
+                4 | 5 if name == "start" => end = AgentEnd::StartsNothing,
+                _ => {}
+            }
+        }
+        if is_to_fail {
+            end = AgentEnd::Exits(1);
+        }
+        let how = match end {
+            AgentEnd::Exits(0) if after != FOR_EVER => None,
+            AgentEnd::Exits(0) => Some("hangs"),
+            AgentEnd::Exits(_) => Some("will fail"),
+            AgentEnd::StartsNothing => Some("will lie"),
+        };
+        if let Some(how) = how {
+            self.tell(format!("{}: {name} of {resource} {how}", super::name(id)));
+            self.blame(id);
+        }
+        self.plan(after, Future::OperationEnd { host: id, life, call, end });
+    }
+
+    pub(super) fn operation_ended(&mut self, id: u32, call: i32, end: AgentEnd) {
+        let Some(host) = self.hosts.get_mut(&id) else { return };
+        let Some(operation) = host.agents.remove(&call) else { return };
+        let resource = &operation.resource;
+        let rc = match end {
+            AgentEnd::Exits(rc) => rc,
+            AgentEnd::StartsNothing => {
+                host.active.remove(resource);
+                0
+            }
+        };
+        let is_active = host.active.contains(resource);
+        let rc = match operation.name.as_str() {
+            "start" if rc != 0 => {
+                host.active.remove(resource);
+                rc
+            }
+            "stop" if rc == 0 => {
+                host.active.remove(resource);
+                rc
+            }
+            "monitor" if !is_active => RUNNING_NOT,
+            _ => rc,
+        };
+        let rc =
+            if self.promotables.contains(resource) { self.instance_ended(id, &operation, rc) } else { rc };
+        let mut finish = Finish::new(FinishStatus::Done, rc, "");
+        if operation.name == META_DATA {
+            finish.output = METADATA.into();
+        }
+        self.with(id, Input::OperationEnd { call_id: call, finish });
+        self.wake(id);
+    }
+
+    pub(super) fn operation_killed(&mut self, id: u32, call: i32) {
+        if self.hosts.get_mut(&id).and_then(|host| host.agents.remove(&call)).is_none() {
+            return;
+        }
+        let finish = Finish::new(FinishStatus::Error, 1, "ended by signal 9");
+        self.with(id, Input::OperationEnd { call_id: call, finish });
+        self.wake(id);
+    }
+
+    pub(super) fn run_fence_agent(&mut self, id: u32, order: fencer::Run) {
+        let Some(host) = self.hosts.get_mut(&id) else { return };
+        let (life, run) = (host.life, order.run);
+        host.fence_agents.insert(run);
+        let input = |wanted: &str| {
+            order.input.iter().find(|(name, _)| name == wanted).map(|(_, value)| value.as_str())
+        };
+        let target = input("nodename").and_then(number);
+        let end = |output: &str| Ended {
+            end: End::Exited(0),
+            pid: 1,
+            output: output.into(),
+            errors: String::new(),
+        };
+        let after = self.random.micros(500, 30_000);
+        let device = FENCE_AGENTS.iter().position(|agent| *agent == order.agent).unwrap_or(0);
+        let scripted = self.script.as_ref().and_then(|script| script.devices.get(device)).copied();
+        match (order.action.as_str(), target) {
+            ("metadata", _) => {
+                let ended = end(FENCE_METADATA);
+                self.plan(after, Future::FenceAgentEnd { host: id, life, run, ended, off: None });
+            }
+            (action, target) if scripted.is_some_and(|device| device.does == Does::Nothing) => {
+                if let Some(target) = target {
+                    self.tell(format!("{}: the device is dead: {action} of {}", name(id), name(target)));
+                }
+                let ended = Ended { end: End::Exited(1), ..end("") };
+                self.plan(after, Future::FenceAgentEnd { host: id, life, run, ended, off: None });
+            }
+            ("off" | "reboot", Some(target)) => match scripted {
+                Some(device) => {
+                    self.check_shot(id, target);
+                    let takes = device.takes();
+                    let deed = match device.does {
+                        Does::Lie => Future::Lie(target),
+                        _ => Future::Cut(Cut { target, is_own: id == target, is_late: false }),
+                    };
+                    self.plan(takes, deed);
+                    let (end_after, ended, off) = (takes + Duration::from_millis(1), end(""), Some(target));
+                    self.plan(end_after, Future::FenceAgentEnd { host: id, life, run, ended, off });
+                }
+                None => self.shoot(id, run, target, end("")),
+            },
+            _ => self.plan(after, Future::FenceAgentEnd { host: id, life, run, ended: end(""), off: None }),
+        }
+    }
+
+    fn shoot(&mut self, id: u32, run: u64, target: u32, ended: Ended) {
+        self.tell(format!("{}: the device is to switch {} off", name(id), name(target)));
+        self.check_shot(id, target);
+        let life = self.hosts.get(&id).map_or(0, |host| host.life);
+        let refused = Ended { end: End::Exited(1), ..ended.clone() };
+        let cut_after = self.random.micros(100_000, 2_000_000);
+        let cut = |is_late| Future::Cut(Cut { target, is_own: id == target, is_late });
+        let (end_after, ended, off) = match self.random.below(12) {
+            0 | 1 if !self.is_calm => (cut_after, refused, None),
+            2 if !self.is_calm => (FOR_EVER, refused, None),
+            // It is slower than anybody waits.
+            3 if !self.is_calm => {
+                let late = self.random.micros(15_000_000, 25_000_000);
+                self.plan(late, cut(true));
+                (FOR_EVER, refused, None)
+            }
+            5 | 6 if !self.is_calm => {
+                self.plan(cut_after, Future::Lie(target));
+                (cut_after + Duration::from_millis(1), ended, Some(target))
+            }
+            4 => {
+                self.plan(cut_after, cut(false));
+                (cut_after + self.random.micros(0, 7_000_000), ended, Some(target))
+            }
+            _ => {
+                self.plan(cut_after, cut(false));
+                (cut_after + Duration::from_millis(1), ended, Some(target))
+            }
+        };
+        let is_early = self.broken == Some(Broken::ConfirmsEarly) && off.is_some();
+        let end_after = if is_early { Duration::from_millis(1) } else { end_after };
+        self.plan(end_after, Future::FenceAgentEnd { host: id, life, run, ended, off });
+    }
+
+    pub(super) fn fence_agent_ended(&mut self, id: u32, run: u64, ended: Ended, off: Option<u32>) {
+        if !self.hosts.get_mut(&id).is_some_and(|host| host.fence_agents.remove(&run)) {
+            return;
+        }
+        if let Some(target) = off {
+            self.tell(format!("{}: the device says that {} is off", name(id), name(target)));
+            self.checks.has_returned(target);
+        }
+        self.with(id, Input::FenceAgentEnd { run, ended });
+        self.wake(id);
+    }
+
+    /// An agent is ended; what its device has begun goes on.
+    pub(super) fn kill_fence_agent(&mut self, id: u32, run: u64) {
+        let life = self.hosts.get(&id).map_or(0, |host| host.life);
+        let ended = Ended { end: End::Signal(SIGKILL), pid: 1, output: String::new(), errors: String::new() };
+        self.plan(Duration::from_millis(1), Future::FenceAgentEnd { host: id, life, run, ended, off: None });
+    }
+}

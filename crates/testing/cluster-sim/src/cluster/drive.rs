@@ -1,0 +1,466 @@
+//! What the daemon does for a manager: events in, wishes carried out, the disk, the clients.
+
+use std::time::Duration;
+
+use controller::Age;
+use pacemaker_core::recording::Origin;
+use pacemaker_core::{Config, Group, Identity, Input, Level, Manager, Now, Output, Request, Service};
+use scheduler::iso8601::Zone;
+use xml::Document;
+
+use super::configuration::{fence_order, name, option, set_option};
+use super::tape::Tape;
+use super::wire::{Event, connections, first_request, message, to_group};
+use super::{Broken, Cluster, Future, Posted};
+
+/// The wall clock at the start, in s.
+const START_S: i64 = 1_800_000_000;
+/// How soon a manager asks again for an engine that is not ready.
+const ENGINE_POLL: Duration = Duration::from_millis(20);
+/// How long the engine may be away before the manager stops what runs.
+pub(super) const ENGINE_WAIT: Duration = Duration::from_millis(pacemaker_core::ENGINE_WAIT_MS);
+/// How long a manager may take to stop what it runs when it has to do so by itself.
+pub(super) const TIME_TO_STOP: Duration = Duration::from_secs(15);
+/// How long a full disk is waited for, and how soon it is tried again: as in the daemon.
+const DISK_PATIENCE_MS: u64 = 5_000;
+const DISK_RETRY: Duration = Duration::from_secs(1);
+/// The connection of the client that makes changes.
+const CLIENT: (Service, u64) = (Service::CibReadWrite, 1);
+/// That of the agents and clients that set attributes.
+const ATTRIBUTE_CLIENT: (Service, u64) = (Service::Attributes, 1);
+/// That of the client that has nodes fenced.
+const FENCING_CLIENT: (Service, u64) = (Service::Fencer, 1);
+
+impl Cluster {
+    fn now_of(&mut self, id: u32) -> Now {
+        let (ms, ns) = (self.now_ms(), self.ring.now.0);
+        let (used_ns, clock_s) = self.hosts.get_mut(&id).map_or((0, 0), |host| {
+            host.used_ns += 1_000;
+            (host.used_ns, host.clock_s)
+        });
+        Now {
+            ms,
+            wall_s: START_S + clock_s + i64::try_from(ms / 1_000).unwrap_or(0),
+            wall_ns: u32::try_from(ns % 1_000_000_000).unwrap_or(0),
+            age: Age { seconds: used_ns / 1_000_000_000, nanoseconds: used_ns % 1_000_000_000 },
+        }
+    }
+
+    /// The supervisor starts a manager, as soon as its engine takes clients.
+    pub(super) fn start_manager(&mut self, id: u32) {
+        let is_ready = self.ring.nodes.get(&id).is_some_and(|node| node.is_settled());
+        let now = self.now_of(id);
+        let Some(host) = self.hosts.get_mut(&id).filter(|host| host.is_on && host.manager.is_none()) else {
+            return;
+        };
+        if !is_ready {
+            return self.plan(ENGINE_POLL, Future::ManagerStart(id));
+        }
+        self.lives += 1;
+        let life = self.lives;
+        host.lose_manager();
+        host.life = life;
+        let identity = Identity {
+            id,
+            name: name(id),
+            cluster_name: "sim".into(),
+            nodes: (1..=self.nodes).map(|id| (id, name(id))).collect(),
+        };
+        let config = Config {
+            uuid: format!("life-{life}"),
+            pid: u32::try_from(life).unwrap_or(0),
+            seed: self.random.next(),
+            zone: Zone::Fixed(0),
+            start_state: None,
+            action_limit: None,
+            processors: 2,
+            agents: None,
+        };
+        let state = cib::State { cib: cib::without_status(host.disk.cib.clone()), ..host.disk.clone() };
+        if let Some(tapes) = &mut self.tapes {
+            let (identity, config, state, started) = (&identity, &config, &state, &host.started);
+            let tape = Tape::start(&Origin { now, identity, config, state, started });
+            tapes.push(std::mem::replace(&mut host.tape, tape));
+        }
+        host.manager = Some(Manager::new(now, identity, config, state, host.started.clone()));
+        for (service, conn) in [CLIENT, ATTRIBUTE_CLIENT, FENCING_CLIENT] {
+            let (name, user) = ("sim".into(), "root".into());
+            self.with(id, Input::Connected { service, conn, name, uid: 0, user });
+        }
+        self.checks.has_returned(id);
+        self.tell(format!("{}: its manager starts", name(id)));
+        for client in connections(life) {
+            if let Some(node) = self.ring.nodes.get_mut(&id) {
+                node.core.engine.handle_connect(client);
+            }
+            self.request(id, client, &first_request(client, life as u32));
+        }
+        let turns = self.hosts.get(&id).and_then(|host| host.turns);
+        if let Some(saved) = self.hosts.get(&id).and_then(|host| host.attributes.clone()) {
+            self.with(id, Input::SavedAttributes(saved));
+        }
+        self.with(id, Input::Start);
+        if let Some(turns) = turns {
+            self.with(id, Input::Turns(turns));
+        }
+        if let Some(since) = self.ring.ring_since.get(&id) {
+            self.with(id, Input::Ring { since_ms: since.0 / 1_000_000 });
+        }
+        self.wake(id);
+    }
+
+    fn request(&mut self, id: u32, client: corosync_core::Client, bytes: &bytes::Bytes) {
+        let now = self.ring.now;
+        let Some(node) = self.ring.nodes.get_mut(&id) else { return };
+        node.core.engine.handle_request(now, client, bytes);
+        if let Err(problem) = self.ring.settle(id) {
+            self.fail(problem);
+        }
+    }
+
+    /// Gives a manager an input, and carries out what it wants then.
+    pub(super) fn with(&mut self, id: u32, input: Input) {
+        self.with_undrained(id, input);
+        self.drain(id);
+    }
+
+    fn drain(&mut self, id: u32) {
+        loop {
+            let Some(host) = self.hosts.get_mut(&id) else { return };
+            let Some(manager) = host.manager.as_mut() else { return };
+            let output = manager.poll_output();
+            host.tape.output(output.as_ref());
+            let Some(output) = output else { return };
+            self.carry_out(id, output);
+        }
+    }
+
+    /// One turn of the manager's loop: what has come by now, stream by stream.
+    pub(super) fn turn(&mut self, id: u32) {
+        self.note_reunion();
+        self.note_tickets(id);
+        if let Some(host) = self.hosts.get_mut(&id) {
+            host.is_woken = false;
+        }
+        loop {
+            let Some(host) = self.hosts.get_mut(&id) else { return };
+            let full: Vec<usize> = (0..host.inbox.len()).filter(|at| !host.inbox[*at].is_empty()).collect();
+            let Some(stream) = self.random.pick(&full) else { break };
+            for event in std::mem::take(&mut host.inbox[*stream]) {
+                self.hear(id, event);
+            }
+        }
+        self.with(id, Input::Timeout);
+        while self.write_collected(id) {
+            self.drain(id);
+        }
+        if let Some(host) = self.hosts.get_mut(&id) {
+            host.next_ms = host.manager.as_ref().and_then(Manager::poll_timeout);
+        }
+    }
+
+    fn hear(&mut self, id: u32, event: Event) {
+        match event {
+            Event::Members(group, members) => {
+                self.with(id, Input::Members { group, members });
+            }
+            Event::Quorum { members, quorate } => {
+                self.with(id, Input::Membership { members, quorate });
+            }
+            Event::Message { group, number } => {
+                let posted = usize::try_from(number).ok().and_then(|number| self.messages.get_mut(number));
+                let Some(posted) =
+                    posted.filter(|posted| posted.to.as_ref().is_none_or(|to| *to == name(id)))
+                else {
+                    return;
+                };
+                if posted.content.is_none() {
+                    posted.content = Document::parse(&posted.text).ok();
+                    posted.text = String::new();
+                }
+                let from = posted.from;
+                if group == Group::Controller {
+                    self.busy_until = self.busy_until.max(self.ring.now).after(self.reading);
+                }
+                let Some(content) = posted.content.clone() else {
+                    return self.fail(format!("a message of {} is not XML", name(from)));
+                };
+                self.with(id, Input::Message { group, node: from, from: name(from), content });
+            }
+        }
+    }
+
+    fn carry_out(&mut self, id: u32, output: Output) {
+        let life = self.hosts.get(&id).map_or(0, |host| host.life);
+        match output {
+            Output::Log(line) => self.log(id, line.level, &line.text),
+            Output::Answer(answer) => self.answered(id, &answer.text),
+            Output::Send { group, to, text } => self.send(id, group, to, text),
+            Output::Run { call_id, operation } => self.run_agent(id, call_id, operation),
+            Output::Kill { call_id } => {
+                let after = self.random.micros(100, 2_000);
+                self.plan(after, Future::OperationKilled { host: id, life, call: call_id });
+            }
+            Output::LookAtAgent(agent) => {
+                self.with_undrained(id, Input::AgentFile { agent, stamp: None });
+            }
+            Output::Remember { resource, start } => {
+                let Some(host) = self.hosts.get_mut(&id) else { return };
+                match start {
+                    Some(start) => host.started.insert(resource, start),
+                    None => host.started.remove(&resource),
+                };
+            }
+            Output::KeepTurns(turns) => {
+                if let Some(host) = self.hosts.get_mut(&id) {
+                    host.turns = turns;
+                }
+            }
+            Output::SaveAttributes(saved) => {
+                if let Some(host) = self.hosts.get_mut(&id) {
+                    host.attributes = saved;
+                }
+            }
+            Output::RunFenceAgent(order) => self.run_fence_agent(id, order),
+            Output::KillFenceAgent(run) => self.kill_fence_agent(id, run),
+            Output::LookForWatchdog => {
+                self.with_undrained(id, Input::Watchdog { runs: false, timeout_ms: None })
+            }
+            Output::Alert { .. } | Output::Keep(_) | Output::Note(_) => {}
+            Output::Schedule { id: number, cib, now_s } => {
+                let after = self.random.micros(500, 30_000);
+                let cib = Box::new(cib);
+                self.plan(after, Future::Decision { host: id, life, id: number, cib, now_s });
+            }
+            Output::Save { number, state } => self.save(id, number, state),
+            Output::EndHost if self.script.is_some() => {
+                self.tell(format!("{} ends its host", name(id)));
+                self.lose_power(id);
+            }
+            Output::EndHost => self.fail(format!("{} ends its host, and nobody asked for that", name(id))),
+            Output::Part { .. } => self.part(id, true),
+            Output::Leave => self.manager_left(id),
+        }
+    }
+
+    /// An answer that is given while others of the manager's wishes wait.
+    fn with_undrained(&mut self, id: u32, input: Input) {
+        let now = self.now_of(id);
+        let Some(host) = self.hosts.get_mut(&id) else { return };
+        if let Some(manager) = &mut host.manager {
+            host.tape.input(now, &input);
+            manager.handle(now, input);
+        }
+    }
+
+    fn write_collected(&mut self, id: u32) -> bool {
+        let now = self.now_of(id);
+        let Some(host) = self.hosts.get_mut(&id) else { return false };
+        let has_written = host.manager.as_mut().is_some_and(|manager| manager.write_collected(now));
+        if has_written {
+            host.tape.input(now, &Input::Collected);
+        }
+        has_written
+    }
+
+    fn log(&mut self, id: u32, level: Level, text: &str) {
+        if text.starts_with("BROKEN") && self.broken.is_some_and(Broken::is_refused) {
+            self.checks.refused += 1;
+        } else if text.starts_with("BROKEN") {
+            self.fail(format!("{}: {text}", name(id)));
+        }
+        if text.contains("answered although") {
+            self.checks.next_answer_is_unsure = true;
+        }
+        if text.starts_with("This node leaves, and may still run") {
+            self.checks.left_behind.insert(id, text.to_string());
+        }
+        if level <= Level::Notice {
+            self.tell(format!("{}: {text}", name(id)));
+        }
+    }
+
+    pub(super) fn send(&mut self, id: u32, group: Group, to: Option<String>, text: String) {
+        let life = self.hosts.get(&id).map_or(0, |host| host.life);
+        let text = match self.broken {
+            Some(Broken::ShootsAtOnce) if group == Group::Fencer => without_delay(&text),
+            _ => text,
+        };
+        if let Some(to) = to.as_deref().filter(|_| group == Group::Controller) {
+            self.note_order(to, &text);
+        }
+        let number = self.messages.len() as u64;
+        self.messages.push(Posted { from: id, to, content: None, text });
+        self.request(id, to_group(life, group), &message(number));
+    }
+
+    /// The manager hears and tells the others nothing any more. It stops what runs now (`at_once`), or if its engine stays
+    /// away.
+    pub(super) fn part(&mut self, id: u32, at_once: bool) {
+        let Some(host) = self.hosts.get(&id) else { return };
+        let Some(manager) = &host.manager else { return };
+        let (life, has_engine) = (host.life, manager.has_engine());
+        if has_engine {
+            self.disconnect(id);
+        }
+        let (input, wait) = match at_once {
+            true => (Input::EngineLost, Duration::ZERO),
+            false => (Input::EngineGone, ENGINE_WAIT),
+        };
+        self.plan(wait + TIME_TO_STOP, Future::MustHaveStopped { host: id, life });
+        self.with(id, input);
+        self.wake(id);
+    }
+
+    /// The engine notices that its manager is gone.
+    pub(super) fn disconnect(&mut self, id: u32) {
+        let (now, life) = (self.ring.now, self.hosts.get(&id).map_or(0, |host| host.life));
+        let Some(node) = self.ring.nodes.get_mut(&id) else { return };
+        for client in connections(life) {
+            node.core.engine.handle_disconnect(now, client);
+        }
+        if let Err(problem) = self.ring.settle(id) {
+            self.fail(problem);
+        }
+    }
+
+    fn manager_left(&mut self, id: u32) {
+        self.tell(format!("{}: its manager has left", name(id)));
+        let Some(host) = self.hosts.get_mut(&id) else { return };
+        let has_engine = host.manager.as_ref().is_some_and(Manager::has_engine);
+        let left = self.checks.not_warned_of(host);
+        host.lose_manager();
+        if has_engine {
+            self.disconnect(id);
+        }
+        if !left.is_empty() {
+            self.fail(format!("{} leaves while it runs {left:?}", name(id)));
+        }
+        // Somebody starts it again, or its supervisor does.
+        let after = self.random.micros(500_000, 20_000_000);
+        self.plan_by_chance(after, Future::ManagerStart(id));
+    }
+
+    pub(super) fn decide(&mut self, host: u32, id: u32, cib: &Document, now_s: i64) {
+        let options = scheduler::Options { now_s, ..scheduler::Options::default() };
+        let cib = self.spoil_input(cib);
+        let decision = scheduler::schedule(&cib, &options).map(|decision| {
+            let wait_s = decision.recheck_by().and_then(|by_s| u64::try_from(by_s - now_s).ok());
+            (decision.to_xml(), wait_s.map(|wait_s| wait_s.saturating_mul(1_000)))
+        });
+        match decision {
+            Ok((mut graph, recheck_ms)) => {
+                self.spoil(&mut graph);
+                self.with(host, Input::Decision { id, recheck_ms, graph });
+            }
+            Err(error) => self.fail(format!("no decision: {error}")),
+        }
+        self.wake(host);
+    }
+
+    // ---- the disk
+
+    fn save(&mut self, id: u32, number: u64, state: Box<cib::State>) {
+        let Some(host) = self.hosts.get_mut(&id) else { return };
+        let is_writing = host.unsaved.replace((number, state)).is_some();
+        let life = host.life;
+        if !is_writing {
+            let after = self.random.micros(100, 15_000);
+            self.plan(after, Future::Saved { host: id, life });
+        }
+    }
+
+    /// The disk has written what it was given last, or refuses.
+    pub(super) fn saved(&mut self, id: u32) {
+        let (now_ms, broken) = (self.now_ms(), self.broken);
+        let Some(host) = self.hosts.get_mut(&id) else { return };
+        let Some((number, state)) = host.unsaved.take() else { return };
+        let (life, kept) = (host.life, state.kept());
+        if host.full_until_ms > now_ms {
+            host.unsaved = Some((number, state));
+            let since_ms = *host.refuses_since_ms.get_or_insert(now_ms);
+            self.plan(DISK_RETRY, Future::Saved { host: id, life });
+            if now_ms - since_ms < DISK_PATIENCE_MS {
+                return;
+            }
+        } else {
+            host.refuses_since_ms = None;
+            if broken != Some(Broken::ForgetsChanges) {
+                host.disk = *state;
+            }
+        }
+        self.with(id, Input::Saved { number, kept });
+        self.wake(id);
+    }
+
+    // ---- a client that changes the configuration
+
+    pub(super) fn change(&mut self, id: u32) {
+        let option = option(self.changes + 1);
+        self.checks.probes.insert(self.changes + 1);
+        self.ask(id, |call| set_option(call, &option, &option, "1"));
+    }
+
+    /// A client on a node asks for a change of the CIB. Gives the number of its call.
+    pub(super) fn ask(&mut self, id: u32, wish: impl FnOnce(u32) -> Option<Document>) -> u32 {
+        let Some(wish) = wish(self.changes + 1) else { return 0 };
+        self.changes += 1;
+        let number = i32::try_from(self.changes).unwrap_or(0);
+        let (service, conn) = CLIENT;
+        let message = Some(wish);
+        let request = Request { service, conn, id: number, wants_response: true, message, groups: None };
+        self.with(id, Input::Request(request));
+        self.wake(id);
+        self.changes
+    }
+
+    /// `attrd_updater` on a node; `None` deletes the attribute.
+    pub(super) fn set_attribute(&mut self, id: u32, name: &str, value: Option<&str>) {
+        let mut message = Document::new("create_attrd_op");
+        for (key, text) in [("task", Some("update")), ("attr_name", Some(name)), ("attr_value", value)] {
+            text.iter().for_each(|text| message.set_attr(message.root(), key, text));
+        }
+        let ((service, conn), message) = (ATTRIBUTE_CLIENT, Some(message));
+        self.with(
+            id,
+            Input::Request(Request { service, conn, id: 1, wants_response: false, message, groups: None }),
+        );
+        self.wake(id);
+    }
+
+    /// A client on a node wants another one fenced.
+    pub(super) fn ask_to_fence(&mut self, id: u32, target: u32) {
+        let message = fence_order(target);
+        let (service, conn) = FENCING_CLIENT;
+        let request = Request { service, conn, id: 1, wants_response: true, message, groups: None };
+        self.with(id, Input::Request(request));
+        self.wake(id);
+    }
+
+    /// A client hears the end of its change. One that was made without quorum, or on the smaller side, may be lost.
+    fn answered(&mut self, id: u32, text: &str) {
+        let is_unsure = std::mem::take(&mut self.checks.next_answer_is_unsure);
+        let Ok(answer) = Document::parse(text) else { return };
+        let root = answer.root_element();
+        let change = root.attr("cib_callid").and_then(|call| call.parse::<u32>().ok());
+        let (Some(change), Some("0")) = (change, root.attr("cib_rc")) else { return };
+        if let Some(script) = &mut self.script {
+            return script.note_answer(change);
+        }
+        let manager = self.hosts.get(&id).and_then(|host| host.manager.as_ref());
+        let counts = manager.is_some_and(|manager| {
+            manager.controller().is_quorate() && !manager.copy().standing().is_minor && !is_unsure
+        });
+        if counts && self.checks.probes.contains(&change) {
+            self.tell(format!("{}: {} is acknowledged", name(id), option(change)));
+            self.checks.acknowledged.push(option(change));
+        }
+    }
+}
+
+/// A fencer's message without the delay that was asked for.
+fn without_delay(text: &str) -> String {
+    let Some((before, rest)) = text.split_once("st_delay=\"") else { return text.to_string() };
+    let after = rest.split_once('"').map_or("", |(_, after)| after);
+    format!("{before}st_delay=\"0\"{after}")
+}

@@ -1,0 +1,108 @@
+//! A host besides its engine: a manager or none, what runs there, and what survives a crash.
+
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+
+use controller::Tie;
+use executor::Operation;
+use pacemaker_core::{Group, Manager, Start};
+use xml::Document;
+
+use crate::cluster::promotable::Instances;
+use crate::cluster::tape::Tape;
+use crate::cluster::wire::Event;
+
+/// Streams of events that a manager reads: one for each group, and quorum. No order goes across them.
+pub(crate) const STREAMS: usize = Group::ALL.len() + 1;
+
+/// The host.
+#[derive(Debug)]
+pub(crate) struct Host {
+    pub id: u32,
+    pub is_on: bool,
+    /// How far its wall clock is ahead of the others, in s.
+    pub clock_s: i64,
+    /// Number of the manager's run, unique in the cluster; what was planned for an earlier one is void.
+    pub life: u64,
+    pub manager: Option<Manager>,
+    /// What happened to it, if that is recorded.
+    pub tape: Tape,
+    /// The manager runs, but handles nothing.
+    pub is_hung: bool,
+    pub inbox: [VecDeque<Event>; STREAMS],
+    /// A turn of the manager is planned.
+    pub is_woken: bool,
+    /// When the manager wants to be woken at the latest, in ms.
+    pub next_ms: Option<u64>,
+    /// CPU time of the manager.
+    pub used_ns: u64,
+    /// Resources that run here, whoever looks after them.
+    pub active: BTreeSet<String>,
+    pub instances: Instances,
+    pub started: BTreeMap<String, Start>,
+    /// Since when the other one of two nodes is lost.
+    pub turns: Option<Tie>,
+    /// The transient attributes that the manager has saved for a restart.
+    pub attributes: Option<Document>,
+    pub disk: cib::State,
+    /// States on their way to the disk.
+    pub unsaved: Option<(u64, Box<cib::State>)>,
+    pub full_until_ms: u64,
+    /// When the disk began to refuse what it was given.
+    pub refuses_since_ms: Option<u64>,
+    /// Agents that run for the manager.
+    pub agents: BTreeMap<i32, Operation>,
+    pub fence_agents: BTreeSet<u64>,
+}
+
+impl Host {
+    pub fn new(id: u32, disk: cib::State) -> Host {
+        Host {
+            id,
+            is_on: true,
+            clock_s: 0,
+            life: 0,
+            manager: None,
+            tape: Tape::default(),
+            is_hung: false,
+            inbox: Default::default(),
+            is_woken: false,
+            next_ms: None,
+            used_ns: 0,
+            active: BTreeSet::new(),
+            instances: Instances::new(),
+            started: BTreeMap::new(),
+            turns: None,
+            attributes: None,
+            disk,
+            unsaved: None,
+            full_until_ms: 0,
+            refuses_since_ms: None,
+            agents: BTreeMap::new(),
+            fence_agents: BTreeSet::new(),
+        }
+    }
+
+    /// The manager is gone; what it started goes on.
+    pub fn lose_manager(&mut self) {
+        self.manager = None;
+        self.is_hung = false;
+        self.inbox = Default::default();
+        self.is_woken = false;
+        self.next_ms = None;
+        self.unsaved = None;
+        self.refuses_since_ms = None;
+        self.agents.clear();
+        self.fence_agents.clear();
+    }
+
+    /// Everything but the disk is gone.
+    pub fn lose_power(&mut self) {
+        self.lose_manager();
+        self.is_on = false;
+        self.active.clear();
+        self.instances.clear();
+        self.started.clear();
+        self.turns = None;
+        self.attributes = None;
+    }
+}

@@ -1,0 +1,456 @@
+//! Whole clusters: hosts with an engine and a manager each, as on servers, with the real scheduler, and with agents,
+//! fence devices, disks and clients that are invented.
+//!
+//! [`run_cluster`] plays one: it forms, has some faults, and must come to rest after them. `check` has what must hold at each
+//! step and in the end; `drive` does for a manager what the daemon does; `devices` are the agents; `faults` go wrong.
+//! `promotable`, `tickets` and `hangs` each have one feature with its invariants.
+
+mod broken;
+mod check;
+mod configuration;
+mod devices;
+mod drive;
+mod faults;
+mod hangs;
+mod host;
+mod load;
+#[cfg(test)]
+mod moments;
+mod promotable;
+mod scenario;
+mod tape;
+mod tickets;
+mod tie;
+mod wire;
+
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::time::Duration;
+
+use pacemaker_core::Input;
+use totem::Instant;
+use xml::Document;
+
+use crate::options::{Options, QuorumKind};
+use crate::random::Random;
+use crate::world::World;
+pub use broken::Broken;
+use check::Checks;
+use configuration::{Layout, initial, name};
+use devices::{AgentEnd, Cut};
+use host::Host;
+pub use load::Load;
+use scenario::Script;
+pub use scenario::{Played, play_scenario};
+use tape::Tape;
+pub use tape::record_cluster;
+pub use tie::run_tie;
+
+/// Lines of the story that a failure shows.
+const STORY_LINES: usize = 300;
+/// How long a cluster may take to form, and to come to rest after its last fault, in virtual time.
+const FORMING: Duration = Duration::from_secs(60);
+const CALM: Duration = Duration::from_secs(150);
+/// How long a cluster at rest is watched.
+const REST: Duration = Duration::from_secs(7);
+
+/// Clusters of seeds from this one on also have a promotable clone with notifications, a ticket, and managers that hang.
+pub const STATEFUL_SEEDS: u64 = 1_000_000_000;
+
+/// Numbers of a run that went well.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct ClusterReport {
+    pub nodes: u32,
+    pub shots: u32,
+    /// How often a fence device has said that a node is off, and it was not.
+    pub lies: u32,
+    /// Orders that a guard of the manager has refused: none, unless something is broken on purpose.
+    pub refused: u32,
+    /// Changes that clients were told to be made.
+    pub acknowledged: usize,
+    /// Virtual time from the last fault until everything ran, in ms.
+    pub settled_ms: u64,
+}
+
+/// Something that will happen. A `life` is that of the manager it is for.
+enum Future {
+    Turn {
+        host: u32,
+        life: u64,
+    },
+    OperationEnd {
+        host: u32,
+        life: u64,
+        call: i32,
+        end: AgentEnd,
+    },
+    OperationKilled {
+        host: u32,
+        life: u64,
+        call: i32,
+    },
+    Decision {
+        host: u32,
+        life: u64,
+        id: u32,
+        cib: Box<Document>,
+        now_s: i64,
+    },
+    Saved {
+        host: u32,
+        life: u64,
+    },
+    FenceAgentEnd {
+        host: u32,
+        life: u64,
+        run: u64,
+        ended: fencer::Ended,
+        off: Option<u32>,
+    },
+    Cut(Cut),
+    /// A fence device is about to say that a node is off, and has done nothing.
+    Lie(u32),
+    MustHaveStopped {
+        host: u32,
+        life: u64,
+    },
+    MustBeFenced {
+        host: u32,
+        life: u64,
+    },
+    Resume(u32),
+    PowerOn(u32),
+    EngineStart(u32),
+    ManagerStart(u32),
+    Change(u32),
+    Leave(u32),
+}
+
+/// A message of a group: for one node or all.
+struct Posted {
+    from: u32,
+    to: Option<String>,
+    content: Option<Document>,
+    text: String,
+}
+
+/// One cluster.
+struct Cluster {
+    ring: World,
+    random: Random,
+    /// Chance for what was added to the faults later: old seeds go on meaning the same.
+    more_random: Random,
+    nodes: u32,
+    has_fencing: bool,
+    /// What may run once.
+    resources: BTreeSet<String>,
+    /// Clones with one promoted instance and notifications.
+    promotables: BTreeSet<String>,
+    /// The ticket that a resource depends on.
+    tickets: BTreeMap<String, String>,
+    broken: Option<Broken>,
+    /// In a scenario nothing goes wrong, and nobody comes back, that it does not name.
+    script: Option<Script>,
+    hosts: BTreeMap<u32, Host>,
+    futures: BTreeMap<(Instant, u64), Future>,
+    count: u64,
+    lives: u64,
+    /// Recordings of managers that are gone, if recordings are wanted.
+    tapes: Option<Vec<Tape>>,
+    messages: Vec<Posted>,
+    changes: u32,
+    checks: Checks,
+    /// What it takes a manager to read a message of the others, if all share one processor, and until when that is busy.
+    reading: Duration,
+    busy_until: Instant,
+    /// Agents and devices do what they are told, and nothing breaks any more.
+    is_calm: bool,
+    story: VecDeque<String>,
+    /// The first thing that was wrong.
+    problem: Option<String>,
+}
+
+/// Plays the cluster of a seed.
+///
+/// # Errors
+/// What was wrong, and what had happened before.
+pub fn run_cluster(seed: u64, broken: Option<Broken>) -> Result<ClusterReport, String> {
+    let mut cluster = cluster_of(seed, broken)?;
+    let outcome = cluster.play();
+    outcome.map_err(|problem| {
+        let (nodes, has_fencing) = (cluster.nodes, cluster.has_fencing);
+        let story: Vec<String> = cluster.story.into();
+        format!("seed {seed}, {nodes} nodes, fencing {has_fencing}: {problem}\n{}", story.join("\n"))
+    })
+}
+
+fn cluster_of(seed: u64, broken: Option<Broken>) -> Result<Cluster, String> {
+    let mut random = Random::new(seed);
+    let nodes = match broken {
+        Some(Broken::ConfirmsEarly | Broken::ShootsAtOnce) => 2,
+        Some(Broken::ForgetsChanges) => 3,
+        _ => 2 + u32::try_from(random.below(3)).unwrap_or(0),
+    };
+    let has_fencing = broken.is_some() || random.chance(750);
+    let loss = if random.chance(300) { random.below(30) } else { 0 };
+    let mut layout = Layout::usual(nodes, has_fencing);
+    layout.failure_timeout_s = matches!(seed % 8, 1 | 3).then_some(20);
+    if seed >= STATEFUL_SEEDS {
+        layout.add_stateful();
+    }
+    let mut cluster = Cluster::new(random, &layout, loss)?;
+    cluster.more_random = Random::new(!seed);
+    cluster.broken = broken;
+    Ok(cluster)
+}
+
+impl Cluster {
+    fn new(mut random: Random, layout: &Layout, loss: u64) -> Result<Cluster, String> {
+        let nodes = layout.nodes;
+        let options = Options {
+            quorum: if nodes == 2 { QuorumKind::TwoNode } else { QuorumKind::Majority },
+            ..Options::for_managers(nodes, loss)
+        };
+        let ring = World::new(options, Random::new(random.next()))?;
+        let disk = initial(layout)?;
+        let mut cluster = Cluster {
+            ring,
+            random,
+            more_random: Random::new(0),
+            nodes,
+            has_fencing: layout.devices > 0,
+            resources: (layout.resources.iter().map(|resource| resource.name.clone()))
+                .chain(layout.promotables.iter().map(|clone| promotable::promoted(&clone.name)))
+                .collect(),
+            promotables: layout.promotables.iter().map(|clone| clone.name.clone()).collect(),
+            tickets: layout
+                .resources
+                .iter()
+                .filter_map(|r| Some((r.name.clone(), r.ticket.clone()?)))
+                .collect(),
+            broken: None,
+            script: None,
+            hosts: (1..=nodes).map(|id| (id, Host::new(id, disk.clone()))).collect(),
+            futures: BTreeMap::new(),
+            count: 0,
+            lives: 0,
+            tapes: None,
+            messages: Vec::new(),
+            changes: 0,
+            checks: Checks::default(),
+            reading: Duration::ZERO,
+            busy_until: Instant(0),
+            is_calm: true,
+            story: VecDeque::new(),
+            problem: None,
+        };
+        for id in 1..=nodes {
+            let after = cluster.random.micros(0, 900_000);
+            cluster.plan(after, Future::ManagerStart(id));
+        }
+        Ok(cluster)
+    }
+
+    fn play(&mut self) -> Result<ClusterReport, String> {
+        self.until_well(FORMING)?;
+        self.check_notified()?;
+        self.is_calm = false;
+        for _ in 0..=self.random.below(4) {
+            self.fault();
+            self.set_clocks();
+            self.stateful_fault();
+            let pause = self.random.micros(10_000, 15_000_000);
+            self.run(self.ring.now.after(pause))?;
+        }
+        self.mend();
+        let start = self.ring.now;
+        self.until_well(CALM)?;
+        let settled = self.ring.now.since(start);
+        if self.has_fencing && !self.promotables.is_empty() && self.more_random.chance(300) {
+            self.run(self.ring.now.after(REST))?;
+            self.until_well(CALM)?;
+            self.evacuate_hung_member()?;
+        }
+        self.run(self.ring.now.after(REST))?;
+        self.until_well(REST)?;
+        self.check_rest()?;
+        Ok(ClusterReport {
+            nodes: self.nodes,
+            shots: self.checks.shots,
+            lies: self.checks.lies,
+            refused: self.checks.refused,
+            acknowledged: self.checks.acknowledged.len(),
+            settled_ms: u64::try_from(settled.as_millis()).unwrap_or(u64::MAX),
+        })
+    }
+
+    /// Goes on until everything runs.
+    fn until_well(&mut self, limit: Duration) -> Result<(), String> {
+        const LOOK: Duration = Duration::from_millis(200);
+        let end = self.ring.now.after(limit);
+        loop {
+            self.run(self.ring.now.after(LOOK))?;
+            match self.what_is_missing() {
+                None => return Ok(()),
+                Some(missing) if self.ring.now >= end => {
+                    return Err(format!("not at rest after {limit:?}: {missing}"));
+                }
+                Some(_) => {}
+            }
+        }
+    }
+
+    fn plan(&mut self, after: Duration, future: Future) {
+        self.count += 1;
+        self.futures.insert((self.ring.now.after(after), self.count), future);
+    }
+
+    fn now_ms(&self) -> u64 {
+        self.ring.now.0 / 1_000_000
+    }
+
+    fn tell(&mut self, text: String) {
+        if self.story.len() >= STORY_LINES {
+            self.story.pop_front();
+        }
+        self.story.push_back(format!("{:>7} {text}", self.now_ms()));
+    }
+
+    fn fail(&mut self, problem: String) {
+        self.problem.get_or_insert(problem);
+    }
+
+    /// Does something later that a scenario would name if it wanted it.
+    fn plan_by_chance(&mut self, after: Duration, future: Future) {
+        if self.script.is_none() {
+            self.plan(after, future);
+        }
+    }
+
+    /// Lets time pass.
+    fn run(&mut self, end: Instant) -> Result<(), String> {
+        loop {
+            let planned = self.futures.keys().next().map(|(at, _)| *at);
+            let wanted = self.hosts.values().filter(|host| !host.is_woken).filter_map(|host| host.next_ms);
+            let wanted = wanted.min().map(|ms| Instant(ms * 1_000_000));
+            let next = [planned, wanted].into_iter().flatten().min().unwrap_or(end).min(end);
+            let has_news = |ring: &World| ring.nodes.values().any(|node| !node.told.is_empty());
+            if self.ring.run(next.max(self.ring.now), has_news)? {
+                self.take_news();
+            } else if next == end && planned != Some(end) {
+                return Ok(());
+            } else if planned == Some(next) {
+                if let Some((_, future)) = self.futures.pop_first() {
+                    self.happen(future);
+                }
+            } else {
+                self.wake_late();
+            }
+            if let Some(problem) = self.problem.take() {
+                return Err(problem);
+            }
+        }
+    }
+
+    fn take_news(&mut self) {
+        let told: Vec<_> = self
+            .ring
+            .nodes
+            .iter_mut()
+            .flat_map(|(id, node)| std::mem::take(&mut node.told).into_iter().map(|told| (*id, told)))
+            .collect();
+        for (id, (client, bytes)) in told {
+            let Some(host) = self.hosts.get_mut(&id).filter(|host| host.life == client.conn / 10) else {
+                continue;
+            };
+            let stream = if client.service == corosync_core::Service::Quorum {
+                host::STREAMS - 1
+            } else {
+                (client.conn % 10) as usize
+            };
+            if let Some(event) = wire::read(client, &bytes) {
+                host.inbox[stream].push_back(event);
+                self.wake(id);
+            }
+        }
+    }
+
+    fn wake(&mut self, id: u32) {
+        let after = self.random.micros(10, 400) + self.busy_until.since(self.ring.now);
+        let Some(host) = self.hosts.get_mut(&id).filter(|host| !host.is_woken) else { return };
+        host.is_woken = true;
+        let life = host.life;
+        self.plan(after, Future::Turn { host: id, life });
+    }
+
+    /// Wakes the managers whose time has come.
+    fn wake_late(&mut self) {
+        let now_ms = self.now_ms();
+        let is_due = |host: &&Host| !host.is_woken && host.next_ms.is_some_and(|at| at <= now_ms);
+        let due: Vec<u32> = self.hosts.values().filter(is_due).map(|host| host.id).collect();
+        due.into_iter().for_each(|id| self.wake(id));
+    }
+
+    /// A manager of this run is there to hear something.
+    fn lives(&self, id: u32, life: u64) -> bool {
+        self.hosts.get(&id).is_some_and(|host| host.life == life && host.manager.is_some())
+    }
+
+    fn happen(&mut self, future: Future) {
+        // Who stands still does it when it goes on.
+        let host = match &future {
+            Future::Turn { host, .. }
+            | Future::OperationEnd { host, .. }
+            | Future::OperationKilled { host, .. }
+            | Future::Decision { host, .. }
+            | Future::Saved { host, .. }
+            | Future::MustHaveStopped { host, .. }
+            | Future::FenceAgentEnd { host, .. } => Some(*host),
+            Future::EngineStart(host)
+            | Future::ManagerStart(host)
+            | Future::Change(host)
+            | Future::Leave(host) => Some(*host),
+            Future::Cut(_)
+            | Future::Lie(_)
+            | Future::PowerOn(_)
+            | Future::Resume(_)
+            | Future::MustBeFenced { .. } => None,
+        };
+        if host.is_some_and(|host| self.ring.paused.contains_key(&host) || self.is_hung(host)) {
+            let after = match future {
+                Future::MustHaveStopped { .. } => drive::TIME_TO_STOP,
+                _ => self.random.micros(1_000, 20_000),
+            };
+            return self.plan(after, future);
+        }
+        match future {
+            Future::Turn { host, life } if self.lives(host, life) => self.turn(host),
+            Future::OperationEnd { host, life, call, end } if self.lives(host, life) => {
+                self.operation_ended(host, call, end);
+            }
+            Future::OperationKilled { host, life, call } if self.lives(host, life) => {
+                self.operation_killed(host, call);
+            }
+            Future::Decision { host, life, id, cib, now_s } if self.lives(host, life) => {
+                self.decide(host, id, &cib, now_s);
+            }
+            Future::Saved { host, life } if self.lives(host, life) => self.saved(host),
+            Future::FenceAgentEnd { host, life, run, ended, off } if self.lives(host, life) => {
+                self.fence_agent_ended(host, run, ended, off);
+            }
+            Future::MustHaveStopped { host, life } if self.lives(host, life) => self.check_stopped(host),
+            Future::MustBeFenced { host, life } if self.lives(host, life) => self.check_hung_is_fenced(host),
+            Future::Resume(id) => self.resume(id),
+            Future::Lie(target) => self.lie(target),
+            Future::Cut(cut) => self.cut_power(cut),
+            Future::PowerOn(id) => self.power_on(id),
+            Future::EngineStart(id) => self.start_engine(id),
+            Future::ManagerStart(id) => self.start_manager(id),
+            Future::Change(id) => self.change(id),
+            Future::Leave(id) => {
+                self.with(id, Input::ShutdownRequest);
+                self.wake(id);
+            }
+            _ => {}
+        }
+    }
+}

@@ -1,0 +1,117 @@
+//! What a node writes into the CIB may be older than what another one has told since.
+
+use controller::TOLD_AT_JOINING;
+use xml::Element;
+
+use super::*;
+
+/// The state of a node as another one's copy has it.
+fn state_of(cib: &Document, id: u32) -> Element<'_> {
+    let states = cib.root_element().child("status").unwrap().children_named("node_state");
+    states.into_iter().find(|state| state.attr("id") == Some(&id.to_string())).unwrap()
+}
+
+/// A DC that was cut off deletes what it takes for gone with all others, and is heard when the cables are whole again.
+#[test]
+fn attributes_that_somebody_else_deletes_are_written_again() {
+    let mut cluster = formed(7, 3);
+    let leader = cluster.leader();
+    for (at, whose) in [(1 + leader % 3, leader), (leader, 1 + leader % 3)] {
+        let has_attributes = |cluster: &Cluster| {
+            state_of(&cluster.copy_of(leader), whose).child("transient_attributes").is_some()
+        };
+        assert!(has_attributes(&cluster));
+        let first = cluster.messages.len();
+        let place = format!("//node_state[@id='{whose}']/transient_attributes");
+        cluster.change_by_client(at, Operation::Delete, Some(&place), options::XPATH, None);
+        cluster.until("they are deleted", |cluster| cluster.has_said(at, first, "cib_delete"));
+        cluster.pass(Duration::from_secs(1));
+        assert!(has_attributes(&cluster), "{}", cluster.told());
+    }
+}
+
+/// The DC writes what a node told when it joined; an operation of that node has ended since.
+#[test]
+fn a_result_outlives_what_was_told_before_it() {
+    let mut cluster = formed(3, 3);
+    let leader = cluster.leader();
+    let member = 1 + leader % 3;
+    let resource = cluster.places()[&member].first().unwrap().clone();
+    let key = format!("{resource}_last_0");
+    let status = |cluster: &Cluster| {
+        let copy = cluster.copy_of(leader);
+        let mut results = state_of(&copy, member).descendants();
+        let last = results.find(|op| op.attr("id") == Some(&key)).unwrap();
+        last.attr("op-status").unwrap().to_string()
+    };
+    let copy = cluster.copy_of(leader);
+    let mut told = Document::new("node_state");
+    let root = told.root();
+    told.set_attr(root, "id", &member.to_string());
+    told.set_attr(root, "crm-debug-origin", TOLD_AT_JOINING);
+    told.import(root, &copy, state_of(&copy, member).child("lrm").unwrap().id());
+    let last = told.find_id(root, &key).unwrap();
+    for (name, value) in [("op-status", "-1"), ("rc-code", "193"), ("transition-magic", "-1:193;1:1:0:then")]
+    {
+        told.set_attr(last, name, value);
+    }
+    let bits = options::QUORUM_OVERRIDE;
+    let change = cib::message::change(&name(leader), 0, Operation::Modify, Some("status"), bits, Some(&told));
+    cluster.send(leader, Group::Cib, None, change.to_text());
+    let first = cluster.messages.len();
+    cluster.until("the member writes its result again", |cluster| cluster.has_said(member, first, &key));
+    cluster.pass(Duration::from_secs(1));
+    assert_eq!(status(&cluster), "0", "{}", cluster.told());
+    cluster.rest();
+}
+
+/// A manager crashes and the next one is told to leave before it has met the others: nobody else can see to it that what the
+/// first one had started is stopped.
+#[test]
+fn who_leaves_before_it_has_met_the_others_stops_what_runs() {
+    for seed in 0..8 {
+        let mut cluster = formed(seed, 2 + u32::try_from(seed % 3).unwrap());
+        let holder = cluster.holders("vip")[0];
+        assert!(cluster.kill_manager(holder));
+        cluster.lose_sight();
+        cluster.pass(Duration::from_millis(20));
+        cluster.start_manager(holder);
+        cluster.with(holder, pacemaker_core::Input::ShutdownRequest);
+        cluster.until("it has left", |cluster| cluster.hosts[&holder].manager.is_none());
+        assert!(cluster.hosts[&holder].active.is_empty(), "{}", cluster.told());
+        cluster.plan(Duration::from_secs(1), Future::ManagerStart(holder));
+        cluster.rest();
+    }
+}
+
+/// A node that has just started may be asked to join before it has heard anything of the others' copies. What it says of its
+/// own must be true then, or an old one with many changes would take the place of what a quorum has made since.
+#[test]
+fn a_node_knows_from_the_start_what_its_copy_is_worth() {
+    let mut cluster = formed(5, 3);
+    let leader = cluster.leader();
+    let member = 1 + leader % 3;
+    assert!(cluster.kill_manager(member));
+    cluster.pass(Duration::from_secs(2));
+    let first = cluster.messages.len();
+    cluster.start_manager(member);
+    let mut offer = Document::new("create_request_adv");
+    let root = offer.root();
+    for (name, value) in [
+        ("t", "crmd"),
+        ("subt", "request"),
+        ("crm_task", "join_offer"),
+        ("crm_sys_to", "crmd"),
+        ("join_id", "1"),
+        (cib::message::STANDING, "known=1 term=1 promised=1 minor=0 made=0.1"),
+    ] {
+        offer.set_attr(root, name, value);
+    }
+    let members = pacemaker_core::Members { nodes: (1..=3).collect(), ..Default::default() };
+    cluster.with(member, pacemaker_core::Input::Members { group: Group::Controller, members });
+    let (node, from) = (leader, name(leader));
+    let message = pacemaker_core::Input::Message { group: Group::Controller, node, from, content: offer };
+    cluster.with(member, message);
+    assert!(cluster.has_said(member, first, "join_request"));
+    assert!(cluster.has_said(member, first, "relevo_standing=\"known=1 term=1"), "{}", cluster.told());
+}

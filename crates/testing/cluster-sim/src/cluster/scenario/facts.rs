@@ -1,0 +1,134 @@
+//! What can be expected, and what is so.
+
+use std::collections::BTreeSet;
+
+use base::Score;
+use scheduler::ClusterOptions;
+use scheduler::iso8601::{Moment, Zone};
+
+use crate::cluster::Cluster;
+use crate::cluster::configuration::name;
+use crate::cluster::promotable::promoted;
+
+/// No option of a scenario has a rule.
+const ANY_TIME: Moment = Moment { epoch_s: 0, zone: Zone::Fixed(0) };
+
+/// What an `expect` line asks for.
+#[derive(Debug, Clone)]
+pub(super) enum Fact {
+    /// Where a resource runs.
+    Place(String),
+    /// Which nodes have this cluster option in their copies of the CIB.
+    Option {
+        name: String,
+        value: String,
+    },
+    /// Where the promoted instance of a clone runs.
+    Promoted(String),
+    /// The calls of a resource's agent on a node.
+    Calls(String, u32),
+    /// Which nodes have this transient attribute.
+    Attribute(String),
+    Fenced,
+    Quorum,
+    /// Whether the cluster says that clocks of nodes differ.
+    Clocks,
+    /// The fail counts of all resources on all nodes, added up.
+    Failures,
+    Started,
+    Stopped,
+    Confirmed,
+}
+
+impl Cluster {
+    /// A fact in the words of a scenario.
+    pub(super) fn fact(&mut self, fact: &Fact) -> String {
+        match fact {
+            Fact::Place(resource) => {
+                let hosts = self.hosts.values().filter(|host| host.active.contains(resource));
+                format!("{resource} {}", places(hosts.map(|host| host.id)))
+            }
+            Fact::Promoted(resource) => {
+                let hosts = self.hosts.values().filter(|host| host.active.contains(&promoted(resource)));
+                format!("promoted {resource} {}", places(hosts.map(|host| host.id)))
+            }
+            Fact::Calls(resource, id) => {
+                let calls =
+                    self.script.as_mut().and_then(|script| script.calls.remove(&(resource.clone(), *id)));
+                list(&format!("calls {resource} on {}", name(*id)), calls.unwrap_or_default(), "nothing")
+            }
+            Fact::Attribute(attribute) => {
+                let copies = self.hosts.values().filter_map(|host| host.manager.as_ref());
+                let ids: BTreeSet<u32> =
+                    copies.flat_map(|manager| nodes_with(manager.copy(), attribute)).collect();
+                format!("attribute {attribute} {}", places(ids.into_iter()))
+            }
+            Fact::Option { name: option, value } => {
+                let has = |host: &&crate::cluster::Host| {
+                    let cib = host.manager.as_ref().map(pacemaker_core::Manager::copy);
+                    cib.is_some_and(|cib| ClusterOptions::of(cib, ANY_TIME).get(option) == Some(value))
+                };
+                let hosts = self.hosts.values().filter(has).map(|host| host.id);
+                format!("{option}={value} {}", places(hosts))
+            }
+            Fact::Quorum => {
+                let nodes = self.ring.nodes.values().filter(|node| !self.ring.paused.contains_key(&node.id));
+                let quorate = nodes.filter(|node| node.is_settled() && node.core.engine.is_quorate());
+                list("quorum", quorate.map(|node| name(node.id)), "nobody")
+            }
+            Fact::Clocks => {
+                let mut copies = self.hosts.values().filter_map(|host| host.manager.as_ref());
+                let differ = copies.any(|manager| has_clocks_that_differ(manager.copy()));
+                format!("clocks {}", if differ { "differ" } else { "equal" })
+            }
+            Fact::Failures => {
+                let copies = self.hosts.values().filter_map(|host| host.manager.as_ref());
+                format!(
+                    "failures {}",
+                    copies.map(|manager| failures(manager.copy())).max().unwrap_or_default()
+                )
+            }
+            Fact::Fenced | Fact::Started | Fact::Stopped | Fact::Confirmed => {
+                let Some(script) = &mut self.script else { return String::new() };
+                match fact {
+                    Fact::Started => list("started", std::mem::take(&mut script.started), "nothing"),
+                    Fact::Stopped => list("stopped", std::mem::take(&mut script.stopped), "nothing"),
+                    Fact::Confirmed => list("confirmed", std::mem::take(&mut script.confirmed), "nothing"),
+                    _ => list("fenced", script.fenced.iter().copied().map(name), "nobody"),
+                }
+            }
+        }
+    }
+}
+
+/// Whether the clock of a node is said not to be that of the DC.
+fn has_clocks_that_differ(cib: &xml::Document) -> bool {
+    let mut pairs = cib.root_element().descendants();
+    pairs.any(|pair| pair.attr("name") == Some(base::CLOCK_ATTRIBUTE))
+}
+
+fn nodes_with(cib: &xml::Document, attribute: &str) -> Vec<u32> {
+    let states = cib.root_element().child("status").into_iter().flat_map(|status| status.children());
+    let states = states.filter(|state| state.descendants().any(|pair| pair.attr("name") == Some(attribute)));
+    states.filter_map(|state| state.attr("id")?.parse().ok()).collect()
+}
+
+fn failures(cib: &xml::Document) -> Score {
+    let pairs = cib.root_element().descendants();
+    let counts = pairs.filter(|pair| pair.attr("name").is_some_and(|name| name.starts_with("fail-count-")));
+    counts
+        .filter_map(|pair| pair.attr("value")?.parse::<Score>().ok())
+        .fold(Score::ZERO, |sum, count| sum + count)
+}
+
+fn places(ids: impl Iterator<Item = u32>) -> String {
+    match list("on", ids.map(name), "") {
+        none if none == "on " => "nowhere".into(),
+        places => places,
+    }
+}
+
+fn list(what: &str, items: impl IntoIterator<Item = String>, none: &str) -> String {
+    let items: Vec<String> = items.into_iter().collect();
+    format!("{what} {}", if items.is_empty() { none.to_string() } else { items.join(" ") })
+}

@@ -1,0 +1,139 @@
+//! Clusters that do what a text file says: `tests/scenarios/README.md` has the words.
+//!
+//! `words` reads a file, `steps` carries it out, `facts` tells what each `expect` line asks for.
+
+mod facts;
+mod steps;
+mod words;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use executor::Operation;
+
+use super::Cluster;
+use super::promotable::notification;
+use crate::random::Random;
+use steps::Step;
+
+/// What a fence device does with an order.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Does {
+    Its,
+    /// It refuses all that it is asked.
+    Nothing,
+    /// It says that it has switched the node off, and has not.
+    Lie,
+    Late(Duration),
+}
+
+/// A fence device.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Device {
+    /// How long it takes to switch a node off.
+    usual: Duration,
+    pub does: Does,
+}
+
+impl Device {
+    pub fn takes(self) -> Duration {
+        match self.does {
+            Does::Late(time) => time,
+            Does::Its | Does::Nothing | Does::Lie => self.usual,
+        }
+    }
+}
+
+/// What a scenario has set, and what has happened in it.
+#[derive(Debug, Default)]
+pub(super) struct Script {
+    pub devices: Vec<Device>,
+    /// How many of the next operations of a name will fail.
+    fail: BTreeMap<&'static str, u32>,
+    /// Nodes that a device has switched off, in this order.
+    pub fenced: Vec<u32>,
+    /// Resources that were started and stopped since that was asked for last.
+    started: BTreeSet<String>,
+    stopped: BTreeSet<String>,
+    /// What the agent of a resource on a node was called for since that was last asked for, without monitors.
+    calls: BTreeMap<(String, u32), Vec<String>>,
+    /// Changes that clients wait for, by the numbers of their calls, and those that were confirmed since that was asked for.
+    asked: BTreeMap<u32, String>,
+    confirmed: Vec<String>,
+}
+
+impl Script {
+    /// Tells whether the operation is to fail.
+    pub fn note_operation(&mut self, id: u32, operation: &Operation) -> bool {
+        if !matches!(operation.name.as_str(), "monitor" | pacemaker_core::META_DATA) {
+            let call = notification(operation)
+                .map_or(operation.name.clone(), |(when, what)| format!("{when}-{what}"));
+            self.calls.entry((operation.resource.clone(), id)).or_default().push(call);
+        }
+        let list = match operation.name.as_str() {
+            "start" => &mut self.started,
+            "stop" => &mut self.stopped,
+            _ => return false,
+        };
+        list.insert(operation.resource.clone());
+        let left = self.fail.get_mut(operation.name.as_str()).filter(|left| **left > 0);
+        left.map(|left| *left -= 1).is_some()
+    }
+
+    /// A client hears that its change is made.
+    pub fn note_answer(&mut self, call: u32) {
+        self.confirmed.extend(self.asked.remove(&call));
+    }
+}
+
+/// A scenario that was played to its end.
+#[derive(Debug)]
+pub struct Played {
+    /// The scenario with what was really so in its `expect` lines.
+    pub text: String,
+    /// What the nodes said, for who looks for the cause of a difference.
+    pub story: String,
+}
+
+/// Plays a scenario. The seed decides what it leaves open, such as how long an agent takes.
+///
+/// # Errors
+/// The line that cannot be read or carried out, or what must never happen and did.
+pub fn play_scenario(text: &str, seed: u64) -> Result<Played, String> {
+    let scenario = words::read(text)?;
+    let mut cluster = Cluster::new(Random::new(seed), &scenario.layout, 0)?;
+    let devices = scenario.devices.iter().map(|usual| Device { usual: *usual, does: Does::Its }).collect();
+    cluster.script = Some(Script { devices, ..Script::default() });
+    let mut lines: Vec<String> = text.lines().map(str::to_string).collect();
+    for (number, step) in &scenario.steps {
+        let outcome = match step {
+            Step::Expect(fact) => {
+                let fact = cluster.fact(fact);
+                if let Some(line) = lines.get_mut(number - 1) {
+                    *line = words::with_fact(line, &fact);
+                }
+                Ok(())
+            }
+            step => cluster.carry_out_step(step),
+        };
+        outcome.map_err(|problem| format!("line {number}: {problem}\n{}", cluster.told()))?;
+    }
+    Ok(Played { text: lines.join("\n") + "\n", story: cluster.told() })
+}
+
+/// The cluster at the end of a scenario.
+#[cfg(test)]
+pub(super) fn played(text: &str, seed: u64) -> Result<Cluster, String> {
+    let scenario = words::read(text)?;
+    let mut cluster = Cluster::new(Random::new(seed), &scenario.layout, 0)?;
+    cluster.script = Some(Script::default());
+    scenario.steps.iter().try_for_each(|(_, step)| cluster.carry_out_step(step))?;
+    Ok(cluster)
+}
+
+/// More that happens to it.
+#[cfg(test)]
+pub(super) fn go_on(cluster: &mut Cluster, text: &str) -> Result<(), String> {
+    let scenario = words::read(&format!("nodes {}\n{text}", cluster.nodes))?;
+    scenario.steps.iter().try_for_each(|(_, step)| cluster.carry_out_step(step))
+}

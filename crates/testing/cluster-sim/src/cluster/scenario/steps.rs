@@ -1,0 +1,265 @@
+//! What happens in a scenario.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use super::Does;
+use super::facts::Fact;
+use crate::cluster::configuration::{name, set_option, set_standby};
+use crate::cluster::{CALM, Cluster, Future, Host, REST};
+
+/// How often it is looked whether a cluster is at rest.
+const LOOK: Duration = Duration::from_millis(200);
+
+/// A daemon.
+#[derive(Debug, Clone, Copy)]
+pub(super) enum Part {
+    Manager,
+    Engine,
+}
+
+/// A line of a scenario.
+#[derive(Debug, Clone)]
+pub(super) enum Step {
+    /// Until nobody has had anything to do for a while.
+    Rest,
+    After(Duration),
+    /// These nodes and the others lose each other.
+    Cut(Vec<u32>),
+    Join,
+    Power {
+        is_on: bool,
+        nodes: Vec<u32>,
+    },
+    Kill(Part, u32),
+    Start(Part, u32),
+    Fence(u32),
+    Freeze(u32),
+    Wake(u32),
+    Hang(u32),
+    Resume(u32),
+    /// A clean stop of the manager.
+    Leave(u32),
+    Ticket {
+        is_granted: bool,
+        ticket: String,
+    },
+    Attribute {
+        name: String,
+        node: u32,
+    },
+    Disk {
+        is_full: bool,
+        node: u32,
+    },
+    /// The wall clock of a node is set.
+    Clock {
+        node: u32,
+        is_forward: bool,
+        time: Duration,
+    },
+    /// So many starts or stops of resources fail from now on.
+    Fail {
+        operation: &'static str,
+        count: u32,
+    },
+    Standby {
+        is_on: bool,
+        node: u32,
+    },
+    Set {
+        name: String,
+        value: String,
+        node: u32,
+    },
+    Device {
+        device: usize,
+        does: Does,
+    },
+    Expect(Fact),
+}
+
+impl Cluster {
+    pub(in crate::cluster) fn told(&self) -> String {
+        self.story.iter().map(String::as_str).collect::<Vec<_>>().join("\n")
+    }
+
+    pub(super) fn carry_out_step(&mut self, step: &Step) -> Result<(), String> {
+        match step {
+            Step::Rest => self.until_rest().and_then(|()| self.check_notified())?,
+            Step::After(time) => self.run(self.ring.now.after(*time))?,
+            Step::Cut(nodes) => self.cut(nodes),
+            Step::Join => self.join_cables(),
+            Step::Power { is_on, nodes } => {
+                for id in nodes {
+                    self.tell(format!("FAULT power of {}: {}", name(*id), if *is_on { "on" } else { "off" }));
+                    if *is_on {
+                        self.power_on(*id);
+                    } else {
+                        self.lose_power(*id);
+                    }
+                }
+            }
+            Step::Kill(Part::Manager, id) => {
+                if !self.kill_manager(*id) {
+                    return Err(format!("{} has no manager", name(*id)));
+                }
+                // Nobody knows whether it will be back in time.
+                self.lose_sight();
+            }
+            Step::Kill(Part::Engine, id) => {
+                if !self.kill_engine(*id) {
+                    return Err(format!("{} has no engine", name(*id)));
+                }
+                self.lose_sight();
+            }
+            Step::Start(Part::Manager, id) => self.start_manager(*id),
+            Step::Start(Part::Engine, id) => self.start_engine(*id),
+            Step::Fence(target) => {
+                let is_there = |host: &&Host| host.manager.is_some() && host.id != *target;
+                let at = self.hosts.values().find(is_there).map(|host| host.id);
+                let at = at.ok_or("no other node has a manager to ask")?;
+                self.blame(*target);
+                self.ask_to_fence(at, *target);
+            }
+            Step::Freeze(id) => self.stand_still(*id),
+            Step::Wake(id) => self.wake_up_after(*id, Duration::ZERO),
+            Step::Hang(id) => self.hang(*id),
+            Step::Resume(id) => self.resume(*id),
+            Step::Leave(id) => self.plan(Duration::ZERO, Future::Leave(*id)),
+            Step::Ticket { is_granted, ticket } => {
+                self.change_ticket(self.any_manager()?, ticket, *is_granted)
+            }
+            Step::Attribute { name, node } => self.set_attribute(*node, name, Some("1")),
+            Step::Disk { is_full, node } => {
+                let now_ms = self.now_ms();
+                if let Some(host) = self.hosts.get_mut(node) {
+                    host.full_until_ms = if *is_full { u64::MAX } else { now_ms };
+                }
+            }
+            Step::Clock { node, is_forward, time } => {
+                let seconds = i64::try_from(time.as_secs()).unwrap_or(0);
+                if let Some(host) = self.hosts.get_mut(node) {
+                    host.clock_s += if *is_forward { seconds } else { -seconds };
+                }
+            }
+            Step::Fail { operation, count } => {
+                if let Some(script) = &mut self.script {
+                    script.fail.insert(operation, *count);
+                }
+            }
+            Step::Standby { is_on, node } => {
+                self.ask(self.any_manager()?, |call| set_standby(call, *node, *is_on));
+            }
+            Step::Set { name: option, value, node } => {
+                if self.hosts.get(node).is_none_or(|host| host.manager.is_none()) {
+                    return Err(format!("{} has no manager to ask", name(*node)));
+                }
+                let call = self.ask(*node, |call| set_option(call, &format!("o-{option}"), option, value));
+                if let Some(script) = &mut self.script {
+                    script.asked.insert(call, format!("{option}={value}"));
+                }
+            }
+            Step::Device { device, does } => {
+                let script = self.script.as_mut();
+                if let Some(device) = script.and_then(|script| script.devices.get_mut(*device)) {
+                    device.does = *does;
+                }
+            }
+            Step::Expect(_) => {}
+        }
+        self.problem.take().map_or(Ok(()), Err)
+    }
+
+    /// A node on which a command can be typed.
+    fn any_manager(&self) -> Result<u32, String> {
+        let host = self.hosts.values().find(|host| host.manager.is_some() && !host.is_hung);
+        host.map(|host| host.id).ok_or_else(|| "no node has a manager to ask".into())
+    }
+
+    pub(in crate::cluster) fn cut(&mut self, nodes: &[u32]) {
+        let names: Vec<String> = nodes.iter().copied().map(name).collect();
+        self.tell(format!("FAULT {} and the others lose each other", names.join(" ")));
+        let others: Vec<u32> = (1..=self.nodes).filter(|id| !nodes.contains(id)).collect();
+        for (one, other) in nodes.iter().flat_map(|one| others.iter().map(move |other| (*one, *other))) {
+            self.ring.cut.extend([(one, other), (other, one)]);
+        }
+        self.blame_all();
+    }
+
+    fn until_rest(&mut self) -> Result<(), String> {
+        let end = self.ring.now.after(CALM);
+        let mut since = self.ring.now;
+        loop {
+            self.run(self.ring.now.after(LOOK))?;
+            match self.what_goes_on() {
+                None if self.ring.now.since(since) >= REST => return Ok(()),
+                None => {}
+                Some(what) if self.ring.now >= end => {
+                    return Err(format!("not at rest after {} s: {what}", CALM.as_secs()));
+                }
+                Some(_) => since = self.ring.now,
+            }
+        }
+    }
+
+    /// What somebody is still doing. Nodes may be off, and apart from each other.
+    fn what_goes_on(&self) -> Option<String> {
+        for future in self.futures.values() {
+            let (id, what) = match future {
+                Future::Cut(cut) => (cut.target, "is being switched off"),
+                Future::PowerOn(id) | Future::EngineStart(id) | Future::ManagerStart(id) => {
+                    (*id, "is starting")
+                }
+                Future::Leave(id) => (*id, "is leaving"),
+                _ => continue,
+            };
+            return Some(format!("{} {what}", name(id)));
+        }
+        let is_awake = |id: &u32| !self.ring.paused.contains_key(id);
+        let engines: BTreeMap<u32, BTreeSet<u32>> = (self.ring.nodes.values())
+            .filter(|node| is_awake(&node.id))
+            .map(|node| (node.id, node.core.engine.members().iter().copied().collect()))
+            .collect();
+        if let Some(id) =
+            engines.keys().find(|id| !self.ring.nodes.get(id).is_some_and(|node| node.is_settled()))
+        {
+            return Some(format!("{} looks for others", name(*id)));
+        }
+        let sides: BTreeSet<&BTreeSet<u32>> = engines.values().collect();
+        for side in sides {
+            if side.iter().any(|id| engines.get(id) != Some(side)) {
+                return Some(format!("not all of {side:?} agree that they are together"));
+            }
+            let problem = self.side_goes_on(side);
+            if problem.is_some() {
+                return problem;
+            }
+        }
+        None
+    }
+
+    /// The same of nodes that are in one ring.
+    fn side_goes_on(&self, side: &BTreeSet<u32>) -> Option<String> {
+        let hosts = || side.iter().filter_map(|id| self.hosts.get(id));
+        let is_busy = |host: &&Host| {
+            let controller = host.manager.as_ref().map(pacemaker_core::Manager::controller);
+            host.manager.as_ref().is_some_and(|manager| !manager.has_engine())
+                || controller.is_some_and(|core| !core.is_idle() || core.is_shutting_down())
+                || host.agents.values().any(|operation| operation.interval_ms == 0)
+                || !host.fence_agents.is_empty()
+        };
+        if let Some(host) = hosts().find(is_busy) {
+            return Some(format!("{} is busy", name(host.id)));
+        }
+        let managers: Vec<&pacemaker_core::Manager> =
+            hosts().filter_map(|host| host.manager.as_ref()).collect();
+        let leaders = managers.iter().filter(|manager| manager.controller().is_leader()).count();
+        if leaders != usize::from(!managers.is_empty()) {
+            return Some(format!("{leaders} nodes of {side:?} lead"));
+        }
+        let copies: BTreeSet<String> =
+            managers.iter().map(|manager| manager.copy().digest_filtered()).collect();
+        (copies.len() > 1).then(|| format!("the copies of the CIB of {side:?} differ"))
+    }
+}

@@ -1,0 +1,45 @@
+//! Recordings of managers, as the daemon writes them.
+
+use pacemaker_core::recording::{Origin, Recorder};
+use pacemaker_core::{Input, Now, Output};
+
+use super::cluster_of;
+
+/// The recording of one run of a manager, or nothing.
+#[derive(Debug, Default)]
+pub(super) struct Tape {
+    recorder: Option<Recorder>,
+    pub text: String,
+}
+
+impl Tape {
+    pub fn start(origin: &Origin<'_>) -> Tape {
+        let (recorder, text) = Recorder::start(origin, Default::default());
+        Tape { recorder: Some(recorder), text }
+    }
+
+    pub fn input(&mut self, now: Now, input: &Input) {
+        if let Some(recorder) = &mut self.recorder {
+            self.text.push_str(&recorder.input(now, input));
+        }
+    }
+
+    pub fn output(&mut self, output: Option<&Output>) {
+        let line = self.recorder.as_mut().and_then(|recorder| recorder.output(output));
+        self.text.push_str(&line.unwrap_or_default());
+    }
+}
+
+/// Plays the cluster of a seed; gives a recording for each run of a manager in it.
+///
+/// # Errors
+/// Why there is no such cluster.
+pub fn record_cluster(seed: u64) -> Result<Vec<String>, String> {
+    let mut cluster = cluster_of(seed, None)?;
+    cluster.tapes = Some(Vec::new());
+    // What goes wrong is on record like the rest.
+    let _ = cluster.play();
+    let last = cluster.hosts.into_values().map(|host| host.tape);
+    let tapes = cluster.tapes.into_iter().flatten().chain(last);
+    Ok(tapes.map(|tape| tape.text).filter(|text| !text.is_empty()).collect())
+}

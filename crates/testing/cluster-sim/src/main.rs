@@ -1,0 +1,184 @@
+//! `sim SEED` replays one run with its log; `sim FROM TO` and `sim --seeds N` run many, on all processors. These are
+//! rings; `--seeds` plays some whole clusters as well. `sim cluster SEED` replays a whole cluster with its managers, `sim
+//! cluster FROM TO` runs many, `sim record SEED DIRECTORY` writes a recording for each of them, `sim scenario FILE` plays what
+//! a file says, and `sim load N` measures a cluster with N resources.
+
+use std::process::ExitCode;
+
+use cluster_sim::STATEFUL_SEEDS;
+use std::sync::atomic::{AtomicU64, Ordering};
+
+/// Rings for each whole cluster that `--seeds` plays: one takes as much time as many rings.
+const RINGS_PER_CLUSTER: u64 = 5;
+
+fn main() -> ExitCode {
+    let mut words: Vec<String> = std::env::args().skip(1).collect();
+    if let [kind, file] = words.as_slice()
+        && kind == "scenario"
+    {
+        return play(file);
+    }
+    if let [kind, seed, directory] = words.as_slice()
+        && kind == "record"
+        && let Ok(seed) = seed.parse()
+    {
+        return record(seed, directory);
+    }
+    if let [kind, resources] = words.as_slice()
+        && kind == "load"
+        && let Ok(resources) = resources.parse()
+    {
+        return load(resources);
+    }
+    let counts = words.first().is_some_and(|word| word == "--seeds");
+    let is_cluster = words.first().is_some_and(|word| word == "cluster");
+    words.retain(|word| word != "--seeds");
+    let numbers: Vec<u64> = words.iter().filter_map(|word| word.parse().ok()).collect();
+    match numbers.as_slice() {
+        [seed] if is_cluster => replay_cluster(*seed),
+        [count] if counts => {
+            let ends = [
+                many("rings", 0, *count, ring),
+                many("clusters", 0, count.div_ceil(RINGS_PER_CLUSTER), cluster),
+                many(
+                    "stateful clusters",
+                    STATEFUL_SEEDS,
+                    STATEFUL_SEEDS + count.div_ceil(2 * RINGS_PER_CLUSTER),
+                    cluster,
+                ),
+            ];
+            if ends.contains(&false) { ExitCode::FAILURE } else { ExitCode::SUCCESS }
+        }
+        [seed] => replay(*seed),
+        [from, to] if is_cluster => match many("clusters", *from, *to, cluster) {
+            true => ExitCode::SUCCESS,
+            false => ExitCode::FAILURE,
+        },
+        [from, to] if many("rings", *from, *to, ring) => ExitCode::SUCCESS,
+        [_, _] => ExitCode::FAILURE,
+        _ => {
+            eprintln!(
+                "usage: sim SEED | sim FROM TO | sim --seeds N | sim cluster SEED | sim cluster FROM TO | sim record SEED DIRECTORY | sim scenario FILE | sim load N"
+            );
+            ExitCode::from(64)
+        }
+    }
+}
+
+fn replay(seed: u64) -> ExitCode {
+    let (outcome, trace) = cluster_sim::replay(seed);
+    for line in trace {
+        println!("{line}");
+    }
+    match outcome {
+        Ok(report) => {
+            println!("{report:?}");
+            ExitCode::SUCCESS
+        }
+        Err(failure) => {
+            println!("{failure}");
+            ExitCode::FAILURE
+        }
+    }
+}
+
+fn play(file: &str) -> ExitCode {
+    let played = std::fs::read_to_string(file).map_err(|error| error.to_string());
+    match played.and_then(|text| cluster_sim::play_scenario(&text, 0)) {
+        Ok(played) => {
+            println!("{}\n\n{}", played.story, played.text);
+            ExitCode::SUCCESS
+        }
+        Err(problem) => {
+            println!("{file}: {problem}");
+            ExitCode::FAILURE
+        }
+    }
+}
+
+fn load(resources: u32) -> ExitCode {
+    let mut load = match cluster_sim::Load::new(resources) {
+        Ok(load) => load,
+        Err(problem) => {
+            println!("{problem}");
+            return ExitCode::FAILURE;
+        }
+    };
+    for (what, part) in
+        [("started", cluster_sim::Load::start as fn(&mut _) -> _), ("moved", cluster_sim::Load::move_away)]
+    {
+        let begin = std::time::Instant::now();
+        match part(&mut load) {
+            Ok(time) => println!(
+                "{resources} resources, {what}: {:.2} s of this machine, {:.1} s in the cluster",
+                begin.elapsed().as_secs_f64(),
+                time.as_secs_f64()
+            ),
+            Err(problem) => {
+                println!("{what}: {problem}");
+                return ExitCode::FAILURE;
+            }
+        }
+    }
+    ExitCode::SUCCESS
+}
+
+fn replay_cluster(seed: u64) -> ExitCode {
+    match cluster_sim::run_cluster(seed, None) {
+        Ok(report) => {
+            println!("{report:?}");
+            ExitCode::SUCCESS
+        }
+        Err(failure) => {
+            println!("{failure}");
+            ExitCode::FAILURE
+        }
+    }
+}
+
+fn record(seed: u64, directory: &str) -> ExitCode {
+    let write = |(run, text): (usize, &String)| {
+        std::fs::write(format!("{directory}/{seed}-{run}"), text)
+            .map_err(|error| format!("{directory}: {error}"))
+    };
+    match cluster_sim::record_cluster(seed).and_then(|tapes| tapes.iter().enumerate().try_for_each(write)) {
+        Ok(()) => ExitCode::SUCCESS,
+        Err(problem) => {
+            println!("{problem}");
+            ExitCode::FAILURE
+        }
+    }
+}
+
+fn ring(seed: u64) -> Result<(), String> {
+    cluster_sim::run(seed).map(drop).map_err(|failure| failure.to_string())
+}
+
+fn cluster(seed: u64) -> Result<(), String> {
+    cluster_sim::run_cluster(seed, None).map(drop)
+}
+
+/// Runs all seeds of a range; false if one has failed.
+fn many(what: &str, from: u64, to: u64, run: fn(u64) -> Result<(), String>) -> bool {
+    let workers = std::thread::available_parallelism().map_or(1, std::num::NonZero::get);
+    let (next, failures) = (AtomicU64::new(from), AtomicU64::new(0));
+    std::thread::scope(|scope| {
+        for _ in 0..workers {
+            scope.spawn(|| {
+                loop {
+                    let seed = next.fetch_add(1, Ordering::Relaxed);
+                    if seed >= to {
+                        return;
+                    }
+                    if let Err(failure) = run(seed) {
+                        println!("{failure}");
+                        failures.fetch_add(1, Ordering::Relaxed);
+                    }
+                }
+            });
+        }
+    });
+    let failures = failures.into_inner();
+    println!("{} {what}, {failures} failures", to.saturating_sub(from));
+    failures == 0
+}

@@ -1,0 +1,174 @@
+//! Whole clusters with their managers: some seeds; `cargo xtask test` runs more of them. `RELEVO_SEEDS` says how many; a failure prints the seed that replays it.
+
+use std::sync::Mutex;
+use std::sync::atomic::{AtomicU64, Ordering};
+
+/// How many runs, unless `RELEVO_SEEDS` says otherwise.
+const SEEDS: u64 = 50;
+
+#[test]
+fn clusters_survive_their_faults() {
+    survive(0, SEEDS);
+}
+
+#[test]
+fn clusters_with_promotable_clones_tickets_and_hangs_survive_their_faults() {
+    survive(cluster_sim::STATEFUL_SEEDS, SEEDS / 2);
+}
+
+fn survive(first: u64, count: u64) {
+    let seeds =
+        first + std::env::var("RELEVO_SEEDS").ok().and_then(|text| text.parse().ok()).unwrap_or(count);
+    let workers = std::thread::available_parallelism().map_or(1, std::num::NonZero::get);
+    let (next, failures) = (AtomicU64::new(first), Mutex::new(Vec::new()));
+    let totals = Mutex::new((0, 0, 0, 0));
+    std::thread::scope(|scope| {
+        for _ in 0..workers {
+            scope.spawn(|| {
+                loop {
+                    let seed = next.fetch_add(1, Ordering::Relaxed);
+                    if seed >= seeds {
+                        return;
+                    }
+                    match cluster_sim::run_cluster(seed, None) {
+                        Ok(report) => {
+                            let mut totals = totals.lock().expect("no panics");
+                            totals.0 += report.shots;
+                            totals.1 += report.acknowledged;
+                            totals.2 = report.settled_ms.max(totals.2);
+                            totals.3 += report.lies;
+                        }
+                        Err(failure) => failures.lock().expect("no panics").push(failure),
+                    }
+                }
+            });
+        }
+    });
+    let (shots, acknowledged, settled_ms, lies) = totals.into_inner().expect("no panics");
+    println!(
+        "{shots} nodes shot, {lies} lies of devices, {acknowledged} changes acknowledged, at rest after {settled_ms} ms at most"
+    );
+    let failures = failures.into_inner().expect("no panics");
+    let heads: Vec<&str> = failures.iter().filter_map(|text| text.lines().next()).collect();
+    assert!(failures.is_empty(), "{} failed:\n{}\n{}", failures.len(), heads.join("\n"), failures[0]);
+    assert!(shots > 0 && lies > 0 && acknowledged > 0, "hardly anything happened");
+}
+
+/// Moments that no scenario can name.
+#[test]
+fn clusters_that_once_failed() {
+    for (seed, what) in [
+        (
+            817,
+            "a node came back while the order to switch it off was on its way: it was switched off seconds later",
+        ),
+        (
+            400_078,
+            "what a DC without quorum wrote arrives when the others have it: everything stayed stopped",
+        ),
+        (
+            100_028,
+            "of two devices that lie, one does so about a node whose stop had failed: it left, and that ran on",
+        ),
+        (
+            700_615,
+            "a node that had just started lost the other one before it knew the CIB, and took it for stopped",
+        ),
+        (
+            700_796,
+            "of two nodes one stood still, and as it woke up had the other one fenced that was fencing it",
+        ),
+        (
+            710_181,
+            "of two nodes that had lost each other one had its manager restarted, which forgot whose turn it was",
+        ),
+        (710_946, "a node came back before anybody was asked to fence it: it was fenced, and then once more"),
+        (
+            103_989,
+            "a node came back with what a quorum had made, and got the older copy of a DC that waited for another one",
+        ),
+        (104_851, "a DC that had been cut off deleted the wish of another node to leave"),
+        (106_583, "a stop ended while its node was joining, and seemed to go on for ever"),
+        (108_892, "a node was back just before it was switched off: it was fenced, and then once more"),
+        (
+            2_070,
+            "a node was back when the device acted, and was fenced again for that loss when it had booted",
+        ),
+        (
+            6_524,
+            "a node woke up while a decision was made that counted on its absence, and that was carried out",
+        ),
+        (
+            7_453,
+            "a node that had never been seen came in the midst of its fencing, and was fenced again and again",
+        ),
+        (
+            12_217,
+            "a node stood still when it was its turn to fence the other one, and did so in that one's turn",
+        ),
+        (18_264, "a node that wanted to leave lost its engine before it had stopped anything"),
+        (7_454, "a fence agent that had failed was tried again after its target had come back"),
+    ] {
+        let outcome = cluster_sim::run_cluster(seed, None);
+        assert!(outcome.is_ok(), "{what}\n{}", outcome.unwrap_err());
+    }
+}
+
+/// How many ties, unless `RELEVO_SEEDS` says otherwise.
+const TIES: u64 = 20;
+
+#[test]
+fn of_two_nodes_that_lose_each_other_amid_moves_one_survives() {
+    let seeds = std::env::var("RELEVO_SEEDS").ok().and_then(|text| text.parse().ok()).unwrap_or(TIES);
+    let failures: Vec<String> = (0..seeds).filter_map(|seed| cluster_sim::run_tie(seed).err()).collect();
+    let heads: Vec<&str> = failures.iter().filter_map(|text| text.lines().next()).collect();
+    assert!(failures.is_empty(), "{}\n{}", heads.join("\n"), failures[0]);
+}
+
+/// The checks themselves: a manager that does the wrong thing is caught.
+#[test]
+fn managers_that_are_broken_on_purpose_are_caught() {
+    for (broken, expected) in [
+        (cluster_sim::Broken::ConfirmsEarly, "and runs on"),
+        (cluster_sim::Broken::ForgetsChanges, "were acknowledged and are lost"),
+        (cluster_sim::Broken::ShootsAtOnce, "both nodes were shot"),
+    ] {
+        let found = (0..60).find_map(|seed| {
+            let problem = cluster_sim::run_cluster(seed, Some(broken)).err()?;
+            let head = problem.lines().next().unwrap_or_default().to_string();
+            println!("{broken:?}: {head}");
+            head.contains(expected).then_some(seed)
+        });
+        println!("{broken:?}: seed {found:?}");
+        assert!(found.is_some(), "{broken:?} was not caught: {expected}");
+    }
+}
+
+#[test]
+fn missing_notifications_and_ignored_tickets_are_caught() {
+    for (broken, expected) in [
+        (cluster_sim::Broken::SkipsPreNotifications, "without pre-promote"),
+        (cluster_sim::Broken::SkipsPostNotifications, "post-"),
+        (cluster_sim::Broken::IgnoresTickets, "without ticket site"),
+    ] {
+        let is_caught = (cluster_sim::STATEFUL_SEEDS..cluster_sim::STATEFUL_SEEDS + 30).any(|seed| {
+            let problem = cluster_sim::run_cluster(seed, Some(broken)).err().unwrap_or_default();
+            problem.lines().next().is_some_and(|head| head.contains(expected))
+        });
+        assert!(is_caught, "{broken:?} was not caught: {expected}");
+    }
+}
+
+/// Decisions that are wrong on purpose: the manager refuses what must not be, and everything else goes on.
+#[test]
+fn wrong_decisions_are_refused() {
+    for broken in [cluster_sim::Broken::StartsAtOnce, cluster_sim::Broken::ShootsTheWell] {
+        let refused: u32 = (0..16)
+            .map(|seed| match cluster_sim::run_cluster(seed, Some(broken)) {
+                Ok(report) => report.refused,
+                Err(problem) => panic!("{broken:?}: {problem}"),
+            })
+            .sum();
+        assert!(refused > 0, "{broken:?} has wanted nothing wrong");
+    }
+}

@@ -1,0 +1,36 @@
+//! What a manager does depends on its inputs alone: each manager of whole clusters does the same once more when its
+//! recording is played.
+
+use pacemaker_core::OwnAgents;
+use pacemaker_core::recording::{Ending, Replay, Step};
+
+/// How many clusters, unless `RELEVO_SEEDS` says otherwise.
+const SEEDS: u64 = 4;
+const NO_AGENTS: OwnAgents = OwnAgents { is_instant: |_| false, metadata: |_| None };
+
+/// Plays a recording; gives the number of its inputs.
+fn play(text: &str) -> Result<usize, String> {
+    let mut replay = Replay::new(text, NO_AGENTS).map_err(|problem| problem.to_string())?;
+    let mut inputs = 0;
+    loop {
+        match replay.step().map_err(|problem| problem.to_string())? {
+            Some(Step::Input { otherwise: Some(difference), .. }) => return Err(format!("{difference:#?}")),
+            Some(Step::Input { .. }) => inputs += 1,
+            Some(Step::Wish(_) | Step::Log(_)) => {}
+            Some(Step::End(Ending::Open)) => return Ok(inputs),
+            other => return Err(format!("{other:#?}")),
+        }
+    }
+}
+
+#[test]
+fn managers_do_the_same_once_more() {
+    let seeds = std::env::var("RELEVO_SEEDS").ok().and_then(|text| text.parse().ok()).unwrap_or(SEEDS);
+    let mut inputs = 0;
+    for seed in 0..seeds {
+        for (run, text) in cluster_sim::record_cluster(seed).unwrap().iter().enumerate() {
+            inputs += play(text).unwrap_or_else(|problem| panic!("seed {seed}, run {run}: {problem}"));
+        }
+    }
+    assert!(inputs > 1_000, "hardly anything was recorded");
+}

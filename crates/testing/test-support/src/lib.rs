@@ -1,0 +1,76 @@
+//! What tests share: where their data is, and how they report a missing prerequisite.
+
+use std::io::Write as _;
+use std::path::{Path, PathBuf};
+use std::process::{Command, Stdio};
+use std::sync::OnceLock;
+
+/// Begins each line that reports a skipped test. `cargo xtask test` counts these lines.
+pub const SKIPPED: &str = "SKIPPED:";
+
+/// Reports that the current test, or the rest of it, cannot run here. The message names what is missing and how to get it.
+#[macro_export]
+macro_rules! skip {
+    ($($reason:tt)*) => {
+        $crate::report_skip(&format!($($reason)*))
+    };
+}
+
+/// See [`skip!`]. It writes past the test harness, which would hide the output of a test that does not fail.
+pub fn report_skip(reason: &str) {
+    let thread = std::thread::current();
+    let line = format!("\n{SKIPPED} [{}] {}\n", thread.name().unwrap_or("test"), reason.replace('\n', " "));
+    let _ = std::io::stdout().write_all(line.as_bytes());
+}
+
+fn repository() -> &'static Path {
+    Path::new(concat!(env!("CARGO_MANIFEST_DIR"), "/../../.."))
+}
+
+/// The directory of packet captures of upstream Corosync.
+pub fn captures() -> PathBuf {
+    repository().join("tests/captures")
+}
+
+/// Pacemaker's scheduler regression suite, as a part of [`upstream_path`].
+pub const SCHEDULER_SUITE: &str = "pacemaker-scheduler-suite";
+
+/// Where a part of upstream's test data belongs: below `$RELEVO_SHARED`, or else below `shared` beside the repository. The
+/// scheduler suite is taken from a Pacemaker checkout if `$RELEVO_PACEMAKER_SOURCE` names one.
+pub fn upstream_path(part: &str) -> PathBuf {
+    if let Some(checkout) = std::env::var_os("RELEVO_PACEMAKER_SOURCE")
+        && let Ok(rest) = Path::new(part).strip_prefix(SCHEDULER_SUITE)
+    {
+        return Path::new(&checkout).join("cts/scheduler").join(rest);
+    }
+    std::env::var_os("RELEVO_SHARED").map_or_else(|| repository().join("../shared"), PathBuf::from).join(part)
+}
+
+/// [`upstream_path`] if it exists; otherwise the test is reported as skipped.
+pub fn upstream_data(part: &str) -> Option<PathBuf> {
+    let path = upstream_path(part);
+    if !path.exists() {
+        skip!("upstream's test data {part} is missing; see \"Upstream's test suites\" in CONTRIBUTING.md");
+        return None;
+    }
+    Some(path)
+}
+
+/// Whether this user can create the namespaces of a lab; if not, the test is reported as skipped. Any other failure to create
+/// a lab is a failure of the test.
+pub fn has_namespaces() -> bool {
+    static IS_PERMITTED: OnceLock<bool> = OnceLock::new();
+    let can_unshare = |user: &[&str]| {
+        let mut command = Command::new("unshare");
+        command.args(user).args(["--net", "--mount", "--uts", "--ipc", "--pid", "--fork", "true"]);
+        command.stderr(Stdio::null()).status().is_ok_and(|status| status.success())
+    };
+    let is_root =
+        || std::fs::metadata("/proc/self").is_ok_and(|own| std::os::unix::fs::MetadataExt::uid(&own) == 0);
+    let is_permitted =
+        *IS_PERMITTED.get_or_init(|| can_unshare(if is_root() { &[] } else { &["--map-root-user"] }));
+    if !is_permitted {
+        skip!("no lab: this user may not create namespaces; run the tests as root, outside a container");
+    }
+    is_permitted
+}
