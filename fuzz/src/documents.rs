@@ -1,7 +1,8 @@
 //! XML, the CIB and what is decided from it.
 
 use cib::{Operation, Request};
-use scheduler::{Options, iso8601};
+use cib_model::iso8601;
+use scheduler::Options;
 use xml::{Document, XPath};
 
 /// Larger inputs find nothing that smaller ones do not.
@@ -91,6 +92,6 @@ pub fn dates(data: &[u8]) {
     let _ = iso8601::Time::parse(text, now);
     let _ = iso8601::Duration::parse(text);
     let _ = base::parse_interval_ms(text);
-    let _ = scheduler::text::parse_op_key(text);
-    let _ = scheduler::text::parse_transition_magic(text);
+    let _ = cib_model::text::parse_op_key(text);
+    let _ = cib_model::text::parse_transition_magic(text);
 }

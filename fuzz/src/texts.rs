@@ -1,9 +1,13 @@
 //! What people type and keep in files: the commands of `crm configure`, rules, the files that pcs reads, addresses of the
 //! page. What is understood is written in a way that means the same.
 
+use admin::model::booth::Booth;
+use admin::model::conf::Section;
+use admin::model::quorum_state::QuorumState;
+use admin::model::sbd;
+use admin::remote::hosts::KnownHosts;
+use admin::rule;
 use crm::{configure, input, render};
-use pcs::model::{booth::Booth, conf::Section, quorum_state::QuorumState, rule, sbd};
-use pcs::remote::hosts::KnownHosts;
 use web::View;
 use xml::Document;
 

@@ -10,12 +10,13 @@ use serde_json::Value;
 const LAYERS: &[&[&str]] = &[
     &["base", "test-support"],
     &["xml", "sys"],
-    &["totem", "cib", "executor", "fencer", "attributes", "qb", "event-log"],
+    &["cib-model"],
+    &["totem", "pcsd-client", "cib", "executor", "fencer", "attributes", "qb", "event-log"],
     &["corosync-core", "scheduler", "corosync-client", "knet"],
     &["controller", "status", "pacemaker-client", "agents"],
     &["pacemaker-core"],
     &["simulate", "cluster-sim", "corosync", "pacemakerd"],
-    &["snapshot", "scheduler-tests"],
+    &["snapshot", "scheduler-tests", "admin"],
     &["web", "tools"],
     &["pcsd"],
     &["pcs", "crm"],
@@ -32,6 +33,7 @@ const CORES: &[&str] = &[
     "knet",
     "corosync-core",
     "cib",
+    "cib-model",
     "scheduler",
     "controller",
     "executor",
@@ -44,6 +46,7 @@ const CORES: &[&str] = &[
 /// Foreign crates that give a core no way to touch the world.
 const PURE: &[&str] = &[
     "thiserror",
+    "bitflags",
     "serde",
     "serde_json",
     "foldhash",

@@ -2,9 +2,9 @@
 
 use std::process::Command;
 
+use cib_model::iso8601::Zone;
 use pacemaker_client::placement::{self, Placement};
 use pacemaker_client::{Controller, Error, Place};
-use scheduler::iso8601::Zone;
 use scheduler::{Cluster, Options};
 use status::Whereabouts;
 use xml::{Document, NodeId};

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeSet, HashMap};
 
-use scheduler::rules::resolve;
+use cib_model::rules::resolve;
 use xml::{Document, Element};
 
 use crate::actions::unpack;
@@ -108,7 +108,7 @@ pub(crate) fn new_problems(before: &Document, after: &Document) -> Vec<String> {
     {
         Some(metadata) => usage.problems(metadata),
         // In an opt-in cluster an agent need not be installed on every node.
-        None if !scheduler::text::is_true(Some(&unpack(after).option("symmetric-cluster"))) => Vec::new(),
+        None if !cib_model::text::is_true(Some(&unpack(after).option("symmetric-cluster"))) => Vec::new(),
         None => vec![format!(
             "{}: no such resource agent: {} is not installed here or has no metadata",
             usage.id, usage.agent

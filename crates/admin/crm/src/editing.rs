@@ -234,7 +234,7 @@ impl Shell {
         let doc = self.working()?;
         for name in names {
             match (property(doc, name), options.is_empty()) {
-                (value, false) => say(&scheduler::text::is_true(value).to_string()),
+                (value, false) => say(&cib_model::text::is_true(value).to_string()),
                 (Some(value), true) => say(value),
                 (None, true) => return Err(format!("the property {name} is not set, and has no default")),
             }
@@ -326,7 +326,7 @@ impl Shell {
 fn property<'d>(doc: &'d Document, name: &str) -> Option<&'d str> {
     let config = doc.root_element().path(&["configuration", "crm_config"]);
     let mut sets: Vec<Element<'_>> = config.into_iter().flat_map(Element::children).collect();
-    sets.sort_by_key(|set| set.attr("id") != Some(scheduler::FIRST_SET));
+    sets.sort_by_key(|set| set.attr("id") != Some(cib_model::FIRST_SET));
     let configured = |name: &str| {
         sets.iter().flat_map(|set| set.children()).find(|pair| pair.attr("name") == Some(name))?.attr("value")
     };

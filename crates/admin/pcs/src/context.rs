@@ -1,81 +1,12 @@
 //! What a command works with: its options, the configuration, the files of this node, and where
 //! its messages go.
 
-use std::path::PathBuf;
-
+use admin::store::{Store, StoreError};
+use admin::{Env, Force, ForceFlag, Paths, Report, Reports, Wait};
 use xml::Document;
 
-use crate::agent::Library;
-use crate::model;
 use crate::options::Options;
-use crate::report::{Failure, Issue, Issues, Kept, Message, Outcome, Sink};
-use crate::store::{Store, StoreError};
-
-/// Files of this node that commands read and write.
-#[derive(Debug, Clone)]
-pub struct Paths {
-    pub corosync_conf: PathBuf,
-    pub corosync_authkey: PathBuf,
-    pub pacemaker_authkey: PathBuf,
-    pub known_hosts: PathBuf,
-    pub cib_dir: PathBuf,
-    /// Who may talk to the engine: a file for each user or group.
-    pub uidgid_dir: PathBuf,
-    pub booth_dir: PathBuf,
-    /// Certificates of the server of quorum devices, if this host is one.
-    pub qnetd_certificates: PathBuf,
-    /// What a member shows to the server of its quorum device.
-    pub qdevice_certificates: PathBuf,
-    pub sbd_settings: PathBuf,
-    pub agents: AgentDirs,
-}
-
-/// Where agents are.
-#[derive(Debug, Clone)]
-pub struct AgentDirs {
-    /// Roots of OCF agents (`<root>/<provider>/<type>`).
-    pub ocf: Vec<PathBuf>,
-    pub fence: Vec<PathBuf>,
-    /// Units of systemd.
-    pub units: Vec<PathBuf>,
-    /// Init scripts.
-    pub init: PathBuf,
-}
-
-impl Default for AgentDirs {
-    fn default() -> Self {
-        let all = |paths: &[&str]| paths.iter().map(PathBuf::from).collect();
-        AgentDirs {
-            ocf: all(&["/usr/lib/ocf/resource.d"]),
-            fence: all(&["/usr/sbin", "/usr/local/sbin"]),
-            units: all(&[
-                "/etc/systemd/system",
-                "/run/systemd/system",
-                "/usr/lib/systemd/system",
-                "/lib/systemd/system",
-            ]),
-            init: "/etc/init.d".into(),
-        }
-    }
-}
-
-impl Default for Paths {
-    fn default() -> Self {
-        Paths {
-            corosync_conf: "/etc/corosync/corosync.conf".into(),
-            corosync_authkey: "/etc/corosync/authkey".into(),
-            pacemaker_authkey: "/etc/pacemaker/authkey".into(),
-            known_hosts: "/var/lib/pcsd/known-hosts".into(),
-            cib_dir: "/var/lib/pacemaker/cib".into(),
-            uidgid_dir: "/etc/corosync/uidgid.d".into(),
-            booth_dir: "/etc/booth".into(),
-            qnetd_certificates: "/etc/corosync/qnetd/nssdb".into(),
-            qdevice_certificates: "/etc/corosync/qdevice/net/nssdb".into(),
-            sbd_settings: model::sbd::place(),
-            agents: AgentDirs::default(),
-        }
-    }
-}
+use crate::report::{Failure, Kept, Message, Outcome, Sink};
 
 /// How often a change is made anew because others were faster.
 const OVERTAKEN_AT_MOST: usize = 20;
@@ -97,6 +28,16 @@ impl std::fmt::Debug for Context<'_> {
 }
 
 impl Context<'_> {
+    /// The environment in which this command calls operations.
+    pub fn env(&mut self) -> Env<'_> {
+        let flags = [
+            (self.options.force(), ForceFlag::Force),
+            (self.options.has("--skip-offline"), ForceFlag::SkipOffline),
+        ];
+        let force = Force::flags(flags.into_iter().filter_map(|(is_given, flag)| is_given.then_some(flag)));
+        Env { force, ..Env::new(&self.paths, &mut *self.store, &mut self.sink) }
+    }
+
     pub fn message(&mut self, message: Message) {
         self.sink.take(message);
     }
@@ -133,12 +74,12 @@ impl Context<'_> {
         self.options.force()
     }
 
-    /// Ends validation: see [`Issues::settle`].
+    /// Ends validation: see [`Env::settle`].
     ///
     /// # Errors
     /// The issues that `--force` does not lift.
-    pub fn settle(&mut self, issues: Issues) -> Outcome {
-        issues.settle(self.options.force(), self.sink)
+    pub fn settle(&mut self, issues: Reports) -> Outcome {
+        Ok(self.env().settle(issues)?)
     }
 
     /// Some commands show what is wrong without the closing line.
@@ -158,26 +99,13 @@ impl Context<'_> {
     /// # Errors
     /// When the configuration cannot be read.
     pub fn load(&mut self) -> Result<Document, Failure> {
-        self.store.load().map_err(store_failure)
+        Ok(self.env().load()?)
     }
 
     /// # Errors
     /// When the cluster refuses the change.
     pub fn save(&mut self, before: &Document, after: &Document) -> Outcome {
-        self.put(before, after).map_err(store_failure)
-    }
-
-    fn put(&mut self, before: &Document, after: &Document) -> Result<(), StoreError> {
-        self.store.save(before, after)?;
-        if self.store.is_live() {
-            let old = status::unserved(before);
-            for found in status::unserved(after).into_iter().filter(|found| !old.contains(found)) {
-                self.warn(found.to_string());
-            }
-            let found = model::fencing::new_mistakes(before, after, &Library::new(&self.paths.agents));
-            found.into_iter().for_each(|found| self.warn(found));
-        }
-        Ok(())
+        Ok(self.env().save(before, after)?)
     }
 
     /// Loads the configuration, lets `change` work on it, and saves it. Where somebody else has changed the same things
@@ -194,7 +122,7 @@ impl Context<'_> {
         let mut after = before.clone();
         let mut result = change(self, &mut after)?;
         for _ in 0..OVERTAKEN_AT_MOST {
-            let Err(refused) = self.put(&before, &after) else { return Ok(result) };
+            let Err(refused) = self.env().put(&before, &after) else { return Ok(result) };
             // Without an answer it may have been made all the same.
             let is_refused = !matches!(refused, StoreError::Unanswered(_));
             let fresh = self.load().ok().filter(|fresh| is_refused && epochs(fresh) != epochs(&before));
@@ -238,7 +166,7 @@ impl Context<'_> {
                 |()| "This command needs the running cluster".to_string(),
             ),
         };
-        Err(Failure::issue(Issue::new(text)))
+        Err(Failure::issue(Report::new(text)))
     }
 }
 
@@ -278,15 +206,6 @@ fn store_failure(error: StoreError) -> Failure {
     Failure::Error(error.to_string())
 }
 
-/// How long to wait for the cluster to settle after a change.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Wait {
-    No,
-    /// Without a limit.
-    Forever,
-    Seconds(u64),
-}
-
 impl Context<'_> {
     /// The meaning of `--wait[=n]`.
     ///
@@ -296,12 +215,12 @@ impl Context<'_> {
         let wait = match self.options.wait() {
             None => return Ok(Wait::No),
             Some(None) => Wait::Forever,
-            Some(Some(text)) => match crate::words::seconds(text) {
+            Some(Some(text)) => match admin::values::seconds(text) {
                 Some(0) => Wait::Forever,
                 Some(s) => Wait::Seconds(s),
                 None => {
                     let text = format!("'{text}' is not a valid number of seconds to wait");
-                    return Err(Failure::issue(Issue::new(text)));
+                    return Err(Failure::issue(Report::new(text)));
                 }
             },
         };
@@ -310,7 +229,7 @@ impl Context<'_> {
                 Some(_) => return Err(Failure::error("Cannot use '-f' together with '--wait'")),
                 None => "Cannot use '--wait' on a copy of the configuration (CIB_file, CIB_shadow)",
             };
-            return Err(Failure::issue(Issue::new(text)));
+            return Err(Failure::issue(Report::new(text)));
         }
         Ok(wait)
     }
@@ -320,21 +239,7 @@ impl Context<'_> {
     /// # Errors
     /// When the time is up first.
     pub fn settle_wait(&mut self, wait: Wait) -> Outcome {
-        let limit_s = match wait {
-            Wait::No => return Ok(()),
-            Wait::Forever => {
-                self.info("Waiting for the cluster to apply configuration changes...");
-                None
-            }
-            Wait::Seconds(s) => {
-                let plural = if s == 1 { "" } else { "s" };
-                self.info(format!(
-                    "Waiting for the cluster to apply configuration changes (timeout: {s} second{plural})..."
-                ));
-                Some(s)
-            }
-        };
-        self.store.wait_idle(limit_s).map_err(store_failure)
+        Ok(self.env().wait(wait)?)
     }
 
     /// Name of the node that this command runs on.

@@ -6,45 +6,29 @@
 
 #![cfg_attr(test, allow(clippy::disallowed_methods, reason = "tests make their own files"))]
 
-#[allow(clippy::disallowed_methods, reason = "agents are asked to describe and to check, nothing else")]
-pub mod agent;
 pub mod capabilities;
-pub mod check;
 pub mod cmd;
 mod completion;
 pub mod context;
 mod dry_run;
-pub mod export;
-#[allow(clippy::disallowed_methods, reason = "a dry run is asked here")]
-pub mod files;
+mod format;
 #[allow(clippy::disallowed_methods, reason = "calls of programs have no dry run")]
 pub mod library;
-#[allow(clippy::disallowed_methods, reason = "a dry run has a copy in its place")]
-mod live;
 mod local;
-pub mod model;
 pub mod options;
-#[allow(clippy::disallowed_methods, reason = "a dry run is asked here")]
-mod orders;
-#[allow(clippy::disallowed_methods, reason = "a dry run is asked here")]
-pub mod program;
-#[allow(clippy::disallowed_methods, reason = "a dry run is asked here")]
-pub mod remote;
 pub mod report;
 pub mod router;
-#[allow(clippy::disallowed_methods, reason = "a dry run has a copy in its place")]
-pub mod store;
 #[cfg(test)]
 mod testing;
 pub mod words;
 
 use std::ffi::OsString;
 
+use admin::store::{FileStore, NewFileStore, Store};
+use admin::{Paths, Report, Severity, live};
+use context::Context;
 use pacemaker_client::Place;
-
-use context::{Context, Paths};
-use report::{CLOSING, Console, Failure, Issue, Message, Sink, Weight};
-use store::{FileStore, NewFileStore, Store};
+use report::{CLOSING, Console, Failure, Message, Sink};
 
 /// An entry point: arguments without the name → exit status.
 pub type Entry = fn(Vec<OsString>) -> i32;
@@ -163,11 +147,11 @@ fn finish(context: &mut Context<'_>, failure: Failure) -> i32 {
 }
 
 /// Every problem, then the names that were probably meant or the commands that help.
-pub(crate) fn show_issues(context: &mut Context<'_>, issues: &[Issue]) {
+pub(crate) fn show_issues(context: &mut Context<'_>, issues: &[Report]) {
     for issue in issues {
-        context.message(issue.to_message());
+        context.message(Message::from(issue));
     }
-    for issue in issues.iter().filter(|issue| issue.weight == Weight::Fault) {
+    for issue in issues.iter().filter(|issue| issue.severity == Severity::Error) {
         match (&issue.near, &issue.next) {
             (Some(near), None) => context.info(format!("Hint: did you mean '{near}'?")),
             (Some(near), Some(next)) => {

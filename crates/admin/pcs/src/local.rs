@@ -4,11 +4,12 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
+use admin::Paths;
+use admin::remote::{Body, Call, Fleet, Host, KnownHosts, PORT, ReplyError};
 use serde_json::{Value, json};
 
-use crate::context::{Context, Paths};
+use crate::context::Context;
 use crate::options::Options;
-use crate::remote::{Body, Call, Fleet, Host, KnownHosts, PORT, ReplyError};
 use crate::report::{Failure, Message, Outcome};
 use crate::router::Command;
 
@@ -95,7 +96,7 @@ fn ask(options: &Options, words: &[String], context: &mut Context<'_>) -> Result
         ("command".to_string(), json!(words).to_string()),
         ("options".to_string(), json!(typed).to_string()),
     ];
-    let text = match crate::remote::client::ask_socket("run_pcs", &form, LIMIT) {
+    let text = match admin::remote::client::ask_socket("run_pcs", &form, LIMIT) {
         Some(text) => text?,
         None => ask_port(form)?,
     };
@@ -164,8 +165,8 @@ fn authenticate(context: &mut Context<'_>, words: &[String]) -> Outcome {
     };
     context.info(format!("{HERE}: Authorized"));
     if let Some(folder) = path.parent() {
-        crate::files::make_own_folder(folder)
-            .map_err(|error| Failure::Error(crate::files::reason(&error, folder)))?;
+        admin::files::make_own_folder(folder)
+            .map_err(|error| Failure::Error(admin::files::reason(&error, folder)))?;
     }
     let mut known = KnownHosts::load(&path).map_err(Failure::Error)?;
     known.hosts.insert(HERE.into(), Host { token, ..host });

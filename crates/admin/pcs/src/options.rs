@@ -2,7 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use crate::report::{Message, Sink, did_you_mean};
+use admin::report::did_you_mean;
+
+use crate::report::{Message, Sink};
 
 /// Options without a value.
 const FLAGS: &[&str] = &[

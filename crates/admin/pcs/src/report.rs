@@ -2,7 +2,8 @@
 
 use std::io::{IsTerminal, Write};
 
-pub use base::nearest;
+use admin::report::quoted_list;
+use admin::{ForceFlag, Report, Reporter, Severity};
 
 /// One message of a command.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -152,68 +153,39 @@ impl Sink for Kept {
     }
 }
 
-/// What an issue means for the command.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Weight {
-    /// The command cannot go on.
-    Fault,
-    /// Something that the user should know.
-    Warning,
-    /// It works today, and may not tomorrow.
-    Deprecation,
+/// The text of a report, followed by the option that overrides it.
+pub fn report_text(report: &Report) -> String {
+    match report.open_flag() {
+        None => report.to_string(),
+        Some(ForceFlag::Force) => format!("{report}, use --force to override"),
+        Some(ForceFlag::SkipOffline) => format!("{report}, use --skip-offline to override"),
+    }
 }
 
-/// Something that validation has found; there may be several at once.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Issue {
-    pub message: String,
-    /// `--force` would let it pass.
-    pub forceable: bool,
-    pub weight: Weight,
-    /// The name that was probably meant.
-    pub near: Option<String>,
-    /// The command that helps.
-    pub next: Option<String>,
+impl From<&Report> for Message {
+    fn from(report: &Report) -> Message {
+        let text = report_text(report);
+        match report.severity {
+            Severity::Error => Message::Error(text),
+            Severity::Warning => Message::Warning(text),
+            Severity::Deprecation => Message::Deprecation(text),
+            Severity::Info => Message::Info(text),
+        }
+    }
 }
 
-impl Issue {
-    pub fn new(message: impl Into<String>) -> Self {
-        Issue { message: message.into(), forceable: false, weight: Weight::Fault, near: None, next: None }
+impl Reporter for &mut dyn Sink {
+    fn report(&mut self, report: Report) {
+        self.take(Message::from(&report));
     }
+}
 
-    pub fn warning(message: impl Into<String>) -> Self {
-        Issue { weight: Weight::Warning, ..Issue::new(message) }
-    }
-
-    pub fn deprecation(message: impl Into<String>) -> Self {
-        Issue { weight: Weight::Deprecation, ..Issue::new(message) }
-    }
-
-    pub fn forceable(message: impl Into<String>) -> Self {
-        Issue { forceable: true, ..Issue::new(message) }
-    }
-
-    /// Names the candidate nearest to a wrong word.
-    pub fn meant<'a>(mut self, word: &str, candidates: impl IntoIterator<Item = &'a str>) -> Self {
-        self.near = nearest(word, candidates).map(str::to_string);
-        self
-    }
-
-    pub fn text(&self) -> String {
-        let is_open = self.forceable && self.weight == Weight::Fault;
-        format!("{}{}", self.message, if is_open { ", use --force to override" } else { "" })
-    }
-
-    /// Whether the command cannot go on.
-    pub fn stops(&self, is_forced: bool) -> bool {
-        self.weight == Weight::Fault && !(is_forced && self.forceable)
-    }
-
-    pub fn to_message(&self) -> Message {
-        match self.weight {
-            Weight::Fault => Message::Error(self.text()),
-            Weight::Warning => Message::Warning(self.text()),
-            Weight::Deprecation => Message::Deprecation(self.text()),
+impl From<admin::Error> for Failure {
+    fn from(error: admin::Error) -> Failure {
+        match error {
+            admin::Error::Failed(report) => Failure::Error(report_text(&report)),
+            admin::Error::Invalid(reports) => Failure::Issues(reports),
+            admin::Error::Reported => Failure::Exit(1),
         }
     }
 }
@@ -226,7 +198,7 @@ pub enum Failure {
     /// One plain error.
     Error(String),
     /// Problems found by validation, followed by a closing line.
-    Issues(Vec<Issue>),
+    Issues(Vec<Report>),
     /// Everything has been said; leave with this status.
     Exit(i32),
 }
@@ -250,7 +222,7 @@ impl Failure {
         Failure::Error(message.into())
     }
 
-    pub fn issue(issue: Issue) -> Failure {
+    pub fn issue(issue: Report) -> Failure {
         Failure::Issues(vec![issue])
     }
 }
@@ -259,43 +231,6 @@ pub type Outcome = Result<(), Failure>;
 
 /// The line after validation problems.
 pub const CLOSING: &str = "Errors have occurred, therefore pcs is unable to continue";
-
-/// Collects issues; with `--force` the forceable ones become warnings.
-#[derive(Debug, Default)]
-pub struct Issues(pub Vec<Issue>);
-
-impl Issues {
-    pub fn push(&mut self, issue: Issue) {
-        self.0.push(issue);
-    }
-
-    /// Ends validation: warnings go to the sink, errors end the command.
-    pub fn settle(self, force: bool, sink: &mut dyn Sink) -> Outcome {
-        let mut all = self.0;
-        for issue in all.iter_mut().filter(|issue| force && issue.forceable && issue.weight == Weight::Fault)
-        {
-            issue.weight = Weight::Warning;
-        }
-        // With errors among them, all are shown in their order.
-        if all.iter().any(|issue| issue.weight == Weight::Fault) {
-            return Err(Failure::Issues(all));
-        }
-        all.iter().for_each(|issue| sink.take(issue.to_message()));
-        Ok(())
-    }
-}
-
-/// `'a', 'b'` in ascending order, as lists are shown in messages.
-pub fn quoted_list<S: AsRef<str>>(items: impl IntoIterator<Item = S>) -> String {
-    let mut all: Vec<String> = items.into_iter().map(|s| format!("'{}'", s.as_ref())).collect();
-    all.sort();
-    all.join(", ")
-}
-
-/// ` (did you mean 'x'?)` when a candidate is near, otherwise nothing.
-pub fn did_you_mean<'a>(word: &str, candidates: impl IntoIterator<Item = &'a str>) -> String {
-    nearest(word, candidates).map(|c| format!(" (did you mean '{c}'?)")).unwrap_or_default()
-}
 
 #[cfg(test)]
 mod tests {
@@ -307,16 +242,5 @@ mod tests {
         let error = Message::Error("no 'b'\nHint: did you mean 'a'?".into());
         assert_eq!(error.clone().written(false), Some((Stream::Error, "Error: no 'b'".into())));
         assert!(error.written(true).is_some_and(|(_, text)| text.ends_with("'a'?")));
-    }
-
-    #[test]
-    fn forceable_issues_become_warnings() {
-        let mut sink = Kept::default();
-        let issues = Issues(vec![Issue::forceable("a")]);
-        assert_eq!(issues.settle(true, &mut sink), Ok(()));
-        assert_eq!(sink.0, [Message::Warning("a".into())]);
-        let issues = Issues(vec![Issue::forceable("a")]);
-        assert!(issues.settle(false, &mut sink).is_err());
-        assert_eq!(Issues(vec![Issue::warning("a")]).settle(false, &mut sink), Ok(()));
     }
 }

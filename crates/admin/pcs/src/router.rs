@@ -327,7 +327,7 @@ fn meant(path: &[&str]) -> Option<String> {
         let mut parts = c.path.split(' ');
         known.iter().all(|w| parts.next() == Some(*w)).then(|| parts.next()).flatten()
     });
-    let near = crate::report::nearest(wrong, next)?;
+    let near = base::nearest(wrong, next)?;
     Some(format!("'{wrong}' is not a command of '{lead}', did you mean '{lead} {near}'?"))
 }
 

@@ -1,11 +1,12 @@
 //! Helpers of unit tests: commands on a CIB in memory.
 
+use admin::Paths;
+use admin::store::{MemoryStore, Store};
 use xml::Document;
 
-use crate::context::{Context, Paths};
+use crate::context::Context;
 use crate::options;
 use crate::report::{Failure, Kept, Message, Outcome};
-use crate::store::{MemoryStore, Store};
 
 /// A CIB of two nodes with these resources.
 pub(crate) fn cib(resources: &str) -> Document {
@@ -44,11 +45,11 @@ pub(crate) fn run_on(store: &mut dyn Store, paths: Paths, line: &str) -> (Outcom
 struct Shared(Document);
 
 impl Store for Shared {
-    fn load(&mut self) -> Result<Document, crate::store::StoreError> {
+    fn load(&mut self) -> Result<Document, admin::store::StoreError> {
         MemoryStore(self.0.clone()).load()
     }
 
-    fn save(&mut self, _before: &Document, after: &Document) -> Result<(), crate::store::StoreError> {
+    fn save(&mut self, _before: &Document, after: &Document) -> Result<(), admin::store::StoreError> {
         self.0 = after.clone();
         Ok(())
     }

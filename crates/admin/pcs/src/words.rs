@@ -1,47 +1,8 @@
 //! The word grammar: `name=value`, keyword groups, typed arguments.
 
+use cib_model::Pairs;
+
 use crate::report::Failure;
-
-/// `name=value` pairs in the order of the command line, each name once.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Pairs(pub Vec<(String, String)>);
-
-impl Pairs {
-    pub fn value(&self, name: &str) -> Option<&str> {
-        self.0.iter().find(|(key, _)| key == name).map(|(_, value)| value.as_str())
-    }
-
-    pub fn has(&self, name: &str) -> bool {
-        self.value(name).is_some()
-    }
-
-    pub fn is_empty(&self) -> bool {
-        self.0.is_empty()
-    }
-
-    pub fn iter(&self) -> impl Iterator<Item = (&str, &str)> {
-        self.0.iter().map(|(k, v)| (k.as_str(), v.as_str()))
-    }
-
-    pub fn set(&mut self, name: &str, value: &str) {
-        match self.0.iter_mut().find(|(key, _)| key == name) {
-            Some((_, old)) => *old = value.to_string(),
-            None => self.0.push((name.to_string(), value.to_string())),
-        }
-    }
-
-    pub fn take(&mut self, name: &str) -> Option<String> {
-        let at = self.0.iter().position(|(key, _)| key == name)?;
-        Some(self.0.remove(at).1)
-    }
-
-    /// In ascending order of names, as sets are stored and shown.
-    pub fn sorted(&self) -> Vec<(&str, &str)> {
-        let mut all: Vec<_> = self.iter().collect();
-        all.sort();
-        all
-    }
-}
 
 /// Splits one `name=value`; the value may be empty.
 ///
@@ -134,7 +95,7 @@ pub fn unique(words: &[String]) -> Result<(), Failure> {
         return Ok(());
     }
     let plural = if twice.len() == 1 { "" } else { "s" };
-    Err(Failure::usage(format!("duplicate argument{plural}: {}", crate::report::quoted_list(twice))))
+    Err(Failure::usage(format!("duplicate argument{plural}: {}", admin::report::quoted_list(twice))))
 }
 
 /// Refuses keywords that stand twice.
@@ -174,42 +135,6 @@ pub fn typed<'a>(word: &'a str, allowed: &[&str], default: &'a str) -> Result<(&
     }
 }
 
-/// Digits, with or without a sign.
-pub fn is_integer(text: &str) -> bool {
-    let digits = text.strip_prefix(['+', '-']).unwrap_or(text);
-    !digits.is_empty() && digits.bytes().all(|byte| byte.is_ascii_digit())
-}
-
-/// A score: an integer or plus or minus infinity.
-pub fn is_score(text: &str) -> bool {
-    text.strip_prefix(['+', '-']).unwrap_or(text) == "INFINITY" || is_integer(text)
-}
-
-/// A time as Pacemaker takes it (`20`, `20s`, `5min`, `100ms`), in seconds; `None` if malformed.
-pub fn seconds(text: &str) -> Option<u64> {
-    let digits = text.trim_end_matches(|c: char| c.is_ascii_alphabetic());
-    let unit = text.get(digits.len()..)?;
-    let number: u64 = digits.parse().ok()?;
-    match unit {
-        "" | "s" | "sec" => Some(number),
-        "ms" | "msec" => Some(number / 1000),
-        "us" | "usec" => Some(number / 1_000_000),
-        "m" | "min" => number.checked_mul(60),
-        "h" | "hr" => number.checked_mul(3600),
-        _ => None,
-    }
-}
-
-/// `true`, `on`, `yes`, `y`, `1`, in any case.
-pub fn is_true(text: &str) -> bool {
-    matches!(text.to_ascii_lowercase().as_str(), "true" | "on" | "yes" | "y" | "1")
-}
-
-/// One of the spellings of a truth value.
-pub fn is_boolean(text: &str) -> bool {
-    is_true(text) || matches!(text.to_ascii_lowercase().as_str(), "false" | "off" | "no" | "n" | "0")
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -235,14 +160,5 @@ mod tests {
         assert_eq!(first, ["ip=1"]);
         assert_eq!(rest.len(), 3);
         assert_eq!(joined(&rest, "meta"), ["a=b"]);
-    }
-
-    #[test]
-    fn times() {
-        assert_eq!(seconds("20"), Some(20));
-        assert_eq!(seconds("2min"), Some(120));
-        assert_eq!(seconds("1500ms"), Some(1));
-        assert_eq!(seconds("5x"), None);
-        assert_eq!(seconds(""), None);
     }
 }

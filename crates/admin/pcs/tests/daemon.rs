@@ -17,9 +17,9 @@ use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
+use admin::Paths;
+use admin::remote::{Body, Call, Fleet, Host, ReplyError};
 use base64::Engine;
-use pcs::context::Paths;
-use pcs::remote::{Body, Call, Fleet, Host, ReplyError};
 use pcsd::settings::{Places, Settings};
 use serde_json::{Value, json};
 

@@ -2,10 +2,10 @@
 #![allow(clippy::unwrap_used, reason = "a test says what it expects by panicking")]
 #![allow(clippy::disallowed_methods, reason = "tests make their own files")]
 
-use pcs::agent::{AgentName, Metadata};
-use pcs::model::conf::Section;
-use pcs::model::rule;
-use pcs::remote::hosts::KnownHosts;
+use admin::agent::{AgentName, Metadata};
+use admin::model::conf::Section;
+use admin::remote::hosts::KnownHosts;
+use admin::rule;
 use proptest::prelude::*;
 
 const METADATA: &str = r#"<?xml version="1.0"?>

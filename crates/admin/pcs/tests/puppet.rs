@@ -6,7 +6,7 @@
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use pcs::context::Paths;
+use admin::Paths;
 use pcs::report::{Kept, Message};
 
 const REFERENCE: &str = "/usr/sbin/pcs";

@@ -8,7 +8,7 @@
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use pcs::context::Paths;
+use admin::Paths;
 use pcs::report::{Kept, Message};
 use xml::{Document, Element};
 

@@ -5,7 +5,7 @@
 
 use std::path::Path;
 
-use pcs::context::Paths;
+use admin::Paths;
 use pcs::report::Kept;
 
 const CONF: &str = "totem {\ncluster_name: c\ntransport: knet\n}\nnodelist {\n\

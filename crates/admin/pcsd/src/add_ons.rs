@@ -5,12 +5,12 @@ use std::collections::HashMap;
 use std::time::Duration;
 
 use serde_json::{Value, json};
+use sys::service::has_unit;
 
 use crate::auth::User;
-use crate::command;
-use crate::files;
 use crate::remote::{Answer, CIB, Place, data};
-use crate::services::{self, has_unit, systemctl};
+use crate::services::systemctl;
+use crate::{command, files, services};
 
 const LIMIT: Duration = Duration::from_secs(60);
 /// The certificate of the server of quorum devices, if this host is one.

@@ -4,6 +4,8 @@ use std::io;
 use std::path::Path;
 use std::sync::{Arc, PoisonError, RwLock};
 
+use pcsd_client::keys;
+use pcsd_client::keys::KeyError;
 use rustls::ServerConfig;
 use rustls::sign::{CertifiedKey, SingleCertAndKey};
 use rustls_pki_types::pem::PemObject;
@@ -11,7 +13,6 @@ use rustls_pki_types::{CertificateDer, PrivateKeyDer};
 use sys::file::Staged;
 use tokio_rustls::TlsAcceptor;
 
-use crate::keys::{self, KeyError};
 use crate::log::Log;
 
 /// Why there is no usable certificate.
@@ -200,11 +201,8 @@ mod tests {
         let port = listener.local_addr().unwrap().port();
         let guests = crate::connections::Shared::new(log.clone());
         tokio::spawn(crate::connections::serve(listener, greeting, axum::Router::new(), guests, log));
-        let (question, limit) = (crate::client::Question::get(""), std::time::Duration::from_secs(120));
-        assert_eq!(
-            crate::client::ask("127.0.0.1", port, "", &question, limit).await,
-            Ok((404, String::new()))
-        );
+        let (question, limit) = (pcsd_client::Question::get(""), std::time::Duration::from_secs(120));
+        assert_eq!(pcsd_client::ask("127.0.0.1", port, "", &question, limit).await, Ok((404, String::new())));
         let presented = openssl(format!("s_client -connect 127.0.0.1:{port}")).await;
         assert_eq!(std::fs::read_to_string(directory.join("pcsd.crt")).unwrap(), stored);
         std::fs::remove_dir_all(&directory).unwrap();

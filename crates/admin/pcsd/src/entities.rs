@@ -1,7 +1,7 @@
 //! The cluster as web interfaces of pcs know it (`/remote/status`): nodes, resources with their
 //! states, constraints, access rules.
 
-use scheduler::text::is_true;
+use cib_model::text::is_true;
 use serde_json::{Map, Value, json};
 use xml::{Document, Element};
 

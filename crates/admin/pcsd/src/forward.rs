@@ -5,12 +5,11 @@ use std::path::Path;
 use std::time::Duration;
 
 use base64::Engine as _;
+pub use pcsd_client::Question;
 use serde_json::Value;
 use tokio::task::JoinSet;
 
 use crate::auth::User;
-use crate::client;
-pub use crate::client::Question;
 use crate::known_hosts;
 use crate::remote::Answer;
 
@@ -94,7 +93,7 @@ pub async fn ask(host: &Value, user: &User, question: &Question, limit: Duration
     let port =
         place["port"].as_u64().and_then(|port| u16::try_from(port).ok()).unwrap_or(crate::settings::PORT);
     let cookies = format!("token={token};{}", identity(user)?);
-    let (code, text) = client::ask(address, port, &cookies, question, limit).await?;
+    let (code, text) = pcsd_client::ask(address, port, &cookies, question, limit).await?;
     Ok(Answer { code, text })
 }
 

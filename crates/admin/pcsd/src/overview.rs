@@ -3,7 +3,7 @@
 use std::path::Path;
 use std::time::Duration;
 
-use scheduler::text::is_true;
+use cib_model::text::is_true;
 use serde_json::{Value, json};
 
 use crate::auth::User;

@@ -6,14 +6,15 @@ use std::path::Path;
 use std::time::Duration;
 
 use serde_json::{Map, Value, json};
+use sys::service::has_unit;
 
 use crate::auth::User;
 use crate::certificate::Greeting;
 use crate::command::{self, Ended};
 use crate::forward::{self, Question, Reply};
 use crate::library::{self, End, Order};
-use crate::services::{self, has_unit, systemctl};
-use crate::{access, add_ons, changes, files, known_hosts, overview, permissions, status, sync};
+use crate::services::systemctl;
+use crate::{access, add_ons, changes, files, known_hosts, overview, permissions, services, status, sync};
 
 /// Time for what starts, stops or destroys a cluster on this node.
 const LONG: Duration = Duration::from_secs(600);

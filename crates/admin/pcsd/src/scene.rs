@@ -227,7 +227,7 @@ mod tests {
                 here: "n1".into(),
                 port: 2224,
                 now_s: 0,
-                zone: scheduler::iso8601::Zone::default(),
+                zone: cib_model::iso8601::Zone::default(),
                 permits: Arc::default(),
                 watchdogs: Arc::default(),
                 neighbours: Arc::default(),

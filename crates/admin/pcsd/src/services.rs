@@ -1,23 +1,15 @@
 //! The services of this host, by way of `systemctl`.
 
-use std::path::Path;
 use std::process::Stdio;
 use std::time::Duration;
 
 use serde_json::{Value, json};
+use sys::service::has_unit;
 
 const LIMIT: Duration = Duration::from_secs(60);
-/// These come with this program, wherever the service manager has their units.
-const OWN: [&str; 3] = ["corosync", "pacemaker", "pcsd"];
 /// The answers with which `systemctl is-active` and `is-enabled` end well.
 const RUNNING: &[&str] = &["active", "reloading", "refreshing"];
 const ENABLED: &[&str] = &["enabled", "enabled-runtime", "alias", "static", "indirect", "generated"];
-
-/// Whether the service manager knows the service.
-pub fn has_unit(name: &str) -> bool {
-    let is_in = |root: &&str| Path::new(root).join(format!("systemd/system/{name}.service")).is_file();
-    OWN.contains(&name) || ["/etc", "/run", "/usr/local/lib", "/usr/lib", "/lib"].iter().any(is_in)
-}
 
 /// Whether `systemctl` does this with the service, or says yes to this question.
 pub(crate) async fn systemctl(verb: &str, service: &str) -> bool {

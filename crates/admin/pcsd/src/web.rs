@@ -12,19 +12,18 @@ use axum::routing::{get, post};
 use axum::{Json, Router};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use scheduler::iso8601::Zone;
+use cib_model::iso8601::Zone;
 use sha2::{Digest, Sha256};
 use web::actions::find;
 use web::{Form, Language, Panel, Rights, Sheet, View, Viewer};
 
 use crate::access::{self, Access};
-use crate::acts;
 use crate::auth::{self, User};
 use crate::connections::Peer;
 use crate::elsewhere::{is_script, script_user};
 use crate::scene::{self, Seen, Shown};
 use crate::server::{App, Shared, body, cookie, log_in, login_form};
-use crate::{permissions, permits, status, web_ui};
+use crate::{acts, permissions, permits, status, web_ui};
 
 /// How often every open page hears from us. A page that hears nothing for some times as long says so.
 const BEAT: Duration = Duration::from_millis(250);

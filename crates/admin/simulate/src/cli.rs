@@ -1,18 +1,20 @@
 //! The command line of crm_simulate.
 
-use crate::record::{self, Part};
-use crate::sim::{self, Request, Run};
-use crate::{profile, render};
-use base::ExitCode;
-use lexopt::{Arg, Parser, ValueExt};
-use scheduler::Level;
-use scheduler::iso8601::Zone;
-use status::tree;
 use std::ffi::OsString;
 use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+
+use base::ExitCode;
+use cib_model::iso8601::Zone;
+use lexopt::{Arg, Parser, ValueExt};
+use scheduler::Level;
+use status::tree;
 use xml::Document;
+
+use crate::record::{self, Part};
+use crate::sim::{self, Request, Run};
+use crate::{profile, render};
 
 /// Gets the CIB of the running cluster, or says why it cannot.
 pub type Live<'a> = &'a dyn Fn() -> Result<Document, String>;

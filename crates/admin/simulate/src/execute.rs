@@ -1,12 +1,14 @@
 //! Pretends to execute a transition: every action succeeds unless the user wants it to fail.
 
-use crate::fake::{Agent, Fake, Outcome};
-use crate::record::Record;
-use scheduler::text::{Str, leading_int, parse_int, parse_uint};
-use scheduler::{Cluster, add_scores};
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BinaryHeap, HashMap, HashSet};
+
+use cib_model::text::{Str, leading_int, parse_int, parse_uint};
+use scheduler::{Cluster, add_scores};
 use xml::{Document, Element};
+
+use crate::fake::{Agent, Fake, Outcome};
+use crate::record::Record;
 
 /// Priority of what is done even after a failure.
 const INFINITY: i64 = 1_000_000;

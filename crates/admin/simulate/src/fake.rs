@@ -1,10 +1,12 @@
 //! A CIB of one's own, into which made-up events are written.
 
-use crate::record::Record;
-use scheduler::digest;
-use scheduler::text::{Str, leading_int, op_key, parse_int};
 use std::collections::{BTreeMap, HashMap};
+
+use cib_model::text::{Str, leading_int, op_key, parse_int};
+use scheduler::digest;
 use xml::{Document, Element, NodeId};
+
+use crate::record::Record;
 
 /// Who is recorded as the origin of made-up entries.
 const ORIGIN: &str = "crm_simulate";
@@ -273,7 +275,7 @@ impl Fake {
         let ids = match task {
             "notify" => {
                 let (kind, of) = (param("CRM_meta_notify_type"), param("CRM_meta_notify_operation"));
-                vec![scheduler::text::notify_key(&outcome.rsc, kind, of)]
+                vec![cib_model::text::notify_key(&outcome.rsc, kind, of)]
             }
             "migrate_to" | "migrate_from" => vec![key.clone()],
             _ if failed && outcome.interval_ms == 0 => {

@@ -1,9 +1,10 @@
 //! Changes to the input that the user asks for.
 
+use cib_model::text::{leading_int, parse_op_key};
+use scheduler::Cluster;
+
 use crate::fake::{Agent, Fake, Outcome};
 use crate::record::Record;
-use scheduler::Cluster;
-use scheduler::text::{leading_int, parse_op_key};
 
 /// What to change before the scheduler runs.
 #[derive(Debug, Clone, Default)]
@@ -119,7 +120,7 @@ fn inject_op(spec: &str, cib: &mut Fake, cluster: &Cluster, when_s: i64) -> Resu
     let (name, task, interval_ms) = parse_op_key(key).ok_or_else(|| bad_spec(spec, 3))?;
     let rsc = cluster.find_rsc(name).ok_or_else(|| format!("Invalid resource name: {name}"))?;
     let r = &cluster.rscs[rsc];
-    let text = |value: &Option<scheduler::text::Str>| value.as_ref().map(ToString::to_string);
+    let text = |value: &Option<cib_model::text::Str>| value.as_ref().map(ToString::to_string);
     let agent = Agent { class: text(&r.class), provider: text(&r.provider), kind: text(&r.agent) };
     let state = cib.node_state(node, None);
     let outcome = Outcome {

@@ -1,10 +1,12 @@
 //! Scores, utilization and drawings of the graph, in the reference's layout.
 
-use crate::record::Record;
-use base::Score;
-use scheduler::text::Str;
-use scheduler::{ActIx, Cluster, Line, af, ar};
 use std::fmt::Write;
+
+use base::Score;
+use cib_model::text::Str;
+use scheduler::{ActIx, Cluster, Line, af, ar};
+
+use crate::record::Record;
 
 /// One line of the scores or utilization output, as a record.
 pub fn record(of: &Line) -> Record {

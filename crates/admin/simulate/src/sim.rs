@@ -1,16 +1,18 @@
 //! One what-if run: status, changes, decision, pretended execution, status again.
 
+use std::sync::Arc;
+
+use cib_model::iso8601::{Moment, Time, Zone};
+use scheduler::{Cluster, Graph, Line, Options};
+use status::tree::Item;
+use status::{Outside, Sections, Show, sections};
+use xml::Document;
+
 use crate::execute::{Executed, execute};
 use crate::fake::Fake;
 use crate::inject::Injections;
 use crate::record::Part;
 use crate::{render, summary};
-use scheduler::iso8601::{Moment, Time, Zone};
-use scheduler::{Cluster, Graph, Line, Options};
-use status::tree::Item;
-use status::{Outside, Sections, Show, sections};
-use std::sync::Arc;
-use xml::Document;
 
 /// Notice on a CIB that is not validated.
 const NOT_VALIDATED: &str = "Schema validation of configuration is disabled (support for validate-with set to \
@@ -82,7 +84,7 @@ fn effective_time(cib: &Document, request: &Request) -> (Moment, Option<String>)
         });
         return (moment, Some(format!("Setting effective cluster time: {date}")));
     }
-    match cib.attr(cib.root(), "execution-date").and_then(scheduler::text::parse_int) {
+    match cib.attr(cib.root(), "execution-date").and_then(cib_model::text::parse_int) {
         Some(recorded) => {
             let text = Time::from_epoch(recorded, 0).utc_text();
             (at(recorded), Some(format!("Using the original execution date of: {text}")))

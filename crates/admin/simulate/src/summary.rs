@@ -1,8 +1,9 @@
 //! The transition summary: what is going to happen to nodes and resources, and why.
 
-use crate::record::Record;
-use scheduler::text::op_key;
+use cib_model::text::op_key;
 use scheduler::{ActIx, Action, Cluster, NodeIx, Role, RscIx, Variant, af, rf};
+
+use crate::record::Record;
 
 /// Width of the longest word for a change.
 const CHANGE_WIDTH: usize = 8;

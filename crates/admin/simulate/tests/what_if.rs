@@ -1,6 +1,6 @@
 //! `relevo what-if` tells what the cluster would do, and changes nothing.
 
-use scheduler::iso8601::Zone;
+use cib_model::iso8601::Zone;
 use simulate::what_if::{Change, Foreseen, Kind, Supposed, Trial, at_rest, foresee};
 use xml::Document;
 

@@ -1,7 +1,7 @@
 //! Local time: rules look at the effective time in the zone of its date, times are shown as the clock on the wall
 //! showed them. The answers are Pacemaker 3.0.2's in `Europe/Madrid`.
 
-use scheduler::iso8601::Zone;
+use cib_model::iso8601::Zone;
 use simulate::sim::{self, Request};
 use xml::Document;
 

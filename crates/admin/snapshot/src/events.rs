@@ -1,8 +1,8 @@
 //! What happened lately, as far as the cluster's own records tell: operations of resources, and fencing.
 
+use cib_model::text::{parse_int, parse_transition_key};
 use event_log::{Effect, Entry, Event as Told, Teller};
 use scheduler::Cluster;
-use scheduler::text::{parse_int, parse_transition_key};
 use serde::Serialize;
 use status::fencing::{FenceState, Known};
 use xml::Element;

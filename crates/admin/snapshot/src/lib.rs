@@ -15,16 +15,15 @@ mod warnings;
 
 use std::sync::Arc;
 
-use scheduler::iso8601::Zone;
-use scheduler::{Cluster, Options, schedule_shared};
-use serde::Serialize;
-use xml::{Document, Element};
-
+use cib_model::iso8601::Zone;
 pub use constraints::{Constraint, Kind, Member};
 pub use events::{Change, Event, What};
 pub use nodes::{Link, Node, NodeKind, NodeState};
 pub use resources::{Collection, Failure, Operation, Place, Reason, Resource, State};
+use scheduler::{Cluster, Options, schedule_shared};
+use serde::Serialize;
 pub use warnings::{Warning, Weight};
+use xml::{Document, Element};
 
 /// Version of the JSON form.
 pub const SCHEMA: &str = "1";

@@ -2,11 +2,11 @@
 
 use std::time::Duration;
 
+use cib_model::iso8601::Zone;
 use corosync_client::info_flags::{
     ALLOW_DOWNSCALE, AUTO_TIE_BREAKER, LAST_MAN_STANDING, QUORATE, WAIT_FOR_ALL,
 };
 use pacemaker_client::{Error, Overview, Place};
-use scheduler::iso8601::Zone;
 
 use crate::{Host, Link, Outside, Votes};
 

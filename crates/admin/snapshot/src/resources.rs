@@ -2,7 +2,7 @@
 
 use std::collections::HashMap;
 
-use scheduler::text::parse_int;
+use cib_model::text::parse_int;
 use scheduler::{Cluster, Decision, Role, RscIx, at, rf};
 use serde::Serialize;
 use xml::Element;

@@ -1,9 +1,11 @@
 //! Clones in the resource list.
 
+use std::collections::BTreeMap;
+
+use scheduler::{Cluster, NodeIx, Role, RscIx, at, rf};
+
 use crate::tree::Item;
 use crate::{Show, nodes, resources};
-use scheduler::{Cluster, NodeIx, Role, RscIx, at, rf};
-use std::collections::BTreeMap;
 
 /// Id of the resource that a clone multiplies.
 pub fn child_id(cluster: &Cluster, rsc: RscIx) -> String {
@@ -163,6 +165,6 @@ fn stopped_items(
     if ids.is_empty() {
         return Vec::new();
     }
-    ids.sort_by(|a, b| scheduler::text::numeric_cmp(a, b));
+    ids.sort_by(|a, b| cib_model::text::numeric_cmp(a, b));
     vec![Item::line(format!("Stopped: [ {} ]", ids.join(" ")))]
 }

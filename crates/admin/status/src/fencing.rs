@@ -1,8 +1,8 @@
 //! What was fenced, and is being fenced, for people.
 
 use base::ExitCode;
+use cib_model::iso8601::Zone;
 use fencer::wait;
-use scheduler::iso8601::Zone;
 use xml::{Document, Element, NodeId};
 
 use crate::tree::Item;

@@ -31,11 +31,10 @@ pub mod xml;
 
 pub use protection::{Protection, can_be_fenced, may_be_off, notices, protection};
 pub use rule_state::{rule_state, state_of_rule};
+use scheduler::Cluster;
 pub use sections::{sections, status_text};
 pub use unserved::{Unserved, unserved};
 pub use whereabouts::{Whereabouts, instances};
-
-use scheduler::Cluster;
 
 /// How much to show, and what of.
 #[derive(Debug, Clone, Default)]
@@ -204,7 +203,7 @@ pub struct Outside {
 }
 
 /// A time as C's `ctime` writes it.
-pub fn time_text(epoch_s: i64, zone: scheduler::iso8601::Zone) -> String {
+pub fn time_text(epoch_s: i64, zone: cib_model::iso8601::Zone) -> String {
     const DAYS: [&str; 7] = ["Mon", "Tue", "Wed", "Thu", "Fri", "Sat", "Sun"];
     const MONTHS: [&str; 12] =
         ["Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"];

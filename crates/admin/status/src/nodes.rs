@@ -1,9 +1,10 @@
 //! The node list.
 
+use cib_model::text::numeric_cmp;
+use scheduler::{Cluster, NodeIx, nf};
+
 use crate::tree::Item;
 use crate::{Show, resources};
-use scheduler::text::numeric_cmp;
-use scheduler::{Cluster, NodeIx, nf};
 
 /// Condition of a node, from its health attributes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -1,12 +1,14 @@
 //! The resource list: primitives and groups.
 
+use std::collections::BTreeMap;
+
+use base::ExitCode;
+use cib_model::text::{numeric_cmp, parse_int, parse_op_key};
+use scheduler::{Cluster, NodeIx, Role, RscIx, Variant, rf};
+use xml::NodeId;
+
 use crate::tree::Item;
 use crate::{Show, bundle, clone, nodes};
-use base::ExitCode;
-use scheduler::text::{numeric_cmp, parse_int, parse_op_key};
-use scheduler::{Cluster, NodeIx, Role, RscIx, Variant, rf};
-use std::collections::BTreeMap;
-use xml::NodeId;
 
 /// Whether a resource is left out because only others were asked for. `with_parent`: what it belongs
 /// to counts as well (the reference's `is_filtered` methods, `lib/pengine`).
@@ -213,7 +215,7 @@ pub(crate) fn primitive_as(
     node: Option<NodeIx>,
     show: &Show,
 ) -> Option<Item> {
-    let internal = scheduler::text::is_true(cluster.rscs[rsc].meta.get("internal_rsc"));
+    let internal = cib_model::text::is_true(cluster.rscs[rsc].meta.get("internal_rsc"));
     if internal && !show.implicit {
         return None;
     }

@@ -1,8 +1,9 @@
 //! Whether a rule with a date in it is in effect.
 
 use base::ExitCode;
-use scheduler::iso8601::Time;
-use scheduler::rules::{self, Verdict};
+use cib_model::iso8601::Time;
+use cib_model::rules;
+use cib_model::rules::Verdict;
 use xml::{Document, Element};
 
 /// In words, and as exit status of `crm_rule`; or why it cannot be told. Only rules with one date in them can be:

@@ -1,11 +1,12 @@
 //! The parts of the display, in their order.
 
-use crate::tree::Item;
-use crate::{Outside, Sections, Show, fencing, nodes, resources, time_text};
 use base::ExitCode;
-use scheduler::text::{parse_int, parse_op_key, parse_uint, readable_interval};
+use cib_model::text::{parse_int, parse_op_key, parse_uint, readable_interval};
 use scheduler::{Cluster, NoQuorum, NodeIx, Role, RscIx, Variant, rf};
 use xml::NodeId;
+
+use crate::tree::Item;
+use crate::{Outside, Sections, Show, fencing, nodes, resources, time_text};
 
 /// The wanted parts, as a tree, with empty lines between them.
 pub fn sections(cluster: &mut Cluster, show: &Show, wanted: &Sections, outside: &Outside) -> Vec<Item> {

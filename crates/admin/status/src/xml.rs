@@ -1,11 +1,12 @@
 //! Status as XML, in the reference's element and attribute names.
 
-use crate::sections::{self, RscHistory};
-use crate::{Outside, Sections, Show, bundle, clone, nodes, resources};
 use base::ExitCode;
-use scheduler::text::{parse_int, parse_uint};
+use cib_model::text::{parse_int, parse_uint};
 use scheduler::{Cluster, NoQuorum, NodeIx, Resource, RscIx, Variant, nf, rf};
 use xml::{Document, NodeId};
+
+use crate::sections::{self, RscHistory};
+use crate::{Outside, Sections, Show, bundle, clone, nodes, resources};
 
 /// Appends the wanted parts to an element.
 pub fn xml(

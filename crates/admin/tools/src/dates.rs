@@ -3,7 +3,7 @@
 use std::ffi::OsString;
 
 use base::ExitCode;
-use scheduler::iso8601::{DateForm, Duration, Period, Time};
+use cib_model::iso8601::{DateForm, Duration, Period, Time};
 use status::rule_state;
 use xml::{Document, NodeId};
 
@@ -132,7 +132,7 @@ pub fn iso8601(arguments: Vec<OsString>) -> i32 {
 }
 
 /// What was not understood, and why.
-type Refusal = (&'static str, String, scheduler::iso8601::DateError);
+type Refusal = (&'static str, String, cib_model::iso8601::DateError);
 
 fn understand(parsed: &Parsed, answer: &mut Answer) -> Result<ExitCode, Refusal> {
     let date = match parsed.last_of(&["now", "date"]) {

@@ -1,8 +1,8 @@
 //! What the tools share: the cluster as the scheduler sees it, the local time, error texts.
 
 use base::ExitCode;
+use cib_model::iso8601::Zone;
 use pacemaker_client::{Attributes, Controller, Error, Place};
-use scheduler::iso8601::Zone;
 use scheduler::{Cluster, Level, Options};
 use xml::Document;
 

@@ -4,8 +4,8 @@ use std::ffi::OsString;
 
 use base::ExitCode;
 use cib::{Operation, options as flags};
+use cib_model::iso8601::Zone;
 use pacemaker_client::Change;
-use scheduler::iso8601::Zone;
 use xml::{Document, Element, NodeId};
 
 use crate::options::{Parsed, Tool, Value, opt, start};

@@ -22,19 +22,18 @@ mod work;
 #[cfg(test)]
 mod tests;
 
+use std::sync::Arc;
+
+use cib_model::iso8601::Zone;
 pub use effects::Foreseen;
 pub use form::Form;
 pub use layout::{Sheet, document, live, login};
 pub use panel::{Agent, Panel, Parameter};
 pub use permits::{Draft, Permit};
+use snapshot::Picture;
 pub use view::View;
 pub use words::Language;
 pub use work::Work;
-
-use std::sync::Arc;
-
-use scheduler::iso8601::Zone;
-use snapshot::Picture;
 use xml::Document;
 
 pub const STYLE: &str = include_str!("../assets/style.css");

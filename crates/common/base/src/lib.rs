@@ -2,6 +2,7 @@
 //!
 //! Read [`Score`] and [`ExitCode`] first.
 
+mod boolean;
 mod exit;
 mod interval;
 mod limits;
@@ -10,6 +11,7 @@ mod ocf;
 mod score;
 mod secret;
 
+pub use boolean::{is_true, parse_bool};
 pub use exit::{CibError, ExitCode};
 pub use interval::{configured_interval_ms, parse_interval_ms, time_unit_ms};
 pub use limits::{MAX_FILE_BYTES, MAX_STREAM_BYTES};

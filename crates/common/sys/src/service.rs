@@ -22,6 +22,16 @@ fn tell_ready(target: &OsStr) -> io::Result<()> {
     UnixDatagram::unbound()?.send_to_addr(b"READY=1\n", &address).map(|_| ())
 }
 
+/// These come with this program, wherever the service manager has their units.
+const OWN: [&str; 3] = ["corosync", "pacemaker", "pcsd"];
+
+/// Whether the service manager knows the service.
+pub fn has_unit(name: &str) -> bool {
+    let is_in =
+        |root: &&str| std::path::Path::new(root).join(format!("systemd/system/{name}.service")).is_file();
+    OWN.contains(&name) || ["/etc", "/run", "/usr/local/lib", "/usr/lib", "/lib"].iter().any(is_in)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

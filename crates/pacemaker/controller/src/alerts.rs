@@ -1,7 +1,7 @@
 //! Alerts: which programs are called for an event, and what they are told (`<alerts>` of the configuration).
 
-use scheduler::rules::{RuleInput, unpack_table};
-use scheduler::text::Table;
+use cib_model::rules::{RuleInput, unpack_table};
+use cib_model::text::Table;
 use xml::{Document, Element};
 
 /// How long an alert's program may run when nothing is configured, in ms.
@@ -258,8 +258,9 @@ impl Event {
 
 #[cfg(test)]
 mod tests {
+    use cib_model::iso8601::{Moment as RuleMoment, Zone};
+
     use super::*;
-    use scheduler::iso8601::{Moment as RuleMoment, Zone};
 
     const ALERTS: &str = "<cib><configuration><alerts>\
         <alert id='plain' path='/a'/>\

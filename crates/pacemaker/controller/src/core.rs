@@ -3,8 +3,8 @@
 use std::collections::{BTreeSet, VecDeque};
 
 use cib::{Operation, options};
-use scheduler::ClusterOptions;
-use scheduler::iso8601::{Moment, Zone};
+use cib_model::ClusterOptions;
+use cib_model::iso8601::{Moment, Zone};
 use xml::{Document, Element};
 
 use crate::apart::Eviction;

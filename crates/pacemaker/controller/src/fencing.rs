@@ -5,7 +5,7 @@
 use std::collections::BTreeMap;
 
 use cib::{Operation, options};
-use scheduler::ClusterOptions;
+use cib_model::ClusterOptions;
 use xml::{Document, Element};
 
 use crate::core::{Controller, Env, Output, Role};

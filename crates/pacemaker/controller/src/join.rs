@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use cib::{Operation, options};
-use scheduler::FIRST_SET;
+use cib_model::FIRST_SET;
 use xml::{Document, Element};
 
 use crate::apart::STOOD_STILL;

@@ -1,6 +1,6 @@
 //! The controller's reactions to gaining and losing quorum, apart from stopping resources (`withdrawal.rs`).
 
-use scheduler::ClusterOptions;
+use cib_model::ClusterOptions;
 use xml::Document;
 
 use crate::core::{Controller, Env, Output, Role};

@@ -8,7 +8,7 @@
 //! A node that stood still while the others went on has had no quorum either, and hears of that when it is among them
 //! again. It stops at once what they can have started, and does not wait until their DC has time for it.
 
-use scheduler::ClusterOptions;
+use cib_model::ClusterOptions;
 use xml::{Document, Element};
 
 use crate::apart::{runs_once, set_options, show_only};

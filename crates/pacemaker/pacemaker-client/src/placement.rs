@@ -1,7 +1,7 @@
 //! Constraints that move a resource: `cli-ban-…` and `cli-prefer-…`, with or without an end.
 //! (crm_resource(8): --move, --ban, --clear.)
 
-use scheduler::iso8601::{Duration, Time, Zone};
+use cib_model::iso8601::{Duration, Time, Zone};
 use xml::{Document, NodeId};
 
 /// A move of one resource.

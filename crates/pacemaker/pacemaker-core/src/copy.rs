@@ -4,9 +4,9 @@ use std::collections::BTreeSet;
 
 use base::CibError;
 use cib::{Event, Kept, Situation, Turn};
+use cib_model::iso8601::Zone;
 use controller::Env;
 use jiff::tz::{Offset, TimeZone};
-use scheduler::iso8601::Zone;
 use xml::{Document, Element};
 
 use crate::core::{Manager, Now, env};

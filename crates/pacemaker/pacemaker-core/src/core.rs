@@ -4,10 +4,10 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::net::IpAddr;
 
 use attributes::Attributes;
+use cib_model::iso8601::Zone;
 use controller::{Age, Controller, Env};
 use event_log::Event;
 use executor::{Agent, Executor, Finish, Operation};
-use scheduler::iso8601::Zone;
 use serde::{Deserialize, Serialize};
 use xml::Document;
 

@@ -393,7 +393,7 @@ fn outcome(report: &Report, finish: &Finish) -> (OpStatus, i32, String) {
     if report.timed_out {
         let Operation { agent, timeout_ms, .. } = &report.operation;
         let kind = if agent.class == "stonith" { "Fence" } else { "Resource" };
-        let timeout = scheduler::text::readable_interval(u32::try_from(*timeout_ms).unwrap_or(u32::MAX));
+        let timeout = cib_model::text::readable_interval(u32::try_from(*timeout_ms).unwrap_or(u32::MAX));
         return (OpStatus::TimedOut, 1, format!("{kind} agent did not complete within {timeout}"));
     }
     let status = match finish.status {

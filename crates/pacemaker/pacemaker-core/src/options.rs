@@ -1,10 +1,10 @@
 //! What the configuration says to this node's manager itself: how many agents may run at once, and whom to alert.
 
+use cib_model::ClusterOptions;
+use cib_model::iso8601::Moment;
+use cib_model::rules::RuleInput;
 use controller::alerts::Alert;
 use controller::{Env, Load, Throttle};
-use scheduler::ClusterOptions;
-use scheduler::iso8601::Moment;
-use scheduler::rules::RuleInput;
 
 use crate::core::{Manager, Now, env};
 

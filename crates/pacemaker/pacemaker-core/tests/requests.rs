@@ -5,9 +5,9 @@
 use std::collections::{BTreeMap, VecDeque};
 
 use cib::{Operation, options};
+use cib_model::iso8601::Zone;
 use controller::Age;
 use pacemaker_core::{Config, Group, Identity, Input, Manager, Members, Now, Output, Request, Service};
-use scheduler::iso8601::Zone;
 use xml::Document;
 
 /// `reader` may read everything except the device `hidden`, and may change `shown`.

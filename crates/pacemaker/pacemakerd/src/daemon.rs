@@ -7,11 +7,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use cib::message::GROUPS;
+use cib_model::iso8601::Zone;
 use controller::Age;
 use corosync_client::{Cfg, CfgEvent, Quorum, QuorumEvent};
 use pacemaker_core::recording::Origin;
 use pacemaker_core::{Group, Identity, Input, Level, Manager, Now, Output, Request};
-use scheduler::iso8601::Zone;
 use sys::accounts::groups_of;
 use sys::poll::{Interest, Poller, Ready};
 use sys::rtnl::Watcher;

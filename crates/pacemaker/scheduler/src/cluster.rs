@@ -3,19 +3,20 @@
 mod places;
 mod scores;
 
-pub(crate) use scores::SYMMETRIC_DEFAULT;
-pub use scores::add_scores;
-
-use crate::expand::{BundlePlan, Expanded};
-use crate::fast_hash::FastMap;
-use crate::iso8601::{Moment, Time, Zone};
-use crate::model::*;
-use crate::rules::{Health, RuleInput};
-use crate::text::{Str, is_true};
-use crate::trail::Step;
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
+
+use cib_model::fast_hash::FastMap;
+use cib_model::iso8601::{Moment, Time, Zone};
+use cib_model::rules::{Health, RuleInput};
+use cib_model::text::{Str, is_true};
+pub(crate) use scores::SYMMETRIC_DEFAULT;
+pub use scores::add_scores;
 use xml::{Document, NodeId};
+
+use crate::expand::{BundlePlan, Expanded};
+use crate::model::*;
+use crate::trail::Step;
 
 /// What the caller knows and the CIB does not.
 #[derive(Debug, Clone, Default)]
@@ -62,7 +63,7 @@ pub enum Placement {
 /// Cluster options, parsed.
 #[derive(Debug, Clone, Default)]
 pub struct Config {
-    pub options: crate::ClusterOptions,
+    pub options: cib_model::ClusterOptions,
     pub quorate: bool,
     pub symmetric: bool,
     pub maintenance: bool,

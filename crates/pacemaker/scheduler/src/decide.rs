@@ -1,11 +1,13 @@
 //! The whole run: unpack, constraints, assign, actions, order, graph.
 
+use std::sync::Arc;
+
+use cib_model::text::{Str, op_key};
+use xml::Document;
+
 use crate::cluster::{Cluster, Options};
 use crate::graph::Graph;
 use crate::model::*;
-use crate::text::{Str, op_key};
-use std::sync::Arc;
-use xml::Document;
 
 /// Why there is no decision.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -61,7 +63,7 @@ pub fn check_input(cib: &Document) -> Result<(), Error> {
         return Err(Error::NotACib(cib.name(root).to_string()));
     }
     let version = cib.attr(root, "crm_feature_set").unwrap_or("");
-    if crate::text::parse_int(version).unwrap_or(0) > MAX_FEATURE_MAJOR {
+    if cib_model::text::parse_int(version).unwrap_or(0) > MAX_FEATURE_MAJOR {
         return Err(Error::TooNew(version.to_string(), base::CRM_FEATURE_SET.to_string()));
     }
     Ok(())
@@ -205,9 +207,9 @@ impl Cluster {
             let get = |name: &str| a.meta.get(name).unwrap_or("(null)");
             let key = match &*a.task {
                 "notify" | "notified" => {
-                    crate::text::notify_key(history, get("notify_key_type"), get("notify_key_operation"))
+                    cib_model::text::notify_key(history, get("notify_key_type"), get("notify_key_operation"))
                 }
-                _ => op_key(history, task, crate::text::parse_uint(a.meta.get("interval"))),
+                _ => op_key(history, task, cib_model::text::parse_uint(a.meta.get("interval"))),
             };
             return with_host(&key);
         }

@@ -1,13 +1,15 @@
 //! Digests of operation parameters: whether a resource runs with the parameters it should have.
 
-use crate::cluster::{Cluster, Line};
-use crate::fast_hash::FastMap;
-use crate::model::*;
-use crate::rules::{RuleInput, unpack_table};
-use crate::text::{Str, Table, compare_versions, op_key, parse_int, parse_uint};
 use std::cmp::Ordering;
 use std::collections::BTreeMap;
+
+use cib_model::fast_hash::FastMap;
+use cib_model::rules::{RuleInput, unpack_table};
+use cib_model::text::{Str, Table, compare_versions, op_key, parse_int, parse_uint};
 use xml::{Escapes, NodeId};
+
+use crate::cluster::{Cluster, Line};
+use crate::model::*;
 
 /// How recorded parameters compare to configured ones.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]

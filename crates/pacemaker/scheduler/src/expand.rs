@@ -2,9 +2,11 @@
 //! what refers to them, guest nodes and bundles get the resources that the cluster adds for them.
 //! The result is read-only for all later stages.
 
-use crate::text::{Str, min_int, parse_bool};
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
+
+use base::parse_bool;
+use cib_model::text::{Str, min_int};
 use xml::{Document, NodeId};
 
 const REMOTE_PORT: &str = "3121";
@@ -679,9 +681,10 @@ fn run_options(config: &BundleConfig, offset: usize, ip: Option<&str>) -> (Strin
 
 #[cfg(test)]
 mod tests {
+    use xml::Document;
+
     use crate::model::rf;
     use crate::{Cluster, Options};
-    use xml::Document;
 
     #[test]
     fn masters_are_promotable_clones() {

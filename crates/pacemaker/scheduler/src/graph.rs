@@ -1,10 +1,12 @@
 //! Stage "graph": the transition, as the manager executes it.
 
+use std::collections::BTreeMap;
+
+use cib_model::text::{Str, meta_name, notify_key, op_key, parse_uint};
+use xml::{Document, NodeId};
+
 use crate::cluster::Cluster;
 use crate::model::*;
-use crate::text::{Str, meta_name, notify_key, op_key, parse_uint};
-use std::collections::BTreeMap;
-use xml::{Document, NodeId};
 
 /// A transition: actions in order of the ids of their synapses.
 #[derive(Debug, Clone, Default)]
@@ -337,7 +339,7 @@ impl Cluster {
     }
 
     /// Address of a bundle's connection, known once its container is placed.
-    fn own_addr(&self, rsc: RscIx, params: &crate::text::Table) -> Option<Str> {
+    fn own_addr(&self, rsc: RscIx, params: &cib_model::text::Table) -> Option<Str> {
         if params.get("addr") != Some("#uname") {
             return None;
         }
@@ -410,7 +412,7 @@ impl Cluster {
         doc.set_attr(root, "batch-limit", &self.option("batch-limit"));
         doc.set_attr(root, "transition_id", TRANSITION_ID);
         let limit = self.option("migration-limit");
-        if crate::text::parse_int(&limit).unwrap_or(-1) > 0 {
+        if cib_model::text::parse_int(&limit).unwrap_or(-1) > 0 {
             doc.set_attr(root, "migration-limit", &limit);
         }
         if let Some(when) = graph.recheck_by.filter(|when| *when > 0) {
@@ -556,8 +558,9 @@ impl Cluster {
 
 #[cfg(test)]
 mod tests {
-    use crate::Options;
     use xml::Document;
+
+    use crate::Options;
 
     /// An order that another node cannot read would never be answered.
     #[test]

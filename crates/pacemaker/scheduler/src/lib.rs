@@ -20,28 +20,22 @@
 mod actions;
 mod assign;
 mod cluster;
-mod cluster_options;
 mod constraints;
 mod decide;
 mod deep;
 mod devices;
 pub mod digest;
 mod expand;
-mod fast_hash;
 mod graph;
 mod hash_order;
-pub mod iso8601;
 mod model;
 mod order;
-pub mod rules;
-pub mod text;
 mod trail;
 mod unpack;
 
 pub use cluster::{
     Cluster, Config, FailedOp, Level, Line, Message, NoQuorum, Options, Placement, add_scores,
 };
-pub use cluster_options::{ClusterOptions, FIRST_SET};
 pub use decide::{Decision, Error, check_input, schedule, schedule_shared};
 pub use deep::with_deep_stack;
 pub use devices::{FenceDevice, fence_devices};

@@ -5,14 +5,14 @@
 
 mod action;
 
-pub use action::{Action, ActionIndex, Edges, Needs, Operation, Related};
-
-use crate::fast_hash::FastMap;
-use crate::text::{Str, Table};
 use std::marker::PhantomData;
 use std::num::NonZeroU32;
 use std::ops::{Deref, Index, IndexMut};
 use std::sync::Arc;
+
+pub use action::{Action, ActionIndex, Edges, Needs, Operation, Related};
+use cib_model::fast_hash::FastMap;
+use cib_model::text::{Str, Table};
 
 macro_rules! index_type {
     ($($(#[$doc:meta])* $name:ident;)*) => {$(

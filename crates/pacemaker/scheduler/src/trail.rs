@@ -5,9 +5,10 @@
 
 use std::collections::HashMap;
 
+use cib_model::text::Str;
+
 use crate::cluster::{Cluster, add_scores};
 use crate::model::{NodeIx, Row, RscIx, slot, slot_mut};
-use crate::text::Str;
 
 /// One step of the trail: what changed a score, from what to what.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::time::Duration;
 
+use admin::remote::{Body, Call, Fleet, Host, KnownHosts, ReplyError};
 use corosync_client::{Cfg, Cmap, Map};
-use pcs::remote::{Body, Call, Fleet, Host, KnownHosts, ReplyError};
 
 use super::{CONFIGURATION, Finding, Report};
 

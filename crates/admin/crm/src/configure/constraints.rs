@@ -65,7 +65,7 @@ fn sets<'a>(doc: &Document, words: &'a [String]) -> Result<(Vec<Set>, &'a [Strin
                 close = None;
             }
             (_, Some((name @ ("sequential" | "require-all"), value))) => {
-                let is_on = scheduler::text::parse_bool(value)
+                let is_on = base::parse_bool(value)
                     .ok_or_else(|| format!("bad syntax: {name} is true or false, not '{value}'"))?;
                 if current.members.is_empty() && close.is_none() {
                     return Err(format!(

@@ -1,13 +1,15 @@
 //! `pcs acl`: who may read and change which part of the configuration.
 
+use admin::{Report, Reports};
+use base::is_true;
+use cib_model::find::section;
+use cib_model::id;
 use xml::{Document, Element, NodeId};
 
 use super::property;
 use crate::context::Context;
-use crate::model::{find::section, id};
-use crate::report::{Failure, Issue, Issues, Message, Outcome};
+use crate::report::{Failure, Message, Outcome};
 use crate::router::Command;
-use crate::words::is_true;
 
 pub const COMMANDS: &[Command] = &[
     Command {
@@ -219,17 +221,17 @@ fn permissions(words: &[String]) -> Result<Vec<(String, String, &str)>, Failure>
     Ok(all)
 }
 
-fn check(doc: &Document, permissions: &[(String, String, &str)], issues: &mut Issues) {
+fn check(doc: &Document, permissions: &[(String, String, &str)], issues: &mut Reports) {
     for (kind, scope, what) in permissions {
         if !KINDS.contains(&kind.as_str()) {
             let hint = "'deny', 'read', 'write'";
-            issues.push(Issue::new(format!("'{kind}' is not a valid permission value, use {hint}")));
+            issues.push(Report::new(format!("'{kind}' is not a valid permission value, use {hint}")));
         }
         if !SCOPES.iter().any(|(word, _)| word == scope) {
-            issues.push(Issue::new(format!("'{scope}' is not a valid scope type value, use 'id', 'xpath'")));
+            issues.push(Report::new(format!("'{scope}' is not a valid scope type value, use 'id', 'xpath'")));
         }
         if scope == "id" && !id::exists(doc, what) {
-            issues.push(Issue::new(format!("id '{what}' does not exist")));
+            issues.push(Report::new(format!("id '{what}' does not exist")));
         }
     }
 }
@@ -250,7 +252,7 @@ fn create_role(context: &mut Context<'_>, words: &[String]) -> Outcome {
     let wanted = permissions(rest.get(usize::from(description.is_some())..).unwrap_or_default())?;
     context.change(|context, doc| {
         let mut issues =
-            Issues(id::faults_of_new(doc, ROLE.1, role_id).into_iter().map(Issue::new).collect());
+            Reports(id::faults_of_new(doc, ROLE.1, role_id).into_iter().map(Report::new).collect());
         check(doc, &wanted, &mut issues);
         context.settle(issues)?;
         let acls = section(doc, "acls");
@@ -271,12 +273,12 @@ fn add_permissions(context: &mut Context<'_>, words: &[String]) -> Outcome {
     }
     context.change(|context, doc| {
         let role = found(doc, &[ROLE], role_id);
-        let mut issues = Issues::default();
+        let mut issues = Reports::default();
         if role.is_none() {
             if id::exists(doc, role_id) {
                 return Err(Failure::Error(id::absent(doc, ROLE.1, role_id)));
             }
-            issues.0.extend(id::faults_of_new(doc, ROLE.1, role_id).into_iter().map(Issue::new));
+            issues.0.extend(id::faults_of_new(doc, ROLE.1, role_id).into_iter().map(Report::new));
         }
         check(doc, &wanted, &mut issues);
         context.settle(issues)?;

@@ -1,12 +1,15 @@
 //! `pcs alert`: programs that are told of events.
 
+use admin::{Report, Reports};
+use cib_model::find::section;
+use cib_model::{Pairs, id, nvset};
 use xml::{Document, Element, NodeId};
 
 use crate::context::Context;
-use crate::model::{id, nvset, section};
-use crate::report::{Failure, Issue, Issues, Outcome};
+use crate::report::{Failure, Outcome};
 use crate::router::Command;
-use crate::words::{self, Pairs, groups, joined, pairs};
+use crate::words;
+use crate::words::{groups, joined, pairs};
 
 pub const COMMANDS: &[Command] = &[
     Command {
@@ -93,10 +96,10 @@ fn parse(words: &[String], allowed: &[&str]) -> Result<Given, Failure> {
     Ok(Given { own, options: pairs(&joined(&parts, "options"))?, meta: pairs(&joined(&parts, "meta"))? })
 }
 
-fn required(given: &Given, name: &str) -> Issues {
+fn required(given: &Given, name: &str) -> Reports {
     let is_missing = given.own.value(name).is_none_or(str::is_empty);
-    Issues(
-        is_missing.then(|| Issue::new(format!("required option '{name}' is missing"))).into_iter().collect(),
+    Reports(
+        is_missing.then(|| Report::new(format!("required option '{name}' is missing"))).into_iter().collect(),
     )
 }
 
@@ -107,11 +110,11 @@ fn find(doc: &Document, element: &str, id: &str) -> Option<NodeId> {
 }
 
 /// An id that was chosen, or else a free one.
-fn new_id(doc: &Document, given: &Given, what: &str, default: &str, issues: &mut Issues) -> String {
+fn new_id(doc: &Document, given: &Given, what: &str, default: &str, issues: &mut Reports) -> String {
     let Some(chosen) = given.own.value("id").filter(|id| !id.is_empty()) else {
         return id::unique(doc, default);
     };
-    issues.0.extend(id::faults_of_new(doc, what, chosen).into_iter().map(Issue::new));
+    issues.0.extend(id::faults_of_new(doc, what, chosen).into_iter().map(Report::new));
     chosen.to_string()
 }
 
@@ -164,11 +167,11 @@ fn delete(context: &mut Context<'_>, words: &[String], element: &str, what: &str
         return Err(Failure::USAGE);
     }
     context.change(|context, doc| {
-        let mut issues = Issues::default();
+        let mut issues = Reports::default();
         for id in words {
             match find(doc, element, id) {
                 Some(node) => doc.remove(node),
-                None => issues.push(Issue::new(id::absent(doc, what, id))),
+                None => issues.push(Report::new(id::absent(doc, what, id))),
             }
         }
         context.settle(issues)
@@ -176,10 +179,10 @@ fn delete(context: &mut Context<'_>, words: &[String], element: &str, what: &str
 }
 
 /// A second recipient of the same value would be told everything twice.
-fn check_value(alert: Element<'_>, own: Option<NodeId>, value: &str, issues: &mut Issues) {
+fn check_value(alert: Element<'_>, own: Option<NodeId>, value: &str, issues: &mut Reports) {
     let same = |r: &Element<'_>| r.attr("value") == Some(value) && Some(r.id()) != own;
     if alert.children_named("recipient").any(|r| same(&r)) {
-        issues.push(Issue::forceable(format!(
+        issues.push(Report::forceable(format!(
             "Recipient '{value}' in alert '{}' already exists",
             alert.attr("id").unwrap_or_default()
         )));
@@ -212,9 +215,9 @@ fn update_recipient(context: &mut Context<'_>, words: &[String]) -> Outcome {
         let recipient = find(doc, "recipient", recipient_id)
             .ok_or_else(|| Failure::Error(id::absent(doc, "alert recipient", recipient_id)))?;
         if given.own.value("value") == Some("") {
-            return Err(Failure::issue(Issue::new("Recipient value '' is not valid.")));
+            return Err(Failure::issue(Report::new("Recipient value '' is not valid.")));
         }
-        let mut issues = Issues::default();
+        let mut issues = Reports::default();
         if let (Some(value), Some(alert)) = (given.own.value("value"), doc.element(recipient).parent()) {
             check_value(alert, Some(recipient), value, &mut issues);
         }

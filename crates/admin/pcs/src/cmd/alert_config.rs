@@ -1,10 +1,12 @@
 //! `pcs alert config`: alerts as text, as JSON, and as commands.
 
+use admin::export;
+use admin::export::{Json, sets, word};
+use cib_model::nvset;
 use xml::{Document, Element};
 
 use crate::context::Context;
-use crate::export::{self, Format, Json, word};
-use crate::model::nvset;
+use crate::format::Format;
 use crate::report::{Failure, Outcome};
 
 fn alerts(doc: &Document) -> impl Iterator<Item = Element<'_>> {
@@ -30,8 +32,8 @@ pub(super) fn config(context: &mut Context<'_>, words: &[String]) -> Outcome {
 }
 
 fn sets(owner: Element<'_>) -> Vec<String> {
-    let mut lines = nvset::first_lines(owner, "instance_attributes", "Attributes", None);
-    lines.extend(nvset::first_lines(owner, "meta_attributes", "Meta Attributes", None));
+    let mut lines = sets::first_lines(owner, "instance_attributes", "Attributes", None);
+    lines.extend(sets::first_lines(owner, "meta_attributes", "Meta Attributes", None));
     lines
 }
 
@@ -88,7 +90,7 @@ fn select(select: Element<'_>) -> Vec<String> {
 }
 
 fn json(alert: Element<'_>) -> Json {
-    let sets = |owner: Element<'_>, kind: &str| Json::list(owner.children_named(kind).map(nvset::json));
+    let sets = |owner: Element<'_>, kind: &str| Json::list(owner.children_named(kind).map(sets::json));
     let recipient = |recipient: Element<'_>| {
         Json::map([
             ("id", recipient.attr("id").into()),

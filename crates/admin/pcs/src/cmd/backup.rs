@@ -3,23 +3,23 @@
 //! A restore reads and checks the whole pack before it touches anything, puts the new files beside the old ones, and then
 //! exchanges them; when one cannot be exchanged, all are as they were.
 
-use std::collections::BTreeMap;
 use std::io::Read;
-use std::path::{Component, Path, PathBuf};
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use admin::archive::{Contents, content, unpack};
+use admin::files::{NewFile, PUBLIC, SECRET};
+use admin::model::conf::Section;
+use admin::remote::{Body, Host};
+use admin::{Paths, files};
 use bzip2::Compression;
-use bzip2::read::BzDecoder;
 use bzip2::write::BzEncoder;
 use serde_json::Value;
 
 use super::cluster::push::{self, Nameless};
 use super::cluster::services::ask;
 use super::host::{call_all, timeout};
-use crate::context::{Context, Paths};
-use crate::files::{self, NewFile, PUBLIC, SECRET};
-use crate::model::conf::Section;
-use crate::remote::{Body, Host};
+use crate::context::Context;
 use crate::report::{Failure, Message, Outcome};
 use crate::router::Command;
 
@@ -118,39 +118,6 @@ fn pack(paths: &Paths) -> std::io::Result<Vec<u8>> {
         }
     }
     pack.into_inner()?.finish()
-}
-
-/// The files of an archive by name.
-type Contents = BTreeMap<String, Vec<u8>>;
-
-/// As with `tar -x`, the last of several members with one name counts: `tar -r` and `tar -u` append new versions.
-fn unpack(packed: &[u8]) -> Result<Contents, String> {
-    let archive = sys::file::read_stream(BzDecoder::new(packed)).map_err(|error| error.to_string())?;
-    let mut archive = tar::Archive::new(archive.as_slice());
-    let mut found = Contents::new();
-    for entry in archive.entries().map_err(|error| error.to_string())? {
-        let mut entry = entry.map_err(|error| error.to_string())?;
-        if !entry.header().entry_type().is_file() {
-            continue;
-        }
-        let path = entry.path().map_err(|error| error.to_string())?;
-        // `./a` and `a//b` are other spellings of `a` and `a/b`.
-        let name: PathBuf = path.components().filter(|part| *part != Component::CurDir).collect();
-        let mut content = Vec::new();
-        entry.read_to_end(&mut content).map_err(|error| error.to_string())?;
-        found.insert(name.to_string_lossy().into_owned(), content);
-    }
-    Ok(found)
-}
-
-fn content<'a>(contents: &'a Contents, name: &str) -> Option<&'a [u8]> {
-    contents.get(name).map(Vec::as_slice)
-}
-
-/// The corosync.conf of a pack that has been found good.
-pub(crate) fn corosync_conf(packed: &[u8]) -> String {
-    let contents = unpack(packed).unwrap_or_default();
-    String::from_utf8_lossy(content(&contents, "corosync.conf").unwrap_or_default()).into_owned()
 }
 
 fn check_version(context: &mut Context<'_>, contents: &Contents) -> Outcome {
@@ -255,7 +222,7 @@ fn restore_everywhere(context: &mut Context<'_>, packed: &[u8], contents: &Conte
     let conf = Section::parse(&text)
         .map_err(|why| Failure::Error(format!("Unable to parse corosync config in the tarball: {why}")))?;
     if let Some(omitted) = push::check_names(&conf, Nameless::Omitted) {
-        context.message(omitted.to_message());
+        context.message((&omitted).into());
     }
     let hosts = push::named(context, &conf)?;
     if hosts.is_empty() {
@@ -399,7 +366,7 @@ mod tests {
             archive.append_data(&mut header, "corosync.conf", text.as_bytes()).unwrap();
         }
         let packed = archive.into_inner().unwrap().finish().unwrap();
-        assert_eq!(corosync_conf(&packed), "second");
+        assert_eq!(admin::archive::corosync_conf(&packed), "second");
         files::replace_all(&places(&items(&own), &unpack(&packed).unwrap()).unwrap()).unwrap();
         assert_eq!(std::fs::read_to_string(&own.corosync_conf).unwrap(), "second");
         std::fs::remove_dir_all(top).unwrap();

@@ -156,10 +156,11 @@ fn restore(context: &mut Context<'_>, words: &[String]) -> Outcome {
 
 #[cfg(test)]
 mod tests {
+    use admin::Paths;
+    use admin::store::MemoryStore;
+
     use super::*;
-    use crate::context::Paths;
     use crate::report::{Kept, Message};
-    use crate::store::MemoryStore;
     use crate::testing::{cib, dummy};
 
     #[test]

@@ -1,11 +1,12 @@
 //! `pcs config`, and what else is only ever shown.
 
+use admin::model::{conf, members};
+use admin::rule::Dates;
+use cib_model::nodes;
 use xml::Document;
 
 use super::{alert_config, constraint, defaults, level_config, property, quorum, resource, tag};
 use crate::context::Context;
-use crate::model::rule::Dates;
-use crate::model::{conf, nodes};
 use crate::report::{Failure, Outcome};
 use crate::router::Command;
 
@@ -41,7 +42,7 @@ fn show(context: &mut Context<'_>, words: &[String]) -> Outcome {
         lines.extend(super::cluster::uidgid::lines(&context.paths.uidgid_dir).unwrap_or_default());
     }
     if has_engine_conf(context) {
-        let text = crate::files::read_text(&context.paths.corosync_conf).unwrap_or_default();
+        let text = admin::files::read_text(&context.paths.corosync_conf).unwrap_or_default();
         let quorum: Vec<String> = conf::Section::parse(&text).iter().flat_map(quorum::lines).collect();
         if !quorum.is_empty() {
             lines.extend([String::new(), "Quorum:".into()]);
@@ -59,7 +60,7 @@ fn has_engine_conf(context: &Context<'_>) -> bool {
 
 /// The name that the engine has; the property is only a copy of it, which may be out of date.
 pub(super) fn cluster_name(context: &Context<'_>, doc: &Document) -> String {
-    let engine = nodes::conf_totem(&context.paths.corosync_conf, "cluster_name");
+    let engine = members::conf_totem(&context.paths.corosync_conf, "cluster_name");
     let copy = property::value(doc, "cluster-name").map(str::to_string);
     if has_engine_conf(context) { engine.or(copy) } else { copy.or(engine) }.unwrap_or_default()
 }
@@ -77,7 +78,7 @@ pub(super) fn cib_lines(doc: &Document) -> Vec<String> {
 
 /// The nodes that the engine and the manager are configured with.
 pub(super) fn node_lines(context: &Context<'_>, doc: &Document) -> Vec<String> {
-    let engine = nodes::in_corosync_conf(&context.paths.corosync_conf).unwrap_or_default();
+    let engine = members::in_corosync_conf(&context.paths.corosync_conf).unwrap_or_default();
     let mut lines = Vec::new();
     for (title, names) in [("Corosync Nodes:", engine), ("Pacemaker Nodes:", nodes::members(doc))] {
         lines.push(title.into());
@@ -106,20 +107,22 @@ fn parts(doc: &Document) -> [(&'static str, Vec<String>); 9] {
 fn expected_votes(context: &mut Context<'_>, words: &[String]) -> Outcome {
     let [votes] = words else { return Err(Failure::USAGE) };
     let number: u32 = votes.parse().ok().filter(|n| *n > 0).ok_or_else(|| {
-        Failure::issue(crate::report::Issue::new(format!(
+        Failure::issue(admin::Report::new(format!(
             "'{votes}' is not a valid expected votes value, use a positive integer"
         )))
     })?;
     context.need_live()?;
-    crate::orders::expect_votes(number)
+    admin::daemon_calls::expect_votes(number)
         .map_err(|e| Failure::Error(format!("Unable to set expected votes in corosync: {e}")))
 }
 
 #[cfg(test)]
 mod tests {
-    use crate::context::{Context, Paths};
+    use admin::Paths;
+    use admin::store::MemoryStore;
+
+    use crate::context::Context;
     use crate::report::{Kept, Message};
-    use crate::store::MemoryStore;
     use crate::testing::{cib, run};
 
     /// As pcs 0.12.3 does it.

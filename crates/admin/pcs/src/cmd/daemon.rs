@@ -3,9 +3,13 @@
 use std::io::Read;
 use std::path::PathBuf;
 
+use admin::files::SECRET;
+use admin::remote::{Body, Host};
+use admin::report::quoted_list;
+use admin::{Report, Reports, files};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use pcsd::keys::KeyError;
+use pcsd_client::keys::KeyError;
 use rustls_pki_types::pem::PemObject;
 use rustls_pki_types::{CertificateDer, PrivateKeyDer};
 use serde_json::{Value, json};
@@ -15,9 +19,7 @@ use super::cluster::setup;
 use super::host::{load, not_known, timeout};
 use super::quorum;
 use crate::context::Context;
-use crate::files::{self, SECRET};
-use crate::remote::{Body, Host};
-use crate::report::{Failure, Issue, Issues, Outcome, quoted_list};
+use crate::report::{Failure, Outcome};
 use crate::router::Command;
 
 pub const COMMANDS: &[Command] = &[
@@ -74,7 +76,7 @@ fn authkey(context: &mut Context<'_>, words: &[String]) -> Outcome {
     };
     if key.len() != KEY_BYTES {
         let plural = if key.len() == 1 { "" } else { "s" };
-        context.settle(Issues(vec![Issue::forceable(format!(
+        context.settle(Reports(vec![Report::forceable(format!(
             "{KEY_BYTES} bytes key must be provided for a corosync authkey, {} byte{plural} key provided",
             key.len()
         ))]))?;
@@ -83,7 +85,7 @@ fn authkey(context: &mut Context<'_>, words: &[String]) -> Outcome {
     let all = push::hosts(context, &conf, Nameless::Refused)?;
     // A node with the old key drops out of the cluster, and of one that is not known nobody can tell that it is off.
     let unknown = all.iter().filter(|host| host.token.is_empty());
-    context.settle(Issues(unknown.map(|host| not_known(&host.name)).collect()))?;
+    context.settle(Reports(unknown.map(|host| not_known(&host.name)).collect()))?;
     let online = push::online(context, &all, Skip::Absent)?;
     context
         .info(format!("Sending 'corosync authkey' to {}", quoted_list(online.iter().map(|host| &host.name))));
@@ -104,7 +106,7 @@ fn check_pair(certificate: &[u8], key: &[u8]) -> Result<(), String> {
     let chain = chain.map_err(|error| format!("Unable to load SSL certificate and/or key: {error}"))?;
     let key = PrivateKeyDer::from_pem_slice(key)
         .map_err(|error| format!("Unable to load SSL certificate and/or key: {error}"))?;
-    pcsd::keys::certified(chain, &key).map(drop).map_err(|error| match error {
+    pcsd_client::keys::certified(chain, &key).map(drop).map_err(|error| match error {
         KeyError::Mismatch => "SSL certificate does not match the key".to_string(),
         other => format!("Unable to load SSL certificate and/or key: {other}"),
     })
@@ -164,7 +166,7 @@ fn read_tokens(context: &Context<'_>) -> Result<Vec<Value>, Failure> {
 
 fn write_tokens(context: &Context<'_>, tokens: &[Value]) -> Outcome {
     let path = own(context, "pcs_users.conf");
-    crate::dry_run::note(format!("Tokens that pcsd takes from then on: {}.", tokens.len()));
+    admin::dry_run::note(format!("Tokens that pcsd takes from then on: {}.", tokens.len()));
     let text = serde_json::to_string_pretty(tokens).unwrap_or_else(|_| "[]".into());
     files::replace(&path, text.as_bytes(), SECRET)
         .map_err(|error| Failure::Error(format!("Unable to edit data in {}: {error}", path.display())))
@@ -240,7 +242,8 @@ pub(super) fn with_token(context: &mut Context<'_>, hosts: Vec<Host>, path: &str
 
 #[cfg(test)]
 mod tests {
-    use crate::context::Paths;
+    use admin::Paths;
+
     use crate::report::Kept;
 
     #[test]

@@ -1,17 +1,21 @@
 //! `pcs resource defaults`, `pcs resource op defaults`: values for what resources leave open.
 
+use admin::check::{Check, Force};
+use admin::export::{Json, sets};
+use admin::model::schema;
+use admin::rule::{Allowed, Dates};
+use admin::{Report, Reports, export, rule};
+use cib_model::find::section;
+use cib_model::{Pairs, id, nvset};
 use xml::{Document, Element};
 
 use super::puppet;
-use crate::check::{Check, Force};
 use crate::context::Context;
-use crate::export::{self, Format, Json};
-use crate::model::rule::{self, Allowed, Dates};
-use crate::model::schema;
-use crate::model::{id, nvset, section};
-use crate::report::{Failure, Issue, Issues, Outcome};
+use crate::format::Format;
+use crate::report::{Failure, Outcome};
 use crate::router::Command;
-use crate::words::{self, Pairs, groups, joined};
+use crate::words;
+use crate::words::{groups, joined};
 
 const OPTIONS: &[&str] = &["-f", "--force", "--full", "--all", "--no-expire-check", "--output-format"];
 
@@ -136,7 +140,7 @@ fn is_expired(set: Element<'_>) -> bool {
 /// The defaults of one section as lines.
 pub fn lines(doc: &Document, section: &str, full: bool, with_expired: bool, dates: Dates) -> Vec<String> {
     let shown = sets(doc, section).into_iter().filter(|set| with_expired || !is_expired(*set));
-    shown.flat_map(|set| nvset::lines(set, "Meta Attrs", full, None, dates)).collect()
+    shown.flat_map(|set| sets::lines(set, "Meta Attrs", full, None, dates)).collect()
 }
 
 fn config(context: &mut Context<'_>, words: &[String], section: &str) -> Outcome {
@@ -177,9 +181,7 @@ fn json(doc: &Document, section: &str, with_expired: bool, dates: Dates) -> Json
     let owner = doc.root_element().path(&["configuration", section]);
     let list = |kind: &str| {
         let all = owner.into_iter().flat_map(|owner| owner.children_named(kind));
-        Json::list(
-            all.filter(|set| with_expired || !is_expired(*set)).map(|set| nvset::json_with(set, dates)),
-        )
+        Json::list(all.filter(|set| with_expired || !is_expired(*set)).map(|set| sets::json_with(set, dates)))
     };
     Json::map([
         ("instance_attributes", list("instance_attributes")),
@@ -206,19 +208,19 @@ fn commands(doc: &Document, section: &str, with_expired: bool) -> String {
 
 /// That nobody checks the names of these values, or which of them have no effect. Rules about agents hold for
 /// primitives only, whose attributes are known.
-fn doubt(section: &str, is_about_agents: bool, pairs: &Pairs) -> Option<Issue> {
+fn doubt(section: &str, is_about_agents: bool, pairs: &Pairs) -> Option<Report> {
     if section != "rsc_defaults" || pairs.is_empty() {
         return None;
     }
     let unchecked =
         || Some("Meta attributes of bundle / clone / group / resource are not validated".to_string());
     let unknown = || super::meta_names::unknown("Resource / stonith", pairs.iter());
-    (if is_about_agents { unknown() } else { unchecked() }).map(Issue::warning)
+    (if is_about_agents { unknown() } else { unchecked() }).map(Report::warning)
 }
 
 fn warn_of_names(context: &mut Context<'_>, section: &str, rule: Option<Element<'_>>, pairs: &Pairs) {
     if let Some(doubt) = doubt(section, rule.is_some_and(is_about_agents), pairs) {
-        context.message(doubt.to_message());
+        context.message((&doubt).into());
     }
 }
 
@@ -250,7 +252,7 @@ fn update(context: &mut Context<'_>, words: &[String], section_name: &str) -> Ou
             sets(doc, section_name).iter().map(|s| s.attr("id").unwrap_or_default().to_string()).collect();
         if ids.len() > 1 {
             let command = if section_name == "op_defaults" { "resource op" } else { "resource" };
-            return Err(Failure::issue(Issue::new(format!(
+            return Err(Failure::issue(Report::new(format!(
                 "Several options sets exist, please use the 'pcs {command} defaults set update' command and \
                  specify an option set ID"
             ))));
@@ -283,18 +285,19 @@ fn create(context: &mut Context<'_>, words: &[String], section_name: &str) -> Ou
     let allowed = Allowed { attributes: is_operations, resources: true, operations: is_operations };
     context.change(|context, doc| {
         let mut condition = None;
-        let mut issues = Issues::default();
+        let mut issues = Reports::default();
         let mut check = Check::new(&options, "", &mut issues);
         check.names(SET_OPTIONS, Force::Yes);
         if let Some(given) = options.value("id") {
-            issues.0.extend(id::faults_of_new(doc, "id", given).into_iter().map(Issue::new));
+            issues.0.extend(id::faults_of_new(doc, "id", given).into_iter().map(Report::new));
         }
-        if let Some(wrong) = options.value("score").filter(|score| !words::is_score(score)) {
-            issues.push(Issue::new(format!("invalid score '{wrong}', use integer or INFINITY or -INFINITY")));
+        if let Some(wrong) = options.value("score").filter(|score| !admin::values::is_score(score)) {
+            issues
+                .push(Report::new(format!("invalid score '{wrong}', use integer or INFINITY or -INFINITY")));
         }
         if !rule_words.is_empty() {
             condition = super::read_rule(context, &rule_words, allowed, &mut issues);
-            schema::require(context, doc, schema::RULES, schema::UPGRADED)?;
+            schema::require(&mut context.env(), doc, schema::RULES, schema::UPGRADED)?;
         }
         let is_about_agents = condition.as_ref().is_some_and(rule::Condition::is_about_agents);
         issues.0.extend(doubt(section_name, is_about_agents, &meta));
@@ -337,9 +340,9 @@ fn update_set(context: &mut Context<'_>, words: &[String], section_name: &str) -
     })
 }
 
-fn no_set(doc: &Document, section_name: &str, set: &str) -> Issue {
+fn no_set(doc: &Document, section_name: &str, set: &str) -> Report {
     let elsewhere = id::find(doc, set).map(|found| found.name());
-    Issue::new(match elsewhere.filter(|name| matches!(*name, "meta_attributes" | "instance_attributes")) {
+    Report::new(match elsewhere.filter(|name| matches!(*name, "meta_attributes" | "instance_attributes")) {
         Some(kind) => format!("{kind} '{set}' exists but does not belong to '{section_name}'"),
         None if elsewhere.is_some() => format!("'{set}' is not an options set"),
         None => format!("options set '{set}' does not exist"),
@@ -349,7 +352,7 @@ fn no_set(doc: &Document, section_name: &str, set: &str) -> Issue {
 fn delete(context: &mut Context<'_>, words: &[String], section_name: &str) -> Outcome {
     context.change(|context, doc| {
         let owner = section(doc, section_name);
-        let mut issues = Issues::default();
+        let mut issues = Reports::default();
         let mut found = Vec::new();
         for wanted in words {
             match doc.child_elements(owner).into_iter().find(|s| doc.attr(*s, "id") == Some(wanted)) {

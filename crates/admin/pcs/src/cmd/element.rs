@@ -1,8 +1,10 @@
 //! `pcs cib element`: what any element of the configuration may have.
 
+use admin::Report;
+use cib_model::{find, id};
+
 use crate::context::Context;
-use crate::model::{find, id};
-use crate::report::{Failure, Issue, Outcome};
+use crate::report::{Failure, Outcome};
 use crate::router::Command;
 
 pub const COMMANDS: &[Command] = &[Command {
@@ -44,7 +46,7 @@ fn description(context: &mut Context<'_>, words: &[String]) -> Outcome {
         // As people know them.
         let all =
             ["ACL permission", "ACL role", "alert", "alert recipient", "bundle", "clone", "group", "node"];
-        return Err(Failure::issue(Issue::new(format!(
+        return Err(Failure::issue(Report::new(format!(
             "'{wanted}' is a {}, descriptions are only supported for {} / resource",
             named(element.name()),
             all.join(" / ")

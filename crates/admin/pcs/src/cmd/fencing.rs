@@ -1,13 +1,13 @@
 //! `pcs stonith fence`, `confirm` and `history`: what the fencer does at once.
 
+use admin::{daemon_calls, dry_run};
+use cib_model::iso8601::Zone;
 use pacemaker_client::{Error, HistoryOf};
-use scheduler::iso8601::Zone;
 use status::fencing::FenceHistory;
 
 use crate::context::Context;
 use crate::report::{Failure, Outcome};
 use crate::router::Command;
-use crate::{dry_run, orders};
 
 pub const COMMANDS: &[Command] = &[
     Command {
@@ -68,7 +68,7 @@ fn fence(context: &mut Context<'_>, words: &[String]) -> Outcome {
     {
         return Err(Failure::Error(format!("unable to fence '{node}'\nNo fence device is there for it")));
     }
-    orders::fence(node, action)
+    daemon_calls::fence(node, action)
         .map_err(|error| Failure::Error(format!("unable to fence '{node}'\n{}", reason(&error))))?;
     context.info(format!("Node: {node} fenced"));
     Ok(())
@@ -93,7 +93,7 @@ fn confirm(context: &mut Context<'_>, words: &[String]) -> Outcome {
 
 /// Tells the fencer that a person vouches for a node being off.
 pub(super) fn confirm_off(node: &str) -> Outcome {
-    orders::confirm_fenced(node).map_err(|error| {
+    daemon_calls::confirm_fenced(node).map_err(|error| {
         Failure::Error(format!("unable to confirm fencing of node '{node}'\n{}", reason(&error)))
     })
 }
@@ -108,7 +108,7 @@ fn of(words: &[String], broadcast: bool) -> Result<HistoryOf<'_>, Failure> {
 }
 
 fn ask(of: HistoryOf<'_>, what: &str) -> Result<FenceHistory, Failure> {
-    orders::fencing_history(of)
+    daemon_calls::fencing_history(of)
         .map(|answer| FenceHistory::read(&answer))
         .map_err(|error| Failure::Error(format!("Unable to {what} fence history: {}", reason(&error))))
 }
@@ -131,7 +131,7 @@ fn update(context: &mut Context<'_>, _: &[String]) -> Outcome {
 fn cleanup(context: &mut Context<'_>, words: &[String]) -> Outcome {
     context.need_live()?;
     let of = of(words, false)?;
-    orders::forget_fencing(of)
+    daemon_calls::forget_fencing(of)
         .map_err(|error| Failure::Error(format!("Unable to cleanup fence history: {}", reason(&error))))?;
     context.info(format!("cleaning up fencing-history for node {}", of.target.unwrap_or("*")));
     Ok(())

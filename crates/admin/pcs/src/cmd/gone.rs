@@ -2,10 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashSet};
 
+use cib_model::{find, removal};
 use xml::{Document, Element};
 
 use crate::context::Context;
-use crate::model::{find, removal};
 
 /// What messages call the elements that people know.
 fn kind(element: Element<'_>) -> Option<&'static str> {

@@ -4,9 +4,12 @@ use std::collections::BTreeMap;
 use std::io::{BufRead, Write};
 use std::time::Duration;
 
+use admin::Report;
+use admin::model::members;
+use admin::remote::{Body, Call, Fleet, Host, KnownHosts, News, PORT, ReplyError};
+
 use crate::context::Context;
-use crate::remote::{Body, Call, Fleet, Host, KnownHosts, News, PORT, ReplyError};
-use crate::report::{Failure, Issue, Message, Outcome};
+use crate::report::{Failure, Message, Outcome};
 use crate::router::Command;
 use crate::words::pairs;
 
@@ -34,8 +37,8 @@ pub(super) fn load(context: &Context<'_>) -> Result<KnownHosts, Failure> {
 }
 
 /// The refusal of a host without a token.
-pub(super) fn not_known(name: &str) -> Issue {
-    Issue::new(format!(
+pub(super) fn not_known(name: &str) -> Report {
+    Report::new(format!(
         "Host '{name}' is not known to pcs, try to authenticate the host using 'pcs host auth {name}' command"
     ))
 }
@@ -44,7 +47,7 @@ pub(super) fn not_known(name: &str) -> Issue {
 pub(super) fn warn_if_missing(context: &mut Context<'_>) {
     let path = context.paths.known_hosts.clone();
     if let Err(error) = std::fs::metadata(&path) {
-        context.warn(format!("Unable to read the known-hosts file: {}", crate::files::reason(&error, &path)));
+        context.warn(format!("Unable to read the known-hosts file: {}", admin::files::reason(&error, &path)));
     }
 }
 
@@ -115,7 +118,7 @@ pub(super) fn log_in(context: &mut Context<'_>, wanted: &[Host]) -> Outcome {
 /// In a cluster, all its members learn the tokens, and forget those that are `gone`: any of them can be asked for the next
 /// command.
 pub(super) fn share(context: &mut Context<'_>, known: &KnownHosts, gone: &[String]) -> Outcome {
-    let Some(members) = crate::model::nodes::in_corosync_conf(&context.paths.corosync_conf) else {
+    let Some(members) = members::in_corosync_conf(&context.paths.corosync_conf) else {
         return Ok(());
     };
     let targets: Vec<Host> = members.iter().filter_map(|name| known.hosts.get(name)).cloned().collect();
@@ -135,7 +138,7 @@ pub(super) fn share(context: &mut Context<'_>, known: &KnownHosts, gone: &[Strin
         }
     });
     if !failed.is_empty() {
-        let list = crate::report::quoted_list(&failed);
+        let list = admin::report::quoted_list(&failed);
         let verb = if gone.is_empty() { "auth" } else { "deauth" };
         context.warn(format!(
             "Unable to synchronize and save known-hosts on nodes: {list}. Run 'pcs host {verb}' there."
@@ -243,7 +246,7 @@ fn deauth(context: &mut Context<'_>, words: &[String]) -> Outcome {
     let known = load(context)?;
     let missing: Vec<&String> = words.iter().filter(|w| !known.hosts.contains_key(*w)).collect();
     if !missing.is_empty() {
-        let list = crate::report::quoted_list(missing);
+        let list = admin::report::quoted_list(missing);
         return Err(Failure::Error(format!("Following hosts were not found: {list}")));
     }
     let gone: Vec<String> =

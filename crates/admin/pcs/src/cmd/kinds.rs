@@ -1,11 +1,12 @@
 //! Resources and fence devices: commands for the one refuse the other, and something must be left that can fence.
 
+use admin::{Report, Reports};
+use cib_model::{find, nvset};
 use xml::{Document, Element, NodeId};
 
 use super::{puppet, sbd};
 use crate::context::Context;
-use crate::model::{find, nvset};
-use crate::report::{Failure, Issue, Issues, Outcome};
+use crate::report::{Failure, Outcome};
 
 /// Refuses ids of fence devices; `instead` is the command for them.
 pub(super) fn resources_only(context: &mut Context<'_>, ids: &[String], instead: &str) -> Outcome {
@@ -50,7 +51,7 @@ fn can_fence(element: &Element<'_>) -> bool {
 }
 
 /// The complaint when the last device that can fence is among these resources, and no SBD does it instead.
-pub(super) fn fencing_left(context: &mut Context<'_>, doc: &Document, going: &[NodeId]) -> Option<Issue> {
+pub(super) fn fencing_left(context: &mut Context<'_>, doc: &Document, going: &[NodeId]) -> Option<Report> {
     let is_last = going.iter().any(|node| can_fence(&doc.element(*node)))
         && find::all(doc).into_iter().filter(can_fence).all(|device| going.contains(&device.id()));
     // A copy of the configuration has no nodes to ask.
@@ -58,13 +59,13 @@ pub(super) fn fencing_left(context: &mut Context<'_>, doc: &Document, going: &[N
 }
 
 /// The same when SBD is about to go, and there is no device.
-pub(super) fn fencing_left_without_sbd(doc: &Document) -> Issues {
+pub(super) fn fencing_left_without_sbd(doc: &Document) -> Reports {
     let has_device = find::all(doc).iter().any(can_fence);
-    Issues((!has_device).then(nobody_fences).into_iter().collect())
+    Reports((!has_device).then(nobody_fences).into_iter().collect())
 }
 
-fn nobody_fences() -> Issue {
-    Issue::forceable(
+fn nobody_fences() -> Report {
+    Report::forceable(
         "Requested action leaves the cluster with no enabled means to fence nodes, resulting in the cluster not being able to \
          recover from certain failure conditions",
     )

@@ -1,10 +1,11 @@
 //! Fencing levels as text, as JSON, and as commands.
 
+use admin::export::{Json, commands};
 use xml::{Document, Element};
 
 use super::puppet;
 use crate::context::Context;
-use crate::export::{Format, Json, commands};
+use crate::format::Format;
 use crate::report::Outcome;
 
 /// Kinds of targets: title, the attribute that holds the target, the word before it in commands.

@@ -2,12 +2,15 @@
 
 use std::collections::BTreeSet;
 
+use admin::report::quoted_list;
+use admin::{Report, Reports};
+use cib_model::find::section;
+use cib_model::{find, id};
 use xml::{Document, Element, NodeId};
 
 use super::kinds::devices_only;
 use crate::context::Context;
-use crate::model::{find, id, section};
-use crate::report::{Failure, Issue, Issues, Outcome, quoted_list};
+use crate::report::{Failure, Outcome};
 use crate::router::Command;
 use crate::words::{groups, joined, pair, typed};
 
@@ -84,7 +87,7 @@ fn bare(target: &str) -> &str {
 /// Says what is missing in a new level, with a command that has it.
 fn incomplete(context: &mut Context<'_>, words: &[&String]) -> Failure {
     let doc = context.load().ok();
-    let nodes = doc.as_ref().map(crate::model::nodes::names).unwrap_or_default();
+    let nodes = doc.as_ref().map(cib_model::nodes::names).unwrap_or_default();
     let all = doc.as_ref().map(find::all).unwrap_or_default();
     let device = all.iter().find(|resource| find::is_stonith(**resource)).and_then(|one| one.attr("id"));
     let parts = [
@@ -126,19 +129,19 @@ fn add(context: &mut Context<'_>, words: &[String]) -> Outcome {
     devices_only(context, &ids_of_devices, "")?;
     let number: Option<u32> = level.parse().ok().filter(|n| (1..=MOST).contains(n));
     context.change(|context, doc| {
-        let mut issues = Issues::default();
+        let mut issues = Reports::default();
         let chosen = ids.last().and_then(|word| word.strip_prefix("id="));
         if let Some(chosen) = chosen {
             if id::exists(doc, chosen) {
-                issues.push(Issue::new(format!("'{chosen}' already exists")));
+                issues.push(Report::new(format!("'{chosen}' already exists")));
             }
-            issues.0.extend(id::faults("fencing level id", chosen).into_iter().map(Issue::new));
+            issues.0.extend(id::faults("fencing level id", chosen).into_iter().map(Report::new));
         }
         if number.is_none() {
-            issues.push(Issue::new(format!("'{level}' is not a valid level value, use 1..{MOST}")));
+            issues.push(Report::new(format!("'{level}' is not a valid level value, use 1..{MOST}")));
         }
         if let [("target", node)] = attributes.as_slice()
-            && !crate::model::nodes::names(doc).contains(node)
+            && !cib_model::nodes::names(doc).contains(node)
         {
             let mut issue = super::node::unknown_node(doc, node);
             issue.forceable = true;
@@ -156,7 +159,7 @@ fn add(context: &mut Context<'_>, words: &[String]) -> Outcome {
                 && attributes.iter().all(|(n, v)| l.attr(n) == Some(v))
         });
         if same {
-            return Err(Failure::issue(Issue::new(format!(
+            return Err(Failure::issue(Report::new(format!(
                 "Fencing level for '{}' at level '{number}' with device(s) {} already exists",
                 bare(target),
                 quoted_list(&devices)
@@ -175,16 +178,16 @@ fn add(context: &mut Context<'_>, words: &[String]) -> Outcome {
 }
 
 /// Devices must have ids that can exist, and should exist.
-fn check_devices(doc: &Document, devices: &[&str], issues: &mut Issues) {
+fn check_devices(doc: &Document, devices: &[&str], issues: &mut Reports) {
     let (valid, invalid): (Vec<&str>, Vec<&str>) =
         devices.iter().partition(|device| id::validate("device id", device).is_ok());
-    issues.0.extend(invalid.iter().flat_map(|device| id::faults("device id", device)).map(Issue::new));
+    issues.0.extend(invalid.iter().flat_map(|device| id::faults("device id", device)).map(Report::new));
     let devices = find::all(doc).into_iter().filter(|resource| find::is_stonith(*resource));
     let ids: Vec<&str> = devices.filter_map(|device| device.attr("id")).collect();
     let wrong = valid.iter().find(|device| !ids.contains(device)).copied().unwrap_or_default();
-    issues.0.extend(missing_devices(doc, &valid).map(|text| Issue {
+    issues.0.extend(missing_devices(doc, &valid).map(|text| Report {
         next: Some("pcs stonith status".into()),
-        ..Issue::forceable(text).meant(wrong, ids.iter().copied())
+        ..Report::forceable(text).meant(wrong, ids.iter().copied())
     }));
 }
 
@@ -201,14 +204,14 @@ fn verify(context: &mut Context<'_>, _: &[String]) -> Outcome {
 }
 
 /// Devices and nodes that levels name and that do not exist.
-pub(super) fn faults(doc: &Document) -> Issues {
+pub(super) fn faults(doc: &Document) -> Reports {
     let levels = doc.root_element().path(&["configuration", "fencing-topology"]);
     let all = || levels.into_iter().flat_map(|list| list.children_named("fencing-level"));
     let devices: BTreeSet<&str> =
         all().filter_map(|l| l.attr("devices")).flat_map(|d| d.split(',')).collect();
-    let mut issues = Issues::default();
-    issues.0.extend(missing_devices(doc, &Vec::from_iter(devices)).map(Issue::new));
-    let known = crate::model::nodes::names(doc);
+    let mut issues = Reports::default();
+    issues.0.extend(missing_devices(doc, &Vec::from_iter(devices)).map(Report::new));
+    let known = cib_model::nodes::names(doc);
     let targets: BTreeSet<&str> = all().filter_map(|l| l.attr("target")).collect();
     for node in targets.into_iter().filter(|node| !known.iter().any(|name| name == node)) {
         issues.push(super::node::unknown_node(doc, node));
@@ -273,7 +276,7 @@ impl<'a> Wanted<'a> {
         if !self.devices.is_empty() {
             text.push_str(&format!(" with device(s) {}", quoted_list(&self.devices)));
         }
-        Failure::issue(Issue::new(format!("{text} does not exist")))
+        Failure::issue(Report::new(format!("{text} does not exist")))
     }
 }
 
@@ -376,8 +379,8 @@ mod tests {
         let doc = cib("<primitive id='F' class='stonith' type='fence_x'/>");
         let hint = |doc: &xml::Document, words: &str| {
             let mut sink = crate::report::Kept::default();
-            let (options, paths) = (crate::options::Options::default(), crate::context::Paths::default());
-            let store = Box::new(crate::store::MemoryStore(doc.clone()));
+            let (options, paths) = (crate::options::Options::default(), admin::Paths::default());
+            let store = Box::new(admin::store::MemoryStore(doc.clone()));
             let mut context = Context { options, paths, store, sink: &mut sink, command: "" };
             let words: Vec<String> = words.split_whitespace().map(str::to_string).collect();
             match add(&mut context, &words) {

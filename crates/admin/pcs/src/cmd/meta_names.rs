@@ -1,6 +1,6 @@
 //! Meta attributes that the cluster heeds; others are stored, and the user is told that nothing comes of them.
 
-use crate::report::quoted_list;
+use admin::report::quoted_list;
 
 /// Of primitives and of fence devices. (ocf:pacemaker meta attributes as crm_resource lists them.)
 const KNOWN: &[&str] = &[

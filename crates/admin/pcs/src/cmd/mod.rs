@@ -35,11 +35,11 @@ mod status;
 mod stonith;
 mod tag;
 
+use admin::rule::{Allowed, Condition};
+use admin::{Report, Reports, rule};
 pub(crate) use host::credentials;
 
 use crate::context::Context;
-use crate::model::rule::{self, Allowed, Condition};
-use crate::report::{Issue, Issues};
 use crate::router::Command;
 
 /// The rule that words make, if it is one and may stand here; collects what is wrong.
@@ -47,7 +47,7 @@ fn read_rule(
     context: &mut Context<'_>,
     words: &[String],
     allowed: Allowed,
-    issues: &mut Issues,
+    issues: &mut Reports,
 ) -> Option<Condition> {
     if words.len() > 1 {
         context.deprecated(
@@ -57,7 +57,7 @@ fn read_rule(
     }
     let text = words.join(" ");
     if text.trim().is_empty() {
-        issues.push(Issue::new("No rule expression was specified"));
+        issues.push(Report::new("No rule expression was specified"));
         return None;
     }
     match rule::parse(&text) {
@@ -66,7 +66,7 @@ fn read_rule(
             Some(condition)
         }
         Err(error) => {
-            issues.push(Issue::new(error.to_string()));
+            issues.push(Report::new(error.to_string()));
             None
         }
     }

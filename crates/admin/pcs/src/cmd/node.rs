@@ -1,11 +1,14 @@
 //! `pcs node`: standby, maintenance, attributes.
 
+use admin::Report;
+use admin::model::members;
+use base::nearest;
+use cib_model::{find, id, nodes, nvset};
 use xml::{Document, Element};
 
 use super::node_config;
 use crate::context::Context;
-use crate::model::{id, nodes, nvset};
-use crate::report::{Failure, Issue, Message, Outcome, nearest};
+use crate::report::{Failure, Message, Outcome};
 use crate::router::Command;
 use crate::words;
 
@@ -90,7 +93,7 @@ fn switch(context: &mut Context<'_>, words: &[String], name: &str, on: bool) -> 
     context.change(|context, doc| {
         let wanted: Vec<String> = match &local {
             Some(local) => vec![local.clone()],
-            None if all => nodes::everywhere(doc),
+            None if all => members::everywhere(doc),
             None => words.to_vec(),
         };
         known_nodes(context, doc, &wanted)?;
@@ -109,7 +112,7 @@ fn node_or_new(doc: &mut Document, name: &str) -> xml::NodeId {
     if let Some(found) = nodes::by_name(doc, name) {
         return found;
     }
-    let section = crate::model::section(doc, "nodes");
+    let section = find::section(doc, "nodes");
     doc.append_with(section, "node", &[("id", name), ("type", "remote"), ("uname", name)])
 }
 
@@ -119,7 +122,7 @@ fn known_nodes(context: &mut Context<'_>, doc: &Document, wanted: &[String]) -> 
     if wanted.iter().all(|name| known.contains(name)) {
         return Ok(());
     }
-    let known = nodes::everywhere(doc);
+    let known = members::everywhere(doc);
     let missing: Vec<&String> = wanted.iter().filter(|n| !known.contains(n)).collect();
     if missing.is_empty() {
         return Ok(());
@@ -234,7 +237,7 @@ fn utilization(context: &mut Context<'_>, words: &[String]) -> Outcome {
 fn set_utilization(doc: &mut Document, node: &str, pairs: &[(&str, &str)], is_live: bool) -> Outcome {
     // A running cluster knows remote nodes and guests before they have an entry.
     let has_entry = nodes::by_name(doc, node).is_some();
-    if !(has_entry || is_live && nodes::everywhere(doc).iter().any(|name| name == node)) {
+    if !(has_entry || is_live && members::everywhere(doc).iter().any(|name| name == node)) {
         return Err(Failure::Error(format!("Unable to find a node: {node}")));
     }
     check_utilization(pairs)?;
@@ -268,9 +271,9 @@ pub fn check_utilization(pairs: &[(&str, &str)]) -> Outcome {
 }
 
 /// The complaint about a node that does not exist.
-pub fn unknown_node(doc: &Document, node: &str) -> Issue {
+pub fn unknown_node(doc: &Document, node: &str) -> Report {
     let known = nodes::names(doc);
-    Issue::new(format!("Node '{node}' does not appear to exist in configuration"))
+    Report::new(format!("Node '{node}' does not appear to exist in configuration"))
         .meant(node, known.iter().map(String::as_str))
 }
 

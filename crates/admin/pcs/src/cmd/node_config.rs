@@ -1,11 +1,13 @@
 //! Attributes and utilization of nodes as text, as JSON, and as commands.
 
+use admin::export;
+use admin::export::{Json, sets, word};
+use cib_model::{nodes, nvset};
 use xml::{Document, Element};
 
 use super::puppet;
 use crate::context::Context;
-use crate::export::{self, Format, Json, word};
-use crate::model::{nodes, nvset};
+use crate::format::Format;
 use crate::report::{Failure, Outcome};
 
 /// Shows the sets of this kind: of all nodes or one, all pairs or those of one name.
@@ -61,7 +63,7 @@ pub(super) fn warn_of_placement(context: &mut Context<'_>, doc: &Document) {
 
 fn lines(node: Element<'_>, kind: &str, only: Option<&str>) -> Vec<String> {
     let title = if kind == "utilization" { "Utilization" } else { "Attributes" };
-    let own = nvset::first_lines(node, kind, title, only);
+    let own = sets::first_lines(node, kind, title, only);
     if own.is_empty() {
         return own;
     }
@@ -74,7 +76,7 @@ fn lines(node: Element<'_>, kind: &str, only: Option<&str>) -> Vec<String> {
 
 fn json(node: Element<'_>) -> Json {
     let attr = |name: &str| Json::from(node.attr(name));
-    let sets = |kind: &str| Json::list(node.children_named(kind).map(nvset::json));
+    let sets = |kind: &str| Json::list(node.children_named(kind).map(sets::json));
     Json::map([
         ("id", attr("id")),
         ("uname", attr("uname")),

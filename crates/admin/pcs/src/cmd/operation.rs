@@ -1,14 +1,17 @@
 //! `pcs resource op`: operations of a resource.
 
+use admin::agent::{AgentName, Library, Metadata, default_interval};
+use admin::model::schema;
+use admin::values::seconds;
+use admin::{Reports, agent};
+use cib_model::{Pairs, find, id, nvset, role};
 use xml::{Document, NodeId};
 
 use super::kinds::resources_only;
-use crate::agent::{self, AgentName, Library, Metadata, default_interval};
 use crate::context::Context;
-use crate::model::{find, id, nvset, role, schema};
-use crate::report::{Failure, Issues, Outcome};
+use crate::report::{Failure, Outcome};
 use crate::router::Command;
-use crate::words::{self, Pairs, seconds};
+use crate::words;
 
 pub const COMMANDS: &[Command] = &[
     Command {
@@ -78,7 +81,7 @@ pub fn insert(
         return Err(Failure::Error(format!("{action} does not appear to be a valid operation action")));
     }
     if options.value("on-fail") == Some("demote") {
-        schema::require(context, doc, schema::DEMOTE, schema::UPGRADED_OLD)?;
+        schema::require(&mut context.env(), doc, schema::DEMOTE, schema::UPGRADED_OLD)?;
     }
     let options = &check(context, metadata, action, options)?;
     let interval = options.value("interval").unwrap_or(default_interval(action)).to_string();
@@ -144,7 +147,7 @@ fn check(
     agent::check_operation(metadata, &mut checked, &mut issues);
     // The agent may be on other nodes only: nobody here knows the names of its operations.
     issues.retain(|issue| metadata.exists || !issue.forceable);
-    let valid = context.settle(Issues(issues));
+    let valid = context.settle(Reports(issues));
     context.plainly(valid).map(|()| checked)
 }
 

@@ -2,17 +2,22 @@
 
 use std::collections::BTreeSet;
 
+use admin::export::{Json, sets};
+use admin::report::quoted_list;
+use admin::rule::Dates;
+use admin::values::{is_boolean, seconds};
+use admin::{Report, Reports, export};
+use cib_model::find::section;
+use cib_model::{id, nvset};
 use pacemaker_client::properties::{Kind, PROPERTIES, Property, Use};
 use xml::{Document, Element, NodeId};
 
 use super::{puppet, sbd};
 use crate::context::Context;
-use crate::export::{self, Format, Json};
-use crate::model::rule::Dates;
-use crate::model::{id, nvset, section};
-use crate::report::{Failure, Issue, Issues, Outcome, quoted_list};
+use crate::format::Format;
+use crate::report::{Failure, Outcome};
 use crate::router::Command;
-use crate::words::{self, is_boolean, seconds};
+use crate::words;
 
 pub const COMMANDS: &[Command] = &[
     CONFIG,
@@ -95,7 +100,7 @@ fn config(context: &mut Context<'_>, words: &[String]) -> Outcome {
         }
         Format::Text if puppet::reads(context) => puppet::properties(set).join("\n"),
         Format::Text => lines(&doc).join("\n"),
-        Format::Json => Json::map([("nvsets", Json::list(set.map(nvset::json)))]).to_string(),
+        Format::Json => Json::map([("nvsets", Json::list(set.map(sets::json)))]).to_string(),
         Format::Cmd => {
             let pairs = set.map(nvset::in_order).unwrap_or_default().into_iter();
             let is_own = |(name, _): &(&str, &str)| !Property::find(name).is_some_and(Property::is_read_only);
@@ -124,7 +129,7 @@ fn defaults(context: &mut Context<'_>, words: &[String]) -> Outcome {
         _ => words.iter().any(|word| word == property.name),
     };
     let wanted = known_defaults().filter(is_wanted);
-    let lines: Vec<String> = wanted.map(|property| nvset::show(property.name, property.default)).collect();
+    let lines: Vec<String> = wanted.map(|property| sets::show(property.name, property.default)).collect();
     context.lines(&lines);
     Ok(())
 }
@@ -247,7 +252,7 @@ fn first_set(doc: &Document) -> Option<Element<'_>> {
 /// The properties that are set.
 pub fn lines(doc: &Document) -> Vec<String> {
     first_set(doc)
-        .map(|set| nvset::lines(set, "Cluster Properties", false, None, Dates::AsWritten))
+        .map(|set| sets::lines(set, "Cluster Properties", false, None, Dates::AsWritten))
         .unwrap_or_default()
 }
 
@@ -255,10 +260,10 @@ pub fn lines(doc: &Document) -> Vec<String> {
 fn with_defaults(set: Option<Element<'_>>, wanted: &[String]) -> Vec<String> {
     let own = set.map(nvset::in_order).unwrap_or_default();
     let mut all: Vec<(&str, String)> =
-        own.iter().map(|(name, value)| (*name, nvset::show(name, value))).collect();
+        own.iter().map(|(name, value)| (*name, sets::show(name, value))).collect();
     let open = known_defaults().filter(|property| !own.iter().any(|(known, _)| *known == property.name));
     all.extend(open.map(|property| {
-        (property.name, format!("{} (default)", nvset::show(property.name, property.default)))
+        (property.name, format!("{} (default)", sets::show(property.name, property.default)))
     }));
     all.retain(|(name, _)| wanted.is_empty() || wanted.iter().any(|word| word == name));
     all.sort();
@@ -274,7 +279,7 @@ fn property_set(doc: &mut Document) -> Result<NodeId, Failure> {
         return Ok(set);
     }
     if id::exists(doc, SET) {
-        return Err(Failure::issue(Issue::new(format!(
+        return Err(Failure::issue(Report::new(format!(
             "Cannot create default cluster_property_set element, ID '{SET}' already exists. Find \
              elements with the ID and remove them from cluster configuration."
         ))));
@@ -315,14 +320,14 @@ pub(super) fn apply(context: &mut Context<'_>, pairs: &[(&str, &str)]) -> Outcom
         issues.0.extend(times.filter_map(|(_, value)| against_sbd(context, value)));
         // Which of the names is used makes no difference to the nodes.
         let switches = pairs.iter().filter(|(name, _)| matches!(*name, "fencing-enabled" | "stonith-enabled"));
-        for (name, value) in switches.filter(|(_, value)| is_boolean(value) && !words::is_true(value)) {
-            issues.push(Issue::warning(format!(
+        for (name, value) in switches.filter(|(_, value)| is_boolean(value) && !base::is_true(value)) {
+            issues.push(Report::warning(format!(
                 "Setting property {name} to {value} leaves the cluster with no enabled means to fence nodes, resulting in \
                  the cluster not being able to recover from certain failure conditions"
             )));
         }
         if pairs.iter().any(|(name, _)| *name == "cluster-name") {
-            issues.push(Issue::new("This command cannot be used for renaming a cluster, use 'pcs cluster rename'"));
+            issues.push(Report::new("This command cannot be used for renaming a cluster, use 'pcs cluster rename'"));
         }
         context.settle(issues)?;
         pairs.iter().for_each(|(name, value)| nvset::set_brief_pair(doc, set, name, value));
@@ -331,16 +336,16 @@ pub(super) fn apply(context: &mut Context<'_>, pairs: &[(&str, &str)]) -> Outcom
 }
 
 /// What SBD has against a time for the watchdog. A negative one stands for a time that is long enough.
-fn against_sbd(context: &Context<'_>, value: &str) -> Option<Issue> {
+fn against_sbd(context: &Context<'_>, value: &str) -> Option<Report> {
     let is_negative = value.strip_prefix('-').and_then(seconds).is_some_and(|seconds| seconds > 0);
     let long_enough = u32::MAX.to_string();
     sbd::local::against_watchdog_timeout(context, if is_negative { &long_enough } else { value })
 }
 
-fn check(pairs: &[(&str, &str)], present: &[(String, String)], set_id: &str) -> Issues {
+fn check(pairs: &[(&str, &str)], present: &[(String, String)], set_id: &str) -> Reports {
     let changeable =
         pairs.iter().filter_map(|(name, _)| Property::find(name)).filter(|found| !found.is_read_only());
-    let mut issues = Issues(changeable.filter_map(deprecated).collect());
+    let mut issues = Reports(changeable.filter_map(deprecated).collect());
     let absent: Vec<&str> = pairs
         .iter()
         .filter(|(name, value)| value.is_empty() && !present.iter().any(|(n, _)| n == name))
@@ -354,7 +359,7 @@ fn check(pairs: &[(&str, &str)], present: &[(String, String)], set_id: &str) -> 
         let list = quoted_list(&absent);
         let text = format!("Cannot remove {noun} {list}, {they} not present in property set '{set_id}'");
         let first = absent.first().copied().unwrap_or_default();
-        issues.push(Issue::forceable(text).meant(first, present.iter().map(|(n, _)| n.as_str())));
+        issues.push(Report::forceable(text).meant(first, present.iter().map(|(n, _)| n.as_str())));
     }
     let (mut unknown, mut banned): (Vec<&str>, Vec<&str>) = (Vec::new(), Vec::new());
     for (name, value) in pairs {
@@ -365,7 +370,7 @@ fn check(pairs: &[(&str, &str)], present: &[(String, String)], set_id: &str) -> 
         }
     }
     issues.0.extend(invalid(&unknown));
-    issues.0.extend(invalid(&banned).map(|issue| Issue { forceable: false, ..issue }));
+    issues.0.extend(invalid(&banned).map(|issue| Report { forceable: false, ..issue }));
     for (name, value) in pairs.iter().filter(|(_, value)| !value.is_empty()) {
         if let Some(property) = Property::find(name).filter(|property| !property.is_read_only()) {
             issues.0.extend(check_value(name, value, property));
@@ -374,33 +379,33 @@ fn check(pairs: &[(&str, &str)], present: &[(String, String)], set_id: &str) -> 
     issues
 }
 
-fn invalid(names: &[&str]) -> Option<Issue> {
+fn invalid(names: &[&str]) -> Option<Report> {
     let settable = PROPERTIES.iter().filter(|property| !property.is_read_only() && !property.is_hidden());
-    crate::agent::invalid_options(names, settable.map(|property| property.name), "cluster property")
+    admin::agent::invalid_options(names, settable.map(|property| property.name), "cluster property")
 }
 
-fn deprecated(property: &Property) -> Option<Issue> {
+fn deprecated(property: &Property) -> Option<Report> {
     let hint = match (property.whose, property.today()) {
         (_, Some(today)) => format!(", use '{today}' instead"),
         (Use::Deprecated, None) => String::new(),
         _ => return None,
     };
-    Some(Issue::warning(format!(
+    Some(Report::warning(format!(
         "cluster property option '{}' is deprecated and might be removed in a future release, therefore it should not \
          be used{hint}",
         property.name
     )))
 }
 
-fn check_value(name: &str, value: &str, property: &Property) -> Option<Issue> {
+fn check_value(name: &str, value: &str, property: &Property) -> Option<Report> {
     let wrong =
-        |hint: &str| Some(Issue::forceable(format!("'{value}' is not a valid {name} value, use {hint}")));
+        |hint: &str| Some(Report::forceable(format!("'{value}' is not a valid {name} value, use {hint}")));
     let interval = "time interval (e.g. 1, 2s, 3m, 4h, ...)";
     match property.kind {
         Kind::Boolean if !is_boolean(value) => {
             wrong("a pacemaker boolean value: '0', '1', 'false', 'n', 'no', 'off', 'on', 'true', 'y', 'yes'")
         }
-        Kind::Integer | Kind::Score if !words::is_score(value) => {
+        Kind::Integer | Kind::Score if !admin::values::is_score(value) => {
             wrong("an integer or INFINITY or -INFINITY")
         }
         Kind::Number if !is_positive(value) => wrong("a positive integer or INFINITY"),
@@ -412,7 +417,7 @@ fn check_value(name: &str, value: &str, property: &Property) -> Option<Issue> {
         }
         // Negative values mean twice the watchdog's own time.
         Kind::Watchdog if seconds(value.strip_prefix('-').unwrap_or(value)).is_none() => {
-            wrong(interval).map(|issue| Issue { forceable: false, ..issue })
+            wrong(interval).map(|issue| Report { forceable: false, ..issue })
         }
         Kind::OneOf(allowed) if !allowed.contains(&value) => {
             wrong(&quoted_list(property.choices().unwrap_or_default()))
@@ -423,7 +428,7 @@ fn check_value(name: &str, value: &str, property: &Property) -> Option<Issue> {
 }
 
 fn is_positive(value: &str) -> bool {
-    matches!(value, "INFINITY" | "+INFINITY") || crate::check::number(value).is_some_and(|number| number > 0)
+    matches!(value, "INFINITY" | "+INFINITY") || admin::check::number(value).is_some_and(|number| number > 0)
 }
 
 fn is_duration(value: &str) -> bool {

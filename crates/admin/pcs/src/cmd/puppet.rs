@@ -1,11 +1,11 @@
 //! What the provider of puppet-pacemaker needs: it was written for pcs 0.10 and 0.11, finds what there is in the lists of
 //! that time, and types commands as they were then. It works on copies of the configuration that have names of its own.
 
+use cib_model::nvset;
 use pacemaker_client::Place;
 use xml::{Document, Element};
 
 use crate::context::Context;
-use crate::model::nvset;
 
 /// How the names of its copies begin.
 const COPY: &str = "puppet-cib-backup";

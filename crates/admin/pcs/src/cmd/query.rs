@@ -1,10 +1,11 @@
 //! `pcs status query resource`: one question about a resource, answered for scripts by its exit status (2: no).
 
+use admin::report::quoted_list;
 use xml::{Document, Element};
 
 use super::status::state_document;
 use crate::context::Context;
-use crate::report::{Failure, Outcome, quoted_list};
+use crate::report::{Failure, Outcome};
 use crate::router::Command;
 use crate::words::{groups, joined};
 

@@ -1,5 +1,8 @@
 //! `pcs dr`: another cluster that takes over when this site is lost. Each site knows the nodes of the other.
 
+use admin::model::conf::Section;
+use admin::remote::{Body, Host};
+use admin::{Report, Reports, files};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use serde_json::{Value, json};
@@ -9,10 +12,7 @@ use super::cluster::{naming, services, setup};
 use super::host::{call_all, load, not_known, timeout};
 use super::quorum;
 use crate::context::Context;
-use crate::files;
-use crate::model::conf::Section;
-use crate::remote::{Body, Host};
-use crate::report::{Failure, Issue, Issues, Message, Outcome};
+use crate::report::{Failure, Message, Outcome};
 use crate::router::Command;
 
 pub(super) const FILE: &str = "disaster-recovery";
@@ -59,9 +59,9 @@ struct Site {
 fn read(context: &Context<'_>) -> Result<(String, Vec<Site>), Failure> {
     let path = context.paths.known_hosts.with_file_name(FILE);
     let text = std::fs::read_to_string(&path).map_err(|error| match error.kind() {
-        std::io::ErrorKind::NotFound => Failure::issue(Issue {
+        std::io::ErrorKind::NotFound => Failure::issue(Report {
             next: Some("pcs dr set-recovery-site NODE".into()),
-            ..Issue::new("Disaster-recovery is not configured")
+            ..Report::new("Disaster-recovery is not configured")
         }),
         _ => Failure::Error(format!(
             "Unable to read Disaster-recovery configuration: {}",
@@ -115,15 +115,15 @@ fn file(role: &str, other: &str, nodes: &[String]) -> Value {
 
 fn set(context: &mut Context<'_>, words: &[String]) -> Outcome {
     let [node] = words else { return Err(Failure::USAGE) };
-    let mut issues = Issues::default();
+    let mut issues = Reports::default();
     if context.paths.known_hosts.with_file_name(FILE).exists() {
-        issues.push(Issue::new("Disaster-recovery already configured"));
+        issues.push(Report::new("Disaster-recovery already configured"));
     }
     naming::refuse_files(context)?;
     let own = services::members(context)?;
     issues.0.extend(push::check_names(&quorum::read(context)?, Nameless::Refused));
     if own.contains(node) {
-        issues.push(Issue::new(format!("Node '{node}' is part of local cluster")));
+        issues.push(Report::new(format!("Node '{node}' is part of local cluster")));
     }
     let known = load(context)?;
     let unknown = |name: &String| not_known(name);
@@ -134,7 +134,7 @@ fn set(context: &mut Context<'_>, words: &[String]) -> Outcome {
     let reply = call_all(context, &asked, "remote/get_corosync_conf", &Body::None, limit, |_, _, _| {})?;
     let text = match reply.into_values().next() {
         Some(Ok(text)) => text,
-        Some(Err(error)) => return Err(Failure::issue(Issue::new(setup::remote_text(&error)))),
+        Some(Err(error)) => return Err(Failure::issue(Report::new(setup::remote_text(&error)))),
         None => return Err(Failure::Error(format!("{node} gave no answer"))),
     };
     let conf = Section::parse(&text)
@@ -142,13 +142,13 @@ fn set(context: &mut Context<'_>, words: &[String]) -> Outcome {
     let others: Vec<String> =
         push::hosts(context, &conf, Nameless::Refused)?.into_iter().map(|host| host.name).collect();
     let missing = others.iter().filter(|name| !known.hosts.contains_key(*name)).map(unknown);
-    context.settle(Issues(missing.collect()))?;
+    context.settle(Reports(missing.collect()))?;
     // The other site first: when it fails there, this one is not bound to anything.
     for (nodes, data) in
         [(&others, file("RECOVERY", "PRIMARY", &own)), (&own, file("PRIMARY", "RECOVERY", &others))]
     {
         let hosts: Vec<Host> = nodes.iter().map(|name| known.find(name)).collect();
-        let names = crate::report::quoted_list(nodes);
+        let names = admin::report::quoted_list(nodes);
         context.info(format!("Sending 'disaster-recovery config' to {names}"));
         setup::files(context, &hosts, "remote/put_file", &data, "successful distribution of the file")?;
     }
@@ -211,8 +211,9 @@ fn destroy(context: &mut Context<'_>, _: &[String]) -> Outcome {
 
 #[cfg(test)]
 mod tests {
+    use admin::Paths;
+
     use super::*;
-    use crate::context::Paths;
     use crate::report::Kept;
 
     #[test]

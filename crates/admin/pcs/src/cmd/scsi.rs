@@ -5,6 +5,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use admin::remote::{Body, Call};
+use admin::report::quoted_list;
+use admin::{Report, Reports};
+use cib_model::{find, nodes, nvset, state};
 use pacemaker_client::Place;
 use scheduler::{Cluster, Options};
 use serde_json::{Value, json};
@@ -14,9 +18,7 @@ use super::cluster::setup::remote_text;
 use super::host::{fleet, load, timeout};
 use super::resource::{Standing, missing};
 use crate::context::Context;
-use crate::model::{find, nodes, nvset, state};
-use crate::remote::{Body, Call};
-use crate::report::{Failure, Issue, Issues, Message, Outcome, quoted_list};
+use crate::report::{Failure, Message, Outcome};
 use crate::router::Command;
 use crate::words::{groups, joined};
 
@@ -67,7 +69,7 @@ impl Wanted {
     }
 
     /// The new list.
-    fn apply(self, current: &BTreeSet<String>, id: &str, issues: &mut Issues) -> BTreeSet<String> {
+    fn apply(self, current: &BTreeSet<String>, id: &str, issues: &mut Reports) -> BTreeSet<String> {
         let (add, remove) = match self {
             Wanted::Set(all) => return all,
             Wanted::Change { add, remove } => (add, remove),
@@ -76,7 +78,7 @@ impl Wanted {
         let mut refuse = |devices: Vec<&String>, text: &dyn Fn(&str, &str) -> String| {
             if !devices.is_empty() {
                 let (plural, are) = if devices.len() == 1 { ("", "it is") } else { ("s", "they are") };
-                issues.push(Issue::new(text(&format!("device{plural} {}", quoted_list(devices)), are)));
+                issues.push(Report::new(text(&format!("device{plural} {}", quoted_list(devices)), are)));
             }
         };
         refuse(add.intersection(&remove).collect(), &|devices, _| {
@@ -91,14 +93,14 @@ impl Wanted {
         let left: BTreeSet<String> =
             current.union(&add).filter(|device| !remove.contains(*device)).cloned().collect();
         if left.is_empty() {
-            issues.push(Issue::new(format!("Cannot remove all devices from {container}")));
+            issues.push(Report::new(format!("Cannot remove all devices from {container}")));
         }
         left
     }
 }
 
 fn unable(reason: impl std::fmt::Display) -> Failure {
-    Failure::issue(Issue::new(format!("Unable to perform restartless update of scsi devices: {reason}")))
+    Failure::issue(Report::new(format!("Unable to perform restartless update of scsi devices: {reason}")))
 }
 
 fn update(context: &mut Context<'_>, words: &[String]) -> Outcome {
@@ -110,7 +112,7 @@ fn update(context: &mut Context<'_>, words: &[String]) -> Outcome {
     let device = find::resource(&before, id).filter(|node| before.name(*node) == "primitive");
     let Some(device) = device else { return Err(Failure::issue(missing(&before, id, "resource"))) };
     let (old, call) = present_disks(before.element(device), id)?;
-    let mut issues = Issues::default();
+    let mut issues = Reports::default();
     let new = wanted.apply(&old, id, &mut issues);
     context.settle(issues)?;
     if new == old {
@@ -130,7 +132,7 @@ fn present_disks(device: Element<'_>, id: &str) -> Result<(BTreeSet<String>, &'s
     let kind = device.attr("type").unwrap_or_default();
     let known = AGENTS.iter().find(|(agent, _)| *agent == kind && find::is_stonith(device));
     let Some((_, call)) = known else {
-        return Err(Failure::issue(Issue::new(format!(
+        return Err(Failure::issue(Report::new(format!(
             "Resource '{id}' is not a stonith resource or its type '{kind}' is not supported for devices update. Supported \
              types: {}",
             quoted_list(AGENTS.iter().map(|(agent, _)| agent))
@@ -221,7 +223,7 @@ fn with_digest(text: &str, id: &str, digest: &str) -> String {
 
 /// The attribute manager keeps its own copy, and would write the old values again one day.
 fn remember(context: &mut Context<'_>, changed: &Changed) {
-    let mut memory = match crate::orders::Memory::open("pcs", &Place::Live) {
+    let mut memory = match admin::daemon_calls::Memory::open("pcs", &Place::Live) {
         Ok(memory) => memory,
         Err(_) if changed.is_empty() => return,
         Err(error) => return context.warn(format!("the new digests are not noted: {error}")),
@@ -252,7 +254,7 @@ fn open_disks(
     let without: Vec<&String> = places.iter().filter(|node| by_key && key(node).is_none()).collect();
     if !without.is_empty() {
         let plural = if without.len() == 1 { "node" } else { "nodes" };
-        return Err(Failure::issue(Issue::new(format!(
+        return Err(Failure::issue(Report::new(format!(
             "Missing mpath reservation keys for {plural}: {}, in 'pcmk_host_map' value: '{map}'",
             quoted_list(without)
         ))));
@@ -316,11 +318,11 @@ mod tests {
     }
 
     fn after(line: &str) -> Result<String, String> {
-        let mut issues = Issues::default();
+        let mut issues = Reports::default();
         let old = words("/dev/a /dev/b").into_iter().collect();
         let new = Wanted::read(&words(line)).unwrap().apply(&old, "f", &mut issues);
         match issues.0.first() {
-            Some(issue) => Err(issue.message.clone()),
+            Some(issue) => Err(issue.to_string()),
             None => Ok(new.into_iter().collect::<Vec<_>>().join(" ")),
         }
     }

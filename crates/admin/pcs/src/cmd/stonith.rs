@@ -1,13 +1,17 @@
 //! `pcs stonith`: fence devices.
 
+use admin::agent::{AgentName, Library};
+use admin::export::commands;
+use admin::report::quoted_list;
+use admin::{Report, Reports};
+use cib_model::find;
+
 use super::kinds::{devices_only, fencing_left};
 use super::resource::{self, NewPrimitive, remove_all};
 use super::{level_config, operation};
-use crate::agent::{AgentName, Library};
 use crate::context::Context;
-use crate::export::{Format, commands};
-use crate::model::find;
-use crate::report::{Failure, Issue, Issues, Outcome, quoted_list};
+use crate::format::Format;
+use crate::report::{Failure, Outcome};
 use crate::router::Command;
 use crate::words::{self, groups, joined};
 
@@ -174,7 +178,7 @@ fn delete(context: &mut Context<'_>, words: &[String]) -> Outcome {
         )));
     }
     let going: Vec<_> = words.iter().filter_map(|id| find::resource(&doc, id)).collect();
-    let mut issues = Issues(fencing_left(context, &doc, &going).into_iter().collect());
+    let mut issues = Reports(fencing_left(context, &doc, &going).into_iter().collect());
     issues.0.extend(resource::unchecked_if_refused(context, &doc, words, &issues.0));
     context.settle(issues)?;
     remove_all(context, words, "stonith resource")
@@ -248,7 +252,7 @@ fn full_name(agent: &str) -> String {
 fn create(context: &mut Context<'_>, words: &[String]) -> Outcome {
     let [stonith_id, agent, rest @ ..] = words else { return Err(Failure::USAGE) };
     if agent.trim_start_matches("stonith:").contains(':') {
-        return Err(Failure::issue(Issue::new(format!(
+        return Err(Failure::issue(Report::new(format!(
             "Invalid stonith agent name '{agent}'. Agent name cannot contain the ':' character, do not use the \
              'stonith:' prefix. List of agents can be obtained by using command 'pcs stonith list'."
         ))));

@@ -2,13 +2,17 @@
 
 use std::collections::BTreeSet;
 
+use admin::export::{Json, word};
+use admin::report::quoted_list;
+use admin::{Report, Reports, export};
+use cib_model::find::{constraints, section};
+use cib_model::id;
 use xml::{Document, Element, NodeId};
 
 use super::resource::{ANY, existing_or};
 use crate::context::Context;
-use crate::export::{self, Format, Json, word};
-use crate::model::{constraints, id, section};
-use crate::report::{Failure, Issue, Issues, Outcome, quoted_list};
+use crate::format::Format;
+use crate::report::{Failure, Outcome};
 use crate::router::Command;
 use crate::words::{each_once, groups, joined};
 
@@ -72,7 +76,7 @@ pub(super) fn lines(doc: &Document) -> Vec<String> {
 fn config(context: &mut Context<'_>, words: &[String]) -> Outcome {
     let format = Format::of(context)?;
     let doc = context.load()?;
-    let mut issues = Issues::default();
+    let mut issues = Reports::default();
     let mut shown = if words.is_empty() { all(&doc) } else { Vec::new() };
     for word in words {
         match find(&doc, word) {
@@ -104,10 +108,10 @@ fn config(context: &mut Context<'_>, words: &[String]) -> Outcome {
     Ok(())
 }
 
-fn find(doc: &Document, tag: &str) -> Result<NodeId, Issue> {
+fn find(doc: &Document, tag: &str) -> Result<NodeId, Report> {
     let tags = doc.root_element().path(&["configuration", "tags"]);
     let found = tags.into_iter().flat_map(|tags| tags.children()).find(|t| t.attr("id") == Some(tag));
-    found.map(|tag| tag.id()).ok_or_else(|| Issue::new(id::absent(doc, "tag", tag)))
+    found.map(|tag| tag.id()).ok_or_else(|| Report::new(id::absent(doc, "tag", tag)))
 }
 
 /// Ids that occur more than once, each once.
@@ -123,19 +127,19 @@ fn repeated<'a>(ids: &[&'a str]) -> Vec<&'a str> {
     found
 }
 
-fn not_unique(ids: &[&str], verb: &str) -> Option<Issue> {
+fn not_unique(ids: &[&str], verb: &str) -> Option<Report> {
     let twice = repeated(ids);
     let text = || format!("Ids to {verb} must be unique, duplicate ids: {}", quoted_list(&twice));
-    (!twice.is_empty()).then(|| Issue::new(text()))
+    (!twice.is_empty()).then(|| Report::new(text()))
 }
 
 /// The complaints about ids that are no resources.
-fn not_resources(doc: &Document, ids: &[&str]) -> Vec<Issue> {
+fn not_resources(doc: &Document, ids: &[&str]) -> Vec<Report> {
     ids.iter().filter_map(|id| existing_or(doc, id, ANY)).collect()
 }
 
 /// The complaints about ids that cannot be added to a tag that is there.
-fn check_new(doc: &Document, new: &[&str], issues: &mut Issues) {
+fn check_new(doc: &Document, new: &[&str], issues: &mut Reports) {
     issues.0.extend(not_unique(new, "add"));
     let mut seen = BTreeSet::new();
     let once: Vec<&str> = new.iter().copied().filter(|id| seen.insert(*id)).collect();
@@ -149,10 +153,10 @@ fn create(context: &mut Context<'_>, words: &[String]) -> Outcome {
     }
     let members: Vec<&str> = members.iter().map(String::as_str).collect();
     context.change(|context, doc| {
-        let mut issues = Issues::default();
-        issues.0.extend(id::faults_of_new(doc, "id", tag).into_iter().map(Issue::new));
+        let mut issues = Reports::default();
+        issues.0.extend(id::faults_of_new(doc, "id", tag).into_iter().map(Report::new));
         if members.contains(&tag.as_str()) {
-            issues.push(Issue::new("Tag cannot contain itself"));
+            issues.push(Report::new("Tag cannot contain itself"));
         }
         issues.0.extend(not_resources(doc, &members));
         issues.0.extend(not_unique(&members, "add"));
@@ -171,7 +175,7 @@ fn delete(context: &mut Context<'_>, words: &[String]) -> Outcome {
         return Err(Failure::USAGE);
     }
     context.change(|context, doc| {
-        let mut issues = Issues::default();
+        let mut issues = Reports::default();
         let mut found = BTreeSet::new();
         let top = constraints(doc);
         for tag in words {
@@ -182,7 +186,7 @@ fn delete(context: &mut Context<'_>, words: &[String]) -> Outcome {
                 .collect();
             if !users.is_empty() {
                 let noun = if users.len() == 1 { "constraint" } else { "constraints" };
-                issues.push(Issue::new(format!(
+                issues.push(Report::new(format!(
                     "Tag '{tag}' cannot be removed because it is referenced in {noun} {}",
                     quoted_list(users)
                 )));
@@ -220,7 +224,7 @@ fn update(context: &mut Context<'_>, words: &[String]) -> Outcome {
         return Err(Failure::error("Cannot specify both --before and --after"));
     }
     context.change(|context, doc| {
-        let mut issues = Issues::default();
+        let mut issues = Reports::default();
         let element = match find(doc, tag) {
             Ok(element) => element,
             Err(issue) => {
@@ -234,7 +238,7 @@ fn update(context: &mut Context<'_>, words: &[String]) -> Outcome {
         };
         let anchor = before.as_deref().or(after.as_deref());
         if let Some(id) = anchor.filter(|_| new.is_empty()) {
-            issues.push(Issue::new(format!("Cannot specify adjacent id '{id}' without ids to add")));
+            issues.push(Report::new(format!("Cannot specify adjacent id '{id}' without ids to add")));
         }
         let mut both: Vec<&str> = new.iter().copied().filter(|id| gone.contains(id)).collect();
         both.sort_unstable();
@@ -243,7 +247,7 @@ fn update(context: &mut Context<'_>, words: &[String]) -> Outcome {
         let absent: BTreeSet<&str> = gone.iter().copied().filter(|id| member(doc, id).is_none()).collect();
         if !both.is_empty() {
             let text = format!("Ids cannot be added and removed at the same time: {}", quoted_list(both));
-            issues.push(Issue::new(text));
+            issues.push(Report::new(text));
         }
         check_new(doc, &new, &mut issues);
         // Who names a place for them moves members that are there already.
@@ -251,25 +255,25 @@ fn update(context: &mut Context<'_>, words: &[String]) -> Outcome {
             let noun = if present.len() == 1 { "id" } else { "ids" };
             let text =
                 format!("Cannot add reference {noun} already in the tag '{tag}': {}", quoted_list(present));
-            issues.push(Issue::new(text));
+            issues.push(Report::new(text));
         }
         issues.0.extend(not_unique(&gone, "remove"));
         if !absent.is_empty() {
             let noun = if absent.len() == 1 { "id" } else { "ids" };
-            issues.push(Issue::new(format!("Tag '{tag}' does not contain {noun}: {}", quoted_list(absent))));
+            issues.push(Report::new(format!("Tag '{tag}' does not contain {noun}: {}", quoted_list(absent))));
         }
         if let Some(id) = anchor {
             if member(doc, id).is_none() {
-                issues.push(Issue::new(format!(
+                issues.push(Report::new(format!(
                     "There is no reference id '{id}' in the tag '{tag}', cannot put reference ids next to it in the tag"
                 )));
             } else {
                 if new.contains(&id) {
-                    issues.push(Issue::new(format!("Cannot put id '{id}' next to itself.")));
+                    issues.push(Report::new(format!("Cannot put id '{id}' next to itself.")));
                 }
                 if gone.contains(&id) {
                     let text = format!("Cannot remove id '{id}' next to which ids are being added");
-                    issues.push(Issue::new(text));
+                    issues.push(Report::new(text));
                 }
             }
         }
@@ -291,7 +295,7 @@ fn update(context: &mut Context<'_>, words: &[String]) -> Outcome {
             }
         }
         if doc.child_elements(element).is_empty() {
-            return Err(Failure::issue(Issue::new(format!(
+            return Err(Failure::issue(Report::new(format!(
                 "There would be no references left in the tag '{tag}', please remove the whole tag using the 'pcs tag \
                  remove {tag}' command"
             ))));

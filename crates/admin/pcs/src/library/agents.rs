@@ -1,11 +1,11 @@
 //! Agents and what they say of themselves.
 
+use admin::agent::{Action, AgentName, Library, Metadata, Parameter, STANDARDS, default_interval};
 use serde::Deserialize;
 use serde_json::{Value, json};
 
 use super::report::Report;
 use super::{Access, Answer, Call, Refused, Session, read};
-use crate::agent::{Action, AgentName, Library, Metadata, Parameter, STANDARDS, default_interval};
 
 pub const CALLS: &[Call] = &[
     Call { name: "resource_agent.describe_agent", access: Access::Read, run: describe },

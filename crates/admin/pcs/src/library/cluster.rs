@@ -2,13 +2,13 @@
 
 use std::time::Duration;
 
+use admin::model::members;
+use admin::remote::{Body, Fleet, KnownHosts};
 use serde::Deserialize;
 use serde_json::{Map, Value};
 
 use super::line::{Line, Options, Wait};
 use super::{Access, Answer, Call, Session, arguments, change, data, read, text};
-use crate::model::nodes;
-use crate::remote::{Body, Fleet, KnownHosts};
 
 pub const CALLS: &[Call] = &[
     Call { name: "auth.auth_hosts", access: Access::Anybody, run: authenticate },
@@ -132,11 +132,11 @@ fn ask_status(session: &mut Session<'_>, _: Value) -> Answer {
 
 fn ask(session: &mut Session<'_>, Question { path, form, hosts }: &Question) -> Answer {
     let known = KnownHosts::load(&session.paths.known_hosts).map_err(|text| session.refuse(text))?;
-    let members = || nodes::in_corosync_conf(&session.paths.corosync_conf).unwrap_or_default();
+    let members = || members::in_corosync_conf(&session.paths.corosync_conf).unwrap_or_default();
     let asked = hosts.clone().unwrap_or_else(members);
     let timeout = Duration::from_secs(session.request_timeout_s.unwrap_or(ASK_TIMEOUT_S));
     let body = Body::Form(form.clone().into_iter().collect());
-    let calls = asked.iter().map(|name| crate::remote::Call {
+    let calls = asked.iter().map(|name| admin::remote::Call {
         host: known.find(name),
         path: path.clone(),
         body: body.clone(),
@@ -320,10 +320,10 @@ arguments!(Status { ; hide_inactive_resources: bool, verbose: bool } |a|
 
 #[cfg(test)]
 mod tests {
+    use admin::Paths;
     use serde_json::json;
 
     use super::*;
-    use crate::context::Paths;
     use crate::library::Arguments;
 
     /// As pcs-web-ui asks when nobody has typed a time.

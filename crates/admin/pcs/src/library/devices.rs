@@ -64,11 +64,11 @@ fn is_certified(session: &mut Session<'_>, params: Value) -> Answer {
 
 #[cfg(test)]
 mod tests {
+    use admin::Paths;
     use pacemaker_client::Place;
     use serde_json::json;
 
     use super::*;
-    use crate::context::Paths;
 
     /// As the Ansible role ha_cluster calls them: the first on each cluster without a quorum device.
     #[test]

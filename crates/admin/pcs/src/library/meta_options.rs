@@ -1,11 +1,11 @@
 //! Meta attributes that the cluster heeds, described as agents describe their parameters.
 
+use admin::agent::Parameter;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
 use super::agents::parameter;
 use super::{Answer, Session, read};
-use crate::agent::Parameter;
 
 /// Name, type, default and choices of an attribute, and what it is for.
 struct Row {

@@ -19,16 +19,17 @@ mod unfence;
 
 use std::io::Read;
 
+use admin::Paths;
+use admin::store::{FileStore, Store};
+use line::Line;
 use pacemaker_client::Place;
+use report::Report;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
-use crate::context::{Context, Paths};
+use crate::context::Context;
 use crate::report::{Failure, Message, Outcome, Sink};
-use crate::store::{FileStore, Store};
-use line::Line;
-use report::Report;
 
 /// Word that makes `pcs` answer one call.
 pub const WORD: &str = "--library-call";
@@ -163,7 +164,7 @@ impl Session<'_> {
 
     pub fn store(&self) -> Box<dyn Store> {
         match &self.place {
-            Place::Live => Box::new(crate::live::LiveStore::default()),
+            Place::Live => Box::new(admin::live::LiveStore::default()),
             place => Box::new(FileStore::new(place.clone())),
         }
     }
@@ -229,7 +230,7 @@ fn said(context: &mut Context<'_>, outcome: Outcome) -> Result<(), Refused> {
         Ok(()) | Err(Failure::Exit(0)) => return Ok(()),
         Err(Failure::Exit(_)) => {}
         Err(Failure::Error(text)) => context.message(Message::Error(text)),
-        Err(Failure::Issues(issues)) => issues.iter().for_each(|issue| context.message(issue.to_message())),
+        Err(Failure::Issues(issues)) => issues.iter().for_each(|issue| context.message(Message::from(issue))),
         Err(Failure::Usage { message, .. }) => {
             let why = message.unwrap_or_else(|| "something is missing".into());
             context.message(Message::Error(format!("Invalid command payload: {why}")));

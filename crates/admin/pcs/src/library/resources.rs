@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use cib_model::find;
 use serde_json::{Map, Value, json};
 
 use super::line::{Line, Options, Wait};
@@ -9,7 +10,6 @@ use super::report::{FORCE, Report};
 use super::{Access, Answer, Call, Refused, Session, arguments, change, data, read};
 use crate::cmd::resource;
 use crate::library::Arguments;
-use crate::model::find;
 
 pub const CALLS: &[Call] = &[
     Call { name: "cib.element_description_get", access: Access::Read, run: super::text::<GetDescription> },
@@ -64,7 +64,7 @@ fn operations(mut line: Line, operations: Vec<Options>) -> Line {
         };
         // The command wants to hear something of each.
         if operation.is_empty() {
-            operation.insert("interval".into(), crate::agent::default_interval(&name).to_string());
+            operation.insert("interval".into(), admin::agent::default_interval(&name).to_string());
         }
         line = line.word("op").word(name).pairs(operation);
     }
@@ -348,7 +348,7 @@ fn secrets(session: &mut Session<'_>, params: Value) -> Answer {
     let doc = load(session)?;
     let mut found = Vec::new();
     for (id, name) in wanted.queries {
-        match crate::model::secrets::value(&doc, &id, &name) {
+        match admin::model::secrets::value(&doc, &id, &name) {
             Some(value) => found.push(json!({"resource_id": id, "name": name, "value": value})),
             None => return Err(session.refuse(format!("Unable to get secret '{name}' for resource '{id}'"))),
         }

@@ -1,12 +1,12 @@
 //! `status.resources_status`: how resources stand, as data.
 
+use base::is_true;
 use serde_json::{Value, json};
 use xml::{Document, Element};
 
 use super::line::Line;
 use super::report::Report;
 use super::{Access, Answer, Call, Session, read};
-use crate::words::is_true;
 
 pub const CALLS: &[Call] = &[Call { name: "status.resources_status", access: Access::Read, run: resources }];
 

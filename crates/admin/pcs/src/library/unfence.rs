@@ -4,12 +4,12 @@
 use std::collections::BTreeSet;
 use std::process::Command;
 
+use admin::report::quoted_list;
 use serde::Deserialize;
 use serde_json::Value;
 
 use super::report::Report;
 use super::{Answer, Refused, Session, read};
-use crate::report::quoted_list;
 
 /// Status of an agent for a disk at which the node is locked out.
 const LOCKED_OUT: i32 = 2;

@@ -3,7 +3,7 @@
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Barrier};
 
-use pcs::context::Paths;
+use admin::Paths;
 
 use crate::Desk;
 use crate::stand_in::{Node, listen, usual};

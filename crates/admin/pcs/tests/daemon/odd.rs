@@ -2,8 +2,8 @@
 
 use std::sync::{Arc, Mutex};
 
-use pcs::context::Paths;
-use pcs::remote::{Host, KnownHosts};
+use admin::Paths;
+use admin::remote::{Host, KnownHosts};
 
 use crate::Desk;
 use crate::stand_in::{self, listen, usual};

@@ -3,7 +3,7 @@
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
-use pcs::context::{AgentDirs, Paths};
+use admin::{AgentDirs, Paths};
 use pcs::report::{Kept, Stream};
 use serde_json::Value;
 

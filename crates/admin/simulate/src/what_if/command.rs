@@ -4,9 +4,9 @@ use std::ffi::OsString;
 use std::path::PathBuf;
 
 use base::ExitCode;
+use cib_model::iso8601::Zone;
 use lexopt::{Arg, Parser, ValueExt};
 use scheduler::Cluster;
-use scheduler::iso8601::Zone;
 use serde_json::{Value, json};
 use xml::Document;
 

@@ -9,15 +9,16 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use base::ExitCode;
+use cib_model::iso8601::Zone;
 use corosync_client::Detection;
 use event_log::seconds;
 use lexopt::{Arg, Parser, ValueExt};
-use scheduler::iso8601::Zone;
 use scheduler::{Cluster, Options, Role};
 use serde_json::json;
 use xml::{Document, Element};
 
-use super::{Places, Supposed, at_rest, detection, injections, node_named, places, text::list};
+use super::text::list;
+use super::{Places, Supposed, at_rest, detection, injections, node_named, places};
 use crate::Live;
 use crate::question::{self, Failure};
 use crate::sim::{Request, run_shared};

@@ -13,18 +13,17 @@ mod trial;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use scheduler::iso8601::Zone;
-use scheduler::text::{interval_ms, op_key};
+use cib_model::iso8601::Zone;
+use cib_model::text::{interval_ms, op_key};
+pub use command::{Programs, main};
 use scheduler::{Cluster, NoQuorum, Options, Role, RscIx, Variant, rf, schedule};
+pub use text::list;
+pub use trial::{Outlook, Trial};
 use xml::Document;
 
 use crate::inject::Injections;
 use crate::sim::{Request, run_shared};
 use crate::why::{Reason, obstacle, startable};
-
-pub use command::{Programs, main};
-pub use text::list;
-pub use trial::{Outlook, Trial};
 
 /// Transitions that are played at most: a configuration that never comes to rest is told as such.
 const TRANSITIONS_MAX: usize = 20;

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use scheduler::iso8601::Zone;
+use cib_model::iso8601::Zone;
 use scheduler::{Cluster, Options, Variant, rf};
 use xml::Document;
 

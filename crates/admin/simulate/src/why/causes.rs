@@ -1,6 +1,7 @@
 //! Causes in words.
 
-use scheduler::rules::{self, RuleInput};
+use cib_model::rules;
+use cib_model::rules::RuleInput;
 use scheduler::{Cluster, Colocation, NodeIx, Role, RscIx, Step as Trace, at};
 use xml::{Element, NodeId};
 

@@ -4,8 +4,8 @@ use std::ffi::OsString;
 use std::path::PathBuf;
 
 use base::ExitCode;
+use cib_model::iso8601::Zone;
 use lexopt::{Arg, Parser, ValueExt};
-use scheduler::iso8601::Zone;
 use scheduler::{Decision, Options, schedule};
 use serde_json::{Value, json};
 

@@ -5,8 +5,8 @@ use std::collections::HashSet;
 use std::process::{Child, Command, Stdio};
 
 use base::OcfExit;
+use cib_model::text::{parse_op_key, parse_transition_magic};
 use pacemaker_client::Overview;
-use scheduler::text::{parse_op_key, parse_transition_magic};
 use status::fencing::{FenceEvent, FenceState};
 use xml::{Document, Element};
 

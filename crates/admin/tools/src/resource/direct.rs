@@ -86,7 +86,7 @@ pub(super) fn resource(parsed: &Parsed, command: &str, id: &str) -> Result<(), E
         err(&format!("Sorry, the {command} option doesn't support {kind} resources"));
         return Err(session::failed(ExitCode::UNIMPLEMENTED));
     }
-    let text = |field: &Option<scheduler::text::Str>| field.as_ref().map(ToString::to_string);
+    let text = |field: &Option<cib_model::text::Str>| field.as_ref().map(ToString::to_string);
     let mut parameters: Vec<(String, String)> = rsc
         .meta
         .iter()

@@ -66,7 +66,7 @@ fn remembered<'a>(cluster: &'a Cluster, parsed: &Parsed) -> Vec<Remembered<'a>> 
             }
             let mut own: Vec<NodeId> = resource.children_named("lrm_rsc_op").map(Element::id).collect();
             own.reverse();
-            scheduler::text::merge_sort(&mut own, &mut |a, b| cluster.compare_ops(a, b));
+            cib_model::text::merge_sort(&mut own, &mut |a, b| cluster.compare_ops(a, b));
             let skipped = match cluster.active_range(&own) {
                 _ if !parsed.has("list-operations") => 0,
                 (start, stop) if start < stop => own.len(),

@@ -11,17 +11,17 @@ mod watchdog;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use cib_model::ClusterOptions;
 use controller::Env;
 use controller::alerts::Event;
 use fencer::{Conclusion, Ended, Status, Trust, is_fencing};
-use scheduler::ClusterOptions;
+pub use service::{FenceService, Todo};
+pub(crate) use watchdog::Sbd;
 use xml::Document;
 
 use crate::clients::Request;
 use crate::core::{Config, Identity, Manager, Now, env};
 use crate::output::{Group, Level, Output};
-pub use service::{FenceService, Todo};
-pub(crate) use watchdog::Sbd;
 
 const DAEMON: &str = "pacemaker-fenced";
 

@@ -3,9 +3,9 @@
 //! Only the node itself knows whether that would be true. Where it would not, Pacemaker ends. We go on, and say so in a
 //! permanent attribute of the node, which the others still have when the node is lost.
 
+use cib_model::ClusterOptions;
+use cib_model::iso8601::Moment;
 use fencer::{NO_WATCHDOG, Settings, WATCHDOG};
-use scheduler::ClusterOptions;
-use scheduler::iso8601::Moment;
 use xml::{Document, Element};
 
 use crate::core::{Manager, Now};

@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use cib::{Epochs, Kept, Standing, State};
+use cib_model::iso8601::Zone;
 use controller::Age;
-use scheduler::iso8601::Zone;
 use serde::{Deserialize, Serialize};
 use xml::Document;
 
@@ -144,8 +144,9 @@ fn read<E: serde::de::Error>(text: &str) -> Result<Document, E> {
 
 /// A document as text.
 pub(crate) mod text {
-    use super::{Document, read, turned};
     use serde::{Deserialize, Deserializer, Serializer};
+
+    use super::{Document, read, turned};
 
     pub fn serialize<S: Serializer>(document: &Document, to: S) -> Result<S::Ok, S::Error> {
         to.serialize_str(&turned(&document.to_text()))
@@ -158,8 +159,9 @@ pub(crate) mod text {
 
 /// A document as text, if there is one.
 pub(crate) mod maybe {
-    use super::{Document, read, turned};
     use serde::{Deserialize, Deserializer, Serialize, Serializer};
+
+    use super::{Document, read, turned};
 
     pub fn serialize<S: Serializer>(document: &Option<Document>, to: S) -> Result<S::Ok, S::Error> {
         document.as_ref().map(|document| turned(&document.to_text())).serialize(to)

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use cib::State;
-use scheduler::iso8601::Zone;
+use cib_model::iso8601::Zone;
 
 use crate::core::{Config, Identity, Now};
 use crate::input::Input;

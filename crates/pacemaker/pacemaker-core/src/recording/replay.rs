@@ -2,8 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
+use cib_model::iso8601::Zone;
 use scheduler::digest::HIDDEN_DIGEST;
-use scheduler::iso8601::Zone;
 use xml::Document;
 
 use crate::core::{Identity, Manager, Now, OwnAgents};

@@ -2,10 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
+use cib_model::iso8601::Zone;
 use controller::Age;
 use executor::{Finish, FinishStatus, Operation};
 use pacemaker_core::{Config, Group, Identity, Input, Manager, Members, Now, Output};
-use scheduler::iso8601::Zone;
 use xml::Document;
 
 const START_S: i64 = 1_800_000_000;

@@ -1,8 +1,9 @@
 //! Cancellation of recurring operations.
 
+use cib_model::text::{Str, op_key};
+
 use crate::cluster::Cluster;
 use crate::model::*;
-use crate::text::{Str, op_key};
 
 impl Cluster {
     pub(crate) fn cancel_action(

@@ -1,11 +1,12 @@
 //! Changed definitions: what has to be restarted, reloaded, rescheduled or cleaned up.
 
+use cib_model::fast_hash::FastMap;
+use cib_model::text::{Str, op_key, parse_uint};
+use xml::NodeId;
+
 use crate::cluster::{Cluster, HistoryEntry, Line};
 use crate::digest::{Digest, Match};
-use crate::fast_hash::FastMap;
 use crate::model::*;
-use crate::text::{Str, op_key, parse_uint};
-use xml::NodeId;
 
 impl Cluster {
     /// Compares the history of all usable nodes with the configuration.
@@ -165,7 +166,7 @@ impl Cluster {
             task => task,
         };
         if self.only_secret_changed(op, &digest) {
-            let interval = crate::text::readable_interval(interval);
+            let interval = cib_model::text::readable_interval(interval);
             self.lines.push(Line::Info(format!(
                 "Only 'private' parameters to {interval}-interval {task} for {} on {} changed: {}",
                 self.rscs[rsc].id,

@@ -1,10 +1,12 @@
 //! Creation and look-up of actions.
 
+use std::sync::Arc;
+
+use cib_model::rules::{RuleInput, unpack_table};
+use cib_model::text::{Str, Table, op_key, parse_op_key};
+
 use crate::cluster::{Cluster, NoQuorum};
 use crate::model::*;
-use crate::rules::{RuleInput, unpack_table};
-use crate::text::{Str, Table, op_key, parse_op_key};
-use std::sync::Arc;
 
 /// Up to so many orderings of an action are looked through; more are indexed.
 const FEW_ORDERINGS: usize = 8;
@@ -423,6 +425,6 @@ impl Cluster {
 
     /// Whether an action recurs.
     pub(crate) fn is_recurring(&self, action: ActIx) -> bool {
-        crate::text::parse_uint(self.actions[action].meta.get("interval")) > 0
+        cib_model::text::parse_uint(self.actions[action].meta.get("interval")) > 0
     }
 }

@@ -1,9 +1,10 @@
 //! Fencing and unfencing of nodes.
 
+use cib_model::text::{Str, ms_to_s};
+
 use crate::cluster::{Cluster, Line};
 use crate::digest::Match;
 use crate::model::*;
-use crate::text::{Str, ms_to_s};
 
 impl Cluster {
     /// Wants a node fenced: a guest by restarting what runs it, another by its fence device.
@@ -301,8 +302,8 @@ impl Cluster {
     /// Orders stop before unfencing before start, on each node of the list.
     pub(crate) fn order_restart_vs_unfence(&mut self, rsc: RscIx, node: NodeIx) {
         let unfence = self.fence_op(node, Some("on"), true, None, false);
-        let stop = crate::text::op_key(&self.rscs[rsc].id, "stop", 0);
-        let start = crate::text::op_key(&self.rscs[rsc].id, "start", 0);
+        let stop = cib_model::text::op_key(&self.rscs[rsc].id, "stop", 0);
+        let start = cib_model::text::op_key(&self.rscs[rsc].id, "start", 0);
         self.new_ordering(
             (Some(rsc), Some(stop), None),
             (None, None, Some(unfence)),

@@ -1,8 +1,9 @@
 //! Live migration.
 
+use cib_model::text::{Str, op_key, parse_op_key};
+
 use crate::cluster::Cluster;
 use crate::model::*;
-use crate::text::{Str, op_key, parse_op_key};
 
 impl Cluster {
     pub(crate) fn can_migrate(&self, rsc: RscIx, current: Option<NodeIx>) -> bool {

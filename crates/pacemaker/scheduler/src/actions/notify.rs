@@ -1,8 +1,9 @@
 //! Notifications of clone instances before and after what happens to the others.
 
+use cib_model::text::{Str, notify_key};
+
 use crate::cluster::Cluster;
 use crate::model::*;
-use crate::text::{Str, notify_key};
 
 type Entries = Vec<(RscIx, Option<NodeIx>)>;
 

@@ -1,9 +1,11 @@
 //! Probes: finding out what is already running where.
 
+use std::cmp::Ordering as Cmp;
+
+use cib_model::text::{Str, op_key};
+
 use crate::cluster::Cluster;
 use crate::model::*;
-use crate::text::{Str, op_key};
-use std::cmp::Ordering as Cmp;
 
 /// Expected exit status of probes.
 const NOT_RUNNING: i32 = 7;
@@ -179,7 +181,7 @@ impl Cluster {
             return;
         }
         let mut children = std::mem::take(&mut self.rscs[rsc].children);
-        crate::text::merge_sort(&mut children, &mut |a, b| self.compare_numbers(a, b));
+        cib_model::text::merge_sort(&mut children, &mut |a, b| self.compare_numbers(a, b));
         self.rscs[rsc].children = children;
     }
 
@@ -191,7 +193,7 @@ impl Cluster {
     fn instance_number(&self, rsc: RscIx) -> i64 {
         let id = &self.rscs[rsc].id;
         let at = id.rfind(':').or_else(|| id.rfind('-'));
-        at.and_then(|at| crate::text::parse_int(id.get(at + 1..)?)).unwrap_or(0)
+        at.and_then(|at| cib_model::text::parse_int(id.get(at + 1..)?)).unwrap_or(0)
     }
 
     fn probe_bundle(&mut self, bundle: RscIx, node: NodeIx) -> bool {

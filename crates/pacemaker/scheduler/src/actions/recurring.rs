@@ -1,8 +1,9 @@
 //! Recurring operations: monitors of active and of stopped resources.
 
+use cib_model::text::{Str, op_key};
+
 use crate::cluster::Cluster;
 use crate::model::*;
-use crate::text::{Str, op_key};
 
 /// A configured recurring operation.
 struct Recurring {

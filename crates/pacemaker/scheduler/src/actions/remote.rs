@@ -1,9 +1,11 @@
 //! Actions on remote and guest nodes, relative to the connections that they go through.
 
+use std::collections::BTreeMap;
+
+use cib_model::text::{Str, meta_name, op_key};
+
 use crate::cluster::Cluster;
 use crate::model::*;
-use crate::text::{Str, meta_name, op_key};
-use std::collections::BTreeMap;
 
 /// State of the connection to a remote node.
 #[derive(Clone, Copy, PartialEq)]

@@ -1,8 +1,9 @@
 //! Assignment of bundles: containers first, then what belongs to each of them.
 
+use cib_model::text::merge_sort;
+
 use crate::cluster::{Cluster, add_scores};
 use crate::model::*;
-use crate::text::merge_sort;
 
 /// How often a bundle is assigned while it is being assigned.
 const MOST_NESTED: u32 = 4;

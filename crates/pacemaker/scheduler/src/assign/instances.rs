@@ -1,12 +1,13 @@
 //! Assignment of the instances of clones and bundles, and what instances have in common.
 
-use super::scores::NONNEGATIVE;
-use super::scores::same_value;
-use crate::cluster::Cluster;
-use crate::model::*;
-use crate::text::merge_sort;
 use std::cmp::Ordering as Cmp;
 use std::collections::HashMap;
+
+use cib_model::text::merge_sort;
+
+use super::scores::{NONNEGATIVE, same_value};
+use crate::cluster::Cluster;
+use crate::model::*;
 
 impl Cluster {
     pub(super) fn assign_clone(

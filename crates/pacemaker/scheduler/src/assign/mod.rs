@@ -106,7 +106,7 @@ impl Cluster {
             }
             return;
         }
-        let key = crate::text::op_key(&self.rscs[rsc].id, "clear_failcount", 0);
+        let key = cib_model::text::op_key(&self.rscs[rsc].id, "clear_failcount", 0);
         if self.find_actions_exact(rsc, &key, Some(node)).is_empty()
             && let Some(failed) = self.threshold_reached(rsc, node)
         {
@@ -172,7 +172,8 @@ impl Cluster {
         } else if let [node] = r.active_nodes.as_slice() {
             let node = *node;
             if self.nodes[node].shutdown && !self.nodes[node].unclean {
-                let since = self.nodes[node].attr("shutdown").and_then(crate::text::parse_int).unwrap_or(0);
+                let since =
+                    self.nodes[node].attr("shutdown").and_then(cib_model::text::parse_int).unwrap_or(0);
                 self.rscs[rsc].lock_node = Some(node);
                 self.rscs[rsc].lock_time = if since == 0 { self.now_s() } else { since };
             }
@@ -181,7 +182,7 @@ impl Cluster {
         if self.config.shutdown_lock_ms > 0 {
             let until = self.rscs[rsc]
                 .lock_time
-                .saturating_add(i64::from(crate::text::ms_to_s(self.config.shutdown_lock_ms)));
+                .saturating_add(i64::from(cib_model::text::ms_to_s(self.config.shutdown_lock_ms)));
             self.recheck(until + 1);
         }
         for node in self.node_order.clone() {

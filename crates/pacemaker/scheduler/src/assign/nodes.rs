@@ -1,10 +1,12 @@
 //! Comparison of nodes and of resources.
 
-use crate::cluster::{Cluster, Placement};
-use crate::fast_hash::FastMap;
-use crate::model::*;
-use crate::text::merge_sort;
 use std::cmp::Ordering as Cmp;
+
+use cib_model::fast_hash::FastMap;
+use cib_model::text::merge_sort;
+
+use crate::cluster::{Cluster, Placement};
+use crate::model::*;
 
 impl Cluster {
     /// Sorts nodes, best first, by their scores in a row.

@@ -1,10 +1,12 @@
 //! Which instances of a promotable clone get promoted.
 
+use std::cmp::Ordering as Cmp;
+
+use cib_model::text::{clone_strip, merge_sort};
+
 use super::scores::{ACTIVE, NONNEGATIVE};
 use crate::cluster::{Cluster, Line, NoQuorum, add_scores};
 use crate::model::*;
-use crate::text::{clone_strip, merge_sort};
-use std::cmp::Ordering as Cmp;
 
 impl Cluster {
     fn clone_flag(&mut self, clone: RscIx, flag: fn(&mut CloneData) -> &mut bool) -> bool {
@@ -58,7 +60,7 @@ impl Cluster {
         Some(self.parse_score(&value?).unwrap_or(0))
     }
 
-    fn promotion_attr(&self, rsc: RscIx, node: NodeIx, name: &str) -> Option<crate::text::Str> {
+    fn promotion_attr(&self, rsc: RscIx, node: NodeIx, name: &str) -> Option<cib_model::text::Str> {
         let r = &self.rscs[rsc];
         let place = if r.is(rf::UNASSIGNED) { at::CURRENT } else { at::ASSIGNED };
         let target = r.meta.get("container-attribute-target");

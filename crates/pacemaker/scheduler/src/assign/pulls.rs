@@ -5,10 +5,12 @@
 //! no sum leaves the range of finite scores: for these, what is behind a colocation is remembered
 //! until a score behind it changes. Anything else is walked.
 
-use crate::cluster::Cluster;
-use crate::fast_hash::FastMap;
-use crate::model::*;
 use std::sync::Arc;
+
+use cib_model::fast_hash::FastMap;
+
+use crate::cluster::Cluster;
+use crate::model::*;
 
 /// What a colocation and all behind it add to the score of one node.
 #[derive(Debug, Clone, Copy, Default)]

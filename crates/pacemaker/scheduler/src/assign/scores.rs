@@ -1,8 +1,9 @@
 //! How far resources pull those they are colocated with towards the nodes they prefer.
 
+use cib_model::text::Str;
+
 use crate::cluster::{Cluster, add_scores};
 use crate::model::*;
-use crate::text::Str;
 
 /// Follow the colocations of the source with others; without it, those of others with the source.
 pub(crate) const THIS_WITH: u32 = 1;

@@ -1,8 +1,9 @@
 //! Utilization: what resources need and nodes have.
 
+use cib_model::text::{Str, Table, parse_int};
+
 use crate::cluster::{Cluster, Line, Placement};
 use crate::model::*;
-use crate::text::{Str, Table, parse_int};
 
 /// An amount; what is no number is the least one, as with the reference.
 fn value(text: Option<&str>) -> i32 {

@@ -1,8 +1,9 @@
 //! Rows of scores: what changes one, and how scores are added.
 
+use cib_model::text::Str;
+
 use crate::cluster::{Cluster, Line};
 use crate::model::*;
-use crate::text::Str;
 
 /// Why a resource may run everywhere if nothing else is said.
 pub(crate) const SYMMETRIC_DEFAULT: &str = "symmetric_default";

@@ -1,11 +1,14 @@
 //! Colocation constraints.
 
+use std::cmp::Ordering as Cmp;
+
+use base::parse_bool;
+use cib_model::text::{Str, is_true};
+use xml::NodeId;
+
 use super::sets::Set;
 use crate::cluster::Cluster;
 use crate::model::*;
-use crate::text::{Str, is_true, parse_bool};
-use std::cmp::Ordering as Cmp;
-use xml::NodeId;
 
 /// What a new colocation is made from.
 pub(crate) struct NewColocation<'a> {

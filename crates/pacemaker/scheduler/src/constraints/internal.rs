@@ -1,9 +1,10 @@
 //! Constraints that follow from what resources are: stop before start, members in order, and so on.
 
+use cib_model::text::op_key;
+
 use super::colocation::NewColocation;
 use crate::cluster::{Cluster, Placement};
 use crate::model::*;
-use crate::text::op_key;
 
 /// Score by which a connection that may run on remote nodes follows its container.
 const NESTED_CONNECTION: i32 = 10_000;

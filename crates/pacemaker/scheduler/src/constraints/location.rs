@@ -1,11 +1,12 @@
 //! Location constraints and what else bans or prefers nodes.
 
+use cib_model::rules::{RuleInput, Verdict, evaluate, expand_submatches, parse_combine, resolve};
+use cib_model::text::Str;
+use xml::NodeId;
+
 use super::sets::Set;
 use crate::cluster::{Cluster, add_scores};
 use crate::model::*;
-use crate::rules::{RuleInput, Verdict, evaluate, expand_submatches, parse_combine, resolve};
-use crate::text::Str;
-use xml::NodeId;
 
 type Submatches = Vec<Option<(usize, usize)>>;
 

@@ -7,10 +7,11 @@ pub(crate) mod ordering;
 mod sets;
 mod tickets;
 
+use cib_model::text::Str;
+
 use crate::cluster::Cluster;
 use crate::expand;
 use crate::model::*;
-use crate::text::Str;
 
 impl Cluster {
     /// Unpacks the constraints. To be called once; [`Cluster::decide`] does it itself.

@@ -1,11 +1,12 @@
 //! Ordering constraints.
 
+use cib_model::rules::bool_attr;
+use cib_model::text::{Str, is_true, min_int, op_key};
+use xml::NodeId;
+
 use super::sets::Set;
 use crate::cluster::Cluster;
 use crate::model::*;
-use crate::rules::bool_attr;
-use crate::text::{Str, is_true, min_int, op_key};
-use xml::NodeId;
 
 #[derive(Clone, Copy, PartialEq)]
 enum Kind {
@@ -273,7 +274,7 @@ impl Cluster {
             (None, None) => parent_kind,
             _ => self.ordering_kind(set.kind.as_deref(), set.score.as_deref(), &id),
         };
-        let symmetrical = set.symmetrical.as_deref().and_then(crate::text::parse_bool);
+        let symmetrical = set.symmetrical.as_deref().and_then(base::parse_bool);
         let symmetrical = symmetrical.or(parent_symmetrical.map(|s| is_true(Some(s))));
         let symmetry = self.symmetry(symmetry_kind, symmetrical, &id);
         let sequential = set.sequential.unwrap_or(true);

@@ -1,9 +1,11 @@
 //! Resource sets in constraints, with tags and templates written out.
 
-use crate::cluster::Cluster;
-use crate::rules::resolve;
-use crate::text::{Str, parse_bool};
+use base::parse_bool;
+use cib_model::rules::resolve;
+use cib_model::text::Str;
 use xml::{Document, NodeId};
+
+use crate::cluster::Cluster;
 
 /// A `<resource_set>`.
 #[derive(Debug, Clone, Default)]

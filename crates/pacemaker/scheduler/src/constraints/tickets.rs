@@ -1,10 +1,11 @@
 //! Tickets: permission, granted by the outside, to run something at this site.
 
+use cib_model::text::Str;
+use xml::NodeId;
+
 use super::sets::Set;
 use crate::cluster::Cluster;
 use crate::model::*;
-use crate::text::Str;
-use xml::NodeId;
 
 impl Cluster {
     pub(super) fn unpack_rsc_ticket(&mut self, xml: NodeId) {

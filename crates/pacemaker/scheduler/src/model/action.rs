@@ -1,10 +1,12 @@
 //! Actions and what relates them. A cluster has one probe for each node and primitive, so an action
 //! is small: what many actions have in common is in an operation that they share.
 
-use super::{ActIx, NodeIx, RscIx, ar};
-use crate::text::{Str, Table};
 use std::ops::{Deref, DerefMut};
 use std::sync::Arc;
+
+use cib_model::text::{Str, Table};
+
+use super::{ActIx, NodeIx, RscIx, ar};
 
 /// What an action needs before it may run.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]

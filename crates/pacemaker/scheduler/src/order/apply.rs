@@ -1,8 +1,9 @@
 //! From orderings of operations to orderings of actions.
 
+use cib_model::text::{op_key, parse_op_key};
+
 use crate::cluster::Cluster;
 use crate::model::*;
-use crate::text::{op_key, parse_op_key};
 
 impl Cluster {
     pub(crate) fn apply_orderings(&mut self) {
@@ -149,7 +150,7 @@ impl Cluster {
     /// Orders what must not happen after a node's shutdown before it.
     pub(crate) fn shutdown_action(&mut self, node: NodeIx) -> ActIx {
         let key = format!("do_shutdown-{}", self.nodes[node].name);
-        let task = crate::text::Str::lit("do_shutdown");
+        let task = cib_model::text::Str::lit("do_shutdown");
         let shutdown = self.custom_action(None, key.into(), task, Some(node), false);
         for action in self.actions.indices().rev() {
             let a = &self.actions[action];
@@ -168,7 +169,7 @@ impl Cluster {
         self.actions[shutdown]
             .op_mut()
             .meta
-            .set(crate::text::Str::lit("op_no_wait"), crate::text::Str::lit("true"));
+            .set(cib_model::text::Str::lit("op_no_wait"), cib_model::text::Str::lit("true"));
         shutdown
     }
 }

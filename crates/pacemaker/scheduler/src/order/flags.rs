@@ -1,8 +1,9 @@
 //! Flags of actions: of a primitive its own, of a collective those of its parts together.
 
+use cib_model::text::parse_op_key;
+
 use crate::cluster::Cluster;
 use crate::model::*;
-use crate::text::parse_op_key;
 
 const ALL: u32 = af::OPTIONAL | af::RUNNABLE | af::PSEUDO;
 

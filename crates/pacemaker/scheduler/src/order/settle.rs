@@ -4,9 +4,10 @@
 //! gives such actions the node on which it looks for them when it lists what each resource does,
 //! just before the graph is made. Only drawings show the difference.
 
+use cib_model::text::op_key;
+
 use crate::cluster::Cluster;
 use crate::model::*;
-use crate::text::op_key;
 
 impl Cluster {
     /// Gives actions without a node the node where their resource would do them.

@@ -3,8 +3,9 @@
 //! Each instance of a clone is ordered with the clone's own actions, and what holds for these follows
 //! from all instances: looking at all again for each of them would take the square of their number.
 
+use cib_model::fast_hash::FastMap;
+
 use crate::cluster::Cluster;
-use crate::fast_hash::FastMap;
 use crate::model::*;
 
 /// Results, each with the [`Cluster::changes`] for which it holds.

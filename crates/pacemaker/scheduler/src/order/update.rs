@@ -1,8 +1,9 @@
 //! What an ordering implies: the flags of one action change those of another, until nothing changes.
 
+use cib_model::text::{Str, notify_key, op_key, parse_op_key};
+
 use crate::cluster::Cluster;
 use crate::model::*;
-use crate::text::{Str, notify_key, op_key, parse_op_key};
 
 /// What an update changed.
 mod changed {

@@ -1,10 +1,12 @@
 //! Bundles: containers, their addresses and connections, and what runs in them.
 
+use std::sync::Arc;
+
+use cib_model::text::Str;
+
 use crate::cluster::Cluster;
 use crate::expand::ReplicaPlan;
 use crate::model::*;
-use crate::text::Str;
-use std::sync::Arc;
 
 impl Cluster {
     pub(super) fn unpack_bundle(&mut self, rsc: RscIx) -> bool {

@@ -1,10 +1,11 @@
 //! What the cluster options mean for a decision.
 
-use crate::cluster::{Cluster, NoQuorum, Placement};
-use crate::cluster_options::ClusterOptions;
-use crate::rules::{Health, parse_score};
-use crate::text::{Str, interval_ms};
+use cib_model::ClusterOptions;
+use cib_model::rules::{Health, parse_score};
+use cib_model::text::{Str, interval_ms};
 use xml::NodeId;
+
+use crate::cluster::{Cluster, NoQuorum, Placement};
 
 impl Cluster {
     /// Effective value of a cluster option; empty if it is not set and has no default.
@@ -69,7 +70,7 @@ impl Cluster {
             "freeze" => NoQuorum::Freeze,
             "demote" => NoQuorum::Demote,
             "fence" | "suicide" if fencing_enabled => {
-                let panic = crate::text::min_int(self.doc.attr(self.doc.root(), "no-quorum-panic"), 0);
+                let panic = cib_model::text::min_int(self.doc.attr(self.doc.root(), "no-quorum-panic"), 0);
                 if panic > 0 || self.config.quorate { NoQuorum::Fence } else { NoQuorum::Stop }
             }
             "fence" | "suicide" => {

@@ -1,10 +1,12 @@
 //! Fail counts, from the transient attributes of nodes.
 
+use std::sync::Arc;
+
+use cib_model::text::{Str, clone_strip, ms_to_s, op_key, parse_int, parse_uint};
+use xml::NodeId;
+
 use crate::cluster::{Cluster, add_scores};
 use crate::model::*;
-use crate::text::{Str, clone_strip, ms_to_s, op_key, parse_int, parse_uint};
-use std::sync::Arc;
-use xml::NodeId;
 
 /// How often a resource failed on a node, and when last (seconds since 1970).
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]

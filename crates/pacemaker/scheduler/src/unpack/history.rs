@@ -1,13 +1,15 @@
 //! Resource history: which resource an entry is about, and what its operations say about it.
 
+use std::cmp::Ordering;
+
+use cib_model::text::{
+    Str, clone_strip, merge_sort, ms_to_s, op_key, parse_int, parse_transition_magic, parse_uint,
+};
+use xml::{Document, NodeId};
+
 use super::reader::{AgentRow, Place, Reader};
 use crate::cluster::{Cluster, HistoryEntry};
 use crate::model::*;
-use crate::text::{
-    Str, clone_strip, merge_sort, ms_to_s, op_key, parse_int, parse_transition_magic, parse_uint,
-};
-use std::cmp::Ordering;
-use xml::{Document, NodeId};
 
 impl Cluster {
     pub(super) fn unpack_node_history(&mut self, reader: &mut Reader, node: NodeIx, state: NodeId) {

@@ -1,11 +1,13 @@
 //! Where a resource is after a live migration that may not have ended well.
 
+use std::cmp::Ordering;
+
+use cib_model::text::parse_int;
+use xml::NodeId;
+
 use super::result::{History, exec, ocf};
 use crate::cluster::Cluster;
 use crate::model::*;
-use crate::text::parse_int;
-use std::cmp::Ordering;
-use xml::NodeId;
 
 impl Cluster {
     /// The one operation of this kind in a history; `None` if there is none or more than one.

@@ -14,12 +14,14 @@ mod running;
 mod status;
 mod unsupported;
 
-use crate::cluster::{Cluster, Options};
-use crate::expand;
-use cib::upgrade::{self, Goal, Note};
 use std::collections::HashMap;
 use std::sync::Arc;
+
+use cib::upgrade::{self, Goal, Note};
 use xml::{Document, Element, NodeId};
+
+use crate::cluster::{Cluster, Options};
+use crate::expand;
 
 /// Elements of which the first of their name counts, wherever it is.
 const SECTIONS: [&str; 6] = ["op_defaults", "rsc_defaults", "crm_config", "nodes", "tags", "status"];
@@ -63,7 +65,7 @@ impl Cluster {
         let doc = cluster.doc.clone();
         let sections = sections(&doc);
         let first = |name: &str| sections.get(name).copied();
-        cluster.config.quorate = crate::text::is_true(doc.attr(doc.root(), "have-quorum"));
+        cluster.config.quorate = cib_model::text::is_true(doc.attr(doc.root(), "have-quorum"));
         cluster.op_defaults = first("op_defaults");
         cluster.rsc_defaults = first("rsc_defaults");
         cluster.unpack_config(first("crm_config"));

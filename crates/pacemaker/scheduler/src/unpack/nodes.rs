@@ -1,12 +1,14 @@
 //! Nodes of the configuration.
 
+use std::cmp::Ordering;
+
+use cib_model::rules::unpack_table;
+use cib_model::text::{Str, Table, numeric_cmp};
+use xml::NodeId;
+
 use crate::cluster::Cluster;
 use crate::expand::is_remote_connection;
 use crate::model::*;
-use crate::rules::unpack_table;
-use crate::text::{Str, Table, numeric_cmp};
-use std::cmp::Ordering;
-use xml::NodeId;
 
 impl Cluster {
     pub(super) fn unpack_nodes(&mut self, section: Option<NodeId>) {

@@ -1,11 +1,13 @@
 //! Instance parameters of resources, meta-attributes of operations.
 
+use std::sync::Arc;
+
+use cib_model::rules::{RuleInput, unpack_table};
+use cib_model::text::{Str, Table, interval_ms, ms_to_s, parse_ms};
+use xml::NodeId;
+
 use crate::cluster::Cluster;
 use crate::model::*;
-use crate::rules::{RuleInput, unpack_table};
-use crate::text::{Str, Table, interval_ms, ms_to_s, parse_ms};
-use std::sync::Arc;
-use xml::NodeId;
 
 /// Time-out of operations that have none configured, in milliseconds.
 const DEFAULT_TIMEOUT_MS: i64 = 20_000;
@@ -180,7 +182,8 @@ impl Cluster {
     }
 
     fn origin_delay_ms(&self, origin: Option<&str>, interval: u32) -> Option<i64> {
-        let origin = crate::iso8601::Time::parse(origin?, self.now.time()).ok().filter(|_| interval > 0)?;
+        let origin =
+            cib_model::iso8601::Time::parse(origin?, self.now.time()).ok().filter(|_| interval > 0)?;
         let seconds = i64::from(ms_to_s(interval));
         let rest = self.now_s().saturating_sub(origin.epoch()) % seconds;
         let delay = (if rest <= 0 { 0 } else { seconds }) - rest;

@@ -1,12 +1,14 @@
 //! Resources of the configuration.
 
+use std::sync::Arc;
+
+use cib_model::rules::{RuleInput, bool_attr, resolve, unpack_table};
+use cib_model::text::{Str, Table, interval_ms, is_true, min_int, parse_int};
+use xml::NodeId;
+
 use crate::cluster::{Cluster, NoQuorum};
 use crate::expand::is_remote_connection;
 use crate::model::*;
-use crate::rules::{RuleInput, bool_attr, resolve, unpack_table};
-use crate::text::{Str, Table, interval_ms, is_true, min_int, parse_int};
-use std::sync::Arc;
-use xml::NodeId;
 
 /// Instances of a clone with more of them than nodes. Each costs time and memory even if it can run nowhere.
 const MOST_INSTANCES: i32 = 1_000;
@@ -470,8 +472,7 @@ impl Cluster {
     }
 
     fn unpack_group(&mut self, rsc: RscIx, instance: Option<Str>) -> bool {
-        let flag =
-            |meta: &Table, name: &str| meta.get(name).and_then(crate::text::parse_bool).unwrap_or(true);
+        let flag = |meta: &Table, name: &str| meta.get(name).and_then(base::parse_bool).unwrap_or(true);
         let meta = &self.rscs[rsc].meta;
         self.rscs[rsc].group =
             Some(GroupData { ordered: flag(meta, "ordered"), colocated: flag(meta, "collocated") });

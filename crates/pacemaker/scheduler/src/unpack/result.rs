@@ -1,10 +1,11 @@
 //! What the result of one recorded operation means for its resource.
 
+use cib_model::text::{Str, ms_to_s, parse_int, parse_transition_key, parse_uint};
+use xml::NodeId;
+
 use super::reader::{LAST_FAILURE, OpText};
 use crate::cluster::Cluster;
 use crate::model::*;
-use crate::text::{Str, ms_to_s, parse_int, parse_transition_key, parse_uint};
-use xml::NodeId;
 
 /// Execution status of an operation.
 pub mod exec {

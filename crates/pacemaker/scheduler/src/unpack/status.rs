@@ -1,11 +1,14 @@
 //! State of the nodes, from the status section.
 
+use std::collections::HashMap;
+
+use base::parse_bool;
+use cib_model::text::{Str, is_int, is_true, min_int, ms_to_s, parse_int};
+use xml::NodeId;
+
 use super::reader::Reader;
 use crate::cluster::{Cluster, NoQuorum};
 use crate::model::*;
-use crate::text::{Str, is_int, is_true, min_int, ms_to_s, parse_bool, parse_int};
-use std::collections::HashMap;
-use xml::NodeId;
 
 /// What a node state says about membership: when the node became a member and its manager joined.
 struct Presence<'a> {

@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
+use cib_model::iso8601::Zone;
 use controller::Age;
 use pacemaker_core::recording::Origin;
 use pacemaker_core::{Config, Group, Identity, Input, Level, Manager, Now, Output, Request, Service};
-use scheduler::iso8601::Zone;
 use xml::Document;
 
 use super::configuration::{fence_order, name, option, set_option};

@@ -1,13 +1,15 @@
 //! What happens to a cluster between two decisions.
 
-use super::config::{NOW, NOW_S};
-use super::dice::Dice;
+use std::collections::{BTreeMap, HashSet};
+
+use cib_model::text::Str;
 use scheduler::digest::params_digest;
-use scheduler::text::Str;
 use simulate::inject::Injections;
 use simulate::sim::Request;
-use std::collections::{BTreeMap, HashSet};
 use xml::{Document, NodeId};
+
+use super::config::{NOW, NOW_S};
+use super::dice::Dice;
 
 /// Made-up events for one run.
 #[derive(Debug, Clone)]

@@ -1,14 +1,16 @@
 //! Themes of things that are seldom side by side: connections inside groups and clones, tags in the place of
 //! resources, rules that a pattern's parts go into, options said twice, device lists that nodes were unfenced with.
 
+use std::collections::BTreeMap;
+
+use cib_model::text::Str;
+use scheduler::digest::params_digest;
+use xml::{Document, NodeId};
+
 use super::config::NOW_S;
 use super::dice::Dice;
 use super::evolve::{elements, one, remotes, set_pair, values};
 use super::themes::{ROLES, SCORES, configuration, ids, option, resources};
-use scheduler::digest::params_digest;
-use scheduler::text::Str;
-use std::collections::BTreeMap;
-use xml::{Document, NodeId};
 
 /// Primitives move into groups, resources into new groups and clones: with them what runs nodes.
 pub fn nested(doc: &mut Document, dice: &mut Dice) -> Option<()> {

@@ -1,12 +1,13 @@
 //! Configurations full of rules: several scored blocks for the same names, each under conditions about
 //! date, node, resource and operation, decided at one of many dates.
 
+use cib_model::iso8601::{Time, Zone};
+use xml::{Document, NodeId, XmlError};
+
 use super::config;
 use super::dice::Dice;
 use super::evolve::{elements, set_pair, values};
 use super::themes::{configuration, ids, option, resources};
-use scheduler::iso8601::{Time, Zone};
-use xml::{Document, NodeId, XmlError};
 
 /// Ends of years, months, weeks and days, in several forms and zones; all before any real clock's time.
 const DATES: [&str; 12] = [

@@ -4,18 +4,21 @@ pub(crate) mod running;
 
 use std::path::{Path, PathBuf};
 
+use admin::check::{Check, Force};
+use admin::model::booth::{Booth, GLOBAL, OF_TICKET};
+use admin::report::quoted_list;
+use admin::{Report, Reports, files};
+use cib_model::find::resources;
+use cib_model::{Pairs, find, id, nvset};
 use xml::{Document, Element};
 
 use super::cluster::services;
 use super::resource::{NewPrimitive, add_primitive, metadata, remove_all};
-use crate::check::{Check, Force};
 use crate::context::Context;
-use crate::files;
-use crate::model::booth::{Booth, GLOBAL, OF_TICKET};
-use crate::model::{find, id, nvset, resources};
-use crate::report::{Failure, Issue, Issues, Outcome, quoted_list};
+use crate::report::{Failure, Outcome};
 use crate::router::Command;
-use crate::words::{self, Pairs, groups, joined};
+use crate::words;
+use crate::words::{groups, joined};
 
 const FILES: &[&str] = &["--booth-conf", "--booth-key", "--name"];
 const FORCED: &[&str] = &["--booth-conf", "--booth-key", "--force", "--name"];
@@ -115,19 +118,19 @@ impl Files {
         };
         if name.contains('/') {
             let text = format!("booth name '{name}' is not valid, it cannot contain / characters");
-            return Err(Failure::issue(Issue::new(text)));
+            return Err(Failure::issue(Report::new(text)));
         }
         Ok(Files { name, config, key, given })
     }
 
     fn read(&self) -> Result<Booth, Failure> {
-        let text = crate::files::read_text(&self.config)
-            .map_err(|error| Failure::issue(Issue::new(unreadable(&error, &self.config))))?;
+        let text = admin::files::read_text(&self.config)
+            .map_err(|error| Failure::issue(Report::new(unreadable(&error, &self.config))))?;
         Booth::parse(&text).map_err(|lines| {
             let plural = if lines.len() == 1 { "" } else { "s" };
             let place = self.config.display();
             let text = format!("unexpected line{plural} in booth config '{place}':\n{}", lines.join("\n"));
-            Failure::issue(Issue::new(text))
+            Failure::issue(Report::new(text))
         })
     }
 
@@ -143,7 +146,7 @@ fn unreadable(error: &std::io::Error, path: &Path) -> String {
 
 fn unwritable(what: &str, error: &std::io::Error, path: &Path) -> Failure {
     let place = path.display();
-    Failure::issue(Issue::new(format!("Unable to write {what} '{place}': {}", files::reason(error, path))))
+    Failure::issue(Report::new(format!("Unable to write {what} '{place}': {}", files::reason(error, path))))
 }
 
 fn setup(context: &mut Context<'_>, words: &[String]) -> Outcome {
@@ -153,27 +156,27 @@ fn setup(context: &mut Context<'_>, words: &[String]) -> Outcome {
         return Err(Failure::USAGE);
     }
     let place = Files::of(context)?;
-    let mut issues = Issues::default();
+    let mut issues = Reports::default();
     if sites.len() < 2 {
         let list = quoted_list(&sites);
-        issues.push(Issue::new(format!(
+        issues.push(Report::new(format!(
             "lack of sites for booth configuration (need 2 at least): sites {list}"
         )));
     }
     let mut peers: Vec<&str> = sites.iter().chain(&arbitrators).copied().collect();
     if peers.len().is_multiple_of(2) {
-        issues.push(Issue::new(format!("odd number of peers is required (entered {} peers)", peers.len())));
+        issues.push(Report::new(format!("odd number of peers is required (entered {} peers)", peers.len())));
     }
     peers.sort_unstable();
     let mut twice: Vec<&str> = peers.windows(2).filter(|w| w[0] == w[1]).map(|w| w[0]).collect();
     twice.dedup();
     if !twice.is_empty() {
         let list = quoted_list(twice);
-        issues.push(Issue::new(format!("duplicate address for booth configuration: {list}")));
+        issues.push(Report::new(format!("duplicate address for booth configuration: {list}")));
     }
     for (what, path) in [("Booth key", &place.key), ("Booth configuration", &place.config)] {
         if !place.given && path.exists() {
-            issues.push(Issue::forceable(format!("{what} '{}' already exists", path.display())));
+            issues.push(Report::forceable(format!("{what} '{}' already exists", path.display())));
         }
     }
     context.settle(issues)?;
@@ -195,7 +198,7 @@ fn destroy(context: &mut Context<'_>, _: &[String]) -> Outcome {
     let key = match place.read() {
         Ok(booth) => key_file(context, &booth),
         Err(Failure::Issues(found)) => {
-            context.settle(Issues(found.into_iter().map(|i| Issue { forceable: true, ..i }).collect()))?;
+            context.settle(Reports(found.into_iter().map(|i| Report { forceable: true, ..i }).collect()))?;
             // Which key it had cannot be told, and the one of its name may be that of another configuration.
             None
         }
@@ -206,7 +209,7 @@ fn destroy(context: &mut Context<'_>, _: &[String]) -> Outcome {
             && error.kind() != std::io::ErrorKind::NotFound
         {
             let text = format!("Unable to remove '{}': {}", path.display(), files::reason(&error, path));
-            return Err(Failure::issue(Issue::new(text)));
+            return Err(Failure::issue(Report::new(text)));
         }
     }
     Ok(())
@@ -214,11 +217,11 @@ fn destroy(context: &mut Context<'_>, _: &[String]) -> Outcome {
 
 /// Refuses a configuration with which booth runs, or is to run.
 fn need_unused(context: &mut Context<'_>, place: &Files) -> Outcome {
-    let used = |how: &str, verb: &str| Issue {
+    let used = |how: &str, verb: &str| Report {
         next: Some(format!("pcs booth {verb} --name {}", place.name)),
-        ..Issue::new(format!("booth instance '{}' is used {how}", place.name))
+        ..Report::new(format!("booth instance '{}' is used {how}", place.name))
     };
-    let mut issues = Issues::default();
+    let mut issues = Reports::default();
     // An arbitrator has no configuration in which booth could be.
     if context.paths.cib_dir.join("cib.xml").exists() {
         let doc = context.load()?;
@@ -258,8 +261,8 @@ fn config(context: &mut Context<'_>, words: &[String]) -> Outcome {
         return Ok(());
     }
     let path = place.config;
-    let text = crate::files::read_text(&path)
-        .map_err(|error| Failure::issue(Issue::new(unreadable(&error, &path))))?;
+    let text = admin::files::read_text(&path)
+        .map_err(|error| Failure::issue(Report::new(unreadable(&error, &path))))?;
     context.output(text.trim_end());
     Ok(())
 }
@@ -272,10 +275,10 @@ fn ticket_add(context: &mut Context<'_>, words: &[String]) -> Outcome {
     if let Some(mode) = options.take("mode") {
         options.set("mode", &mode.to_lowercase());
     }
-    let mut issues = Issues::default();
+    let mut issues = Reports::default();
     issues.0.extend(wrong_ticket_name(name));
     if booth.has_ticket(name) {
-        issues.push(Issue::new(format!("booth ticket name '{name}' already exists in configuration")));
+        issues.push(Report::new(format!("booth ticket name '{name}' already exists in configuration")));
     }
     check_ticket(&options, &mut issues);
     context.settle(issues)?;
@@ -284,19 +287,19 @@ fn ticket_add(context: &mut Context<'_>, words: &[String]) -> Outcome {
 }
 
 /// The complaint about a name that no ticket can have.
-pub(super) fn wrong_ticket_name(name: &str) -> Option<Issue> {
+pub(super) fn wrong_ticket_name(name: &str) -> Option<Report> {
     let fits = (1..=63).contains(&name.len()) && name.chars().all(|c| c.is_ascii_alphanumeric() || c == '-');
     let text =
         format!("booth ticket name '{name}' is not valid, use up to 63 alphanumeric characters or dash");
-    (!fits).then(|| Issue::new(text))
+    (!fits).then(|| Report::new(text))
 }
 
-fn check_ticket(options: &Pairs, issues: &mut Issues) {
+fn check_ticket(options: &Pairs, issues: &mut Reports) {
     // Options of the whole file would not count in a ticket, whatever the user wants.
     let force = if options.iter().any(|(name, _)| GLOBAL.contains(&name)) { Force::No } else { Force::Yes };
     Check::new(options, "booth ticket", issues).names(OF_TICKET, force);
     for (name, _) in options.iter().filter(|(name, value)| *name != "mode" && value.trim().is_empty()) {
-        issues.push(Issue::new(format!("{name} cannot be empty")));
+        issues.push(Report::new(format!("{name} cannot be empty")));
     }
     Check::new(options, "booth ticket", issues).choice("mode", &["auto", "manual"], Force::Yes);
 }
@@ -306,7 +309,7 @@ fn ticket_remove(context: &mut Context<'_>, words: &[String]) -> Outcome {
     let place = Files::of(context)?;
     let mut booth = place.read()?;
     if !booth.has_ticket(name) {
-        return Err(Failure::issue(Issue::new(format!("booth ticket name '{name}' does not exist"))));
+        return Err(Failure::issue(Report::new(format!("booth ticket name '{name}' does not exist"))));
     }
     booth.remove_ticket(name);
     place.write(&booth)
@@ -323,26 +326,26 @@ fn sites_of<'a>(doc: &'a Document, config: &Path) -> Vec<Element<'a>> {
 }
 
 /// There should be one.
-fn number_of_sites(place: &Files, number: usize) -> Issues {
+fn number_of_sites(place: &Files, number: usize) -> Reports {
     let found = match number {
-        0 => Some(Issue::new(format!("booth instance '{}' not found in cib", place.name))),
+        0 => Some(Report::new(format!("booth instance '{}' not found in cib", place.name))),
         1 => None,
-        _ => Some(Issue::forceable(format!("found more than one booth instance '{}' in cib", place.name))),
+        _ => Some(Report::forceable(format!("found more than one booth instance '{}' in cib", place.name))),
     };
-    Issues(found.into_iter().collect())
+    Reports(found.into_iter().collect())
 }
 
 fn create(context: &mut Context<'_>, words: &[String]) -> Outcome {
     let [address] = words else { return Err(Failure::USAGE) };
     let place = Files::of(context)?;
     context.change(|context, doc| {
-        let mut issues = Issues::default();
+        let mut issues = Reports::default();
         if !sites_of(doc, &place.config).is_empty() {
             let text = format!("booth instance '{}' is already created as cluster resource", place.name);
-            issues.push(Issue::new(text));
+            issues.push(Report::new(text));
         }
         if let Err(error) = sys::file::read_input(&place.config) {
-            issues.push(Issue::new(unreadable(&error, &place.config)));
+            issues.push(Report::new(unreadable(&error, &place.config)));
         }
         context.settle(issues)?;
         let config = place.config.to_string_lossy();
@@ -408,13 +411,13 @@ mod tests {
              <nvpair id='B-i-c' name='config' value='/etc/booth/booth.conf'/></instance_attributes></primitive></group>");
         assert!(run(&doc, "booth delete --name=other").is_err());
         let (doc, _) = run(&doc, "booth delete").unwrap();
-        assert!(crate::model::find::all(&doc).is_empty());
+        assert!(cib_model::find::all(&doc).is_empty());
     }
 
     #[test]
     fn options_of_the_file_are_none_of_a_ticket() {
         assert!(run(&cib(""), "booth ticket add A --booth-conf=/nowhere/a").is_err());
-        let mut issues = crate::report::Issues::default();
+        let mut issues = admin::Reports::default();
         let pairs = |text: &str| crate::words::pairs(&[text]).unwrap();
         super::check_ticket(&pairs("site=a"), &mut issues);
         super::check_ticket(&pairs("other=a"), &mut issues);

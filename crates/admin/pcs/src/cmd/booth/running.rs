@@ -3,8 +3,14 @@
 
 use std::path::{Path, PathBuf};
 
+use admin::dry_run::Event;
+use admin::files::{PUBLIC, SECRET};
+use admin::model::booth::Booth;
+use admin::remote::{Body, Host};
+use admin::{Report, Reports, dry_run, files, program};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
+use cib_model::nvset;
 use serde_json::{Value, json};
 use xml::Element;
 
@@ -16,13 +22,7 @@ use crate::cmd::cluster::spread::spread;
 use crate::cmd::host::{call_all, load, timeout};
 use crate::cmd::{quorum, resource};
 use crate::context::Context;
-use crate::dry_run::{self, Event};
-use crate::files::{self, PUBLIC, SECRET};
-use crate::model::booth::Booth;
-use crate::model::nvset;
-use crate::program;
-use crate::remote::{Body, Host};
-use crate::report::{Failure, Issue, Issues, Outcome};
+use crate::report::{Failure, Outcome};
 use crate::router::Command;
 
 const PROGRAM: &str = "booth";
@@ -175,7 +175,9 @@ fn order(context: &mut Context<'_>, words: &[String], verb: &str) -> Outcome {
     }
     // Another configuration has another port, and other keys.
     let own: &[&str] = if place.name == "booth" { &[] } else { &["-c", &place.name] };
-    program::must(PROGRAM, &[&[verb, "-s", &site], own, &[ticket.as_str()]].concat(), &problem).map(drop)
+    program::must(PROGRAM, &[&[verb, "-s", &site], own, &[ticket.as_str()]].concat(), &problem)
+        .map(drop)
+        .map_err(Failure::from)
 }
 
 /// A change of a ticket in this cluster alone: its name, the options of the program, and what is said of it.
@@ -196,7 +198,7 @@ fn change_ticket(context: &mut Context<'_>, words: &[String], changes: &[Change]
     // The program would make a new one of a misspelt name.
     if !known().any(|id| id == ticket) {
         return Err(Failure::issue(
-            Issue::new(format!("Unable to find ticket '{ticket}' in CIB")).meant(ticket, known()),
+            Report::new(format!("Unable to find ticket '{ticket}' in CIB")).meant(ticket, known()),
         ));
     }
     for (name, options, told) in changes {
@@ -268,7 +270,7 @@ fn key(
     };
     let path = if place.given { &place.key } else { named };
     let content = sys::file::read_input(path).map_err(|error| {
-        Failure::issue(Issue::new(format!(
+        Failure::issue(Report::new(format!(
             "Unable to read Booth key '{}': {}",
             path.display(),
             files::reason(&error, path)
@@ -280,8 +282,8 @@ fn key(
 /// A configuration with its key, as hosts give it to each other.
 fn with_key(context: &mut Context<'_>, place: &Files) -> Result<Value, Failure> {
     let booth = place.read()?;
-    let text = crate::files::read_text(&place.config)
-        .map_err(|error| Failure::issue(Issue::new(unreadable(&error, &place.config))))?;
+    let text = admin::files::read_text(&place.config)
+        .map_err(|error| Failure::issue(Report::new(unreadable(&error, &place.config))))?;
     let mut data = json!({"config": {"name": format!("{}.conf", place.name), "data": text}});
     if let Some((name, key)) = key(context, &booth, place)? {
         data["authfile"] = json!({"name": name, "data": STANDARD.encode(key)});
@@ -319,7 +321,7 @@ fn sync(context: &mut Context<'_>, _: &[String]) -> Outcome {
 
 /// All configurations of booth with their keys, for hosts that join the cluster. With `--force` those are left out that
 /// cannot be read.
-pub(crate) fn all_files(context: &mut Context<'_>, issues: &mut Issues) -> Result<Vec<Value>, Failure> {
+pub(crate) fn all_files(context: &mut Context<'_>, issues: &mut Reports) -> Result<Vec<Value>, Failure> {
     let folder = std::fs::read_dir(&context.paths.booth_dir);
     let mut paths: Vec<_> = folder.into_iter().flatten().flatten().map(|entry| entry.path()).collect();
     paths.retain(|path| path.extension().is_some_and(|end| end == "conf") && path.is_file());
@@ -331,7 +333,7 @@ pub(crate) fn all_files(context: &mut Context<'_>, issues: &mut Issues) -> Resul
         let data = match with_key(context, &place) {
             Ok(data) => data,
             Err(Failure::Issues(found)) => {
-                issues.0.extend(found.into_iter().map(|issue| Issue { forceable: true, ..issue }));
+                issues.0.extend(found.into_iter().map(|issue| Report { forceable: true, ..issue }));
                 continue;
             }
             Err(other) => return Err(other),
@@ -356,7 +358,7 @@ pub(crate) fn send_all(context: &mut Context<'_>, hosts: &[Host], list: Vec<Valu
         fields.push(("rewrite_existing".into(), "1".into()));
     }
     let body = Body::Form(fields);
-    let mut issues = Issues::default();
+    let mut issues = Reports::default();
     spread(
         context,
         hosts,
@@ -365,11 +367,11 @@ pub(crate) fn send_all(context: &mut Context<'_>, hosts: &[Host], list: Vec<Valu
         |context, name, text| {
             let answer: Value = serde_json::from_str(text).unwrap_or_default();
             for file in answer["existing"].as_array().into_iter().flatten().filter_map(Value::as_str) {
-                issues.push(Issue::forceable(format!("{name}: file '{file}' already exists")));
+                issues.push(Report::forceable(format!("{name}: file '{file}' already exists")));
             }
             for (file, why) in answer["failed"].as_object().into_iter().flatten() {
                 let why = why.as_str().unwrap_or_default();
-                issues.push(Issue::new(format!(
+                issues.push(Report::new(format!(
                     "Unable to save booth config '{file}' on node '{name}': {why}"
                 )));
             }
@@ -395,14 +397,14 @@ pub(super) fn fetch(context: &mut Context<'_>, name: &str, node: &str) -> Result
     )?;
     let text = match replies.into_values().next() {
         Some(Ok(text)) => text,
-        Some(Err(error)) => return Err(Failure::issue(Issue::new(remote_text(&error)))),
+        Some(Err(error)) => return Err(Failure::issue(Report::new(remote_text(&error)))),
         None => String::new(),
     };
     let answer: Value = serde_json::from_str(&text).unwrap_or_default();
     if answer["config"]["data"].is_string() {
         return Ok(answer);
     }
-    Err(Failure::issue(Issue::new(format!("{node}: Invalid format of response"))))
+    Err(Failure::issue(Report::new(format!("{node}: Invalid format of response"))))
 }
 
 fn pull(context: &mut Context<'_>, words: &[String]) -> Outcome {
@@ -412,7 +414,7 @@ fn pull(context: &mut Context<'_>, words: &[String]) -> Outcome {
     let answer = fetch(context, &place.name, node)?;
     let folder = context.paths.booth_dir.clone();
     if !folder.is_dir() {
-        return Err(Failure::issue(Issue::new(format!(
+        return Err(Failure::issue(Report::new(format!(
             "Configuration directory for booth '{}' is missing. Is booth installed?",
             folder.display()
         ))));
@@ -423,7 +425,7 @@ fn pull(context: &mut Context<'_>, words: &[String]) -> Outcome {
     {
         let content = STANDARD.decode(data).ok().filter(|_| !name.contains('/') && !name.starts_with('.'));
         let Some(content) = content else {
-            return Err(Failure::issue(Issue::new(format!("{node}: Invalid format of response"))));
+            return Err(Failure::issue(Report::new(format!("{node}: Invalid format of response"))));
         };
         let path = folder.join(name);
         files::replace(&path, &content, SECRET).map_err(|error| unwritable("Booth key", &error, &path))?;

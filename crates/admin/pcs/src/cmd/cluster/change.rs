@@ -1,12 +1,15 @@
 //! `pcs cluster config update` and `uuid generate`: the engine's settings changed in corosync.conf.
 
+use admin::{Report, Reports};
+use cib_model::Pairs;
+
 use super::push::When;
 use super::rules::{self, Purpose, Transport};
 use super::setup::random_hex;
 use crate::cmd::quorum;
 use crate::context::Context;
-use crate::report::{Failure, Issue, Issues, Outcome};
-use crate::words::{Pairs, groups, joined, pairs};
+use crate::report::{Failure, Outcome};
+use crate::words::{groups, joined, pairs};
 
 /// Options of the transport that running engines do not change.
 const FIXED: &[&str] = &["ip_version", "netmtu"];
@@ -33,7 +36,7 @@ pub(super) fn update(context: &mut Context<'_>, words: &[String]) -> Outcome {
     };
     quorum::change(context, |context, conf| {
         let totem = conf.ensure("totem");
-        let mut issues = Issues::default();
+        let mut issues = Reports::default();
         rules::totem(&options.totem, Purpose::Change, &mut issues);
         let transport =
             Transport { own: &options.transport, compression: &options.compression, crypto: &options.crypto };
@@ -41,7 +44,7 @@ pub(super) fn update(context: &mut Context<'_>, words: &[String]) -> Outcome {
         match totem.value("transport").unwrap_or("knet") {
             "knet" => rules::knet(transport, current, Purpose::Change, &mut issues),
             "udp" | "udpu" => rules::udp(transport, Purpose::Change, &mut issues),
-            other => issues.push(Issue::new(format!(
+            other => issues.push(Report::new(format!(
                 "Transport '{other}' currently configured in corosync.conf is unsupported. Supported transport types are: \
                  'knet', 'udp', 'udpu'"
             ))),
@@ -68,9 +71,9 @@ pub(super) fn update(context: &mut Context<'_>, words: &[String]) -> Outcome {
 pub(super) fn uuid(context: &mut Context<'_>, _: &[String]) -> Outcome {
     quorum::change(context, |context, conf| {
         let totem = conf.ensure("totem");
-        let mut issues = Issues::default();
+        let mut issues = Reports::default();
         if totem.value("cluster_uuid").is_some() {
-            issues.push(Issue::forceable("Cluster UUID has already been set"));
+            issues.push(Report::forceable("Cluster UUID has already been set"));
         }
         context.settle(issues)?;
         totem.set("cluster_uuid", &random_hex());

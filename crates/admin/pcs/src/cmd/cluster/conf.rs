@@ -3,11 +3,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, ToSocketAddrs};
 
+use admin::model::conf::Section;
+use admin::report::{did_you_mean, quoted_list};
+use admin::{Report, Reports};
+use cib_model::Pairs;
+
 use super::members::transport;
 use super::rules::{self, LINKS_MAX, Purpose, Transport};
-use crate::model::conf::Section;
-use crate::report::{Issue, Issues, did_you_mean, quoted_list};
-use crate::words::Pairs;
 
 /// A node as given: its name and the addresses of its links.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -41,12 +43,12 @@ const NAME_MAX: usize = 256;
 
 impl Plan {
     /// Everything that speaks against the plan.
-    pub fn check(&self) -> Issues {
-        let mut issues = Issues::default();
+    pub fn check(&self) -> Reports {
+        let mut issues = Reports::default();
         check_name(&self.name, &mut issues);
         if !TRANSPORTS.contains(&self.transport.as_str()) {
             let near = did_you_mean(&self.transport, TRANSPORTS.iter().copied());
-            issues.push(Issue::new(format!(
+            issues.push(Report::new(format!(
                 "'{}' is not a valid transport value, use {}{near}",
                 self.transport,
                 quoted_list(TRANSPORTS)
@@ -63,7 +65,7 @@ impl Plan {
         };
         let mixed: Vec<String> = (0..count).filter(is_mixed).map(|link| link.to_string()).collect();
         if !mixed.is_empty() {
-            issues.push(Issue::new(format!("{MIXED} on link(s): {}", quoted_list(mixed))));
+            issues.push(Report::new(format!("{MIXED} on link(s): {}", quoted_list(mixed))));
         }
         rules::links(&self.links, &self.transport, count, &mut issues);
         let transport =
@@ -77,46 +79,47 @@ impl Plan {
         issues
     }
 
-    pub(super) fn check_nodes(&self, issues: &mut Issues) {
+    pub(super) fn check_nodes(&self, issues: &mut Reports) {
         let most = if self.transport == "knet" { LINKS_MAX } else { 1 };
         for node in self.nodes.iter().filter(|node| !(1..=most).contains(&node.addresses.len())) {
             let allowed = match most {
                 1 => "1 address".to_string(),
                 _ => format!("At least 1 and at most {most} addresses"),
             };
-            issues.push(Issue::new(format!(
+            issues.push(Report::new(format!(
                 "{allowed} must be specified for a node, {} specified for node '{}'",
                 addresses(node.addresses.len()),
                 node.name
             )));
         }
         for node in self.nodes.iter().filter(|node| node.name.contains(['{', '}', '\n', '\r'])) {
-            issues.push(Issue::new(format!("'{}' is not a valid node name value", node.name.escape_debug())));
+            issues
+                .push(Report::new(format!("'{}' is not a valid node name value", node.name.escape_debug())));
         }
         let all = || self.nodes.iter().flat_map(|node| &node.addresses).map(String::as_str);
         let unsafe_ones = all().filter(|a| a.contains(|c: char| c.is_whitespace() || "{}".contains(c)));
         issues.0.extend(
             unsafe_ones
-                .map(|a| Issue::new(format!("'{}' is not a valid node address value", a.escape_debug()))),
+                .map(|a| Report::new(format!("'{}' is not a valid node address value", a.escape_debug()))),
         );
         let empty = self.nodes.iter().filter(|node| node.addresses.iter().any(String::is_empty));
         let empty: Vec<&str> = empty.map(|node| node.name.as_str()).collect();
         if !empty.is_empty() {
             let plural = if empty.len() == 1 { "" } else { "s" };
             let list = quoted_list(empty);
-            issues.push(Issue::new(format!(
+            issues.push(Report::new(format!(
                 "Empty address set for node{plural} {list}, an address cannot be empty"
             )));
         }
         let unknown = self.unresolvable();
         if !unknown.is_empty() {
-            issues.push(Issue::forceable(format!("Unable to resolve addresses: {}", quoted_list(unknown))));
+            issues.push(Report::forceable(format!("Unable to resolve addresses: {}", quoted_list(unknown))));
         }
         let mut seen = BTreeSet::new();
         let double: BTreeSet<&str> = all().filter(|a| !a.is_empty() && !seen.insert(*a)).collect();
         if !double.is_empty() {
             let list = quoted_list(double);
-            issues.push(Issue::new(format!("Node addresses must be unique, duplicate addresses: {list}")));
+            issues.push(Report::new(format!("Node addresses must be unique, duplicate addresses: {list}")));
         }
         if self.transport == "knet" {
             self.check_counts(issues);
@@ -124,7 +127,7 @@ impl Plan {
     }
 
     /// Links connect all nodes, so all have the same number of addresses.
-    fn check_counts(&self, issues: &mut Issues) {
+    fn check_counts(&self, issues: &mut Reports) {
         let mut by_count: BTreeMap<usize, Vec<&str>> = BTreeMap::new();
         for node in &self.nodes {
             by_count.entry(node.addresses.len()).or_default().push(&node.name);
@@ -140,7 +143,7 @@ impl Plan {
             format!("; node{plural} {} {has} {}", quoted_list(names), addresses(count))
         });
         let parts: String = parts.collect();
-        issues.push(Issue::new(format!("All nodes must have the same number of addresses{parts}")));
+        issues.push(Report::new(format!("All nodes must have the same number of addresses{parts}")));
     }
 
     /// Links with their numbers, in that order; who has none gets the lowest that is free.
@@ -260,10 +263,10 @@ pub(super) fn ip_version(conf: &Section) -> Option<&'static str> {
 }
 
 /// Refuses an address of another version than its link uses. A new link has no number yet.
-pub(super) fn check_version(address: &str, used: Option<&str>, link: Option<&str>, issues: &mut Issues) {
+pub(super) fn check_version(address: &str, used: Option<&str>, link: Option<&str>, issues: &mut Reports) {
     if let Some(used) = used.filter(|used| version_of(address).is_some_and(|own| own != *used)) {
         let link = link.map_or("the link".to_string(), |number| format!("link '{number}'"));
-        issues.push(Issue::new(format!(
+        issues.push(Report::new(format!(
             "Address '{address}' cannot be used in {link} because the link uses {used} addresses"
         )));
     }
@@ -278,7 +281,7 @@ pub(super) fn mixes_versions<'a>(addresses: impl Iterator<Item = &'a str>) -> bo
 }
 
 /// What speaks against the addresses of one link by themselves, by node.
-pub(super) fn check_link(given: &Pairs, issues: &mut Issues) {
+pub(super) fn check_link(given: &Pairs, issues: &mut Reports) {
     let node =
         |(name, address): (&str, &str)| Node { name: name.into(), addresses: vec![address.to_string()] };
     let plan = Plan { nodes: given.iter().map(node).collect(), transport: "knet".into(), ..Plan::default() };
@@ -286,22 +289,22 @@ pub(super) fn check_link(given: &Pairs, issues: &mut Issues) {
 }
 
 /// What speaks against the name of a cluster.
-pub(super) fn check_name(name: &str, issues: &mut Issues) {
+pub(super) fn check_name(name: &str, issues: &mut Reports) {
     if name.is_empty() {
-        issues.push(Issue::new("cluster name cannot be empty"));
+        issues.push(Report::new("cluster name cannot be empty"));
     } else if name.contains(['/', '\n', '{', '}']) {
-        issues.push(Issue::new(format!("'{}' is not a valid cluster name value", name.escape_debug())));
+        issues.push(Report::new(format!("'{}' is not a valid cluster name value", name.escape_debug())));
     } else if name.len() > NAME_GFS2_MAX
         || !name.chars().all(|c| c.is_ascii_alphanumeric() || "_-".contains(c))
     {
-        issues.push(Issue::forceable(format!(
+        issues.push(Report::forceable(format!(
             "Chosen cluster name '{}' will prevent mounting GFS2 volumes in the cluster, use at most \
              32 of a-z A-Z 0-9 _- characters; you may safely override this if you do not intend to use GFS2",
             name
         )));
     }
     if name.len() > NAME_MAX {
-        issues.push(Issue::new(format!(
+        issues.push(Report::new(format!(
             "'{}' is not a valid cluster name value, use a string (min length: 1) (max length: {NAME_MAX})",
             name
         )));

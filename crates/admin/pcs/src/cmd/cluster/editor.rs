@@ -20,7 +20,7 @@ pub(super) fn edit(context: &mut Context<'_>, words: &[String]) -> Outcome {
     let before = scope_text(context, scope)?;
     let path = std::env::temp_dir().join(format!("cib-{}-{}.pcs", std::process::id(), sys::clock::now_s()));
     let fault = |error: std::io::Error| Failure::Error(format!("{}: {error}", path.display()));
-    crate::files::write_scratch(&path, before.as_bytes()).map_err(fault)?;
+    admin::files::write_scratch(&path, before.as_bytes()).map_err(fault)?;
     let result = edited(context, &editor, &path, &before, words);
     if result.is_ok() {
         let _ = std::fs::remove_file(&path);
@@ -64,7 +64,7 @@ pub(super) fn report(context: &mut Context<'_>, words: &[String]) -> Outcome {
                  --overwrite instead",
             );
         }
-        crate::files::remove(target.as_ref())
+        admin::files::remove(target.as_ref())
             .map_err(|error| Failure::Error(format!("Unable to remove {target}: {error}")))?;
     }
     let day_ago = || {
@@ -76,7 +76,7 @@ pub(super) fn report(context: &mut Context<'_>, words: &[String]) -> Outcome {
     if let Some(end) = context.options.value("--to") {
         command.args(["-t", end]);
     }
-    let output = crate::program::output(command.arg(name)).map_err(|error| {
+    let output = admin::program::output(command.arg(name)).map_err(|error| {
         Failure::Error(format!(
             "crm_report: {error}; it collects the report and comes with Pacemaker's command line tools \
              (pacemaker-cli-utils)"

@@ -1,5 +1,7 @@
 //! The configuration as a whole: CIB and corosync.conf.
 
+use admin::remote::{Body, Host};
+use cib_model::find;
 use xml::Document;
 
 use super::members::nodes;
@@ -11,7 +13,6 @@ use super::spread::Progress;
 use crate::cmd::host::{self, call_all, load, timeout};
 use crate::cmd::quorum;
 use crate::context::Context;
-use crate::remote::{Body, Host};
 use crate::report::{Failure, Message, Outcome};
 
 /// Sections that `scope` may name.
@@ -66,10 +67,10 @@ pub(super) fn cib(context: &mut Context<'_>, words: &[String]) -> Outcome {
         None => context.output(text.trim_end()),
         Some(path) => {
             let is_new = !std::path::Path::new(path).exists();
-            crate::files::rewrite(path.as_ref(), text.as_bytes()).map_err(|e| {
+            admin::files::rewrite(path.as_ref(), text.as_bytes()).map_err(|e| {
                 if is_new {
                     // Half a configuration would be taken for one later.
-                    let _ = crate::files::remove(path.as_ref());
+                    let _ = admin::files::remove(path.as_ref());
                 }
                 Failure::Error(format!("Unable to write to file '{path}', {e}"))
             })?;
@@ -150,7 +151,7 @@ fn push(context: &mut Context<'_>, new: &Document, scope: Option<&str>) -> Outco
     })?;
     let target = match cib::section_path(&after, Some(name)) {
         Some(found) => found,
-        None => crate::model::section(&mut after, name),
+        None => find::section(&mut after, name),
     };
     after.overwrite(target, new, source);
     context.save(&before, &after)
@@ -194,7 +195,7 @@ pub(super) fn cib_upgrade(context: &mut Context<'_>, words: &[String]) -> Outcom
 
 pub(super) fn corosync(context: &mut Context<'_>, words: &[String]) -> Outcome {
     let text = match words {
-        [] => crate::files::read_text(&context.paths.corosync_conf).map_err(|e| {
+        [] => admin::files::read_text(&context.paths.corosync_conf).map_err(|e| {
             Failure::Error(format!("Unable to read {}: {e}", context.paths.corosync_conf.display()))
         })?,
         [node] => {
@@ -219,7 +220,7 @@ pub(super) fn sync(context: &mut Context<'_>, words: &[String]) -> Outcome {
         return Err(Failure::USAGE);
     }
     refuse_files(context)?;
-    let text = crate::files::read_text(&context.paths.corosync_conf).map_err(|e| {
+    let text = admin::files::read_text(&context.paths.corosync_conf).map_err(|e| {
         Failure::Error(format!("Unable to read {}: {e}", context.paths.corosync_conf.display()))
     })?;
     // No engine would start with a file that cannot be read.
@@ -257,7 +258,7 @@ pub(super) fn sync(context: &mut Context<'_>, words: &[String]) -> Outcome {
 }
 
 pub(super) fn reload(context: &mut Context<'_>, _: &[String]) -> Outcome {
-    crate::orders::reload_engine()
+    admin::daemon_calls::reload_engine()
         .map_err(|e| Failure::Error(format!("Unable to reload corosync configuration: {e}")))?;
     context.info("Corosync reloaded");
     Ok(())

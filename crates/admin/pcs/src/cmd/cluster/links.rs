@@ -1,5 +1,10 @@
 //! `pcs cluster link`: more or fewer links between the nodes, and their options.
 
+use admin::model::conf::Section;
+use admin::report::quoted_list;
+use admin::{Report, Reports};
+use cib_model::Pairs;
+
 use super::conf::{MIXED, addresses, check_link, check_version, interface, ip_version, mixes_versions};
 use super::members::{links, nodes, of_remotes, transport};
 use super::push::{self, When};
@@ -7,9 +12,8 @@ use super::rules::{self, LINKS_MAX, Purpose};
 use super::shown::link_options;
 use crate::cmd::quorum;
 use crate::context::Context;
-use crate::model::conf::Section;
-use crate::report::{Failure, Issue, Issues, Outcome, quoted_list};
-use crate::words::{Pairs, groups, joined, pairs};
+use crate::report::{Failure, Outcome};
+use crate::words::{groups, joined, pairs};
 
 /// Addresses by node, and the options of the link.
 fn parse(words: &[String]) -> Result<(Pairs, Pairs), Failure> {
@@ -27,13 +31,13 @@ fn check_addresses(
     given: &Pairs,
     link: Option<&str>,
     others: &[String],
-    issues: &mut Issues,
+    issues: &mut Reports,
 ) {
     let names: Vec<&str> = nodes(conf).filter_map(|node| node.value("name")).collect();
     let unknown = given.iter().filter(|(name, _)| !names.contains(name));
     issues.0.extend(unknown.map(|(name, _)| {
         let text = format!("Node '{name}' does not appear to exist in configuration");
-        Issue::new(text).meant(name, names.iter().copied())
+        Report::new(text).meant(name, names.iter().copied())
     }));
     let own = link.map(|link| format!("ring{link}_addr"));
     let stays = |node: &Section, key: &str| {
@@ -48,7 +52,7 @@ fn check_addresses(
     let taken: Vec<&str> = given.iter().map(|(_, address)| address).filter(|a| used.contains(a)).collect();
     if !taken.is_empty() {
         let (plural, is) = if taken.len() == 1 { ("", "is") } else { ("es", "are") };
-        issues.push(Issue::new(format!(
+        issues.push(Report::new(format!(
             "Node address{plural} {} {is} already used by existing nodes; please, use other address{plural}",
             quoted_list(taken)
         )));
@@ -59,7 +63,7 @@ fn check_addresses(
         node.value("name").and_then(|name| given.value(name)).or_else(|| node.value(own.as_deref()?))
     });
     if mixes_versions(on_link) {
-        issues.push(Issue::new(MIXED));
+        issues.push(Report::new(MIXED));
     }
 }
 
@@ -70,22 +74,22 @@ pub(super) fn add(context: &mut Context<'_>, words: &[String]) -> Outcome {
     let (given, mut options) = parse(words)?;
     let mut conf = quorum::read(context)?;
     let used = links(&conf);
-    let mut issues = Issues::default();
+    let mut issues = Reports::default();
     if transport(&conf) != "knet" {
         let text =
             format!("Cluster is using {} transport which does not support adding links", transport(&conf));
-        return context.settle(Issues(vec![Issue::new(text)]));
+        return context.settle(Reports(vec![Report::new(text)]));
     }
     if used.len() >= LINKS_MAX {
         let text = format!(
             "Cannot add 1 link, there would be {} links defined which is more than allowed number of {LINKS_MAX} links",
             used.len() + 1
         );
-        return context.settle(Issues(vec![Issue::new(text)]));
+        return context.settle(Reports(vec![Report::new(text)]));
     }
     let without = nodes(&conf).filter_map(|node| node.value("name")).filter(|name| !given.has(name));
     issues.0.extend(without.map(|name| {
-        Issue::new(format!(
+        Report::new(format!(
             "1 address must be specified for a node, {} specified for node '{name}'",
             addresses(0)
         ))
@@ -99,7 +103,7 @@ pub(super) fn add(context: &mut Context<'_>, words: &[String]) -> Outcome {
     if let Some(number) =
         options.value("linknumber").filter(|n| used.iter().any(|link| link.to_string() == **n))
     {
-        issues.push(Issue::new(format!("Cannot add link '{number}', it already exists")));
+        issues.push(Report::new(format!("Cannot add link '{number}', it already exists")));
     }
     context.settle(issues)?;
     let free = (0..LINKS_MAX).find(|link| !used.contains(link)).unwrap_or_default().to_string();
@@ -147,29 +151,29 @@ pub(super) fn remove(context: &mut Context<'_>, words: &[String]) -> Outcome {
     if transport(&conf) != "knet" {
         let text =
             format!("Cluster is using {} transport which does not support removing links", transport(&conf));
-        return context.settle(Issues(vec![Issue::new(text)]));
+        return context.settle(Reports(vec![Report::new(text)]));
     }
     let existing: Vec<String> = links(&conf).iter().map(ToString::to_string).collect();
-    let mut issues = Issues::default();
+    let mut issues = Reports::default();
     let mut double: Vec<&String> =
         words.iter().filter(|w| words.iter().filter(|o| o == w).count() > 1).collect();
     double.dedup();
     if !double.is_empty() {
         let list = quoted_list(double);
-        issues.push(Issue::new(format!("Link numbers must be unique, duplicate link numbers: {list}")));
+        issues.push(Report::new(format!("Link numbers must be unique, duplicate link numbers: {list}")));
     }
     let (gone, unknown): (Vec<&String>, Vec<&String>) =
         words.iter().partition(|word| existing.contains(word));
     if gone.len() >= existing.len() {
         let plural = if gone.len() == 1 { "" } else { "s" };
-        issues.push(Issue::new(format!(
+        issues.push(Report::new(format!(
             "Cannot remove {} link{plural}, there would be 0 links defined which is less than allowed number of 1 link",
             gone.len()
         )));
     }
     if !unknown.is_empty() {
         let plural = if unknown.len() == 1 { "" } else { "s" };
-        issues.push(Issue::new(format!(
+        issues.push(Report::new(format!(
             "Cannot remove non-existent link{plural} {}, existing links: {}",
             quoted_list(unknown),
             quoted_list(&existing)
@@ -202,9 +206,9 @@ pub(super) fn update(context: &mut Context<'_>, words: &[String]) -> Outcome {
     if !existing.contains(link) {
         let list = quoted_list(&existing);
         let text = format!("Cannot set options for non-existent link '{link}', existing links: {list}");
-        return context.settle(Issues(vec![Issue::new(text)]));
+        return context.settle(Reports(vec![Report::new(text)]));
     }
-    let mut issues = Issues::default();
+    let mut issues = Reports::default();
     let is_knet = transport(&conf) == "knet";
     match is_knet {
         true => rules::link_knet(&options, Purpose::Change, &mut issues),
@@ -230,5 +234,5 @@ fn finish(context: &mut Context<'_>, conf: &Section, when: When) -> Outcome {
         return Ok(());
     }
     let text = "No node of this cluster is known to pcs, so none can be given the new configuration";
-    Err(Failure::issue(Issue { next: Some("pcs cluster auth".into()), ..Issue::new(text) }))
+    Err(Failure::issue(Report { next: Some("pcs cluster auth".into()), ..Report::new(text) }))
 }

@@ -2,7 +2,14 @@
 
 use std::collections::BTreeSet;
 
+use admin::dry_run::Event;
+use admin::model::conf::Section;
+use admin::model::quorum_state::QuorumState;
+use admin::remote::{Body, Host, ReplyError};
+use admin::report::quoted_list;
+use admin::{Report, Reports, dry_run};
 use base64::Engine;
+use cib_model::nodes::{Remote, remotes};
 use serde_json::{Value, json};
 
 use super::conf::{Node, Plan, addresses, check_version, ip_version, version_of};
@@ -12,15 +19,9 @@ use super::{services, started};
 use crate::cmd::booth::running;
 use crate::cmd::host::{call_all, known_hosts_body, load, not_known, timeout};
 use crate::cmd::qdevice::member;
-use crate::cmd::quorum;
-use crate::cmd::{recovery, sbd};
+use crate::cmd::{quorum, recovery, sbd};
 use crate::context::Context;
-use crate::dry_run::{self, Event};
-use crate::model::conf::Section;
-use crate::model::nodes::{Remote, remotes};
-use crate::model::quorum_state::QuorumState;
-use crate::remote::{Body, Host, ReplyError};
-use crate::report::{Failure, Issue, Issues, Outcome, quoted_list};
+use crate::report::{Failure, Outcome};
 
 /// What the words of `node add` say.
 #[derive(Debug, Default, PartialEq, Eq)]
@@ -59,9 +60,9 @@ pub(super) fn transport(conf: &Section) -> &str {
 }
 
 /// Names and addresses of the remote and guest nodes: members may not have them.
-pub(super) fn of_remotes(context: &mut Context<'_>, issues: &mut Issues) -> Vec<Remote> {
+pub(super) fn of_remotes(context: &mut Context<'_>, issues: &mut Reports) -> Vec<Remote> {
     context.load().map(|cib| remotes(&cib)).unwrap_or_else(|_| {
-        issues.push(Issue::forceable(
+        issues.push(Report::forceable(
             "Unable to load CIB to get guest and remote nodes from it, those nodes cannot be considered in \
              configuration validation",
         ));
@@ -76,17 +77,17 @@ pub(super) fn links(conf: &Section) -> Vec<usize> {
 }
 
 /// What speaks against a new node, as far as the configuration tells.
-fn check_new(conf: &Section, used: &[String], new: &New) -> Issues {
-    let mut issues = Issues::default();
+fn check_new(conf: &Section, used: &[String], new: &New) -> Reports {
+    let mut issues = Reports::default();
     if nodes(conf).any(|node| node.value("name") == Some(&new.name)) || used.contains(&new.name) {
-        issues.push(Issue::new(format!(
+        issues.push(Report::new(format!(
             "Node name '{}' is already used by existing nodes; please, use other name",
             new.name
         )));
     }
     let wanted = links(conf).len();
     if new.addresses.len() != wanted {
-        issues.push(Issue::new(format!(
+        issues.push(Report::new(format!(
             "{} must be specified for a node, {} specified for node '{}'",
             addresses(wanted),
             addresses(new.addresses.len()),
@@ -101,7 +102,7 @@ fn check_new(conf: &Section, used: &[String], new: &New) -> Issues {
     let taken: Vec<&String> = new.addresses.iter().filter(taken).collect();
     if !taken.is_empty() {
         let plural = if taken.len() == 1 { ("", "is") } else { ("es", "are") };
-        issues.push(Issue::new(format!(
+        issues.push(Report::new(format!(
             "Node address{} {} {} already used by existing nodes; please, use other address{}",
             plural.0,
             quoted_list(taken),
@@ -127,12 +128,12 @@ fn check_new(conf: &Section, used: &[String], new: &New) -> Issues {
 }
 
 /// Options for a cluster with SBD, in one without it.
-fn check_without_sbd(new: &New, issues: &mut Issues) {
+fn check_without_sbd(new: &New, issues: &mut Reports) {
     let given = [("device", !new.devices.is_empty()), ("watchdog", new.watchdog.is_some())];
     let given: Vec<&str> =
         given.into_iter().filter(|(_, is_given)| *is_given).map(|(name, _)| name).collect();
     if !given.is_empty() {
-        issues.push(Issue::new(format!(
+        issues.push(Report::new(format!(
             "Cluster is not configured to use SBD, cannot specify SBD option(s) {} for node '{}'",
             quoted_list(given),
             new.name
@@ -192,7 +193,7 @@ pub(super) fn add(context: &mut Context<'_>, words: &[String]) -> Outcome {
     let wait = context.wait_limit()?;
     let mut conf = quorum::read(context)?;
     let known = load(context)?;
-    let mut issues = Issues::default();
+    let mut issues = Reports::default();
     let host = known.hosts.get(&new.name).cloned();
     match &host {
         None => issues.push(not_known(&new.name)),
@@ -211,13 +212,13 @@ pub(super) fn add(context: &mut Context<'_>, words: &[String]) -> Outcome {
         check_without_sbd(&new, &mut issues);
     }
     if context.options.wait().is_some() && !context.options.has("--start") {
-        issues.push(Issue::new("Cannot specify 'wait' without specifying 'start'"));
+        issues.push(Report::new("Cannot specify 'wait' without specifying 'start'"));
     }
     let device_server = member::server(context, &conf)?;
     if let Some(server) = device_server.as_ref().filter(|server| server.token.is_empty()) {
-        issues.push(Issue {
+        issues.push(Report {
             next: Some(format!("pcs host auth {}", server.name)),
-            ..Issue::new(format!("Host '{}' is not known to pcs", server.name))
+            ..Report::new(format!("Host '{}' is not known to pcs", server.name))
         });
     }
     let members = push::hosts(context, &conf, Nameless::Refused)?;
@@ -328,11 +329,11 @@ pub(super) fn quorum_without(
 }
 
 /// The node whose side the quorum device takes in a tie must stay.
-fn check_tie_breaker(conf: &Section, leaving: &[String]) -> Option<Issue> {
+fn check_tie_breaker(conf: &Section, leaving: &[String]) -> Option<Report> {
     let id = member::device(conf)?.all("net").filter_map(|net| net.value("tie_breaker")).last()?;
     let name = nodes(conf).find(|node| node.value("nodeid") == Some(id))?.value("name")?;
     leaving.iter().any(|one| one == name).then(|| {
-        Issue::new(format!(
+        Report::new(format!(
             "Node '{name}' with id '{id}' is used as a tie breaker for a qdevice and therefore cannot be removed, run \
              'pcs quorum device update model tie_breaker=<node id>' to change it"
         ))
@@ -340,10 +341,10 @@ fn check_tie_breaker(conf: &Section, leaving: &[String]) -> Option<Issue> {
 }
 
 /// Members that were skipped count the votes of the removed node until they get the new file.
-fn left_behind(names: &[&String]) -> Option<Issue> {
+fn left_behind(names: &[&String]) -> Option<Report> {
     let plural = if names.len() == 1 { "" } else { "s" };
     (!names.is_empty()).then(|| {
-        Issue::warning(format!(
+        Report::warning(format!(
             "Remaining cluster node{plural} {} could not be reached, run 'pcs cluster sync' on any currently online node \
              once the unreachable one{plural} become available",
             quoted_list(names)
@@ -357,19 +358,19 @@ pub(super) fn remove(context: &mut Context<'_>, words: &[String]) -> Outcome {
     }
     let mut conf = quorum::read(context)?;
     let members = push::hosts(context, &conf, Nameless::Refused)?;
-    let mut issues = Issues::default();
+    let mut issues = Reports::default();
     let names = || members.iter().map(|host| host.name.as_str());
     for word in words.iter().filter(|word| !names().any(|name| name == word.as_str())) {
         let text = format!("Node '{word}' does not appear to exist in configuration");
-        issues.push(Issue::new(text).meant(word, names()));
+        issues.push(Report::new(text).meant(word, names()));
     }
     issues.0.extend(check_tie_breaker(&conf, words));
     let is_leaving = |host: &Host| words.contains(&host.name);
     let leaving: Vec<Host> = members.iter().filter(|host| is_leaving(host)).cloned().collect();
     if leaving.len() == members.len() {
-        issues.push(Issue {
+        issues.push(Report {
             next: Some("pcs cluster destroy --all".into()),
-            ..Issue::new("No nodes would be left in the cluster")
+            ..Report::new("No nodes would be left in the cluster")
         });
     }
     context.settle(issues)?;
@@ -377,16 +378,16 @@ pub(super) fn remove(context: &mut Context<'_>, words: &[String]) -> Outcome {
     let online = push::answering(context, &members, Skip::Absent)?;
     let staying: Vec<Host> = online.iter().filter(|host| !is_leaving(host)).cloned().collect();
     if staying.is_empty() {
-        return Err(Failure::issue(Issue::new("Unable to connect to any remaining cluster node")));
+        return Err(Failure::issue(Report::new("Unable to connect to any remaining cluster node")));
     }
-    let mut issues = Issues::default();
+    let mut issues = Reports::default();
     let away = members.iter().filter(|host| !is_leaving(host) && !online.contains(host));
     issues.0.extend(left_behind(&away.map(|host| &host.name).collect::<Vec<_>>()));
     let names: Vec<&str> = words.iter().map(String::as_str).collect();
     match quorum_without(context, &names, &online)? {
         Loss::No => {}
-        Loss::Yes => issues.push(Issue::forceable("This action will cause a loss of the quorum")),
-        Loss::Unknown(reasons) => issues.push(Issue::forceable(format!(
+        Loss::Yes => issues.push(Report::forceable("This action will cause a loss of the quorum")),
+        Loss::Unknown(reasons) => issues.push(Report::forceable(format!(
             "Unable to determine whether this action will cause a loss of the quorum ({})",
             reasons.join("; ")
         ))),
@@ -466,7 +467,7 @@ pub(super) fn clear(context: &mut Context<'_>, words: &[String]) -> Outcome {
     let members = services::members(context).unwrap_or_default();
     let is_remote = remotes(&context.load()?).iter().any(|node| node.name == *name);
     if is_remote || members.contains(name) {
-        context.settle(Issues(vec![Issue::forceable(format!(
+        context.settle(Reports(vec![Report::forceable(format!(
             "node '{name}' seems to be still in the cluster; this command should be used only with nodes that have been \
              removed from the cluster"
         ))]))?;
@@ -496,7 +497,7 @@ pub(super) fn remove_from_cib(context: &mut Context<'_>, words: &[String]) -> Ou
     let found = before.root_element().descendants().filter(|e| matches!(e.name(), "node" | "node_state"));
     let found: Vec<xml::NodeId> = found.filter(is_named).map(xml::Element::id).collect();
     found.into_iter().for_each(|node| after.remove(node));
-    crate::orders::change_stored(&mut cib, &before, &after).map_err(refused)
+    admin::daemon_calls::change_stored(&mut cib, &before, &after).map_err(refused)
 }
 
 fn refused(error: pacemaker_client::Error) -> Failure {
@@ -505,7 +506,7 @@ fn refused(error: pacemaker_client::Error) -> Failure {
 
 pub(super) fn crm_node_remove(name: &str) -> Outcome {
     let output =
-        crate::program::output(std::process::Command::new("crm_node").args(["--force", "--remove", name]));
+        admin::program::output(std::process::Command::new("crm_node").args(["--force", "--remove", name]));
     let output = output.map_err(|error| Failure::Error(format!("crm_node: {error}")))?;
     if output.status.success() {
         return Ok(());
@@ -543,7 +544,7 @@ mod tests {
             let new = new(line);
             let mut issues = check_new(&conf, &["guest".into()], &new);
             check_without_sbd(&new, &mut issues);
-            issues.0.into_iter().map(|issue| issue.message).collect()
+            issues.0.into_iter().map(|issue| issue.to_string()).collect()
         };
         assert_eq!(said("n2 addr=127.0.0.2 addr=127.0.1.2"), Vec::<String>::new());
         assert_eq!(

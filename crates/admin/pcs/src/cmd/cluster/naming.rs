@@ -1,6 +1,9 @@
 //! `pcs cluster rename` and `pcs cluster node rename-corosync`: another name for the cluster or for one of its nodes, given to
 //! the engines while all of them stand still.
 
+use admin::remote::{Body, Host};
+use admin::{Report, Reports};
+use cib_model::{find, nvset};
 use pacemaker_client::{Cib, Place};
 use serde_json::Value;
 
@@ -11,10 +14,7 @@ use super::setup::remote_text;
 use crate::cmd::host::{call_all, timeout};
 use crate::cmd::quorum;
 use crate::context::Context;
-use crate::model::find;
-use crate::model::nvset;
-use crate::remote::{Body, Host};
-use crate::report::{Failure, Issue, Issues, Message, Outcome};
+use crate::report::{Failure, Message, Outcome};
 
 /// Whoever names a file does not expect a change on all nodes.
 pub(crate) fn refuse_files(context: &Context<'_>) -> Outcome {
@@ -28,7 +28,7 @@ pub(crate) fn refuse_files(context: &Context<'_>) -> Outcome {
 pub(super) fn cluster(context: &mut Context<'_>, words: &[String]) -> Outcome {
     refuse_files(context)?;
     let [name] = words else { return Err(Failure::USAGE) };
-    let mut issues = Issues::default();
+    let mut issues = Reports::default();
     check_name(name, &mut issues);
     context.settle(issues)?;
     let mut conf = quorum::read(context)?;
@@ -143,7 +143,7 @@ pub(crate) fn forget_name(context: &mut Context<'_>, _: &[String]) -> Outcome {
         return Ok(());
     }
     names.into_iter().for_each(|pair| after.remove(pair));
-    crate::orders::change_stored(&mut cib, &before, &after).map_err(failed)
+    admin::daemon_calls::change_stored(&mut cib, &before, &after).map_err(failed)
 }
 
 /// Gives a node another name in corosync.conf.
@@ -151,20 +151,20 @@ pub(super) fn node(context: &mut Context<'_>, words: &[String]) -> Outcome {
     refuse_files(context)?;
     let [old, new] = words else { return Err(Failure::USAGE) };
     if old == new {
-        return Err(Failure::issue(Issue::new(format!(
+        return Err(Failure::issue(Report::new(format!(
             "Unable to rename node '{old}': new name is the same as the current name"
         ))));
     }
     let mut conf = quorum::read(context)?;
     let has = |name: &String| nodes(&conf).any(|node| node.value("name") == Some(name));
-    let mut issues = Issues::default();
+    let mut issues = Reports::default();
     if !has(old) {
         let names = nodes(&conf).filter_map(|node| node.value("name"));
         let text = format!("Node '{old}' was not found in corosync.conf, unable to rename");
-        issues.push(Issue::new(text).meant(old, names));
+        issues.push(Report::new(text).meant(old, names));
     }
     if has(new) {
-        issues.push(Issue::new(format!("Node '{new}' already exists in corosync.conf, unable to rename")));
+        issues.push(Report::new(format!("Node '{new}' already exists in corosync.conf, unable to rename")));
     }
     context.settle(issues)?;
     let mut addresses = Vec::new();
@@ -211,8 +211,8 @@ mod tests {
         let mut sink = crate::report::Kept::default();
         let mut context = Context {
             options: crate::options::Options::default(),
-            paths: crate::context::Paths::default(),
-            store: Box::new(crate::store::FileStore::new(Place::File(path.clone()))),
+            paths: admin::Paths::default(),
+            store: Box::new(admin::store::FileStore::new(Place::File(path.clone()))),
             sink: &mut sink,
             command: "",
         };
@@ -226,7 +226,7 @@ mod tests {
     fn names_are_checked_first() {
         let said = |line: &str| run(&cib(""), line).unwrap_err();
         assert!(
-            matches!(said("cluster node rename-corosync a a"), Failure::Issues(all) if all[0].message.contains("same as"))
+            matches!(said("cluster node rename-corosync a a"), Failure::Issues(all) if all[0].to_string().contains("same as"))
         );
         let long = "x".repeat(40);
         assert!(matches!(said(&format!("cluster rename {long}")), Failure::Issues(all) if all[0].forceable));

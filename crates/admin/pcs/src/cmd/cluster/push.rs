@@ -1,5 +1,8 @@
 //! Giving a changed corosync.conf to all nodes of a cluster: every one of them must have the same.
 
+use admin::model::conf::Section;
+use admin::remote::{Body, Host, Reply, ReplyError};
+use admin::{Report, Reports};
 use serde_json::Value;
 
 use super::members::nodes;
@@ -8,9 +11,7 @@ use super::setup::remote_text;
 use super::spread::spread;
 use crate::cmd::host::{call_all, load, timeout};
 use crate::context::Context;
-use crate::model::conf::Section;
-use crate::remote::{Body, Host, Reply, ReplyError};
-use crate::report::{Failure, Issue, Issues, Message, Outcome};
+use crate::report::{Failure, Message, Outcome};
 
 /// When a change can take effect.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -45,7 +46,7 @@ pub(crate) fn named(context: &Context<'_>, conf: &Section) -> Result<Vec<Host>, 
 }
 
 /// What is to be said of nodes without a name, if there are any.
-pub(crate) fn check_names(conf: &Section, nameless: Nameless) -> Option<Issue> {
+pub(crate) fn check_names(conf: &Section, nameless: Nameless) -> Option<Report> {
     let text = |then: &str| {
         format!(
             "Some nodes are missing names in corosync.conf, {then}. Edit corosync.conf and make sure all nodes have their \
@@ -53,8 +54,8 @@ pub(crate) fn check_names(conf: &Section, nameless: Nameless) -> Option<Issue> {
         )
     };
     nodes(conf).any(|node| node.value("name").is_none_or(str::is_empty)).then(|| match nameless {
-        Nameless::Refused => Issue::new(text("unable to continue")),
-        Nameless::Omitted => Issue::warning(text("those nodes were omitted")),
+        Nameless::Refused => Report::new(text("unable to continue")),
+        Nameless::Omitted => Report::warning(text("those nodes were omitted")),
     })
 }
 
@@ -65,9 +66,9 @@ pub(crate) fn hosts(
     nameless: Nameless,
 ) -> Result<Vec<Host>, Failure> {
     let found = named(context, conf)?;
-    let mut issues = Issues(check_names(conf, nameless).into_iter().collect());
+    let mut issues = Reports(check_names(conf, nameless).into_iter().collect());
     if found.is_empty() {
-        issues.push(Issue::new("No nodes found in corosync.conf"));
+        issues.push(Report::new("No nodes found in corosync.conf"));
     }
     context.settle(issues).map(|()| found)
 }
@@ -75,7 +76,7 @@ pub(crate) fn hosts(
 /// Those of the hosts that answer, maybe none. The others end the command, unless the user lets them be skipped.
 pub(crate) fn answering(context: &mut Context<'_>, hosts: &[Host], skip: Skip) -> Result<Vec<Host>, Failure> {
     let skips = context.options.has("--skip-offline");
-    let mut issues = Issues::default();
+    let mut issues = Reports::default();
     let limit = timeout(context);
     let replies = call_all(context, hosts, "remote/check_auth", &Body::None, limit, |_, _, _| {})?;
     let mut found = Vec::new();
@@ -87,9 +88,9 @@ pub(crate) fn answering(context: &mut Context<'_>, hosts: &[Host], skip: Skip) -
         let is_absent = host.token.is_empty() || matches!(error, ReplyError::Unreachable { .. });
         let text = remote_text(error);
         issues.push(match (is_absent || skip == Skip::Failing, skips) {
-            (true, true) => Issue::warning(text),
-            (true, false) => Issue::new(format!("{text}, use --skip-offline to override")),
-            (false, _) => Issue::new(text),
+            (true, true) => Report::warning(text),
+            (true, false) => Report::new(format!("{text}, use --skip-offline to override")),
+            (false, _) => Report::new(text),
         });
     }
     context.settle(issues).map(|()| found)
@@ -104,7 +105,7 @@ pub(crate) fn online(context: &mut Context<'_>, hosts: &[Host], skip: Skip) -> R
 
 /// How a command ends that no node has carried out.
 pub(crate) fn on_no_node() -> Failure {
-    Failure::issue(Issue::new(
+    Failure::issue(Report::new(
         "Unable to perform operation on any available node/host, therefore it is not possible to continue",
     ))
 }
@@ -113,23 +114,23 @@ pub(crate) fn on_no_node() -> Failure {
 pub(crate) fn ensure_stopped(context: &mut Context<'_>, hosts: &[Host]) -> Outcome {
     context.info("Checking corosync is not running on nodes...");
     let body = Body::Form(vec![("version".into(), "2".into())]);
-    let mut issues = Issues::default();
+    let mut issues = Reports::default();
     let limit = timeout(context);
     call_all(context, hosts, "remote/status", &body, limit, |context, name, reply| {
         let state = reply.as_ref().ok().and_then(|text| serde_json::from_str::<Value>(text).ok());
         match state.as_ref().and_then(|state| state.get("node")?.get("corosync")?.as_bool()) {
             Some(false) => context.info(format!("{name}: corosync is not running")),
-            Some(true) => issues.push(Issue {
+            Some(true) => issues.push(Report {
                 next: Some("pcs cluster stop --all, then this command again".into()),
-                ..Issue::new(format!("{name}: corosync is running"))
+                ..Report::new(format!("{name}: corosync is running"))
             }),
-            None => issues.push(Issue::new(format!("{name}: Unable to check if corosync is not running"))),
+            None => issues.push(Report::new(format!("{name}: Unable to check if corosync is not running"))),
         }
     })?;
-    crate::dry_run::note(
+    admin::dry_run::note(
         "It is checked that corosync runs on no node: the cluster has to be stopped for this.".into(),
     );
-    crate::dry_run::postpone(context.settle(issues))
+    Ok(admin::dry_run::postpone(context.env().settle(issues))?)
 }
 
 /// Writes the file on all these nodes.

@@ -1,10 +1,15 @@
 //! Guests and remote nodes. In the running cluster their hosts are prepared as well; with a copy that is left to the user.
 
+use admin::check::{Check, Force};
+use admin::report::quoted_list;
+use admin::values::seconds;
+use admin::{Report, Reports};
+use cib_model::nodes::{Remote, remotes};
+use cib_model::{find, id, nvset};
 use xml::{Document, Element};
 
 use super::members::crm_node_remove;
 use super::remote_host;
-use crate::check::{Check, Force};
 use crate::cmd::gone::{self, Gone};
 use crate::cmd::host::{load, warn_if_missing};
 use crate::cmd::resource::{
@@ -12,10 +17,9 @@ use crate::cmd::resource::{
     operations, remove_all,
 };
 use crate::context::Context;
-use crate::model::nodes::{Remote, remotes};
-use crate::model::{find, id, nvset};
-use crate::report::{Failure, Issue, Issues, Outcome, quoted_list};
-use crate::words::{self, groups, joined, seconds};
+use crate::report::{Failure, Outcome};
+use crate::words;
+use crate::words::{groups, joined};
 
 const GUEST_OPTIONS: &[&str] = &["remote-addr", "remote-connect-timeout", "remote-port"];
 /// Why things are left out.
@@ -82,17 +86,17 @@ fn left_in_manager(context: &mut Context<'_>, names: &[String]) {
 }
 
 /// Names and addresses that a new guest may not have.
-pub(crate) fn guest_conflicts(doc: &Document, name: &str, address: Option<&str>, issues: &mut Issues) {
+pub(crate) fn guest_conflicts(doc: &Document, name: &str, address: Option<&str>, issues: &mut Reports) {
     let known = remotes(doc);
     let is_address = |wanted: &str| known.iter().any(|node| node.address == wanted);
     let is_taken = id::exists(doc, name)
         || known.iter().any(|node| node.name == name)
         || address.is_none() && is_address(name);
     if is_taken {
-        issues.push(Issue::new(name_in_use(name)));
+        issues.push(Report::new(name_in_use(name)));
     }
     if let Some(address) = address.filter(|address| is_address(address)) {
-        issues.push(Issue::new(address_in_use(address)));
+        issues.push(Report::new(address_in_use(address)));
     }
 }
 
@@ -101,7 +105,7 @@ pub(crate) fn member_conflicts(
     context: &Context<'_>,
     guest: Option<&str>,
     address: Option<&str>,
-) -> Vec<Issue> {
+) -> Vec<Report> {
     if !context.store.is_live() || guest.or(address).is_none() {
         return Vec::new();
     }
@@ -112,7 +116,7 @@ pub(crate) fn member_conflicts(
         .map(name_in_use)
         .into_iter()
         .chain(address.filter(is_taken).map(address_in_use));
-    texts.map(Issue::new).collect()
+    texts.map(Report::new).collect()
 }
 
 fn name_in_use(name: &str) -> String {
@@ -133,30 +137,30 @@ pub(super) fn add_guest(context: &mut Context<'_>, words: &[String]) -> Outcome 
     let address = address(context, name, options.value("remote-addr"))?;
     options.set("remote-addr", &address);
     change_and_wait(context, std::slice::from_ref(resource), |context, doc| {
-        let mut issues = Issues::default();
+        let mut issues = Reports::default();
         let mut check = Check::new(&options, "guest", &mut issues);
         check.names(GUEST_OPTIONS, Force::No);
         let interval = "time interval (e.g. 1, 2s, 3m, 4h, ...)";
         check.value("remote-connect-timeout", interval, Force::No, |value| seconds(value).is_some());
         check.port("remote-port");
         if name.trim().is_empty() {
-            issues.push(Issue::new("node name cannot be empty"));
+            issues.push(Report::new("node name cannot be empty"));
         }
         guest_conflicts(doc, name, Some(&address), &mut issues);
         if members.contains(name) && !id::exists(doc, name) {
-            issues.push(Issue::new(name_in_use(name)));
+            issues.push(Report::new(name_in_use(name)));
         }
         if members.contains(&address) {
-            issues.push(Issue::new(address_in_use(&address)));
+            issues.push(Report::new(address_in_use(&address)));
         }
         let node = find::resource(doc, resource).filter(|node| doc.name(*node) == "primitive");
         match node {
             None => issues.push(missing(doc, resource, "resource")),
             Some(node) if nvset::value(doc.element(node), "meta_attributes", "remote-node").is_some() => {
-                issues.push(Issue::new(format!("the resource '{resource}' is already a guest node")));
+                issues.push(Report::new(format!("the resource '{resource}' is already a guest node")));
             }
             // A guest without its connection counts as failed, with the resource that it is in.
-            Some(_) if context.store.is_live() => issues.push(Issue::forceable(format!(
+            Some(_) if context.store.is_live() => issues.push(Report::forceable(format!(
                 "Relevo does not connect guest nodes yet: '{resource}' itself would stop and not start again"
             ))),
             Some(_) => {}
@@ -193,14 +197,14 @@ pub(super) fn add_remote(context: &mut Context<'_>, words: &[String]) -> Outcome
         let mut agent = metadata(context, &new.agent)?;
         // The address has its own place on the command line.
         agent.parameters.retain(|parameter| parameter.name != "server");
-        let mut issues = Issues::default();
+        let mut issues = Reports::default();
         if new.options.has("server") {
             let allowed = agent.parameters.iter().map(|parameter| parameter.name.as_str());
-            let issue = crate::agent::invalid_options(&["server"], allowed, "resource");
-            issues.0.extend(issue.map(|issue| Issue { forceable: false, near: None, ..issue }));
+            let issue = admin::agent::invalid_options(&["server"], allowed, "resource");
+            issues.0.extend(issue.map(|issue| Report { forceable: false, near: None, ..issue }));
         }
         let known = remotes(doc);
-        let taken = |wanted: &str| Issue::new(format!("'{wanted}' already exists"));
+        let taken = |wanted: &str| Report::new(format!("'{wanted}' already exists"));
         let is_used = members.contains(&address) || known.iter().any(|node| node.address == address);
         if is_used {
             issues.push(taken(&address));
@@ -213,7 +217,7 @@ pub(super) fn add_remote(context: &mut Context<'_>, words: &[String]) -> Outcome
         if id::exists(doc, name) {
             return Err(Failure::issue(taken(name)));
         }
-        id::validate("resource name", name).map_err(|text| Failure::issue(Issue::new(text)))?;
+        id::validate("resource name", name).map_err(|text| Failure::issue(Report::new(text)))?;
         let primitive = add_primitive(context, doc, &new, &agent)?;
         let mut options = new.options.clone();
         options.set("server", &address);
@@ -241,13 +245,14 @@ fn wanted(
     let found: Vec<Remote> = remotes(doc).into_iter().filter(is_wanted).collect();
     let ids: Vec<&String> = found.iter().map(|node| &node.resource).collect();
     let issue = match found.len() {
-        0 => Some(Issue::new(format!("{kind} node '{word}' does not appear to exist in configuration"))),
+        0 => Some(Report::new(format!("{kind} node '{word}' does not appear to exist in configuration"))),
         1 => None,
-        _ => {
-            Some(Issue::forceable(format!("more than one resource for '{word}' found: {}", quoted_list(ids))))
-        }
+        _ => Some(Report::forceable(format!(
+            "more than one resource for '{word}' found: {}",
+            quoted_list(ids)
+        ))),
     };
-    context.settle(Issues(issue.into_iter().collect()))?;
+    context.settle(Reports(issue.into_iter().collect()))?;
     Ok(found)
 }
 
@@ -344,7 +349,7 @@ mod tests {
             let said =
                 run(&cib(&dummy("A")), &format!("cluster node add-remote {name} 127.0.0.9")).unwrap_err();
             assert!(
-                matches!(&said, super::Failure::Issues(all) if all[0].message.starts_with(told)),
+                matches!(&said, super::Failure::Issues(all) if all[0].to_string().starts_with(told)),
                 "{said:?}"
             );
         }

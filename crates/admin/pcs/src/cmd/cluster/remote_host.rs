@@ -1,5 +1,8 @@
 //! The host of a remote node: the key that it shares with the cluster, and its service, pacemaker_remote.
 
+use admin::remote::{Body, Host};
+use admin::report::quoted_list;
+use admin::{Report, Reports};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use serde_json::{Value, json};
@@ -10,8 +13,7 @@ use super::setup::{files, host_states, random_bytes, step};
 use crate::cmd::host::load;
 use crate::cmd::quorum;
 use crate::context::Context;
-use crate::remote::{Body, Host};
-use crate::report::{Failure, Issue, Issues, Message, Outcome, quoted_list};
+use crate::report::{Failure, Message, Outcome};
 
 const SERVICE: &str = "pacemaker_remote";
 /// Links of a node at most.
@@ -39,19 +41,19 @@ fn host(context: &mut Context<'_>, name: &str) -> Result<Option<Host>, Failure> 
         context.warn(text);
         return Ok(None);
     }
-    Err(Failure::issue(Issue {
+    Err(Failure::issue(Report {
         next: Some(format!("pcs host auth {name}")),
-        ..Issue::new(format!("{text}, use --skip-offline to override"))
+        ..Report::new(format!("{text}, use --skip-offline to override"))
     }))
 }
 
 /// What speaks against a host as a remote node.
-fn check(name: &str, state: &Value, issues: &mut Issues) {
+fn check(name: &str, state: &Value, issues: &mut Reports) {
     let is = |service: &str, what: &str| state["services"][service][what].as_bool();
     if is(SERVICE, "installed") != Some(true) {
-        issues.push(Issue {
+        issues.push(Report {
             next: Some(format!("install the package pacemaker-remote on {name}, then this command again")),
-            ..Issue::new(format!("{name}: Required cluster services not installed: '{SERVICE}'"))
+            ..Report::new(format!("{name}: Required cluster services not installed: '{SERVICE}'"))
         });
     }
     let running: Vec<&str> = ["corosync", "pacemaker", SERVICE]
@@ -59,14 +61,14 @@ fn check(name: &str, state: &Value, issues: &mut Issues) {
         .filter(|service| is(service, "running") == Some(true))
         .collect();
     if !running.is_empty() {
-        issues.push(Issue::new(format!(
+        issues.push(Report::new(format!(
             "{name}: The host seems to be in a cluster already as the following services are found to be running: {}. If the \
              host is not part of a cluster, stop the services and retry",
             quoted_list(running)
         )));
     }
     if state["cluster_configuration_exists"] == true {
-        issues.push(Issue::new(format!(
+        issues.push(Report::new(format!(
             "{name}: The host seems to be in a cluster already as cluster configuration files have been found on the host. If \
              the host is not part of a cluster, run 'pcs cluster destroy' on host '{name}' to remove those configuration files"
         )));
@@ -77,7 +79,7 @@ fn check(name: &str, state: &Value, issues: &mut Issues) {
 pub(super) fn prepare(context: &mut Context<'_>, name: &str) -> Outcome {
     let new: Vec<Host> = host(context, name)?.into_iter().collect();
     let new = push::answering(context, &new, Skip::Absent)?;
-    let mut issues = Issues::default();
+    let mut issues = Reports::default();
     let states = host_states(context, &new, &mut issues)?;
     states.iter().for_each(|(name, state)| check(name, state, &mut issues));
     context.settle(issues)?;
@@ -97,7 +99,7 @@ pub(super) fn prepare(context: &mut Context<'_>, name: &str) -> Outcome {
         }
         Err(error) => {
             let path = context.paths.pacemaker_authkey.clone();
-            return Err(Failure::Error(crate::files::reason(&error, &path)));
+            return Err(Failure::Error(admin::files::reason(&error, &path)));
         }
     };
     if targets.is_empty() {
@@ -144,7 +146,7 @@ fn service(context: &mut Context<'_>, hosts: &[Host], verbs: [&str; 2]) -> Outco
         })
         .collect();
     let body = Body::Form(vec![("data_json".into(), Value::Object(data).to_string())]);
-    let mut issues = Issues::default();
+    let mut issues = Reports::default();
     step(context, hosts, "remote/manage_services", &body, |context, name, text| {
         let answer: Value = serde_json::from_str(text).unwrap_or_default();
         for action in &actions {
@@ -154,7 +156,7 @@ fn service(context: &mut Context<'_>, hosts: &[Host], verbs: [&str; 2]) -> Outco
             } else {
                 let reason =
                     result["message"].as_str().filter(|text| !text.is_empty()).unwrap_or("Operation failed.");
-                issues.push(Issue::forceable(format!("{name}: service command failed: {action}: {reason}")));
+                issues.push(Report::forceable(format!("{name}: service command failed: {action}: {reason}")));
             }
         }
     })?;

@@ -1,28 +1,29 @@
 //! `pcs cluster node rename-cib`: what names a node in the configuration names it anew.
 
+use admin::model::members;
+use admin::{Report, Reports};
 use xml::{Document, NodeId};
 
 use crate::context::Context;
-use crate::model::nodes;
-use crate::report::{Failure, Issue, Issues, Outcome};
+use crate::report::{Failure, Outcome};
 
 pub(super) fn in_cib(context: &mut Context<'_>, words: &[String]) -> Outcome {
     let [old, new] = words else { return Err(Failure::USAGE) };
     if old == new {
-        return Err(Failure::issue(Issue::new(format!(
+        return Err(Failure::issue(Report::new(format!(
             "Unable to rename node '{old}': new name is the same as the current name"
         ))));
     }
     if context.store.is_live() {
-        let known = nodes::in_corosync_conf(&context.paths.corosync_conf).unwrap_or_default();
-        let mut issues = Issues::default();
+        let known = members::in_corosync_conf(&context.paths.corosync_conf).unwrap_or_default();
+        let mut issues = Reports::default();
         if !known.contains(new) {
-            issues.push(Issue::forceable(format!(
+            issues.push(Report::forceable(format!(
                 "Node '{new}' is not known to corosync, the node name may be incorrect"
             )));
         }
         if known.contains(old) {
-            issues.push(Issue::forceable(format!(
+            issues.push(Report::forceable(format!(
                 "Node '{old}' is still known to corosync, the node may not have been renamed in corosync.conf yet"
             )));
         }

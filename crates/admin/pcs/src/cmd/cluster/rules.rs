@@ -2,9 +2,10 @@
 
 use std::net::IpAddr;
 
-use crate::check::{Check, Force, number};
-use crate::report::{Issue, Issues, quoted_list};
-use crate::words::Pairs;
+use admin::check::{Check, Force, number};
+use admin::report::quoted_list;
+use admin::{Report, Reports};
+use cib_model::Pairs;
 
 const IP_VERSIONS: &[&str] = &["ipv4", "ipv6", "ipv4-6", "ipv6-4"];
 const TOTEM: &[&str] = &[
@@ -65,7 +66,7 @@ fn named<'a>(
     names: &[&str],
     kind: &'a str,
     purpose: Purpose,
-    issues: &'a mut Issues,
+    issues: &'a mut Reports,
 ) -> Check<'a> {
     let mut check = Check::new(options, kind, issues);
     check.names(names, Force::No);
@@ -77,7 +78,7 @@ fn named<'a>(
     check.removable_if(purpose == Purpose::Change)
 }
 
-pub(super) fn totem(options: &Pairs, purpose: Purpose, issues: &mut Issues) {
+pub(super) fn totem(options: &Pairs, purpose: Purpose, issues: &mut Reports) {
     let mut check = named(options, TOTEM, "totem", purpose, issues);
     check.choice("block_unlisted_ips", &["yes", "no"], Force::No);
     TOTEM.iter().filter(|name| **name != "block_unlisted_ips").for_each(|name| check.not_negative(name));
@@ -88,7 +89,7 @@ pub(super) fn knet<'a>(
     options: Transport<'a>,
     crypto: impl Fn(&str) -> Option<&'a str>,
     purpose: Purpose,
-    issues: &mut Issues,
+    issues: &mut Reports,
 ) {
     let names = ["ip_version", "knet_pmtud_interval", "link_mode"];
     let mut check = named(options.own, &names, "knet transport", purpose, issues);
@@ -109,19 +110,19 @@ pub(super) fn knet<'a>(
     let is_off =
         |name: &str| matches!(options.crypto.value(name).or(crypto(name)).unwrap_or("none"), "none" | "");
     if !is_off("cipher") && is_off("hash") {
-        issues.push(Issue::new(
+        issues.push(Report::new(
             "If crypto option 'cipher' is enabled, crypto option 'hash' must be enabled as well",
         ));
     }
 }
 
-pub(super) fn udp(options: Transport<'_>, purpose: Purpose, issues: &mut Issues) {
+pub(super) fn udp(options: Transport<'_>, purpose: Purpose, issues: &mut Reports) {
     let mut check = named(options.own, &["ip_version", "netmtu"], "udp/udpu transport", purpose, issues);
     check.choice("ip_version", IP_VERSIONS, Force::No);
     check.positive("netmtu");
     for (what, given) in [("compression", options.compression), ("crypto", options.crypto)] {
         if !given.is_empty() {
-            issues.push(Issue::new(format!(
+            issues.push(Report::new(format!(
                 "The udp/udpu transport does not support '{what}' options, use 'knet' transport"
             )));
         }
@@ -129,7 +130,7 @@ pub(super) fn udp(options: Transport<'_>, purpose: Purpose, issues: &mut Issues)
 }
 
 /// Options of links, of which the nodes' addresses make `count`.
-pub(super) fn links(links: &[Pairs], transport: &str, count: usize, issues: &mut Issues) {
+pub(super) fn links(links: &[Pairs], transport: &str, count: usize, issues: &mut Reports) {
     if transport == "knet" {
         for link in links {
             check_number(link, count, issues);
@@ -142,13 +143,13 @@ pub(super) fn links(links: &[Pairs], transport: &str, count: usize, issues: &mut
         double.dedup();
         if !double.is_empty() {
             let list = quoted_list(double);
-            issues.push(Issue::new(format!("Link numbers must be unique, duplicate link numbers: {list}")));
+            issues.push(Report::new(format!("Link numbers must be unique, duplicate link numbers: {list}")));
         }
     } else if let Some(link) = links.first() {
         link_udp(link, Purpose::NewCluster, issues);
     }
     if links.len() > count {
-        issues.push(Issue::new(format!(
+        issues.push(Report::new(format!(
             "Cannot specify options for more links ({}) than how many is defined by number of addresses per node ({count})",
             links.len()
         )));
@@ -160,19 +161,19 @@ fn in_range(check: &mut Check<'_>, name: &str, most: u64) {
 }
 
 /// Options can be set only for links that the addresses make.
-fn check_number(link: &Pairs, count: usize, issues: &mut Issues) {
+fn check_number(link: &Pairs, count: usize, issues: &mut Reports) {
     let last = LINKS_MAX as u64 - 1;
     let given = link.value("linknumber").filter(|text| number(text).is_some_and(|n| n <= last));
     if let Some(wrong) = given.filter(|text| number(text).is_some_and(|n| n >= count as u64)) {
         let existing = quoted_list((0..count).map(|number| number.to_string()));
-        issues.push(Issue::new(format!(
+        issues.push(Report::new(format!(
             "Cannot set options for non-existent link '{wrong}', existing links: {existing}"
         )));
     }
 }
 
 /// Options of a link over knet; its number cannot be changed.
-pub(super) fn link_knet(link: &Pairs, purpose: Purpose, issues: &mut Issues) {
+pub(super) fn link_knet(link: &Pairs, purpose: Purpose, issues: &mut Reports) {
     let is_new = purpose == Purpose::NewCluster;
     let names: Vec<&str> = LINK_KNET.iter().copied().filter(|name| is_new || *name != "linknumber").collect();
     let mut check = named(link, &names, "link", purpose, issues);
@@ -186,7 +187,7 @@ pub(super) fn link_knet(link: &Pairs, purpose: Purpose, issues: &mut Issues) {
     check.not_negative("pong_count");
     check.choice("transport", &["sctp", "udp"], Force::No);
     if link.value("transport") == Some("sctp") {
-        issues.push(Issue::deprecation(
+        issues.push(Report::deprecation(
             "Value 'sctp' of option transport is deprecated and might be removed in a future release, therefore it should \
              not be used",
         ));
@@ -197,7 +198,7 @@ pub(super) fn link_knet(link: &Pairs, purpose: Purpose, issues: &mut Issues) {
     }
 }
 
-pub(super) fn link_udp(link: &Pairs, purpose: Purpose, issues: &mut Issues) {
+pub(super) fn link_udp(link: &Pairs, purpose: Purpose, issues: &mut Reports) {
     let names = ["bindnetaddr", "broadcast", "mcastaddr", "mcastport", "ttl"];
     let mut check = named(link, &names, "link", purpose, issues);
     let is_address = |value: &str| value.parse::<IpAddr>().is_ok();
@@ -212,13 +213,13 @@ pub(super) fn link_udp(link: &Pairs, purpose: Purpose, issues: &mut Issues) {
 }
 
 /// Options that need or exclude each other, among all that a link is to have.
-pub(super) fn together(link: &Pairs, is_knet: bool, issues: &mut Issues) {
+pub(super) fn together(link: &Pairs, is_knet: bool, issues: &mut Reports) {
     if is_knet {
         let mut check = Check::new(link, "link", issues);
         check.depends("ping_interval", "ping_timeout");
         check.depends("ping_timeout", "ping_interval");
     } else if link.value("broadcast") == Some("1") && link.has("mcastaddr") {
-        issues.push(Issue::new(
+        issues.push(Report::new(
             "If link option 'mcastaddr' is enabled, link option 'broadcast' must be disabled",
         ));
     }
@@ -231,9 +232,9 @@ mod tests {
 
     fn said(words: &[&[&str]], transport: &str, count: usize) -> Vec<String> {
         let all: Vec<Pairs> = words.iter().map(|words| pairs(words).unwrap()).collect();
-        let mut issues = Issues::default();
+        let mut issues = Reports::default();
         links(&all, transport, count, &mut issues);
-        issues.0.into_iter().map(|issue| issue.message).collect()
+        issues.0.into_iter().map(|issue| issue.to_string()).collect()
     }
 
     #[test]
@@ -263,7 +264,7 @@ mod tests {
     #[test]
     fn an_empty_value_is_a_removal_or_a_mistake() {
         let given = pairs(&["token="]).unwrap();
-        let mut issues = Issues::default();
+        let mut issues = Reports::default();
         totem(&given, Purpose::Change, &mut issues);
         assert!(issues.0.is_empty());
         totem(&given, Purpose::NewCluster, &mut issues);

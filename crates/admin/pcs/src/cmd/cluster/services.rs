@@ -3,6 +3,15 @@
 use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
+use admin::dry_run::Event;
+use admin::model::members;
+use admin::model::quorum_state::QuorumState;
+use admin::remote::{Body, Host, ReplyError};
+use admin::report::quoted_list;
+use admin::{dry_run, files, program};
+use base::nearest;
+use cib_model::nodes;
+
 use super::members::{Loss, quorum_without};
 use super::naming::refuse_files;
 use super::started;
@@ -10,12 +19,7 @@ use crate::cmd::host::{call_all, load, timeout};
 use crate::cmd::qdevice::{certificates, member};
 use crate::cmd::{quorum, recovery};
 use crate::context::Context;
-use crate::dry_run::{self, Event};
-use crate::model::nodes;
-use crate::model::quorum_state::QuorumState;
-use crate::remote::{Body, Host, ReplyError};
-use crate::report::{Failure, Message, Outcome, nearest, quoted_list};
-use crate::{files, program};
+use crate::report::{Failure, Message, Outcome};
 
 /// Longest time for the manager of a node to stop.
 pub(super) const STOP_TIMEOUT: Duration = Duration::from_secs(120);
@@ -57,7 +61,7 @@ fn known_members(members: &[String], words: &[String]) -> Result<Vec<String>, Fa
 /// # Errors
 /// When there is no cluster here.
 pub(crate) fn members(context: &Context<'_>) -> Result<Vec<String>, Failure> {
-    nodes::in_corosync_conf(&context.paths.corosync_conf)
+    members::in_corosync_conf(&context.paths.corosync_conf)
         .filter(|names| !names.is_empty())
         .ok_or_else(|| Failure::error("cluster is not currently configured on this node"))
 }
@@ -318,7 +322,7 @@ pub(super) fn destroy(context: &mut Context<'_>, words: &[String]) -> Outcome {
     }
     context.info("Shutting down pacemaker/corosync services...");
     let installed = |names: &[&'static str]| -> Vec<&str> {
-        names.iter().copied().filter(|name| pcsd::services::has_unit(name)).collect()
+        names.iter().copied().filter(|name| sys::service::has_unit(name)).collect()
     };
     let all = installed(&["corosync", member::SERVICE, "pacemaker", "sbd"]);
     let at_boot = ask("is-enabled", &all);

@@ -2,6 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use admin::remote::{Body, Host, ReplyError};
+use admin::report::quoted_list;
+use admin::{Report, Reports};
 use base64::Engine;
 use serde_json::{Value, json};
 
@@ -10,8 +13,7 @@ use super::spread::spread;
 use super::started;
 use crate::cmd::host::{call_all, known_hosts_body, load, not_known, timeout};
 use crate::context::Context;
-use crate::remote::{Body, Host, ReplyError};
-use crate::report::{Failure, Issue, Issues, Message, Outcome, quoted_list};
+use crate::report::{Failure, Message, Outcome};
 use crate::words::{self, groups, joined};
 
 /// Bytes of the keys that are made for a new cluster.
@@ -29,7 +31,7 @@ pub(super) fn setup(context: &mut Context<'_>, words: &[String]) -> Outcome {
     }
     let known = load(context)?;
     let local = context.options.value("--corosync_conf").is_some();
-    let mut issues = Issues::default();
+    let mut issues = Reports::default();
     let mut hosts = Vec::new();
     for node in &mut plan.nodes {
         match known.hosts.get(&node.name) {
@@ -53,7 +55,7 @@ pub(super) fn setup(context: &mut Context<'_>, words: &[String]) -> Outcome {
         }
     }
     if context.options.wait().is_some() && !context.options.has("--start") {
-        issues.push(Issue::new("Cannot specify 'wait' without specifying 'start'"));
+        issues.push(Report::new("Cannot specify 'wait' without specifying 'start'"));
     }
     if issues.0.is_empty() {
         issues = plan.check();
@@ -154,7 +156,7 @@ fn save_local(context: &mut Context<'_>, plan: &Plan) -> Outcome {
             path.display()
         )));
     }
-    crate::files::rewrite(&path, plan.text().as_bytes()).map_err(|e| {
+    admin::files::rewrite(&path, plan.text().as_bytes()).map_err(|e| {
         Failure::Error(format!("Unable to write Corosync configuration '{}': {e}", path.display()))
     })
 }
@@ -162,7 +164,7 @@ fn save_local(context: &mut Context<'_>, plan: &Plan) -> Outcome {
 pub(super) fn host_states(
     context: &mut Context<'_>,
     hosts: &[Host],
-    issues: &mut Issues,
+    issues: &mut Reports,
 ) -> Result<BTreeMap<String, Value>, Failure> {
     let limit = timeout(context);
     let replies = call_all(context, hosts, "remote/check_host", &Body::None, limit, |_, _, _| {})?;
@@ -172,8 +174,8 @@ pub(super) fn host_states(
             Ok(Ok(state)) => {
                 states.insert(name, state);
             }
-            Ok(Err(_)) => issues.push(Issue::new(format!("{name}: Invalid format of response"))),
-            Err(error) => issues.push(Issue::new(remote_text(&error))),
+            Ok(Err(_)) => issues.push(Report::new(format!("{name}: Invalid format of response"))),
+            Err(error) => issues.push(Report::new(remote_text(&error))),
         }
     }
     Ok(states)
@@ -200,7 +202,7 @@ pub(crate) fn remote_text(error: &ReplyError) -> String {
 }
 
 /// Only a warning: a cluster is brought from one make to the other node by node.
-fn other_versions(states: &BTreeMap<String, Value>, service: &str) -> Option<Issue> {
+fn other_versions(states: &BTreeMap<String, Value>, service: &str) -> Option<Report> {
     let mut versions: BTreeMap<&str, Vec<&String>> = BTreeMap::new();
     for (name, state) in states {
         if let Some(version) = state["services"][service]["version"].as_str() {
@@ -213,10 +215,10 @@ fn other_versions(states: &BTreeMap<String, Value>, service: &str) -> Option<Iss
     };
     let list = versions.iter().map(told).collect::<Vec<_>>().join("; ");
     (versions.len() > 1)
-        .then(|| Issue::warning(format!("Hosts do not have the same version of '{service}'; {list}")))
+        .then(|| Report::warning(format!("Hosts do not have the same version of '{service}'; {list}")))
 }
 
-pub(super) fn check_hosts(states: &BTreeMap<String, Value>, force: bool, issues: &mut Issues) {
+pub(super) fn check_hosts(states: &BTreeMap<String, Value>, force: bool, issues: &mut Reports) {
     issues.0.extend(
         ["pacemaker", "corosync", "pcsd"].into_iter().filter_map(|name| other_versions(states, name)),
     );
@@ -234,7 +236,7 @@ pub(super) fn check_hosts(states: &BTreeMap<String, Value>, force: bool, issues:
             .filter(|s| service(s, "installed") == Some(false))
             .collect();
         if !missing.is_empty() {
-            issues.push(Issue::new(format!(
+            issues.push(Report::new(format!(
                 "{name}: Required cluster services not installed: {}",
                 quoted_list(missing)
             )));
@@ -246,14 +248,14 @@ pub(super) fn check_hosts(states: &BTreeMap<String, Value>, force: bool, issues:
         if !running.is_empty() {
             occupied = true;
             let list = quoted_list(running);
-            issues.push(Issue::forceable(format!(
+            issues.push(Report::forceable(format!(
                 "{name}: The host seems to be in a cluster already as the following services are found to be \
                  running: {list}. If the host is not part of a cluster, stop the services and retry"
             )));
         }
         if state.get("cluster_configuration_exists").and_then(Value::as_bool) == Some(true) {
             occupied = true;
-            issues.push(Issue::forceable(format!(
+            issues.push(Report::forceable(format!(
                 "{name}: The host seems to be in a cluster already as cluster configuration files have been found \
                  on the host. If the host is not part of a cluster, run 'pcs cluster destroy' on host '{name}' to \
                  remove those configuration files"
@@ -261,7 +263,7 @@ pub(super) fn check_hosts(states: &BTreeMap<String, Value>, force: bool, issues:
         }
     }
     if occupied && !force {
-        issues.push(Issue::forceable(
+        issues.push(Report::forceable(
             "Some nodes are already in a cluster. Enforcing this will destroy existing cluster on those nodes. You \
              should remove the nodes from their clusters instead to keep the clusters working properly",
         ));
@@ -402,7 +404,7 @@ mod tests {
     #[test]
     fn occupied_hosts_need_force() {
         let state = json!({"services": {"corosync": {"installed": true, "running": true}}, "cluster_configuration_exists": true});
-        let mut issues = Issues::default();
+        let mut issues = Reports::default();
         check_hosts(&BTreeMap::from([("n1".to_string(), state)]), false, &mut issues);
         assert_eq!(issues.0.len(), 3);
         assert!(issues.0.iter().all(|i| i.forceable));

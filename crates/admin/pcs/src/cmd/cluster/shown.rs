@@ -2,9 +2,12 @@
 
 use std::collections::BTreeMap;
 
+use admin::export;
+use admin::export::Json;
+use admin::model::conf::Section;
+
 use crate::context::Context;
-use crate::export::{self, Format, Json};
-use crate::model::conf::Section;
+use crate::format::Format;
 use crate::report::{Failure, Outcome};
 
 type Options = BTreeMap<String, String>;

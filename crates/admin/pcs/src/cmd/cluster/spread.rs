@@ -1,10 +1,12 @@
 //! Steps that change several hosts: where they were done, and what it means when they were not done everywhere.
 
+use admin::Report;
+use admin::remote::{Body, Call, Host};
+
 use super::setup::remote_text;
 use crate::cmd::host::{call_each, timeout};
 use crate::context::Context;
-use crate::remote::{Body, Call, Host};
-use crate::report::{Failure, Issue, Message, Outcome};
+use crate::report::{Failure, Message, Outcome};
 
 /// How far a step came.
 #[derive(Debug, Default, PartialEq, Eq)]
@@ -65,7 +67,7 @@ impl Progress {
             alone => format!("'{alone}'"),
         };
         self.finish(what, &format!("mend that, then run {next}")).map_err(|failure| match failure {
-            Failure::Error(text) => Failure::issue(Issue::new(text)),
+            Failure::Error(text) => Failure::issue(Report::new(text)),
             other => other,
         })
     }
@@ -91,12 +93,12 @@ mod tests {
     #[test]
     fn each_step_says_how_to_go_on() {
         let mut sink = crate::report::Kept::default();
-        let store = Box::new(crate::store::MemoryStore(xml::Document::new("cib")));
-        let (options, paths) = (crate::options::Options::default(), crate::context::Paths::default());
+        let store = Box::new(admin::store::MemoryStore(xml::Document::new("cib")));
+        let (options, paths) = (crate::options::Options::default(), admin::Paths::default());
         let mut context =
             Context { options, paths, store, sink: &mut sink, command: "cluster authkey corosync" };
         let progress = || Progress { done: vec!["n3".into(), "n1".into()], failed: vec!["n2".into()] };
-        let said = |text: &str| Err(Failure::issue(Issue::new(text)));
+        let said = |text: &str| Err(Failure::issue(Report::new(text.to_string())));
         let files = "The new files are on n1, n3, and not on n2: mend that, then run this command again";
         assert_eq!(progress().finish_step(&context, "remote/put_file"), said(files));
         context.command = "cluster setup";

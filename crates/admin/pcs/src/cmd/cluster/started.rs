@@ -2,12 +2,13 @@
 
 use std::time::{Duration, Instant};
 
+use admin::Wait;
+use admin::remote::{Body, Host};
+use cib_model::state;
 use serde_json::Value;
 
 use crate::cmd::host::{call_all, timeout};
-use crate::context::{Context, Wait};
-use crate::model::state;
-use crate::remote::{Body, Host};
+use crate::context::Context;
 use crate::report::{Failure, Message, Outcome};
 
 /// How long to wait when `--wait` names no time, as in the reference.
@@ -28,7 +29,7 @@ fn deadline(wait: Wait) -> Instant {
 /// # Errors
 /// When the time is up first.
 pub(super) fn wait_here(context: &mut Context<'_>, wait: Wait) -> Outcome {
-    if wait == Wait::No || crate::dry_run::is_on() {
+    if wait == Wait::No || admin::dry_run::is_on() {
         return Ok(());
     }
     context.info("Waiting for node(s) to start...");
@@ -56,7 +57,7 @@ fn is_member(context: &mut Context<'_>) -> bool {
 /// # Errors
 /// When one does not answer as it should, or the time is up first.
 pub(super) fn wait_for(context: &mut Context<'_>, hosts: &[Host], wait: Wait) -> Outcome {
-    if wait == Wait::No || crate::dry_run::is_on() {
+    if wait == Wait::No || admin::dry_run::is_on() {
         return Ok(());
     }
     context.info("Waiting for node(s) to start...");
@@ -104,10 +105,10 @@ enum Verdict {
 }
 
 /// What an answer means. Status 400 says that the manager does not answer yet.
-fn verdict(reply: Result<&str, &crate::remote::ReplyError>) -> Verdict {
+fn verdict(reply: Result<&str, &admin::remote::ReplyError>) -> Verdict {
     let text = match reply {
         Ok(text) => text,
-        Err(crate::remote::ReplyError::Status { status: 400, .. }) => return Verdict::NotYet,
+        Err(admin::remote::ReplyError::Status { status: 400, .. }) => return Verdict::NotYet,
         Err(error) => return Verdict::Never(error.to_string()),
     };
     let Ok(state) = serde_json::from_str::<Value>(text) else {
@@ -123,8 +124,9 @@ fn verdict(reply: Result<&str, &crate::remote::ReplyError>) -> Verdict {
 
 #[cfg(test)]
 mod tests {
+    use admin::remote::ReplyError;
+
     use super::*;
-    use crate::remote::ReplyError;
 
     #[test]
     fn answers_of_nodes() {

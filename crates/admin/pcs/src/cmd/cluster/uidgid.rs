@@ -2,9 +2,10 @@
 
 use std::path::{Path, PathBuf};
 
+use admin::files;
+use admin::model::conf::Section;
+
 use crate::context::Context;
-use crate::files;
-use crate::model::conf::Section;
 use crate::report::{Failure, Outcome};
 
 /// A user and a group; either may be empty.

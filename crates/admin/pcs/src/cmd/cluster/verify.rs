@@ -2,13 +2,13 @@
 
 use std::process::Command;
 
+use admin::model::bundles;
+use admin::{Report, Reports, program};
 use xml::Document;
 
 use crate::cmd::levels;
 use crate::context::Context;
-use crate::model::find;
-use crate::program;
-use crate::report::{Failure, Issue, Issues, Outcome};
+use crate::report::{Failure, Outcome};
 
 const TOOL: &str = "crm_verify";
 /// How often `--full` gives the tool its option `-V`.
@@ -26,11 +26,11 @@ pub(super) fn verify(context: &mut Context<'_>, words: &[String]) -> Outcome {
              Hint: as root: pcs cluster verify",
         ));
     }
-    let mut issues = Issues::default();
+    let mut issues = Reports::default();
     let complaint = complaint(context, &doc)?;
-    issues.0.extend(complaint.map(|text| Issue::new(format!("invalid cib:\n{text}"))));
+    issues.0.extend(complaint.map(|text| Report::new(format!("invalid cib:\n{text}"))));
     issues.0.extend(levels::faults(&doc).0);
-    issues.0.extend(find::unsupported_bundles(&doc).map(Issue::new));
+    issues.0.extend(bundles::unsupported_bundles(&doc).map(Report::new));
     context.settle(issues)
 }
 
@@ -78,7 +78,8 @@ mod tests {
         let Err(Failure::Issues(found)) = run(&Document::parse(&text).unwrap(), "cluster verify") else {
             panic!("nothing was found")
         };
-        let found: Vec<&str> = found.iter().map(|issue| issue.message.as_str()).collect();
+        let found: Vec<String> = found.iter().map(|issue| issue.to_string()).collect();
+        let found: Vec<&str> = found.iter().map(String::as_str).collect();
         let expected = [
             "Stonith resource(s) 'lost' do not exist",
             "Node 'gone' does not appear to exist in configuration",

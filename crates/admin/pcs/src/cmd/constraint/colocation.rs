@@ -1,13 +1,17 @@
 //! Colocation constraints: a resource follows or shuns another.
 
+use admin::model::schema;
+use admin::report::quoted_list;
+use admin::values::is_score;
+use cib_model::find::constraints;
+use cib_model::{id, role};
 use xml::{Document, Element};
 
 use super::location::fresh_id;
 use super::{check_resource, of_kind, other_options};
 use crate::context::Context;
-use crate::model::{constraints, id, role, schema};
-use crate::report::{Failure, Message, Outcome, quoted_list};
-use crate::words::{is_score, pair};
+use crate::report::{Failure, Message, Outcome};
+use crate::words::pair;
 
 pub(super) fn add(context: &mut Context<'_>, words: &[String]) -> Outcome {
     let at = words.iter().position(|w| w == "with").ok_or(Failure::USAGE)?;
@@ -54,7 +58,7 @@ pub(super) fn add(context: &mut Context<'_>, words: &[String]) -> Outcome {
     let score = given.as_deref().and_then(|word| word.strip_prefix("score=")).unwrap_or(score);
     context.change(|context, doc| {
         if options.iter().any(|word| word.starts_with("influence=")) {
-            schema::require(context, doc, schema::INFLUENCE, schema::UPGRADED_OLD)?;
+            schema::require(&mut context.env(), doc, schema::INFLUENCE, schema::UPGRADED_OLD)?;
         }
         let roles = [checked_role(doc, first_role)?, checked_role(doc, second_role)?];
         write(context, doc, (first, second), roles, score, &options)

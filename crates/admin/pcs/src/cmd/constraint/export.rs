@@ -1,13 +1,14 @@
 //! Constraints for programs: JSON, and the commands that make the same again.
 
+use admin::export::{Json, commands, pairs, word, words};
+use admin::rule;
+use admin::rule::Dates;
+use base::is_true;
+use cib_model::role;
 use xml::{Document, Element};
 
 use super::{is_set, of_kind, text};
 use crate::context::Context;
-use crate::export::{Json, commands, pairs, word, words};
-use crate::model::rule::Dates;
-use crate::model::{role, rule};
-use crate::words::is_true;
 
 const ALL: [(&str, &str); 4] = [
     ("location", "rsc_location"),
@@ -198,10 +199,10 @@ fn command(context: &mut Context<'_>, constraint: Element<'_>) -> Result<Vec<Str
             lines.push(set_words(set)?);
         }
         lines.push(format!("  setoptions {}", pairs(options)));
-        return Ok(vec![crate::export::command(&lines)]);
+        return Ok(vec![admin::export::command(&lines)]);
     }
     let lines = [format!("pcs -- constraint {}", sides(constraint, kind)), format!("  {}", pairs(options))];
-    Ok(vec![crate::export::command(&lines)])
+    Ok(vec![admin::export::command(&lines)])
 }
 
 /// The part of a command that names the resources.
@@ -250,7 +251,7 @@ fn location(context: &mut Context<'_>, constraint: Element<'_>) -> Vec<String> {
         if !discovery.is_empty() {
             lines.push(format!("  {}", pairs(discovery)));
         }
-        return vec![crate::export::command(&lines)];
+        return vec![admin::export::command(&lines)];
     }
     if rules.len() > 1 {
         context.warn(format!(
@@ -269,7 +270,7 @@ fn location(context: &mut Context<'_>, constraint: Element<'_>) -> Vec<String> {
         options.extend(rule.attr("role").map(|role| ("role", role::primary(role).to_string())));
         let score = ["score", "score-attribute"].into_iter().find_map(|name| Some((name, rule.attr(name)?)));
         options.extend(score.map(|(name, value)| (name, value.to_string())));
-        crate::export::command(&[
+        admin::export::command(&[
             format!("pcs -- constraint location {resource} rule"),
             format!("  {}", pairs(options)),
             format!("  {}", word(&rule::string(rule))),

@@ -2,11 +2,12 @@
 
 use std::collections::BTreeMap;
 
+use admin::rule;
+use admin::rule::Dates;
+use cib_model::role;
 use xml::{Document, Element};
 
 use super::{is_set, of_kind, other_options, text};
-use crate::model::rule::Dates;
-use crate::model::{role, rule};
 
 /// Each kind has its title, also when there is none.
 pub(super) fn lines(doc: &Document, kinds: &[&str], full: bool, with_expired: bool) -> Vec<String> {
@@ -123,7 +124,7 @@ fn sentence(constraint: Element<'_>, full: bool) -> String {
                 text("then"),
                 weight,
             ];
-            if constraint.attr("symmetrical").is_some_and(|value| !crate::words::is_true(value)) {
+            if constraint.attr("symmetrical").is_some_and(|value| !base::is_true(value)) {
                 parts.push("(non-symmetrical)".into());
             }
             let shown = ["first", "then", "first-action", "then-action", "score", "kind", "symmetrical"];

@@ -1,15 +1,20 @@
 //! Location constraints: a resource prefers or avoids nodes.
 
+use admin::model::{members, schema};
+use admin::report::quoted_list;
+use admin::rule::Allowed;
+use admin::values::is_score;
+use admin::{Report, Reports, rule};
+use cib_model::find::constraints;
+use cib_model::{Pairs, id, nodes, role};
 use xml::{Document, Element, NodeId};
 
 use super::show::refuse_doubles;
 use super::{check_resource, of_kind};
 use crate::cmd::node::unknown_node;
 use crate::context::Context;
-use crate::model::rule::{self, Allowed};
-use crate::model::{constraints, id, nodes, role, schema};
-use crate::report::{Failure, Issue, Issues, Message, Outcome, quoted_list};
-use crate::words::{Pairs, is_score, pairs, typed};
+use crate::report::{Failure, Message, Outcome};
+use crate::words::{pairs, typed};
 
 const TYPES: &[&str] = &["resource", "regexp"];
 const SKIPPED: &str = "Validation for node existence in the cluster will be skipped";
@@ -134,12 +139,12 @@ fn write(context: &mut Context<'_>, kind: &str, value: &str, wanted: &[Preferenc
 
 fn known(context: &mut Context<'_>, doc: &Document, wanted: &[Preference]) -> Outcome {
     let mut names = nodes::names(doc);
-    names.extend(nodes::in_corosync_conf(&context.paths.corosync_conf).unwrap_or_default());
+    names.extend(members::in_corosync_conf(&context.paths.corosync_conf).unwrap_or_default());
     let mut bad = false;
     for preference in wanted.iter().filter(|p| !names.contains(&p.node)) {
         let mut issue = unknown_node(doc, &preference.node);
         issue.forceable = true;
-        context.message(Message::Error(issue.text()));
+        context.message(Message::Error(crate::report::report_text(&issue)));
         if let Some(near) = &issue.near {
             context.info(format!("Hint: did you mean '{near}'?"));
         }
@@ -209,7 +214,7 @@ fn by_rule(context: &mut Context<'_>, resource: &str, words: &[String]) -> Outco
     let (options, rest) = words.split_at(count);
     let options = pairs(options)?;
     context.change(|context, doc| {
-        let mut issues = Issues::default();
+        let mut issues = Reports::default();
         if kind == "resource" {
             super::check_resources(doc, [value].into_iter(), &mut issues);
         }
@@ -217,14 +222,14 @@ fn by_rule(context: &mut Context<'_>, resource: &str, words: &[String]) -> Outco
         if let Some(wrong) = options.value("resource-discovery").filter(|given| !DISCOVERIES.contains(given))
         {
             let list = quoted_list(DISCOVERIES);
-            issues.push(Issue::forceable(format!(
+            issues.push(Report::forceable(format!(
                 "'{wrong}' is not a valid resource-discovery value, use {list}"
             )));
         }
         check_rule_options(doc, &options, &mut issues);
         let allowed = Allowed { attributes: true, ..Allowed::default() };
         let condition = super::super::read_rule(context, rest, allowed, &mut issues);
-        schema::require(context, doc, schema::RULES, schema::UPGRADED)?;
+        schema::require(&mut context.env(), doc, schema::RULES, schema::UPGRADED)?;
         context.settle(issues)?;
         let Some(condition) = condition else { return Err(Failure::USAGE) };
         let constraint_id = match options.value("constraint-id") {
@@ -256,22 +261,23 @@ fn by_rule(context: &mut Context<'_>, resource: &str, words: &[String]) -> Outco
     })
 }
 
-fn check_rule_options(doc: &Document, options: &Pairs, issues: &mut Issues) {
+fn check_rule_options(doc: &Document, options: &Pairs, issues: &mut Reports) {
     if options.has("score") && options.has("score-attribute") {
-        issues.push(Issue::new("Only one of rule options 'score' and 'score-attribute' can be used"));
+        issues.push(Report::new("Only one of rule options 'score' and 'score-attribute' can be used"));
     }
     let id = options.value("id");
     super::chosen_id(doc, "rule id", id, issues);
     let is_free = |id: &&str| id::faults_of_new(doc, "", id).is_empty();
     if let Some(id) = id.filter(|id| options.value("constraint-id") == Some(id)).filter(is_free) {
-        issues.push(Issue::new(format!("'{id}' already exists")));
+        issues.push(Report::new(format!("'{id}' already exists")));
     }
     if let Some(score) = options.value("score").filter(|score| !is_score(score)) {
-        issues.push(Issue::new(format!("invalid score '{score}', use integer or INFINITY or -INFINITY")));
+        issues.push(Report::new(format!("invalid score '{score}', use integer or INFINITY or -INFINITY")));
     }
     let is_role = |role: &str| matches!(role::primary(&role::capitalize(role)), "Promoted" | "Unpromoted");
     if let Some(wrong) = options.value("role").filter(|given| !is_role(given)) {
-        issues.push(Issue::new(format!("'{wrong}' is not a valid role value, use 'Promoted', 'Unpromoted'")));
+        issues
+            .push(Report::new(format!("'{wrong}' is not a valid role value, use 'Promoted', 'Unpromoted'")));
     }
 }
 

@@ -12,12 +12,16 @@ mod ticket;
 
 use std::collections::BTreeSet;
 
+use admin::report::quoted_list;
+use admin::{Report, Reports};
+use base::nearest;
+use cib_model::find::resource_ids;
+use cib_model::{find, id, removal};
 use xml::{Document, Element, NodeId};
 
 use crate::cmd::gone::{self, Gone};
 use crate::context::Context;
-use crate::model::{find, id, removal, resource_ids};
-use crate::report::{Failure, Issue, Issues, Outcome, nearest, quoted_list};
+use crate::report::{Failure, Outcome};
 use crate::router::Command;
 use crate::words;
 
@@ -316,17 +320,17 @@ fn inner(doc: &Document, resource: NodeId) -> Option<String> {
 }
 
 /// As [`check_resource`], collecting what is wrong.
-fn check_resources<'a>(doc: &Document, ids: impl Iterator<Item = &'a str>, issues: &mut Issues) {
+fn check_resources<'a>(doc: &Document, ids: impl Iterator<Item = &'a str>, issues: &mut Reports) {
     for id in ids {
         match find::resource(doc, id) {
-            Some(found) => issues.0.extend(inner(doc, found).map(Issue::forceable)),
+            Some(found) => issues.0.extend(inner(doc, found).map(Report::forceable)),
             None if id::exists(doc, id) => {
-                issues.push(Issue::new(id::absent(doc, super::resource::ANY, id)));
+                issues.push(Report::new(id::absent(doc, super::resource::ANY, id)));
             }
             None => {
                 let known = resource_ids(doc);
                 issues.push(
-                    Issue::new(format!("'{id}' does not exist")).meant(id, known.iter().map(String::as_str)),
+                    Report::new(format!("'{id}' does not exist")).meant(id, known.iter().map(String::as_str)),
                 );
             }
         }
@@ -334,9 +338,9 @@ fn check_resources<'a>(doc: &Document, ids: impl Iterator<Item = &'a str>, issue
 }
 
 /// The id for a new constraint or rule that the user chose, if it may be one.
-fn chosen_id(doc: &Document, what: &str, given: Option<&str>, issues: &mut Issues) {
+fn chosen_id(doc: &Document, what: &str, given: Option<&str>, issues: &mut Reports) {
     let Some(given) = given else { return };
-    issues.0.extend(id::faults_of_new(doc, what, given).into_iter().map(Issue::new));
+    issues.0.extend(id::faults_of_new(doc, what, given).into_iter().map(Report::new));
 }
 
 /// What a constraint says besides these attributes and its id, sorted.

@@ -2,14 +2,18 @@
 
 use std::collections::BTreeSet;
 
+use admin::report::quoted_list;
+use admin::values::{is_boolean, is_score};
+use base::is_true;
+use cib_model::find::constraints;
+use cib_model::{find, id};
 use xml::{Document, Element};
 
 use super::location::fresh_id;
 use super::{check_resource, of_kind, other_options};
 use crate::context::Context;
-use crate::model::{constraints, find, id};
-use crate::report::{Failure, Message, Outcome, quoted_list};
-use crate::words::{is_boolean, is_score, is_true, pair};
+use crate::report::{Failure, Message, Outcome};
+use crate::words::pair;
 
 const ACTIONS: &[&str] = &["start", "stop", "promote", "demote"];
 
@@ -218,7 +222,7 @@ pub(super) fn delete(context: &mut Context<'_>, words: &[String]) -> Outcome {
                     doc.remove(order);
                     found = true;
                 } else {
-                    found |= crate::model::find::drop_references(doc, order, resource);
+                    found |= cib_model::find::drop_references(doc, order, resource);
                 }
             }
         }

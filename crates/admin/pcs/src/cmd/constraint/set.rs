@@ -2,17 +2,22 @@
 
 use std::collections::BTreeSet;
 
+use admin::check::{Check, Force};
+use admin::model::schema;
+use admin::report::quoted_list;
+use admin::values::{is_boolean, is_score};
+use admin::{Report, Reports};
+use cib_model::find::constraints;
+use cib_model::{Pairs, id, role};
 use xml::{Document, Element};
 
 use super::of_kind;
 use super::order::refuse_one_group;
 use super::show::refuse_doubles;
 use super::ticket::{check_name, check_policy};
-use crate::check::{Check, Force};
 use crate::context::Context;
-use crate::model::{constraints, id, role, schema};
-use crate::report::{Failure, Issue, Issues, Outcome, quoted_list};
-use crate::words::{Pairs, is_boolean, is_score, pairs};
+use crate::report::{Failure, Outcome};
+use crate::words::pairs;
 
 /// One set: its resources and its options.
 struct Set {
@@ -47,7 +52,7 @@ pub(super) fn colocation(context: &mut Context<'_>, words: &[String]) -> Outcome
     }
     context.change(|context, doc| {
         if options.has("influence") {
-            schema::require(context, doc, schema::INFLUENCE, schema::UPGRADED)?;
+            schema::require(&mut context.env(), doc, schema::INFLUENCE, schema::UPGRADED)?;
         }
         check_in_turn(context, doc, &sets, &options)?;
         write(context, doc, "rsc_colocation", "colocation_set", &sets, &options)
@@ -64,11 +69,11 @@ pub(super) fn ticket(context: &mut Context<'_>, words: &[String]) -> Outcome {
         options.set("loss-policy", &policy);
     }
     context.change(|context, doc| {
-        let mut issues = Issues::default();
+        let mut issues = Reports::default();
         let named = sets.iter().flat_map(|set| &set.resources).map(String::as_str);
         super::check_resources(doc, named.filter(|name| !id::exists(doc, name)), &mut issues);
         context.settle(issues)?;
-        let mut issues = Issues::default();
+        let mut issues = Reports::default();
         for set in &sets {
             super::check_resources(doc, set.resources.iter().map(String::as_str), &mut issues);
             check_options(set, &mut issues);
@@ -130,7 +135,7 @@ fn is_schema_boolean(value: &str) -> bool {
     matches!(value, "0" | "1" | "false" | "true")
 }
 
-fn check_options(set: &Set, issues: &mut Issues) {
+fn check_options(set: &Set, issues: &mut Reports) {
     let mut check = Check::new(&set.options, "set", issues);
     check.names(&["action", "require-all", "role", "sequential"], Force::No);
     check.choice("action", ACTIONS, Force::No);
@@ -143,11 +148,11 @@ fn check_options(set: &Set, issues: &mut Issues) {
 fn check_in_turn(context: &mut Context<'_>, doc: &Document, sets: &[Set], options: &Pairs) -> Outcome {
     plainly(context, |issues| super::chosen_id(doc, "constraint id", options.value("id"), issues))?;
     for set in sets {
-        let mut issues = Issues::default();
+        let mut issues = Reports::default();
         check_options(set, &mut issues);
         context.settle(issues)?;
         for resource in &set.resources {
-            let mut issues = Issues::default();
+            let mut issues = Reports::default();
             super::check_resources(doc, [resource.as_str()].into_iter(), &mut issues);
             context.settle(issues)?;
         }
@@ -160,7 +165,8 @@ fn check_names_then_values(context: &mut Context<'_>, options: &Pairs, allowed: 
     plainly(context, |issues| Check::new(options, "", issues).names(allowed, Force::No))?;
     plainly(context, |issues| {
         if let Some(wrong) = options.value("score").filter(|score| !is_score(score)) {
-            issues.push(Issue::new(format!("invalid score '{wrong}', use integer or INFINITY or -INFINITY")));
+            issues
+                .push(Report::new(format!("invalid score '{wrong}', use integer or INFINITY or -INFINITY")));
         }
         let mut check = Check::new(options, "", issues);
         check.value("kind", &quoted_list(KINDS), Force::No, |kind| {
@@ -174,8 +180,8 @@ fn check_names_then_values(context: &mut Context<'_>, options: &Pairs, allowed: 
 }
 
 /// Checks, and says what is wrong without the closing line.
-fn plainly(context: &mut Context<'_>, check: impl FnOnce(&mut Issues)) -> Outcome {
-    let mut issues = Issues::default();
+fn plainly(context: &mut Context<'_>, check: impl FnOnce(&mut Reports)) -> Outcome {
+    let mut issues = Reports::default();
     check(&mut issues);
     if issues.0.is_empty() {
         return Ok(());

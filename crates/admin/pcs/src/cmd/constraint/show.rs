@@ -1,12 +1,13 @@
 //! Shows constraints: all, of one kind, or those of a place by resource or by node.
 
+use admin::rule;
+use admin::rule::Dates;
 use xml::{Document, Element};
 
 use super::{KINDS, export, former, of_kind, text};
 use crate::cmd::puppet;
 use crate::context::Context;
-use crate::export::Format;
-use crate::model::rule::{self, Dates};
+use crate::format::Format;
 use crate::report::{Failure, Outcome};
 use crate::words::typed;
 
@@ -177,7 +178,7 @@ pub(super) fn refuse_doubles(context: &mut Context<'_>, doubles: &[Element<'_>])
         .flat_map(|double| text::one(*double, true, Dates::AsWritten))
         .map(|line| format!("\n  {line}"));
     context.info(format!("Duplicate constraints:{}", lines.collect::<String>()));
-    let mut issues = crate::report::Issues::default();
-    issues.push(crate::report::Issue::forceable("Duplicate constraint already exists"));
+    let mut issues = admin::Reports::default();
+    issues.push(admin::Report::forceable("Duplicate constraint already exists"));
     context.settle(issues)
 }

@@ -1,11 +1,13 @@
 //! Constraints as people read them.
 
+use admin::export::sets;
+use admin::rule;
+use admin::rule::Dates;
+use base::is_true;
+use cib_model::role;
 use xml::{Document, Element};
 
 use super::{is_set, of_kind};
-use crate::model::rule::Dates;
-use crate::model::{nvset, role, rule};
-use crate::words::is_true;
 
 /// Names and values that are shown.
 pub(super) type Pairs = Vec<(&'static str, String)>;
@@ -54,7 +56,7 @@ pub(super) fn prefix(constraint: Element<'_>, name: &str) -> String {
 }
 
 fn line(pairs: &[(&'static str, String)]) -> Option<String> {
-    let shown: Vec<String> = pairs.iter().map(|(name, value)| nvset::show(name, value)).collect();
+    let shown: Vec<String> = pairs.iter().map(|(name, value)| sets::show(name, value)).collect();
     Some(shown.join(" ")).filter(|line| !line.is_empty())
 }
 

@@ -1,27 +1,31 @@
 //! Constraints that tie resources to a ticket, which one of several sites has.
 
+use admin::check::{Check, Force};
+use admin::report::quoted_list;
+use admin::{Report, Reports};
+use cib_model::find::constraints;
+use cib_model::{Pairs, find, id, role};
+
 use super::show::refuse_doubles;
 use super::{check_resources, chosen_id, of_kind};
-use crate::check::{Check, Force};
 use crate::context::Context;
-use crate::model::{constraints, find, id, role};
-use crate::report::{Failure, Issue, Issues, Outcome, quoted_list};
-use crate::words::{Pairs, pairs};
+use crate::report::{Failure, Outcome};
+use crate::words::pairs;
 
 /// What happens when the ticket is lost.
 const LOSS_POLICIES: &[&str] = &["fence", "stop", "freeze", "demote"];
 const ROLES: &[&str] = &["Promoted", "Started", "Stopped", "Unpromoted"];
 
 /// A resource would wait for ever for a ticket that booth cannot have.
-pub(super) fn check_name(ticket: &str, issues: &mut Issues) {
+pub(super) fn check_name(ticket: &str, issues: &mut Reports) {
     if ticket.is_empty() {
-        issues.push(Issue::new("required option 'ticket' is missing"));
+        issues.push(Report::new("required option 'ticket' is missing"));
     } else {
         issues.0.extend(crate::cmd::booth::wrong_ticket_name(ticket));
     }
 }
 
-pub(super) fn check_policy(options: &Pairs, issues: &mut Issues) {
+pub(super) fn check_policy(options: &Pairs, issues: &mut Reports) {
     let is_known = |given: &str| LOSS_POLICIES.contains(&given.to_lowercase().as_str());
     Check::new(options, "", issues).value("loss-policy", &quoted_list(LOSS_POLICIES), Force::No, is_known);
 }
@@ -46,15 +50,17 @@ pub(super) fn add(context: &mut Context<'_>, words: &[String]) -> Outcome {
     let policy = options.value("loss-policy").map(str::to_lowercase);
     let policy = policy.as_deref();
     context.change(|context, doc| {
-        let mut issues = Issues::default();
+        let mut issues = Reports::default();
         check_resources(doc, [resource.as_str()].into_iter(), &mut issues);
         check_name(ticket, &mut issues);
         Check::new(&options, "", &mut issues).names(&["id", "loss-policy"], Force::No);
         chosen_id(doc, "constraint id", options.value("id"), &mut issues);
         if let Some(wrong) = given_role.as_deref().filter(|role| !role::ALL.contains(role)) {
             let given = names.get(1).map_or(wrong, String::as_str);
-            issues
-                .push(Issue::new(format!("'{given}' is not a valid role value, use {}", quoted_list(ROLES))));
+            issues.push(Report::new(format!(
+                "'{given}' is not a valid role value, use {}",
+                quoted_list(ROLES)
+            )));
         }
         check_policy(&options, &mut issues);
         context.settle(issues)?;
@@ -137,7 +143,7 @@ mod tests {
     #[test]
     fn all_that_is_wrong_is_said_and_so_is_a_name_that_booth_refuses() {
         let faults = |line: &str| match run(&cib(&dummy("A")), line) {
-            Err(Failure::Issues(all)) => all.into_iter().map(|issue| issue.message).collect::<Vec<_>>(),
+            Err(Failure::Issues(all)) => all.into_iter().map(|issue| issue.to_string()).collect::<Vec<_>>(),
             other => panic!("{line}: {:?}", other.map(|(_, said)| said)),
         };
         let name = "booth ticket name 'T_1' is not valid, use up to 63 alphanumeric characters or dash";

@@ -3,13 +3,12 @@
 
 use std::path::{Path, PathBuf};
 
+use admin::files::SECRET;
+use admin::{Paths, dry_run, files, program};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 
-use crate::context::Paths;
-use crate::files::{self, SECRET};
 use crate::report::{Failure, Outcome};
-use crate::{dry_run, program};
 
 /// Of the server, and of the members.
 const SERVER: &str = "corosync-qnetd-certutil";
@@ -82,7 +81,7 @@ fn stored(output: &str, what: &str) -> Result<Vec<u8>, Failure> {
 /// True in a dry run, which tells what a tool would do, and not with which files.
 fn is_only_told(tool: &str, sentence: &str) -> Result<bool, Failure> {
     if dry_run::is_on() && !program::is_installed(tool) {
-        return Err(program::missing(tool));
+        return Err(program::missing(tool).into());
     }
     Ok(dry_run::instead(|| sentence.to_string()))
 }
@@ -95,7 +94,7 @@ pub(super) fn make(paths: &Paths) -> Outcome {
     if is_only_told(SERVER, "Certificates for the server of quorum devices are made.")? {
         return Ok(());
     }
-    program::must(SERVER, &["-i"], NOT_MADE).map(drop)
+    program::must(SERVER, &["-i"], NOT_MADE).map(drop).map_err(Failure::from)
 }
 
 /// The server signs what a cluster asks for.
@@ -120,7 +119,7 @@ pub(crate) fn trust(paths: &Paths, authority: &[u8]) -> Outcome {
     files::make_own_folder(folder)
         .and_then(|()| files::replace(&path, authority, files::PUBLIC))
         .map_err(|error| Failure::Error(format!("{NOT_MADE}: {}", files::reason(&error, &path))))?;
-    program::must(MEMBER, &["-i", "-c", &path.to_string_lossy()], NOT_MADE).map(drop)
+    program::must(MEMBER, &["-i", "-c", &path.to_string_lossy()], NOT_MADE).map(drop).map_err(Failure::from)
 }
 
 /// What a member asks the server to sign.
@@ -151,14 +150,14 @@ pub(crate) fn take(paths: &Paths, bundle: &[u8]) -> Outcome {
         return Ok(());
     }
     let file = Handed::new(&paths.qdevice_certificates, bundle, NOT_TAKEN)?;
-    program::must(MEMBER, &["-m", "-c", &file.path()], NOT_TAKEN).map(drop)
+    program::must(MEMBER, &["-m", "-c", &file.path()], NOT_TAKEN).map(drop).map_err(Failure::from)
 }
 
 /// Asks the member's database.
 fn listed(folder: &Path, words: &[&str]) -> Result<String, Failure> {
     let folder = folder.to_string_lossy();
     let words: Vec<&str> = ["-d", &*folder, "-L"].into_iter().chain(words.iter().copied()).collect();
-    program::must("certutil", &words, "Unable to read quorum device certificate")
+    program::must("certutil", &words, "Unable to read quorum device certificate").map_err(Failure::from)
 }
 
 /// What stands between the marks of a certificate, without line ends.

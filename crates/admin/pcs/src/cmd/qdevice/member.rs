@@ -1,14 +1,16 @@
 //! What the members of a cluster do for their quorum device: they get certificates from its server, and run the service
 //! that asks it for a vote.
 
+use admin::Report;
+use admin::model::conf::Section;
+use admin::remote::{Body, Host, ReplyError};
+
 use super::certificates::{self, decoded, encoded};
 use crate::cmd::cluster::setup::remote_text;
 use crate::cmd::cluster::spread::{Progress, spread};
 use crate::cmd::host::{call_all, load, timeout};
 use crate::context::Context;
-use crate::model::conf::Section;
-use crate::remote::{Body, Host, ReplyError};
-use crate::report::{Failure, Issue, Outcome};
+use crate::report::{Failure, Outcome};
 
 pub(crate) const SERVICE: &str = "corosync-qdevice";
 
@@ -44,12 +46,12 @@ fn ask(context: &mut Context<'_>, server: &Host, call: &str, body: &Body) -> Res
     let name = &server.name;
     match replies.into_values().next() {
         Some(Ok(text)) => decoded(&text)
-            .ok_or_else(|| Failure::issue(Issue::new(format!("{name}: Invalid format of response")))),
+            .ok_or_else(|| Failure::issue(Report::new(format!("{name}: Invalid format of response")))),
         Some(Err(error)) => {
             // It answers, and has none.
             let is_bare = matches!(error, ReplyError::Status { status: 400, .. });
             let next = is_bare.then(|| format!("pcs qdevice setup model net --enable --start   (on {name})"));
-            Err(Failure::issue(Issue { next, ..Issue::new(remote_text(&error)) }))
+            Err(Failure::issue(Report { next, ..Report::new(remote_text(&error)) }))
         }
         None => Err(Failure::Error(format!("{name}: no answer"))),
     }

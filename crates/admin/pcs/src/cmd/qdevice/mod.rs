@@ -6,10 +6,12 @@ use std::io::Read;
 pub(crate) mod certificates;
 pub(crate) mod member;
 
+use admin::report::quoted_list;
+use admin::{Report, Reports, program};
+
 use super::cluster::services;
 use crate::context::Context;
-use crate::program;
-use crate::report::{Failure, Issue, Issues, Outcome, quoted_list};
+use crate::report::{Failure, Outcome};
 use crate::router::Command;
 
 const SERVICE: &str = "corosync-qnetd";
@@ -239,7 +241,7 @@ fn need_unused(context: &mut Context<'_>) -> Outcome {
         return Ok(());
     }
     let text = format!("Quorum device is currently being used by cluster(s): {}", quoted_list(used));
-    context.settle(Issues(vec![Issue::forceable(text)]))
+    context.settle(Reports(vec![Report::forceable(text)]))
 }
 
 fn status(context: &mut Context<'_>, words: &[String]) -> Outcome {

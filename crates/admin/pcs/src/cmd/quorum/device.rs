@@ -1,18 +1,21 @@
 //! `pcs quorum device`: a vote from outside of the cluster. Its server is another host, see [`crate::cmd::qdevice`].
 
+use admin::check::{Check, Force};
+use admin::model::conf::Section;
+use admin::remote::Host;
+use admin::report::quoted_list;
+use admin::{Report, Reports, program};
+use cib_model::Pairs;
+
 use super::{WITHOUT_DEVICE, read, save, settle};
-use crate::check::{Check, Force};
 use crate::cmd::cluster::push::{self, Nameless, Skip, When};
 use crate::cmd::qdevice::certificates;
 use crate::cmd::qdevice::member::{self, Verb, device};
 use crate::cmd::sbd;
 use crate::context::Context;
-use crate::model::conf::Section;
-use crate::program;
-use crate::remote::Host;
-use crate::report::{Failure, Issue, Issues, Outcome, quoted_list};
+use crate::report::{Failure, Outcome};
 use crate::router::Command;
-use crate::words::{Pairs, groups, pairs};
+use crate::words::{groups, pairs};
 
 const DEVICE_OPTIONS: &[&str] = &["--force", "--skip-offline"];
 
@@ -113,7 +116,7 @@ impl Device {
     }
 
     /// `removable`: empty values take options away.
-    fn check(&self, model: &Pairs, is_net: bool, node_ids: &[String], removable: bool, issues: &mut Issues) {
+    fn check(&self, model: &Pairs, is_net: bool, node_ids: &[String], removable: bool, issues: &mut Reports) {
         if is_net {
             check_net(model, node_ids, removable, issues);
         }
@@ -132,8 +135,8 @@ impl Device {
         let names = ["interval", "mode", "sync_timeout", "timeout"];
         let unknown: Vec<&str> =
             rest.iter().map(|(name, _)| name).filter(|name| !names.contains(name)).collect();
-        if let Some(mut issue) = crate::agent::invalid_options(&unknown, names.into_iter(), "heuristics") {
-            issue.message.push_str(" and options matching patterns: 'exec_NAME'");
+        if let Some(mut issue) = admin::agent::invalid_options(&unknown, names.into_iter(), "heuristics") {
+            issue.kind = std::sync::Arc::new(format!("{issue} and options matching patterns: 'exec_NAME'"));
             issues.push(issue);
         }
         let mut heuristics = Check::new(&rest, "heuristics", issues).removable_if(removable);
@@ -143,7 +146,7 @@ impl Device {
         }
         if !removable {
             for (name, _) in programs.iter().filter(|(_, value)| value.is_empty()) {
-                issues.push(Issue::new(format!("{name} cannot be empty, use a command to be run")));
+                issues.push(Report::new(format!("{name} cannot be empty, use a command to be run")));
             }
         }
     }
@@ -155,11 +158,11 @@ fn is_name(name: &str) -> bool {
 }
 
 /// Unknown options may be forced, but none that the file cannot hold.
-fn check_letters(options: &Pairs, kind: &str, issues: &mut Issues) {
+fn check_letters(options: &Pairs, kind: &str, issues: &mut Reports) {
     let wrong: Vec<&str> = options.iter().map(|(name, _)| name).filter(|name| !is_name(name)).collect();
     if !wrong.is_empty() {
         let plural = if wrong.len() == 1 { "" } else { "s:" };
-        issues.push(Issue::new(format!(
+        issues.push(Report::new(format!(
             "invalid {kind} option{plural} {}, {kind} options may contain a-z A-Z 0-9 /_- characters only",
             quoted_list(wrong)
         )));
@@ -171,7 +174,7 @@ fn own((name, value): (&str, &str)) -> (String, String) {
 }
 
 fn is_positive(value: &str) -> bool {
-    crate::check::number(value).is_some_and(|number| number > 0)
+    admin::check::number(value).is_some_and(|number| number > 0)
 }
 
 const NET_OPTIONS: &[&str] = &[
@@ -185,7 +188,7 @@ const NET_OPTIONS: &[&str] = &[
     "tls",
 ];
 
-fn check_net(model: &Pairs, node_ids: &[String], removable: bool, issues: &mut Issues) {
+fn check_net(model: &Pairs, node_ids: &[String], removable: bool, issues: &mut Reports) {
     let mut check = Check::new(model, "quorum device model", issues);
     if !removable {
         check.required(&["algorithm", "host"]);
@@ -199,10 +202,10 @@ fn check_net(model: &Pairs, node_ids: &[String], removable: bool, issues: &mut I
     check.not_empty("host", "a qdevice host address");
     let mut check = check.removable_if(removable);
     check.value("connect_timeout", "an integer in range 1000..120000", Force::Yes, |value| {
-        crate::check::number(value).is_some_and(|ms| (1000..=120_000).contains(&ms))
+        admin::check::number(value).is_some_and(|ms| (1000..=120_000).contains(&ms))
     });
     check.choice("force_ip_version", &["0", "4", "6"], Force::Yes);
-    check.value("port", "a port number (1..65535)", Force::Yes, crate::check::is_port);
+    check.value("port", "a port number (1..65535)", Force::Yes, admin::check::is_port);
     let ties: Vec<&str> =
         ["lowest", "highest"].into_iter().chain(node_ids.iter().map(String::as_str)).collect();
     check.choice("tie_breaker", &ties, Force::Yes);
@@ -250,12 +253,12 @@ fn insert(
             "quorum device is already defined\nHint: try: pcs quorum device update, or pcs quorum device remove first",
         ));
     }
-    let mut issues = Issues::default();
+    let mut issues = Reports::default();
     let is_net = model == "net";
     if !is_net {
         let text = format!("'{model}' is not a valid model value, use 'net'");
         // Its options stand in a section of its name.
-        issues.push(Issue { forceable: is_name(model) || options.is_empty(), ..Issue::new(text) });
+        issues.push(Report { forceable: is_name(model) || options.is_empty(), ..Report::new(text) });
     }
     wanted.check(options, is_net, &node_ids(conf), false, &mut issues);
     context.settle(issues)?;
@@ -365,7 +368,7 @@ fn update_device(context: &mut Context<'_>, words: &[String]) -> Outcome {
     let conf = with_device(context, |context, quorum, ids| {
         let device = quorum.ensure("device");
         let model = device.value("model").unwrap_or_default().to_string();
-        let mut issues = Issues::default();
+        let mut issues = Reports::default();
         wanted.check(&options, model == "net", ids, true, &mut issues);
         context.settle(issues)?;
         set_all(device, &wanted.generic);
@@ -448,7 +451,7 @@ fn local(context: &mut Context<'_>, words: &[String]) -> Result<(Host, String), 
         return Err(Failure::usage("Expected arguments: <qnetd_host> <cluster_name>"));
     };
     if context.options.value("--corosync_conf").is_some() {
-        return Err(Failure::issue(Issue::new("This command does not support '--corosync_conf'")));
+        return Err(Failure::issue(Report::new("This command does not support '--corosync_conf'")));
     }
     Ok((crate::cmd::host::load(context)?.find(server), cluster.clone()))
 }
@@ -483,7 +486,7 @@ mod tests {
         for wrong in ["model net model net", "model=net", "x model net", "heuristics a=b heuristics c=d"] {
             assert!(parse(wrong).is_err(), "{wrong}");
         }
-        let mut issues = Issues::default();
+        let mut issues = Reports::default();
         check_net(&pairs(&["algorithm=x", "tls=maybe"]).unwrap(), &[], false, &mut issues);
         assert_eq!(issues.0.len(), 3);
     }

@@ -2,16 +2,20 @@
 
 pub(crate) mod device;
 
-use crate::check::{Check, Force};
+use admin::check::{Check, Force};
+use admin::model::conf::Section;
+use admin::model::quorum_state::QuorumState;
+use admin::report::quoted_list;
+use admin::{Report, Reports};
+use cib_model::Pairs;
+
 use crate::cmd::cluster::push::{When, push};
 use crate::cmd::qdevice::member::device;
 use crate::cmd::sbd;
 use crate::context::Context;
-use crate::model::conf::Section;
-use crate::model::quorum_state::QuorumState;
-use crate::report::{Failure, Issue, Issues, Outcome, quoted_list};
+use crate::report::{Failure, Outcome};
 use crate::router::Command;
-use crate::words::{Pairs, pairs};
+use crate::words::pairs;
 
 pub const COMMANDS: &[Command] = &[
     Command {
@@ -51,11 +55,11 @@ const WITHOUT_DEVICE: &[&str] = &["auto_tie_breaker", "last_man_standing", "last
 /// The engine's settings on this node, or in the file that the options name.
 pub(crate) fn read(context: &Context<'_>) -> Result<Section, Failure> {
     let path = &context.paths.corosync_conf;
-    let text = crate::files::read_text(path).map_err(|error| {
-        let reason = crate::files::reason(&error, path);
+    let text = admin::files::read_text(path).map_err(|error| {
+        let reason = admin::files::reason(&error, path);
         Failure::Error(format!("Unable to read Corosync configuration '{}': {reason}", path.display()))
     })?;
-    let unreadable = |error| Failure::issue(Issue::new(format!("Unable to parse corosync config: {error}")));
+    let unreadable = |error| Failure::issue(Report::new(format!("Unable to parse corosync config: {error}")));
     let mut conf = Section::parse(&text).map_err(unreadable)?;
     conf.unite();
     Ok(conf)
@@ -97,7 +101,7 @@ fn settle(conf: &mut Section) {
 /// Writes this node's file, or the one that the options name.
 pub(super) fn save(context: &Context<'_>, conf: &Section) -> Outcome {
     let path = &context.paths.corosync_conf;
-    crate::files::rewrite(path, conf.checked_text()?.as_bytes()).map_err(|e| {
+    admin::files::rewrite(path, conf.checked_text()?.as_bytes()).map_err(|e| {
         Failure::Error(format!("Unable to write Corosync configuration '{}': {e}", path.display()))
     })
 }
@@ -151,7 +155,7 @@ fn update(context: &mut Context<'_>, words: &[String]) -> Outcome {
     }
     let given = pairs(words)?;
     change(context, |context, conf| {
-        let mut issues = Issues::default();
+        let mut issues = Reports::default();
         check_options(&given, Some(conf), &mut issues);
         context.settle(issues)?;
         let quorum = conf.ensure("quorum");
@@ -159,7 +163,7 @@ fn update(context: &mut Context<'_>, words: &[String]) -> Outcome {
         given.sorted().into_iter().for_each(|(name, value)| quorum.set(name, value));
         update_two_node(conf);
         if broke_ties && context.options.value("--corosync_conf").is_none() {
-            let mut issues = Issues::default();
+            let mut issues = Reports::default();
             sbd::check_quorum(context, conf, &mut issues);
             context.settle(issues)?;
         }
@@ -168,7 +172,7 @@ fn update(context: &mut Context<'_>, words: &[String]) -> Outcome {
 }
 
 /// Checks quorum options: changes of `conf`, where an empty value removes one, or those of a new cluster.
-pub(super) fn check_options(given: &Pairs, conf: Option<&Section>, issues: &mut Issues) {
+pub(super) fn check_options(given: &Pairs, conf: Option<&Section>, issues: &mut Reports) {
     let mut check = Check::new(given, "quorum", issues);
     check.names(OPTIONS, Force::No);
     let mut check = check.removable_if(conf.is_some());
@@ -180,7 +184,7 @@ pub(super) fn check_options(given: &Pairs, conf: Option<&Section>, issues: &mut 
     let unfit: Vec<&str> =
         given.iter().map(|(name, _)| name).filter(|n| WITHOUT_DEVICE.contains(n)).collect();
     if !unfit.is_empty() && conf.and_then(device).is_some() {
-        issues.push(Issue::new(format!(
+        issues.push(Report::new(format!(
             "These options cannot be set when the cluster uses a quorum device: {}",
             quoted_list(unfit)
         )));
@@ -190,7 +194,7 @@ pub(super) fn check_options(given: &Pairs, conf: Option<&Section>, issues: &mut 
         given.value("last_man_standing").or_else(|| current?.value("last_man_standing")).unwrap_or("0");
     let window = given.value("last_man_standing_window").unwrap_or_default();
     if !matches!(window, "" | "0") && matches!(last_man, "" | "0") {
-        issues.push(Issue::new(
+        issues.push(Report::new(
             "If quorum option 'last_man_standing_window' is enabled, quorum option 'last_man_standing' must be enabled as \
              well",
         ));
@@ -225,7 +229,7 @@ fn unblock(context: &mut Context<'_>, words: &[String]) -> Outcome {
         return Ok(());
     }
     absent.iter().try_for_each(|node| super::fencing::confirm_off(node))?;
-    crate::orders::stop_waiting_for_all(&mut map)
+    admin::daemon_calls::stop_waiting_for_all(&mut map)
         .map_err(|error| Failure::Error(format!("unable to cancel waiting for nodes: {error}")))?;
     context.info("Quorum unblocked");
     context.info("Waiting for nodes canceled");

@@ -1,14 +1,15 @@
 //! `pcs resource bundle`: containers with a resource in them.
 
+use admin::check::{Check, Force, is_port, number};
+use admin::{Report, Reports};
+use cib_model::find::{CONTAINERS, container};
+use cib_model::{Pairs, find, id, nvset};
 use xml::{Document, Element, NodeId};
 
 use super::{change_and_show, change_and_wait};
-use crate::check::{Check, Force, is_port, number};
 use crate::context::Context;
-use crate::model::find::{CONTAINERS, container};
-use crate::model::{find, id, nvset};
-use crate::report::{Failure, Issue, Issues, Outcome};
-use crate::words::{Pairs, groups, joined, pairs};
+use crate::report::{Failure, Outcome};
+use crate::words::{groups, joined, pairs};
 
 const CONTAINER_OPTIONS: &[&str] =
     &["image", "network", "options", "promoted-max", "replicas", "replicas-per-host", "run-command"];
@@ -100,7 +101,7 @@ impl Wanted {
         Ok(wanted)
     }
 
-    fn check_container(&self, issues: &mut Issues) {
+    fn check_container(&self, issues: &mut Reports) {
         let mut check = Check::new(&self.container, "container", issues);
         check.names(CONTAINER_OPTIONS, Force::Yes);
         check.required(&["image"]);
@@ -110,7 +111,7 @@ impl Wanted {
         check.positive("replicas-per-host");
     }
 
-    fn check_network(&self, removable: bool, issues: &mut Issues) {
+    fn check_network(&self, removable: bool, issues: &mut Reports) {
         let mut check = Check::new(&self.network, "network", issues);
         if removable {
             check = check.removable();
@@ -122,17 +123,17 @@ impl Wanted {
         });
     }
 
-    fn check_maps(&self, doc: &Document, bundle_id: &str, issues: &mut Issues) {
+    fn check_maps(&self, doc: &Document, bundle_id: &str, issues: &mut Reports) {
         // What the command itself makes is not in the configuration yet.
         let mut made = vec![bundle_id.to_string()];
-        let mut check_id = |map: &Pairs, what: &str, issues: &mut Issues| {
+        let mut check_id = |map: &Pairs, what: &str, issues: &mut Reports| {
             let Some(given) = map.value("id") else { return };
             let mut faults = id::faults_of_new(doc, what, given);
             if faults.is_empty() && made.iter().any(|id| id == given) {
                 faults.push(format!("'{given}' already exists"));
             }
             made.push(given.to_string());
-            issues.0.extend(faults.into_iter().map(Issue::new));
+            issues.0.extend(faults.into_iter().map(Report::new));
         };
         for map in &self.ports {
             Check::new(map, "port-map", issues).names(PORT_OPTIONS, Force::Yes);
@@ -155,9 +156,9 @@ impl Wanted {
         }
     }
 
-    fn check_meta(&self, issues: &mut Issues) {
+    fn check_meta(&self, issues: &mut Reports) {
         if self.meta.iter().any(|(_, value)| !value.is_empty()) {
-            issues.push(Issue::warning("Meta attributes of bundle are not validated"));
+            issues.push(Report::warning("Meta attributes of bundle are not validated"));
         }
     }
 
@@ -234,7 +235,7 @@ fn find_bundle(doc: &Document, bundle_id: &str, with_containers: bool) -> Result
         })
     })?;
     if with_containers && container(doc.element(bundle)).is_none() {
-        return Err(Failure::issue(Issue::new(format!(
+        return Err(Failure::issue(Report::new(format!(
             "Bundle '{bundle_id}' uses unsupported container type, therefore it is not possible to set its container \
              options. Supported container types are: 'docker', 'podman'"
         ))));
@@ -256,13 +257,13 @@ pub(super) fn create(context: &mut Context<'_>, words: &[String]) -> Outcome {
     let options: Vec<&str> = container.iter().copied().filter(|word| word.contains('=')).collect();
     let wanted = Wanted::new(&found, &options)?;
     change_and_wait(context, std::slice::from_ref(bundle_id), |context, doc| {
-        let mut issues = Issues::default();
-        issues.0.extend(id::faults_of_new(doc, "bundle name", bundle_id).into_iter().map(Issue::new));
+        let mut issues = Reports::default();
+        issues.0.extend(id::faults_of_new(doc, "bundle name", bundle_id).into_iter().map(Report::new));
         if CONTAINERS.contains(&kind) {
             wanted.check_container(&mut issues);
         } else {
             let text = format!("'{kind}' is not a valid container type value, use 'docker', 'podman'");
-            issues.push(Issue::new(text));
+            issues.push(Report::new(text));
         }
         wanted.check_network(false, &mut issues);
         wanted.check_maps(doc, bundle_id, &mut issues);
@@ -286,7 +287,7 @@ pub(super) fn reset(context: &mut Context<'_>, words: &[String]) -> Outcome {
     change_and_wait(context, std::slice::from_ref(bundle_id), |context, doc| {
         let bundle = find_bundle(doc, bundle_id, true)?;
         clear(doc, bundle);
-        let mut issues = Issues::default();
+        let mut issues = Reports::default();
         wanted.check_container(&mut issues);
         wanted.check_network(false, &mut issues);
         wanted.check_maps(doc, bundle_id, &mut issues);
@@ -321,7 +322,7 @@ pub(super) fn update(context: &mut Context<'_>, words: &[String]) -> Outcome {
     let wanted = Wanted::update(&split(rest)?)?;
     change_and_show(context, std::slice::from_ref(bundle_id), |context, doc| {
         let bundle = find_bundle(doc, bundle_id, !wanted.container.is_empty())?;
-        let mut issues = Issues::default();
+        let mut issues = Reports::default();
         check_container_update(doc.element(bundle), &wanted, &mut issues);
         check_reachable(doc.element(bundle), &wanted.network, &mut issues);
         wanted.check_network(doc.child(bundle, "network").is_some(), &mut issues);
@@ -338,12 +339,12 @@ pub(super) fn update(context: &mut Context<'_>, words: &[String]) -> Outcome {
                     None if id::find(doc, wanted).is_some_and(|found| found.name() == name) => {
                         let text =
                             format!("{name} '{wanted}' exists but does not belong to bundle '{bundle_id}'");
-                        issues.push(Issue::new(text));
+                        issues.push(Report::new(text));
                     }
                     None if id::exists(doc, wanted) => {
-                        issues.push(Issue::new(id::absent(doc, label, wanted)))
+                        issues.push(Report::new(id::absent(doc, label, wanted)))
                     }
-                    None => issues.push(Issue::new(format!(
+                    None => issues.push(Report::new(format!(
                         "there is no {label} '{wanted}' in the bundle '{bundle_id}'"
                     ))),
                 }
@@ -359,7 +360,7 @@ pub(super) fn update(context: &mut Context<'_>, words: &[String]) -> Outcome {
     })
 }
 
-fn check_container_update(bundle: Element<'_>, wanted: &Wanted, issues: &mut Issues) {
+fn check_container_update(bundle: Element<'_>, wanted: &Wanted, issues: &mut Reports) {
     let mut check = Check::new(&wanted.container, "container", issues).removable();
     check.names(CONTAINER_OPTIONS, Force::Yes);
     check.not_empty("image", "image name");
@@ -369,7 +370,7 @@ fn check_container_update(bundle: Element<'_>, wanted: &Wanted, issues: &mut Iss
     let old = container(bundle).is_some_and(|container| container.attr("masters").is_some());
     let given = |name: &str| wanted.container.value(name);
     if old && given("promoted-max").is_some_and(|value| !value.is_empty()) && given("masters") != Some("") {
-        issues.push(Issue::new(
+        issues.push(Report::new(
             "Cannot set container option 'promoted-max' because container option 'masters' is already set",
         ));
     }
@@ -379,7 +380,7 @@ fn check_container_update(bundle: Element<'_>, wanted: &Wanted, issues: &mut Iss
 const WAYS: [&str; 2] = ["control-port", "ip-range-start"];
 
 /// The cluster talks to the resource in a container by its port or its address.
-fn check_reachable(bundle: Element<'_>, network: &Pairs, issues: &mut Issues) {
+fn check_reachable(bundle: Element<'_>, network: &Pairs, issues: &mut Reports) {
     let (Some(inner), Some(old)) = (bundle.child("primitive"), bundle.child("network")) else { return };
     let before = WAYS.iter().any(|name| old.attr(name).is_some());
     let after =
@@ -398,8 +399,8 @@ pub(super) fn is_reachable(bundle: Element<'_>) -> bool {
     WAYS.iter().any(has)
 }
 
-pub(super) fn out_of_reach(resource: &str, bundle: &str) -> Issue {
-    Issue::forceable(format!(
+pub(super) fn out_of_reach(resource: &str, bundle: &str) -> Report {
+    Report::forceable(format!(
         "Resource '{resource}' will not be accessible by the cluster inside bundle '{bundle}', at least one of bundle \
          options 'control-port' or 'ip-range-start' has to be specified"
     ))

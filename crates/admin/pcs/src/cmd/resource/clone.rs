@@ -2,15 +2,18 @@
 
 use std::collections::BTreeMap;
 
+use admin::agent::{AgentName, Library, Metadata};
+use admin::{Report, Reports};
+use cib_model::find::{constraints, resources};
+use cib_model::{Pairs, find, id, nvset, role};
 use xml::{Document, NodeId};
 
 use super::{change_and_show, change_then_show};
-use crate::agent::{AgentName, Library, Metadata};
 use crate::cmd::kinds::resources_only;
 use crate::context::Context;
-use crate::model::{constraints, find, id, nvset, resources, role};
-use crate::report::{Failure, Issue, Issues, Outcome};
-use crate::words::{self, Pairs, groups};
+use crate::report::{Failure, Outcome};
+use crate::words;
+use crate::words::groups;
 
 pub(super) fn clone(context: &mut Context<'_>, words: &[String]) -> Outcome {
     make(context, words, false)
@@ -88,16 +91,16 @@ pub(super) fn check_clone_options(
     node: NodeId,
     meta: &Pairs,
 ) -> Outcome {
-    let issues = Issues(unfit_inside(context, doc, node, meta));
+    let issues = Reports(unfit_inside(context, doc, node, meta));
     let checked = context.settle(issues);
     context.plainly(checked)
 }
 
 /// What speaks against options of a clone in the agents of the resources that it has.
-pub(super) fn unfit_inside(context: &Context<'_>, doc: &Document, node: NodeId, meta: &Pairs) -> Vec<Issue> {
+pub(super) fn unfit_inside(context: &Context<'_>, doc: &Document, node: NodeId, meta: &Pairs) -> Vec<Report> {
     let library = Library::new(&context.paths.agents);
     // Agents take their time, and only an option that is about them needs their word.
-    let is_asked = meta.value("promotable").is_some_and(words::is_true);
+    let is_asked = meta.value("promotable").is_some_and(base::is_true);
     let mut known = BTreeMap::new();
     let mut issues = Vec::new();
     for primitive in find::primitives_in(doc, node) {
@@ -114,7 +117,7 @@ pub(super) fn unfit_inside(context: &Context<'_>, doc: &Document, node: NodeId, 
         });
         match described {
             Ok(metadata) => issues.extend(unfit(metadata, meta, &owner)),
-            Err(error) => issues.push(Issue::forceable(error.to_string())),
+            Err(error) => issues.push(Report::forceable(error.to_string())),
         }
     }
     issues
@@ -136,15 +139,15 @@ pub(super) fn modernise(doc: &mut Document, master: NodeId) {
 
 /// What of a clone an agent cannot do. Only OCF agents are told which instance or role they are, and those of OCF 1.1 say
 /// whether they can be promoted; of older and unknown ones it is not known that they cannot.
-pub(super) fn unfit(metadata: &Metadata, meta: &Pairs, owner: &str) -> Vec<Issue> {
+pub(super) fn unfit(metadata: &Metadata, meta: &Pairs, owner: &str) -> Vec<Report> {
     let is_ocf = metadata.name.class == "ocf";
-    let is_wanted = |option: &&str| meta.value(option).is_some_and(words::is_true);
+    let is_wanted = |option: &&str| meta.value(option).is_some_and(base::is_true);
     let has = |action: &str| metadata.actions.iter().any(|a| a.name == action);
     let cannot = metadata.ocf_1_1 && !(has("promote") && has("demote"));
     let is_unfit = |option: &&str| !is_ocf || (*option == "promotable" && cannot);
-    let issue = |option| Issue {
+    let issue = |option| Report {
         forceable: is_ocf,
-        ..Issue::new(format!(
+        ..Report::new(format!(
             "Clone option '{option}' is not compatible with '{}' resource agent{owner}",
             metadata.name
         ))

@@ -1,16 +1,17 @@
 //! `pcs resource create`.
 
+use admin::agent::{AgentError, AgentName, Library, Metadata};
+use admin::model::schema;
+use admin::{Report, Reports, agent};
+use cib_model::find::resources;
+use cib_model::{Pairs, find, id, nodes, nvset, role};
 use xml::{Document, NodeId};
 
 use super::create_words::{self, Place};
-use super::opinion;
-use super::{change_and_wait, clone, missing};
-use crate::agent::{self, AgentError, AgentName, Library, Metadata};
+use super::{change_and_wait, clone, missing, opinion};
 use crate::cmd::cluster::remote::{address_in_use, guest_conflicts, member_conflicts};
 use crate::context::Context;
-use crate::model::{find, id, nodes, nvset, resources, role, schema};
-use crate::report::{Failure, Issue, Issues, Message, Outcome};
-use crate::words::Pairs;
+use crate::report::{Failure, Message, Outcome};
 
 /// A primitive as the user described it.
 #[derive(Debug, Clone, Default)]
@@ -42,7 +43,7 @@ pub(super) fn create(context: &mut Context<'_>, words: &[String]) -> Outcome {
         noun: "resource",
     };
     if agent.starts_with("stonith:") {
-        return Err(Failure::issue(Issue::new(
+        return Err(Failure::issue(Report::new(
             "This command does not accept stonith resource. Use 'pcs stonith create' command instead.",
         )));
     }
@@ -68,10 +69,10 @@ fn add_in_place(
 ) -> Outcome {
     if let Place::Clone { meta, .. } = place {
         let issues = clone::unfit(metadata, meta, "");
-        context.settle(Issues(issues))?;
+        context.settle(Reports(issues))?;
     }
     if new.operations.iter().any(|operation| operation.value("on-fail") == Some("demote")) {
-        schema::require(context, doc, schema::DEMOTE, schema::UPGRADED)?;
+        schema::require(&mut context.env(), doc, schema::DEMOTE, schema::UPGRADED)?;
     }
     let issues = remote_by_hand(context, doc, new, &metadata.name);
     context.settle(issues)?;
@@ -81,28 +82,28 @@ fn add_in_place(
 }
 
 /// What can be said about the place before the resource is looked at. What does not end the command is returned.
-fn check_place(context: &mut Context<'_>, doc: &Document, place: &Place) -> Result<Issues, Failure> {
-    let mut issues = Issues::default();
+fn check_place(context: &mut Context<'_>, doc: &Document, place: &Place) -> Result<Reports, Failure> {
+    let mut issues = Reports::default();
     match place {
         Place::Clone { id: clone_id, meta } => {
             if let Some(clone_id) = clone_id {
-                issues.0.extend(id::faults("id", clone_id).into_iter().map(Issue::new));
+                issues.0.extend(id::faults("id", clone_id).into_iter().map(Report::new));
                 if id::exists(doc, clone_id) {
-                    issues.push(Issue::new(format!("'{clone_id}' already exists")));
+                    issues.push(Report::new(format!("'{clone_id}' already exists")));
                 }
             }
             if meta.iter().any(|(_, value)| !value.is_empty()) {
-                issues.push(Issue::warning("Meta attributes of clone are not validated"));
+                issues.push(Report::warning("Meta attributes of clone are not validated"));
             }
             context.settle(issues)?;
-            return Ok(Issues::default());
+            return Ok(Reports::default());
         }
         Place::Group { id: group, beside } => {
             if let Some((other, _)) = beside.as_ref().filter(|(other, _)| !id::exists(doc, other)) {
                 return Err(Failure::issue(missing(doc, other, "")));
             }
             if !id::exists(doc, group) {
-                issues.0.extend(id::faults("group name", group).into_iter().map(Issue::new));
+                issues.0.extend(id::faults("group name", group).into_iter().map(Report::new));
             }
         }
         Place::Top | Place::Bundle(_) => {}
@@ -111,10 +112,10 @@ fn check_place(context: &mut Context<'_>, doc: &Document, place: &Place) -> Resu
 }
 
 /// Connections to remote nodes and guests are made by commands of their own, which prepare the nodes as well.
-fn remote_by_hand(context: &Context<'_>, doc: &Document, new: &NewPrimitive, agent: &AgentName) -> Issues {
-    let mut issues = Issues::default();
+fn remote_by_hand(context: &Context<'_>, doc: &Document, new: &NewPrimitive, agent: &AgentName) -> Reports {
+    let mut issues = Reports::default();
     let by_hand = |what: &str, command: &str| {
-        Issue::forceable(format!(
+        Report::forceable(format!(
             "this command is not sufficient for creating a {what}, use 'pcs cluster node {command}'"
         ))
     };
@@ -122,7 +123,7 @@ fn remote_by_hand(context: &Context<'_>, doc: &Document, new: &NewPrimitive, age
         issues.push(by_hand("remote connection", "add-remote"));
         let address = new.options.value("server").unwrap_or(&new.id);
         if nodes::remotes(doc).iter().any(|node| node.address == address) {
-            issues.push(Issue::new(address_in_use(address)));
+            issues.push(Report::new(address_in_use(address)));
         }
         issues.0.extend(member_conflicts(context, None, Some(address)));
     }
@@ -164,11 +165,11 @@ fn accept(context: &mut Context<'_>, agent: &str, found: Found) -> Result<Metada
         }
         Ok((_, Err(error))) | Err(error) => error,
     };
-    Err(Failure::issue(Issue {
+    Err(Failure::issue(Report {
         near: error.near().map(str::to_string),
         next: error.next().map(str::to_string),
         forceable: error.forceable(),
-        ..Issue::new(error.to_string())
+        ..Report::new(error.to_string())
     }))
 }
 
@@ -182,7 +183,7 @@ pub fn add_primitive(
     new: &NewPrimitive,
     metadata: &Metadata,
 ) -> Result<NodeId, Failure> {
-    insert(context, doc, new, metadata, Issues::default())
+    insert(context, doc, new, metadata, Reports::default())
 }
 
 /// The same after something else was checked; what is wrong with it is said together with what is wrong here.
@@ -191,10 +192,10 @@ fn insert(
     doc: &mut Document,
     new: &NewPrimitive,
     metadata: &Metadata,
-    earlier: Issues,
+    earlier: Reports,
 ) -> Result<NodeId, Failure> {
     if id::exists(doc, &new.id) {
-        earlier.0.iter().for_each(|issue| context.message(issue.to_message()));
+        earlier.0.iter().for_each(|issue| context.message(Message::from(issue)));
         // Said without the closing line, as it is found before anything is checked.
         context.message(Message::Error(format!("'{}' already exists", new.id)));
         if find::resource(doc, &new.id).is_some() {
@@ -207,7 +208,7 @@ fn insert(
         return Err(Failure::Exit(1));
     }
     if let Err(message) = id::validate(&format!("{} name", new.noun), &new.id) {
-        earlier.0.iter().for_each(|issue| context.message(issue.to_message()));
+        earlier.0.iter().for_each(|issue| context.message(Message::from(issue)));
         context.message(Message::Error(message));
         return Err(Failure::Exit(1));
     }
@@ -222,15 +223,15 @@ fn insert(
         &mut issues,
         &mut warnings,
     );
-    context.settle(Issues(issues))?;
+    context.settle(Reports(issues))?;
     for warning in warnings {
         context.warn(warning);
     }
     let mut issues = agent::instance_attributes(metadata, &new.options, None, doc);
     let kind = if new.noun == "stonith" { "Stonith" } else { "Resource" };
     let idle = crate::cmd::meta_names::unknown(kind, new.meta.iter());
-    issues.extend(idle.map(Issue::warning));
-    context.settle(Issues(issues))?;
+    issues.extend(idle.map(Report::warning));
+    context.settle(Reports(issues))?;
     let options = new.options.iter().map(|(name, value)| (name.to_string(), value.to_string())).collect();
     let opinion = opinion::ask(context, metadata, &new.id, None, &options);
     context.settle(opinion)?;
@@ -302,7 +303,7 @@ fn put(context: &mut Context<'_>, doc: &mut Document, primitive: NodeId, place: 
         }
         Place::Bundle(bundle) => put_in_bundle(context, doc, primitive, bundle),
         Place::Group { id: group_id, beside } => {
-            let wrong = |text: String| Err(Failure::issue(Issue::new(text)));
+            let wrong = |text: String| Err(Failure::issue(Report::new(text)));
             if doc.attr(primitive, "id") == Some(group_id) {
                 return Err(Failure::Error(format!("'{group_id}' already exists")));
             }
@@ -346,7 +347,7 @@ fn put_in_bundle(
     }
     if !super::bundle::is_reachable(doc.element(bundle)) {
         let inner = doc.attr(primitive, "id").unwrap_or_default();
-        let issues = Issues(vec![super::bundle::out_of_reach(inner, bundle_id)]);
+        let issues = Reports(vec![super::bundle::out_of_reach(inner, bundle_id)]);
         context.settle(issues)?;
     }
     if let Some(inside) = doc.child(bundle, "primitive") {
@@ -391,8 +392,8 @@ mod tests {
         let mut sink = crate::report::Kept::default();
         let mut context = Context {
             options: crate::options::Options::default(),
-            paths: crate::context::Paths::default(),
-            store: Box::new(crate::store::MemoryStore(doc.clone())),
+            paths: admin::Paths::default(),
+            store: Box::new(admin::store::MemoryStore(doc.clone())),
             sink: &mut sink,
             command: "",
         };
@@ -424,7 +425,7 @@ mod tests {
     fn problems_are_found_together() {
         let mut doc = cib("");
         let Err(Failure::Issues(issues)) = add(&mut doc, "ipp=1.2.3.4") else { panic!("accepted") };
-        let texts: Vec<String> = issues.iter().map(Issue::text).collect();
+        let texts: Vec<String> = issues.iter().map(crate::report::report_text).collect();
         assert_eq!(
             texts,
             [

@@ -3,9 +3,12 @@
 //! Today `op` and `meta` behind `clone`, `promotable` or `bundle` still describe the resource itself, with a warning.
 //! `--future` chooses the grammar in which they describe what they stand behind.
 
+use cib_model::Pairs;
+
 use crate::context::Context;
 use crate::report::Failure;
-use crate::words::{self, Pairs, joined, split};
+use crate::words;
+use crate::words::{joined, split};
 
 /// What is said behind one keyword, in the order of the line.
 type Parts<'a> = Vec<(&'a str, Vec<&'a str>)>;

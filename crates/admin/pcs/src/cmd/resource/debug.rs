@@ -2,9 +2,11 @@
 
 use std::process::Command;
 
+use admin::Report;
+use cib_model::find;
+
 use crate::context::Context;
-use crate::model::find;
-use crate::report::{Failure, Issue, Outcome};
+use crate::report::{Failure, Outcome};
 
 /// Words of the commands, and what crm_resource calls them.
 const ACTIONS: &[(&str, &str)] = &[
@@ -36,7 +38,7 @@ pub(super) fn run(context: &mut Context<'_>, words: &[String]) -> Outcome {
     if context.force() {
         command.arg("--force");
     }
-    let output = crate::program::output(&mut command)
+    let output = admin::program::output(&mut command)
         .map_err(|error| Failure::Error(format!("crm_resource: {error}")))?;
     let text =
         [output.stdout, output.stderr].map(|text| String::from_utf8_lossy(&text).into_owned()).concat();
@@ -58,7 +60,7 @@ fn check(context: &mut Context<'_>, resource: &str, word: &str) -> Outcome {
         )));
     };
     if find::is_stonith(doc.element(node)) {
-        return Err(Failure::issue(Issue::new("This command does not accept stonith resource.")));
+        return Err(Failure::issue(Report::new("This command does not accept stonith resource.")));
     }
     let inside: Vec<&str> =
         find::primitives_in(&doc, node).into_iter().filter_map(|inner| doc.attr(inner, "id")).collect();

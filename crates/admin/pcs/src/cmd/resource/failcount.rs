@@ -2,11 +2,11 @@
 
 use std::collections::BTreeMap;
 
+use cib_model::nvset;
 use xml::Document;
 
 use super::history;
 use crate::context::Context;
-use crate::model::nvset;
 use crate::report::Outcome;
 
 /// What is counted together: resource, node, and with `--full` operation and interval.
@@ -102,8 +102,9 @@ fn counter(name: &str) -> Option<(&str, &str, u64)> {
 
 #[cfg(test)]
 mod tests {
-    use crate::testing::run;
     use xml::Document;
+
+    use crate::testing::run;
 
     #[test]
     fn counts_are_told_apart_when_asked() {

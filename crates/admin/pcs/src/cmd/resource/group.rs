@@ -1,11 +1,14 @@
 //! Groups.
 
+use admin::report::quoted_list;
+use admin::{Report, Reports};
+use cib_model::find::resources;
+use cib_model::{find, id, removal};
 use xml::{Document, NodeId};
 
 use super::{change_and_show, change_then_show, missing};
 use crate::context::Context;
-use crate::model::{find, id, removal, resources};
-use crate::report::{Failure, Issue, Issues, Outcome, quoted_list};
+use crate::report::{Failure, Outcome};
 
 /// The group with this id, made at the end of the resources when there is none.
 ///
@@ -16,12 +19,12 @@ pub(super) fn group_or_new(doc: &mut Document, group_id: &str) -> Result<NodeId,
         if doc.name(found) == "group" {
             return Ok(found);
         }
-        return Err(Failure::issue(Issue::new(format!("'{group_id}' is not a group"))));
+        return Err(Failure::issue(Report::new(format!("'{group_id}' is not a group"))));
     }
     if id::exists(doc, group_id) {
-        return Err(Failure::issue(Issue::new(format!("'{group_id}' is not a group"))));
+        return Err(Failure::issue(Report::new(format!("'{group_id}' is not a group"))));
     }
-    id::validate("group name", group_id).map_err(|e| Failure::issue(Issue::new(e)))?;
+    id::validate("group name", group_id).map_err(|e| Failure::issue(Report::new(e)))?;
     let top = resources(doc);
     Ok(doc.append_with(top, "group", &[("id", group_id)]))
 }
@@ -41,16 +44,16 @@ pub(super) fn add(context: &mut Context<'_>, words: &[String]) -> Outcome {
         if let Some(other) = beside.filter(|other| !id::exists(doc, other)) {
             return Err(Failure::issue(missing(doc, other, "")));
         }
-        let mut issues = Issues::default();
+        let mut issues = Reports::default();
         if !id::exists(doc, group_id) {
-            issues.0.extend(id::faults("group name", group_id).into_iter().map(Issue::new));
+            issues.0.extend(id::faults("group name", group_id).into_iter().map(Report::new));
         }
         let nodes = members_to_move(doc, members, &mut issues);
         let group = find::resource(doc, group_id).filter(|found| doc.name(*found) == "group");
         if group.is_some() || !id::exists(doc, group_id) {
             check_members(doc, group, group_id, &nodes, beside, &mut issues);
         } else {
-            issues.push(Issue::new(format!("'{group_id}' is not a group")));
+            issues.push(Report::new(format!("'{group_id}' is not a group")));
         }
         context.settle(issues)?;
         let group = group_or_new(doc, group_id)?;
@@ -79,7 +82,7 @@ pub(super) fn check_emptied(doc: &Document, target: Option<NodeId>, moved: &[Nod
         if going.any(|node| removal::is_named(doc, node)) {
             let id = doc.attr(group, "id").unwrap_or_default();
             let plural = if members.len() == 1 { "" } else { "s" };
-            return Err(Failure::issue(Issue::new(format!(
+            return Err(Failure::issue(Report::new(format!(
                 "Unable to move resource{plural} {} as it would leave group '{id}' empty. Please, use the 'pcs resource \
                  ungroup {id}' command first.",
                 quoted_list(members.iter().filter_map(|member| doc.attr(*member, "id")))
@@ -90,7 +93,7 @@ pub(super) fn check_emptied(doc: &Document, target: Option<NodeId>, moved: &[Nod
 }
 
 /// The resources that are there, with what speaks against any of them.
-fn members_to_move(doc: &Document, members: &[String], issues: &mut Issues) -> Vec<NodeId> {
+fn members_to_move(doc: &Document, members: &[String], issues: &mut Reports) -> Vec<NodeId> {
     let absent = members.iter().filter(|member| !id::exists(doc, member));
     issues.0.extend(absent.map(|member| missing(doc, member, "")));
     let mut nodes = Vec::new();
@@ -102,16 +105,16 @@ fn members_to_move(doc: &Document, members: &[String], issues: &mut Issues) -> V
         let outer = doc.parent(node).map_or("", |p| doc.name(p));
         let what = if find::is_stonith(found) { "stonith" } else { kind };
         if !find::is_resource(kind) {
-            issues.push(Issue::new(format!("'{member}' is not a resource")));
+            issues.push(Report::new(format!("'{member}' is not a resource")));
         } else if what != "primitive" {
             let what = if what == "master" { "clone" } else { what };
-            issues.push(Issue::new(format!(
+            issues.push(Report::new(format!(
                 "'{member}' is a {what} resource, {what} resources cannot be put into a group"
             )));
         } else if matches!(outer, "clone" | "master" | "bundle") {
             let outer_id = doc.parent(node).and_then(|p| doc.attr(p, "id")).unwrap_or_default();
             let outer = if outer == "master" { "clone" } else { outer };
-            issues.push(Issue::new(format!(
+            issues.push(Report::new(format!(
                 "'{member}' cannot be put into a group because its parent '{outer_id}' is a {outer} resource"
             )));
         }
@@ -126,12 +129,12 @@ fn check_members(
     group_id: &str,
     nodes: &[NodeId],
     beside: Option<&str>,
-    issues: &mut Issues,
+    issues: &mut Reports,
 ) {
     let id = |node: &NodeId| doc.attr(*node, "id").unwrap_or_default();
     if nodes.is_empty() {
         let text = format!("Cannot modify group '{group_id}', no resources to add or remove specified");
-        issues.push(Issue::new(text));
+        issues.push(Report::new(text));
     }
     let mut twice: Vec<&str> = nodes
         .iter()
@@ -141,7 +144,7 @@ fn check_members(
         .collect();
     twice.dedup();
     if !twice.is_empty() {
-        issues.push(Issue::new(format!(
+        issues.push(Report::new(format!(
             "Resources to add or remove must be unique, duplicate resources: {}",
             quoted_list(twice)
         )));
@@ -152,7 +155,7 @@ fn check_members(
         let inside: Vec<&str> = nodes.iter().filter(|node| is_inside(node)).map(id).collect();
         if !inside.is_empty() {
             let (plural, they) = if inside.len() == 1 { ("", "it is") } else { ("s", "they are") };
-            issues.push(Issue::new(format!(
+            issues.push(Report::new(format!(
                 "Cannot add resource{plural} {}, {they} already present in group '{group_id}'",
                 quoted_list(inside)
             )));
@@ -161,12 +164,12 @@ fn check_members(
     };
     let other_node = id::find(doc, other).map(|found| found.id());
     if !other_node.as_ref().is_some_and(is_inside) {
-        issues.push(Issue::new(format!(
+        issues.push(Report::new(format!(
             "There is no resource '{other}' in the group '{group_id}', cannot add resources next to it"
         )));
     }
     if other_node.is_some_and(|node| nodes.contains(&node)) {
-        issues.push(Issue::new(format!("Cannot put resource '{other}' next to itself")));
+        issues.push(Report::new(format!("Cannot put resource '{other}' next to itself")));
     }
 }
 

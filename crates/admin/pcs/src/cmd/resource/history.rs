@@ -1,13 +1,14 @@
 //! What the cluster remembers of resources: cleanup, refresh.
 
+use admin::Report;
+use admin::daemon_calls::Memory;
+use cib_model::{find, nodes};
 use pacemaker_client::{FailedOperation, histories};
 use xml::Document;
 
 use super::Standing;
 use crate::context::Context;
-use crate::model::{find, nodes};
-use crate::orders::Memory;
-use crate::report::{Failure, Issue, Outcome};
+use crate::report::{Failure, Outcome};
 
 /// What a cleanup or refresh is about.
 #[derive(Default)]
@@ -35,7 +36,7 @@ impl Request {
             }
         }
         if request.interval.is_some() && request.operation.is_none() {
-            return Err(Failure::issue(Issue::new(
+            return Err(Failure::issue(Report::new(
                 "If option 'interval' is specified, option 'operation' must be specified as well",
             )));
         }
@@ -46,7 +47,7 @@ impl Request {
         let Some(text) = &self.interval else { return Ok(None) };
         let ms = base::parse_interval_ms(text);
         let wrong = || {
-            Issue::new(format!(
+            Report::new(format!(
                 "'{text}' is not a valid interval value, use time interval (e.g. 1, 2s, 3m, 4h, ...)"
             ))
         };
@@ -85,8 +86,8 @@ impl Request {
 }
 
 fn unknown(what: &str, id: &str, doc: &Document) -> Failure {
-    let ids = crate::model::resource_ids(doc);
-    let hint = crate::report::nearest(id, ids.iter().map(String::as_str))
+    let ids = find::resource_ids(doc);
+    let hint = base::nearest(id, ids.iter().map(String::as_str))
         .map(|n| format!("\nHint: did you mean '{n}'?"))
         .unwrap_or_default();
     Failure::Error(format!(
@@ -159,7 +160,7 @@ fn ensure_quick(doc: &Document) -> Outcome {
     if Standing::of(doc).probes() <= REFRESH_OPERATIONS_MAX {
         return Ok(());
     }
-    Err(Failure::issue(Issue::forceable(format!(
+    Err(Failure::issue(Report::forceable(format!(
         "Cleaning up all resources on all nodes will execute more than {REFRESH_OPERATIONS_MAX} operations in the \
              cluster, which may negatively impact the responsiveness of the cluster. Consider specifying resource and/or \
              node"

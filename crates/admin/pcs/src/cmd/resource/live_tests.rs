@@ -2,14 +2,14 @@
 
 use std::path::PathBuf;
 
+use admin::Paths;
+use admin::store::{Store, StoreError};
+use cib_model::find;
 use pacemaker_client::Place;
 use simulate::inject::Injections;
 use simulate::sim::{self, Request};
 use xml::Document;
 
-use crate::context::Paths;
-use crate::model::find;
-use crate::store::{Store, StoreError};
 use crate::testing::{dummy, run_on};
 
 /// More transitions than any of these clusters needs to come to rest.

@@ -2,20 +2,21 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use admin::check::{Check, Force};
+use admin::{Report, Reports};
+use cib_model::{Pairs, find, id, nvset};
 use xml::{Document, NodeId};
 
 use super::{ANY_OR_TAG, Expected, Standing, change_and_expect, change_options, missing};
-use crate::check::{Check, Force};
 use crate::cmd::cluster::remote::{guest_conflicts, member_conflicts};
 use crate::cmd::kinds::{fencing_left, resources_only};
 use crate::context::Context;
-use crate::model::{find, id, nvset};
-use crate::report::{Failure, Issue, Issues, Outcome};
-use crate::words::{self, Pairs};
+use crate::report::{Failure, Outcome};
+use crate::words;
 
 /// Resources by id; a tag stands for its members. Also what is wrong with the ids.
-fn targets(doc: &Document, ids: &[String]) -> (Vec<NodeId>, Issues) {
-    let mut issues = Issues::default();
+fn targets(doc: &Document, ids: &[String]) -> (Vec<NodeId>, Reports) {
+    let mut issues = Reports::default();
     let mut found = Vec::new();
     for id in ids {
         match find::resource_or_tagged(doc, id) {
@@ -59,12 +60,12 @@ pub(crate) fn enable(context: &mut Context<'_>, words: &[String]) -> Outcome {
 }
 
 /// The cluster neither starts nor stops these, whatever is written down.
-pub(super) fn unmanaged<'a>(doc: &Document, nodes: impl IntoIterator<Item = &'a NodeId>) -> Vec<Issue> {
+pub(super) fn unmanaged<'a>(doc: &Document, nodes: impl IntoIterator<Item = &'a NodeId>) -> Vec<Report> {
     let standing = Standing::of(doc);
     let ids = nodes.into_iter().filter_map(|node| doc.attr(*node, "id"));
     let mut told = BTreeSet::new();
     ids.filter(|id| !standing.is_managed(id) && told.insert(*id))
-        .map(|id| Issue::warning(format!("'{id}' is unmanaged")))
+        .map(|id| Report::warning(format!("'{id}' is unmanaged")))
         .collect()
 }
 
@@ -159,7 +160,7 @@ fn set_monitors(doc: &mut Document, primitive: NodeId, on: Option<bool>) -> bool
         }
     }
     !monitors.is_empty()
-        && monitors.iter().all(|m| doc.attr(*m, "enabled").is_some_and(|v| !words::is_true(v)))
+        && monitors.iter().all(|m| doc.attr(*m, "enabled").is_some_and(|v| !base::is_true(v)))
 }
 
 pub(crate) fn meta(context: &mut Context<'_>, words: &[String]) -> Outcome {
@@ -172,7 +173,7 @@ pub(crate) fn meta(context: &mut Context<'_>, words: &[String]) -> Outcome {
         let node = find::resource(doc, resource_id)
             .ok_or_else(|| Failure::Error(id::absent(doc, "resource", resource_id)))?;
         let is_device = find::is_stonith(doc.element(node));
-        let mut issues = Issues::default();
+        let mut issues = Reports::default();
         if pairs.iter().any(|(_, value)| !value.is_empty()) {
             let kind = if is_device { "Stonith" } else { "Resource" };
             let doubt = match doc.name(node) {
@@ -181,7 +182,7 @@ pub(crate) fn meta(context: &mut Context<'_>, words: &[String]) -> Outcome {
                 }
                 _ => crate::cmd::meta_names::unknown(kind, pairs.iter()),
             };
-            issues.0.extend(doubt.map(Issue::warning));
+            issues.0.extend(doubt.map(Report::warning));
         }
         if doc.name(node) == "master" {
             super::clone::modernise(doc, node);
@@ -209,21 +210,23 @@ pub(crate) fn meta(context: &mut Context<'_>, words: &[String]) -> Outcome {
 }
 
 /// Attributes that make a guest node of a resource, or name its host, are changed by commands that prepare the host.
-fn check_guest(doc: &Document, given: &Pairs, current: &BTreeMap<String, String>, issues: &mut Issues) {
+fn check_guest(doc: &Document, given: &Pairs, current: &BTreeMap<String, String>, issues: &mut Reports) {
     let mut check = Check::new(given, "guest", issues).removable();
     let interval = "time interval (e.g. 1, 2s, 3m, 4h, ...)";
-    check.value("remote-connect-timeout", interval, Force::No, |value| words::seconds(value).is_some());
+    check.value("remote-connect-timeout", interval, Force::No, |value| {
+        admin::values::seconds(value).is_some()
+    });
     check.port("remote-port");
     let (name, address) = (given.value("remote-node"), given.value("remote-addr"));
     guest_conflicts(doc, name.unwrap_or_default(), address, issues);
     if name.is_some() && !current.contains_key("remote-node") {
-        issues.push(Issue::forceable(
+        issues.push(Report::forceable(
             "this command is not sufficient for creating a guest node, use 'pcs cluster node add-guest'",
         ));
         return;
     }
     let connect_anew = || {
-        Issue::forceable(
+        Report::forceable(
             "Changing connection parameters of an existing guest node is not sufficient for connecting to a different \
              guest node, remove the existing guest node with 'pcs cluster node remove-guest' and add a new one with 'pcs \
              cluster node add-guest'",
@@ -234,7 +237,7 @@ fn check_guest(doc: &Document, given: &Pairs, current: &BTreeMap<String, String>
         known.into_iter().filter_map(|(key, new)| Some((new?, current.get(key)?))).collect();
     if changed.iter().any(|(new, old)| new != old) {
         if changed.iter().any(|(new, _)| new.is_empty()) {
-            issues.push(Issue::forceable(
+            issues.push(Report::forceable(
                 "this command is not sufficient for removing a guest node, use 'pcs cluster node remove-guest'",
             ));
         } else if current.contains_key("remote-node") {

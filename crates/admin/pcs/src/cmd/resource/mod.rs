@@ -24,15 +24,10 @@ pub mod show;
 mod standing;
 mod update;
 
-use xml::{Document, NodeId};
-
-use super::kinds::resources_only;
-use crate::context::{Context, Wait};
-use crate::model::{find, nvset, resource_ids};
-use crate::report::{Failure, Issue, Issues, Outcome};
-use crate::router::Command;
-use crate::words::{Pairs, is_true};
-
+use admin::{Report, Reports, Wait};
+use base::is_true;
+use cib_model::find::resource_ids;
+use cib_model::{Pairs, find, nvset};
 pub(crate) use create::{NewPrimitive, add_primitive, metadata};
 pub(crate) use create_words::operations;
 pub(crate) use history::{cleanup, refresh};
@@ -41,6 +36,12 @@ pub(crate) use remove::{NOT_STOPPED, delete, does_not_exist, not_checked, remove
 pub(crate) use restart::restart;
 pub(crate) use standing::Standing;
 pub(crate) use update::update as update_resource;
+use xml::{Document, NodeId};
+
+use super::kinds::resources_only;
+use crate::context::Context;
+use crate::report::{Failure, Outcome};
+use crate::router::Command;
 
 const DEBUG: &[&str] = &["--force", "--full"];
 
@@ -429,14 +430,14 @@ pub const COMMANDS: &[Command] = &[
 ];
 
 /// The complaint about a resource that does not exist.
-pub(crate) fn missing(doc: &Document, id: &str, what: &str) -> Issue {
+pub(crate) fn missing(doc: &Document, id: &str, what: &str) -> Report {
     let ids = resource_ids(doc);
-    Issue::new(crate::model::id::absent(doc, what, id)).meant(id, ids.iter().map(String::as_str))
+    Report::new(cib_model::id::absent(doc, what, id)).meant(id, ids.iter().map(String::as_str))
 }
 
 /// The same, or nothing when there is such a resource.
-pub(crate) fn existing_or(doc: &Document, id: &str, what: &str) -> Option<Issue> {
-    crate::model::find::resource(doc, id).is_none().then(|| missing(doc, id, what))
+pub(crate) fn existing_or(doc: &Document, id: &str, what: &str) -> Option<Report> {
+    cib_model::find::resource(doc, id).is_none().then(|| missing(doc, id, what))
 }
 
 /// What messages call any kind of resource.
@@ -540,7 +541,7 @@ fn wait_and_tell(context: &mut Context<'_>, resources: &[String], wait: Wait, ex
     context.settle_wait(wait)?;
     let doc = context.load()?;
     let standing = Standing::of(&doc);
-    let mut issues = Issues::default();
+    let mut issues = Reports::default();
     for resource in resources.iter().flat_map(|id| members_of_tag(&doc, id)) {
         let is_to_stop = match expected {
             Expected::Working => false,
@@ -557,7 +558,7 @@ fn wait_and_tell(context: &mut Context<'_>, resources: &[String], wait: Wait, ex
         if expected == Expected::Nothing || roles.is_empty() == is_to_stop {
             context.info(roles.text(&resource));
         } else {
-            issues.push(Issue::new(roles.text(&resource)));
+            issues.push(Report::new(roles.text(&resource)));
         }
     }
     context.settle(issues)
@@ -568,14 +569,14 @@ fn why_not(doc: &Document, standing: &Standing, resource: &str) -> Option<String
     let parts = find::primitives_in(doc, find::resource(doc, resource)?);
     let mut ids = parts.into_iter().filter_map(|part| doc.attr(part, "id"));
     let part = ids.find(|id| standing.working(id).is_empty()).unwrap_or(resource);
-    let failure = crate::model::state::failure(doc, part).map(|reason| format!("it failed: {reason}"));
+    let failure = cib_model::state::failure(doc, part).map(|reason| format!("it failed: {reason}"));
     let reason = failure.or_else(|| obstacle(doc, part))?;
     Some(if part == resource { reason } else { format!("{part}: {reason}") })
 }
 
 /// What keeps a resource from running, and the command that would change it.
 fn obstacle(doc: &Document, resource: &str) -> Option<String> {
-    let zone = scheduler::iso8601::Zone::Local(sys::clock::utc_offset_s);
+    let zone = cib_model::iso8601::Zone::Local(sys::clock::utc_offset_s);
     let options = scheduler::Options { now_s: sys::clock::now_s(), zone, trail: true, ..Default::default() };
     let decision = scheduler::schedule(doc, &options).ok()?;
     let reason = simulate::why::obstacle_now(&decision, resource)?;
@@ -632,8 +633,8 @@ fn guest_by_hand(context: &mut Context<'_>, doc: &Document, node: NodeId, meta: 
     }
     let (doing, command) =
         if given.is_empty() { ("removing", "remove-guest") } else { ("creating", "add-guest") };
-    let mut issues = Issues::default();
-    issues.push(Issue::forceable(format!(
+    let mut issues = Reports::default();
+    issues.push(Report::forceable(format!(
         "this command is not sufficient for {doing} a guest node, use 'pcs cluster node {command}'"
     )));
     super::cluster::remote::guest_conflicts(doc, given, meta.value("remote-addr"), &mut issues);

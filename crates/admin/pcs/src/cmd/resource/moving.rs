@@ -1,7 +1,9 @@
 //! Moving: move, ban, clear.
 
+use admin::{Report, Reports, Wait};
+use cib_model::iso8601::Zone;
+use cib_model::{find, nodes};
 use pacemaker_client::placement::{self, Placement};
-use scheduler::iso8601::Zone;
 use simulate::sim;
 use status::Whereabouts;
 use xml::{Document, NodeId};
@@ -9,9 +11,8 @@ use xml::{Document, NodeId};
 use super::forecast::Forecast;
 use super::standing::Roles;
 use super::{ANY, OPERATIONS, Standing, existing_or, is_promotable};
-use crate::context::{Context, Wait};
-use crate::model::{find, nodes};
-use crate::report::{Failure, Issue, Issues, Outcome};
+use crate::context::Context;
+use crate::report::{Failure, Outcome};
 
 /// What the words of a move say.
 struct Request {
@@ -51,7 +52,7 @@ enum Verb {
 }
 
 /// Why a constraint cannot be about this resource: what is in a clone or a bundle goes where that is.
-fn misplaced(doc: &Document, resource: NodeId, verb: Verb, promoted: bool) -> Option<Issue> {
+fn misplaced(doc: &Document, resource: NodeId, verb: Verb, promoted: bool) -> Option<Report> {
     let wrapper = find::wrapper(doc, resource);
     let outer = wrapper.and_then(|outer| doc.attr(outer, "id")).unwrap_or_default();
     let is_in = |kinds: &[&str]| wrapper.is_some_and(|outer| kinds.contains(&doc.name(outer)));
@@ -78,18 +79,18 @@ fn misplaced(doc: &Document, resource: NodeId, verb: Verb, promoted: bool) -> Op
         }
         _ => return None,
     };
-    Some(Issue::new(text))
+    Some(Report::new(text))
 }
 
 /// Checks resource and node against the configuration.
 fn check(context: &mut Context<'_>, doc: &Document, request: &Request, verb: Verb) -> Outcome {
-    let mut issues = Issues::default();
+    let mut issues = Reports::default();
     if let Some(issue) = existing_or(doc, &request.resource, ANY) {
         issues.push(issue);
     }
     if let Some(resource) = find::resource(doc, &request.resource) {
         if find::is_stonith(doc.element(resource)) {
-            issues.push(Issue::new("This command does not accept stonith resource."));
+            issues.push(Report::new("This command does not accept stonith resource."));
         }
         issues.0.extend(misplaced(doc, resource, verb, promoted_only(context)));
     }
@@ -106,7 +107,7 @@ fn until(lifetime: Option<&str>) -> Result<Option<String>, Failure> {
     let Some(text) = lifetime else { return Ok(None) };
     let end = placement::end_of_lifetime(text, jiff::Timestamp::now().as_second());
     end.map(Some).ok_or_else(|| {
-        Failure::issue(Issue::new(format!(
+        Failure::issue(Report::new(format!(
             "'{text}' is not a valid lifetime, use an ISO 8601 duration such as PT30M or P1D"
         )))
     })
@@ -118,7 +119,7 @@ fn promoted_only(context: &Context<'_>) -> bool {
 }
 
 fn role(context: &Context<'_>, doc: &Document) -> Option<&'static str> {
-    let name = if crate::model::role::new_names(doc) { "Promoted" } else { "Master" };
+    let name = if cib_model::role::new_names(doc) { "Promoted" } else { "Master" };
     promoted_only(context).then_some(name)
 }
 
@@ -130,7 +131,7 @@ fn current_node(doc: &Document, resource: &str, verb: Verb) -> Result<String, Fa
     if let Some(node) = places.meant() {
         return Ok(node.to_string());
     }
-    Err(Failure::issue(Issue::new(if places.active.is_empty() {
+    Err(Failure::issue(Report::new(if places.active.is_empty() {
         "You must specify a node when moving/banning a stopped resource".to_string()
     } else {
         let done = if verb == Verb::Ban { "banned" } else { "moved" };
@@ -243,7 +244,7 @@ fn finish(
     context.settle_wait(wait)?;
     let roles = Standing::of(&context.load()?).working(resource);
     if !is_wanted(&roles) {
-        return Err(Failure::issue(Issue::new(roles.text(resource))));
+        return Err(Failure::issue(Report::new(roles.text(resource))));
     }
     context.info(roles.text(resource));
     Ok(())
@@ -390,7 +391,7 @@ impl Journey<'_> {
             let others: Vec<String> = touched(moved)?.into_iter().filter(|id| !is_own(id)).collect();
             if !others.is_empty() {
                 let noun = if others.len() == 1 { "resource" } else { "resources" };
-                let list = crate::report::quoted_list(&others);
+                let list = admin::report::quoted_list(&others);
                 return Err(Failure::Error(format!("Moving resource '{resource}' affects {noun}: {list}")));
             }
         }

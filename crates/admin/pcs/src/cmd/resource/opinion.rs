@@ -2,9 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use crate::agent::{Library, Metadata};
+use admin::agent::{Library, Metadata};
+use admin::{Report, Reports};
+
 use crate::context::Context;
-use crate::report::{Issue, Issues};
 
 /// Instance attributes by name.
 pub(super) type Options = BTreeMap<String, String>;
@@ -21,12 +22,12 @@ pub(super) fn ask(
     resource: &str,
     before: Option<&Options>,
     after: &Options,
-) -> Issues {
+) -> Reports {
     let can_tell = metadata.exists
         && matches!(metadata.name.class.as_str(), "ocf" | "stonith")
         && metadata.actions.iter().any(|action| action.name == "validate-all");
     if !can_tell {
-        return Issues::default();
+        return Reports::default();
     }
     let library = Library::new(&context.paths.agents);
     let ask = |options| library.validate(&metadata.name, resource, options);
@@ -38,7 +39,7 @@ pub(super) fn ask(
         (earlier.and_then(|earlier| earlier.join().ok()), now)
     });
     if let Some(Err(text)) = earlier {
-        return Issues(vec![Issue::warning(format!(
+        return Reports(vec![Report::warning(format!(
             "The resource was misconfigured before the update, therefore agent self-validation will not be run for the \
              updated configuration. Validation output of the original configuration:{}",
             indented(&text)
@@ -47,14 +48,14 @@ pub(super) fn ask(
     let is_asked_for = context.options.has("--agent-validation");
     let result = |text: &str, hint: &str| format!("Validation result from agent{hint}:{}", indented(text));
     let issue = match now {
-        Ok(text) if text.is_empty() => return Issues::default(),
+        Ok(text) if text.is_empty() => return Reports::default(),
         Err(text) if is_asked_for && !context.force() => {
-            Issue::new(result(&text, " (use --force to override)"))
+            Report::new(result(&text, " (use --force to override)"))
         }
-        Ok(text) | Err(text) => Issue::warning(result(&text, "")),
+        Ok(text) | Err(text) => Report::warning(result(&text, "")),
     };
-    let note = (!is_asked_for).then(|| Issue::warning(BY_DEFAULT));
-    Issues(note.into_iter().chain([issue]).collect())
+    let note = (!is_asked_for).then(|| Report::warning(BY_DEFAULT));
+    Reports(note.into_iter().chain([issue]).collect())
 }
 
 fn indented(text: &str) -> String {

@@ -2,13 +2,14 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
+use admin::Report;
+use admin::agent::AgentName;
+use cib_model::find;
 use xml::{Document, Element, NodeId};
 
 use super::missing;
-use crate::agent::AgentName;
 use crate::context::Context;
-use crate::model::find;
-use crate::report::{Failure, Issue, Outcome};
+use crate::report::{Failure, Outcome};
 
 /// A resource, or what binds resources together.
 #[derive(Debug, Clone)]
@@ -249,7 +250,7 @@ pub(super) fn show(context: &mut Context<'_>, words: &[String]) -> Outcome {
         return context.plainly(Err(Failure::issue(missing(&doc, id, "resource"))));
     };
     if find::is_stonith(doc.element(node)) {
-        return Err(Failure::issue(Issue::new("This command does not accept stonith resource.")));
+        return Err(Failure::issue(Report::new("This command does not accept stonith resource.")));
     }
     let all = things(&doc, id);
     let places = tree(&all, id);

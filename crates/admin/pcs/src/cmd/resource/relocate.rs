@@ -3,11 +3,13 @@
 use std::collections::HashSet;
 use std::sync::Arc;
 
+use admin::Wait;
+use cib_model::find::constraints;
+use cib_model::{find, id, role};
 use xml::{Document, NodeId};
 
 use super::forecast::{self, Forecast};
-use crate::context::{Context, Wait};
-use crate::model::{constraints, find, id, role};
+use crate::context::Context;
 use crate::report::{Failure, Message, Outcome};
 
 /// How the ids of constraints begin that are there only meanwhile.
@@ -142,8 +144,9 @@ pub(super) fn clear(context: &mut Context<'_>, _: &[String]) -> Outcome {
 
 #[cfg(test)]
 mod tests {
-    use crate::testing::{cib, dummy, run};
     use xml::Document;
+
+    use crate::testing::{cib, dummy, run};
 
     /// A resource that runs on the first node and prefers the second one, but stays where it is.
     fn stuck() -> Document {

@@ -2,14 +2,18 @@
 
 use std::collections::BTreeSet;
 
+use admin::report::quoted_list;
+use admin::{Report, Reports, Severity};
+use base::nearest;
+use cib_model::find::{constraints, resource_ids};
+use cib_model::{find, nvset, removal};
 use xml::{Document, Element, NodeId};
 
 use super::Standing;
 use crate::cmd::gone::{self, Gone};
 use crate::cmd::{kinds, puppet};
 use crate::context::Context;
-use crate::model::{constraints, find, nvset, removal, resource_ids};
-use crate::report::{Failure, Issue, Issues, Outcome, Weight, nearest, quoted_list};
+use crate::report::{Failure, Outcome};
 use crate::words;
 
 pub(super) fn remove(context: &mut Context<'_>, words: &[String]) -> Outcome {
@@ -34,10 +38,10 @@ pub(super) fn remove(context: &mut Context<'_>, words: &[String]) -> Outcome {
             .flat_map(|node| find::primitives_in(&doc, *node))
             .map(|part| doc.element(part))
             .collect();
-        let mut issues: Vec<Issue> = parts.iter().copied().filter_map(connection).collect();
+        let mut issues: Vec<Report> = parts.iter().copied().filter_map(connection).collect();
         if context.force() || context.store.is_live() {
             // As pcs 0.11 has it. The command that is named needs an answer of the host, which may never have existed.
-            issues.iter_mut().for_each(|issue| issue.weight = Weight::Warning);
+            issues.iter_mut().for_each(|issue| issue.severity = Severity::Warning);
         }
         // A group or a clone takes the fence devices in it along.
         let inner = parts.iter().filter(|part| !devices.iter().any(|id| part.attr("id") == Some(id)));
@@ -46,7 +50,7 @@ pub(super) fn remove(context: &mut Context<'_>, words: &[String]) -> Outcome {
             context.warn(NOT_STOPPED);
             issues.push(unchecked);
         }
-        context.settle(Issues(issues))?;
+        context.settle(Reports(issues))?;
     }
     remove_all(context, words, "resource")
 }
@@ -56,19 +60,21 @@ pub(crate) fn unchecked_if_refused(
     context: &Context<'_>,
     doc: &Document,
     ids: &[String],
-    issues: &[Issue],
-) -> Option<Issue> {
-    if context.store.is_live() || !issues.iter().any(|issue| issue.stops(context.force())) {
+    issues: &[Report],
+) -> Option<Report> {
+    if context.store.is_live()
+        || !issues.iter().any(|issue| issue.is_error() && !(issue.forceable && context.force()))
+    {
         return None;
     }
     let mut after = doc.clone();
     removal::remove(&mut after, &ids.iter().filter_map(|id| find::resource(doc, id)).collect::<Vec<_>>());
     let resources = Gone::between(doc, &after).resources();
-    (!resources.is_empty()).then(|| Issue::warning(not_checked(&resources)))
+    (!resources.is_empty()).then(|| Report::warning(not_checked(&resources)))
 }
 
 /// Remote nodes and guests go with the command that also clears their hosts.
-fn connection(resource: Element<'_>) -> Option<Issue> {
+fn connection(resource: Element<'_>) -> Option<Report> {
     let id = resource.attr("id").unwrap_or_default();
     let is_guest =
         nvset::value(resource, "meta_attributes", "remote-node").is_some_and(|name| !name.is_empty());
@@ -79,7 +85,7 @@ fn connection(resource: Element<'_>) -> Option<Issue> {
     } else {
         return None;
     };
-    Some(Issue::new(format!("this command is not sufficient for removing {text}")))
+    Some(Report::new(format!("this command is not sufficient for removing {text}")))
 }
 
 /// Stops resources in the running cluster and removes them with all that refers to them; nothing if one of them does
@@ -167,7 +173,7 @@ fn stop(context: &mut Context<'_>, doc: &Document, resources: &[String]) -> Outc
                 with_inner(doc, resources).filter(|part| matches!(part.name(), "primitive" | "bundle"));
             let parts: BTreeSet<NodeId> = parts.map(Element::id).collect();
             let unmanaged = super::meta::unmanaged(doc, &parts).into_iter();
-            context.settle(Issues(unmanaged.map(|issue| Issue::forceable(issue.message)).collect()))?;
+            context.settle(Reports(unmanaged.map(|issue| Report::forceable(issue.to_string())).collect()))?;
             let plural = if parts.len() == 1 { "" } else { "s" };
             let ids = quoted_list(parts.iter().filter_map(|part| doc.attr(*part, "id")));
             context.info(format!("Stopping resource{plural} {ids}"));
@@ -185,7 +191,7 @@ fn stop(context: &mut Context<'_>, doc: &Document, resources: &[String]) -> Outc
         1 => ("", "is"),
         _ => ("s", "are"),
     };
-    context.settle(Issues(vec![Issue::forceable(format!(
+    context.settle(Reports(vec![Report::forceable(format!(
         "Resource{plural} {} {are} not stopped, removing unstopped resources can lead to orphaned resources being present \
          in the cluster.",
         quoted_list(left)

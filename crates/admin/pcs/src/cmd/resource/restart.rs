@@ -2,15 +2,18 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use admin::report::{did_you_mean, quoted_list};
+use admin::{Report, Wait};
+use cib_model::find::resource_ids;
+use cib_model::{find, id, nvset};
 use pacemaker_client::placement::{self, Placement};
 use xml::{Document, Element, NodeId};
 
 use super::Standing;
 use super::history::check_node;
 use super::standing::Instance;
-use crate::context::{Context, Wait};
-use crate::model::{find, id, nvset, resource_ids};
-use crate::report::{Failure, Issue, Outcome, did_you_mean, quoted_list};
+use crate::context::Context;
+use crate::report::{Failure, Outcome};
 
 /// Longest time for the stop, and for the start, in seconds, unless given.
 const LIMIT_S: u64 = 3600;
@@ -64,7 +67,7 @@ pub(crate) fn restart(context: &mut Context<'_>, words: &[String]) -> Outcome {
 /// How many instances of each primitive run and would go on to: what an earlier command is about to stop is not missed.
 fn lasting(doc: &Document, standing: &Standing) -> BTreeMap<String, usize> {
     let mut counts = standing.census();
-    let zone = scheduler::iso8601::Zone::Local(sys::clock::utc_offset_s);
+    let zone = cib_model::iso8601::Zone::Local(sys::clock::utc_offset_s);
     if let Ok(at_rest) = simulate::what_if::at_rest(doc.clone(), sys::clock::now_s(), zone) {
         let later = Standing::of(&at_rest).census();
         counts.iter_mut().for_each(|(id, count)| *count = later.get(id).copied().unwrap_or(0).min(*count));
@@ -141,7 +144,7 @@ fn meant(
         None => bundle_of(context, doc, named)?,
     };
     if find::is_stonith(doc.element(found)) {
-        return Err(Failure::issue(Issue::new("This command does not accept stonith resource.")));
+        return Err(Failure::issue(Report::new("This command does not accept stonith resource.")));
     }
     check_node(doc, node)?;
     if let Some(outer) = find::wrapper(doc, found) {
@@ -153,7 +156,7 @@ fn meant(
         (Some(_), "group") => "group",
         _ => return Ok(found),
     };
-    Err(Failure::issue(Issue::new(format!(
+    Err(Failure::issue(Report::new(format!(
         "Can only restart on a specific node for a clone or bundle, '{named}' is a {kind}"
     ))))
 }
@@ -162,7 +165,7 @@ fn meant(
 /// which stand for the bundle, and for the instances of a clone, which cannot be restarted by name.
 fn bundle_of(context: &mut Context<'_>, doc: &Document, named: &str) -> Result<NodeId, Failure> {
     if id::exists(doc, named) {
-        return Err(Failure::issue(Issue::new(id::absent(doc, "resource", named))));
+        return Err(Failure::issue(Report::new(id::absent(doc, "resource", named))));
     }
     let standing = Standing::of(doc);
     let around = standing.outermost(named).and_then(|outer| Some((outer, find::resource(doc, outer)?)));

@@ -2,13 +2,15 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use admin::Report;
+use admin::report::quoted_list;
+use cib_model::find;
 use xml::Document;
 
 use super::forecast::{self, Forecast};
 use super::{Expected, OPERATIONS, change_and_expect, meta};
 use crate::context::Context;
-use crate::model::find;
-use crate::report::{Failure, Issue, Message, Outcome, quoted_list};
+use crate::report::{Failure, Message, Outcome};
 
 /// The resources that disabling would affect beyond those asked for. `is_strict`: other resources must not even move.
 fn others(after: &Document, asked: &[xml::NodeId], is_strict: bool) -> Result<BTreeSet<String>, Failure> {
@@ -116,13 +118,13 @@ fn disable_if_harmless(context: &mut Context<'_>, doc: &mut Document, words: &[S
     }
     let noun = |count: usize| if count == 1 { "resource" } else { "resources" };
     let these = if others.len() == 1 { "this" } else { "these" };
-    let issue = Issue::new(format!(
+    let issue = Report::new(format!(
         "Disabling specified {} would have an effect on {these} {}: {}",
         noun(words.len()),
         noun(others.len()),
         quoted_list(&others)
     ));
-    context.message(Message::Error(issue.text()));
+    context.message(Message::Error(crate::report::report_text(&issue)));
     if !context.options.has("--brief") {
         context.info(format!("\nSimulation result:\n{}", forecast::simulation(doc)?));
     }
@@ -171,7 +173,7 @@ mod tests {
     fn others(constraint: &str) -> Vec<String> {
         let mut doc = pair(constraint);
         let node = find::resource(&doc, "A").unwrap();
-        crate::model::nvset::set_meta(&mut doc, node, "target-role", "Stopped");
+        cib_model::nvset::set_meta(&mut doc, node, "target-role", "Stopped");
         let text = forecast::simulation(&doc).unwrap();
         assert!(text.contains("Stop       A"), "{text}");
         super::others(&doc, &[node], true).unwrap().into_iter().collect()

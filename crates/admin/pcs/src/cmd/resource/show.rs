@@ -1,8 +1,11 @@
 //! Resource agents as text.
 
-use crate::agent::{AgentName, Library, OLD_FENCE_PARAMETERS, Parameter, STANDARDS};
+use admin::Report;
+use admin::agent::{AgentName, Library, OLD_FENCE_PARAMETERS, Parameter, STANDARDS};
+use admin::report::quoted_list;
+
 use crate::context::Context;
-use crate::report::{Failure, Issue, Message, Outcome, quoted_list};
+use crate::report::{Failure, Message, Outcome};
 
 pub(super) fn standards(context: &mut Context<'_>, _: &[String]) -> Outcome {
     context.output(STANDARDS.join("\n"));
@@ -137,7 +140,7 @@ pub fn describe_agent(context: &mut Context<'_>, name: &str) -> Outcome {
         Ok(metadata) => metadata,
         Err(error) => {
             let near = error.near().map(str::to_string);
-            let failure = Failure::issue(Issue { near, ..Issue::new(error.to_string()) });
+            let failure = Failure::issue(Report { near, ..Report::new(error.to_string()) });
             // A guess that failed is not worth a closing line.
             return if name.contains(':') { Err(failure) } else { context.plainly(Err(failure)) };
         }
@@ -163,7 +166,7 @@ pub fn describe_agent(context: &mut Context<'_>, name: &str) -> Outcome {
     lines.extend(metadata.parameters.iter().filter(is_shown).flat_map(parameter_lines));
     lines.extend([String::new(), "Default operations:".to_string()]);
     for action in metadata.default_operations(false) {
-        let interval = action.interval.unwrap_or_else(|| crate::agent::default_interval(&action.name).into());
+        let interval = action.interval.unwrap_or_else(|| admin::agent::default_interval(&action.name).into());
         let timeout = action.timeout.map(|timeout| format!(" timeout={timeout}")).unwrap_or_default();
         lines.push(format!("  {}:", action.name));
         lines.push(format!("    interval={interval}{timeout}"));

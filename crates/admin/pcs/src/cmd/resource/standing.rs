@@ -2,11 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
-use scheduler::text::Str;
+use admin::report::quoted_list;
+use cib_model::text::Str;
 use scheduler::{Cluster, NodeIx, Role, RscIx, Variant, rf};
 use xml::Document;
-
-use crate::report::quoted_list;
 
 pub(crate) struct Standing {
     cluster: Cluster,
@@ -65,7 +64,7 @@ pub(super) struct Instance<'a> {
 
 impl Standing {
     pub fn of(doc: &Document) -> Standing {
-        let zone = scheduler::iso8601::Zone::Local(sys::clock::utc_offset_s);
+        let zone = cib_model::iso8601::Zone::Local(sys::clock::utc_offset_s);
         let options = scheduler::Options { now_s: sys::clock::now_s(), zone, ..Default::default() };
         let mut cluster = Cluster::unpack(doc, &options);
         // Of all constraints only these have a say in it: the loss of a ticket may freeze a resource.

@@ -1,15 +1,18 @@
 //! `pcs resource update`.
 
+use admin::agent::{Library, Metadata};
+use admin::{Report, Reports, agent};
+use base::nearest;
+use cib_model::find::resource_ids;
+use cib_model::{Pairs, find, nvset, role};
 use xml::{Document, Element, NodeId};
 
 use super::opinion::{self, Options};
 use super::{change_options, clone};
-use crate::agent::{self, Library, Metadata};
 use crate::cmd::{operation, puppet};
 use crate::context::Context;
-use crate::model::{find, nvset, resource_ids, role};
-use crate::report::{Failure, Issue, Issues, Outcome, nearest};
-use crate::words::{self, Pairs};
+use crate::report::{Failure, Outcome};
+use crate::words;
 
 /// The words of an update. As long as no keyword has come, they are options of the agent.
 #[derive(Debug, Default)]
@@ -73,7 +76,7 @@ pub(crate) fn update(context: &mut Context<'_>, words: &[String]) -> Outcome {
         }
         // Puppet names the agent again.
         if !given.idle.is_empty() && !puppet::reads(context) {
-            let list = crate::report::quoted_list(&given.idle);
+            let list = admin::report::quoted_list(&given.idle);
             context.info(format!("Hint: missing a value, and therefore passed over: {list}"));
         }
         Ok(())
@@ -96,7 +99,7 @@ fn update_clone(context: &mut Context<'_>, doc: &mut Document, node: NodeId, giv
         return Err(Failure::error("op settings must be changed on base resource, not the clone"));
     }
     if let Some(device) = doc.element(node).children().find(|inner| find::is_stonith(*inner)) {
-        let useless = context.settle(Issues(vec![Issue::forceable(format!(
+        let useless = context.settle(Reports(vec![Report::forceable(format!(
             "No need to clone stonith resource '{}', any node can use a stonith resource (unless specifically banned) \
              regardless of whether the stonith resource is running on that node or not",
             device.attr("id").unwrap_or_default()
@@ -165,14 +168,14 @@ fn check_options(
     let metadata: Metadata = match Library::new(&context.paths.agents).metadata(&name) {
         Ok(metadata) => metadata,
         Err(error) => {
-            let known = context.settle(Issues(vec![Issue::forceable(error.to_string())]));
+            let known = context.settle(Reports(vec![Report::forceable(error.to_string())]));
             return context.plainly(known).map(|()| Metadata::unknown(&name));
         }
     };
     let before: Options = element.child("instance_attributes").into_iter().flat_map(nvset::pairs).collect();
     let id = element.attr("id").unwrap_or_default();
-    let mut issues = Issues(agent::instance_attributes(&metadata, options, Some((id, &before)), doc));
-    if !issues.0.iter().any(|issue| issue.stops(context.force())) {
+    let mut issues = Reports(agent::instance_attributes(&metadata, options, Some((id, &before)), doc));
+    if !issues.0.iter().any(|issue| issue.is_error() && !(issue.forceable && context.force())) {
         let mut after = before.clone();
         after.extend(options.iter().map(|(name, value)| (name.to_string(), value.to_string())));
         after.retain(|_, value| !value.is_empty());

@@ -3,16 +3,18 @@
 use std::collections::BTreeMap;
 use std::io::Read;
 
+use admin::check::Check;
+use admin::model::sbd;
+use admin::report::quoted_list;
+use admin::values::seconds;
+use admin::{Report, Reports, dry_run, files, program};
+use cib_model::Pairs;
 use serde_json::{Value, json};
 
-use crate::check::Check;
 use crate::cmd::cluster::services;
 use crate::context::Context;
-use crate::model::sbd;
-use crate::program;
-use crate::report::{Failure, Issue, Issues, Outcome, quoted_list};
-use crate::words::{Pairs, pairs, seconds};
-use crate::{dry_run, files};
+use crate::report::{Failure, Outcome};
+use crate::words::pairs;
 
 const PROGRAM: &str = "sbd";
 /// What can be written to a node's place on a disk.
@@ -38,7 +40,7 @@ pub(super) fn is_enabled() -> bool {
 }
 
 /// What speaks against a time after which a node that watches itself counts as off.
-pub(in crate::cmd) fn against_watchdog_timeout(context: &Context<'_>, value: &str) -> Option<Issue> {
+pub(in crate::cmd) fn against_watchdog_timeout(context: &Context<'_>, value: &str) -> Option<Report> {
     let seconds = seconds(value).filter(|_| !value.is_empty());
     if !value.is_empty() && seconds.is_none() {
         // It is said elsewhere that it is no time.
@@ -49,21 +51,21 @@ pub(in crate::cmd) fn against_watchdog_timeout(context: &Context<'_>, value: &st
     if !is_enabled() {
         let text = format!("{both} can only be unset or set to 0 while SBD is disabled");
         // Whoever knows that SBD comes next may say so.
-        return (is_set && !context.force()).then(|| Issue::new(text));
+        return (is_set && !context.force()).then(|| Report::new(text));
     }
     let settings = settings(context);
     if !sbd::devices(&settings).is_empty() {
         let text = format!("{both} can only be unset or set to 0 while SBD is enabled with devices");
-        return is_set.then(|| Issue::forceable(text));
+        return is_set.then(|| Report::forceable(text));
     }
     if !is_set {
         let text = format!("{both} cannot be unset or set to 0 while SBD is enabled without devices");
-        return Some(Issue::forceable(text));
+        return Some(Report::forceable(text));
     }
     let own = settings.value("SBD_WATCHDOG_TIMEOUT").unwrap_or(sbd::WATCHDOG_TIMEOUT_S);
     let own = own.parse::<u64>().unwrap_or_default();
     seconds.filter(|seconds| *seconds <= own).map(|_| {
-        Issue::forceable(format!(
+        Report::forceable(format!(
             "The {both} must be greater than SBD watchdog timeout '{own}', entered '{value}'"
         ))
     })
@@ -143,10 +145,10 @@ pub(super) fn set_up_device(context: &mut Context<'_>, words: &[String]) -> Outc
     if devices.is_empty() {
         return Err(Failure::usage("No device defined"));
     }
-    let mut issues = Issues::default();
+    let mut issues = Reports::default();
     let names: Vec<&str> = TIMES.iter().map(|(name, _)| *name).collect();
     let mut check = Check::new(&times, "", &mut issues);
-    check.names(&names, crate::check::Force::No);
+    check.names(&names, admin::check::Force::No);
     names.iter().for_each(|name| check.not_negative(name));
     context.settle(issues)?;
     let list = quoted_list(&devices);
@@ -166,7 +168,7 @@ pub(super) fn set_up_device(context: &mut Context<'_>, words: &[String]) -> Outc
 
 pub(super) fn send(context: &mut Context<'_>, words: &[String]) -> Outcome {
     let [device, node, message] = words else { return Err(Failure::USAGE) };
-    let mut issues = Issues::default();
+    let mut issues = Reports::default();
     let missing: Vec<&str> = [("device", device), ("node", node)]
         .iter()
         .filter(|(_, value)| value.is_empty())
@@ -174,15 +176,17 @@ pub(super) fn send(context: &mut Context<'_>, words: &[String]) -> Outcome {
         .collect();
     if !missing.is_empty() {
         let (plural, are) = if missing.len() == 1 { ("", "is") } else { ("s", "are") };
-        issues.push(Issue::new(format!("required option{plural} {} {are} missing", quoted_list(missing))));
+        issues.push(Report::new(format!("required option{plural} {} {are} missing", quoted_list(missing))));
     }
     if !MESSAGES.contains(&message.as_str()) {
         let text = format!("'{message}' is not a valid message value, use {}", quoted_list(MESSAGES));
-        issues.push(Issue::new(text).meant(message, MESSAGES.iter().copied()));
+        issues.push(Report::new(text).meant(message, MESSAGES.iter().copied()));
     }
     context.settle(issues)?;
     let problem = format!("Unable to set message '{message}' for node '{node}' on device '{device}'");
-    program::must(PROGRAM, &["-d", device, "message", node, message], &problem).map(drop)
+    program::must(PROGRAM, &["-d", device, "message", node, message], &problem)
+        .map(drop)
+        .map_err(Failure::from)
 }
 
 /// The watchdogs that the program lists, with their drivers.
@@ -204,7 +208,7 @@ fn watchdogs(text: &str) -> BTreeMap<String, Value> {
 
 fn all_watchdogs() -> Result<BTreeMap<String, Value>, Failure> {
     let problem = "Unable to query available watchdogs from sbd";
-    program::must(PROGRAM, &["query-watchdog"], problem).map(|text| watchdogs(&text))
+    program::must(PROGRAM, &["query-watchdog"], problem).map(|text| watchdogs(&text)).map_err(Failure::from)
 }
 
 pub(super) fn list(context: &mut Context<'_>, _: &[String]) -> Outcome {

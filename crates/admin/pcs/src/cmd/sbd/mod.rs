@@ -7,6 +7,14 @@ use serde_json::Value;
 
 pub(super) mod local;
 
+use admin::check::{Check, Force, number};
+use admin::model::conf::Section;
+use admin::model::sbd;
+use admin::remote::{Body, Host};
+use admin::report::quoted_list;
+use admin::{Report, Reports};
+use cib_model::Pairs;
+
 use super::cluster::push::{self, Nameless, Skip};
 use super::cluster::setup::remote_text;
 use super::cluster::spread::spread;
@@ -14,14 +22,10 @@ use super::host::{call_all, timeout};
 use super::kinds::fencing_left_without_sbd;
 use super::qdevice::member::device;
 use super::quorum;
-use crate::check::{Check, Force, number};
 use crate::context::Context;
-use crate::model::conf::Section;
-use crate::model::sbd;
-use crate::remote::{Body, Host};
-use crate::report::{Failure, Issue, Issues, Outcome, quoted_list};
+use crate::report::{Failure, Outcome};
 use crate::router::Command;
-use crate::words::{Pairs, pairs};
+use crate::words::pairs;
 
 const ENABLE: &[&str] = &["--force", "--no-watchdog-validation", "--skip-offline"];
 
@@ -176,15 +180,15 @@ impl Wanted {
     }
 
     /// What is wrong for these nodes.
-    fn check(&self, nodes: &[&str], issues: &mut Issues) {
+    fn check(&self, nodes: &[&str], issues: &mut Reports) {
         let named: BTreeSet<&String> = self.watchdogs.keys().chain(self.devices_of.keys()).collect();
         for name in named.into_iter().filter(|name| !nodes.contains(&name.as_str())) {
             let text = format!("Node '{name}' does not appear to exist in configuration");
-            issues.push(Issue::new(text).meant(name, nodes.iter().copied()));
+            issues.push(Report::new(text).meant(name, nodes.iter().copied()));
         }
         for node in nodes {
             if self.watchdog(node).is_empty() {
-                issues.push(Issue::new("Watchdog path '' is invalid."));
+                issues.push(Report::new("Watchdog path '' is invalid."));
             }
             if self.has_devices() {
                 check_devices(
@@ -222,18 +226,18 @@ fn timeout_actions() -> Vec<String> {
 }
 
 /// What is wrong with the disks of a node; `missing` is said when there are none.
-fn check_devices(node: &str, devices: &[String], missing: &str, issues: &mut Issues) {
+fn check_devices(node: &str, devices: &[String], missing: &str, issues: &mut Reports) {
     if devices.is_empty() {
-        issues.push(Issue::new(missing));
+        issues.push(Report::new(missing.to_string()));
     }
     if devices.len() > DEVICES_MAX {
-        issues.push(Issue::new(format!(
+        issues.push(Report::new(format!(
             "At most {DEVICES_MAX} SBD devices can be specified for a node, {} specified for node '{node}'",
             quoted_list(devices)
         )));
     }
     for device in devices.iter().filter(|device| !device.starts_with('/')) {
-        issues.push(Issue::new(format!("Device path '{device}' on node '{node}' is not absolute")));
+        issues.push(Report::new(format!("Device path '{device}' on node '{node}' is not absolute")));
     }
 }
 
@@ -250,9 +254,10 @@ fn lacks_it_here(context: &Context<'_>, conf: &Section) -> bool {
 }
 
 /// Whether somebody who changes the quorum takes away what SBD needs.
-pub(super) fn check_quorum(context: &Context<'_>, conf: &Section, issues: &mut Issues) {
+pub(super) fn check_quorum(context: &Context<'_>, conf: &Section, issues: &mut Reports) {
     if lacks_it_here(context, conf) {
-        issues.push(Issue::forceable("Unable to disable auto_tie_breaker, SBD fencing would have no effect"));
+        issues
+            .push(Report::forceable("Unable to disable auto_tie_breaker, SBD fencing would have no effect"));
     }
 }
 
@@ -273,7 +278,7 @@ fn form<const N: usize>(fields: [(&str, String); N]) -> Body {
 }
 
 /// Asks hosts whether SBD could work there, with the watchdog and the disks of each.
-fn check_hosts(context: &mut Context<'_>, hosts: &[Host], wanted: &Wanted, issues: &mut Issues) -> Outcome {
+fn check_hosts(context: &mut Context<'_>, hosts: &[Host], wanted: &Wanted, issues: &mut Reports) -> Outcome {
     let skips = context.options.has("--no-watchdog-validation");
     if skips {
         context.warn("Not validating the watchdog");
@@ -296,35 +301,35 @@ fn check_hosts(context: &mut Context<'_>, hosts: &[Host], wanted: &Wanted, issue
 }
 
 /// What a host's answer says against SBD there.
-fn problems(name: &str, answer: &Value) -> Vec<Issue> {
+fn problems(name: &str, answer: &Value) -> Vec<Report> {
     let Some(installed) = answer["sbd"]["installed"].as_bool() else {
-        return vec![Issue::new(format!("{name}: Invalid format of response"))];
+        return vec![Report::new(format!("{name}: Invalid format of response"))];
     };
     let mut found = Vec::new();
     if !installed {
-        found.push(Issue {
+        found.push(Report {
             next: Some(format!("install the package sbd on {name}, then this command again")),
-            ..Issue::new(format!("{name}: Required cluster services not installed: 'sbd'"))
+            ..Report::new(format!("{name}: Required cluster services not installed: 'sbd'"))
         });
     }
     let watchdog = &answer["watchdog"];
     let path = watchdog["path"].as_str().unwrap_or_default();
     if watchdog["exist"] == false {
-        found.push(Issue {
+        found.push(Report {
             next: Some(format!("pcs stonith sbd watchdog list   (on {name})")),
-            ..Issue::new(format!("Watchdog '{path}' does not exist on node '{name}'"))
+            ..Report::new(format!("Watchdog '{path}' does not exist on node '{name}'"))
         });
     } else if watchdog["is_supported"] == false {
-        found.push(Issue::new(format!(
+        found.push(Report::new(format!(
             "{name}: Watchdog '{path}' is not supported (it may be a software watchdog)"
         )));
     }
     for device in answer["device_list"].as_array().into_iter().flatten() {
         let path = device["path"].as_str().unwrap_or_default();
         if device["exist"] == false {
-            found.push(Issue::new(format!("{name}: device '{path}' not found")));
+            found.push(Report::new(format!("{name}: device '{path}' not found")));
         } else if device["block_device"] == false {
-            found.push(Issue::new(format!("{name}: device '{path}' is not a block device")));
+            found.push(Report::new(format!("{name}: device '{path}' is not a block device")));
         }
     }
     found
@@ -372,17 +377,17 @@ fn enable(context: &mut Context<'_>, words: &[String]) -> Outcome {
     let mut conf = quorum::read(context)?;
     let hosts = push::hosts(context, &conf, Nameless::Omitted)?;
     let names: Vec<&str> = hosts.iter().map(|host| host.name.as_str()).collect();
-    let mut issues = Issues::default();
+    let mut issues = Reports::default();
     wanted.check(&names, &mut issues);
     context.settle(issues)?;
     let hosts = push::online(context, &hosts, Skip::Absent)?;
     context.warn(UNTRIED);
-    let mut issues = Issues::default();
+    let mut issues = Reports::default();
     check_hosts(context, &hosts, &wanted, &mut issues)?;
     context.settle(issues)?;
     if !wanted.has_devices() && lacks_tie_breaker(&conf) {
         context.warn(TIE_BREAKER);
-        context.settle(Issues(push::check_names(&conf, Nameless::Refused).into_iter().collect()))?;
+        context.settle(Reports(push::check_names(&conf, Nameless::Refused).into_iter().collect()))?;
         push::ensure_stopped(context, &hosts)?;
         conf.ensure("quorum").set("auto_tie_breaker", "1");
         quorum::update_two_node(&mut conf);
@@ -405,7 +410,7 @@ fn disable(context: &mut Context<'_>, _: &[String]) -> Outcome {
         context.settle(fencing_left_without_sbd(&cib))?;
     } else if let Ok(stored) = pacemaker_client::read_document(&context.paths.cib_dir.join("cib.xml")) {
         // Only a warning: a cluster that is stopped can be given no other device first.
-        fencing_left_without_sbd(&stored).0.into_iter().for_each(|issue| context.warn(issue.message));
+        fencing_left_without_sbd(&stored).0.into_iter().for_each(|issue| context.warn(issue.to_string()));
     }
     property(context, &hosts, "remote/set_stonith_watchdog_timeout_to_zero")?;
     switch(context, &hosts, false, "mend that, then run this command again")?;
@@ -426,7 +431,7 @@ impl Joining {
         name: &str,
         watchdog: Option<&String>,
         devices: &[String],
-        issues: &mut Issues,
+        issues: &mut Reports,
     ) -> Result<Option<Joining>, Failure> {
         if !local::is_enabled() {
             return Ok(None);
@@ -439,7 +444,7 @@ impl Joining {
             );
             check_devices(name, devices, &missing, issues);
         } else if !devices.is_empty() {
-            issues.push(Issue::new(format!(
+            issues.push(Report::new(format!(
                 "Cluster is not configured to use SBD with shared storage, cannot specify SBD devices for node '{name}'"
             )));
         }
@@ -447,7 +452,7 @@ impl Joining {
         Ok(Some(Joining { common, wanted }))
     }
 
-    pub(super) fn check(&self, context: &mut Context<'_>, hosts: &[Host], issues: &mut Issues) -> Outcome {
+    pub(super) fn check(&self, context: &mut Context<'_>, hosts: &[Host], issues: &mut Reports) -> Outcome {
         if let (None, Some(host)) = (&self.wanted.watchdog, hosts.first()) {
             context.info(format!(
                 "No watchdog has been specified for node '{}'. Using default watchdog '{}'",
@@ -576,7 +581,7 @@ mod tests {
         let wanted = Wanted::parse(&words(line)).unwrap();
         assert_eq!([wanted.watchdog("n1"), wanted.watchdog("n2")], ["/dev/w1", "/dev/w"]);
         assert_eq!([wanted.devices("n1"), wanted.devices("n2")], [["/dev/a"], ["/dev/b"]]);
-        let mut issues = Issues::default();
+        let mut issues = Reports::default();
         wanted.check(&["n1", "n2"], &mut issues);
         assert!(issues.0.is_empty(), "{issues:?}");
         for wrong in ["watchdog=a watchdog=b", "watchdog=a@n1 watchdog=b@n1", "SBD_DELAY_START"] {
@@ -587,10 +592,13 @@ mod tests {
     #[test]
     fn mistakes_are_named() {
         let line = "device=a@n1 watchdog=/dev/w@n9 SBD_DEVICE=x SBD_OTHER=1 SBD_WATCHDOG_TIMEOUT=x SBD_TIMEOUT_ACTION=off,x";
-        let mut issues = Issues::default();
+        let mut issues = Reports::default();
         Wanted::parse(&words(line)).unwrap().check(&["n1", "n2"], &mut issues);
-        let said: Vec<String> =
-            issues.0.iter().map(|issue| issue.text().chars().take(60).collect()).collect();
+        let said: Vec<String> = issues
+            .0
+            .iter()
+            .map(|issue| crate::report::report_text(issue).chars().take(60).collect())
+            .collect();
         assert_eq!(said.len(), 7, "{said:#?}");
         assert!(said[3].starts_with("invalid option 'SBD_DEVICE', allowed options are: "), "{said:#?}");
         assert!(!issues.0[3].forceable && issues.0[4].forceable);

@@ -2,17 +2,19 @@
 
 mod warnings;
 
+use admin::remote::{Body, Host};
+use admin::{Report, Wait};
+use base::nearest;
+use cib_model::find;
+use cib_model::iso8601::Zone;
 use pacemaker_client::{Error, Overview};
-use scheduler::iso8601::Zone;
 use scheduler::{Cluster, Options};
 use status::{Outside, Sections, Show, tree};
 
 use super::cluster::services::{ask, members};
 use super::host::{call_all, load, timeout};
-use crate::context::{Context, Wait};
-use crate::model::find;
-use crate::remote::{Body, Host};
-use crate::report::{Failure, Issue, Outcome, nearest};
+use crate::context::Context;
+use crate::report::{Failure, Outcome};
 use crate::router::Command;
 
 pub const COMMANDS: &[Command] = &[
@@ -165,7 +167,7 @@ fn full(context: &mut Context<'_>, words: &[String]) -> Outcome {
     // systemctl stops answering at a service that is not installed. So SBD comes last, and pacemaker_remote is asked
     // about only where it is installed.
     let mut names = vec!["corosync", "pacemaker", "pacemaker_remote", "pcsd", "sbd"];
-    names.retain(|name| *name == "sbd" || pcsd::services::has_unit(name));
+    names.retain(|name| *name == "sbd" || sys::service::has_unit(name));
     let daemons = context.store.is_live().then(|| ["is-active", "is-enabled"].map(|what| ask(what, &names)));
     let overview = overview(context).map_err(|e| unavailable(&e))?;
     let detail = context.options.has("--full");
@@ -324,7 +326,7 @@ fn named(overview: &Overview, id: &str) -> Result<Vec<String>, Failure> {
     if let Some(tag) = tag {
         return Ok(tag.children().filter_map(|member| member.attr("id").map(str::to_string)).collect());
     }
-    let ids = crate::model::resource_ids(&overview.cib);
+    let ids = find::resource_ids(&overview.cib);
     let hint = nearest(id, ids.iter().map(String::as_str))
         .map(|n| format!("\nHint: did you mean '{n}'?"))
         .unwrap_or_default();
@@ -383,8 +385,8 @@ fn reachability(context: &mut Context<'_>, names: &[String]) -> Result<Vec<Strin
         .into_iter()
         .map(|(name, reply)| {
             let state = match reply {
-                Err(crate::remote::ReplyError::Unreachable { .. }) => "Offline",
-                Err(crate::remote::ReplyError::Unauthorized(_)) => "Unable to authenticate",
+                Err(admin::remote::ReplyError::Unreachable { .. }) => "Offline",
+                Err(admin::remote::ReplyError::Unauthorized(_)) => "Unable to authenticate",
                 _ => "Online",
             };
             format!("{name}: {state}")
@@ -461,7 +463,7 @@ fn engine_nodes(context: &mut Context<'_>) -> Result<Vec<String>, Failure> {
         return Err(Failure::unsupported(&["-f"], None));
     }
     context.need_live()?;
-    let output = crate::program::output(&mut std::process::Command::new("corosync-cmapctl"));
+    let output = admin::program::output(&mut std::process::Command::new("corosync-cmapctl"));
     let text = output.map(|output| String::from_utf8_lossy(&output.stdout).into_owned()).unwrap_or_default();
     let all = members(context)?;
     let members = members_of(&text);
@@ -509,7 +511,7 @@ fn show_quorum_tool(
         return Err(Failure::USAGE);
     }
     context.need_live()?;
-    let output = crate::program::output(std::process::Command::new("corosync-quorumtool").arg(option))
+    let output = admin::program::output(std::process::Command::new("corosync-quorumtool").arg(option))
         .map_err(|e| Failure::Error(failure(&format!("corosync-quorumtool: {e}"))))?;
     let text = String::from_utf8_lossy(&output.stdout).into_owned();
     // The tool leaves with 2 when there is no quorum: that is an answer too.
@@ -525,12 +527,12 @@ fn wait(context: &mut Context<'_>, words: &[String]) -> Outcome {
     context.need_live()?;
     let limit = match words {
         [] => Wait::Forever,
-        [text] => match crate::words::seconds(text) {
+        [text] => match admin::values::seconds(text) {
             Some(0) => Wait::Forever,
             Some(s) => Wait::Seconds(s),
             None => {
                 let text = format!("'{text}' is not a valid number of seconds to wait");
-                return Err(Failure::issue(Issue::new(text)));
+                return Err(Failure::issue(Report::new(text)));
             }
         },
         _ => return Err(Failure::USAGE),
@@ -566,10 +568,11 @@ pub(super) fn state_document(context: &Context<'_>) -> Result<xml::Document, Fai
 
 #[cfg(test)]
 mod tests {
+    use admin::Paths;
+    use admin::store::FileStore;
+
     use super::*;
-    use crate::context::Paths;
     use crate::report::{Kept, Message};
-    use crate::store::FileStore;
     use crate::testing::cib;
 
     #[test]

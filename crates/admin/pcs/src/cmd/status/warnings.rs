@@ -2,17 +2,18 @@
 
 use std::collections::BTreeSet;
 
+use admin::model::bundles;
+use admin::report::quoted_list;
+use base::is_true;
+use cib_model::find;
+use cib_model::iso8601::Zone;
 use pacemaker_client::LostChanges;
-use scheduler::iso8601::Zone;
 use scheduler::{Cluster, Level};
 use xml::{Document, Element};
 
 use crate::cmd::qdevice::member;
 use crate::cmd::{constraint, property, quorum};
 use crate::context::Context;
-use crate::model::find;
-use crate::report::quoted_list;
-use crate::words::is_true;
 
 /// Fence agents that know no other method than `cycle`.
 const ALWAYS_CYCLING: &[&str] = &["fence_sbd", "fence_heuristics_ping"];
@@ -32,7 +33,7 @@ pub(super) fn of_configuration(cib: &Document, has_sbd: bool) -> Vec<String> {
                 .to_string(),
         );
     }
-    found.extend(find::unsupported_bundles(cib));
+    found.extend(bundles::unsupported_bundles(cib));
     found
 }
 

@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 
 use base::Score;
-use scheduler::ClusterOptions;
-use scheduler::iso8601::{Moment, Zone};
+use cib_model::ClusterOptions;
+use cib_model::iso8601::{Moment, Zone};
 
 use crate::cluster::Cluster;
 use crate::cluster::configuration::name;

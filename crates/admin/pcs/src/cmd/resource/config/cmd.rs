@@ -1,12 +1,12 @@
 //! Commands that create the same resources again.
 
+use admin::export::{command, commands, pairs, words};
+use admin::report::quoted_list;
+use cib_model::{find, nvset};
 use xml::Element;
 
 use super::{Chosen, id, is_inner, members, parts};
 use crate::context::Context;
-use crate::export::{command, commands, pairs, words};
-use crate::model::{find, nvset};
-use crate::report::quoted_list;
 
 pub(super) fn all(context: &mut Context<'_>, chosen: &Chosen<'_>) -> String {
     let mut out: Vec<String> = Vec::new();
@@ -51,7 +51,7 @@ fn unsupported(
     partly: bool,
 ) {
     let noun = if devices.len() == 1 { "resource" } else { "resources" };
-    let title = crate::model::role::capitalize(what);
+    let title = cib_model::role::capitalize(what);
     let list = quoted_list(devices.iter().map(|device| id(*device)));
     let omitted = if partly { format!("stonith {noun}") } else { what.to_string() };
     context.warn(format!(

@@ -1,11 +1,11 @@
 //! Resources as JSON, member by member as the reference names them.
 
+use admin::export::{Json, sets};
+use base::is_true;
+use cib_model::{find, role};
 use xml::Element;
 
 use super::{Chosen, id, members, parts};
-use crate::export::Json;
-use crate::model::{find, nvset, role};
-use crate::words::is_true;
 
 pub(super) fn all(chosen: &Chosen<'_>) -> Json {
     let list =
@@ -19,7 +19,7 @@ pub(super) fn all(chosen: &Chosen<'_>) -> Json {
 }
 
 fn sets(element: Element<'_>, kind: &str) -> Json {
-    Json::list(element.children_named(kind).map(nvset::json))
+    Json::list(element.children_named(kind).map(sets::json))
 }
 
 fn boolean(value: Option<&str>) -> Json {

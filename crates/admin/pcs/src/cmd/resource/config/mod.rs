@@ -7,12 +7,15 @@ mod text;
 
 use std::collections::BTreeSet;
 
+use admin::model::bundles;
+use admin::report::quoted_list;
+use base::nearest;
+use cib_model::find;
 use xml::{Document, Element};
 
 use crate::context::Context;
-use crate::export::Format;
-use crate::model::find;
-use crate::report::{Failure, Outcome, nearest, quoted_list};
+use crate::format::Format;
+use crate::report::{Failure, Outcome};
 
 /// The configuration that is to be shown: with the values of secrets, if asked for.
 ///
@@ -24,7 +27,7 @@ pub fn shown(context: &mut Context<'_>) -> Result<Document, Failure> {
         if Format::of(context)? != Format::Text {
             return Err(Failure::usage("using '--show-secrets' is supported only with --output-format=text"));
         }
-        for (resource, name) in crate::model::secrets::reveal(&mut doc) {
+        for (resource, name) in admin::model::secrets::reveal(&mut doc) {
             context.warn(format!("Unable to get secret '{name}' for resource '{resource}'"));
         }
     }
@@ -146,7 +149,7 @@ pub fn show(
     let mut chosen = Chosen::all(doc, stonith);
     if !words.is_empty() {
         let what = if stonith { "stonith device" } else { "resource" };
-        let ids = crate::model::resource_ids(doc);
+        let ids = find::resource_ids(doc);
         for missing in chosen.keep(words) {
             context.warn(format!("Unable to find {what} '{missing}'"));
             if let Some(near) = nearest(missing, ids.iter().map(String::as_str)) {
@@ -161,7 +164,7 @@ pub fn show(
         chosen
             .bundles
             .iter()
-            .filter_map(|bundle| find::unsupported(*bundle))
+            .filter_map(|bundle| bundles::unsupported(*bundle))
             .for_each(|text| context.warn(text));
     }
     if format != Format::Json {

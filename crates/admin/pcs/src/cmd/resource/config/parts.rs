@@ -1,9 +1,8 @@
 //! The options of operations and bundles in the order in which all formats show them.
 
+use base::is_true;
+use cib_model::role;
 use xml::Element;
-
-use crate::model::role;
-use crate::words::is_true;
 
 /// Name and value.
 pub(super) type Pairs = Vec<(&'static str, String)>;

@@ -1,11 +1,13 @@
 //! Resources for people.
 
+use admin::export::sets;
+use admin::model::secrets::hidden;
+use admin::rule;
+use admin::rule::Dates;
+use cib_model::{find, nvset, role};
 use xml::Element;
 
 use super::{Chosen, id, members, parts};
-use crate::model::rule::Dates;
-use crate::model::secrets::hidden;
-use crate::model::{find, nvset, role, rule};
 
 pub(super) fn lines(chosen: &Chosen<'_>) -> Vec<String> {
     let lists = [&chosen.primitives, &chosen.groups, &chosen.clones, &chosen.bundles];
@@ -53,7 +55,7 @@ fn indent(lines: Vec<String>) -> impl Iterator<Item = String> {
 }
 
 fn shown(pairs: &parts::Pairs) -> String {
-    pairs.iter().map(|(name, value)| nvset::show(name, value)).collect::<Vec<_>>().join(" ")
+    pairs.iter().map(|(name, value)| sets::show(name, value)).collect::<Vec<_>>().join(" ")
 }
 
 fn operation_lines(operation: Element<'_>) -> [String; 2] {
@@ -71,13 +73,13 @@ fn set_lines(element: Element<'_>) -> Vec<String> {
         let (secrets, plain): (Vec<_>, Vec<_>) = nvset::pairs(set)
             .into_iter()
             .partition(|(_, value)| kind == "instance_attributes" && hidden(value).is_some());
-        lines.push(nvset::heading(set, title));
-        lines.extend(plain.iter().map(|(name, value)| format!("  {}", nvset::show(name, value))));
+        lines.push(sets::heading(set, title));
+        lines.extend(plain.iter().map(|(name, value)| format!("  {}", sets::show(name, value))));
         if !secrets.is_empty() {
             lines.push(format!("  Secret {title}:"));
             lines.extend(secrets.iter().map(|(name, value)| match hidden(value).flatten() {
-                Some(value) => format!("    {}", nvset::show(name, value)),
-                None => format!("    {}", nvset::quote(name, "= ")),
+                Some(value) => format!("    {}", sets::show(name, value)),
+                None => format!("    {}", sets::quote(name, "= ")),
             }));
         }
         let rule = set.child("rule");

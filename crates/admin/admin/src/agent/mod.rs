@@ -1,0 +1,406 @@
+//! Resource agents: their names, where they are, and what their metadata says.
+
+mod metadata;
+pub mod packages;
+mod process;
+mod validate;
+
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+use agents::installed::{self, Installed};
+use base::nearest;
+pub use metadata::{Action, Metadata, OLD_FENCE_PARAMETERS, Parameter};
+use process::Heard;
+pub use validate::{check_operation, default_interval, instance_attributes, invalid_options, operations};
+
+use crate::AgentDirs;
+
+impl AgentName {
+    /// The agent of a resource.
+    pub fn of(resource: xml::Element<'_>) -> AgentName {
+        AgentName {
+            class: resource.attr("class").unwrap_or_default().into(),
+            provider: resource.attr("provider").map(str::to_string),
+            kind: resource.attr("type").unwrap_or_default().into(),
+        }
+    }
+}
+
+/// Class, provider (OCF only), and type of an agent.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub struct AgentName {
+    pub class: String,
+    pub provider: Option<String>,
+    pub kind: String,
+}
+
+impl std::fmt::Display for AgentName {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        match &self.provider {
+            Some(provider) => write!(f, "{}:{provider}:{}", self.class, self.kind),
+            None => write!(f, "{}:{}", self.class, self.kind),
+        }
+    }
+}
+
+/// Why there is no agent to work with.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub enum AgentError {
+    #[error(
+        "Invalid resource agent name '{0}'. Use standard:provider:type when standard is 'ocf' or \
+         standard:type otherwise. List of standards and providers can be obtained by using commands \
+         'pcs resource standards' and 'pcs resource providers'."
+    )]
+    Name(String),
+    #[error("Unable to find agent '{0}', try specifying its full name")]
+    Unknown(String, Option<String>),
+    #[error("Multiple agents match '{name}', please specify full name: {list}", list = either(.agents))]
+    Ambiguous { name: String, agents: Vec<String> },
+    #[error(
+        "Agent '{name}' is not installed or does not provide valid metadata: crm_resource: Metadata \
+         query for {name} failed: {cause}, Error performing operation: No such object"
+    )]
+    Missing { name: String, cause: String, near: Option<String>, next: String },
+}
+
+impl AgentError {
+    /// The name that was probably meant.
+    pub fn near(&self) -> Option<&str> {
+        match self {
+            AgentError::Unknown(_, near) | AgentError::Missing { near, .. } => near.as_deref(),
+            _ => None,
+        }
+    }
+
+    /// The command that helps.
+    pub fn next(&self) -> Option<&str> {
+        match self {
+            AgentError::Missing { next, .. } => Some(next),
+            AgentError::Unknown(..) => Some("pcs resource list"),
+            _ => None,
+        }
+    }
+
+    /// `--force` accepts an agent without metadata.
+    pub fn forceable(&self) -> bool {
+        matches!(self, AgentError::Missing { .. })
+    }
+}
+
+fn either(names: &[String]) -> String {
+    let quoted: Vec<String> = names.iter().map(|n| format!("'{n}'")).collect();
+    match quoted.split_last() {
+        Some((last, rest)) if !rest.is_empty() => format!("{} or {last}", rest.join(", ")),
+        _ => quoted.join(""),
+    }
+}
+
+/// Classes that this build knows, in the order in which they are listed.
+pub const STANDARDS: &[&str] = &["lsb", "ocf", "service", "systemd", "stonith"];
+
+/// Finds agents below the directories of this node.
+#[derive(Debug, Clone)]
+pub struct Library {
+    dirs: AgentDirs,
+}
+
+impl Library {
+    pub fn new(dirs: &AgentDirs) -> Self {
+        Library { dirs: dirs.clone() }
+    }
+
+    /// Splits a full name, or completes a bare type by the agents installed.
+    ///
+    /// # Errors
+    /// For a name that is malformed, unknown, or fits several agents.
+    pub fn resolve(&self, name: &str) -> Result<AgentName, AgentError> {
+        if name.contains(':') {
+            return split(name);
+        }
+        let all = self.ocf_agents();
+        let matching: Vec<&AgentName> = all.iter().filter(|a| a.kind.eq_ignore_ascii_case(name)).collect();
+        match matching.as_slice() {
+            [one] => Ok((*one).clone()),
+            [] => {
+                let near = nearest(name, all.iter().map(|a| a.kind.as_str())).map(str::to_string);
+                Err(AgentError::Unknown(name.to_string(), near))
+            }
+            many => {
+                let mut agents: Vec<String> = many.iter().map(ToString::to_string).collect();
+                // The units of systemd are among the services.
+                for class in ["lsb", "service"] {
+                    let same =
+                        self.services(class).into_iter().filter(|kind| kind.eq_ignore_ascii_case(name));
+                    agents.extend(same.map(|kind| format!("{class}:{kind}")));
+                }
+                agents.sort();
+                Err(AgentError::Ambiguous { name: name.to_string(), agents })
+            }
+        }
+    }
+
+    /// Reads and parses an agent's metadata.
+    ///
+    /// # Errors
+    /// When the agent is not there, fails, hangs, or prints something else.
+    pub fn metadata(&self, name: &AgentName) -> Result<Metadata, AgentError> {
+        let missing = |cause: &str| AgentError::Missing {
+            name: name.to_string(),
+            cause: cause.to_string(),
+            near: self.near(name).filter(|near| *near != name.to_string() && *near != name.kind),
+            next: self.next(name),
+        };
+        let text = match name.class.as_str() {
+            "ocf" => {
+                let agent = self.ocf_agent(name).ok_or_else(|| missing("No such device or address"))?;
+                describe(&agent).map_err(|cause| missing(&cause))?
+            }
+            "stonith" => {
+                let path =
+                    self.fence_agent(&name.kind).ok_or_else(|| missing("No such device or address"))?;
+                let describe = |heard| {
+                    let mut command = Command::new(&path);
+                    process::run(command.args(["-o", "metadata"]), String::new(), heard)
+                };
+                let text = describe(Heard::Output).map_err(|cause| missing(&cause))?.text;
+                return Metadata::parse(name, &text).map_err(|cause| {
+                    // An agent that lacks something says so among its messages, at the end.
+                    let said = describe(Heard::Both).map(|output| output.text).unwrap_or_default();
+                    let last = said.lines().map(str::trim).rfind(|line| !line.is_empty());
+                    missing(&last.map_or(cause, |last| format!("it prints no metadata but '{last}'")))
+                });
+            }
+            "systemd" | "service" | "lsb" => {
+                return if self.service_exists(&name.class, &name.kind) {
+                    Ok(Metadata::of_service(name))
+                } else {
+                    Err(missing("No such device or address"))
+                };
+            }
+            _ => return Err(AgentError::Name(name.to_string())),
+        };
+        Metadata::parse(name, &text).map_err(|cause| missing(&cause))
+    }
+
+    /// Text of the metadata as the agent prints it.
+    ///
+    /// # Errors
+    /// As [`Library::metadata`].
+    pub fn raw_metadata(&self, name: &AgentName) -> Option<String> {
+        describe(&self.ocf_agent(name)?).ok()
+    }
+
+    /// How to see why an agent describes itself badly, or how to get one that is not there.
+    fn next(&self, name: &AgentName) -> String {
+        match name.class.as_str() {
+            "ocf" => match self.ocf_agent(name) {
+                Some(Installed::Packaged(path)) => {
+                    let root = process::ocf_root(&path);
+                    format!("OCF_ROOT={} {} meta-data", root.display(), path.display())
+                }
+                _ => format!("{} (what is there: pcs resource list)", packages::install(packages::of(name))),
+            },
+            "stonith" => match self.fence_agent(&name.kind) {
+                Some(path) => format!("{} -o metadata", path.display()),
+                None => format!("{} (what is there: pcs stonith list)", packages::install("fence-agents")),
+            },
+            class => format!("pcs resource agents {class}"),
+        }
+    }
+
+    fn near(&self, name: &AgentName) -> Option<String> {
+        if name.class == "stonith" {
+            // What all names begin with would make any two of them look alike.
+            let all = self.fence_agents();
+            let bare = |name: &str| name.trim_start_matches(FENCE_AGENT).to_string();
+            let names: Vec<String> = all.iter().map(|name| bare(name)).collect();
+            let found = nearest(&bare(&name.kind), names.iter().map(String::as_str))?;
+            return Some(format!("{FENCE_AGENT}{found}"));
+        }
+        if name.class != "ocf" {
+            let all = self.services(&name.class);
+            let found = nearest(&name.kind, all.iter().map(String::as_str))?;
+            return Some(format!("{}:{found}", name.class));
+        }
+        let all = self.ocf_agents();
+        let of_provider = all.iter().filter(|a| a.provider == name.provider);
+        let near = nearest(&name.kind, of_provider.clone().map(|a| a.kind.as_str()));
+        // The same agent may be another provider's.
+        let elsewhere = || all.iter().find(|a| a.kind.eq_ignore_ascii_case(&name.kind));
+        let found = near.and_then(|kind| of_provider.clone().find(|a| a.kind == kind)).or_else(elsewhere);
+        found.map(ToString::to_string)
+    }
+
+    /// Whether this is the name of an OCF agent that is not installed. No agent is run to find out.
+    pub fn lacks_ocf_agent(&self, name: &AgentName) -> bool {
+        name.class == "ocf" && self.ocf_agent(name).is_none()
+    }
+
+    fn ocf_agent(&self, name: &AgentName) -> Option<Installed> {
+        Installed::find(&self.dirs.ocf, name.provider.as_deref()?, &name.kind)
+    }
+
+    /// Providers of OCF agents.
+    pub fn providers(&self) -> Vec<String> {
+        let mut all: Vec<String> =
+            installed::all(&self.dirs.ocf).into_iter().map(|(provider, _)| provider).collect();
+        all.dedup();
+        all
+    }
+
+    /// All OCF agents, sorted.
+    pub fn ocf_agents(&self) -> Vec<AgentName> {
+        let named = |(provider, kind)| AgentName { class: "ocf".into(), provider: Some(provider), kind };
+        let mut all: Vec<AgentName> = installed::all(&self.dirs.ocf).into_iter().map(named).collect();
+        all.sort_by_key(|a| a.to_string().to_lowercase());
+        all
+    }
+
+    /// Fence agents (`fence_*` programs), sorted.
+    pub fn fence_agents(&self) -> Vec<String> {
+        let dirs = self.dirs.fence.iter();
+        let mut all: Vec<String> = dirs
+            .flat_map(|dir| names_in(dir))
+            .filter(|name| name.starts_with(FENCE_AGENT) && !NOT_AGENTS.contains(&name.as_str()))
+            .collect();
+        all.sort();
+        all.dedup();
+        all
+    }
+
+    /// Services that systemd or init scripts provide, sorted.
+    pub fn services(&self, class: &str) -> Vec<String> {
+        let mut all = Vec::new();
+        if class != "systemd" {
+            all.extend(names_in(&self.dirs.init));
+        }
+        if class != "lsb" {
+            for dir in &self.dirs.units {
+                all.extend(
+                    names_in(dir)
+                        .into_iter()
+                        .filter_map(|unit| unit.strip_suffix(".service").map(str::to_string)),
+                );
+            }
+        }
+        all.sort();
+        all.dedup();
+        all
+    }
+}
+
+/// How the names of fence agents begin.
+const FENCE_AGENT: &str = "fence_";
+
+/// Programs named like fence agents that are none.
+const NOT_AGENTS: &[&str] = &["fence_ack_manual", "fence_sanlockd", "fence_tool", "fence_virtd"];
+
+fn names_in(dir: &Path) -> Vec<String> {
+    let Ok(entries) = std::fs::read_dir(dir) else { return Vec::new() };
+    entries
+        .flatten()
+        .filter_map(|entry| entry.file_name().into_string().ok())
+        .filter(|name| !name.starts_with('.'))
+        .collect()
+}
+
+impl Library {
+    fn fence_agent(&self, kind: &str) -> Option<PathBuf> {
+        if kind.contains('/') || !kind.starts_with(FENCE_AGENT) || NOT_AGENTS.contains(&kind) {
+            return None;
+        }
+        self.dirs.fence.iter().map(|dir| dir.join(kind)).find(|path| path.is_file())
+    }
+
+    fn service_exists(&self, class: &str, name: &str) -> bool {
+        if name.contains('/') {
+            return false;
+        }
+        // An instance has the unit of its template.
+        let template = name.split_once('@').map(|(template, _)| format!("{template}@.service"));
+        let files = [Some(name.to_string()), Some(format!("{name}.service")), template];
+        let unit =
+            self.dirs.units.iter().any(|dir| files.iter().flatten().any(|file| dir.join(file).is_file()));
+        let script = self.dirs.init.join(name).is_file();
+        match class {
+            "systemd" => unit,
+            "lsb" => script,
+            _ => unit || script,
+        }
+    }
+}
+
+/// What an OCF agent says of itself.
+fn describe(agent: &Installed) -> Result<String, String> {
+    match agent {
+        Installed::Packaged(path) => {
+            run(Command::new(path).arg("meta-data").env("OCF_ROOT", process::ocf_root(path)))
+        }
+        Installed::Own(agent) => Ok((agent.metadata)()),
+    }
+}
+
+/// `class:type` or `ocf:provider:type`.
+fn split(name: &str) -> Result<AgentName, AgentError> {
+    let parts: Vec<&str> = name.split(':').collect();
+    let known = |class: &str| STANDARDS.contains(&class) || class == "nagios" || class == "upstart";
+    match parts.as_slice() {
+        ["ocf", provider, kind] if !provider.is_empty() && !kind.is_empty() => {
+            Ok(AgentName { class: "ocf".into(), provider: Some((*provider).into()), kind: (*kind).into() })
+        }
+        [class, kind @ ..] if *class != "ocf" && known(class) && !kind.is_empty() => {
+            let kind = kind.join(":");
+            // A unit may have an instance: systemd:name@part.
+            if kind.is_empty() || (kind.contains(':') && *class != "systemd") {
+                return Err(AgentError::Name(name.to_string()));
+            }
+            Ok(AgentName { class: (*class).into(), provider: None, kind })
+        }
+        _ => Err(AgentError::Name(name.to_string())),
+    }
+}
+
+/// Runs an agent for its metadata.
+fn run(command: &mut Command) -> Result<String, String> {
+    process::run(command, String::new(), Heard::Output).map(|output| output.text)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn names() {
+        let name = split("ocf:heartbeat:IPaddr2").unwrap();
+        assert_eq!((name.provider.as_deref(), name.kind.as_str()), (Some("heartbeat"), "IPaddr2"));
+        assert_eq!(split("systemd:getty@tty1").unwrap().kind, "getty@tty1");
+        for wrong in ["ocf:IPaddr2", "nosuch:foo:bar", "ocf::x", "ocf:a:b:c", "lsb:"] {
+            assert!(split(wrong).is_err(), "{wrong}");
+        }
+    }
+
+    #[test]
+    fn fence_agents_are_told_apart_by_what_is_their_own() {
+        let dir = std::env::temp_dir().join(format!("fence-names-{}", std::process::id()));
+        std::fs::create_dir_all(&dir).unwrap();
+        for name in ["fence_docker", "fence_ipmilan"] {
+            std::fs::write(dir.join(name), "").unwrap();
+        }
+        let library = Library::new(&AgentDirs { fence: vec![dir.clone()], ..AgentDirs::default() });
+        let near = |kind: &str| {
+            library.near(&AgentName { class: "stonith".into(), provider: None, kind: kind.into() })
+        };
+        assert_eq!(near("fence_ipmiln").as_deref(), Some("fence_ipmilan"));
+        assert_eq!(near("fence_nothere"), None);
+        std::fs::remove_dir_all(&dir).unwrap();
+    }
+
+    #[test]
+    fn a_hostile_name_leaves_the_directories_alone() {
+        let library = Library::new(&AgentDirs::default());
+        let name =
+            AgentName { class: "ocf".into(), provider: Some("..".into()), kind: "../../bin/sh".into() };
+        assert!(library.ocf_agent(&name).is_none());
+    }
+}

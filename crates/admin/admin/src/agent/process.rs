@@ -1,0 +1,194 @@
+//! Agents as programs: for what they say of themselves, and for what they think of the options of a resource.
+
+use std::collections::BTreeMap;
+use std::io::{Read, Write};
+use std::path::{Path, PathBuf};
+use std::process::{Command, Stdio};
+use std::time::Duration;
+
+use agents::installed::{self, Installed};
+use agents::{Agent, Outcome, Parameters};
+
+use super::{AgentName, Library};
+
+/// Longest output accepted from an agent, in bytes.
+const OUTPUT_LIMIT: usize = 1 << 20;
+/// Longest time an agent may take, in milliseconds.
+const TIMEOUT_MS: u64 = 30_000;
+/// How agents mark the line that matters.
+const REASON: &str = "ocf-exit-reason:";
+
+/// What a program wrote, and whether it succeeded.
+pub(super) struct Output {
+    pub text: String,
+    pub success: bool,
+}
+
+/// What is listened to.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Heard {
+    Output,
+    Messages,
+    Both,
+}
+
+/// Runs a program: limited in time and size.
+pub(super) fn run(command: &mut Command, input: String, heard: Heard) -> Result<Output, String> {
+    let text = |error: std::io::Error| error.to_string();
+    let (reader, writer) = std::io::pipe().map_err(text)?;
+    let (output, messages): (Stdio, Stdio) = match heard {
+        Heard::Output => (writer.into(), Stdio::null()),
+        Heard::Messages => (Stdio::null(), writer.into()),
+        Heard::Both => (writer.try_clone().map_err(text)?.into(), writer.into()),
+    };
+    let mut child = command.stdin(Stdio::piped()).stdout(output).stderr(messages).spawn().map_err(text)?;
+    // This process's end of the pipe is closed: its output ends with the program.
+    command.stdout(Stdio::null()).stderr(Stdio::null());
+    if let Some(mut stdin) = child.stdin.take() {
+        // A program that does not read its input has its reasons, and must not hold this one up.
+        std::thread::spawn(move || stdin.write_all(input.as_bytes()));
+    }
+    let (sender, receiver) = std::sync::mpsc::channel();
+    std::thread::spawn(move || {
+        let mut bytes = Vec::new();
+        let result = reader.take(OUTPUT_LIMIT as u64).read_to_end(&mut bytes).map(|_| bytes);
+        // The receiver may have given up already.
+        let _ = sender.send(result);
+    });
+    let bytes = match receiver.recv_timeout(Duration::from_millis(TIMEOUT_MS)) {
+        Ok(result) => result.map_err(text)?,
+        Err(_) => {
+            let _ = child.kill();
+            let _ = child.wait();
+            return Err(format!("it did not answer within {} s", TIMEOUT_MS / 1000));
+        }
+    };
+    // An agent that floods is not read further; it must not block the exit either.
+    if bytes.len() >= OUTPUT_LIMIT {
+        let _ = child.kill();
+    }
+    let success = child.wait().is_ok_and(|status| status.success());
+    let text = String::from_utf8(bytes).map_err(|_| "Invalid argument".to_string())?;
+    Ok(Output { text, success })
+}
+
+/// `/usr/lib/ocf` for `/usr/lib/ocf/resource.d/heartbeat/X`.
+pub(super) fn ocf_root(path: &Path) -> PathBuf {
+    path.ancestors().nth(3).unwrap_or(Path::new("/usr/lib/ocf")).to_path_buf()
+}
+
+/// How an agent that says nothing finds its options.
+type Verdict = Result<String, String>;
+
+impl Library {
+    /// Asks the agent whether it can work with these options; gives what it has to remark all the same.
+    ///
+    /// # Errors
+    /// What the agent has against them.
+    pub fn validate(&self, name: &AgentName, resource: &str, options: &BTreeMap<String, String>) -> Verdict {
+        let (mut command, input) = match name.class.as_str() {
+            "ocf" => match self.ocf_agent(name) {
+                Some(Installed::Own(agent)) => return own(agent, &parameters(name, resource, options)),
+                Some(_) if self.stand_in_agrees(name, resource, options) => return Ok(String::new()),
+                Some(agent @ Installed::Packaged(_)) => (ocf(&agent, name, resource, options), String::new()),
+                None => return Ok(String::new()),
+            },
+            "stonith" => {
+                let Some(path) = self.fence_agent(&name.kind) else { return Ok(String::new()) };
+                // What is for the fencer does not reach the agent when it is used, either.
+                let own = options.iter().filter(|(option, _)| !option.starts_with("pcmk_"));
+                let given: String = own.map(|(option, value)| format!("{option}={value}\n")).collect();
+                (Command::new(path), format!("{given}action=validate-all\n"))
+            }
+            // Services have no options.
+            _ => return Ok(String::new()),
+        };
+        let Output { text, success } = run(&mut command, input.clone(), Heard::Messages)?;
+        let text = lines(&text);
+        if success {
+            return Ok(text);
+        }
+        // Some fence agents complain in their output.
+        let spoken =
+            if text.is_empty() { run(&mut command, input, Heard::Output)?.text } else { String::new() };
+        Err(if text.is_empty() { lines(&spoken) } else { text })
+    }
+
+    /// Whether the manager will run an agent of ours in the place of the packaged one, and ours finds nothing to say. Where
+    /// it does, the packaged one is asked all the same: its words are those that people and scripts know.
+    fn stand_in_agrees(&self, name: &AgentName, resource: &str, options: &BTreeMap<String, String>) -> bool {
+        let ours = installed::own(&self.dirs.ocf, name.provider.as_deref().unwrap_or_default(), &name.kind);
+        let parameters = parameters(name, resource, options);
+        let ours =
+            ours.filter(|agent| !installed::prefers_packaged() && (agent.is_instant)("start", &parameters));
+        ours.is_some_and(|agent| own(agent, &parameters).is_ok_and(|said| said.is_empty()))
+    }
+}
+
+/// Without empty lines, and without blanks around the others.
+fn lines(text: &str) -> String {
+    text.lines().map(str::trim).filter(|line| !line.is_empty()).collect::<Vec<_>>().join("\n")
+}
+
+fn ocf(agent: &Installed, name: &AgentName, resource: &str, options: &BTreeMap<String, String>) -> Command {
+    let mut command = agent.command();
+    if let Installed::Packaged(path) = agent {
+        command.env("OCF_ROOT", ocf_root(path));
+    }
+    command
+        .arg("validate-all")
+        .envs(options.iter().map(|(option, value)| (format!("OCF_RESKEY_{option}"), value)))
+        .env("OCF_RA_VERSION_MAJOR", "1")
+        .env("OCF_RA_VERSION_MINOR", "1")
+        .env("OCF_RESOURCE_INSTANCE", resource)
+        .env("OCF_RESOURCE_TYPE", &name.kind)
+        .env("OCF_RESOURCE_PROVIDER", name.provider.as_deref().unwrap_or_default())
+        .env_remove("OCF_CHECK_LEVEL")
+        .env("HA_LOGFACILITY", "none")
+        .env("LC_ALL", "C");
+    command
+}
+
+fn parameters(name: &AgentName, resource: &str, options: &BTreeMap<String, String>) -> Parameters {
+    let options = options.iter().map(|(name, value)| (name.clone(), value.clone()));
+    Parameters::new(resource, options).of_provider(name.provider.as_deref().unwrap_or_default())
+}
+
+/// Ours need no process.
+fn own(agent: &Agent, parameters: &Parameters) -> Verdict {
+    if let Some(reason) = (agent.foreign)(parameters) {
+        return Err(format!("{REASON}{reason}"));
+    }
+    let Outcome { exit, reason } = (agent.run)("validate-all", parameters);
+    let text = if reason.is_empty() { reason } else { format!("{REASON}{reason}") };
+    if exit == base::OcfExit::OK { Ok(text) } else { Err(text) }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::os::unix::fs::PermissionsExt;
+
+    use super::*;
+    use crate::AgentDirs;
+
+    #[test]
+    fn the_packaged_agent_is_asked_only_when_ours_does_not_agree() {
+        let top = std::env::temp_dir().join(format!("relevo-opinion-{}", std::process::id()));
+        let script = top.join("heartbeat/IPaddr2");
+        std::fs::create_dir_all(top.join("heartbeat")).unwrap();
+        std::fs::write(&script, "#!/bin/sh\necho packaged >&2; exit 6\n").unwrap();
+        std::fs::set_permissions(&script, std::fs::Permissions::from_mode(0o755)).unwrap();
+        let ocf = vec![top.clone(), installed::DIRECTORY.into()];
+        let library = Library::new(&AgentDirs { ocf, ..AgentDirs::default() });
+        let ask = |name: &str, value: &str| {
+            let options = [("ip", "192.0.2.9"), ("nic", "lo"), ("cidr_netmask", "24"), (name, value)];
+            let options = options.into_iter().map(|(name, value)| (name.into(), value.into())).collect();
+            library.validate(&library.resolve("ocf:heartbeat:IPaddr2").unwrap(), "A", &options)
+        };
+        assert_eq!(ask("arp_count", "3"), Ok(String::new()));
+        for (name, value) in [("ip", "192.0.2.999"), ("nic", "nothing0"), ("lvs_support", "true")] {
+            assert_eq!(ask(name, value), Err("packaged".into()), "{name}");
+        }
+        std::fs::remove_dir_all(top).unwrap();
+    }
+}

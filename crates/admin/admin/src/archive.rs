@@ -1,0 +1,40 @@
+//! Reading the archives of `pcs config backup`.
+
+use std::collections::BTreeMap;
+use std::io::Read;
+use std::path::{Component, PathBuf};
+
+use bzip2::read::BzDecoder;
+
+/// The files of an archive by name.
+pub type Contents = BTreeMap<String, Vec<u8>>;
+
+/// As with `tar -x`, the last of several members with one name counts: `tar -r` and `tar -u` append new versions.
+pub fn unpack(packed: &[u8]) -> Result<Contents, String> {
+    let archive = sys::file::read_stream(BzDecoder::new(packed)).map_err(|error| error.to_string())?;
+    let mut archive = tar::Archive::new(archive.as_slice());
+    let mut found = Contents::new();
+    for entry in archive.entries().map_err(|error| error.to_string())? {
+        let mut entry = entry.map_err(|error| error.to_string())?;
+        if !entry.header().entry_type().is_file() {
+            continue;
+        }
+        let path = entry.path().map_err(|error| error.to_string())?;
+        // `./a` and `a//b` are other spellings of `a` and `a/b`.
+        let name: PathBuf = path.components().filter(|part| *part != Component::CurDir).collect();
+        let mut content = Vec::new();
+        entry.read_to_end(&mut content).map_err(|error| error.to_string())?;
+        found.insert(name.to_string_lossy().into_owned(), content);
+    }
+    Ok(found)
+}
+
+pub fn content<'a>(contents: &'a Contents, name: &str) -> Option<&'a [u8]> {
+    contents.get(name).map(Vec::as_slice)
+}
+
+/// The corosync.conf of a pack that has been found good.
+pub fn corosync_conf(packed: &[u8]) -> String {
+    let contents = unpack(packed).unwrap_or_default();
+    String::from_utf8_lossy(content(&contents, "corosync.conf").unwrap_or_default()).into_owned()
+}

@@ -1,0 +1,170 @@
+//! Checks of `name=value` options that many commands share.
+
+use cib_model::Pairs;
+
+use crate::agent::invalid_options;
+use crate::report::{Report, Reports, quoted_list};
+
+/// Whether values with mistakes may be forced.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Force {
+    Yes,
+    No,
+}
+
+/// Options of one kind ("container"), and what is wrong with them.
+#[derive(Debug)]
+pub struct Check<'a> {
+    pairs: &'a Pairs,
+    kind: &'a str,
+    /// An empty value removes the option.
+    removable: bool,
+    issues: &'a mut Reports,
+}
+
+impl<'a> Check<'a> {
+    pub fn new(pairs: &'a Pairs, kind: &'a str, issues: &'a mut Reports) -> Check<'a> {
+        Check { pairs, kind, removable: false, issues }
+    }
+
+    /// Empty values are valid: they remove options, also unknown ones.
+    #[must_use]
+    pub fn removable(self) -> Check<'a> {
+        self.removable_if(true)
+    }
+
+    #[must_use]
+    pub fn removable_if(mut self, removable: bool) -> Check<'a> {
+        self.removable = removable;
+        self
+    }
+
+    fn push(&mut self, message: String, force: Force) {
+        self.issues.push(Report { forceable: force == Force::Yes, ..Report::new(message) });
+    }
+
+    /// There are no options but these.
+    pub fn names(&mut self, allowed: &[&str], force: Force) {
+        let is_unknown =
+            |(name, value): &(&str, &str)| !(allowed.contains(name) || self.removable && value.is_empty());
+        let unknown: Vec<&str> = self.pairs.iter().filter(is_unknown).map(|(name, _)| name).collect();
+        if let Some(issue) = invalid_options(&unknown, allowed.iter().copied(), self.kind) {
+            self.issues.push(Report { forceable: force == Force::Yes, ..issue });
+        }
+    }
+
+    pub fn required(&mut self, names: &[&str]) {
+        let missing: Vec<&str> = names.iter().copied().filter(|name| !self.pairs.has(name)).collect();
+        let (plural, are) = if missing.len() == 1 { ("", "is") } else { ("s", "are") };
+        if !missing.is_empty() {
+            let list = quoted_list(missing);
+            self.push(format!("required {} option{plural} {list} {are} missing", self.kind), Force::No);
+        }
+    }
+
+    /// One of these must be given, and no more.
+    pub fn one_of(&mut self, names: &[&str]) {
+        let given = names.iter().filter(|name| self.pairs.has(name)).count();
+        let mut quoted: Vec<String> = names.iter().map(|name| format!("'{name}'")).collect();
+        quoted.sort();
+        if given == 0 {
+            self.push(format!("{} option {} has to be specified", self.kind, quoted.join(" or ")), Force::No);
+        } else if given > 1 {
+            let list = quoted.join(" and ");
+            self.push(format!("Only one of {} options {list} can be used", self.kind), Force::No);
+        }
+    }
+
+    /// One option makes sense with another one only.
+    pub fn depends(&mut self, name: &str, on: &str) {
+        if self.pairs.has(name) && !self.pairs.has(on) {
+            let kind = self.kind;
+            let text = format!(
+                "If {kind} option '{name}' is specified, {kind} option '{on}' must be specified as well"
+            );
+            self.push(text, Force::No);
+        }
+    }
+
+    /// The value, if given, must pass; `hint` says what would.
+    pub fn value(&mut self, name: &str, hint: &str, force: Force, is_valid: impl Fn(&str) -> bool) {
+        let Some(value) = self.pairs.value(name) else { return };
+        if !(is_valid(value) || self.removable && value.is_empty()) {
+            self.push(format!("'{value}' is not a valid {name} value, use {hint}"), force);
+        }
+    }
+
+    pub fn positive(&mut self, name: &str) {
+        self.value(name, "a positive integer", Force::No, |value| number(value).is_some_and(|n| n > 0));
+    }
+
+    pub fn not_negative(&mut self, name: &str) {
+        self.value(name, "a non-negative integer", Force::No, |value| number(value).is_some());
+    }
+
+    pub fn port(&mut self, name: &str) {
+        self.value(name, "a port number (1..65535)", Force::No, is_port);
+    }
+
+    pub fn choice(&mut self, name: &str, allowed: &[&str], force: Force) {
+        self.value(name, &quoted_list(allowed), force, |value| allowed.contains(&value));
+    }
+
+    pub fn not_empty(&mut self, name: &str, hint: &str) {
+        if self.pairs.value(name) == Some("") {
+            self.push(format!("{name} cannot be empty, use {hint}"), Force::No);
+        }
+    }
+}
+
+/// A whole number that is not negative; a plus in front of it is fine.
+pub fn number(text: &str) -> Option<u64> {
+    text.parse().ok()
+}
+
+pub fn is_port(text: &str) -> bool {
+    number(text).is_some_and(|port| (1..=65535).contains(&port))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn pairs(words: &[&str]) -> Option<Pairs> {
+        let split = |word: &&str| word.split_once('=').map(|(name, value)| (name.into(), value.into()));
+        words.iter().map(split).collect::<Option<_>>().map(Pairs)
+    }
+
+    #[test]
+    fn mistakes_are_named() {
+        let pairs = pairs(&["a=", "b=x", "port=0", "c=1"]).unwrap();
+        let mut issues = Reports::default();
+        let mut check = Check::new(&pairs, "map", &mut issues);
+        check.names(&["a", "b", "port"], Force::Yes);
+        check.required(&["a", "d", "e"]);
+        check.one_of(&["a", "b"]);
+        check.one_of(&["x", "y"]);
+        check.depends("b", "x");
+        check.positive("b");
+        check.port("port");
+        check.not_empty("a", "a name");
+        assert!(issues.0[0].forceable && !issues.0[1].forceable);
+        let said: Vec<String> = issues.0.iter().map(Report::to_string).collect();
+        assert_eq!(
+            said,
+            [
+                "invalid map option 'c', allowed options are: 'a', 'b', 'port'",
+                "required map options 'd', 'e' are missing",
+                "Only one of map options 'a' and 'b' can be used",
+                "map option 'x' or 'y' has to be specified",
+                "If map option 'b' is specified, map option 'x' must be specified as well",
+                "'x' is not a valid b value, use a positive integer",
+                "'0' is not a valid port value, use a port number (1..65535)",
+                "a cannot be empty, use a name",
+            ]
+        );
+        let mut issues = Reports::default();
+        Check::new(&pairs, "map", &mut issues).removable().positive("a");
+        assert!(issues.0.is_empty());
+    }
+}

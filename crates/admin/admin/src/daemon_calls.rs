@@ -1,0 +1,179 @@
+//! What commands have the daemons of this node do at once, past the configuration. A dry run connects, as the real one has
+//! to, and gives no order.
+
+use corosync_client::{Cfg, Cmap, VoteQuorum};
+use pacemaker_client::{
+    Attributes, Cib, Controller, Error, FailedOperation, FenceOrder, Fencer, History, HistoryOf, Place,
+    Update,
+};
+use xml::Document;
+
+use crate::dry_run::{Event, expect, instead, is_on};
+
+/// Name that this program gives the fencer.
+const FENCING_CLIENT: &str = "stonith_admin";
+/// Time for a fencing, and for each question to the fencer.
+const FENCING_TIMEOUT_S: u32 = 120;
+
+/// `action` is `reboot` or `off`.
+pub fn fence(node: &str, action: &str) -> Result<(), Error> {
+    let mut fencer = Fencer::open(FENCING_CLIENT)?;
+    if instead(|| format!("The fencer is told to fence {node} ({action}).")) {
+        expect(Event::Lost(Some(node.into())));
+        return Ok(());
+    }
+    fencer.fence(&FenceOrder {
+        target: node,
+        action,
+        timeout_s: FENCING_TIMEOUT_S,
+        tolerance_s: 0,
+        delay_s: 0,
+    })
+}
+
+pub fn confirm_fenced(node: &str) -> Result<(), Error> {
+    let mut fencer = Fencer::open(FENCING_CLIENT)?;
+    if instead(|| format!("The fencer is told that {node} is off.")) {
+        expect(Event::Confirmed(node.into()));
+        return Ok(());
+    }
+    fencer.confirm(node)
+}
+
+pub fn fencing_history(of: HistoryOf<'_>) -> Result<Document, Error> {
+    let mut fencer = Fencer::open(FENCING_CLIENT)?;
+    let broadcast =
+        of.broadcast && !instead(|| "All nodes are told to exchange what they know of fencing.".into());
+    fencer.history(HistoryOf { broadcast, ..of }, FENCING_TIMEOUT_S)
+}
+
+pub fn forget_fencing(of: HistoryOf<'_>) -> Result<(), Error> {
+    let mut fencer = Fencer::open(FENCING_CLIENT)?;
+    if instead(|| format!("The fencer forgets the fencings of {}.", of.target.unwrap_or("all nodes"))) {
+        return Ok(());
+    }
+    fencer.forget_history(of, FENCING_TIMEOUT_S)
+}
+
+/// What the manager remembers of resources and nodes.
+pub struct Memory {
+    attributes: Attributes,
+    controller: Controller,
+}
+
+impl Memory {
+    pub fn open(client: &str, place: &Place) -> Result<Memory, Error> {
+        Ok(Memory {
+            attributes: Attributes::open(client, place)?,
+            controller: Controller::open(client, place)?,
+        })
+    }
+
+    /// The failures of one operation, or of all.
+    pub fn forget_failures(
+        &mut self,
+        history: &History,
+        operation: Option<FailedOperation<'_>>,
+    ) -> Result<(), Error> {
+        if instead(|| format!("The failures of {} on {} are forgotten.", history.resource.id, history.node)) {
+            if operation.is_none() || history.has_failed(operation) {
+                expect(forgiven(history));
+            }
+            return Ok(());
+        }
+        pacemaker_client::forget_failures(&mut self.attributes, &mut self.controller, history, operation)
+    }
+
+    /// Fail counts alone, also those of which no history tells: of a resource or of all, on a node or on all.
+    pub fn forget_counts(
+        &mut self,
+        resource: Option<&str>,
+        operation: Option<FailedOperation<'_>>,
+        node: Option<&str>,
+    ) -> Result<(), Error> {
+        let (what, place) = (resource.unwrap_or("all resources"), node.unwrap_or("all nodes"));
+        if instead(|| format!("The fail counts of {what} on {place} are forgotten.")) {
+            return Ok(());
+        }
+        self.attributes.forget_failures(resource, operation, node)
+    }
+
+    pub fn forget(&mut self, history: &History) -> Result<(), Error> {
+        let History { resource, node, .. } = history;
+        if instead(|| {
+            format!("All that is known of {} on {node} is forgotten, and found out anew.", resource.id)
+        }) {
+            expect(forgiven(history));
+            return Ok(());
+        }
+        pacemaker_client::forget(&mut self.attributes, &mut self.controller, history)
+    }
+
+    /// Of all resources, on one node or on all.
+    pub fn forget_all(&mut self, node: Option<&str>) -> Result<(), Error> {
+        let place = node.unwrap_or("all nodes");
+        if instead(|| format!("All that is known of resources on {place} is forgotten, and found out anew."))
+        {
+            expect(Event::Forgiven { resource: None, node: node.map(str::to_string) });
+            return Ok(());
+        }
+        self.attributes.forget_failures(None, None, node)?;
+        self.controller.reprobe(node)
+    }
+
+    pub fn set_attribute(&mut self, node: &str, name: &str, value: &str) -> Result<(), Error> {
+        if instead(|| format!("The attribute {name} of {node} is set.")) {
+            return Ok(());
+        }
+        self.attributes.update(&Update { name, value: Some(value), node: Some(node), ..Update::default() })
+    }
+}
+
+fn forgiven(history: &History) -> Event {
+    // Instances of a clone have a number.
+    let resource = history.resource.id.split(':').next().map(str::to_string);
+    Event::Forgiven { resource, node: Some(history.node.clone()) }
+}
+
+/// Changes the CIB that a manager which does not run has left.
+pub fn change_stored(cib: &mut Cib, before: &Document, after: &Document) -> Result<(), Error> {
+    if instead(|| {
+        crate::dry_run::lines::change("The stored CIB", Some(&before.to_pretty()), &after.to_pretty())
+    }) {
+        return Ok(());
+    }
+    cib.apply(before, after)
+}
+
+pub fn reload_engine() -> Result<(), corosync_client::Error> {
+    let mut engine = Cfg::open()?;
+    if instead(|| "corosync has all nodes read corosync.conf again.".into()) {
+        return Ok(());
+    }
+    engine.reload()
+}
+
+pub fn expect_votes(votes: u32) -> Result<(), corosync_client::Error> {
+    let mut engine = VoteQuorum::open()?;
+    if !is_on() {
+        return engine.set_expected(votes);
+    }
+    // The engine takes neither fewer votes than it has, nor so many that its quorum would go.
+    let here = engine.info(0)?;
+    let (had_quorum, has_quorum) = (here.total_votes >= here.quorum, here.total_votes > votes / 2);
+    if votes < here.total_votes || (had_quorum && !has_quorum) {
+        return Err(corosync_client::Error::Status(corosync_client::Status::INVALID_PARAM));
+    }
+    if instead(|| format!("corosync expects {votes} votes, and has {}.", here.total_votes)) && has_quorum {
+        expect(Event::Quorum);
+    }
+    Ok(())
+}
+
+pub fn stop_waiting_for_all(engine: &mut Cmap) -> Result<(), corosync_client::Error> {
+    if instead(|| "corosync stops waiting for the other nodes.".into()) {
+        expect(Event::Quorum);
+        return Ok(());
+    }
+    engine.set("quorum.cancel_wait_for_all", &corosync_client::Value::U8(1))
+}

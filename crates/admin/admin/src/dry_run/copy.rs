@@ -1,0 +1,221 @@
+//! The CIB of a dry run: read from its place, changed in memory, and played by the scheduler where a command waits.
+
+use cib::{Operation, Request};
+use cib_model::iso8601::Zone;
+use pacemaker_client::Place;
+use simulate::inject::Injections;
+use simulate::what_if::{Supposed, Trial};
+use xml::Document;
+
+use super::notes::{self, Event};
+use crate::model::quorum_state::QuorumState;
+use crate::store::{CLIENT, Store, StoreError};
+
+pub struct Copy<'a> {
+    real: &'a mut dyn Store,
+    /// As it was before the first change, and as the last one has left it.
+    changed: Option<(Document, Document)>,
+    /// From the first change on, for whoever may read all of the CIB.
+    trial: Option<Trial>,
+    /// Whether any change was one, even if a later one took it back.
+    was_different: bool,
+}
+
+fn trial_of(cib: Document) -> Result<Trial, String> {
+    // Who may read only a part gets it without a version, and a part cannot be judged.
+    if cib.attr(cib.root(), "epoch").is_none() {
+        return Err(
+            "you may read only a part of the configuration. Nor is it checked whether you may change it"
+                .into(),
+        );
+    }
+    Trial::new(cib, sys::clock::now_s(), Zone::Local(sys::clock::utc_offset_s))
+}
+
+fn section(cib: &Document, name: &str) -> String {
+    cib.child(cib.root(), name).map(|found| cib.node_to_pretty(found)).unwrap_or_default()
+}
+
+/// The CIB as the manager would take it over: by the schema, and by the access rules for this user.
+fn accepted(before: &Document, after: &Document, is_live: bool) -> Result<Document, StoreError> {
+    let own = rustix::process::geteuid();
+    let user = match is_live && !own.is_root() {
+        true => sys::accounts::user_name(own.as_raw()),
+        false => std::env::var("CIB_user").ok(),
+    };
+    let user = user.unwrap_or_default();
+    let groups = if user.is_empty() { String::new() } else { sys::accounts::groups_of(&user).join(" ") };
+    let mut wanted = after.clone();
+    if cib::schema::refuse_newer_words(before, after).is_err() {
+        // Where that fails, the check below says why.
+        let _ = cib::schema::upgrade(&mut wanted);
+    }
+    let request = Request {
+        operation: Operation::Replace,
+        section: None,
+        options: 0,
+        input: Some(wanted.root_element()),
+        origin: "",
+        client: CLIENT,
+        user: "",
+        rights_of: cib::acl::User { name: &user, groups: &groups },
+        written: "",
+        keep_version: true,
+    };
+    cib::perform(before, &request).map(|outcome| outcome.cib).map_err(|failure| {
+        let error = pacemaker_client::Error::Refused { error: failure.error, details: failure.details };
+        StoreError::Refused(error.explained())
+    })
+}
+
+impl Store for Copy<'_> {
+    fn load(&mut self) -> Result<Document, StoreError> {
+        match (&self.trial, &self.changed) {
+            (Some(trial), _) => Ok(trial.cib().clone()),
+            (None, Some((_, last))) => Ok(last.clone()),
+            (None, None) => self.real.load(),
+        }
+    }
+
+    fn save(&mut self, before: &Document, after: &Document) -> Result<(), StoreError> {
+        let is_whole = before.attr(before.root(), "epoch").is_some();
+        let after = if is_whole { accepted(before, after, self.is_live())? } else { after.clone() };
+        notes::leave_out([]);
+        self.was_different |= section(before, "configuration") != section(&after, "configuration");
+        let first = self.changed.take().map(|(first, _)| first);
+        if first.is_none() {
+            self.trial = trial_of(before.clone()).ok();
+        }
+        if let Some(trial) = &mut self.trial {
+            // What is under way already is no consequence of this command: the trial begins where that has ended.
+            let mut next = after.clone();
+            let states = (next.child(next.root(), "status"), trial.cib().root_element().child("status"));
+            if let (Some(own), Some(at_rest)) = states
+                && section(before, "status") == section(&after, "status")
+            {
+                next.overwrite(own, trial.cib(), at_rest.id());
+            }
+            trial.replace(next);
+        }
+        self.changed = Some((first.unwrap_or_else(|| before.clone()), after));
+        Ok(())
+    }
+
+    fn place(&self) -> Place {
+        self.real.place()
+    }
+
+    fn local_node(&mut self) -> Result<String, StoreError> {
+        self.real.local_node()
+    }
+
+    fn wait_idle(&mut self, limit_s: Option<u64>) -> Result<(), StoreError> {
+        match &mut self.trial {
+            Some(trial) => trial.settle(Injections::default()).map(drop).map_err(StoreError::Unreadable),
+            None if notes::has_left_out() => Ok(()),
+            None => self.real.wait_idle(limit_s),
+        }
+    }
+}
+
+impl<'a> Copy<'a> {
+    pub fn of(real: &'a mut dyn Store) -> Copy<'a> {
+        Copy { real, changed: None, trial: None, was_different: false }
+    }
+
+    /// How the configuration would change, and what resources would do. `is_member`: this host belongs to a cluster.
+    pub fn tell(mut self, events: &[Event], is_member: bool) -> Vec<String> {
+        let mut lines = Vec::new();
+        if let Some((first, last)) = &self.changed {
+            let [old, new] = [first, last].map(|cib| section(cib, "configuration"));
+            lines.push(match self.was_different && old == new {
+                true => "The configuration changes for a while, and is put back.".to_string(),
+                false => super::lines::change("The configuration", Some(&old), &new),
+            });
+            let [old, new] =
+                [first, last].map(|cib| cib.attr(cib.root(), "validate-with").unwrap_or_default());
+            if old != new {
+                lines.push(format!("Its schema goes from {old} to {new}."));
+            }
+        } else if events.is_empty() || !is_member {
+            return lines;
+        }
+        match self.outlook(events) {
+            Ok(outlook) => lines.extend(outlook),
+            Err(why) => lines.push(format!("What resources would do cannot be told: {why}.")),
+        }
+        let title = match self.place().path() {
+            Some(path) => format!("In {}:", path.display()),
+            None => "In the cluster:".to_string(),
+        };
+        [title].into_iter().chain(lines.iter().map(|line| format!("  {line}"))).collect()
+    }
+
+    fn outlook(&mut self, events: &[Event]) -> Result<Vec<String>, String> {
+        let mut trial = match self.trial.take() {
+            Some(trial) => trial,
+            None => trial_of(self.load().map_err(|error| match error {
+                StoreError::NotRunning => "the cluster does not run on this host".to_string(),
+                other => other.to_string(),
+            })?)?,
+        };
+        let cluster = trial.cluster();
+        let is_known = |name: &String| cluster.nodes.iter().any(|node| *node.name == **name);
+        let mut named = |node: &Option<String>| node.clone().or_else(|| self.real.local_node().ok());
+        let (mut joining, mut leaving, mut lost) = (Vec::new(), Vec::new(), Vec::new());
+        let mut others = Injections::default();
+        for event in events {
+            match event.clone() {
+                Event::Joins(node) => joining.extend(named(&node)),
+                Event::Leaves(node) => leaving.extend(named(&node)),
+                Event::Lost(node) => lost.extend(named(&node)),
+                Event::Confirmed(node) => others.node_down.extend(Some(node).filter(is_known)),
+                Event::Added(node) => leaving.retain(|name| *name != node),
+                Event::FewerVotes => {}
+                Event::Quorum => {
+                    let mut cib = trial.cib().clone();
+                    cib.set_attr(cib.root(), "have-quorum", "1");
+                    trial.replace(cib);
+                }
+                Event::Forgiven { resource, node } => trial.forgive(|id, name| {
+                    resource.as_ref().is_none_or(|own| own == id)
+                        && node.as_ref().is_none_or(|own| own == name)
+                }),
+                Event::TicketGranted(ticket, true) => others.ticket_grant.push(ticket),
+                Event::TicketGranted(ticket, false) => others.ticket_revoke.push(ticket),
+                Event::TicketInStandby(ticket, true) => others.ticket_standby.push(ticket),
+                Event::TicketInStandby(ticket, false) => others.ticket_activate.push(ticket),
+            }
+        }
+        if !joining.is_empty() || events.contains(&Event::Quorum) {
+            // Until a DC is chosen, the CIB knows nothing of the nodes that wait for the others.
+            let ring = QuorumState::here().unwrap_or_default();
+            let is_waiting = |name: &String| ring.as_ref().is_some_and(|ring| ring.has(name));
+            let away = cluster.nodes.iter().filter(|node| !node.online).map(|node| node.name.to_string());
+            joining.extend(away.filter(is_waiting));
+        }
+        // Who has left is not lost when the rest is killed, and starts as a node of another cluster.
+        joining.retain(|node| !leaving.contains(node));
+        lost.retain(|node| is_known(node) && !leaving.contains(node));
+        leaving.retain(is_known);
+        if others.any() {
+            trial.settle(others)?;
+        }
+        if !leaving.is_empty() {
+            let has_quorum = events.contains(&Event::FewerVotes) || keeps_quorum(&leaving);
+            trial.leave(leaving, has_quorum)?;
+        }
+        if !joining.is_empty() {
+            trial.join(joining)?;
+        }
+        let keeps_quorum = lost.is_empty() || (cluster.config.quorate && keeps_quorum(&lost));
+        Ok(trial.finish(Supposed { lost, keeps_quorum, failed: Vec::new() })?.lines())
+    }
+}
+
+/// The engine here knows the votes.
+fn keeps_quorum(without: &[String]) -> bool {
+    QuorumState::here()
+        .unwrap_or_default()
+        .is_none_or(|state| !state.is_lost_without(|node| without.contains(&node.name)))
+}

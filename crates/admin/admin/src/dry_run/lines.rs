@@ -1,0 +1,66 @@
+//! How a file would change, without what is secret in it.
+
+use base::HIDDEN_VALUE;
+use similar::TextDiff;
+
+/// Unchanged lines that are shown around changed ones.
+const CONTEXT_LINES: usize = 2;
+
+/// A sentence about what has this name, and its changed lines. `old` is `None` when it is not there yet.
+pub fn change(name: &str, old: Option<&str>, new: &str) -> String {
+    let verb = match old {
+        Some(old) if old.trim_end() == new.trim_end() => return format!("{name} stays as it is."),
+        Some(_) => "changes",
+        None => "is made",
+    };
+    // A last line without its end is no change that anybody wants to see.
+    let whole = |text: &str| text.trim_end().lines().map(|line| format!("{line}\n")).collect::<String>();
+    let (old, new) = (whole(old.unwrap_or_default()), whole(new));
+    let lines = TextDiff::from_lines(&old, &new).unified_diff().context_radius(CONTEXT_LINES).to_string();
+    lines.lines().map(masked).fold(format!("{name} {verb}:"), |text, line| format!("{text}\n{line}"))
+}
+
+/// The same for a file with keys or tokens.
+pub fn secret(name: &str) -> String {
+    format!("{name} is written; what is in it is not shown.")
+}
+
+/// A line of the CIB or of corosync.conf without the value of a password or a key.
+fn masked(line: &str) -> String {
+    if let Some((name, _)) = line.split_once(':')
+        && name.trim_start_matches(['+', '-']).trim() == "key"
+    {
+        return format!("{name}: {HIDDEN_VALUE}");
+    }
+    // Quotes inside of values are written as entities.
+    let attribute = |name: &str| {
+        let (before, rest) = line.split_once(&format!(" {name}=\""))?;
+        rest.split_once('"').map(|(value, after)| (before, value, after))
+    };
+    match (attribute("name"), attribute("value")) {
+        (Some((_, name, _)), Some((before, _, after))) if base::is_secret_name(name) => {
+            format!("{before} value=\"{HIDDEN_VALUE}\"{after}")
+        }
+        _ => line.to_string(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn changed_lines_are_shown_and_secrets_are_not() {
+        let old = "totem {\n  key: hush\n  token: 1000\n}\n<nvpair value=\"hush\" name=\"api_key\"/>\n";
+        let new = old.replace("1000", "4000") + "<nvpair id=\"p\" name=\"passwd\" value=\"hush\"/>";
+        let text = change("It", Some(old), &new);
+        assert!(text.starts_with("It changes:\n") && !text.contains("hush"), "{text}");
+        for line in
+            ["-  token: 1000", "+  token: 4000", "+<nvpair id=\"p\" name=\"passwd\" value=\"********\"/>"]
+        {
+            assert!(text.lines().any(|shown| shown == line), "{line}\n{text}");
+        }
+        assert_eq!(change("It", Some(old), old.trim_end()), "It stays as it is.");
+        assert!(change("It", None, "a").starts_with("It is made:\n"));
+    }
+}

@@ -1,0 +1,184 @@
+//! Files of this node, written so that a full disk leaves no half of one. A dry run only finds out whether it could.
+
+use std::io::{self, Write};
+use std::os::unix::fs::DirBuilderExt;
+use std::path::{Path, PathBuf};
+
+use rustix::fs::{Access, FallocateFlags, access, fallocate};
+use rustix::io::Errno;
+use sys::file::Staged;
+
+use crate::dry_run::{self, lines};
+
+/// Readable by all.
+pub const PUBLIC: u32 = 0o644;
+/// Readable by the owner alone.
+pub const SECRET: u32 = 0o600;
+
+/// Reads a text file that the user may have named, within the limits for input.
+///
+/// # Errors
+/// When it cannot be read, is too large, or is not UTF-8.
+pub fn read_text(path: impl AsRef<Path>) -> io::Result<String> {
+    String::from_utf8(sys::file::read_input(path)?)
+        .map_err(|error| io::Error::new(io::ErrorKind::InvalidData, error))
+}
+
+/// Writes a file with these permissions in place of the old one.
+///
+/// # Errors
+/// When the folder is missing, cannot be written, or is full; the old file is left alone then.
+pub fn replace(path: &Path, content: &[u8], permissions: u32) -> io::Result<()> {
+    if dry_run::is_on() {
+        return may_change(path).map(|()| tell(path, content, permissions));
+    }
+    sys::file::replace(path, content, permissions)
+}
+
+/// Writes a file that the command itself takes away again. A dry run does that too.
+///
+/// # Errors
+/// As [`replace`].
+pub fn write_scratch(path: &Path, content: &[u8]) -> io::Result<()> {
+    sys::file::replace(path, content, SECRET)
+}
+
+/// A file for [`replace_all`].
+pub struct NewFile<'a> {
+    pub path: PathBuf,
+    pub content: &'a [u8],
+    pub permissions: u32,
+    /// It belongs to `hacluster:haclient`.
+    pub is_pacemakers: bool,
+}
+
+/// Replaces all of these files or none, and creates missing directories.
+///
+/// # Errors
+/// The file that cannot be written, and why.
+pub fn replace_all(files: &[NewFile<'_>]) -> Result<(), String> {
+    if dry_run::is_on() {
+        files.iter().for_each(|file| tell(&file.path, file.content, file.permissions));
+        return Ok(());
+    }
+    let stage = |file: &NewFile<'_>| {
+        file.path.parent().map_or(Ok(()), std::fs::create_dir_all)?;
+        let staged = Staged::new(&file.path, file.content, file.permissions)?;
+        if file.is_pacemakers {
+            staged.chown(sys::accounts::user_id("hacluster"), sys::accounts::group_id("haclient"))?;
+        }
+        Ok(staged)
+    };
+    let staged = files.iter().map(|file| stage(file).map_err(|error| reason(&error, &file.path)));
+    sys::file::commit_all(staged.collect::<Result<_, _>>()?).map_err(|(path, error)| reason(&error, &path))
+}
+
+/// Writes into a file that the user has named, which stays what it is: a link, a pipe, somebody else's.
+///
+/// # Errors
+/// When it cannot be written. On a full disk it keeps what it had.
+pub fn rewrite(path: &Path, content: &[u8]) -> io::Result<()> {
+    if dry_run::is_on() {
+        let allowed = match std::fs::metadata(path) {
+            Ok(found) if found.is_dir() => Err(Errno::ISDIR.into()),
+            Ok(_) => access(path, Access::WRITE_OK).map_err(io::Error::from),
+            Err(_) => may_change(path),
+        };
+        return allowed.map(|()| tell(path, content, PUBLIC));
+    }
+    let mut file = std::fs::OpenOptions::new().write(true).create(true).truncate(false).open(path)?;
+    if !file.metadata()?.is_file() {
+        return file.write_all(content);
+    }
+    let length = content.len() as u64;
+    // Other errors say that this file system sets no room aside.
+    if let Err(full @ (Errno::NOSPC | Errno::DQUOT)) = fallocate(&file, FallocateFlags::KEEP_SIZE, 0, length)
+    {
+        return Err(full.into());
+    }
+    file.write_all(content)?;
+    file.set_len(length)
+}
+
+/// # Errors
+/// When it is not there, or may not be removed.
+pub fn remove(path: &Path) -> io::Result<()> {
+    if is_only_told_removed(path)? { Ok(()) } else { std::fs::remove_file(path) }
+}
+
+/// With all that is in it.
+///
+/// # Errors
+/// As [`remove`].
+pub fn remove_folder(path: &Path) -> io::Result<()> {
+    if is_only_told_removed(path)? { Ok(()) } else { std::fs::remove_dir_all(path) }
+}
+
+fn is_only_told_removed(path: &Path) -> io::Result<bool> {
+    if dry_run::is_on() {
+        std::fs::symlink_metadata(path).and_then(|_| may_change(path))?;
+    }
+    Ok(dry_run::instead(|| format!("{} is removed.", path.display())))
+}
+
+/// Makes a folder for its owner alone, unless it is there.
+///
+/// # Errors
+/// When that is not allowed.
+pub fn make_own_folder(path: &Path) -> io::Result<()> {
+    if path.is_dir() || dry_run::instead(|| format!("The folder {} is made.", path.display())) {
+        return Ok(());
+    }
+    path.parent().map_or(Ok(()), std::fs::create_dir_all)?;
+    std::fs::DirBuilder::new().mode(0o700).create(path)
+}
+
+/// Whether a file of this name may be made or removed.
+pub fn may_change(path: &Path) -> io::Result<()> {
+    let folder = path.parent().filter(|folder| !folder.as_os_str().is_empty()).unwrap_or(Path::new("."));
+    match access(folder, Access::WRITE_OK) {
+        // A step before this one may have been to make it.
+        Err(Errno::NOENT) if dry_run::has_left_out() => Ok(()),
+        other => other.map_err(io::Error::from),
+    }
+}
+
+/// Notes for a dry run what would become of a file. What not everybody may read is not shown.
+pub fn tell(path: &Path, content: &[u8], permissions: u32) {
+    let name = path.display().to_string();
+    dry_run::note(match std::str::from_utf8(content) {
+        Ok(new) if permissions == PUBLIC => {
+            // To read a pipe would take away what is in it.
+            let old = path.is_file().then(|| std::fs::read_to_string(path).ok()).flatten();
+            lines::change(&name, old.as_deref(), new)
+        }
+        _ => lines::secret(&name),
+    });
+}
+
+/// Why a file could not be used: `No such file or directory: '/etc/x'`.
+pub fn reason(error: &io::Error, path: &Path) -> String {
+    let text = error.to_string();
+    let cause = text.split(" (os error").next().unwrap_or_default();
+    format!("{cause}: '{}'", path.display())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_file_is_replaced_or_left() {
+        let folder = std::env::temp_dir().join(format!("relevo-pcs-files-{}", std::process::id()));
+        std::fs::create_dir_all(&folder).unwrap();
+        let path = folder.join("a");
+        replace(&path, b"1", PUBLIC).unwrap();
+        replace(&path, b"2", SECRET).unwrap();
+        assert_eq!(std::fs::read(&path).unwrap(), b"2");
+        assert_eq!(std::fs::read_dir(&folder).unwrap().count(), 1);
+        let missing = folder.join("b/c");
+        let error = replace(&missing, b"3", PUBLIC).unwrap_err();
+        assert!(reason(&error, &missing).starts_with("No such file or directory: '/"));
+        std::fs::remove_dir_all(&folder).unwrap();
+    }
+}

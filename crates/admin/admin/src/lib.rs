@@ -1,0 +1,37 @@
+//! Administrative operations: one typed function for each, shared by `pcs`, `crm`, the `crm_*` tools, the API and the web UI.
+//!
+//! An operation takes an [`Env`] and a typed request. It prints nothing and knows no command line. What it has to say is a
+//! [`Report`], which carries a code, a severity and fields; front ends render reports as text or JSON.
+
+#![cfg_attr(test, allow(clippy::disallowed_methods, reason = "tests make their own files"))]
+
+#[allow(clippy::disallowed_methods, reason = "agents are asked to describe and to check, nothing else")]
+pub mod agent;
+pub mod archive;
+pub mod check;
+#[allow(clippy::disallowed_methods, reason = "a dry run is asked here")]
+pub mod daemon_calls;
+pub mod dry_run;
+mod env;
+mod error;
+pub mod export;
+#[allow(clippy::disallowed_methods, reason = "a dry run is asked here")]
+pub mod files;
+#[allow(clippy::disallowed_methods, reason = "a dry run has a copy in its place")]
+pub mod live;
+pub mod model;
+mod paths;
+#[allow(clippy::disallowed_methods, reason = "a dry run is asked here")]
+pub mod program;
+#[allow(clippy::disallowed_methods, reason = "a dry run is asked here")]
+pub mod remote;
+pub mod report;
+pub mod rule;
+#[allow(clippy::disallowed_methods, reason = "a dry run has a copy in its place")]
+pub mod store;
+pub mod values;
+
+pub use env::{Env, Wait};
+pub use error::Error;
+pub use paths::{AgentDirs, Paths};
+pub use report::{Code, Force, ForceFlag, Report, Reporter, Reports, Severity};

@@ -1,0 +1,43 @@
+//! Schemas of the configuration: some options need a newer one than is stored.
+
+use xml::Document;
+
+use crate::{Env, Error};
+
+/// Rules as of Pacemaker 3.
+pub const RULES: (u32, u32) = (3, 9);
+/// `influence` of colocations.
+pub const INFLUENCE: (u32, u32) = (3, 6);
+/// `on-fail=demote`.
+pub const DEMOTE: (u32, u32) = (3, 4);
+
+/// What is said of it, which differs with the age of a command.
+pub const UPGRADED: &str = "CIB has been upgraded to the latest schema version.";
+pub const UPGRADED_OLD: &str = "Cluster CIB has been upgraded to latest version";
+
+/// Brings a configuration of an older schema than `least` to the newest.
+///
+/// # Errors
+/// When it does not conform to that.
+pub fn require(
+    env: &mut Env<'_>,
+    doc: &mut Document,
+    least: (u32, u32),
+    said: &'static str,
+) -> Result<(), Error> {
+    let schema = doc.attr(doc.root(), "validate-with").unwrap_or_default();
+    let version = schema.strip_prefix("pacemaker-").and_then(|version| version.split_once('.'));
+    let version = version.and_then(|(major, minor)| Some((major.parse().ok()?, minor.parse().ok()?)));
+    // What has no version is newer than all, or not checked.
+    if version.is_none_or(|version: (u32, u32)| version >= least) {
+        return Ok(());
+    }
+    match cib::schema::upgrade(doc) {
+        Ok(()) => env.info(said),
+        Err(base::CibError::SchemaUnchanged) => {}
+        Err(error) => {
+            return Err(Error::failed(format!("Upgrading of CIB to the latest schema failed: {error}")));
+        }
+    }
+    Ok(())
+}

@@ -1,0 +1,73 @@
+//! Values that are not written into the configuration: there stands `lrm://`, and each node has them in files of its own.
+
+use std::path::Path;
+
+use cib_model::{find, nvset};
+use xml::{Document, NodeId};
+
+const DIRECTORY: &str = "/var/lib/pacemaker/lrm/secrets";
+/// What stands in the configuration instead.
+const MARK: &str = "lrm://";
+/// Stands between the mark and the value in a configuration that is to be shown. No XML can have it.
+const REVEALED: char = '\u{1}';
+
+/// What a value of an option hides, if it is a secret: the value, as far as it has been revealed.
+pub fn hidden(value: &str) -> Option<Option<&str>> {
+    match value.strip_prefix(MARK)? {
+        "" => Some(None),
+        rest => rest.strip_prefix(REVEALED).map(Some),
+    }
+}
+
+/// The value of an option of a resource, if the configuration says that it is a secret. Nothing else names a file.
+pub fn value(doc: &Document, resource: &str, name: &str) -> Option<String> {
+    let owner = doc.element(find::resource(doc, resource)?);
+    let is_name = |text: &str| !text.is_empty() && !text.contains('/') && !text.starts_with('.');
+    if nvset::value(owner, "instance_attributes", name) != Some(MARK) || !is_name(resource) || !is_name(name)
+    {
+        return None;
+    }
+    let text = std::fs::read_to_string(Path::new(DIRECTORY).join(resource).join(name)).ok()?;
+    Some(text.trim_end_matches('\n').to_string())
+}
+
+/// Puts the values into a configuration that is to be shown. Gives resource and name of the options whose values this node
+/// does not have.
+pub fn reveal(doc: &mut Document) -> Vec<(String, String)> {
+    let marked: Vec<(NodeId, String, String)> = find::all(doc)
+        .into_iter()
+        .flat_map(|resource| {
+            let id = resource.attr("id").unwrap_or_default().to_string();
+            let sets =
+                resource.children_named("instance_attributes").flat_map(|set| set.children_named("nvpair"));
+            let marked = sets.filter(|pair| pair.attr("value") == Some(MARK));
+            marked
+                .map(move |pair| (pair.id(), id.clone(), pair.attr("name").unwrap_or_default().to_string()))
+                .collect::<Vec<_>>()
+        })
+        .collect();
+    let mut missing = Vec::new();
+    for (pair, resource, name) in marked {
+        match value(doc, &resource, &name) {
+            Some(value) => doc.set_attr(pair, "value", &format!("{MARK}{REVEALED}{value}")),
+            None => missing.push((resource, name)),
+        }
+    }
+    missing
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn secrets_are_told_from_values_that_look_like_them() {
+        assert_eq!(hidden("lrm://"), Some(None));
+        assert_eq!(hidden("lrm://\u{1}word"), Some(Some("word")));
+        assert_eq!(hidden("lrm://word"), None);
+        let text = "<cib><configuration><resources><primitive id='A'><instance_attributes id='i'><nvpair id='p' \
+                    name='password' value='lrm://'/></instance_attributes></primitive></resources></configuration></cib>";
+        let mut doc = Document::parse(text).unwrap();
+        assert_eq!(reveal(&mut doc), [("A".to_string(), "password".to_string())], "the others are shown");
+    }
+}

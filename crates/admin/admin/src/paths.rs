@@ -1,0 +1,69 @@
+//! Locations of the files and agents of this node.
+
+use std::path::PathBuf;
+
+/// Files of this node that commands read and write.
+#[derive(Debug, Clone)]
+pub struct Paths {
+    pub corosync_conf: PathBuf,
+    pub corosync_authkey: PathBuf,
+    pub pacemaker_authkey: PathBuf,
+    pub known_hosts: PathBuf,
+    pub cib_dir: PathBuf,
+    /// Who may talk to the engine: a file for each user or group.
+    pub uidgid_dir: PathBuf,
+    pub booth_dir: PathBuf,
+    /// Certificates of the server of quorum devices, if this host is one.
+    pub qnetd_certificates: PathBuf,
+    /// What a member shows to the server of its quorum device.
+    pub qdevice_certificates: PathBuf,
+    pub sbd_settings: PathBuf,
+    pub agents: AgentDirs,
+}
+
+/// Where agents are.
+#[derive(Debug, Clone)]
+pub struct AgentDirs {
+    /// Roots of OCF agents (`<root>/<provider>/<type>`).
+    pub ocf: Vec<PathBuf>,
+    pub fence: Vec<PathBuf>,
+    /// Units of systemd.
+    pub units: Vec<PathBuf>,
+    /// Init scripts.
+    pub init: PathBuf,
+}
+
+impl Default for AgentDirs {
+    fn default() -> Self {
+        let all = |paths: &[&str]| paths.iter().map(PathBuf::from).collect();
+        AgentDirs {
+            ocf: all(&["/usr/lib/ocf/resource.d"]),
+            fence: all(&["/usr/sbin", "/usr/local/sbin"]),
+            units: all(&[
+                "/etc/systemd/system",
+                "/run/systemd/system",
+                "/usr/lib/systemd/system",
+                "/lib/systemd/system",
+            ]),
+            init: "/etc/init.d".into(),
+        }
+    }
+}
+
+impl Default for Paths {
+    fn default() -> Self {
+        Paths {
+            corosync_conf: "/etc/corosync/corosync.conf".into(),
+            corosync_authkey: "/etc/corosync/authkey".into(),
+            pacemaker_authkey: "/etc/pacemaker/authkey".into(),
+            known_hosts: "/var/lib/pcsd/known-hosts".into(),
+            cib_dir: "/var/lib/pacemaker/cib".into(),
+            uidgid_dir: "/etc/corosync/uidgid.d".into(),
+            booth_dir: "/etc/booth".into(),
+            qnetd_certificates: "/etc/corosync/qnetd/nssdb".into(),
+            qdevice_certificates: "/etc/corosync/qdevice/net/nssdb".into(),
+            sbd_settings: crate::model::sbd::place(),
+            agents: AgentDirs::default(),
+        }
+    }
+}

@@ -1,0 +1,251 @@
+//! Programs of other packages: called by name, with what they answered. A dry run starts only those that read.
+
+use std::io::{ErrorKind, Read};
+use std::os::unix::fs::MetadataExt;
+use std::os::unix::process::ExitStatusExt;
+use std::path::PathBuf;
+use std::process::{Child, Command, ExitStatus, Output, Stdio};
+use std::time::{Duration, Instant};
+
+use crate::Error;
+use crate::agent::packages;
+use crate::dry_run;
+
+/// Programs that need not be there, and the packages that bring them.
+const PACKAGES: &[(&str, &str)] = &[
+    ("booth", "booth"),
+    ("certutil", "libnss3-tools (Red Hat: nss-tools)"),
+    ("corosync-qdevice-net-certutil", "corosync-qdevice"),
+    ("corosync-qdevice-tool", "corosync-qdevice"),
+    ("corosync-qnetd-certutil", "corosync-qnetd"),
+    ("corosync-qnetd-tool", "corosync-qnetd"),
+    ("sbd", "sbd"),
+];
+
+/// Calls that change nothing: the program, and its words. `_` is any word; more words may follow the last one only if that is `…`.
+/// What is not here: `sbd query-watchdog`, which may restart the host.
+const READING: &[&str] = &[
+    "booth list -c _",
+    "booth peers -c _",
+    "booth status -c _",
+    "certutil -d _ -L …",
+    "corosync-cmapctl",
+    "corosync-qdevice-tool -s …",
+    "corosync-qnetd-tool -l …",
+    "corosync-qnetd-tool -s …",
+    "corosync-quorumtool -p",
+    "corosync-quorumtool -p -s",
+    "crm_verify …",
+    "sbd -d _ dump",
+    "sbd -d _ list",
+    "systemctl is-active …",
+    "systemctl is-enabled …",
+];
+
+/// Longest time for a program: there are some that wait for ever for what never comes.
+const LIMIT: Duration = Duration::from_secs(60);
+/// Pause between two looks at a program that runs.
+const LOOK_INTERVAL: Duration = Duration::from_millis(5);
+
+/// How a program ended.
+#[derive(Debug, Default, Clone, PartialEq, Eq)]
+pub struct Ended {
+    /// -1: by a signal.
+    pub code: i32,
+    pub stdout: String,
+    pub stderr: String,
+}
+
+impl Ended {
+    /// What it said, its complaints first.
+    pub fn said(&self) -> String {
+        let parts = [self.stderr.trim(), self.stdout.trim()];
+        parts.into_iter().filter(|part| !part.is_empty()).collect::<Vec<_>>().join("\n")
+    }
+}
+
+/// Whether a program can be called.
+pub fn is_installed(name: &str) -> bool {
+    place(name).is_some()
+}
+
+/// Whether a program that we have as well is installed from another package.
+pub fn is_foreign(name: &str) -> bool {
+    let identity = |path: PathBuf| std::fs::metadata(path).ok().map(|file| (file.dev(), file.ino()));
+    place(name).is_some_and(|path| identity(path) != identity(sys::child::own_program()))
+}
+
+fn place(name: &str) -> Option<PathBuf> {
+    let path = std::env::var_os("PATH").unwrap_or_default();
+    std::env::split_paths(&path).map(|folder| folder.join(name)).find(|path| path.is_file())
+}
+
+fn only_reads(words: &[String]) -> bool {
+    READING.iter().any(|known| {
+        let start: Vec<&str> = known.trim_end_matches(" …").split(' ').collect();
+        let is_long_enough =
+            words.len() == start.len() || (words.len() > start.len() && known.ends_with('…'));
+        is_long_enough && start.iter().zip(words).all(|(known, word)| *known == "_" || known == word)
+    })
+}
+
+/// Starts a program. `None`: this is a dry run, and the program might change something.
+///
+/// # Errors
+/// When it cannot be started.
+pub fn start(command: &mut Command) -> std::io::Result<Option<Child>> {
+    let words = std::iter::once(command.get_program()).chain(command.get_args());
+    let words: Vec<String> = words.map(|word| word.to_string_lossy().into_owned()).collect();
+    if !dry_run::is_on() || only_reads(&words) {
+        return command.stdin(Stdio::null()).spawn().map(Some);
+    }
+    if !words.first().is_some_and(|name| is_installed(name)) {
+        return Err(rustix::io::Errno::NOENT.into());
+    }
+    dry_run::note(format!("This is run: {}", words.join(" ")));
+    Ok(None)
+}
+
+/// Runs a program for as long as it takes. One that a dry run leaves out ends well and says nothing.
+///
+/// # Errors
+/// When it cannot be started.
+pub fn output(command: &mut Command) -> std::io::Result<Output> {
+    match start(command.stdout(Stdio::piped()).stderr(Stdio::piped()))? {
+        Some(child) => child.wait_with_output(),
+        None => Ok(Output { status: ExitStatus::from_raw(0), stdout: Vec::new(), stderr: Vec::new() }),
+    }
+}
+
+/// What a verb of the service manager does to a service, as a dry run tells it.
+pub fn done(verb: &str, service: &str) -> String {
+    let ending = match verb {
+        "stop" => "ped",
+        "start" => "ed",
+        _ => "d",
+    };
+    format!("{service} is {verb}{ending}.")
+}
+
+/// Ends daemons by force: of those processes that this user may signal, whatever started them.
+pub fn kill(names: &[&str]) {
+    if dry_run::instead(|| format!("What runs of {} is killed.", simulate::what_if::list(names))) {
+        return;
+    }
+    let Ok(entries) = std::fs::read_dir("/proc") else { return };
+    let own = std::process::id();
+    for entry in entries.flatten() {
+        let Some(pid) = entry.file_name().to_str().and_then(|n| n.parse::<u32>().ok()) else { continue };
+        let name = std::fs::read_to_string(entry.path().join("comm")).unwrap_or_default();
+        // The kernel keeps 15 characters of a name.
+        let is_daemon = names.iter().any(|d| d.get(..15).unwrap_or(d) == name.trim_end());
+        if is_daemon
+            && pid != own
+            && let Some(pid) = i32::try_from(pid).ok().and_then(rustix::process::Pid::from_raw)
+        {
+            // It may have gone by itself.
+            let _ = rustix::process::kill_process(pid, rustix::process::Signal::KILL);
+        }
+    }
+}
+
+/// Runs a program to its end.
+///
+/// # Errors
+/// When it cannot be started; with its package when it is not installed.
+pub fn run(name: &str, words: &[&str]) -> Result<Ended, Error> {
+    run_within(name, words, LIMIT)
+}
+
+/// The failure for a program that is not there.
+pub fn missing(name: &str) -> Error {
+    Error::failed(match PACKAGES.iter().find(|(program, _)| *program == name) {
+        Some((_, package)) => {
+            format!("{name} is not installed on this host\nHint: try: {}", packages::install(package))
+        }
+        None => format!("{name}: {}", std::io::Error::from(rustix::io::Errno::NOENT)),
+    })
+}
+
+fn run_within(name: &str, words: &[&str], limit: Duration) -> Result<Ended, Error> {
+    let fault = |error: std::io::Error| Error::failed(format!("{name}: {error}"));
+    let mut command = Command::new(name);
+    command.args(words).stdout(Stdio::piped()).stderr(Stdio::piped());
+    let child = start(&mut command)
+        .map_err(|error| if error.kind() == ErrorKind::NotFound { missing(name) } else { fault(error) })?;
+    let Some(mut child) = child else { return Ok(Ended::default()) };
+    let (stdout, stderr) = (collect(child.stdout.take()), collect(child.stderr.take()));
+    let begin = Instant::now();
+    let status = loop {
+        if let Some(status) = child.try_wait().map_err(fault)? {
+            break status;
+        }
+        if begin.elapsed() > limit {
+            // It may have ended just now.
+            let _ = child.kill().and_then(|()| child.wait().map(drop));
+            let call = [&[name], words].concat().join(" ");
+            return Err(Error::failed(format!("'{call}' did not end within {} s", limit.as_secs())));
+        }
+        std::thread::sleep(LOOK_INTERVAL);
+    };
+    // What cannot be read is not there.
+    let text = |reader: std::thread::JoinHandle<Vec<u8>>| {
+        String::from_utf8_lossy(&reader.join().unwrap_or_default()).into_owned()
+    };
+    Ok(Ended { code: status.code().unwrap_or(-1), stdout: text(stdout), stderr: text(stderr) })
+}
+
+/// Reads a stream to its end, so that the program can go on writing.
+fn collect(stream: Option<impl Read + Send + 'static>) -> std::thread::JoinHandle<Vec<u8>> {
+    std::thread::spawn(move || {
+        let mut bytes = Vec::new();
+        if let Some(mut stream) = stream {
+            let _ = stream.read_to_end(&mut bytes);
+        }
+        bytes
+    })
+}
+
+/// The same for a program whose failure ends the command: `what` failed, for the reason that the program gives.
+///
+/// # Errors
+/// As above, and when the program fails.
+pub fn must(name: &str, words: &[&str], what: &str) -> Result<String, Error> {
+    let ended = run(name, words)?;
+    if ended.code == 0 { Ok(ended.stdout) } else { Err(Error::failed(format!("{what}: {}", ended.said()))) }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn programs_are_looked_for_where_they_are_run_from() {
+        assert!(is_installed("sh") && !is_installed("relevo-no-such-program"));
+    }
+
+    #[test]
+    fn only_listed_calls_count_as_reading() {
+        let reads = |line: &str| only_reads(&line.split(' ').map(str::to_string).collect::<Vec<_>>());
+        for line in ["sbd -d /dev/a list", "systemctl is-active a b", "corosync-cmapctl"] {
+            assert!(reads(line), "{line}");
+        }
+        for line in
+            ["sbd -d /dev/a message list off", "systemctl stop a", "corosync-cmapctl -d a", "sbd", "rm"]
+        {
+            assert!(!reads(line), "{line}");
+        }
+    }
+
+    #[test]
+    fn complaints_come_first_and_missing_programs_are_named() {
+        let ended = run("sh", &["-c", "echo out; echo err >&2; exit 3"]).unwrap();
+        assert_eq!((ended.code, ended.said()), (3, "err\nout".to_string()));
+        let failure = must("sh", &["-c", "echo no >&2; exit 1"], "It failed").unwrap_err();
+        assert_eq!(failure, Error::failed("It failed: no"));
+        let text = run("relevo-no-such-program", &[]).unwrap_err().to_string();
+        assert!(text.starts_with("relevo-no-such-program: "), "{text}");
+        let late = run_within("sleep", &["100"], Duration::from_millis(20)).unwrap_err();
+        assert_eq!(late, Error::failed("'sleep 100' did not end within 0 s"));
+    }
+}

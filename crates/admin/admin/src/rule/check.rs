@@ -1,0 +1,200 @@
+//! Whether the values in a condition make sense, and whether it may stand where it does.
+
+use cib_model::iso8601::{Time, Zone};
+
+use super::{Condition, DatePart};
+use crate::report::{Report, Reports, quoted_list};
+
+/// Kinds of conditions that a rule may hold, beyond dates.
+#[derive(Debug, Clone, Copy, Default)]
+pub struct Allowed {
+    pub attributes: bool,
+    pub resources: bool,
+    pub operations: bool,
+}
+
+const DURATION_PARTS: &[&str] = &["years", "months", "weeks", "days", "hours", "minutes", "seconds"];
+
+/// Parts of a date with their range; years have none.
+const DATE_PARTS: &[(&str, Option<(u32, u32)>)] = &[
+    ("years", None),
+    ("weekyears", None),
+    ("months", Some((1, 12))),
+    ("weeks", Some((1, 53))),
+    ("yeardays", Some((1, 366))),
+    ("monthdays", Some((1, 31))),
+    ("weekdays", Some((1, 7))),
+    ("hours", Some((0, 23))),
+    ("minutes", Some((0, 59))),
+    ("seconds", Some((0, 59))),
+];
+
+/// What is wrong with a condition.
+pub fn check(condition: &Condition, allowed: Allowed) -> Reports {
+    let mut issues = Reports::default();
+    let mut forbidden = Vec::new();
+    walk(condition, allowed, &mut issues, &mut forbidden);
+    let mut said = std::collections::BTreeSet::new();
+    forbidden.retain(|words| said.insert(*words));
+    for words in forbidden {
+        issues.push(Report::new(format!("{words} cannot be used in a rule in this command")));
+    }
+    issues
+}
+
+fn walk(condition: &Condition, allowed: Allowed, issues: &mut Reports, forbidden: &mut Vec<&'static str>) {
+    match condition {
+        Condition::All(parts) | Condition::Any(parts) => {
+            parts.iter().for_each(|part| walk(part, allowed, issues, forbidden));
+        }
+        Condition::Defined { .. } | Condition::Compare { .. } if !allowed.attributes => {
+            forbidden.push("Keywords 'defined', 'not_defined', 'eq', 'ne', 'gte', 'gt', 'lte' and 'lt'");
+        }
+        Condition::Defined { .. } => {}
+        Condition::Compare { kind, value, .. } => {
+            let (valid, name, hint) = match kind.as_deref() {
+                Some("integer") => (value.parse::<i64>().is_ok(), "integer", "an integer"),
+                Some("number") => {
+                    (value.parse().is_ok_and(f64::is_finite), "number", "a floating-point number")
+                }
+                Some("version") => {
+                    let is_part = |part: &str| !part.is_empty() && part.chars().all(|c| c.is_ascii_digit());
+                    (value.split('.').all(is_part), "version", "a version number (e.g. 1, 1.2, 1.23.45, ...)")
+                }
+                _ => return,
+            };
+            if !valid {
+                issues.push(invalid(&format!("{name} attribute"), value, hint));
+            }
+        }
+        Condition::Before(date) | Condition::After(date) => {
+            moment(date, issues);
+        }
+        Condition::InRange { start, end, duration } => {
+            let dates = [start, end].map(|date| date.as_ref().and_then(|date| moment(date, issues)));
+            if let ([Some(from), Some(until)], Some(start), Some(end)) = (dates, start, end)
+                && from >= until
+            {
+                issues.push(Report::new(format!("Since '{start}' is not sooner than until '{end}'")));
+            }
+            if !duration.is_empty() {
+                check_duration(duration, issues);
+            }
+        }
+        Condition::DateSpec(parts) => check_parts(parts, issues),
+        Condition::Resource { .. } if !allowed.resources => forbidden.push("Keyword 'resource'"),
+        Condition::Operation { .. } if !allowed.operations => forbidden.push("Keyword 'op'"),
+        Condition::Resource { .. } | Condition::Operation { .. } => {}
+    }
+}
+
+fn invalid(name: &str, value: &str, hint: &str) -> Report {
+    Report::new(format!("'{value}' is not a valid {name} value, use {hint}"))
+}
+
+/// The date in seconds.
+fn moment(date: &str, issues: &mut Reports) -> Option<i64> {
+    let zone = Zone::Local(sys::clock::utc_offset_s);
+    // The cluster reads a date as far as it is one; who writes a new one is told of the rest.
+    let is_whole = date == "epoch" || date.chars().all(|c| c.is_ascii_digit() || "-+:.,TWZ ".contains(c));
+    match Time::parse(date, zone.time(sys::clock::now_s())).ok().filter(|_| is_whole) {
+        Some(time) => Some(time.epoch()),
+        None => {
+            issues.push(invalid("date", date, "ISO 8601 date"));
+            None
+        }
+    }
+}
+
+/// The value that counts: of several of one name the last.
+fn last<'a>(parts: &'a [DatePart], name: &str) -> Option<&'a str> {
+    parts.iter().rfind(|(key, _)| key == name).map(|(_, value)| value.as_str())
+}
+
+fn check_names(parts: &[DatePart], allowed: &[&str], what: &str, issues: &mut Reports) {
+    let mut unknown: Vec<&str> =
+        parts.iter().map(|(n, _)| n.as_str()).filter(|n| !allowed.contains(n)).collect();
+    unknown.sort_unstable();
+    unknown.dedup();
+    if !unknown.is_empty() {
+        let plural = if unknown.len() == 1 { "" } else { "s" };
+        let colon = if unknown.len() == 1 { "" } else { ":" };
+        issues.push(Report::new(format!(
+            "invalid {what} option{plural}{colon} {}, allowed options are: {}",
+            quoted_list(&unknown),
+            quoted_list(allowed)
+        )));
+    }
+    let is_double = |name: &str| parts.iter().filter(|(key, _)| key == name).count() > 1;
+    let mut double: Vec<&str> = parts.iter().map(|(n, _)| n.as_str()).filter(|n| is_double(n)).collect();
+    double.sort_unstable();
+    double.dedup();
+    if !double.is_empty() {
+        let list = quoted_list(double);
+        issues.push(Report::new(format!("Duplicate options in a single (sub)expression: {list}")));
+    }
+}
+
+fn check_duration(parts: &[DatePart], issues: &mut Reports) {
+    for name in DURATION_PARTS {
+        if let Some(value) = last(parts, name)
+            && !value.parse::<u32>().is_ok_and(|number| number > 0)
+        {
+            issues.push(invalid(name, value, "a positive integer"));
+        }
+    }
+    check_names(parts, DURATION_PARTS, "duration", issues);
+}
+
+fn check_parts(parts: &[DatePart], issues: &mut Reports) {
+    for (name, limits) in DATE_PARTS {
+        let Some(value) = last(parts, name) else { continue };
+        let number = |text: &str| text.parse::<u32>().ok().filter(|_| !text.starts_with('+'));
+        let fits = |number: u32| limits.is_none_or(|(low, high)| (low..=high).contains(&number));
+        let valid = match value.split_once('-') {
+            None => number(value).is_some_and(fits),
+            Some((from, to)) => match (number(from), number(to)) {
+                (Some(from), Some(to)) => from < to && fits(from) && fits(to),
+                _ => false,
+            },
+        };
+        if !valid {
+            let hint = match limits {
+                None => "an integer or integer-integer".to_string(),
+                Some((low, high)) => format!("{low}..{high} or {low}..{}-{}..{high}", high - 1, low + 1),
+            };
+            issues.push(invalid(name, value, &hint));
+        }
+    }
+    let names: Vec<&str> = DATE_PARTS.iter().map(|(name, _)| *name).collect();
+    check_names(parts, &names, "datespec", issues);
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::rule::parse;
+
+    fn said(text: &str, allowed: Allowed) -> Vec<String> {
+        check(&parse(text).unwrap(), allowed).0.into_iter().map(|issue| issue.to_string()).collect()
+    }
+
+    #[test]
+    fn values_out_of_range() {
+        let all = Allowed { attributes: true, resources: true, operations: true };
+        assert_eq!(said("date in_range 2026-01-01 to 2025-01-01", all).len(), 1);
+        assert_eq!(
+            said("date-spec months=7-6", all),
+            ["'7-6' is not a valid months value, use 1..12 or 1..11-2..12"]
+        );
+        assert_eq!(said("date in_range 2026-01-01 to duration x=1 days=0", all).len(), 2);
+        assert_eq!(said("a eq integer x and b gt version 1.2 and c eq number 1.5", all).len(), 1);
+        assert_eq!(said("a eq number nan or a eq number inf or date-spec hours=+1", all).len(), 3);
+        assert!(said("resource ::Dummy and op monitor and date-spec hours=1-2", all).is_empty());
+    }
+
+    #[test]
+    fn conditions_where_they_have_no_sense() {
+        assert_eq!(said("a eq b and resource ::D and defined c and op monitor", Allowed::default()).len(), 3);
+    }
+}

@@ -1,0 +1,251 @@
+//! Rules as people read them, and as they type them.
+
+use base::ExitCode;
+use cib_model::iso8601::Zone;
+use cib_model::role;
+use xml::Element;
+
+use crate::export::{Json, sets};
+
+/// Whether a rule with a date in it is in effect now.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Effect {
+    NotYet,
+    InEffect,
+    Expired,
+    /// It depends on more than one date, or on none.
+    Unknown,
+}
+
+impl Effect {
+    /// As it is shown behind a title; nothing for rules that pass.
+    pub fn label(self) -> &'static str {
+        match self {
+            Effect::NotYet => " (not yet in effect)",
+            Effect::Expired => " (expired)",
+            Effect::InEffect | Effect::Unknown => "",
+        }
+    }
+
+    pub fn word(self) -> &'static str {
+        match self {
+            Effect::NotYet => "NOT_YET_IN_EFFECT",
+            Effect::InEffect => "IN_EFFECT",
+            Effect::Expired => "EXPIRED",
+            Effect::Unknown => "UNKNOWN",
+        }
+    }
+}
+
+/// Whether a list says which rules are in effect. Only those of constraints and of defaults do: a configuration that nobody has
+/// changed reads the same tomorrow.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Dates {
+    Judged,
+    AsWritten,
+}
+
+impl Dates {
+    /// The state of a rule at this moment, as far as it is asked for.
+    pub fn effect(self, rule: Element<'_>) -> Effect {
+        if self == Dates::AsWritten {
+            return Effect::Unknown;
+        }
+        let now = Zone::Local(sys::clock::utc_offset_s).time(sys::clock::now_s());
+        match status::state_of_rule(rule, now) {
+            Ok((_, ExitCode::OK)) => Effect::InEffect,
+            Ok((_, ExitCode::EXPIRED)) => Effect::Expired,
+            Ok((_, ExitCode::NOT_YET_IN_EFFECT)) => Effect::NotYet,
+            _ => Effect::Unknown,
+        }
+    }
+}
+
+/// Attributes but the id as `name=value`, sorted; roles by their names of today.
+fn attributes(element: Element<'_>) -> Vec<String> {
+    let today = |(name, value)| (name, if name == "role" { role::primary(value) } else { value });
+    let mut all: Vec<(&str, &str)> = element.attrs().filter(|(name, _)| *name != "id").map(today).collect();
+    all.sort_unstable();
+    all.into_iter().map(|(name, value)| sets::show(name, value)).collect()
+}
+
+/// Lines that describe a rule and what is in it; `with_ids` shows ids.
+pub fn lines(rule: Element<'_>, with_ids: bool, indent: usize, dates: Dates) -> Vec<String> {
+    let pad = " ".repeat(indent);
+    let id = |element: Element<'_>| match with_ids {
+        true => format!(" (id: {})", element.attr("id").unwrap_or_default()),
+        false => String::new(),
+    };
+    let label = dates.effect(rule).label();
+    let head =
+        [format!("{pad}Rule{label}:")].into_iter().chain(attributes(rule)).collect::<Vec<_>>().join(" ");
+    let mut all = vec![format!("{head}{}", id(rule))];
+    for child in rule.children() {
+        if child.name() == "rule" {
+            all.extend(lines(child, with_ids, indent + 2, dates));
+            continue;
+        }
+        let part = |name: &str, title: &str| {
+            child
+                .child(name)
+                .map(|part| format!("{pad}    {title}: {}{}", attributes(part).join(" "), id(part)))
+        };
+        match (child.name(), child.attr("operation")) {
+            ("date_expression", Some("date_spec")) => {
+                all.push(format!("{pad}  Expression:{}", id(child)));
+                all.extend(part("date_spec", "Date Spec"));
+            }
+            ("date_expression", Some("in_range")) if child.child("duration").is_some() => {
+                let start = child.attr("start").map(|start| format!(" {start}")).unwrap_or_default();
+                all.push(format!("{pad}  Expression: date in_range{start} to duration{}", id(child)));
+                all.extend(part("duration", "Duration"));
+            }
+            _ => all.push(format!("{pad}  Expression: {}{}", string(child), id(child))),
+        }
+    }
+    all
+}
+
+/// A rule, or a part of one, as it is typed.
+pub fn string(part: Element<'_>) -> String {
+    let attr = |name: &str| part.attr(name).unwrap_or_default();
+    match part.name() {
+        "rule" => {
+            let operator = format!(" {} ", part.attr("boolean-op").unwrap_or("and"));
+            let one = |child: Element<'_>| match child.name() {
+                "rule" => format!("({})", string(child)),
+                _ => string(child),
+            };
+            part.children().map(one).collect::<Vec<_>>().join(&operator)
+        }
+        "expression" => match part.attr("value") {
+            None => format!("{} {}", attr("operation"), attr("attribute")),
+            Some(value) => {
+                let kind = part.attr("type").map(|kind| format!("{kind} ")).unwrap_or_default();
+                format!("{} {} {kind}{}", attr("attribute"), attr("operation"), sets::quote(value, " "))
+            }
+        },
+        "op_expression" => {
+            let interval = part.attr("interval").map(|i| format!(" interval={i}")).unwrap_or_default();
+            format!("op {}{interval}", attr("name"))
+        }
+        "rsc_expression" => format!("resource {}:{}:{}", attr("class"), attr("provider"), attr("type")),
+        _ => date(part),
+    }
+}
+
+/// A text that two rules share when they differ only in the order of their conditions, or in naming the type `string`.
+pub fn meaning(part: Element<'_>) -> String {
+    let attr = |name: &str| part.attr(name).unwrap_or_default();
+    match (part.name(), part.attr("value")) {
+        ("rule", _) => {
+            let mut all: Vec<String> = part.children().map(|inner| format!("({})", meaning(inner))).collect();
+            all.sort();
+            all.join(part.attr("boolean-op").unwrap_or("and"))
+        }
+        ("expression", Some(value)) => {
+            [attr("attribute"), attr("operation"), part.attr("type").unwrap_or("string"), value].join(" ")
+        }
+        _ => string(part),
+    }
+}
+
+/// Attributes of a part of a rule as programs read them.
+fn options(part: Element<'_>) -> Json {
+    let Json::Map(mut all) = sets::attributes(part) else { return Json::Null };
+    for (_, value) in all.iter_mut().filter(|(name, _)| name == "role") {
+        if let Json::Text(given) = value {
+            *given = role::primary(given).into();
+        }
+    }
+    Json::Map(all)
+}
+
+/// A rule as programs read it.
+pub fn json(part: Element<'_>, dates: Dates) -> Json {
+    let kind = match part.name() {
+        "date_expression" => "DATE_EXPRESSION",
+        "op_expression" => "OP_EXPRESSION",
+        "rsc_expression" => "RSC_EXPRESSION",
+        "expression" => "EXPRESSION",
+        _ => "RULE",
+    };
+    let state = if kind == "RULE" { dates.effect(part) } else { Effect::Unknown };
+    let common = |name: &str| {
+        part.child(name).map_or(Json::Null, |inner| {
+            Json::map([("id", inner.attr("id").into()), ("options", sets::attributes(inner))])
+        })
+    };
+    let expressions: Vec<Json> =
+        if kind == "RULE" { part.children().map(|inner| json(inner, dates)).collect() } else { Vec::new() };
+    Json::map([
+        ("id", part.attr("id").unwrap_or_default().into()),
+        ("type", kind.into()),
+        ("in_effect", state.word().into()),
+        ("options", options(part)),
+        ("date_spec", common("date_spec")),
+        ("duration", common("duration")),
+        ("expressions", Json::List(expressions)),
+        ("as_string", string(part).as_str().into()),
+    ])
+}
+
+fn date(part: Element<'_>) -> String {
+    let operation = part.attr("operation").unwrap_or_default();
+    let inner = |name: &str| part.child(name).map(|inner| attributes(inner).join(" "));
+    let moment = |name: &str| part.attr(name).map(moment);
+    let words: Vec<Option<String>> = match operation {
+        "date_spec" => vec![Some("date-spec".into()), inner("date_spec")],
+        "in_range" => vec![
+            Some("date in_range".into()),
+            moment("start"),
+            Some("to".into()),
+            moment("end"),
+            inner("duration").map(|duration| format!("duration {duration}")),
+        ],
+        _ => vec![Some(format!("date {operation}")), moment("start"), moment("end")],
+    };
+    words.into_iter().flatten().collect::<Vec<_>>().join(" ")
+}
+
+/// A date in one word: no blanks around its marks, `T` between day and time.
+fn moment(text: &str) -> String {
+    let is_mark = |c: char| "TZ:.+-".contains(c);
+    let mut out = String::new();
+    for word in text.split_whitespace() {
+        let joins = out.is_empty() || out.ends_with(is_mark) || word.starts_with(is_mark);
+        if !joins {
+            out.push(if out.contains('T') { ' ' } else { 'T' });
+        }
+        out.push_str(word);
+    }
+    out
+}
+
+#[cfg(test)]
+mod tests {
+    use xml::Document;
+
+    use super::*;
+
+    #[test]
+    fn rules_as_lines() {
+        let doc = Document::parse(
+            "<rule id='r' boolean-op='and' score='5'><rule id='s' boolean-op='or'><expression id='a' attribute='x' \
+             operation='eq' value='a b'/><date_expression id='b' operation='gt' start='2999-01-01 10:00 Z'/></rule>\
+             <date_expression id='c' operation='date_spec'><date_spec id='d' hours='1'/></date_expression></rule>",
+        )
+        .unwrap();
+        assert_eq!(
+            lines(doc.root_element(), true, 0, Dates::Judged),
+            [
+                "Rule: boolean-op=and score=5 (id: r)",
+                "  Rule (not yet in effect): boolean-op=or (id: s)",
+                "    Expression: x eq \"a b\" (id: a)",
+                "    Expression: date gt 2999-01-01T10:00Z (id: b)",
+                "  Expression: (id: c)",
+                "    Date Spec: hours=1 (id: d)",
+            ]
+        );
+    }
+}

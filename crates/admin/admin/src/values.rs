@@ -1,0 +1,46 @@
+//! Syntax of the values that operations accept.
+
+/// Digits, with or without a sign.
+pub fn is_integer(text: &str) -> bool {
+    let digits = text.strip_prefix(['+', '-']).unwrap_or(text);
+    !digits.is_empty() && digits.bytes().all(|byte| byte.is_ascii_digit())
+}
+
+/// A score: an integer or plus or minus infinity.
+pub fn is_score(text: &str) -> bool {
+    text.strip_prefix(['+', '-']).unwrap_or(text) == "INFINITY" || is_integer(text)
+}
+
+/// A time as Pacemaker takes it (`20`, `20s`, `5min`, `100ms`), in seconds; `None` if malformed.
+pub fn seconds(text: &str) -> Option<u64> {
+    let digits = text.trim_end_matches(|c: char| c.is_ascii_alphabetic());
+    let unit = text.get(digits.len()..)?;
+    let number: u64 = digits.parse().ok()?;
+    match unit {
+        "" | "s" | "sec" => Some(number),
+        "ms" | "msec" => Some(number / 1000),
+        "us" | "usec" => Some(number / 1_000_000),
+        "m" | "min" => number.checked_mul(60),
+        "h" | "hr" => number.checked_mul(3600),
+        _ => None,
+    }
+}
+
+/// One of the spellings of a boolean.
+pub fn is_boolean(text: &str) -> bool {
+    base::parse_bool(text).is_some()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn times() {
+        assert_eq!(seconds("20"), Some(20));
+        assert_eq!(seconds("2min"), Some(120));
+        assert_eq!(seconds("1500ms"), Some(1));
+        assert_eq!(seconds("5x"), None);
+        assert_eq!(seconds(""), None);
+    }
+}

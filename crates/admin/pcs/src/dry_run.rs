@@ -1,0 +1,121 @@
+//! The `--dry-run` option: runs a command under [`admin::dry_run`] and prints what it would do.
+
+use std::io::IsTerminal;
+
+use crate::context::Context;
+use crate::report::{Failure, Message, Outcome, Sink};
+use admin::dry_run::{Copy, Step, instead, take};
+
+pub(crate) const OPTION: &str = "--dry-run";
+
+/// The command line without the option, if it is there. It counts also where another option would take it for its value:
+/// whoever has typed it expects that nothing happens.
+pub(crate) fn without_option(words: &[String]) -> Option<Vec<String>> {
+    let (options, rest) = words.split_at(words.iter().position(|word| word == "--").unwrap_or(words.len()));
+    let kept = options.iter().filter(|word| *word != OPTION).chain(rest);
+    options.iter().any(|word| word == OPTION).then(|| kept.cloned().collect())
+}
+
+/// Holds back what a command says: it believes that it does what it does not.
+struct Held<'a> {
+    sink: &'a mut dyn Sink,
+    messages: Vec<Message>,
+}
+
+impl Sink for Held<'_> {
+    fn take(&mut self, message: Message) {
+        self.messages.push(message);
+    }
+
+    fn is_for_people(&self) -> bool {
+        self.sink.is_for_people()
+    }
+
+    fn status(&mut self, line: Option<&str>) {
+        self.sink.status(line);
+    }
+
+    fn raw(&mut self, bytes: &[u8]) {
+        self.sink.raw(bytes);
+    }
+
+    /// Where a person would be asked, the answer is supposed to be yes.
+    fn ask(&mut self, question: &str) -> Option<String> {
+        let risk = question.lines().next().unwrap_or_default().trim_start_matches("WARNING: ");
+        let is_asked = std::io::stdin().is_terminal() && std::io::stdout().is_terminal();
+        (is_asked && instead(|| format!("You are asked first: {risk}."))).then(|| "yes".to_string())
+    }
+}
+
+/// Runs a command without its effects, and tells them.
+///
+/// # Errors
+/// Those with which the command itself would end.
+pub(crate) fn run(context: &mut Context<'_>, words: &[String]) -> Outcome {
+    let mut copy = Copy::of(&mut *context.store);
+    let mut held = Held { sink: &mut *context.sink, messages: Vec::new() };
+    let (options, paths) = (context.options.clone(), context.paths.clone());
+    let (outcome, notes) = take(|| {
+        let mut trying = Context { options, paths, store: Box::new(&mut copy), sink: &mut held, command: "" };
+        crate::router::run(&mut trying, words)
+    });
+    let messages = held.messages;
+    let has_ended = matches!(outcome, Ok(()) | Err(Failure::Exit(0)));
+    if !notes.has_left_out {
+        messages.into_iter().for_each(|message| context.message(message));
+        if has_ended {
+            context.info("Dry run: this command changes nothing.");
+        }
+        return notes.refusal.map_or(outcome, |refusal| Err(refusal.into()));
+    }
+    let (errors, warnings): (Vec<Message>, Vec<Message>) = messages
+        .into_iter()
+        .filter(|message| match message {
+            Message::Info(text) => text.starts_with("Hint: "),
+            Message::Output(_) => false,
+            _ => true,
+        })
+        .partition(|message| matches!(message, Message::Error(_) | Message::Info(_)));
+    let mut lines = vec![match (&notes.refusal, has_ended) {
+        (Some(_), _) => "It would be refused now. Once that is mended, this would happen:".to_string(),
+        (None, true) => "What would happen:".to_string(),
+        (None, false) => "It would fail. Before that, this would happen:".to_string(),
+    }];
+    lines.extend(steps(&notes.steps));
+    lines.extend(copy.tell(&notes.events, context.paths.corosync_conf.exists()));
+    lines.push("Nothing was changed.".into());
+    warnings.into_iter().for_each(|message| context.message(message));
+    context.lines(&lines);
+    errors.into_iter().for_each(|message| context.message(message));
+    notes.refusal.map_or(outcome, |refusal| Err(refusal.into()))
+}
+
+/// The steps in their order, under the names of their hosts.
+fn steps(steps: &[Step]) -> Vec<String> {
+    let mut lines = Vec::new();
+    for together in steps.chunk_by(|one, next| one.hosts == next.hosts) {
+        lines.extend(together.first().map(|step| match step.hosts.as_slice() {
+            [] => "On this host:".to_string(),
+            hosts => format!("On {}:", simulate::what_if::list(hosts)),
+        }));
+        lines.extend(together.iter().map(|step| format!("  {}", step.text)));
+    }
+    lines
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_option_is_taken_out() {
+        let of = |line: &str| {
+            let words: Vec<String> = line.split(' ').map(str::to_string).collect();
+            without_option(&words).map(|kept| kept.join(" "))
+        };
+        assert_eq!(of("resource disable web"), None);
+        assert_eq!(of("-f x.xml --dry-run resource disable web").unwrap(), "-f x.xml resource disable web");
+        assert_eq!(of("host auth n1 -p --dry-run").unwrap(), "host auth n1 -p");
+        assert_eq!(of("resource create a -- --dry-run"), None, "behind the two dashes it is a word");
+    }
+}

@@ -1,0 +1,21 @@
+//! Typed access to the configuration in a CIB.
+//!
+//! The XML document remains the only copy of the data: types here are views of it, and edits change only the elements that
+//! they concern. Anything that the model does not understand is therefore preserved.
+
+mod cluster_options;
+pub mod fast_hash;
+pub mod find;
+pub mod id;
+pub mod iso8601;
+pub mod nodes;
+pub mod nvset;
+mod pairs;
+pub mod removal;
+pub mod role;
+pub mod rules;
+pub mod state;
+pub mod text;
+
+pub use cluster_options::{ClusterOptions, FIRST_SET};
+pub use pairs::Pairs;
