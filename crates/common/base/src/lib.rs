@@ -4,23 +4,32 @@
 
 mod boolean;
 mod exit;
+mod integer;
 mod interval;
+pub mod iso8601;
 mod limits;
 mod nearest;
+mod node_id;
 mod ocf;
+mod op_status;
 mod score;
 mod secret;
+mod task;
 
 pub use boolean::{is_true, parse_bool};
 pub use exit::{CibError, ExitCode};
-pub use interval::{configured_interval_ms, parse_interval_ms, time_unit_ms};
+pub use integer::leading_int;
+pub use interval::{configured_interval_ms, parse_interval_ms, parse_ms, scheduler_interval_ms};
 pub use limits::{MAX_FILE_BYTES, MAX_STREAM_BYTES};
 pub use nearest::nearest;
+pub use node_id::NodeId;
 pub use ocf::OcfExit;
+pub use op_status::OpStatus;
 pub use score::{INFINITY, Score};
 pub use secret::{
     HIDDEN_VALUE, is_password_name, is_secret_name, secret_name_regex, shown_argument, shown_value,
 };
+pub use task::Task;
 
 /// Feature set that we announce and write into histories: that of Pacemaker 2.1.5's interface.
 pub const CRM_FEATURE_SET: &str = "3.16.1";

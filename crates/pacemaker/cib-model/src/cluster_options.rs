@@ -3,11 +3,12 @@
 //! The scheduler decides by them, and the controller and the fencer act by them. All read them here: if two of them disagreed,
 //! for example on whether fencing is on, a resource could run twice.
 
+use base::iso8601::{Moment, Time};
 use base::parse_bool;
 use xml::{Document, NodeId};
 
-use crate::iso8601::{Moment, Time};
-use crate::rules::{RuleInput, unpack_blocks};
+use crate::nvset::SetKind;
+use crate::rules::{RuleInput, unpack_table};
 use crate::text::{Table, is_int, is_interval};
 
 /// Id of the set of cluster options that outranks all others, whatever their scores.
@@ -112,12 +113,7 @@ impl ClusterOptions {
         next_change: &mut Option<Time>,
     ) -> ClusterOptions {
         let mut values = Table::default();
-        let mut take = |name: &str, value: Option<&str>| match value {
-            Some(value) => values.add(name, value),
-            None => values.remove(name),
-        };
-        let input = RuleInput::at(now);
-        unpack_blocks(cib, section, "cluster_property_set", Some(FIRST_SET), &input, next_change, &mut take);
+        unpack_table(cib, section, SetKind::ClusterProperties, &RuleInput::at(now), next_change, &mut values);
         ClusterOptions(values)
     }
 
@@ -148,8 +144,9 @@ impl ClusterOptions {
 
 #[cfg(test)]
 mod tests {
+    use base::iso8601::Zone;
+
     use super::*;
-    use crate::iso8601::Zone;
 
     /// Sets with these attributes and rules, each with a value of the option, on 1 January 2020.
     fn options(name: &str, sets: &[(&str, &str, &str)]) -> ClusterOptions {

@@ -7,7 +7,6 @@ mod cluster_options;
 pub mod fast_hash;
 pub mod find;
 pub mod id;
-pub mod iso8601;
 pub mod nodes;
 pub mod nvset;
 mod pairs;
@@ -17,5 +16,6 @@ pub mod rules;
 pub mod state;
 pub mod text;
 
+pub use base::iso8601;
 pub use cluster_options::{ClusterOptions, FIRST_SET};
 pub use pairs::Pairs;

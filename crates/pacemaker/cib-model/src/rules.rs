@@ -2,13 +2,14 @@
 
 use std::cmp::Ordering;
 
+use base::iso8601::{Moment, Time};
 use base::parse_bool;
 use xml::{Document, NodeId};
 
 use crate::fast_hash::FastMap;
-use crate::iso8601::{Duration, Moment, Time};
+use crate::nvset::{SetKind, visit_effective};
 use crate::text::{
-    Str, Table, compare_versions, fitting_int, interval_ms, is_interval, merge_sort, parse_double, parse_int,
+    Str, Table, compare_versions, fitting_int, interval_ms, is_interval, parse_double, parse_int,
 };
 
 /// What a rule may ask about.
@@ -431,75 +432,19 @@ pub struct Health {
     pub green: i32,
 }
 
-/// Unpacks all blocks named `element` under `parent` into `values`, the highest score first, the later of
-/// equal ones first; a value
-/// that is already there stays. `first` is the id of a block that outranks all scores.
-/// Returns whether any rule was seen.
-pub fn unpack_blocks(
-    doc: &Document,
-    parent: Option<NodeId>,
-    element: &str,
-    first: Option<&str>,
-    input: &RuleInput<'_>,
-    next_change: &mut Option<Time>,
-    values: &mut dyn FnMut(&str, Option<&str>),
-) -> bool {
-    let Some(parent) = parent else { return false };
-    let mut blocks: Vec<NodeId> = doc
-        .element(parent)
-        .children()
-        .filter(|c| c.name() == element)
-        .filter_map(|c| resolve(doc, c.id()))
-        .collect();
-    // Of blocks with equal scores the last one counts.
-    blocks.reverse();
-    if blocks.len() > 1 {
-        let health = Health::default();
-        let score = |id: NodeId| doc.attr(id, "score").and_then(|s| parse_score(s, &health)).unwrap_or(0);
-        merge_sort(&mut blocks, &mut |a, b| {
-            if first.is_some() && doc.attr(a, "id") == first {
-                return Ordering::Less;
-            }
-            if first.is_some() && doc.attr(b, "id") == first {
-                return Ordering::Greater;
-            }
-            score(b).cmp(&score(a))
-        });
-    }
-    let mut any_rule = false;
-    for block in blocks {
-        if let Some(rule) = doc.child(block, "rule") {
-            any_rule = true;
-            if evaluate(doc, rule, input, next_change) != Verdict::Satisfied {
-                continue;
-            }
-        }
-        let holder = doc.element(block).children().next().filter(|c| c.name() == "attributes");
-        let holder = holder.map_or(block, |c| c.id());
-        for pair in doc.element(holder).children().filter(|c| c.name() == "nvpair") {
-            let Some(pair) = resolve(doc, pair.id()) else { continue };
-            let (Some(name), Some(value)) = (doc.attr(pair, "name"), doc.attr(pair, "value")) else {
-                continue;
-            };
-            let default = value.eq_ignore_ascii_case("#default");
-            values(name, (!default).then_some(value));
-        }
-    }
-    any_rule
-}
-
-/// [`unpack_blocks`] into a table.
+/// Adds the effective values of `parent`'s sets to `table`; a value that is already there stays. Returns whether any set has a
+/// rule.
 pub fn unpack_table(
     doc: &Document,
     parent: Option<NodeId>,
-    element: &str,
+    kind: SetKind,
     input: &RuleInput<'_>,
     next_change: &mut Option<Time>,
     table: &mut Table,
 ) -> bool {
-    unpack_blocks(doc, parent, element, None, input, next_change, &mut |name, value| match value {
-        Some(value) if !table.contains(name) => table.set(name, value),
-        Some(_) => {}
+    let Some(parent) = parent else { return false };
+    visit_effective(doc.element(parent), kind, input, next_change, &mut |name, value| match value {
+        Some(value) => table.add(name, value),
         None => table.remove(name),
     })
 }
@@ -509,15 +454,11 @@ pub fn bool_attr(doc: &Document, node: NodeId, name: &str) -> Option<bool> {
     doc.attr(node, name).and_then(parse_bool)
 }
 
-/// A duration text is a period, for callers that hold only text.
-pub fn period_seconds(text: &str) -> Option<i64> {
-    Duration::parse(text).ok().map(|d| d.seconds_total())
-}
-
 #[cfg(test)]
 mod tests {
+    use base::iso8601::Zone;
+
     use super::*;
-    use crate::iso8601::Zone;
 
     fn utc(epoch_s: i64) -> Moment {
         Moment { epoch_s, zone: Zone::default() }

@@ -6,6 +6,7 @@ use std::fmt::{self, Write};
 use std::hash::{Hash, Hasher};
 use std::ops::Deref;
 
+use base::{leading_int, scheduler_interval_ms};
 use smol_str::{SmolStr, SmolStrBuilder};
 
 /// A string that is cheap to copy: a literal, a short text in place, or a longer one that is shared by
@@ -150,40 +151,6 @@ pub fn is_true(text: Option<&str>) -> bool {
     text.is_some_and(base::is_true)
 }
 
-/// A number of so many digits fits into 64 bits with a sign.
-const SAFE_DIGITS: usize = 18;
-
-/// Leading integer (after white space, with sign), and what follows it. `None` when there is none.
-/// Numbers that do not fit are clipped.
-pub fn leading_int(text: &str) -> Option<(i64, &str)> {
-    let blanks = text.bytes().take_while(|byte| matches!(byte, b' ' | b'\t'..=b'\r')).count();
-    let text = text.get(blanks..)?;
-    let (negative, digits) = match text.as_bytes().first() {
-        Some(b'-') => (true, text.get(1..)?),
-        Some(b'+') => (false, text.get(1..)?),
-        _ => (false, text),
-    };
-    let end = digits.bytes().take_while(u8::is_ascii_digit).count();
-    if end == 0 {
-        return None;
-    }
-    let (number, rest) = digits.split_at(end);
-    let add = |value: i64, digit: u8| value * 10 + i64::from(digit - b'0');
-    let value = if end <= SAFE_DIGITS {
-        Some(number.bytes().fold(0, add))
-    } else {
-        let checked = |value: i64, digit: u8| value.checked_mul(10)?.checked_add(i64::from(digit - b'0'));
-        number.bytes().try_fold(0, checked)
-    };
-    let value = match value {
-        Some(value) if negative => -value,
-        Some(value) => value,
-        None if negative => i64::MIN,
-        None => i64::MAX,
-    };
-    Some((value, rest))
-}
-
 /// Integer at the start of a text.
 pub fn parse_int(text: &str) -> Option<i64> {
     leading_int(text).map(|(value, _)| value)
@@ -201,29 +168,14 @@ pub fn parse_uint(text: Option<&str>) -> u32 {
     u32::try_from(value).unwrap_or(0)
 }
 
-/// "20s", "500ms", "2min" and so on, in milliseconds; `None` if it is no duration.
-pub fn parse_ms(text: &str) -> Option<i64> {
-    let (value, rest) = leading_int(text)?;
-    let (multiplier, divisor) = base::time_unit_ms(rest)?;
-    Some(value.saturating_mul(multiplier.into()) / i64::from(divisor))
-}
-
-/// A duration as in [`parse_ms`] or in ISO 8601, in milliseconds; negative if bad.
-fn duration_ms(text: &str) -> i64 {
-    match text.starts_with('P') {
-        true => crate::iso8601::Duration::parse(text).map_or(-1, |d| d.seconds_total().saturating_mul(1000)),
-        false => parse_ms(text).unwrap_or(-1),
-    }
-}
-
 /// An interval or time-out in milliseconds. 0 if bad.
 pub fn interval_ms(text: Option<&str>) -> u32 {
-    text.map_or(0, |text| duration_ms(text).clamp(0, i64::from(u32::MAX)) as u32)
+    text.and_then(scheduler_interval_ms).map_or(0, |ms| ms.clamp(0, i64::from(u32::MAX)) as u32)
 }
 
 /// Whether a cluster option that is an interval may have this value; others count as not given.
 pub fn is_interval(text: &str) -> bool {
-    duration_ms(text) >= 0 && (text.starts_with('P') || is_int(text))
+    scheduler_interval_ms(text).is_some_and(|ms| ms >= 0) && (text.starts_with('P') || is_int(text))
 }
 
 /// Whether a text begins with an integer that fits.
@@ -515,6 +467,8 @@ pub fn readable_interval(ms: u32) -> String {
 
 #[cfg(test)]
 mod tests {
+
+    use base::parse_ms;
 
     use super::*;
 

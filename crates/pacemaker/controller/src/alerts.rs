@@ -1,5 +1,6 @@
 //! Alerts: which programs are called for an event, and what they are told (`<alerts>` of the configuration).
 
+use cib_model::nvset::SetKind;
 use cib_model::rules::{RuleInput, unpack_table};
 use cib_model::text::Table;
 use xml::{Document, Element};
@@ -91,14 +92,7 @@ impl Alert {
     /// What an alert, or one of its recipients, says besides. `None` if it is disabled.
     fn with_options_of(mut self, element: Element<'_>, input: &RuleInput<'_>) -> Option<Alert> {
         let mut options = Table::default();
-        unpack_table(
-            element.document(),
-            Some(element.id()),
-            "meta_attributes",
-            input,
-            &mut None,
-            &mut options,
-        );
+        unpack_table(element.document(), Some(element.id()), SetKind::Meta, input, &mut None, &mut options);
         if options.get("enabled").is_some_and(|enabled| !crate::core::is_true(enabled)) {
             return None;
         }

@@ -484,7 +484,7 @@ impl Fencer {
         let outcome = if has_failed {
             op.outcome.clone()
         } else {
-            Outcome::error(Status::NoDevice, self.why_nobody(op))
+            Outcome::error(Status::NoFenceDevice, self.why_nobody(op))
         };
         self.end(op, outcome);
     }

@@ -100,7 +100,7 @@ impl Fencer {
         crate::parameters::map_action(&mut given.parameters);
         if given.id == WATCHDOG && self.settings.watchdog_ms == 0 {
             let reason = "the watchdog device needs the option stonith-watchdog-timeout";
-            return Outcome::error(Status::NoDevice, reason);
+            return Outcome::error(Status::NoFenceDevice, reason);
         }
         let old = self.devices.get(&id);
         // The start of a device does not tell its meta attribute `provides`; only the CIB does.

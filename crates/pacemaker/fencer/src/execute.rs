@@ -328,7 +328,7 @@ impl Fencer {
             self.finish(
                 now,
                 key,
-                Outcome::error(Status::NoDevice, "a watchdog isolates its own node only"),
+                Outcome::error(Status::NoFenceDevice, "a watchdog isolates its own node only"),
                 0,
             );
         }
@@ -342,7 +342,7 @@ impl Fencer {
         let agent =
             device.as_ref().and_then(|id| self.devices.get(id)).map(|device| device.given.agent.clone());
         let (Some(attempt), Some(agent)) = (command.attempt.as_mut(), agent) else {
-            return self.finish(now, key, Outcome::error(Status::NoDevice, "the device was removed"), 0);
+            return self.finish(now, key, Outcome::error(Status::NoFenceDevice, "the device was removed"), 0);
         };
         attempt.run = Some(run);
         attempt.tries += 1;
@@ -649,7 +649,7 @@ impl Fencer {
     pub(crate) fn drop_queue(&mut self, now: Now, queue: VecDeque<u64>, id: &str) {
         for key in queue {
             let reason = format!("{id} was removed before it could be used");
-            self.finish(now, key, Outcome::new(Status::NoDevice, exit::ERROR, Some(&reason)), 0);
+            self.finish(now, key, Outcome::new(Status::NoFenceDevice, exit::ERROR, Some(&reason)), 0);
         }
     }
 }

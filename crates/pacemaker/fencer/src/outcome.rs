@@ -12,66 +12,7 @@ pub mod exit {
     pub const EXPIRED: i32 = 110;
 }
 
-/// Whether an action could be carried out at all; the numbers go over the wire.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Status {
-    Pending = -1,
-    /// It was carried out: the exit status has the result.
-    Done = 0,
-    Cancelled = 1,
-    Timeout = 2,
-    NotSupported = 3,
-    Error = 4,
-    ErrorHard = 5,
-    ErrorFatal = 6,
-    NotInstalled = 7,
-    NotConnected = 8,
-    /// It cannot be tried.
-    Invalid = 9,
-    NoDevice = 10,
-    NoSecrets = 11,
-}
-
-impl Status {
-    const ALL: [Status; 13] = [
-        Status::Pending,
-        Status::Done,
-        Status::Cancelled,
-        Status::Timeout,
-        Status::NotSupported,
-        Status::Error,
-        Status::ErrorHard,
-        Status::ErrorFatal,
-        Status::NotInstalled,
-        Status::NotConnected,
-        Status::Invalid,
-        Status::NoDevice,
-        Status::NoSecrets,
-    ];
-
-    /// A number that is not known is an error, never a success.
-    fn read(number: i32) -> Status {
-        Status::ALL.into_iter().find(|status| *status as i32 == number).unwrap_or(Status::Error)
-    }
-
-    pub fn text(self) -> &'static str {
-        match self {
-            Status::Pending => "Pending",
-            Status::Done => "Done",
-            Status::Cancelled => "Cancelled",
-            Status::Timeout => "Timed out",
-            Status::NotSupported => "Unsupported",
-            Status::Error => "Error",
-            Status::ErrorHard => "Hard error",
-            Status::ErrorFatal => "Fatal error",
-            Status::NotInstalled => "Not installed",
-            Status::NotConnected => "Internal communication failure",
-            Status::Invalid => "Cannot execute now",
-            Status::NoDevice => "No fence device",
-            Status::NoSecrets => "CIB secrets unavailable",
-        }
-    }
-}
+pub use base::OpStatus as Status;
 
 /// The end of an action.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -134,7 +75,7 @@ impl Outcome {
             (Status::NotInstalled, _) => -2,
             (Status::NotSupported, _) => -95,
             (Status::NotConnected, _) => -107,
-            (Status::NoDevice, _) => -19,
+            (Status::NoFenceDevice, _) => -19,
             (Status::NoSecrets, _) | (Status::Invalid, exit::INSUFFICIENT_PRIV) => -13,
             (Status::Invalid, exit::INVALID_PARAM) => -22,
             (Status::Invalid, exit::PROTOCOL) => -71,
@@ -166,7 +107,7 @@ impl Outcome {
     pub fn of(element: Element<'_>) -> Option<Outcome> {
         let number = |name: &str| element.attr(name).and_then(|text| text.parse::<i32>().ok());
         Some(Outcome {
-            status: Status::read(number("op-status")?),
+            status: Status::from_code(number("op-status")?.into()).unwrap_or(Status::Error),
             exit: number("rc-code")?,
             reason: element.attr("exit-reason").map(str::to_string),
             output: element.attr("st_output").map(str::to_string),

@@ -220,10 +220,10 @@ impl Fencer {
             }
         }
         match self.devices.get(&id).filter(|_| sender.may_see(&id)) {
-            None => Some(Outcome::error(Status::NoDevice, format!("'{id}' not found"))),
+            None => Some(Outcome::error(Status::NoFenceDevice, format!("'{id}' not found"))),
             // Only what runs here as a resource, or was registered by a client, is monitored.
             Some(device) if command.action == "monitor" && !device.by_client => {
-                Some(Outcome::error(Status::NoDevice, format!("'{id}' not active")))
+                Some(Outcome::error(Status::NoFenceDevice, format!("'{id}' not active")))
             }
             Some(_) => {
                 let key = self.add_command(command);
@@ -250,7 +250,7 @@ impl Fencer {
         match command.device.clone() {
             Some(id) if !self.devices.contains_key(&id) => {
                 let reason = format!("Requested device '{id}' not found");
-                self.send_end(&command, &Outcome::error(Status::NoDevice, reason), 0, false);
+                self.send_end(&command, &Outcome::error(Status::NoFenceDevice, reason), 0, false);
             }
             Some(id) => {
                 let key = self.add_command(command);
@@ -268,7 +268,7 @@ impl Fencer {
     fn handle_fence(&mut self, now: Now, message: Element<'_>) -> Option<Outcome> {
         let part = with_attr(message, "st_target");
         if part.is_some_and(|part| part.attr("st_target") == Some("")) {
-            return Some(Outcome::error(Status::NoDevice, "no node is named"));
+            return Some(Outcome::error(Status::NoFenceDevice, "no node is named"));
         }
         let target = part.and_then(|part| owned(part, "st_target"));
         let action = part.and_then(|part| owned(part, "st_device_action"));

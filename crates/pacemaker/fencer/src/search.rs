@@ -295,7 +295,7 @@ impl Fencer {
             None => {
                 let target = command.target.clone().unwrap_or_default();
                 let reason = format!("No device configured for target '{target}'");
-                self.finish(now, key, Outcome::error(Status::NoDevice, reason), 0);
+                self.finish(now, key, Outcome::error(Status::NoFenceDevice, reason), 0);
             }
         }
     }

@@ -4,6 +4,7 @@ use std::cmp::Ordering;
 use std::collections::BTreeMap;
 
 use cib_model::fast_hash::FastMap;
+use cib_model::nvset::SetKind;
 use cib_model::rules::{RuleInput, unpack_table};
 use cib_model::text::{Str, Table, compare_versions, op_key, parse_int, parse_uint};
 use xml::{Escapes, NodeId};
@@ -230,7 +231,7 @@ impl Cluster {
         let config = self.op_config(rsc, task, interval, true).map(|op| op.xml);
         let (mut extra, mut next) = (Table::default(), None);
         let input = RuleInput { node_attrs: Some(&self.nodes[node].attrs), ..self.rule_input() };
-        unpack_table(&doc, config, "instance_attributes", &input, &mut next, &mut extra);
+        unpack_table(&doc, config, SetKind::Instance, &input, &mut next, &mut extra);
         self.recheck_time(next);
         for (name, value) in extra.iter() {
             all.entry(name.clone()).or_insert_with(|| value.clone());

@@ -79,7 +79,7 @@ fn failure(outcome: &Outcome) -> FenceFailure {
         (Status::NotSupported, _) => FenceFailure::Unsupported,
         (Status::NotInstalled, _) => FenceFailure::NotInstalled,
         (Status::NotConnected, _) => FenceFailure::NotConnected,
-        (Status::NoDevice, _) => FenceFailure::NoDevice,
+        (Status::NoFenceDevice, _) => FenceFailure::NoDevice,
         (Status::NoSecrets, _) | (Status::Invalid, exit::INSUFFICIENT_PRIV) => FenceFailure::Denied,
         // Requests that run no agent: the exit status says what was wrong with them.
         (Status::Invalid, exit::INVALID_PARAM) => FenceFailure::Invalid,

@@ -147,7 +147,7 @@ impl Manager {
             .and_then(most_attempts);
         let attempts = self.fences.orders.attempts.entry(order.node.clone()).or_default();
         *attempts = attempts.saturating_add(1);
-        let gives_up = outcome.status == Status::NoDevice || *attempts >= most.unwrap_or(MAX_ATTEMPTS);
+        let gives_up = outcome.status == Status::NoFenceDevice || *attempts >= most.unwrap_or(MAX_ATTEMPTS);
         let node = &order.node;
         let next = match gives_up {
             true => {

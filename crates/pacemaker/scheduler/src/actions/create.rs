@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use cib_model::nvset::SetKind;
 use cib_model::rules::{RuleInput, unpack_table};
 use cib_model::text::{Str, Table, op_key, parse_op_key};
 
@@ -46,7 +47,7 @@ impl Cluster {
         let (mut extra, mut next) = (Table::default(), None);
         if doc.first_child(config).is_some() {
             let input = RuleInput { node_attrs: Some(&self.nodes[node].attrs), ..self.rule_input() };
-            unpack_table(&doc, Some(config), "instance_attributes", &input, &mut next, &mut extra);
+            unpack_table(&doc, Some(config), SetKind::Instance, &input, &mut next, &mut extra);
         }
         self.recheck_time(next);
         let a = &mut self.actions[action];

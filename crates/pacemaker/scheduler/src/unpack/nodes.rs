@@ -2,6 +2,7 @@
 
 use std::cmp::Ordering;
 
+use cib_model::nvset::SetKind;
 use cib_model::rules::unpack_table;
 use cib_model::text::{Str, Table, numeric_cmp};
 use xml::NodeId;
@@ -89,8 +90,8 @@ impl Cluster {
         }
         let input = self.rule_input();
         let (mut next, mut found, mut utilization) = (None, Table::default(), Table::default());
-        unpack_table(&doc, xml, "instance_attributes", &input, &mut next, &mut found);
-        unpack_table(&doc, xml, "utilization", &input, &mut next, &mut utilization);
+        unpack_table(&doc, xml, SetKind::Instance, &input, &mut next, &mut found);
+        unpack_table(&doc, xml, SetKind::Utilization, &input, &mut next, &mut utilization);
         self.recheck_time(next);
         let node = &mut self.nodes[node];
         for (name, value) in found.iter() {

@@ -2,8 +2,10 @@
 
 use std::sync::Arc;
 
+use base::parse_ms;
+use cib_model::nvset::SetKind;
 use cib_model::rules::{RuleInput, unpack_table};
-use cib_model::text::{Str, Table, interval_ms, ms_to_s, parse_ms};
+use cib_model::text::{Str, Table, interval_ms, ms_to_s};
 use xml::NodeId;
 
 use crate::cluster::Cluster;
@@ -46,7 +48,7 @@ impl Cluster {
             let attrs = node.map(|n| &self.nodes[n].attrs);
             let input = RuleInput { node_attrs: attrs, ..self.rule_input() };
             let r = &self.rscs[rsc];
-            rules |= unpack_table(&doc, Some(r.xml), "instance_attributes", &input, &mut next, table);
+            rules |= unpack_table(&doc, Some(r.xml), SetKind::Instance, &input, &mut next, table);
             if let Some(addr) = r.addr_override.clone().filter(|_| table.get("addr") == Some("#uname")) {
                 table.set(Str::lit("addr"), addr);
             }
@@ -128,7 +130,7 @@ impl Cluster {
         };
         let (mut meta, mut next) = (Table::default(), None);
         if let Some(config) = config {
-            unpack_table(&doc, Some(config), "meta_attributes", &input, &mut next, &mut meta);
+            unpack_table(&doc, Some(config), SetKind::Meta, &input, &mut next, &mut meta);
             for (name, value) in doc.attrs(config) {
                 meta.set(name, value);
             }
@@ -140,7 +142,7 @@ impl Cluster {
         {
             meta.set(Str::lit("timeout"), timeout);
         }
-        unpack_table(&doc, self.op_defaults, "meta_attributes", &input, &mut next, &mut meta);
+        unpack_table(&doc, self.op_defaults, SetKind::Meta, &input, &mut next, &mut meta);
         self.recheck_time(next);
         meta.remove("id");
         meta.remove("interval");

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use cib_model::nvset::SetKind;
 use cib_model::rules::{RuleInput, bool_attr, resolve, unpack_table};
 use cib_model::text::{Str, Table, interval_ms, is_true, min_int, parse_int};
 use xml::NodeId;
@@ -151,7 +152,7 @@ impl Cluster {
             self.location(rsc, None, 0, "remote_connection_default");
         }
         let (doc, mut next, mut table) = (self.doc.clone(), None, Table::default());
-        unpack_table(&doc, Some(xml), "utilization", &self.rule_input(), &mut next, &mut table);
+        unpack_table(&doc, Some(xml), SetKind::Utilization, &self.rule_input(), &mut next, &mut table);
         self.recheck_time(next);
         self.rscs[rsc].utilization = table;
         if let Some(template) = template {
@@ -283,24 +284,17 @@ impl Cluster {
             agent: r.agent.as_deref(),
             ..self.rule_input()
         };
-        unpack_table(&doc, Some(r.xml), "meta_attributes", &input, &mut next, &mut meta);
+        unpack_table(&doc, Some(r.xml), SetKind::Meta, &input, &mut next, &mut meta);
         let mut inherited = Table::default();
         let mut up = r.parent;
         while let Some(parent) = up {
-            unpack_table(
-                &doc,
-                Some(self.rscs[parent].xml),
-                "meta_attributes",
-                &input,
-                &mut next,
-                &mut inherited,
-            );
+            unpack_table(&doc, Some(self.rscs[parent].xml), SetKind::Meta, &input, &mut next, &mut inherited);
             up = self.rscs[parent].parent;
         }
         for (name, value) in inherited.iter() {
             add(&mut meta, name, value);
         }
-        unpack_table(&doc, self.rsc_defaults, "meta_attributes", &input, &mut next, &mut meta);
+        unpack_table(&doc, self.rsc_defaults, SetKind::Meta, &input, &mut next, &mut meta);
         if let Some(parent) = r.parent {
             for (name, value) in self.rscs[parent].meta.iter() {
                 add(&mut meta, name, value);

@@ -4,7 +4,7 @@ use std::fmt;
 
 use super::parse::{DateError, is_space};
 use super::{DAY_S, MAX_YEAR, Time, days_before_year};
-use crate::text::leading_int;
+use crate::leading_int;
 
 /// A length of time as ISO 8601 writes it (`P1Y2M3DT4H`).
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
@@ -36,6 +36,14 @@ impl Duration {
     /// # Errors
     /// The text is no duration; what is wrong with it.
     pub fn parse(text: &str) -> Result<Duration, DateError> {
+        let out = Duration::parse_allowing_zero(text)?;
+        if out == Duration::default() {
+            return Err(because(text, "no amounts and units given".into()));
+        }
+        Ok(out)
+    }
+
+    pub(crate) fn parse_allowing_zero(text: &str) -> Result<Duration, DateError> {
         if text.is_empty() {
             return Err(DateError::Empty(KIND));
         }
@@ -71,9 +79,6 @@ impl Duration {
                 Fault::Range(size) => because(text, format!("integer at '{rest}' is too {size}")),
             })?;
             rest = after.get(unit.len_utf8()..).unwrap_or_default();
-        }
-        if out == Duration::default() {
-            return Err(because(text, "no amounts and units given".into()));
         }
         Ok(out)
     }

@@ -1,5 +1,10 @@
 //! Sets of name-value pairs: `instance_attributes`, `meta_attributes`, `utilization`, properties.
 
+mod effective;
+mod view;
+
+pub use effective::{assign, effective, pairs_to_edit, ranked, visit_effective};
+pub use view::{NvPair, NvSet, SetKind, append_pair, own_pairs, pairs_below, sets};
 use xml::{Document, Element, NodeId};
 
 use super::id;
