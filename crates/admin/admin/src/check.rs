@@ -2,8 +2,7 @@
 
 use cib_model::Pairs;
 
-use crate::agent::invalid_options;
-use crate::report::{Report, Reports, quoted_list};
+use crate::report::{Common, Report, Reports, common, quoted_list, strings};
 
 /// Whether values with mistakes may be forced.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -39,58 +38,46 @@ impl<'a> Check<'a> {
         self
     }
 
-    fn push(&mut self, message: String, force: Force) {
-        self.issues.push(Report { forceable: force == Force::Yes, ..Report::new(message) });
-    }
-
     /// There are no options but these.
     pub fn names(&mut self, allowed: &[&str], force: Force) {
         let is_unknown =
             |(name, value): &(&str, &str)| !(allowed.contains(name) || self.removable && value.is_empty());
         let unknown: Vec<&str> = self.pairs.iter().filter(is_unknown).map(|(name, _)| name).collect();
-        if let Some(issue) = invalid_options(&unknown, allowed.iter().copied(), self.kind) {
-            self.issues.push(Report { forceable: force == Force::Yes, ..issue });
-        }
+        let report = common::invalid_options(&unknown, allowed.iter().copied(), self.kind);
+        self.issues.extend(report.map(|report| report.forceable_if(force == Force::Yes)));
     }
 
     pub fn required(&mut self, names: &[&str]) {
         let missing: Vec<&str> = names.iter().copied().filter(|name| !self.pairs.has(name)).collect();
-        let (plural, are) = if missing.len() == 1 { ("", "is") } else { ("s", "are") };
-        if !missing.is_empty() {
-            let list = quoted_list(missing);
-            self.push(format!("required {} option{plural} {list} {are} missing", self.kind), Force::No);
-        }
+        self.issues.extend(common::required_options(&missing, self.kind));
     }
 
-    /// One of these must be given, and no more.
+    /// Requires exactly one of these options.
     pub fn one_of(&mut self, names: &[&str]) {
-        let given = names.iter().filter(|name| self.pairs.has(name)).count();
-        let mut quoted: Vec<String> = names.iter().map(|name| format!("'{name}'")).collect();
-        quoted.sort();
-        if given == 0 {
-            self.push(format!("{} option {} has to be specified", self.kind, quoted.join(" or ")), Force::No);
-        } else if given > 1 {
-            let list = quoted.join(" and ");
-            self.push(format!("Only one of {} options {list} can be used", self.kind), Force::No);
-        }
+        let (option_names, option_type) = (strings(names), self.kind.to_string());
+        self.issues.push(Report::new(match names.iter().filter(|name| self.pairs.has(name)).count() {
+            0 => Common::AlternativeMissing { option_names, option_type },
+            1 => return,
+            _ => Common::MutuallyExclusiveOptions { option_names, option_type },
+        }));
     }
 
-    /// One option makes sense with another one only.
+    /// Allows `name` only together with `on`.
     pub fn depends(&mut self, name: &str, on: &str) {
         if self.pairs.has(name) && !self.pairs.has(on) {
-            let kind = self.kind;
-            let text = format!(
-                "If {kind} option '{name}' is specified, {kind} option '{on}' must be specified as well"
-            );
-            self.push(text, Force::No);
+            self.issues.push(Report::new(Common::PrerequisiteMissing {
+                option_name: name.into(),
+                prerequisite_name: on.into(),
+                option_type: self.kind.into(),
+            }));
         }
     }
 
-    /// The value, if given, must pass; `hint` says what would.
+    /// Checks the value of an option, if it is given. `hint` describes the valid values.
     pub fn value(&mut self, name: &str, hint: &str, force: Force, is_valid: impl Fn(&str) -> bool) {
         let Some(value) = self.pairs.value(name) else { return };
         if !(is_valid(value) || self.removable && value.is_empty()) {
-            self.push(format!("'{value}' is not a valid {name} value, use {hint}"), force);
+            self.issues.push(common::invalid_value(name, value, hint).forceable_if(force == Force::Yes));
         }
     }
 
@@ -112,7 +99,10 @@ impl<'a> Check<'a> {
 
     pub fn not_empty(&mut self, name: &str, hint: &str) {
         if self.pairs.value(name) == Some("") {
-            self.push(format!("{name} cannot be empty, use {hint}"), Force::No);
+            self.issues.push(Report::new(Common::EmptyOptionValue {
+                option_name: name.into(),
+                allowed_values: hint.into(),
+            }));
         }
     }
 }

@@ -5,7 +5,7 @@ use xml::Document;
 use crate::agent::Library;
 use crate::report::Kind;
 use crate::store::{Store, StoreError};
-use crate::{Error, Force, Paths, Report, Reporter, Reports, Severity, reports};
+use crate::{Error, Force, ForceFlag, Paths, Report, Reporter, Reports, Severity, reports};
 
 /// How often a change is repeated after a concurrent change by another client.
 const MAX_RETRIES: usize = 20;
@@ -20,16 +20,43 @@ reports! {
                 Some(seconds) => format!(" (timeout: {seconds} seconds)"),
             }
         ),
+        InvalidTimeout { timeout: String } = InvalidTimeoutValue("'{timeout}' is not a valid number of seconds to wait"),
+        WaitOnFile = WaitForIdleNotLiveCluster("Cannot use '-f' together with '--wait'"),
+        WaitOnCopy = WaitForIdleNotLiveCluster("Cannot use '--wait' on a copy of the configuration (CIB_file, CIB_shadow)"),
+        FileNotSupported = LiveEnvironmentRequired("This command does not support passing '-f': it needs the running cluster"),
+        CopyNotSupported { reason: String } = LiveEnvironmentRequired("{reason}"),
+        ClusterRequired = LiveEnvironmentRequired("This command needs the running cluster"),
+        ConfirmedByForce = Other(
+            "Using --force to confirm this action is deprecated and might be removed in a future release, use --yes instead"
+        ),
     }
 }
 
+/// Default timeout of one request to another node, in seconds.
+pub const REQUEST_TIMEOUT_S: u64 = 60;
+
 /// How long to wait for the cluster to settle after a change.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum Wait {
+    #[default]
     No,
     /// Without a limit.
     Forever,
     Seconds(u64),
+}
+
+impl Wait {
+    /// Parses a timeout such as `30` or `2min`. Zero means no limit.
+    ///
+    /// # Errors
+    /// When `text` is not a duration.
+    pub fn parse(text: &str) -> Result<Wait, Error> {
+        match crate::values::seconds(text) {
+            Some(0) => Ok(Wait::Forever),
+            Some(seconds) => Ok(Wait::Seconds(seconds)),
+            None => Err(Report::new(EnvReport::InvalidTimeout { timeout: text.into() }).into()),
+        }
+    }
 }
 
 pub struct Env<'a> {
@@ -37,6 +64,10 @@ pub struct Env<'a> {
     pub store: &'a mut dyn Store,
     pub reporter: &'a mut dyn Reporter,
     pub force: Force,
+    /// Timeout of one request to another node, in seconds.
+    pub request_timeout_s: u64,
+    /// The user named the CIB file in this invocation, rather than through `CIB_file` or `CIB_shadow`.
+    pub is_explicit_file: bool,
 }
 
 impl std::fmt::Debug for Env<'_> {
@@ -48,12 +79,26 @@ impl std::fmt::Debug for Env<'_> {
 impl<'a> Env<'a> {
     /// An environment that overrides no errors.
     pub fn new(paths: &'a Paths, store: &'a mut dyn Store, reporter: &'a mut dyn Reporter) -> Env<'a> {
-        Env { paths, store, reporter, force: Force::default() }
+        Env {
+            paths,
+            store,
+            reporter,
+            force: Force::default(),
+            request_timeout_s: REQUEST_TIMEOUT_S,
+            is_explicit_file: false,
+        }
     }
 
     /// The same environment with another receiver of reports.
     pub fn reporting_to<'b>(&'b mut self, reporter: &'b mut dyn Reporter) -> Env<'b> {
-        Env { paths: self.paths, store: &mut *self.store, reporter, force: self.force.clone() }
+        Env {
+            paths: self.paths,
+            store: &mut *self.store,
+            reporter,
+            force: self.force.clone(),
+            request_timeout_s: self.request_timeout_s,
+            is_explicit_file: self.is_explicit_file,
+        }
     }
 
     pub fn report(&mut self, report: Report) {
@@ -66,6 +111,76 @@ impl<'a> Env<'a> {
 
     pub fn warn(&mut self, kind: impl Kind) {
         self.report(Report::warning(kind));
+    }
+
+    pub fn hint(&mut self, kind: impl Kind) {
+        self.report(Report::hint(kind));
+    }
+
+    /// Reports errors at once, and returns the error that ends the operation.
+    pub fn fail(&mut self, reports: impl IntoIterator<Item = Report>) -> Error {
+        reports.into_iter().for_each(|report| self.report(report));
+        Error::Reported
+    }
+
+    /// Ends the operation with `report`, unless the caller overrides it. An overridden report is dropped, not downgraded.
+    ///
+    /// # Errors
+    /// [`Error::Failed`] with the report.
+    pub fn refuse(&self, report: Report) -> Result<(), Error> {
+        if self.force.overrides(&report) { Ok(()) } else { Err(Error::Failed(report)) }
+    }
+
+    /// Whether to go ahead with a dangerous action: the caller has confirmed it in advance, or the user is asked.
+    ///
+    /// # Errors
+    /// When it is not confirmed and there is no user to ask.
+    pub fn confirm(&mut self, risk: impl Kind) -> Result<bool, Error> {
+        let risk = Report { flag: ForceFlag::Confirm, ..Report::forceable(risk) };
+        if !self.force.overrides(&risk) {
+            if !self.force.has(ForceFlag::Force) {
+                return self.reporter.confirm(&risk).ok_or(Error::Failed(risk));
+            }
+            self.report(Report::deprecation(EnvReport::ConfirmedByForce));
+        }
+        self.report(Report { severity: Severity::Warning, ..risk });
+        Ok(true)
+    }
+
+    /// # Errors
+    /// When the CIB is a file and not that of the running cluster.
+    pub fn need_live(&self) -> Result<(), Error> {
+        if self.store.is_live() {
+            return Ok(());
+        }
+        let kind = match self.store.place().must_be_live("this command needs the running cluster") {
+            _ if self.is_explicit_file => EnvReport::FileNotSupported,
+            Err(error) => EnvReport::CopyNotSupported { reason: error.to_string() },
+            Ok(()) => EnvReport::ClusterRequired,
+        };
+        Err(Report::new(kind).into())
+    }
+
+    /// Checks, before anything is changed, that [`Env::wait`] can work.
+    ///
+    /// # Errors
+    /// When the CIB is a file.
+    pub fn check_wait(&self, wait: Wait) -> Result<(), Error> {
+        if wait == Wait::No || self.store.is_live() {
+            Ok(())
+        } else if self.is_explicit_file {
+            Err(Error::failed(EnvReport::WaitOnFile))
+        } else {
+            Err(Report::new(EnvReport::WaitOnCopy).into())
+        }
+    }
+
+    /// The name of the local node.
+    ///
+    /// # Errors
+    /// When the CIB is a file or Pacemaker does not answer.
+    pub fn local_node(&mut self) -> Result<String, Error> {
+        Ok(self.store.local_node()?)
     }
 
     /// Ends a validation. Errors that the caller overrides become warnings; if no error remains, the findings are reported.
@@ -158,15 +273,15 @@ impl<'a> Env<'a> {
 
 impl From<StoreError> for Error {
     fn from(error: StoreError) -> Error {
-        Error::failed(error.to_string())
+        Error::failed(error)
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::Code;
     use crate::store::MemoryStore;
-    use crate::{Code, ForceFlag};
 
     reports! {
         enum Finding {

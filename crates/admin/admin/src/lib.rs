@@ -31,7 +31,7 @@ pub mod rule;
 pub mod store;
 pub mod values;
 
-pub use env::{Env, Wait};
+pub use env::{Env, EnvReport, REQUEST_TIMEOUT_S, Wait};
 pub use error::Error;
 pub use paths::{AgentDirs, Paths};
 pub use report::{Code, Force, ForceFlag, Report, Reporter, Reports, Severity};

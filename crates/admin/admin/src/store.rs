@@ -6,6 +6,8 @@ use pacemaker_client::{Cib, Place};
 
 use xml::Document;
 
+use crate::report::{Code, Kind, Payload};
+
 /// A CIB could not be read or written.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum StoreError {
@@ -26,6 +28,31 @@ pub enum StoreError {
     NeedsCluster,
     #[error("waiting timeout")]
     Timeout,
+}
+
+impl Kind for StoreError {
+    fn code(&self) -> Code {
+        match self {
+            StoreError::NotRunning => Code::CibLoadError,
+            StoreError::Unreadable(_) => Code::CibLoadErrorBadFormat,
+            StoreError::Refused(_) | StoreError::Unanswered(_) => Code::CibPushError,
+            StoreError::NeedsCluster => Code::LiveEnvironmentRequired,
+            StoreError::Timeout => Code::WaitForIdleTimedOut,
+            StoreError::File { .. } => Code::Other,
+        }
+    }
+
+    fn payload(&self) -> Payload {
+        match self {
+            StoreError::Refused(reason)
+            | StoreError::Unanswered(reason)
+            | StoreError::Unreadable(reason)
+            | StoreError::File { cause: reason, .. } => {
+                Payload::from_iter([("reason".into(), reason.as_str().into())])
+            }
+            StoreError::NotRunning | StoreError::NeedsCluster | StoreError::Timeout => Payload::new(),
+        }
+    }
 }
 
 /// A place that holds a CIB.

@@ -2,7 +2,7 @@
 //! its messages go.
 
 use admin::store::{Store, StoreError};
-use admin::{Env, Force, ForceFlag, Paths, Report, Reports, Wait};
+use admin::{Env, Force, ForceFlag, Paths, Reports, Wait};
 use xml::Document;
 
 use crate::options::Options;
@@ -33,9 +33,15 @@ impl Context<'_> {
         let flags = [
             (self.options.force(), ForceFlag::Force),
             (self.options.has("--skip-offline"), ForceFlag::SkipOffline),
+            (self.options.has("--yes"), ForceFlag::Confirm),
         ];
         let force = Force::flags(flags.into_iter().filter_map(|(is_given, flag)| is_given.then_some(flag)));
-        Env { force, ..Env::new(&self.paths, &mut *self.store, &mut self.sink) }
+        Env {
+            force,
+            request_timeout_s: self.options.request_timeout_s(),
+            is_explicit_file: self.options.file().is_some(),
+            ..Env::new(&self.paths, &mut *self.store, &mut self.sink)
+        }
     }
 
     pub fn message(&mut self, message: Message) {
@@ -55,6 +61,11 @@ impl Context<'_> {
 
     pub fn info(&mut self, text: impl Into<String>) {
         self.sink.take(Message::Info(text.into()));
+    }
+
+    /// Advice that is printed only for a person, after "Hint: ".
+    pub fn hint(&mut self, text: impl Into<String>) {
+        self.sink.take(Message::Hint(text.into()));
     }
 
     /// Text for standard error as it is (usage).
@@ -155,50 +166,16 @@ impl Context<'_> {
 
     /// # Errors
     /// When the command works on a file.
-    pub fn need_live(&self) -> Outcome {
-        if self.store.is_live() {
-            return Ok(());
-        }
-        let text = match self.options.file() {
-            Some(_) => "This command does not support passing '-f': it needs the running cluster".to_string(),
-            None => self.store.place().must_be_live("this command needs the running cluster").map_or_else(
-                |error| error.to_string(),
-                |()| "This command needs the running cluster".to_string(),
-            ),
-        };
-        Err(Failure::issue(Report::new(text)))
+    pub fn need_live(&mut self) -> Outcome {
+        Ok(self.env().need_live()?)
     }
-}
 
-/// Answers to a question that mean yes.
-const YES: &[&str] = &["yes", "y"];
-
-impl Context<'_> {
-    /// Whether to do something dangerous: `--yes` says so, a person is asked.
+    /// See [`Env::confirm`].
     ///
     /// # Errors
-    /// When there is neither.
+    /// Without `--yes` and without a terminal.
     pub fn confirm(&mut self, risk: &str) -> Result<bool, Failure> {
-        let yes = self.options.has("--yes");
-        if self.force() && !yes {
-            self.deprecated(
-                "Using --force to confirm this action is deprecated and might be removed in a future release, use \
-                 --yes instead",
-            );
-        }
-        if yes || self.force() {
-            self.warn(risk);
-            return Ok(true);
-        }
-        let question = format!("WARNING: {risk}\nType 'yes' or 'y' to proceed, anything else to cancel: ");
-        let Some(answer) = self.sink.ask(&question) else {
-            return Err(Failure::Error(format!("{risk}, use --yes to override")));
-        };
-        let agreed = YES.contains(&answer.as_str());
-        if !agreed {
-            self.output("Canceled");
-        }
-        Ok(agreed)
+        Ok(self.env().confirm(risk.to_string())?)
     }
 }
 
@@ -211,26 +188,13 @@ impl Context<'_> {
     ///
     /// # Errors
     /// For a time that is malformed, or on a file.
-    pub fn wait_limit(&self) -> Result<Wait, Failure> {
+    pub fn wait_limit(&mut self) -> Result<Wait, Failure> {
         let wait = match self.options.wait() {
-            None => return Ok(Wait::No),
+            None => Wait::No,
             Some(None) => Wait::Forever,
-            Some(Some(text)) => match admin::values::seconds(text) {
-                Some(0) => Wait::Forever,
-                Some(s) => Wait::Seconds(s),
-                None => {
-                    let text = format!("'{text}' is not a valid number of seconds to wait");
-                    return Err(Failure::issue(Report::new(text)));
-                }
-            },
+            Some(Some(text)) => Wait::parse(text)?,
         };
-        if !self.store.is_live() {
-            let text = match self.options.file() {
-                Some(_) => return Err(Failure::error("Cannot use '-f' together with '--wait'")),
-                None => "Cannot use '--wait' on a copy of the configuration (CIB_file, CIB_shadow)",
-            };
-            return Err(Failure::issue(Report::new(text)));
-        }
+        self.env().check_wait(wait)?;
         Ok(wait)
     }
 

@@ -40,10 +40,9 @@ impl Sink for Held<'_> {
     }
 
     /// Where a person would be asked, the answer is supposed to be yes.
-    fn ask(&mut self, question: &str) -> Option<String> {
-        let risk = question.lines().next().unwrap_or_default().trim_start_matches("WARNING: ");
+    fn confirm(&mut self, risk: &str) -> Option<bool> {
         let is_asked = std::io::stdin().is_terminal() && std::io::stdout().is_terminal();
-        (is_asked && instead(|| format!("You are asked first: {risk}."))).then(|| "yes".to_string())
+        (is_asked && instead(|| format!("You are asked first: {risk}."))).then_some(true)
     }
 }
 
@@ -75,7 +74,7 @@ pub(crate) fn run(context: &mut Context<'_>, words: &[String]) -> Outcome {
             Message::Output(_) => false,
             _ => true,
         })
-        .partition(|message| matches!(message, Message::Error(_) | Message::Info(_)));
+        .partition(|message| matches!(message, Message::Error(_) | Message::Info(_) | Message::Hint(_)));
     let mut lines = vec![match (&notes.refusal, has_ended) {
         (Some(_), _) => "It would be refused now. Once that is mended, this would happen:".to_string(),
         (None, true) => "What would happen:".to_string(),

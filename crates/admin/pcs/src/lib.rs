@@ -25,7 +25,7 @@ pub mod words;
 use std::ffi::OsString;
 
 use admin::store::{FileStore, NewFileStore, Store};
-use admin::{Paths, Report, Severity, live};
+use admin::{Paths, Report, live};
 use context::Context;
 use pacemaker_client::Place;
 use report::{CLOSING, Console, Failure, Message, Sink};
@@ -138,6 +138,10 @@ fn finish(context: &mut Context<'_>, failure: Failure) -> i32 {
             }
         }
         Failure::Error(message) => context.message(Message::Error(message)),
+        Failure::Hinted { message, hint } => {
+            context.message(Message::Error(message));
+            context.hint(hint);
+        }
         Failure::Issues(issues) => {
             show_issues(context, &issues);
             context.message(Message::Error(CLOSING.into()));
@@ -151,14 +155,5 @@ pub(crate) fn show_issues(context: &mut Context<'_>, issues: &[Report]) {
     for issue in issues {
         context.message(Message::from(issue));
     }
-    for issue in issues.iter().filter(|issue| issue.severity == Severity::Error) {
-        match (&issue.near, &issue.next) {
-            (Some(near), None) => context.info(format!("Hint: did you mean '{near}'?")),
-            (Some(near), Some(next)) => {
-                context.info(format!("Hint: did you mean '{near}'? Otherwise try: {next}"));
-            }
-            (None, Some(command)) => context.info(format!("Hint: try: {command}")),
-            (None, None) => {}
-        }
-    }
+    issues.iter().filter_map(report::report_hint).for_each(|hint| context.hint(hint));
 }

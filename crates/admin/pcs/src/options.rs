@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+pub use admin::REQUEST_TIMEOUT_S;
 use admin::report::did_you_mean;
 
 use crate::report::{Message, Sink};
@@ -69,9 +70,6 @@ const VALUED: &[&str] = &[
     "--output-format",
     "--token",
 ];
-
-/// Default time for one request to another node, in seconds.
-pub const REQUEST_TIMEOUT_S: u64 = 60;
 
 /// The complaint about an option that is given again.
 pub const ONCE: &str = " can only be used once";

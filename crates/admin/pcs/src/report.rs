@@ -15,6 +15,8 @@ pub enum Message {
     Warning(String),
     Deprecation(String),
     Error(String),
+    /// Advice for a person. It is omitted when a program reads the output.
+    Hint(String),
 }
 
 /// Takes messages as they arise.
@@ -32,8 +34,8 @@ pub trait Sink {
     /// Takes a result that is no text.
     fn raw(&mut self, _bytes: &[u8]) {}
 
-    /// Asks a person, if there is one.
-    fn ask(&mut self, _question: &str) -> Option<String> {
+    /// Asks the user whether to accept a risk. `None` if there is no user to ask.
+    fn confirm(&mut self, _risk: &str) -> Option<bool> {
         None
     }
 }
@@ -79,6 +81,8 @@ impl Message {
             Message::Output(text) => return Some((Stream::Output, text)),
             Message::Info(text) if !for_people && is_hint(&text) => return None,
             Message::Info(text) => ("", text),
+            Message::Hint(_) if !for_people => return None,
+            Message::Hint(text) => ("Hint: ", text),
             Message::Warning(text) => ("Warning: ", text),
             Message::Deprecation(text) => ("Deprecation Warning: ", text),
             Message::Error(text) => ("Error: ", text),
@@ -93,7 +97,10 @@ impl Message {
         | Message::Info(text)
         | Message::Warning(text)
         | Message::Deprecation(text)
-        | Message::Error(text)) = self;
+        | Message::Error(text)) = self
+        else {
+            return None;
+        };
         let lines: Vec<&str> = text.split('\n').filter(|line| !is_hint(line)).collect();
         (!lines.is_empty()).then(|| lines.join("\n"))
     }
@@ -130,16 +137,21 @@ impl Sink for Console {
         self.has_status = write!(errors, "{line}").and_then(|()| errors.flush()).is_ok();
     }
 
-    fn ask(&mut self, question: &str) -> Option<String> {
+    fn confirm(&mut self, risk: &str) -> Option<bool> {
         self.wipe();
         if !(std::io::stdin().is_terminal() && std::io::stdout().is_terminal()) {
             return None;
         }
         let mut answer = String::new();
+        let question = format!("WARNING: {risk}\nType 'yes' or 'y' to proceed, anything else to cancel: ");
         let asked = write!(std::io::stdout(), "{question}").and_then(|()| std::io::stdout().flush());
         // No answer is an empty one.
         let _ = asked.and_then(|()| std::io::stdin().read_line(&mut answer));
-        Some(answer.trim().to_string())
+        let agreed = matches!(answer.trim(), "yes" | "y");
+        if !agreed {
+            self.take(Message::Output("Canceled".into()));
+        }
+        Some(agreed)
     }
 }
 
@@ -159,6 +171,18 @@ pub fn report_text(report: &Report) -> String {
         None => report.to_string(),
         Some(ForceFlag::Force) => format!("{report}, use --force to override"),
         Some(ForceFlag::SkipOffline) => format!("{report}, use --skip-offline to override"),
+        Some(ForceFlag::Confirm) => format!("{report}, use --yes to override"),
+    }
+}
+
+/// The name that was probably meant, or the command to try next.
+pub fn report_hint(report: &Report) -> Option<String> {
+    match (&report.near, &report.next) {
+        _ if !report.is_error() => None,
+        (Some(near), None) => Some(format!("did you mean '{near}'?")),
+        (Some(near), Some(next)) => Some(format!("did you mean '{near}'? Otherwise try: {next}")),
+        (None, Some(next)) => Some(format!("try: {next}")),
+        (None, None) => None,
     }
 }
 
@@ -170,6 +194,7 @@ impl From<&Report> for Message {
             Severity::Warning => Message::Warning(text),
             Severity::Deprecation => Message::Deprecation(text),
             Severity::Info => Message::Info(text),
+            Severity::Hint => Message::Hint(text),
         }
     }
 }
@@ -177,13 +202,24 @@ impl From<&Report> for Message {
 impl Reporter for &mut dyn Sink {
     fn report(&mut self, report: Report) {
         self.take(Message::from(&report));
+        if let Some(hint) = report_hint(&report) {
+            self.take(Message::Hint(hint));
+        }
+    }
+
+    fn progress(&mut self, state: Option<Report>) {
+        self.status(state.map(|state| state.to_string()).as_deref());
+    }
+
+    fn confirm(&mut self, risk: &Report) -> Option<bool> {
+        Sink::confirm(&mut **self, &risk.to_string())
     }
 }
 
 impl From<admin::Error> for Failure {
     fn from(error: admin::Error) -> Failure {
         match error {
-            admin::Error::Failed(report) => Failure::Error(report_text(&report)),
+            admin::Error::Failed(report) => Failure::hinted(report_text(&report), report_hint(&report)),
             admin::Error::Invalid(reports) => Failure::Issues(reports),
             admin::Error::Reported => Failure::Exit(1),
         }
@@ -197,6 +233,8 @@ pub enum Failure {
     Usage { message: Option<String>, hint: Option<String> },
     /// One plain error.
     Error(String),
+    /// One error, followed by a [`Message::Hint`].
+    Hinted { message: String, hint: String },
     /// Problems found by validation, followed by a closing line.
     Issues(Vec<Report>),
     /// Everything has been said; leave with this status.
@@ -220,6 +258,13 @@ impl Failure {
 
     pub fn error(message: impl Into<String>) -> Failure {
         Failure::Error(message.into())
+    }
+
+    pub fn hinted(message: impl Into<String>, hint: Option<String>) -> Failure {
+        match hint {
+            Some(hint) => Failure::Hinted { message: message.into(), hint },
+            None => Failure::error(message),
+        }
     }
 
     pub fn issue(issue: Report) -> Failure {

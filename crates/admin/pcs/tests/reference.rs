@@ -148,6 +148,7 @@ fn ours(file: &Path, words: &[&str]) -> (i32, Vec<String>) {
         Message::Warning(text) => format!("Warning: {text}"),
         Message::Deprecation(text) => format!("Deprecation Warning: {text}"),
         Message::Error(text) => format!("Error: {text}"),
+        Message::Hint(text) => format!("Hint: {text}"),
     });
     let all = text.collect::<Vec<_>>().join("\n");
     // Hints are ours alone.

@@ -21,6 +21,11 @@ pub fn sanitize(text: &str) -> String {
         .collect()
 }
 
+/// The characters that are not allowed in an id, each with its position.
+pub fn invalid_characters(id: &str) -> impl Iterator<Item = (usize, char)> {
+    id.chars().enumerate().filter(|&(at, c)| !(if at == 0 { is_first(c) } else { is_later(c) }))
+}
+
 /// Checks an id that the user chose; `what` says what it is an id of ("constraint id").
 ///
 /// # Errors

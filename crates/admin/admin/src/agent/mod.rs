@@ -12,7 +12,7 @@ use agents::installed::{self, Installed};
 use base::nearest;
 pub use metadata::{Action, Metadata, OLD_FENCE_PARAMETERS, Parameter};
 use process::Heard;
-pub use validate::{check_operation, default_interval, instance_attributes, invalid_options, operations};
+pub use validate::{check_operation, default_interval, instance_attributes, operations};
 
 use crate::AgentDirs;
 

@@ -7,6 +7,7 @@ use xml::Document;
 
 use super::metadata::OLD_FENCE_PARAMETERS;
 use super::{Action, Metadata};
+use crate::report::common::invalid_options;
 use crate::report::{Report, quoted_list};
 use crate::values::seconds;
 
@@ -89,25 +90,6 @@ fn unknown_names(
     let is_of_today = |name: &&str| kind != "stonith" || !OLD_FENCE_PARAMETERS.contains(name);
     let allowed = metadata.parameters.iter().map(|p| p.name.as_str()).filter(is_of_today);
     issues.extend(invalid_options(&unknown, allowed, kind));
-}
-
-/// The complaint about options that do not exist.
-pub fn invalid_options<'a>(
-    unknown: &[&str],
-    allowed: impl Iterator<Item = &'a str>,
-    kind: &str,
-) -> Option<Report> {
-    let first = unknown.first()?;
-    let allowed: Vec<&str> = allowed.collect();
-    let names = quoted_list(unknown);
-    let plural = if unknown.len() == 1 { format!("option {names}") } else { format!("options: {names}") };
-    let rest = match allowed.len() {
-        0 => "there are no options allowed".to_string(),
-        1 => format!("allowed option is {}", quoted_list(&allowed)),
-        _ => format!("allowed options are: {}", quoted_list(&allowed)),
-    };
-    let space = if kind.is_empty() { "" } else { " " };
-    Some(Report::forceable(format!("invalid {kind}{space}{plural}, {rest}")).meant(first, allowed))
 }
 
 /// Parameters of old still work; who gives one is told the name of today.

@@ -1,9 +1,10 @@
 //! Sets of name-value pairs as text and JSON, in the form that pcs prints.
 
 use cib_model::nvset::by_id;
+use serde::Serialize;
 use xml::Element;
 
-use super::Json;
+use super::{Json, Object};
 use crate::rule::{self, Dates};
 
 /// The first line about a set: a title, its id, and its other attributes.
@@ -41,6 +42,46 @@ pub fn first_lines(owner: Element<'_>, kind: &str, title: &str, only: Option<&st
         .filter(is_there)
         .map(|set| lines(set, title, false, only, Dates::AsWritten))
         .unwrap_or_default()
+}
+
+/// A name-value set as data.
+#[derive(Debug, Serialize)]
+pub struct NvSet<'a> {
+    pub id: &'a str,
+    pub options: Object<&'a str, &'a str>,
+    pub rule: Option<rule::Expression<'a>>,
+    pub nvpairs: Vec<NvPair<'a>>,
+}
+
+#[derive(Debug, Serialize)]
+pub struct NvPair<'a> {
+    pub id: &'a str,
+    pub name: &'a str,
+    pub value: &'a str,
+}
+
+impl<'a> NvSet<'a> {
+    pub fn new(set: Element<'a>, dates: Dates) -> NvSet<'a> {
+        let text = |element: Element<'a>, name: &str| element.attr(name).unwrap_or_default();
+        let pair =
+            |pair| NvPair { id: text(pair, "id"), name: text(pair, "name"), value: text(pair, "value") };
+        NvSet {
+            id: text(set, "id"),
+            options: options(set),
+            rule: set.child("rule").map(|rule| rule::Expression::new(rule, dates)),
+            nvpairs: by_id(set).into_iter().map(pair).collect(),
+        }
+    }
+
+    /// All sets of one kind in `owner`. Their rules are not evaluated.
+    pub fn all(owner: Element<'a>, kind: &'a str) -> Vec<NvSet<'a>> {
+        owner.children_named(kind).map(|set| NvSet::new(set, Dates::AsWritten)).collect()
+    }
+}
+
+/// The attributes of an element, except its id.
+pub fn options(element: Element<'_>) -> Object<&str, &str> {
+    element.attrs().filter(|(name, _)| *name != "id").collect()
 }
 
 /// A set as programs read it.

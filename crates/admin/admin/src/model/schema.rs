@@ -2,7 +2,7 @@
 
 use xml::Document;
 
-use crate::{Env, Error};
+use crate::{Env, Error, reports};
 
 /// Rules as of Pacemaker 3.
 pub const RULES: (u32, u32) = (3, 9);
@@ -11,9 +11,17 @@ pub const INFLUENCE: (u32, u32) = (3, 6);
 /// `on-fail=demote`.
 pub const DEMOTE: (u32, u32) = (3, 4);
 
-/// What is said of it, which differs with the age of a command.
-pub const UPGRADED: &str = "CIB has been upgraded to the latest schema version.";
-pub const UPGRADED_OLD: &str = "Cluster CIB has been upgraded to latest version";
+reports! {
+    pub enum SchemaReport {
+        Upgraded = CibUpgradeSuccessful("CIB has been upgraded to the latest schema version."),
+        /// The wording of upstream's older commands.
+        UpgradedLegacy = CibUpgradeSuccessful("Cluster CIB has been upgraded to latest version"),
+        UpgradeFailed { reason: String } = CibUpgradeFailed("Upgrading of CIB to the latest schema failed: {reason}"),
+    }
+}
+
+pub const UPGRADED: SchemaReport = SchemaReport::Upgraded;
+pub const UPGRADED_OLD: SchemaReport = SchemaReport::UpgradedLegacy;
 
 /// Brings a configuration of an older schema than `least` to the newest.
 ///
@@ -23,7 +31,7 @@ pub fn require(
     env: &mut Env<'_>,
     doc: &mut Document,
     least: (u32, u32),
-    said: &'static str,
+    said: SchemaReport,
 ) -> Result<(), Error> {
     let schema = doc.attr(doc.root(), "validate-with").unwrap_or_default();
     let version = schema.strip_prefix("pacemaker-").and_then(|version| version.split_once('.'));
@@ -36,7 +44,7 @@ pub fn require(
         Ok(()) => env.info(said),
         Err(base::CibError::SchemaUnchanged) => {}
         Err(error) => {
-            return Err(Error::failed(format!("Upgrading of CIB to the latest schema failed: {error}")));
+            return Err(Error::failed(SchemaReport::UpgradeFailed { reason: error.to_string() }));
         }
     }
     Ok(())

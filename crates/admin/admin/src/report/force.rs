@@ -11,6 +11,9 @@ pub enum ForceFlag {
     Force,
     #[serde(rename = "SKIP_OFFLINE_NODES")]
     SkipOffline,
+    /// Confirms a dangerous action in advance. The API has no such flag; its callers use `Force`.
+    #[serde(rename(serialize = "FORCE", deserialize = "CONFIRM"))]
+    Confirm,
 }
 
 /// The errors that become warnings: by flag, or one code at a time. The default overrides nothing.

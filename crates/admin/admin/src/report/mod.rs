@@ -4,6 +4,7 @@
 //! the English text, serialises code and fields, or matches on the variant through [`Report::kind`].
 
 mod code;
+pub mod common;
 mod force;
 mod text;
 
@@ -12,6 +13,7 @@ use std::fmt;
 use std::sync::Arc;
 
 pub use code::Code;
+pub use common::{Common, plural, strings};
 pub use force::{Force, ForceFlag};
 pub use text::{did_you_mean, quoted_list};
 
@@ -103,6 +105,8 @@ pub enum Severity {
     Deprecation,
     /// Progress.
     Info,
+    /// Advice for a person. Front ends omit it when a program reads their output.
+    Hint,
 }
 
 /// One finding or step of an operation.
@@ -148,6 +152,21 @@ impl Report {
         Report { severity: Severity::Info, ..Report::new(kind) }
     }
 
+    pub fn hint(kind: impl Kind) -> Self {
+        Report { severity: Severity::Hint, ..Report::new(kind) }
+    }
+
+    #[must_use]
+    pub fn forceable_if(self, forceable: bool) -> Self {
+        Report { forceable, ..self }
+    }
+
+    /// Suggests a command to try next.
+    #[must_use]
+    pub fn try_next(self, command: impl Into<String>) -> Self {
+        Report { next: Some(command.into()), ..self }
+    }
+
     /// Suggests the candidate that is closest to a misspelt word.
     #[must_use]
     pub fn meant<'a>(mut self, word: &str, candidates: impl IntoIterator<Item = &'a str>) -> Self {
@@ -180,6 +199,18 @@ impl fmt::Display for Report {
     }
 }
 
+/// The form in which the API sends reports.
+impl serde::Serialize for Report {
+    fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        let report = serde_json::json!({
+            "severity": {"level": self.severity, "force_code": self.open_flag()},
+            "message": {"code": self.code(), "message": self.to_string(), "payload": self.kind.payload()},
+            "context": null,
+        });
+        report.serialize(serializer)
+    }
+}
+
 impl PartialEq for Report {
     fn eq(&self, other: &Report) -> bool {
         let key =
@@ -200,9 +231,23 @@ impl Reports {
     }
 }
 
+impl Extend<Report> for Reports {
+    fn extend<I: IntoIterator<Item = Report>>(&mut self, reports: I) {
+        self.0.extend(reports);
+    }
+}
+
 /// Receives reports as they arise.
 pub trait Reporter {
     fn report(&mut self, report: Report);
+
+    /// The state of a long step, which replaces the previous state. `None` ends the step.
+    fn progress(&mut self, _state: Option<Report>) {}
+
+    /// Asks the user whether to accept a risk. `None` if there is no user to ask.
+    fn confirm(&mut self, _risk: &Report) -> Option<bool> {
+        None
+    }
 }
 
 impl Reporter for Vec<Report> {

@@ -1,11 +1,13 @@
 //! Rules: from text to elements, and from elements to text. (Pacemaker Explained, "Rules".)
 
 mod check;
+mod export;
 mod parse;
 mod text;
 
 pub use check::{Allowed, check};
 use cib_model::{id, role};
+pub use export::Expression;
 pub use parse::{ParseError, parse};
 pub use text::{Dates, Effect, json, lines, meaning, string};
 use xml::{Document, NodeId};

@@ -381,7 +381,7 @@ fn check(pairs: &[(&str, &str)], present: &[(String, String)], set_id: &str) -> 
 
 fn invalid(names: &[&str]) -> Option<Report> {
     let settable = PROPERTIES.iter().filter(|property| !property.is_read_only() && !property.is_hidden());
-    admin::agent::invalid_options(names, settable.map(|property| property.name), "cluster property")
+    admin::report::common::invalid_options(names, settable.map(|property| property.name), "cluster property")
 }
 
 fn deprecated(property: &Property) -> Option<Report> {

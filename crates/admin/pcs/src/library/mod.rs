@@ -229,7 +229,9 @@ fn said(context: &mut Context<'_>, outcome: Outcome) -> Result<(), Refused> {
     match outcome {
         Ok(()) | Err(Failure::Exit(0)) => return Ok(()),
         Err(Failure::Exit(_)) => {}
-        Err(Failure::Error(text)) => context.message(Message::Error(text)),
+        Err(Failure::Error(text) | Failure::Hinted { message: text, .. }) => {
+            context.message(Message::Error(text))
+        }
         Err(Failure::Issues(issues)) => issues.iter().for_each(|issue| context.message(Message::from(issue))),
         Err(Failure::Usage { message, .. }) => {
             let why = message.unwrap_or_else(|| "something is missing".into());

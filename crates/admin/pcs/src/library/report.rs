@@ -50,7 +50,7 @@ impl Report {
     /// What a command said; nothing when it was for people alone, or a result.
     pub fn of(message: Message) -> Option<Report> {
         let level = match &message {
-            Message::Output(_) => return None,
+            Message::Output(_) | Message::Hint(_) => return None,
             Message::Info(_) => "INFO",
             Message::Warning(_) => "WARNING",
             Message::Deprecation(_) => "DEPRECATION",

@@ -200,7 +200,7 @@ pub(super) fn add_remote(context: &mut Context<'_>, words: &[String]) -> Outcome
         let mut issues = Reports::default();
         if new.options.has("server") {
             let allowed = agent.parameters.iter().map(|parameter| parameter.name.as_str());
-            let issue = admin::agent::invalid_options(&["server"], allowed, "resource");
+            let issue = admin::report::common::invalid_options(&["server"], allowed, "resource");
             issues.0.extend(issue.map(|issue| Report { forceable: false, near: None, ..issue }));
         }
         let known = remotes(doc);

@@ -76,7 +76,7 @@ pub(super) fn setup(context: &mut Context<'_>, words: &[String]) -> Outcome {
 }
 
 /// Writing a file starts and enables nothing. Options that promise nothing are taken, as scripts may have them.
-fn check_options(context: &Context<'_>) -> Outcome {
+fn check_options(context: &mut Context<'_>) -> Outcome {
     const FOR_HOSTS: [&str; 4] = ["--enable", "--no-keys-sync", "--start", "--wait"];
     let has = |name| context.options.has(name);
     if has("--corosync_conf") && (has("--enable") || has("--start")) {

@@ -135,7 +135,7 @@ impl Device {
         let names = ["interval", "mode", "sync_timeout", "timeout"];
         let unknown: Vec<&str> =
             rest.iter().map(|(name, _)| name).filter(|name| !names.contains(name)).collect();
-        if let Some(mut issue) = admin::agent::invalid_options(&unknown, names.into_iter(), "heuristics") {
+        if let Some(mut issue) = admin::report::common::invalid_options(&unknown, names, "heuristics") {
             issue.kind = std::sync::Arc::new(format!("{issue} and options matching patterns: 'exec_NAME'"));
             issues.push(issue);
         }

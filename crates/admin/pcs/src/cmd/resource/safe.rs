@@ -75,7 +75,7 @@ pub(super) fn safe_disable(context: &mut Context<'_>, words: &[String]) -> Outco
     if context.options.has("--simulate") { simulate(context, words) } else { safely(context, words) }
 }
 
-fn ensure_possible(context: &Context<'_>, words: &[String]) -> Outcome {
+fn ensure_possible(context: &mut Context<'_>, words: &[String]) -> Outcome {
     if words.is_empty() {
         return Err(Failure::usage("You must specify resource(s) to disable"));
     }
