@@ -449,7 +449,7 @@ impl Shell {
         // As crm_mon says it: what somebody has to do before a node is lost, and who waits for a fencing.
         if full && overview.manager.is_some() && cluster.config.fencing_enabled {
             let ask = || status::fencing::known(overview.fence_history(CLIENT));
-            status::notices(&cluster, ask).iter().for_each(|notice| log("WARNING", 33, notice));
+            status::notices(&cluster, ask).iter().for_each(|notice| log("WARNING", 33, &notice.to_string()));
         }
         let mut show = Show::default();
         (show.inactive, show.pending) = (true, true);

@@ -91,7 +91,8 @@ pub async fn act(State(shared): App, Extension(peer): Extension<Peer>, request: 
 fn look(shared: &Shared, user: &User, viewer: &Viewer, permit: &Permit) -> DraftStage {
     match permissions::losses(&shared.directory, user, &request(viewer, permit)) {
         Ok(lost) => DraftStage::Ready { lost: lost.into_iter().filter_map(Right::from_name).collect() },
-        Err(Refusal::Wrong(text) | Refusal::Denied(text)) => DraftStage::Refused(text),
+        Err(Refusal::Wrong(text)) => DraftStage::Refused(text),
+        Err(Refusal::Denied(_)) => DraftStage::NeedsFull,
     }
 }
 

@@ -188,5 +188,5 @@ fn what_is_lost_with_its_node_and_the_quorum_runs_nowhere() {
     let found = ask(cluster("", "", FENCED, "", true), &lost(false)).expect("an answer");
     let web = found.changes.iter().find(|change| change.resource == "web").expect("something happens to it");
     assert_eq!((web.kind, web.from.as_slice(), web.to.len()), (Kind::Stop, &["alpha".to_string()][..], 0));
-    assert!(web.obstacle.as_ref().is_some_and(|reason| reason.text.contains("no quorum")), "{web:?}");
+    assert!(web.obstacle.as_ref().is_some_and(|reason| reason.to_string().contains("no quorum")), "{web:?}");
 }

@@ -75,10 +75,10 @@ fn causes<'a>(answer: &'a Answer, node: &str) -> Vec<(&'a str, Option<i32>)> {
     place.steps.iter().map(|step| (step.reason.cause.as_str(), step.to)).collect()
 }
 
-fn fixes(answer: &Answer) -> Vec<&str> {
+fn fixes(answer: &Answer) -> Vec<String> {
     let whole = answer.reasons.iter();
     let nodes = answer.nodes.iter().flat_map(|p| p.unusable.iter().chain(p.steps.iter().map(|s| &s.reason)));
-    whole.chain(nodes).filter_map(|reason| reason.fix.as_deref()).collect()
+    whole.chain(nodes).filter_map(|reason| reason.remedy.as_ref().map(ToString::to_string)).collect()
 }
 
 #[test]
@@ -110,7 +110,7 @@ fn ban_on_alpha(name: &str, value: &str, setup: Setup<'_>) -> (String, String) {
     let step =
         answer.nodes.iter().filter(|place| place.node == "alpha").flat_map(|place| &place.steps).last();
     let reason = step.expect("a ban").reason.clone();
-    (reason.text, reason.fix.expect("a next step"))
+    (reason.to_string(), reason.remedy.expect("a next step").to_string())
 }
 
 #[test]
@@ -150,10 +150,10 @@ fn an_address_without_a_promoted_instance_says_so() {
     for id in ["ip", "member"] {
         let reason = obstacle_now(&decision, id).expect("a reason");
         assert!(
-            reason.text.ends_with("with the promoted instance of c, and none is or could be promoted"),
+            reason.to_string().ends_with("with the promoted instance of c, and none is or could be promoted"),
             "{reason:?}"
         );
-        assert_eq!(reason.fix.as_deref(), Some("relevo why c"));
+        assert_eq!(reason.remedy.as_ref().map(ToString::to_string).as_deref(), Some("relevo why c"));
     }
 }
 
@@ -178,7 +178,7 @@ fn a_stopped_instance_of_a_clone_names_what_is_wrong_with_its_node() {
         );
         let options = Options { now_s: 1_785_000_000, trail: true, ..Options::default() };
         let decision = schedule(&Document::parse(&cib).expect("well-formed"), &options).expect("a decision");
-        obstacle_now(&decision, "c").expect("a reason").text
+        obstacle_now(&decision, "c").expect("a reason").to_string()
     };
     assert_eq!(reason("standby", "on"), "b is in standby");
     assert!(reason("#health-disk", "red").starts_with("node health (#health-disk is red on b"));
@@ -195,8 +195,12 @@ fn a_colocation_with_something_stopped_is_told() {
     assert_eq!(answer.wanted_on, None);
     assert_eq!(causes(&answer, "alpha").last(), Some(&("c1", Some(-base::INFINITY))));
     let step = answer.nodes.iter().flat_map(|p| &p.steps).find(|s| s.reason.cause == "c1").expect("a step");
-    assert!(step.reason.text.contains("web with db, which runs nowhere"), "{}", step.reason.text);
-    assert_eq!(step.reason.fix.as_deref(), Some("relevo why db"));
+    assert!(
+        step.reason.to_string().contains("web with db, which runs nowhere"),
+        "{}",
+        step.reason.to_string()
+    );
+    assert_eq!(step.reason.remedy.as_ref().map(ToString::to_string).as_deref(), Some("relevo why db"));
 }
 
 #[test]
@@ -221,9 +225,12 @@ fn a_node_that_is_away_is_the_reason_not_the_rule_that_needs_it() {
         obstacle_now(&decision, "web").expect("a reason")
     };
     let reason = bound("l1");
-    assert_eq!(reason.text, "alpha is in standby, and elsewhere location constraint l1 forbids it");
-    assert_eq!(reason.fix.as_deref(), Some("pcs node unstandby alpha"));
-    assert_eq!(bound("cli-ban-web-on-beta").fix.as_deref(), Some("pcs resource clear web"));
+    assert_eq!(reason.to_string(), "alpha is in standby, and elsewhere location constraint l1 forbids it");
+    assert_eq!(reason.remedy.as_ref().map(ToString::to_string).as_deref(), Some("pcs node unstandby alpha"));
+    assert_eq!(
+        bound("cli-ban-web-on-beta").remedy.as_ref().map(ToString::to_string).as_deref(),
+        Some("pcs resource clear web")
+    );
 }
 
 #[test]
@@ -232,7 +239,10 @@ fn what_stops_the_whole_resource_comes_first() {
         r#"<meta_attributes id="m"><nvpair id="m-t" name="target-role" value="Stopped"/></meta_attributes>"#;
     let answer = web(&Setup { meta: disabled, ..PLAIN });
     assert_eq!(answer.reasons.first().map(|r| r.cause.as_str()), Some("target-role"));
-    assert_eq!(answer.reasons.first().and_then(|r| r.fix.as_deref()), Some("pcs resource enable web"));
+    assert_eq!(
+        answer.reasons.first().and_then(|r| r.remedy.as_ref()).map(ToString::to_string).as_deref(),
+        Some("pcs resource enable web")
+    );
     let answer = web(&Setup { quorate: false, ..PLAIN });
     assert_eq!(answer.reasons.first().map(|r| r.cause.as_str()), Some("no quorum"));
     assert_eq!(answer.wanted_on, None);
@@ -251,7 +261,7 @@ fn an_ordering_that_holds_it_back_points_to_the_other() {
     let answer = web(&Setup { constraints: disabled_db, ..PLAIN });
     assert_eq!(answer.wanted_on, None);
     assert!(
-        answer.reasons.iter().any(|r| r.text == "it comes after db, which does not run"),
+        answer.reasons.iter().any(|r| r.to_string() == "it comes after db, which does not run"),
         "{:?}",
         answer.reasons
     );
@@ -277,7 +287,7 @@ fn a_line_that_stands_alone_names_the_node_of_a_failure() {
     let constraints = r#"<rsc_location id="l" rsc="web" node="beta" score="-5"/>"#;
     let decision = decide(&Setup { failures: "INFINITY", constraints, ..PLAIN });
     let reason = obstacle_now(&decision, "web").expect("a reason");
-    assert_eq!(reason.text, "it failed on alpha migration-threshold times");
+    assert_eq!(reason.to_string(), "it failed on alpha migration-threshold times");
 }
 
 #[test]
@@ -294,7 +304,7 @@ fn when_no_node_can_be_used_all_of_them_are_meant() {
     let decision = schedule(&Document::parse(&text).expect("well-formed"), &options).expect("a decision");
     let reason = obstacle_now(&decision, "web").expect("a reason");
     assert_eq!(
-        (reason.text.as_str(), reason.fix.as_deref()),
+        (reason.to_string().as_str(), reason.remedy.as_ref().map(ToString::to_string).as_deref()),
         ("every node is in standby", Some("pcs node unstandby alpha"))
     );
 }
@@ -316,9 +326,9 @@ fn in_a_group_each_names_the_one_before_it_and_who_is_switched_off() {
     let options = Options { now_s: 1_785_000_000, trail: true, ..Options::default() };
     let decision = schedule(&Document::parse(&text).expect("well-formed"), &options).expect("a decision");
     let of = |id: &str| obstacle_now(&decision, id).expect("a reason");
-    assert_eq!(of("b").fix.as_deref(), Some("pcs resource enable b"));
-    assert_eq!(of("c").text, "c follows b in its group, which runs nowhere");
-    assert_eq!(of("c").fix.as_deref(), Some("relevo why b"));
+    assert_eq!(of("b").remedy.as_ref().map(ToString::to_string).as_deref(), Some("pcs resource enable b"));
+    assert_eq!(of("c").to_string(), "c follows b in its group, which runs nowhere");
+    assert_eq!(of("c").remedy.as_ref().map(ToString::to_string).as_deref(), Some("relevo why b"));
 }
 
 /// The agent was asked on beta only; what it said there holds for alpha, too, which is named first.
@@ -334,7 +344,11 @@ fn what_is_wrong_everywhere_is_told_in_the_agents_words() {
     let document = Document::parse(&text).expect("well-formed");
     let options = Options { now_s: 1_785_000_000, trail: true, ..Options::default() };
     let reason = obstacle_now(&schedule(&document, &options).expect("a decision"), "web").expect("a reason");
-    assert_eq!((reason.cause.as_str(), reason.text.contains("no eth9")), ("fatal-error", true), "{reason:?}");
+    assert_eq!(
+        (reason.cause.as_str(), reason.to_string().contains("no eth9")),
+        ("fatal-error", true),
+        "{reason:?}"
+    );
 }
 
 #[test]
@@ -416,9 +430,7 @@ fn about_clone(meta: &[(&str, &str)], states: [(&str, &str); 3], constraints: &s
     let decision = decision.expect("a decision");
     let is_made_up = |answer: &Answer| answer.reasons.iter().any(|reason| reason.cause == "removed");
     assert!(!explain_all(&decision).iter().any(is_made_up), "all of it is configured");
-    simulate::why::displaced(&decision)
-        .map(|one| format!("{}; {}", one.text, one.fix.split("   ").next().unwrap_or_default()))
-        .collect()
+    simulate::why::displaced(&decision).map(|one| format!("{one}; {}", one.remedy.command())).collect()
 }
 
 #[test]

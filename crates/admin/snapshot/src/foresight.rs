@@ -5,11 +5,13 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use scheduler::{Options, schedule};
-use simulate::why::Reason;
+use simulate::why::ReasonKind;
+use simulate::why::reason::Failure;
+use status::Remedy;
 use xml::{Document, Element, NodeId};
 
-use crate::lacks::{self, Lack};
-use crate::warnings::{Warning, Weight, warning};
+use crate::lacks::{self, MissingAgent};
+use crate::warnings::{Obstacle, Warning, WarningKind};
 use crate::{Collection, Operation, Picture, Resource, State};
 
 /// Nodes times nodes times resources: beyond that it would take longer than somebody waits for a status. `relevo what-if`
@@ -21,8 +23,6 @@ const SHARE_MAX: u64 = 75;
 const SHORT_MS: u64 = 2_000;
 /// The time of an action for which nobody has set one, in ms.
 const TIMEOUT_MS: u64 = 20_000;
-/// The scheduler's words for what an agent that is not there leaves behind.
-const FAILED: [&str; 3] = ["hard-error", "fatal-error", "masked-probe-failure"];
 
 pub(crate) fn all(picture: &Picture, cib: &Arc<Document>, options: &Options) -> Vec<Warning> {
     let mut found = Vec::new();
@@ -42,9 +42,7 @@ fn quorum(picture: &Picture) -> Option<Warning> {
     let there: Vec<_> = picture.nodes.iter().filter(|node| node.state.is_there()).collect();
     let needed = |votes_of: u32| votes.present.saturating_sub(votes_of) < votes.quorum;
     let is_tight = there.len() > 1 && there.iter().any(|node| needed(node.votes.unwrap_or(1)));
-    let text = "If one more node fails, the others have no quorum and stop their services".to_string();
-    let fix = Some("corosync-quorumtool".to_string());
-    is_tight.then(|| warning("last-vote", Weight::Notice, "", text, fix))
+    is_tight.then(|| Warning::notice(WarningKind::LastVote, Remedy::ShowQuorum))
 }
 
 /// Services that would run nowhere without the node on which they are.
@@ -52,7 +50,7 @@ fn survivors(
     picture: &Picture,
     cib: &Arc<Document>,
     options: &Options,
-    lacks: &mut Vec<Lack>,
+    lacks: &mut Vec<MissingAgent>,
 ) -> Vec<Warning> {
     let usable: Vec<&str> =
         picture.nodes.iter().filter(|node| node.state.is_usable()).map(|node| node.name.as_str()).collect();
@@ -79,27 +77,36 @@ fn survivors(
         let without = if here.is_empty() { None } else { without(cib, node) };
         let options = Options { trail: true, ..options.clone() };
         let Some(decision) = without.and_then(|cib| schedule(&cib, &options).ok()) else { continue };
-        let mut reasons: Vec<(&str, Reason)> = Vec::new();
+        let mut obstacles: Vec<(&str, (Obstacle, Option<Remedy>))> = Vec::new();
         for id in here {
-            if let Some(mut reason) = simulate::why::obstacle(&decision, id) {
-                // What the node lacks says more than that it failed there, and need not be said twice.
-                let known =
-                    lacks.iter().position(|lack| lack.id == id && FAILED.contains(&reason.cause.as_str()));
-                if let Some(lack) = known.map(|at| lacks.remove(at)) {
-                    (reason.text, reason.fix) = (lack.text, Some(lack.fix));
+            let Some(reason) = simulate::why::obstacle(&decision, id) else { continue };
+            // A missing agent explains the failure that it causes, and is then not reported a second time.
+            let may_be_agent = matches!(
+                reason.kind,
+                ReasonKind::Failure { failure: Failure::Hard | Failure::Fatal | Failure::Probe, .. }
+            );
+            let obstacle = match lacks.iter().position(|missing| missing.resource == id && may_be_agent) {
+                Some(at) => {
+                    let missing = lacks.remove(at);
+                    let remedy = missing.remedy();
+                    (Obstacle::MissingAgent(missing), Some(remedy))
                 }
-                reasons.push((id, reason));
-            }
+                None => (Obstacle::Placement(reason.kind), reason.remedy),
+            };
+            obstacles.push((id, obstacle));
         }
-        let mut causes: BTreeMap<&str, (Vec<&str>, Option<String>)> = BTreeMap::new();
-        for (id, reason) in &reasons {
-            let first = first_cause(&reasons, reason, |reason| reason.fix.as_deref());
-            causes.entry(&first.text).or_insert_with(|| (Vec::new(), first.fix.clone())).0.push(id);
+        // One warning for each root cause, in alphabetical order.
+        let mut causes = BTreeMap::new();
+        for (id, own) in &obstacles {
+            let root = first_cause(&obstacles, own, |(_, remedy)| remedy.as_ref());
+            causes
+                .entry(root.0.to_string())
+                .or_insert_with(|| (root.clone(), Vec::new()))
+                .1
+                .push(id.to_string());
         }
-        found.extend(causes.into_iter().map(|(reason, (ids, fix))| {
-            let verb = if ids.len() == 1 { "runs" } else { "run" };
-            let text = format!("If {node} fails, {} {verb} nowhere: {reason}", ids.join(", "));
-            warning("no-survivor", Weight::Notice, ids[0], text, fix)
+        found.extend(causes.into_values().map(|((obstacle, remedy), resources)| {
+            Warning::notice(WarningKind::NoFailover { node: node.into(), resources, obstacle }, remedy)
         }));
     }
     found
@@ -109,12 +116,12 @@ fn survivors(
 pub(crate) fn first_cause<'a, R>(
     reasons: &'a [(&str, R)],
     reason: &'a R,
-    fix: impl Fn(&R) -> Option<&str>,
+    remedy: impl Fn(&R) -> Option<&Remedy>,
 ) -> &'a R {
     let mut found = reason;
     for _ in reasons {
-        let followed = fix(found).and_then(|fix| fix.strip_prefix("relevo why "));
-        match reasons.iter().find(|(id, _)| Some(*id) == followed) {
+        let Some(Remedy::ExplainResource(followed)) = remedy(found) else { break };
+        match reasons.iter().find(|(id, _)| id == followed) {
             Some((_, next)) => found = next,
             None => break,
         }
@@ -163,16 +170,22 @@ fn times(picture: &Picture, cib: Element<'_>) -> Vec<Warning> {
         }
     }
     let tell = |((id, name), (took_ms, limit_ms, interval)): ((&str, &str), (u64, u64, String))| {
-        let (took, limit) = (event_log::seconds(took_ms), event_log::seconds(limit_ms));
-        let text =
-            format!("{name} of {id} took {took} and may take {limit}: a slower one will count as failed");
-        let repeated = base::configured_interval_ms(&interval).is_some_and(|interval_ms| interval_ms > 0);
-        let interval = if repeated { format!("interval={interval} ") } else { String::new() };
-        let fix = format!(
-            "pcs resource update {id} op {name} {interval}timeout={}s",
-            (took_ms * 3).div_ceil(1_000)
-        );
-        warning("short-timeout", Weight::Notice, id, text, Some(fix))
+        let is_recurring = base::configured_interval_ms(&interval).is_some_and(|interval_ms| interval_ms > 0);
+        let remedy = Remedy::RaiseTimeout {
+            resource: id.into(),
+            operation: name.into(),
+            interval: is_recurring.then_some(interval),
+            timeout_s: (took_ms * 3).div_ceil(1_000),
+        };
+        Warning::notice(
+            WarningKind::ShortTimeout {
+                resource: id.into(),
+                operation: name.into(),
+                took_ms,
+                timeout_ms: limit_ms,
+            },
+            remedy,
+        )
     };
     found.into_iter().map(tell).collect()
 }

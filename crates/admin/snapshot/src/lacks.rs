@@ -1,8 +1,11 @@
 //! Nodes that lack what a service needs: all is well until it has to move there.
 
+use std::fmt;
+
+use status::Remedy;
 use xml::Element;
 
-use crate::warnings::{Warning, Weight, warning};
+use crate::warnings::{Warning, WarningKind};
 use crate::{Kind, Picture, Resource};
 
 /// Exit status of an agent whose programs are not there, and of one that is not there itself.
@@ -15,19 +18,41 @@ const PACKAGES: [(&str, &str); 2] =
     [("ocf:heartbeat:", "resource-agents"), ("ocf:pacemaker:", "pacemaker-resource-agents")];
 
 /// Why a service that runs elsewhere cannot run on a node.
-pub(crate) struct Lack {
-    pub id: String,
-    pub text: String,
-    pub fix: String,
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct MissingAgent {
+    pub resource: String,
+    pub agent: String,
+    pub node: String,
+    /// The agent's exit reason, if the agent is installed but something that it needs is not.
+    pub dependency: Option<String>,
 }
 
-impl From<Lack> for Warning {
-    fn from(lack: Lack) -> Warning {
-        warning("agent-missing", Weight::Notice, &lack.id, lack.text, Some(lack.fix))
+impl MissingAgent {
+    pub(crate) fn remedy(&self) -> Remedy {
+        let package =
+            PACKAGES.iter().find(|(prefix, _)| self.dependency.is_none() && self.agent.starts_with(prefix));
+        Remedy::InstallAgent { package: package.map(|(_, name)| *name), resource: self.resource.clone() }
     }
 }
 
-pub(crate) fn all(picture: &Picture, cib: Element<'_>) -> Vec<Lack> {
+impl fmt::Display for MissingAgent {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self { resource, agent, node, dependency } = self;
+        match dependency {
+            None => write!(f, "{agent}, which {resource} needs, is not installed on {node}"),
+            Some(exit_reason) => write!(f, "{node} lacks what {resource} needs: {exit_reason}"),
+        }
+    }
+}
+
+impl From<MissingAgent> for Warning {
+    fn from(missing: MissingAgent) -> Warning {
+        let remedy = missing.remedy();
+        Warning::notice(WarningKind::MissingAgent(missing), remedy)
+    }
+}
+
+pub(crate) fn all(picture: &Picture, cib: Element<'_>) -> Vec<MissingAgent> {
     let services = picture.primitives();
     let states = cib.child("status").into_iter().flat_map(|status| status.children_named("node_state"));
     let mut found = Vec::new();
@@ -47,23 +72,27 @@ pub(crate) fn all(picture: &Picture, cib: Element<'_>) -> Vec<Lack> {
                     && may_run(picture, id, around, &node.name)
             };
             if let Some((service, _)) = service.filter(fits) {
-                found.push(lack(service, &node.name, failure.attr("exit-reason").unwrap_or_default()));
+                found.push(missing_agent(
+                    service,
+                    &node.name,
+                    failure.attr("exit-reason").unwrap_or_default(),
+                ));
             }
         }
     }
     found
 }
 
-fn lack(service: &Resource, node: &str, said: &str) -> Lack {
-    let (id, agent) = (&service.id, &service.agent);
-    let is_agent = said.is_empty() || said.contains("No such file") || said.contains(AGENTS);
-    let text = match is_agent {
-        true => format!("{agent}, which {id} needs, is not installed on {node}"),
-        false => format!("{node} lacks what {id} needs: {said}"),
-    };
-    let package = PACKAGES.iter().find(|(start, _)| is_agent && agent.starts_with(start));
-    let install = package.map_or_else(|| "install it".to_string(), |(_, name)| format!("apt install {name}"));
-    Lack { id: id.clone(), text, fix: format!("{install} (there), then pcs resource cleanup {id}") }
+fn missing_agent(resource: &Resource, node: &str, exit_reason: &str) -> MissingAgent {
+    let is_agent =
+        exit_reason.is_empty() || exit_reason.contains("No such file") || exit_reason.contains(AGENTS);
+    let dependency = (!is_agent).then(|| exit_reason.to_string());
+    MissingAgent {
+        resource: resource.id.clone(),
+        agent: resource.agent.clone(),
+        node: node.into(),
+        dependency,
+    }
 }
 
 /// Whether the rules leave the node to the service. Who keeps it away need not install anything there.

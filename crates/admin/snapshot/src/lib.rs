@@ -18,11 +18,14 @@ use std::sync::Arc;
 use cib_model::iso8601::Zone;
 pub use constraints::{Constraint, Kind, Member};
 pub use events::{Change, Event, What};
+pub use lacks::MissingAgent;
 pub use nodes::{Link, Node, NodeKind, NodeState};
-pub use resources::{Collection, Failure, Operation, Place, Reason, Resource, State};
+pub use resources::{Collection, Failure, Operation, Place, Resource, State};
 use scheduler::{Cluster, Options, schedule_shared};
-use serde::Serialize;
-pub use warnings::{Warning, Weight};
+use serde::{Serialize, Serializer};
+use simulate::why::Reason;
+use status::Protection;
+pub use warnings::{LeftOver, Obstacle, Warning, WarningKind, Weight};
 use xml::{Document, Element};
 
 /// Version of the JSON form.
@@ -55,6 +58,7 @@ pub struct Picture {
     pub levels: Vec<Level>,
     /// The latest first.
     pub events: Vec<Event>,
+    #[serde(serialize_with = "protection_json")]
     pub protection: Option<Protection>,
     pub warnings: Vec<Warning>,
     /// Properties of the cluster that are set.
@@ -90,12 +94,9 @@ pub struct LastChange {
     pub node: String,
 }
 
-/// How the cluster is protected against running something twice.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-pub struct Protection {
-    pub text: String,
-    /// What has to be done about it, if something has.
-    pub next: Option<String>,
+fn protection_json<S: Serializer>(protection: &Option<Protection>, serializer: S) -> Result<S::Ok, S::Error> {
+    let json = |Protection { verdict, remedy }: &Protection| serde_json::json!({"text": verdict.to_string(), "next": remedy.as_ref().map(ToString::to_string)});
+    protection.as_ref().map(json).serialize(serializer)
 }
 
 /// Devices that are tried together, one level after the other.
@@ -219,8 +220,7 @@ impl Picture {
             constraints: constraints::all(configuration),
             levels: levels(configuration),
             events: events::all(&cluster, &outside.fencing, &outside.story),
-            protection: status::protection(&cluster)
-                .map(|found| Protection { text: found.text, next: found.next }),
+            protection: status::protection(&cluster),
             warnings: Vec::new(),
             properties: pairs(section(configuration, "crm_config"), "cluster_property_set"),
             resource_defaults: pairs(section(configuration, "rsc_defaults"), "meta_attributes"),
@@ -252,6 +252,11 @@ impl Picture {
         self.nodes.iter().find(|node| node.name == name)
     }
 
+    /// Whether this reason only repeats the warning that the partition has no quorum.
+    pub fn is_lack_of_quorum(&self, reason: &Reason) -> bool {
+        !self.has_quorum && matches!(reason.kind, simulate::why::ReasonKind::NoQuorum { .. })
+    }
+
     /// Why things do not run that should.
     pub fn causes(&self) -> Vec<Cause<'_>> {
         let stopped =
@@ -259,8 +264,8 @@ impl Picture {
         let all: Vec<(&str, &Reason)> = stopped.collect();
         let mut causes: Vec<Cause<'_>> = Vec::new();
         for (id, reason) in &all {
-            let first = *foresight::first_cause(&all, reason, |reason| reason.fix.as_deref());
-            let at = causes.iter().position(|known| known.reason.text == first.text).unwrap_or_else(|| {
+            let first = *foresight::first_cause(&all, reason, |reason| reason.remedy.as_ref());
+            let at = causes.iter().position(|known| known.reason.kind == first.kind).unwrap_or_else(|| {
                 causes.push(Cause { reason: first, stopped: Vec::new(), following: Vec::new() });
                 causes.len() - 1
             });

@@ -4,7 +4,8 @@ use std::collections::HashMap;
 
 use cib_model::text::parse_int;
 use scheduler::{Cluster, Decision, Role, RscIx, at, rf};
-use serde::Serialize;
+use serde::{Serialize, Serializer};
+use simulate::why::Reason;
 use xml::Element;
 
 use crate::pairs;
@@ -48,11 +49,9 @@ pub struct Place {
     pub role: &'static str,
 }
 
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-pub struct Reason {
-    pub text: String,
-    /// The command that would change it.
-    pub fix: Option<String>,
+fn reason_json<S: Serializer>(reason: &Option<Reason>, serializer: S) -> Result<S::Ok, S::Error> {
+    let json = |reason: &Reason| serde_json::json!({"text": reason.to_string(), "fix": reason.remedy.as_ref().map(ToString::to_string)});
+    reason.as_ref().map(json).serialize(serializer)
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
@@ -89,6 +88,7 @@ pub struct Resource {
     /// It runs although the configuration does not have it any more.
     pub is_removed: bool,
     /// Why it does not run.
+    #[serde(serialize_with = "reason_json")]
     pub reason: Option<Reason>,
     pub failures: Vec<Failure>,
     pub options: Vec<(String, String)>,
@@ -309,8 +309,7 @@ fn explain(all: &mut [Resource], decision: &Decision, left: &mut usize) {
     for one in all {
         if *left > 0 && is_a_riddle(one) {
             *left -= 1;
-            let reason = simulate::why::obstacle_now(decision, &one.id);
-            one.reason = reason.map(|reason| Reason { text: reason.text, fix: reason.fix });
+            one.reason = simulate::why::obstacle_now(decision, &one.id);
         }
         explain(&mut one.members, decision, left);
     }

@@ -28,6 +28,10 @@ const CIB: &str = "<cib crm_feature_set='3.16.1' admin_epoch='0' epoch='12' num_
     transition-key='2:1:0:x' transition-magic='0:0;2:1:0:x' last-rc-change='910'/></lrm_resource></lrm_resources></lrm></node_state>\
     <node_state id='2' uname='n2' in_ccm='true' crmd='online' join='member' expected='member'/></status></cib>";
 
+fn shown(remedy: &Option<status::Remedy>) -> Option<String> {
+    remedy.as_ref().map(ToString::to_string)
+}
+
 fn picture() -> Picture {
     let cib = Arc::new(Document::parse(CIB).unwrap());
     Picture::new(&cib, &Outside { now_s: 1_000, ..Outside::default() }).unwrap()
@@ -47,7 +51,10 @@ fn fencing_is_off_when_the_scheduler_takes_it_so() {
 fn a_ban_of_the_promoted_role_is_told_as_that() {
     let cib = Document::parse(&CIB.replace("rsc='lone' node='n1'", "rsc='lone' role='Promoted' node='n1'"));
     let warnings = Picture::new(&Arc::new(cib.unwrap()), &Outside::default()).unwrap().warnings;
-    assert!(warnings.iter().any(|one| one.text.starts_with("lone is not promoted on n1")), "{warnings:?}");
+    assert!(
+        warnings.iter().any(|one| one.to_string().starts_with("lone is not promoted on n1")),
+        "{warnings:?}"
+    );
 }
 
 #[test]
@@ -73,8 +80,8 @@ fn what_does_not_run_has_a_reason_and_a_way_out() {
     let lone = picture.resource("lone").unwrap();
     assert_eq!(lone.state, State::Stopped);
     let reason = lone.reason.as_ref().unwrap();
-    assert_eq!(reason.fix.as_deref(), Some("pcs resource clear lone"));
-    let codes: Vec<&str> = picture.warnings.iter().map(|warning| warning.code).collect();
+    assert_eq!(shown(&reason.remedy).as_deref(), Some("pcs resource clear lone"));
+    let codes: Vec<&str> = picture.warnings.iter().map(|warning| warning.code()).collect();
     assert_eq!(codes, ["protection", "left-over"]);
 }
 
@@ -90,7 +97,7 @@ fn what_follows_something_is_named_with_its_cause() {
     let causes = picture.causes();
     assert_eq!(causes.len(), 1, "{causes:?}");
     assert_eq!((&causes[0].stopped[..], &causes[0].following[..]), (&["lone"][..], &["off"][..]));
-    assert_eq!(causes[0].reason.fix.as_deref(), Some("pcs resource clear lone"));
+    assert_eq!(shown(&causes[0].reason.remedy).as_deref(), Some("pcs resource clear lone"));
 }
 
 #[test]
@@ -215,7 +222,7 @@ fn what_the_next_failure_will_do_is_said_before() {
         let cib = Arc::new(Document::parse(text).unwrap());
         let picture = Picture::new(&cib, &Outside { now_s: 1_000, votes, ..Outside::default() }).unwrap();
         let told = picture.warnings.into_iter().filter(Warning::is_for_status);
-        told.map(|warning| (warning.text, warning.fix)).collect()
+        told.map(|warning| (warning.to_string(), shown(&warning.remedy))).collect()
     };
     let slow = (
         "start of ip took 17 s and may take 20 s: a slower one will count as failed".to_string(),
@@ -281,7 +288,7 @@ fn who_waits_for_the_others_after_a_start_is_told_how_to_go_on() {
     let picture = Picture::new(&cib, &outside).unwrap();
     assert!(!picture.has_quorum);
     assert_eq!([picture.nodes[0].state, picture.nodes[1].state], [NodeState::Pending, NodeState::Offline]);
-    let fixes: Vec<&str> = picture.warnings.iter().filter_map(|warning| warning.fix.as_deref()).collect();
+    let fixes: Vec<String> = picture.warnings.iter().filter_map(|warning| shown(&warning.remedy)).collect();
     assert!(fixes.iter().any(|fix| fix.starts_with("pcs quorum unblock ")), "{fixes:?}");
     assert!(
         !fixes.iter().any(|fix| fix.contains("stonith confirm")),
@@ -299,9 +306,9 @@ fn clocks_and_services_that_are_not_as_they_should_be_are_named() {
     let outside = Outside { now_s: 1_000, stays_off: Some("n1".into()), ..Outside::default() };
     let told = Picture::new(&cib, &outside).unwrap().warnings;
     let of =
-        |code: &str| told.iter().find(|warning| warning.code == code).map(|warning| warning.text.as_str());
+        |code: &str| told.iter().find(|warning| warning.code() == code).map(|warning| warning.to_string());
     assert!(of("clocks").unwrap().starts_with("The clock of n2 is 35 s behind that of n1"), "{told:?}");
-    assert_eq!(of("boot"), Some("The cluster does not start when n1 boots"));
+    assert_eq!(of("boot").as_deref(), Some("The cluster does not start when n1 boots"));
 }
 
 /// A fact that each node tells, and another one that its history tells.
@@ -323,7 +330,7 @@ fn a_node_that_would_lose_an_address_or_lacks_an_agent_is_named() {
         let cib = Arc::new(Document::parse(text).unwrap());
         let picture = Picture::new(&cib, &Outside { now_s: 1_000, ..Outside::default() }).unwrap();
         let told = picture.warnings.into_iter().filter(Warning::is_for_status);
-        told.map(|warning| (warning.code, warning.text, warning.fix)).collect()
+        told.map(|warning| (warning.code(), warning.to_string(), shown(&warning.remedy))).collect()
     };
     let all = told(&text);
     assert_eq!(all.len(), 2, "{all:?}");
@@ -358,8 +365,8 @@ fn what_is_not_where_it_is_preferred_says_why() {
         let rules = format!("<rsc_location id='wish' rsc='g' node='{node}' score='50'/>{more}</constraints>");
         let cib = Arc::new(Document::parse(&text.replace("</constraints>", &rules)).unwrap());
         let picture = Picture::new(&cib, &Outside { now_s: 1_000, ..Outside::default() }).unwrap();
-        let all = picture.warnings.into_iter().filter(|one| one.code == "displaced" && one.is_for_status());
-        all.map(|one| format!("{}; {}", one.text, one.fix.unwrap())).collect()
+        let all = picture.warnings.into_iter().filter(|one| one.code() == "displaced" && one.is_for_status());
+        all.map(|one| format!("{one}; {}", one.remedy.as_ref().unwrap())).collect()
     };
     let because = |rest: &str| [format!("g runs on n1, not on its preferred n2: {rest}")];
     assert!(told(CIB, "n1", "").is_empty());
@@ -381,7 +388,7 @@ fn a_small_score_against_the_last_node_is_the_reason() {
     let cib = Arc::new(Document::parse(&CIB.replace("score='-INFINITY'", "score='-10'")).unwrap());
     let picture = Picture::new(&cib, &Outside { now_s: 1_000, ..Outside::default() }).unwrap();
     let reason = picture.resource("lone").unwrap().reason.as_ref().unwrap();
-    assert!(reason.text.contains("cli-ban-lone-on-n1"), "{reason:?}");
+    assert!(reason.to_string().contains("cli-ban-lone-on-n1"), "{reason:?}");
 }
 
 fn with_configuration(sections: &str) -> Picture {
@@ -410,4 +417,20 @@ fn acls_count_as_enabled_whenever_the_cib_manager_enforces_them() {
          </rule><nvpair id='s-1' name='enable-acl' value='true'/></cluster_property_set></crm_config>",
     );
     assert!(picture.access.is_enabled);
+}
+
+/// The field names are those of docs/reference/json.md.
+#[test]
+fn json_has_the_text_of_reasons_and_warnings() {
+    let json: serde_json::Value = serde_json::from_str(&picture().to_json().unwrap()).unwrap();
+    let fix = "pcs resource clear lone";
+    let text = "left by a move or ban by hand (cli-ban-lone-on-n1)";
+    assert_eq!(json["resources"][2]["reason"], serde_json::json!({"text": text, "fix": fix}));
+    let text = "lone is kept off n1 by a move or ban by hand";
+    assert_eq!(
+        json["warnings"][1],
+        serde_json::json!({"code": "left-over", "weight": "notice", "about": "lone", "text": text, "fix": fix})
+    );
+    let text = "Nothing keeps services from running twice: fencing is off, and there is no fence device";
+    assert_eq!(json["protection"], serde_json::json!({"text": text, "next": "pcs stonith list"}));
 }

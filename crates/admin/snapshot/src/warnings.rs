@@ -1,10 +1,15 @@
 //! What somebody should do something about, one line each, with the command that mends it.
 
-use scheduler::{Cluster, Decision};
-use serde::Serialize;
-use status::fencing::Known;
+use std::fmt;
 
-use crate::{Kind, Picture, State};
+use scheduler::{Cluster, Decision};
+use serde::{Serialize, Serializer};
+use simulate::why::{Displaced, ReasonKind};
+use status::fencing::Known;
+use status::protection::{PendingFencing, Verdict};
+use status::{Notice, Remedy, Unsupported};
+
+use crate::{Kind, MissingAgent, Picture, State};
 
 /// Resources that are named for not being where they are preferred: a node that is away may displace hundreds.
 const DISPLACED_MAX: usize = 20;
@@ -17,106 +22,272 @@ pub enum Weight {
     Notice,
 }
 
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+/// `Display` gives the English text without the remedy.
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Warning {
-    /// A word for programs, which stays the same.
-    pub code: &'static str,
+    pub kind: WarningKind,
     pub weight: Weight,
-    /// What it is about: a resource, a node, or nothing.
-    pub about: String,
-    pub text: String,
-    pub fix: Option<String>,
+    pub remedy: Option<Remedy>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum WarningKind {
+    NoQuorum,
+    WaitForAll,
+    Unprotected(Verdict),
+    PendingFencing(PendingFencing),
+    MaintenanceMode,
+    StopAllResources,
+    ClockSkew {
+        node: String,
+        dc: String,
+        ahead_s: i64,
+    },
+    NetworkdRemovesAddresses {
+        node: String,
+    },
+    Unsupported(Unsupported),
+    /// A constraint from a move or ban. `node` is `None` if the constraint has a rule.
+    LeftOver {
+        resource: String,
+        node: Option<String>,
+        effect: LeftOver,
+    },
+    Blocked {
+        resource: String,
+    },
+    Displaced(Displaced),
+    NotEnabledAtBoot {
+        node: String,
+    },
+    /// The loss of one more node would cost quorum.
+    LastVote,
+    /// These resources could not fail over from this node.
+    NoFailover {
+        node: String,
+        resources: Vec<String>,
+        obstacle: Obstacle,
+    },
+    MissingAgent(MissingAgent),
+    ShortTimeout {
+        resource: String,
+        operation: String,
+        took_ms: u64,
+        timeout_ms: u64,
+    },
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum LeftOver {
+    Move,
+    Ban,
+    PromotionBan,
+}
+
+/// Why a resource could not fail over.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Obstacle {
+    Placement(ReasonKind),
+    MissingAgent(MissingAgent),
+}
+
+impl fmt::Display for Obstacle {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Obstacle::Placement(reason) => reason.fmt(f),
+            Obstacle::MissingAgent(missing) => missing.fmt(f),
+        }
+    }
 }
 
 impl Warning {
-    /// What stands in a status beside what runs and what does not, and why.
+    pub(crate) fn notice(kind: WarningKind, remedy: impl Into<Option<Remedy>>) -> Warning {
+        Warning { kind, weight: Weight::Notice, remedy: remedy.into() }
+    }
+
+    fn serious(kind: WarningKind, remedy: impl Into<Option<Remedy>>) -> Warning {
+        Warning { kind, weight: Weight::Serious, remedy: remedy.into() }
+    }
+
+    /// The stable name in JSON and metrics.
+    pub fn code(&self) -> &'static str {
+        match self.kind {
+            WarningKind::NoQuorum | WarningKind::WaitForAll => "no-quorum",
+            WarningKind::Unprotected(_) => "protection",
+            WarningKind::PendingFencing(_) => "fencing",
+            WarningKind::MaintenanceMode => "maintenance-mode",
+            WarningKind::StopAllResources => "stop-all-resources",
+            WarningKind::ClockSkew { .. } => "clocks",
+            WarningKind::NetworkdRemovesAddresses { .. } => "network",
+            WarningKind::Unsupported(_) => "unserved",
+            WarningKind::LeftOver { .. } => "left-over",
+            WarningKind::Blocked { .. } => "blocked",
+            WarningKind::Displaced(_) => "displaced",
+            WarningKind::NotEnabledAtBoot { .. } => "boot",
+            WarningKind::LastVote => "last-vote",
+            WarningKind::NoFailover { .. } => "no-survivor",
+            WarningKind::MissingAgent(_) => "agent-missing",
+            WarningKind::ShortTimeout { .. } => "short-timeout",
+        }
+    }
+
+    /// The resource or node concerned; empty for the whole cluster.
+    pub fn about(&self) -> &str {
+        match &self.kind {
+            WarningKind::PendingFencing(PendingFencing { node, .. })
+            | WarningKind::ClockSkew { node, .. }
+            | WarningKind::NetworkdRemovesAddresses { node }
+            | WarningKind::NotEnabledAtBoot { node } => node,
+            WarningKind::LeftOver { resource, .. }
+            | WarningKind::Blocked { resource }
+            | WarningKind::Displaced(Displaced { resource, .. })
+            | WarningKind::MissingAgent(MissingAgent { resource, .. })
+            | WarningKind::ShortTimeout { resource, .. } => resource,
+            WarningKind::NoFailover { resources, .. } => resources.first().map_or("", String::as_str),
+            _ => "",
+        }
+    }
+
+    /// The scheduler's reason, if the warning is about placement.
+    pub fn reason(&self) -> Option<&ReasonKind> {
+        match &self.kind {
+            WarningKind::Displaced(Displaced { reason, .. })
+            | WarningKind::NoFailover { obstacle: Obstacle::Placement(reason), .. } => Some(reason),
+            _ => None,
+        }
+    }
+
+    /// Whether `pcs status` prints this warning. It reports the others in its own way.
     pub fn is_for_status(&self) -> bool {
-        matches!(
-            self.code,
-            "agent-missing"
-                | "boot"
-                | "clocks"
-                | "displaced"
-                | "last-vote"
-                | "network"
-                | "no-quorum"
-                | "no-survivor"
-                | "short-timeout"
+        !matches!(
+            self.kind,
+            WarningKind::Unprotected(_)
+                | WarningKind::PendingFencing(_)
+                | WarningKind::MaintenanceMode
+                | WarningKind::StopAllResources
+                | WarningKind::Unsupported(_)
+                | WarningKind::LeftOver { .. }
+                | WarningKind::Blocked { .. }
         )
     }
 }
 
-pub(crate) fn warning(
-    code: &'static str,
-    weight: Weight,
-    about: &str,
-    text: String,
-    fix: Option<String>,
-) -> Warning {
-    Warning { code, weight, about: about.to_string(), text, fix }
+impl fmt::Display for Warning {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match &self.kind {
+            WarningKind::NoQuorum => {
+                write!(f, "This part of the cluster has no quorum: services that need one are stopped")
+            }
+            WarningKind::WaitForAll => {
+                write!(f, "Nothing starts until all nodes have been seen once (wait_for_all)")
+            }
+            WarningKind::Unprotected(verdict) => verdict.fmt(f),
+            WarningKind::PendingFencing(pending) => pending.fmt(f),
+            WarningKind::MaintenanceMode => {
+                write!(f, "Maintenance mode: the cluster starts, stops and watches nothing")
+            }
+            WarningKind::StopAllResources => {
+                write!(f, "All resources are to be stopped (stop-all-resources)")
+            }
+            WarningKind::ClockSkew { node, dc, ahead_s } => write!(
+                f,
+                "The clock of {node} is {} s {} that of {dc}: rules and the expiry of failures go by the latter",
+                ahead_s.unsigned_abs(),
+                if *ahead_s > 0 { "ahead of" } else { "behind" }
+            ),
+            WarningKind::NetworkdRemovesAddresses { node } => write!(
+                f,
+                "systemd-networkd on {node} takes floating addresses away whenever it sets their interface up anew"
+            ),
+            WarningKind::Unsupported(feature) => feature.fmt(f),
+            WarningKind::LeftOver { resource, node, effect } => {
+                let node = node.as_deref().unwrap_or("its node");
+                match effect {
+                    LeftOver::Move => write!(f, "{resource} is held on {node} by a move by hand"),
+                    LeftOver::Ban => write!(f, "{resource} is kept off {node} by a move or ban by hand"),
+                    LeftOver::PromotionBan => {
+                        write!(f, "{resource} is not promoted on {node}, because of a move or ban by hand")
+                    }
+                }
+            }
+            WarningKind::Blocked { resource } => {
+                write!(f, "{resource} is blocked after a failure: the cluster leaves it as it is")
+            }
+            WarningKind::Displaced(displaced) => displaced.fmt(f),
+            WarningKind::NotEnabledAtBoot { node } => {
+                write!(f, "The cluster does not start when {node} boots")
+            }
+            WarningKind::LastVote => {
+                write!(f, "If one more node fails, the others have no quorum and stop their services")
+            }
+            WarningKind::NoFailover { node, resources, obstacle } => {
+                let verb = if resources.len() == 1 { "runs" } else { "run" };
+                write!(f, "If {node} fails, {} {verb} nowhere: {obstacle}", resources.join(", "))
+            }
+            WarningKind::MissingAgent(missing) => missing.fmt(f),
+            WarningKind::ShortTimeout { resource, operation, took_ms, timeout_ms } => {
+                let [took, timeout] = [*took_ms, *timeout_ms].map(event_log::seconds);
+                write!(
+                    f,
+                    "{operation} of {resource} took {took} and may take {timeout}: a slower one will count as failed"
+                )
+            }
+        }
+    }
+}
+
+impl Serialize for Warning {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        let (text, fix) = (self.to_string(), self.remedy.as_ref().map(Remedy::to_string));
+        serde_json::json!({"code": self.code(), "weight": self.weight, "about": self.about(), "text": text, "fix": fix})
+            .serialize(serializer)
+    }
 }
 
 pub(crate) fn all(picture: &Picture, cluster: &Cluster, fencing: &Known) -> Vec<Warning> {
     let mut found = Vec::new();
     if picture.votes.is_some_and(|votes| votes.waits_for_all) {
-        let text = "Nothing starts until all nodes have been seen once (wait_for_all)".to_string();
-        let fix = "pcs quorum unblock   (only when those that are missing are powered off for certain)";
-        found.push(warning("no-quorum", Weight::Serious, "", text, Some(fix.into())));
+        found.push(Warning::serious(WarningKind::WaitForAll, Remedy::UnblockQuorum));
     } else if !picture.has_quorum {
-        let text = "This part of the cluster has no quorum: services that need one are stopped".to_string();
-        found.push(warning("no-quorum", Weight::Serious, "", text, Some("corosync-quorumtool".into())));
+        found.push(Warning::serious(WarningKind::NoQuorum, Remedy::ShowQuorum));
     }
-    // The line about protection is the first of the notices, if something is lacking; the others are about lost nodes.
-    let lacking = picture.protection.as_ref().filter(|protection| protection.next.is_some());
-    if let Some(protection) = lacking {
-        let weight = if cluster.config.fencing_enabled { Weight::Serious } else { Weight::Notice };
-        found.push(warning("protection", weight, "", protection.text.clone(), protection.next.clone()));
-    }
-    let waits = status::notices(cluster, || fencing.clone()).into_iter().skip(usize::from(lacking.is_some()));
-    for wait in waits {
-        let (text, fix) = match wait.rsplit_once(": pcs stonith confirm") {
-            Some((text, node)) => {
-                let text = text.trim_end_matches(". If you have seen that it is off").to_string();
-                (text, Some(format!("pcs stonith confirm{node}   (only when you have seen that it is off)")))
-            }
-            None => (wait.clone(), None),
-        };
-        let node = text.split_whitespace().next().unwrap_or_default().to_string();
-        found.push(warning("fencing", Weight::Serious, &node, text, fix));
-    }
+    found.extend(status::notices(cluster, || fencing.clone()).into_iter().map(|notice| match notice {
+        Notice::Unprotected(protection) => Warning {
+            kind: WarningKind::Unprotected(protection.verdict),
+            weight: if cluster.config.fencing_enabled { Weight::Serious } else { Weight::Notice },
+            remedy: protection.remedy,
+        },
+        Notice::Pending(pending) => {
+            let remedy = pending.may_be_off.then(|| Remedy::ConfirmPending(pending.node.clone()));
+            Warning::serious(WarningKind::PendingFencing(pending), remedy)
+        }
+    }));
+    let switch_off = |name| Remedy::SetProperty { name, value: false };
     if picture.is_maintenance {
-        let text = "Maintenance mode: the cluster starts, stops and watches nothing".to_string();
-        let fix = "pcs property set maintenance-mode=false".to_string();
-        found.push(warning("maintenance-mode", Weight::Notice, "", text, Some(fix)));
+        found.push(Warning::notice(WarningKind::MaintenanceMode, switch_off("maintenance-mode")));
     }
     if cluster.config.stop_all {
-        let text = "All resources are to be stopped (stop-all-resources)".to_string();
-        let fix = "pcs property set stop-all-resources=false".to_string();
-        found.push(warning("stop-all-resources", Weight::Serious, "", text, Some(fix)));
+        found.push(Warning::serious(WarningKind::StopAllResources, switch_off("stop-all-resources")));
     }
     found.extend(cluster.nodes.iter().filter_map(|node| clock(cluster, node)));
     found.extend(cluster.nodes.iter().filter_map(network));
-    for unserved in status::unserved(&cluster.doc) {
-        found.push(warning("unserved", Weight::Serious, "", unserved.to_string(), None));
+    for feature in status::unserved(&cluster.doc) {
+        found.push(Warning::serious(WarningKind::Unsupported(feature), None));
     }
     for constraint in picture.constraints.iter().filter(|constraint| constraint.is_left_over) {
         let Kind::Location { resource, node, .. } = &constraint.kind else { continue };
-        let node = node.clone().unwrap_or_else(|| "its node".into());
-        let text = if constraint.is_against() && matches!(resource.word.as_str(), "Promoted" | "Master") {
-            format!("{} is not promoted on {node}, because of a move or ban by hand", resource.id)
-        } else if constraint.is_against() {
-            format!("{} is kept off {node} by a move or ban by hand", resource.id)
-        } else {
-            format!("{} is held on {node} by a move by hand", resource.id)
+        let effect = match (constraint.is_against(), resource.word.as_str()) {
+            (true, "Promoted" | "Master") => LeftOver::PromotionBan,
+            (true, _) => LeftOver::Ban,
+            (false, _) => LeftOver::Move,
         };
-        let fix = format!("pcs resource clear {}", resource.id);
-        found.push(warning("left-over", Weight::Notice, &resource.id, text, Some(fix)));
+        let kind = WarningKind::LeftOver { resource: resource.id.clone(), node: node.clone(), effect };
+        found.push(Warning::notice(kind, Remedy::ClearResource(resource.id.clone())));
     }
     for (resource, _) in picture.primitives() {
         if resource.state == State::Blocked {
-            let text = format!("{} is blocked after a failure: the cluster leaves it as it is", resource.id);
-            let fix = format!("pcs resource cleanup {}", resource.id);
-            found.push(warning("blocked", Weight::Serious, &resource.id, text, Some(fix)));
+            let kind = WarningKind::Blocked { resource: resource.id.clone() };
+            found.push(Warning::serious(kind, Remedy::CleanUpResource(resource.id.clone())));
         }
     }
     found
@@ -139,36 +310,30 @@ pub(crate) fn may_be_displaced(picture: &Picture) -> bool {
 /// What runs elsewhere than it is preferred.
 pub(crate) fn displaced(decision: &Decision) -> Vec<Warning> {
     let all = simulate::why::displaced(decision).take(DISPLACED_MAX);
-    all.map(|one| warning("displaced", Weight::Notice, &one.resource, one.text, Some(one.fix))).collect()
+    all.map(|one| {
+        let remedy = one.remedy.clone();
+        Warning::notice(WarningKind::Displaced(one), remedy)
+    })
+    .collect()
 }
 
 /// A node that comes back after a power cut, and its cluster does not.
 pub(crate) fn boot(node: &str) -> Warning {
-    let text = format!("The cluster does not start when {node} boots");
-    warning("boot", Weight::Notice, node, text, Some("pcs cluster enable --all".into()))
+    Warning::notice(WarningKind::NotEnabledAtBoot { node: node.into() }, Remedy::EnableAtBoot)
 }
 
 /// A node's clock that is not that of the DC.
 fn clock(cluster: &Cluster, node: &scheduler::Node) -> Option<Warning> {
     let ahead_s = node.attr(base::CLOCK_ATTRIBUTE)?.parse::<i64>().ok().filter(|_| node.online)?;
-    let (name, dc) = (&node.name, cluster.node_name(cluster.dc?));
-    let way = if ahead_s > 0 { "ahead of" } else { "behind" };
-    let far = ahead_s.unsigned_abs();
-    let text = format!(
-        "The clock of {name} is {far} s {way} that of {dc}: rules and the expiry of failures go by the latter"
-    );
-    Some(warning("clocks", Weight::Notice, name, text, Some("timedatectl set-ntp true (on both)".into())))
+    let (node, dc) = (node.name.to_string(), cluster.node_name(cluster.dc?).to_string());
+    Some(Warning::notice(WarningKind::ClockSkew { node, dc, ahead_s }, Remedy::SynchronizeClocks))
 }
 
 /// A node whose network manager will take floating addresses away.
 fn network(node: &scheduler::Node) -> Option<Warning> {
     let file = node.attr(base::NETWORK_ATTRIBUTE).filter(|_| node.online)?;
-    let name = &node.name;
-    let text = format!(
-        "systemd-networkd on {name} takes floating addresses away whenever it sets their interface up anew"
-    );
     // Somebody will type it as it stands.
     let is_plain = file.chars().all(|c| c.is_ascii_alphanumeric() || "-_.@:".contains(c));
-    let fix = is_plain.then(|| sys::networkd::remedy(file));
-    Some(warning("network", Weight::Notice, name, text, fix))
+    let remedy = is_plain.then(|| Remedy::KeepVirtualIps { network_file: file.into() });
+    Some(Warning::notice(WarningKind::NetworkdRemovesAddresses { node: node.name.to_string() }, remedy))
 }

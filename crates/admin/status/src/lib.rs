@@ -20,7 +20,8 @@ pub mod bundle;
 pub mod clone;
 pub mod fencing;
 pub mod nodes;
-mod protection;
+pub mod protection;
+mod remedy;
 pub mod resources;
 mod rule_state;
 pub mod sections;
@@ -29,11 +30,12 @@ mod unserved;
 mod whereabouts;
 pub mod xml;
 
-pub use protection::{Protection, can_be_fenced, may_be_off, notices, protection};
+pub use protection::{Notice, Protection, can_be_fenced, may_be_off, notices, protection};
+pub use remedy::Remedy;
 pub use rule_state::{rule_state, state_of_rule};
 use scheduler::Cluster;
 pub use sections::{sections, status_text};
-pub use unserved::{Unserved, unserved};
+pub use unserved::{Unsupported, unserved};
 pub use whereabouts::{Whereabouts, instances};
 
 /// How much to show, and what of.

@@ -5,32 +5,23 @@
 //! running cluster; that fencing was switched off, `crm_mon` does not repeat. What programs read stays as it is: the
 //! lists, XML, HTML, `crm_mon -s`, and the status of files.
 
-use std::fmt;
+mod verdict;
 
-use fencer::{Shell, Unlisted};
+use fencer::Unlisted;
+use fencer::lint::{self, Fix};
 use scheduler::{Cluster, NodeIx, Resource, Role, rf};
+pub use verdict::{Gap, Means, Notice, PendingFencing, Progress, Protection, Verdict};
 use xml::Element;
 
+use crate::Remedy;
 use crate::fencing::{FenceEvent, FenceState, Known};
 
-/// How the cluster is protected, and the command that would make it better.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Protection {
-    pub text: String,
-    pub next: Option<String>,
+fn unprotected(verdict: Verdict, remedy: Remedy) -> Protection {
+    Protection { verdict, remedy: Some(remedy) }
 }
 
-impl fmt::Display for Protection {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match &self.next {
-            Some(next) => write!(f, "{}. Next: {next}", self.text),
-            None => write!(f, "{}.", self.text),
-        }
-    }
-}
-
-fn lacking(text: impl Into<String>, next: impl Into<String>) -> Protection {
-    Protection { text: text.into(), next: Some(next.into()) }
+fn set(device: &str, option: &str, value: &str) -> Remedy {
+    Remedy::FixFencing(Fix::set(device, option, value))
 }
 
 /// Result of an operation whose agent is not there.
@@ -56,7 +47,7 @@ struct Device {
     /// Nodes that lack the agent, as far as it was tried there.
     missing_on: Vec<String>,
     /// Why its option `pcmk_host_check` makes it a device for nobody, and what helps.
-    for_nobody: Option<(String, String)>,
+    for_nobody: Option<(Gap, Remedy)>,
 }
 
 impl Device {
@@ -85,15 +76,14 @@ fn configured(cluster: &Cluster) -> impl Iterator<Item = &Resource> {
 }
 
 /// A device whose `pcmk_host_check` is no word that the fencer knows, or asks for a list that is not there.
-fn for_nobody(id: &str, check: Option<&str>, has_list: bool) -> Option<(String, String)> {
+fn for_nobody(id: &str, check: Option<&str>, has_list: bool) -> Option<(Gap, Remedy)> {
     let check = check?;
     if !fencer::HOST_CHECKS.iter().any(|word| word.eq_ignore_ascii_case(check)) {
-        let why = format!("{id} is for nobody, because its pcmk_host_check is {check}");
-        return Some((why, format!("pcs stonith update {id} pcmk_host_check=")));
+        let gap = Gap::UnknownHostCheck { device: id.into(), value: check.into() };
+        return Some((gap, set(id, "pcmk_host_check", "")));
     }
     (check.eq_ignore_ascii_case("static-list") && !has_list).then(|| {
-        let why = format!("{id} is for nobody, because its pcmk_host_check is {check} and it has no list");
-        (why, format!("pcs stonith update {id} pcmk_host_list=NODE"))
+        (Gap::MissingHostList { device: id.into(), value: check.into() }, set(id, "pcmk_host_list", "NODE"))
     })
 }
 
@@ -172,7 +162,7 @@ fn missing_on(cluster: &Cluster, id: &str) -> Vec<String> {
 
 /// The last failed operation of a device.
 struct Fault {
-    reason: String,
+    exit_reason: Option<String>,
     /// The name of the operation, if it timed out.
     timed_out: Option<String>,
 }
@@ -182,7 +172,7 @@ fn fault(cluster: &Cluster, id: &str) -> Option<Fault> {
     let reason = cluster.doc.attr(failed.xml, "exit-reason").filter(|reason| !reason.is_empty());
     let has_timed_out = cluster.doc.attr(failed.xml, "op-status") == Some(TIMED_OUT);
     let timed_out = cluster.doc.attr(failed.xml, "operation").filter(|_| has_timed_out).map(str::to_string);
-    Some(Fault { reason: reason.unwrap_or("it fails without a reason").to_string(), timed_out })
+    Some(Fault { exit_reason: reason.map(str::to_string), timed_out })
 }
 
 fn full_nodes(cluster: &Cluster) -> Vec<(NodeIx, String)> {
@@ -192,44 +182,45 @@ fn full_nodes(cluster: &Cluster) -> Vec<(NodeIx, String)> {
 
 /// How the cluster is protected; nothing for one node, which has nobody to run things twice with.
 pub fn protection(cluster: &Cluster) -> Option<Protection> {
-    const LIST: &str = "pcs stonith list";
     let nodes: Vec<String> = full_nodes(cluster).into_iter().map(|(_, name)| name).collect();
     if nodes.len() < 2 {
         return None;
     }
     let all = devices(cluster);
-    let ids =
-        |devices: &[&Device]| devices.iter().map(|device| device.id.as_str()).collect::<Vec<_>>().join(", ");
     let usable: Vec<&Device> =
         all.iter().filter(|device| !device.is_disabled && device.fault.is_none()).collect();
     if !cluster.config.fencing_enabled {
-        let text = "Nothing keeps services from running twice: fencing is off";
-        return Some(match all.is_empty() {
-            true => lacking(format!("{text}, and there is no fence device"), LIST),
-            false => lacking(text, "pcs property set stonith-enabled=true"),
-        });
+        let remedy = match all.is_empty() {
+            true => Remedy::ListFenceAgents,
+            false => Remedy::SetProperty { name: "stonith-enabled", value: true },
+        };
+        return Some(unprotected(Verdict::FencingDisabled { has_devices: !all.is_empty() }, remedy));
     }
     if all.is_empty() && !has_watchdogs(cluster) {
-        return Some(lacking("Services do not start: fencing is on, and there is no fence device", LIST));
+        return Some(unprotected(Verdict::NoDevices, Remedy::ListFenceAgents));
     }
     let elements = configured(cluster).map(|rsc| cluster.doc.element(rsc.xml));
-    if let Some(trap) = fencer::traps(elements).into_iter().next() {
-        return Some(lacking(trap.text, trap.next.command(Shell::Pcs)));
+    if let Some(finding) = lint::check_targets(elements).into_iter().next() {
+        return Some(unprotected(Verdict::Misconfigured(finding.problem), Remedy::FixFencing(finding.fix)));
     }
-    let gap = nodes.iter().find_map(|node| gap(cluster, node, &nodes, &all));
-    Some(gap.or_else(|| wrong_plug(&nodes, &usable)).unwrap_or_else(|| {
-        let by = |node: &String| {
-            let own: Vec<&Device> = usable.iter().copied().filter(|device| device.is_for(node)).collect();
-            if own.is_empty() { "its watchdog".to_string() } else { ids(&own) }
+    let unfenceable = nodes.iter().find_map(|node| {
+        let (gap, remedy) = gap(cluster, node, &nodes, &all)?;
+        Some(unprotected(Verdict::Unfenceable { node: node.clone(), gap }, remedy))
+    });
+    Some(unfenceable.or_else(|| wrong_plug(&nodes, &usable)).unwrap_or_else(|| {
+        let means = |node: &str| {
+            let own = usable.iter().filter(|device| device.is_for(node));
+            let ids: Vec<String> = own.map(|device| device.id.clone()).collect();
+            if ids.is_empty() { Means::Watchdog } else { Means::Devices(ids) }
         };
-        let first = nodes.first().map(by).unwrap_or_default();
-        let list = match nodes.iter().all(|node| by(node) == first) {
-            true => format!("each node can be fenced by {first}"),
-            false => {
-                nodes.iter().map(|node| format!("{node} by {}", by(node))).collect::<Vec<_>>().join(", ")
+        let each: Vec<(String, Means)> = nodes.iter().map(|node| (node.clone(), means(node))).collect();
+        let verdict = match each.as_slice() {
+            [(_, first), rest @ ..] if rest.iter().all(|(_, means)| means == first) => {
+                Verdict::Protected(first.clone())
             }
+            _ => Verdict::ProtectedPerNode(each),
         };
-        Protection { text: format!("Protected against running services twice: {list}"), next: None }
+        Protection { verdict, remedy: None }
     }))
 }
 
@@ -251,24 +242,26 @@ pub fn can_be_fenced(cluster: &Cluster, host: &str) -> bool {
 }
 
 /// Why a node cannot be fenced, as far as that is known beforehand.
-fn gap(cluster: &Cluster, node: &str, nodes: &[String], all: &[Device]) -> Option<Protection> {
-    let text = |why: &str| format!("{node} cannot be fenced: {why}");
+fn gap(cluster: &Cluster, node: &str, nodes: &[String], all: &[Device]) -> Option<(Gap, Remedy)> {
     let levels = levels(cluster, node);
     let is_there = |id: &&String| all.iter().any(|device| device.id == **id);
     let missing = levels.iter().find_map(|(index, target, devices)| {
         Some((index, target, devices.iter().find(|id| !is_there(id) && *id != fencer::WATCHDOG)?))
     });
     if let Some((index, target, missing)) = missing {
-        let why = format!("level {index} names the device {missing}, which there is not");
-        return Some(lacking(text(&why), format!("pcs stonith level remove {index} target {target}")));
+        let fix = Fix::RemoveLevel { index: index.to_string(), target: target.clone() };
+        return Some((
+            Gap::LevelDeviceMissing { level: *index, device: missing.clone() },
+            Remedy::FixFencing(fix),
+        ));
     }
     if let Some(found) = useless_levels(node, &levels, all) {
-        return Some(lacking(text(&found.text), found.next.unwrap_or_default()));
+        return Some(found);
     }
     let own: Vec<&Device> = all.iter().filter(|device| device.is_for(node)).collect();
     if let Some(why) = no_watchdog(cluster, node).filter(|_| own.iter().all(|own| own.id == fencer::WATCHDOG))
     {
-        return Some(lacking(text(why), "pcs stonith sbd status; pcs stonith sbd config"));
+        return Some((Gap::NoWatchdog { reason: why.into() }, Remedy::ShowSbd));
     }
     if own.is_empty() {
         return (!has_watchdogs(cluster)).then(|| {
@@ -277,15 +270,14 @@ fn gap(cluster: &Cluster, node: &str, nodes: &[String], all: &[Device]) -> Optio
                 .or_else(|| stranger(node, nodes, all))
                 .or_else(|| all.iter().find_map(|device| without_plug(node, nodes, device)))
                 .or_else(|| all.iter().find_map(|device| for_strangers(nodes, device)))
-                .map_or_else(
-                    || lacking(text("no fence device is for it"), "pcs stonith config"),
-                    |(why, next)| lacking(text(&why), next),
-                )
+                .unwrap_or((Gap::NoDevice, Remedy::ShowFenceDevices))
         });
     }
     if let Some(device) = own.first().filter(|_| own.iter().all(|device| device.is_disabled)) {
-        let why = format!("{} is disabled", device.id);
-        return Some(lacking(text(&why), format!("pcs stonith enable {}", device.id)));
+        return Some((
+            Gap::Disabled { device: device.id.clone() },
+            Remedy::EnableFenceDevice(device.id.clone()),
+        ));
     }
     let is_useless = |device: &Device| device.is_disabled || device.fault.is_some();
     // A node is fenced by another one.
@@ -293,32 +285,30 @@ fn gap(cluster: &Cluster, node: &str, nodes: &[String], all: &[Device]) -> Optio
     let is_out_of_reach = |device: &Device| others.iter().all(|other| device.missing_on.contains(other));
     let working: Vec<&&Device> = own.iter().filter(|device| !is_useless(device)).collect();
     if let Some(device) = working.first().filter(|_| working.iter().all(|device| is_out_of_reach(device))) {
-        let others = others.iter().map(|other| other.as_str()).collect::<Vec<_>>().join(", ");
-        let why = format!("{} is not installed on {others}", device.agent);
-        let next = format!("apt install fence-agents (there), then pcs stonith cleanup {}", device.id);
-        return Some(lacking(text(&why), next));
+        let gap =
+            Gap::AgentMissing { agent: device.agent.clone(), nodes: others.into_iter().cloned().collect() };
+        return Some((gap, Remedy::InstallFenceAgents { device: device.id.clone() }));
     }
     let broken = own.iter().find_map(|device| Some((&device.id, device.fault.as_ref()?)));
     let (id, fault) = broken.filter(|_| own.iter().all(|device| is_useless(device)))?;
-    let why = format!("{id} does not work ({})", fault.reason);
-    if let Some(operation) = &fault.timed_out {
-        let next = format!("if it only needs longer: pcs stonith update {id} op {operation} timeout=60s");
-        return Some(lacking(text(&why), next));
-    }
-    Some(lacking(text(&why), format!("pcs stonith config {id}; when it is right: pcs stonith cleanup {id}")))
+    let remedy = match fault.timed_out.clone() {
+        Some(operation) => Remedy::RaiseFenceTimeout { device: id.clone(), operation },
+        None => Remedy::RecheckFenceDevice(id.clone()),
+    };
+    Some((Gap::Failed { device: id.clone(), exit_reason: fault.exit_reason.clone() }, remedy))
 }
 
 /// A typing error in the place where a device names this node: what is wrong, and the command that mends it.
-fn stranger(node: &str, nodes: &[String], all: &[Device]) -> Option<(String, String)> {
+fn stranger(node: &str, nodes: &[String], all: &[Device]) -> Option<(Gap, Remedy)> {
     all.iter().find_map(|device| {
         let id = &device.id;
         if let Some(wrong) = unreadable(node, device) {
             let right = device.map.as_deref().and_then(fencer::with_semicolons);
-            let next = right.or_else(|| mended_map(device, &wrong, node)).map_or_else(
-                || format!("pcs stonith config {id}"),
-                |right| format!("pcs stonith update {id} pcmk_host_map=\"{right}\""),
-            );
-            return Some((format!("'{wrong}' in the pcmk_host_map of {id} is not NODE:PLUG"), next));
+            let remedy = match right.or_else(|| mended_map(device, &wrong, node)) {
+                Some(right) => set(id, "pcmk_host_map", &format!("\"{right}\"")),
+                None => Remedy::ShowFenceDevice(id.clone()),
+            };
+            return Some((Gap::MalformedMapping { device: id.clone(), mapping: wrong }, remedy));
         }
         let named = device.nodes.as_ref()?;
         let is_known = |name: &str| nodes.iter().any(|node| node.eq_ignore_ascii_case(name));
@@ -332,22 +322,22 @@ fn stranger(node: &str, nodes: &[String], all: &[Device]) -> Option<(String, Str
             }
         };
         Some((
-            format!("{id} is for {meant}, which is no node"),
-            format!("pcs stonith update {id} {option}=\"{right}\""),
+            Gap::MisspeltTarget { device: id.clone(), target: meant.into() },
+            set(id, option, &format!("\"{right}\"")),
         ))
     })
 }
 
 /// A device for nobody but names that no node has, and that are not like any.
-fn for_strangers(nodes: &[String], device: &Device) -> Option<(String, String)> {
+fn for_strangers(nodes: &[String], device: &Device) -> Option<(Gap, Remedy)> {
     let named = device.nodes.as_ref().filter(|named| !named.is_empty())?;
     let is_node = |name: &String| nodes.iter().any(|node| node.eq_ignore_ascii_case(name));
-    let option = if device.map.is_some() { "pcmk_host_map=\"NODE:PLUG\"" } else { "pcmk_host_list=NODE" };
+    let (option, value) =
+        if device.map.is_some() { ("pcmk_host_map", "\"NODE:PLUG\"") } else { ("pcmk_host_list", "NODE") };
     (!named.iter().any(is_node)).then(|| {
-        let (id, names) = (&device.id, named.join(", "));
         (
-            format!("{id} is for {names}, and no node is called so"),
-            format!("pcs stonith update {id} {option}"),
+            Gap::UnknownTargets { device: device.id.clone(), targets: named.clone() },
+            set(&device.id, option, value),
         )
     })
 }
@@ -356,19 +346,16 @@ fn for_strangers(nodes: &[String], device: &Device) -> Option<(String, String)> 
 fn wrong_plug(nodes: &[String], devices: &[&Device]) -> Option<Protection> {
     let configured = devices.iter().filter(|device| device.nodes.is_some());
     configured.flat_map(|device| nodes.iter().map(move |node| (node, device))).find_map(|(node, device)| {
-        let (why, next) = without_plug(node, nodes, device)?;
-        Some(lacking(format!("{} cannot fence {node}: {why}", device.id), next))
+        let (gap, remedy) = without_plug(node, nodes, device)?;
+        Some(unprotected(Verdict::WrongPort { device: device.id.clone(), node: node.clone(), gap }, remedy))
     })
 }
 
 /// A device that works, and has no plug of the node's name, or of the configured one.
-fn without_plug(node: &str, nodes: &[String], device: &Device) -> Option<(String, String)> {
+fn without_plug(node: &str, nodes: &[String], device: &Device) -> Option<(Gap, Remedy)> {
     let (unlisted, id) = (device.without_plug(node)?, &device.id);
     let Some(plugs) = &device.unlisted.1 else {
-        return Some((
-            format!("{id} does not say whom it is for"),
-            format!("pcs stonith update {id} pcmk_host_list=NODE"),
-        ));
+        return Some((Gap::NoTargetList { device: id.clone() }, set(id, "pcmk_host_list", "NODE")));
     };
     // A plug is only proposed that has the node's short name: another one could switch off somebody else.
     let plug = |node: &str| {
@@ -384,12 +371,10 @@ fn without_plug(node: &str, nodes: &[String], device: &Device) -> Option<(String
     let lacking = nodes.iter().filter(|node| device.without_plug(node).is_some() && !is_written(node));
     let lacking = lacking.map(|node| format!("{node}:{}", plug(node)));
     let map: Vec<String> = written.iter().map(mapping).chain(lacking).collect();
+    let wanted = unlisted.plug.as_deref().unwrap_or(node).to_string();
     Some((
-        format!(
-            "{id} has the plugs {plugs}, and none is called {}",
-            unlisted.plug.as_deref().unwrap_or(node)
-        ),
-        format!("pcs stonith update {id} pcmk_host_map=\"{}\"", map.join(";")),
+        Gap::NoSuchPort { device: id.clone(), ports: plugs.clone(), wanted },
+        set(id, "pcmk_host_map", &format!("\"{}\"", map.join(";"))),
     ))
 }
 
@@ -449,34 +434,35 @@ fn levels(cluster: &Cluster, node: &str) -> Vec<Level> {
 }
 
 /// What is wrong with the first level when each level has a device that cannot be used against the node.
-fn useless_levels(node: &str, levels: &[Level], all: &[Device]) -> Option<Protection> {
-    let fault = |(index, _, devices): &Level| {
-        let devices = devices.iter().filter_map(|id| all.iter().find(|device| device.id == *id));
-        devices.into_iter().find_map(|device| {
-            let id = &device.id;
-            if device.is_disabled {
-                let why = format!("{id} of level {index} is disabled");
-                return Some(lacking(why, format!("pcs stonith enable {id}")));
+fn useless_levels(node: &str, levels: &[Level], all: &[Device]) -> Option<(Gap, Remedy)> {
+    let gap = |(level, _, devices): &Level| {
+        let mut devices = devices.iter().filter_map(|id| all.iter().find(|device| device.id == *id));
+        let unusable = devices.find(|device| device.is_disabled || !device.is_for(node))?;
+        let (level, device) = (*level, unusable.id.clone());
+        Some(match unusable.is_disabled {
+            true => (
+                Gap::LevelDeviceDisabled { level, device: device.clone() },
+                Remedy::EnableFenceDevice(device),
+            ),
+            false => {
+                (Gap::LevelDeviceUnsuited { level, device: device.clone() }, Remedy::ShowFenceDevice(device))
             }
-            let why = format!("{id} of level {index} is not for it");
-            (!device.is_for(node)).then(|| lacking(why, format!("pcs stonith config {id}")))
         })
     };
-    let faults: Option<Vec<Protection>> = levels.iter().map(fault).collect();
-    faults?.into_iter().next()
+    levels.iter().map(gap).collect::<Option<Vec<_>>>()?.into_iter().next()
 }
 
 /// What somebody has to do about the protection of a running cluster, and about nodes that wait for their fencing. The
 /// fencer is asked only if there are any.
-pub fn notices(cluster: &Cluster, ask_fencer: impl FnOnce() -> Known) -> Vec<String> {
-    let lacking = protection(cluster).filter(|found| found.next.is_some());
+pub fn notices(cluster: &Cluster, ask_fencer: impl FnOnce() -> Known) -> Vec<Notice> {
+    let lacking = protection(cluster).filter(|found| found.remedy.is_some());
     let is_lost = |node: NodeIx| cluster.nodes[node].unclean && !cluster.nodes[node].online;
     let mut lost = full_nodes(cluster);
     // Until somebody leads, nobody has been looked for.
     lost.retain(|(node, _)| is_lost(*node) && cluster.config.fencing_enabled && cluster.dc.is_some());
     let fencing = if lost.is_empty() { None } else { ask_fencer() };
-    let waits = lost.iter().map(|(node, name)| wait(*node, name, &fencing, cluster));
-    lacking.map(|found| found.to_string()).into_iter().chain(waits).collect()
+    let waits = lost.iter().map(|(node, name)| Notice::Pending(pending(*node, name, &fencing, cluster)));
+    lacking.map(Notice::Unprotected).into_iter().chain(waits).collect()
 }
 
 /// Whether nothing suggests that a node which waits for fencing is still running. Only then is `pcs stonith confirm`
@@ -486,7 +472,7 @@ pub fn may_be_off(cluster: &Cluster, node: NodeIx) -> bool {
     cluster.config.quorate && !cluster.nodes[node].online
 }
 
-fn wait(node: NodeIx, name: &str, fencing: &Known, cluster: &Cluster) -> String {
+fn pending(node: NodeIx, name: &str, fencing: &Known, cluster: &Cluster) -> PendingFencing {
     let events = match fencing {
         Some(Ok(history)) => history.events(),
         _ => &[],
@@ -495,34 +481,20 @@ fn wait(node: NodeIx, name: &str, fencing: &Known, cluster: &Cluster) -> String 
         .iter()
         .filter(|event| event.target.eq_ignore_ascii_case(name) && event.wait.is_some())
         .collect();
-    let since = own
-        .first()
-        .and_then(|event| event.wait.as_ref())
-        .map(|wait| format!(" since {}", crate::time_text(wait.since_s, cluster.opts.zone)));
-    let since_s = own.first().and_then(|event| event.wait.as_ref()).map_or(i64::MAX, |wait| wait.since_s);
-    let failed = own.iter().find(|event| event.state == FenceState::Failed && event.completed.0 >= since_s);
-    let answer = failed.and_then(|event| event.exit_reason.clone());
-    let tried = own.iter().filter_map(|event| event.wait.as_ref()).find_map(|wait| {
-        wait.device.as_ref().map(|device| {
-            let by = wait.node.as_ref().map(|node| format!(" on {node}")).unwrap_or_default();
-            format!("{device} is being tried{by}")
-        })
-    });
-    let state = match (tried, answer) {
-        (Some(tried), Some(answer)) => format!("{tried}; before, it failed: {answer}"),
-        (Some(tried), None) => tried,
-        (None, Some(answer)) => format!("the last try failed: {answer}"),
-        (None, None) if !cluster.config.quorate => "nobody is fenced without quorum".to_string(),
-        (None, None) => "it has not begun yet".to_string(),
+    let since_s = own.first().and_then(|event| event.wait.as_ref()).map(|wait| wait.since_s);
+    let is_recent = |event: &FenceEvent| since_s.is_some_and(|since_s| event.completed.0 >= since_s);
+    let failed = own.iter().find(|event| event.state == FenceState::Failed && is_recent(event));
+    let last_failure = failed.and_then(|event| event.exit_reason.clone());
+    let mut waits = own.iter().filter_map(|event| event.wait.as_ref());
+    let attempt = waits.find_map(|wait| Some((wait.device.clone()?, wait.node.clone())));
+    let progress = match (attempt, last_failure) {
+        (Some((device, delegate)), last_failure) => Progress::Trying { device, delegate, last_failure },
+        (None, Some(exit_reason)) => Progress::Failed { exit_reason },
+        (None, None) if !cluster.config.quorate => Progress::NoQuorum,
+        (None, None) => Progress::NotStarted,
     };
-    let advice = match may_be_off(cluster, node) {
-        true => format!("If you have seen that it is off: pcs stonith confirm {name}"),
-        false => "It may still be running".to_string(),
-    };
-    format!(
-        "{name} waits for its fencing{}, and what ran there starts nowhere else: {state}. {advice}",
-        since.unwrap_or_default()
-    )
+    let since = since_s.map(|since_s| crate::time_text(since_s, cluster.opts.zone));
+    PendingFencing { node: name.into(), since, progress, may_be_off: may_be_off(cluster, node) }
 }
 
 #[cfg(test)]

@@ -4,42 +4,26 @@
 use xml::{Document, Element};
 
 /// Something that is configured and not carried out.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Unserved {
-    /// Ids of what asks for it.
-    pub ids: Vec<String>,
-    what: &'static str,
-    consequence: &'static str,
-}
-
-impl std::fmt::Display for Unserved {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        write!(f, "{} ({}): {}", self.what, self.ids.join(", "), self.consequence)
-    }
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub enum Unsupported {
+    #[error("Remote and guest nodes are accepted but not connected yet ({}): nothing runs on them", .ids.join(", "))]
+    RemoteNodes { ids: Vec<String> },
+    #[error("Bundles are accepted but not run yet ({}): their containers do not start", .ids.join(", "))]
+    Bundles { ids: Vec<String> },
 }
 
 /// What this configuration asks for in vain.
-pub fn unserved(cib: &Document) -> Vec<Unserved> {
+pub fn unserved(cib: &Document) -> Vec<Unsupported> {
     let root = cib.root_element();
     let resources = root.path(&["configuration", "resources"]);
-    let of_kind = |wanted: fn(&Element<'_>) -> bool| -> Vec<String> {
+    let ids = |wanted: fn(&Element<'_>) -> bool| {
         let all = resources.into_iter().flat_map(|r| r.descendants()).filter(wanted);
-        all.filter_map(|e| e.attr("id").map(str::to_string)).collect()
+        let ids: Vec<String> = all.filter_map(|e| e.attr("id").map(str::to_string)).collect();
+        (!ids.is_empty()).then_some(ids)
     };
-    let kinds = [
-        (
-            of_kind(is_remote),
-            "Remote and guest nodes are accepted but not connected yet",
-            "nothing runs on them",
-        ),
-        (
-            of_kind(|e| e.name() == "bundle"),
-            "Bundles are accepted but not run yet",
-            "their containers do not start",
-        ),
-    ];
-    let all = kinds.map(|(ids, what, consequence)| Unserved { ids, what, consequence });
-    all.into_iter().filter(|found| !found.ids.is_empty()).collect()
+    let remote_nodes = ids(is_remote).map(|ids| Unsupported::RemoteNodes { ids });
+    let bundles = ids(|e| e.name() == "bundle").map(|ids| Unsupported::Bundles { ids });
+    remote_nodes.into_iter().chain(bundles).collect()
 }
 
 /// The connection to a remote node, or a resource that is a guest node.
@@ -70,8 +54,8 @@ mod tests {
              </configuration></cib>",
         )
         .unwrap();
-        let ids: Vec<Vec<String>> = unserved(&cib).into_iter().map(|found| found.ids).collect();
-        assert_eq!(ids, [vec!["r", "vm"], vec!["b"]]);
+        let remote_nodes = Unsupported::RemoteNodes { ids: vec!["r".into(), "vm".into()] };
+        assert_eq!(unserved(&cib), [remote_nodes, Unsupported::Bundles { ids: vec!["b".into()] }]);
         let plain = Document::parse(
             "<cib><configuration><resources><primitive id='x'/></resources></configuration></cib>",
         );

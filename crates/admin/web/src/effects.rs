@@ -73,12 +73,11 @@ impl Foreseen {
         }
         if let Some(protection) = &self.protection {
             let (text, _) = protection.split_once(". Next: ").unwrap_or((protection, ""));
-            tell(l.translated(text.trim_end_matches('.')) + ".", true);
+            tell(text.trim_end_matches('.').to_string() + ".", true);
         }
         for change in &self.changes {
             let text = change.sentence(l);
-            let reason =
-                change.obstacle.as_ref().map(|obstacle| format!(": {}", l.translated(&obstacle.text)));
+            let reason = change.obstacle.as_ref().map(|obstacle| format!(": {}", obstacle.text));
             let is_loss = change.to.is_empty() && !change.from.is_empty() && change.change != "demote";
             tell(format!("{text}{}.", reason.unwrap_or_default()), is_loss);
         }

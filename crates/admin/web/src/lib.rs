@@ -7,13 +7,13 @@
 
 pub mod actions;
 mod effects;
-mod foreign;
 mod form;
 mod layout;
 pub mod panel;
 mod parts;
 pub mod permits;
 mod phrases;
+mod translate;
 mod view;
 mod views;
 mod words;

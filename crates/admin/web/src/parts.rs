@@ -1,10 +1,12 @@
 //! Small parts that all views use.
 
 use maud::{Markup, html};
-use snapshot::{Place, Resource, Warning, Weight};
+use snapshot::{Place, Resource, Warning, WarningKind, Weight};
+use status::Remedy;
 
 use crate::actions::find;
 use crate::phrases::{self, Tone};
+use crate::translate::{self, Translate};
 use crate::{Language, View, Viewer};
 
 /// A word with its colour and sign.
@@ -69,9 +71,8 @@ pub fn time(viewer: &Viewer, at_s: i64) -> Markup {
 }
 
 /// A command that can be copied, and beside it what has to be known before.
-pub fn command(l: Language, text: &str) -> Markup {
-    let (command, note) = text.split_once("   (").unwrap_or((text, ""));
-    html! { code { (command) } @if !note.is_empty() { " (" (l.translated(note.trim_end_matches(')'))) ")" } }
+pub fn remedy(l: Language, remedy: &Remedy) -> Markup {
+    html! { code { (remedy.command()) } @if let Some(note) = translate::note(l, remedy) { " (" (note) ")" } }
 }
 
 /// Where something runs, with roles.
@@ -103,23 +104,22 @@ pub fn masked<'a>(name: &str, value: &'a str) -> &'a str {
 /// What somebody should do something about.
 pub fn warning(viewer: &Viewer, view: &View, warning: &Warning) -> Markup {
     let l = viewer.language;
-    let about = warning.about.as_str();
+    let about = warning.about();
     let tone = if warning.weight == Weight::Serious { Tone::Bad } else { Tone::Warn };
-    let fix = warning.fix.as_deref();
     html! {
         li class={ "notice " (tone.class()) } {
             p {
-                strong { (l.translated(&warning.text)) "." }
-                @if let Some(fix) = fix { " " (command(l, fix)) }
+                strong { (warning.text(l)) "." }
+                @if let Some(next) = &warning.remedy { " " (remedy(l, next)) }
             }
-            @match warning.code {
-                "protection" => a class="a" href=(View::Fencing.address()) { (l.say("Set up protection", "Configurar la protección")) },
-                "left-over" => (act(viewer, view, "clear", &[("resource", about)])),
-                "blocked" => (act(viewer, view, "cleanup", &[("resource", about)])),
-                "fencing" => (act(viewer, view, "confirm", &[("node", about)])),
-                "boot" => (act(viewer, view, "enable-all", &[])),
-                "maintenance-mode" => (act(viewer, view, "property", &[("name", "maintenance-mode"), ("value", "false")])),
-                "stop-all-resources" => (act(viewer, view, "property", &[("name", "stop-all-resources"), ("value", "false")])),
+            @match warning.kind {
+                WarningKind::Unprotected(_) => a class="a" href=(View::Fencing.address()) { (l.say("Set up protection", "Configurar la protección")) },
+                WarningKind::LeftOver { .. } => (act(viewer, view, "clear", &[("resource", about)])),
+                WarningKind::Blocked { .. } => (act(viewer, view, "cleanup", &[("resource", about)])),
+                WarningKind::PendingFencing(_) => (act(viewer, view, "confirm", &[("node", about)])),
+                WarningKind::NotEnabledAtBoot { .. } => (act(viewer, view, "enable-all", &[])),
+                WarningKind::MaintenanceMode => (act(viewer, view, "property", &[("name", "maintenance-mode"), ("value", "false")])),
+                WarningKind::StopAllResources => (act(viewer, view, "property", &[("name", "stop-all-resources"), ("value", "false")])),
                 _ => {}
             }
         }

@@ -37,6 +37,8 @@ pub enum DraftStage {
         lost: Vec<Right>,
     },
     Refused(String),
+    /// The change grants or revokes full permission, which the user does not have.
+    NeedsFull,
     /// Somebody else has changed the list since the form was made.
     Overtaken,
 }
@@ -194,7 +196,13 @@ fn outcome(draft: &Draft, viewer: &Viewer) -> Markup {
     html! {
         @match &draft.stage {
             DraftStage::Asking => {}
-            DraftStage::Refused(text) => p.bad role="alert" { (l.translated(text)) },
+            DraftStage::Refused(text) => p.bad role="alert" { (text) },
+            DraftStage::NeedsFull => p.bad role="alert" {
+                (l.say(
+                    "Permission denied\nOnly hacluster and users with Full permission can grant or revoke Full permission.",
+                    "Permiso denegado\nSolo hacluster y quienes pueden hacerlo todo pueden dar o quitar el permiso para hacerlo todo.",
+                ))
+            },
             DraftStage::Overtaken => p.bad role="alert" {
                 (l.say(
                     "Meanwhile somebody has changed the permissions. Look again, and decide.",

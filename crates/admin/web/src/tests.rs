@@ -296,8 +296,8 @@ fn what_takes_a_while_says_how_far_each_node_is() {
 
 #[test]
 fn what_has_to_be_known_before_a_command_is_no_part_of_it() {
-    let fix = "pcs stonith confirm n1   (only when you have seen that it is off)";
-    let shown = parts::command(Language::Spanish, fix).into_string();
+    let fix = status::Remedy::ConfirmPending("n1".into());
+    let shown = parts::remedy(Language::Spanish, &fix).into_string();
     assert_eq!(shown, "<code>pcs stonith confirm n1</code> (solo si ha visto que está apagado)");
 }
 

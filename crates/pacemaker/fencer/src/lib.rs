@@ -8,7 +8,6 @@
 //! node runs the agent) and `conclude` (everybody hears the end). [`Outcome::is_success`] alone decides what a "yes" is.
 
 mod abilities;
-mod advice;
 mod conclude;
 mod conduct;
 mod config;
@@ -18,10 +17,10 @@ mod device;
 mod dice;
 mod execute;
 mod history;
+pub mod lint;
 mod lives;
 mod message;
 mod metadata;
-mod mistakes;
 mod operation;
 mod outcome;
 mod parameters;
@@ -30,21 +29,18 @@ mod request;
 mod search;
 mod timer;
 mod topology;
-mod traps;
 mod unlisted;
 
-pub use advice::{Mistake, Next, Shell};
 pub use config::{Configuration, NO_WATCHDOG, Settings};
 pub use core::{Conclusion, Config, Fencer, Level, Now, Output, Run};
 pub use described::metadata;
 pub use device::{HOST_CHECKS, Registration, WATCHDOG};
 pub use execute::{End, Ended};
 pub use history::{SURVIVED, wait};
+pub use lint::{AgentWords, Shell, new_mistakes};
 pub use message::options;
-pub use mistakes::{AgentWords, new_mistakes};
 pub use outcome::{Outcome, Status, exit};
 pub use parameters::{Parameters, host_map, host_pairs, hosts, is_fencing, seconds, with_semicolons};
 pub use request::Trust;
 pub use topology::Topology;
-pub use traps::traps;
 pub use unlisted::{Unlisted, unlisted};

@@ -7,9 +7,9 @@
 use crate::core::{Fencer, Level, Now, Output};
 use crate::device::{Device, HostCheck};
 use crate::execute::{Command, Purpose};
+use crate::lint::is_single_host_agent;
 use crate::outcome::{Outcome, Status};
 use crate::parameters::hosts;
-use crate::traps::is_of_one_host;
 
 /// How those are called who start devices; the number of their process follows.
 const STARTER: &str = "pacemaker-execd";
@@ -104,7 +104,7 @@ impl Device {
             HostCheck::Dynamic => true,
             HostCheck::Static => {
                 let can_tell = self.abilities.list && self.abilities.status;
-                can_tell && self.host_argument().is_some() && !is_of_one_host(&self.given.agent)
+                can_tell && self.host_argument().is_some() && !is_single_host_agent(&self.given.agent)
             }
             HostCheck::Status | HostCheck::Any | HostCheck::Unknown(_) => false,
         }

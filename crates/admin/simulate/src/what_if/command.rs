@@ -14,6 +14,7 @@ use super::rehearsal::Rehearsal;
 use super::{Kind, Outlook, Supposed, Trial, node_named, text};
 use crate::Live;
 use crate::question::{self, Failure};
+use crate::why::Reason;
 
 const HELP: &str = "\
 relevo what-if - what the cluster would do; nothing is changed
@@ -166,10 +167,8 @@ fn json_of(Outlook { supposed, found, protection, left_running }: &Outlook) -> S
             "change": name(change.kind),
             "from": change.from,
             "to": change.to,
-            "text": text::sentence(change),
-            "obstacle": change.obstacle.as_ref().map(|reason| {
-                json!({ "cause": reason.cause, "text": reason.text, "fix": reason.fix })
-            }),
+            "text": change.to_string(),
+            "obstacle": change.obstacle.as_ref().map(Reason::to_json),
         })
     });
     let answer = json!({
@@ -177,7 +176,7 @@ fn json_of(Outlook { supposed, found, protection, left_running }: &Outlook) -> S
         "resources_failed": supposed.failed,
         "quorum": supposed.lost.is_empty() || supposed.keeps_quorum,
         "fenced": found.fenced,
-        "protection": protection,
+        "protection": protection.as_ref().map(ToString::to_string),
         "changes": changes.collect::<Vec<Value>>(),
         "left_running": left_running.iter().map(|(id, node)| json!({ "resource": id, "node": node })).collect::<Value>(),
         "settled": found.is_settled,

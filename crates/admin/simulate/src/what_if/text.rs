@@ -1,5 +1,7 @@
 //! What was foreseen, in sentences.
 
+use std::fmt;
+
 use super::{Change, Kind, Outlook};
 
 /// `a, b and c`
@@ -12,17 +14,19 @@ pub fn list(names: &[impl AsRef<str>]) -> String {
 }
 
 /// One change as a sentence without its end, such as `web moves from nodo1 to nodo2`.
-pub(super) fn sentence(change: &Change) -> String {
-    let (id, from, to) = (&change.resource, list(&change.from), list(&change.to));
-    match change.kind {
-        Kind::Start => format!("{id} starts on {to}"),
-        Kind::Stop if change.obstacle.is_some() => format!("{id} stops on {from} and runs nowhere then"),
-        Kind::Stop => format!("{id} stops on {from}"),
-        Kind::Move => format!("{id} moves from {from} to {to}"),
-        Kind::Restart => format!("{id} is stopped and started again on {to}"),
-        Kind::Promote => format!("{id} is promoted on {to}"),
-        Kind::Demote => format!("{id} is demoted on {to}"),
-        Kind::Nowhere => format!("{id} does not start anywhere"),
+impl fmt::Display for Change {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let (id, from, to) = (&self.resource, list(&self.from), list(&self.to));
+        match self.kind {
+            Kind::Start => write!(f, "{id} starts on {to}"),
+            Kind::Stop if self.obstacle.is_some() => write!(f, "{id} stops on {from} and runs nowhere then"),
+            Kind::Stop => write!(f, "{id} stops on {from}"),
+            Kind::Move => write!(f, "{id} moves from {from} to {to}"),
+            Kind::Restart => write!(f, "{id} is stopped and started again on {to}"),
+            Kind::Promote => write!(f, "{id} is promoted on {to}"),
+            Kind::Demote => write!(f, "{id} is demoted on {to}"),
+            Kind::Nowhere => write!(f, "{id} does not start anywhere"),
+        }
     }
 }
 
@@ -63,9 +67,9 @@ pub(super) fn lines(Outlook { supposed, found, protection, left_running }: &Outl
         line(text.to_string());
     }
     for change in &found.changes {
-        let reason = change.obstacle.as_ref().map(|reason| format!(": {}", reason.text)).unwrap_or_default();
-        line(format!("{}{reason}.", sentence(change)));
-        if let Some(fix) = change.obstacle.as_ref().and_then(|reason| reason.fix.as_ref()) {
+        let reason = change.obstacle.as_ref().map(|reason| format!(": {reason}")).unwrap_or_default();
+        line(format!("{change}{reason}."));
+        if let Some(fix) = change.obstacle.as_ref().and_then(|reason| reason.remedy.as_ref()) {
             line(format!("  What would change that: {fix}"));
         }
     }

@@ -30,7 +30,7 @@ pub struct Outlook {
     pub supposed: Supposed,
     pub found: Foreseen,
     /// What is wrong with the fencing, where that matters.
-    pub protection: Option<String>,
+    pub protection: Option<status::Protection>,
     /// Resources that are not managed, with the nodes that leave without stopping them.
     pub left_running: Vec<(String, String)>,
 }
@@ -171,12 +171,11 @@ impl Trial {
     /// Also when a node or a resource is not there.
     pub fn finish(self, supposed: Supposed) -> Result<Outlook, String> {
         scheduler::check_input(&self.state).map_err(|error| error.to_string())?;
-        let lacking = |cluster: &Cluster| status::protection(cluster).filter(|found| found.next.is_some());
+        let lacking = |cluster: &Cluster| status::protection(cluster).filter(|found| found.remedy.is_some());
         let was_lacking = lacking(&Cluster::unpack(&self.before, &self.options));
         // What is wrong with the fencing matters when a node is lost, and when a command has made it wrong.
         let protection = lacking(&self.cluster())
-            .filter(|lacks| !supposed.lost.is_empty() || was_lacking.as_ref() != Some(lacks))
-            .map(|lacks| lacks.to_string());
+            .filter(|lacks| !supposed.lost.is_empty() || was_lacking.as_ref() != Some(lacks));
         let mut found = foresee(&self.before, self.state, &supposed, self.options.now_s, self.options.zone)?;
         found.fenced.splice(0..0, self.fenced);
         for (resource, mut nodes) in self.interrupted {

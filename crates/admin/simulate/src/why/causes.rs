@@ -3,55 +3,42 @@
 use cib_model::rules;
 use cib_model::rules::RuleInput;
 use scheduler::{Cluster, Colocation, NodeIx, Role, RscIx, Step as Trace, at};
+use status::Remedy;
 use xml::{Element, NodeId};
 
-use super::Reason;
+use super::reason::{self, ColocationOrigin, Fact, FactEffect, Failure, MissingPrimary, Reason, ReasonKind};
 
-/// The scheduler's own words for causes: word, what it means, command that takes it away (`{}` is the
-/// resource).
-const OWN: &[(&str, &str, Option<&str>)] = &[
-    ("symmetric_default", "where no constraint says otherwise", None),
-    ("remote_connection_default", "where no constraint says otherwise", None),
-    ("stickiness", "it is running there, and resource-stickiness holds it", None),
-    ("not_managed_default", "it is running there and is not managed", Some("pcs resource manage {}")),
-    ("__fail_limit__", "it failed there migration-threshold times", Some("pcs resource cleanup {}")),
-    ("target-role", "it is disabled (target-role=Stopped)", Some("pcs resource enable {}")),
-    ("promotion score", "its agent has given it a promotion score there", None),
-    ("shutdown-lock", "it is locked to the node that was shut down (shutdown-lock)", None),
-    ("__removed_do_not_run__", "it is no longer configured", None),
-    (
-        "__action_migration_auto__",
-        "an operation with on-fail=stop or ban failed there",
-        Some("pcs resource cleanup {}"),
-    ),
-    ("hard-error", "it failed there in a way that will not pass by itself", Some("pcs resource cleanup {}")),
-    (
-        "fatal-error",
-        "it failed in a way that would be the same on every node",
-        Some("pcs resource cleanup {}"),
-    ),
-    ("__stop_fail__", "a stop failed there", Some("pcs resource cleanup {}")),
-    ("masked-probe-failure", "its state there could not be found out", Some("pcs resource cleanup {}")),
-    (
-        "__limit_utilization__",
-        "the node has not enough capacity left (utilization)",
-        Some("pcs node utilization   (what nodes have; what it needs: pcs resource utilization {})"),
-    ),
-    ("collective_limit_reached", "all wanted instances run already (clone-max)", None),
-    (
-        "no room for this instance",
-        "no room for another instance there, or the clone is not allowed there",
-        None,
-    ),
-    ("__no_ticket__", "the ticket that it depends on is not granted", None),
-    ("__ticket_standby__", "the ticket that it depends on is in standby", None),
-    ("__loss_of_ticket__", "the ticket that it depends on was lost", None),
-    ("__stateful_without_ticket__", "the ticket for the promoted role is not granted", None),
-];
+/// The meaning of a cause that the scheduler creates by itself. A failure still lacks its exit reason.
+fn built_in(cause: &str) -> Option<ReasonKind> {
+    let failure = |failure| ReasonKind::Failure { failure, nodes: Vec::new(), exit_reason: None };
+    Some(match cause {
+        "symmetric_default" | "remote_connection_default" => ReasonKind::DefaultScore,
+        "stickiness" => ReasonKind::Stickiness,
+        "not_managed_default" => ReasonKind::UnmanagedOnNode,
+        "target-role" => ReasonKind::Disabled,
+        "promotion score" => ReasonKind::PromotionScore,
+        "shutdown-lock" => ReasonKind::ShutdownLock,
+        "__removed_do_not_run__" => ReasonKind::Removed,
+        "__fail_limit__" => failure(Failure::MigrationThreshold),
+        "__action_migration_auto__" => failure(Failure::OnFailBan),
+        "hard-error" => failure(Failure::Hard),
+        "fatal-error" => failure(Failure::Fatal),
+        "__stop_fail__" => failure(Failure::Stop),
+        "masked-probe-failure" => failure(Failure::Probe),
+        "__limit_utilization__" => ReasonKind::NoCapacity,
+        "collective_limit_reached" => ReasonKind::CloneMaxReached,
+        "no room for this instance" => ReasonKind::NoRoomForInstance,
+        "__no_ticket__" => ReasonKind::TicketNotGranted,
+        "__ticket_standby__" => ReasonKind::TicketInStandby,
+        "__loss_of_ticket__" => ReasonKind::TicketLost,
+        "__stateful_without_ticket__" => ReasonKind::PromotionTicketNotGranted,
+        _ => return None,
+    })
+}
 
-/// Whether the scheduler has made this location, and no user.
-pub(super) fn is_own(cause: &str) -> bool {
-    OWN.iter().any(|(word, _, _)| *word == cause)
+/// Whether the scheduler created this location, rather than a user.
+pub(super) fn is_built_in(cause: &str) -> bool {
+    built_in(cause).is_some()
 }
 
 /// That members of a group follow each other explains nothing, nor that an instance finds the places of a clone taken.
@@ -61,18 +48,14 @@ pub(super) fn explains(cause: &str) -> bool {
 
 /// Whether a node is closed to an instance only because other instances of its clone have been placed.
 pub(super) fn is_taken(cause: &str) -> bool {
-    matches!(cause, "collective_limit_reached" | "no room for this instance")
+    matches!(built_in(cause), Some(ReasonKind::CloneMaxReached | ReasonKind::NoRoomForInstance))
 }
 
-/// Causes of which the agent may have said more.
-const FAILURES: &[&str] =
-    &["__fail_limit__", "hard-error", "fatal-error", "__stop_fail__", "masked-probe-failure"];
-
 /// What the agent said when it failed on the node of a step.
-fn said(cluster: &Cluster, step: &Trace) -> Option<String> {
+fn exit_reason_of(cluster: &Cluster, step: &Trace, failure: Failure) -> Option<String> {
     let (id, node) = (&cluster.rscs[step.rsc].id, &cluster.nodes[step.node].name);
     // What would be the same everywhere was tried on one node only.
-    let is_anywhere = &*step.cause == "fatal-error";
+    let is_anywhere = failure == Failure::Fatal;
     let mut failures = cluster.failed.iter().rev().filter(|failed| failed.rsc == *id);
     let failed = failures.find(|failed| is_anywhere || failed.node == *node)?;
     cluster.doc.attr(failed.xml, "exit-reason").filter(|said| !said.is_empty()).map(str::to_string)
@@ -81,11 +64,20 @@ fn said(cluster: &Cluster, step: &Trace) -> Option<String> {
 /// Cause of one step of the trail.
 pub(super) fn of_step(cluster: &Cluster, step: &Trace) -> Reason {
     let cause: &str = &step.cause;
-    let rsc = &cluster.rscs[step.rsc].xml_id;
-    if let Some((_, text, fix)) = OWN.iter().find(|(word, _, _)| *word == cause) {
-        let said = FAILURES.contains(&cause).then(|| said(cluster, step)).flatten();
-        let text = said.map_or((*text).to_string(), |said| format!("{text} ({said})"));
-        return Reason::new(cause, text, fix.map(|fix| fix.replace("{}", rsc)));
+    if let Some(mut kind) = built_in(cause) {
+        let rsc = cluster.rscs[step.rsc].xml_id.to_string();
+        let remedy = match &mut kind {
+            ReasonKind::UnmanagedOnNode => Some(Remedy::ManageResource(rsc)),
+            ReasonKind::Disabled => Some(Remedy::EnableResource(rsc)),
+            ReasonKind::NoCapacity => Some(Remedy::ShowUtilization(rsc)),
+            ReasonKind::Failure { failure, exit_reason, .. } => {
+                *exit_reason =
+                    exit_reason_of(cluster, step, *failure).filter(|_| *failure != Failure::OnFailBan);
+                Some(Remedy::CleanUpResource(rsc))
+            }
+            _ => None,
+        };
+        return Reason::new(cause, kind, remedy);
     }
     // Several may share an id: members of a group, and those of a set.
     let alike = || cluster.colocations.iter().filter(|c| &*c.id == cause);
@@ -95,13 +87,8 @@ pub(super) fn of_step(cluster: &Cluster, step: &Trace) -> Reason {
     if cluster.locations.iter().any(|location| &*location.id == cause) {
         return of_location(cluster, cause, step.rsc, step.node);
     }
-    Reason::new(cause, cause, None)
+    Reason::new(cause, ReasonKind::Other(cause.into()), None)
 }
-
-/// The next step for a constraint that an administrator has configured. Such a constraint may be all that keeps an address
-/// on the primary or a service off a disconnected node, so deleting it is never suggested.
-const SHOW_CONSTRAINTS: &str = "pcs constraint config --full   (shows the constraints)";
-const SHOW_ATTRIBUTES: &str = "crm_mon -1A   (shows the node attributes)";
 
 /// Whether a move or a ban has created the location constraint or rule with this id.
 pub fn is_left_over(id: &str) -> bool {
@@ -122,30 +109,22 @@ pub(super) fn of_location(cluster: &Cluster, cause: &str, rsc: RscIx, node: Node
     if is_left_over(whole) {
         // The constraint may be that of a group or clone, and `rsc` only a member.
         let moved = constraint.and_then(|id| doc.attr(id, "rsc")).unwrap_or(&cluster.rscs[rsc].xml_id);
-        let text = format!("left by a move or ban by hand ({whole})");
-        return Reason::new(cause, text, Some(format!("pcs resource clear {moved}")));
+        let kind = ReasonKind::LeftOver { constraint: whole.into() };
+        return Reason::new(cause, kind, Some(Remedy::ClearResource(moved.into())));
     }
     let facts = rule.map(|rule| rule_facts(cluster, rule, rsc, node)).unwrap_or_default();
-    let (text, fix) = match rule {
-        None => (format!("location constraint {whole}"), SHOW_CONSTRAINTS),
-        Some(_) if facts.is_empty() => {
-            (format!("location constraint {whole} (rule {cause})"), SHOW_CONSTRAINTS)
-        }
-        Some(_) => {
-            (format!("location constraint {whole} (rule {cause}: {})", facts.join("; ")), SHOW_ATTRIBUTES)
-        }
-    };
-    Reason::new(cause, text, Some(fix.to_string()))
+    let remedy = if facts.is_empty() { Remedy::ShowConstraints } else { Remedy::ShowAttributes };
+    let kind = ReasonKind::Location { constraint: whole.into(), rule: rule.map(|_| cause.into()), facts };
+    Reason::new(cause, kind, Some(remedy))
 }
 
-/// The value of a node attribute as a clause: `pingd is 0 on n1`.
-fn attribute_fact(cluster: &Cluster, node: NodeIx, name: &str) -> String {
-    let value = cluster.nodes[node].attr(name).map_or("not defined", |value| base::shown_value(name, value));
-    format!("{name} is {value} on {}", cluster.node_name(node))
+fn attribute_fact(cluster: &Cluster, node: NodeIx, name: &str, effect: FactEffect) -> Fact {
+    let value = cluster.nodes[node].attr(name).map(|value| base::shown_value(name, value).to_string());
+    Fact { name: name.into(), value, node: cluster.node_name(node).to_string(), effect }
 }
 
 /// The node attributes because of which a rule holds on a node, and the one that gives its score.
-fn rule_facts(cluster: &Cluster, rule: NodeId, rsc: RscIx, node: NodeIx) -> Vec<String> {
+fn rule_facts(cluster: &Cluster, rule: NodeId, rsc: RscIx, node: NodeIx) -> Vec<Fact> {
     let input = RuleInput {
         node_attrs: Some(&cluster.nodes[node].attrs),
         rsc_meta: Some(&cluster.rscs[rsc].meta),
@@ -161,11 +140,11 @@ fn rule_facts(cluster: &Cluster, rule: NodeId, rsc: RscIx, node: NodeIx) -> Vec<
             Some(value) => format!("{name} {operation} {}", base::shown_value(name, value)),
             None => format!("{operation} {name}"),
         };
-        Some(format!("{}, so '{written}' is true", attribute_fact(cluster, node, name)))
+        Some(attribute_fact(cluster, node, name, FactEffect::Satisfies(written)))
     };
     let satisfied = rules::satisfied_expressions(&cluster.doc, rule, &input);
     let score = cluster.doc.attr(rule, "score-attribute").filter(is_plain);
-    let score = score.map(|name| format!("{}, which is the score", attribute_fact(cluster, node, name)));
+    let score = score.map(|name| attribute_fact(cluster, node, name, FactEffect::IsScore));
     satisfied.into_iter().filter_map(|id| fact(cluster.doc.element(id))).chain(score).collect()
 }
 
@@ -174,70 +153,58 @@ fn of_health(cluster: &Cluster, strategy: &str, node: NodeIx) -> Reason {
     let counts = |value: &str| cluster.parse_score(value).is_some_and(|score| score != 0);
     let health =
         cluster.nodes[node].attrs.iter().filter(|(name, value)| name.starts_with("#health") && counts(value));
-    let mut facts: Vec<String> = health.map(|(name, _)| attribute_fact(cluster, node, name)).collect();
+    let mut facts: Vec<Fact> =
+        health.map(|(name, _)| attribute_fact(cluster, node, name, FactEffect::Health)).collect();
     facts.sort();
-    facts.push(format!("node-health-strategy={strategy}"));
-    let fix =
-        "cibadmin --query --xpath \"//nvpair[starts-with(@name,'#health')]\"   (shows the health attributes)";
-    Reason::new(strategy, format!("node health ({})", facts.join("; ")), Some(fix.to_string()))
+    Reason::new(
+        strategy,
+        ReasonKind::NodeHealth { strategy: strategy.into(), facts },
+        Some(Remedy::ShowHealthAttributes),
+    )
 }
 
-/// As it concerns `rsc`, one of its two.
+/// A colocation as it affects `rsc`, which is its dependent or its primary.
 pub(super) fn of_colocation(cluster: &Cluster, c: &Colocation, rsc: RscIx) -> Reason {
-    let (dependent, primary) = (&cluster.rscs[c.dependent].id, &cluster.rscs[c.primary].id);
-    let target = match c.primary_role {
-        Role::Promoted => format!("the promoted instance of {primary}"),
-        Role::Unpromoted => format!("an unpromoted instance of {primary}"),
-        _ => primary.to_string(),
+    let [dependent, primary] = [c.dependent, c.primary].map(|rsc| cluster.rscs[rsc].id.to_string());
+    let origin = match &*c.id {
+        "#group-members" => ColocationOrigin::Group,
+        "#resource-with-container" | "#ip-with-container" => ColocationOrigin::Container,
+        id if id.starts_with('#') => ColocationOrigin::Implicit,
+        id => ColocationOrigin::Constraint { id: id.into(), is_negative: c.score < 0 },
     };
-    let text = match &*c.id {
-        "#group-members" => format!("{dependent} follows {primary} in its group"),
-        "#resource-with-container" | "#ip-with-container" => {
-            format!("{dependent} belongs to container {primary}")
-        }
-        id if id.starts_with('#') => format!("{dependent} belongs with {primary}"),
-        id if c.score < 0 => format!("colocation {id}: {dependent} apart from {target}"),
-        id => format!("colocation {id}: {dependent} with {target}"),
-    };
-    let mut around = std::iter::successors(Some(rsc), |rsc| cluster.rscs[*rsc].parent);
-    let follows = c.score > 0 && around.any(|rsc| rsc == c.dependent);
-    let lack = if follows && cluster.places(c.primary, at::ASSIGNED).is_empty() {
-        Some("which runs nowhere")
+    let mut ancestors = std::iter::successors(Some(rsc), |rsc| cluster.rscs[*rsc].parent);
+    let follows = c.score > 0 && ancestors.any(|rsc| rsc == c.dependent);
+    let missing = if follows && cluster.places(c.primary, at::ASSIGNED).is_empty() {
+        Some(MissingPrimary::Stopped)
     } else if follows
         && c.primary_role == Role::Promoted
         && cluster.role_of(c.primary, false) != Role::Promoted
     {
-        Some("and none is or could be promoted")
+        Some(MissingPrimary::NotPromoted)
     } else {
         None
     };
-    let (text, fix) = match lack {
-        Some(lack) => (format!("{text}, {lack}"), Some(format!("relevo why {primary}"))),
-        None => (text, (!c.id.starts_with('#')).then(|| SHOW_CONSTRAINTS.to_string())),
+    let remedy = match missing {
+        Some(_) => Some(Remedy::ExplainResource(primary.clone())),
+        None => matches!(origin, ColocationOrigin::Constraint { .. }).then_some(Remedy::ShowConstraints),
     };
-    Reason::new(&c.id, text, fix)
+    let colocation = reason::Colocation { origin, dependent, primary, primary_role: c.primary_role, missing };
+    Reason::new(&c.id, ReasonKind::Colocation(colocation), remedy)
 }
 
-/// Why an action that is wanted cannot run: the scheduler's words made into a sentence.
+/// Why a required action is unrunnable. `why` is the action's reason, as in upstream's transition summary.
 pub(super) fn of_blocked(cluster: &Cluster, task: &str, why: &str) -> Reason {
-    let text = match why {
-        "no quorum" => "this partition has no quorum (no-quorum-policy=stop)".to_string(),
-        "quorum freeze" => "this partition has no quorum (no-quorum-policy=freeze)".to_string(),
-        _ => match why.strip_prefix("unrunnable ") {
-            Some(other) if other.ends_with(" start") => {
-                format!("it comes after {}, which does not run", other.trim_end_matches(" start"))
-            }
-            Some(other) => format!("it waits for: {other}, which cannot be done now"),
-            None => format!("it cannot {task} now: {why}"),
-        },
+    if matches!(why, "no quorum" | "quorum freeze") {
+        let kind = ReasonKind::NoQuorum { freeze: why == "quorum freeze" };
+        return Reason::new(why, kind, Some(Remedy::ShowMissingNodes));
+    }
+    let Some(action) = why.strip_prefix("unrunnable ") else {
+        return Reason::new(why, ReasonKind::Unrunnable { task: task.into(), reason: why.into() }, None);
     };
-    let fix = match why {
-        "no quorum" | "quorum freeze" => Some("corosync-quorumtool   (shows who is missing)".to_string()),
-        _ => why
-            .strip_prefix("unrunnable ")
-            .and_then(|rest| rest.split_whitespace().next())
-            .filter(|other| cluster.find_rsc(other).is_some())
-            .map(|other| format!("relevo why {other}")),
+    let kind = match action.strip_suffix(" start") {
+        Some(resource) => ReasonKind::OrderedAfter { resource: resource.into() },
+        None => ReasonKind::WaitsFor { action: action.into() },
     };
-    Reason::new(why, text, fix)
+    let resource = action.split_whitespace().next().filter(|id| cluster.find_rsc(id).is_some());
+    Reason::new(why, kind, resource.map(|id| Remedy::ExplainResource(id.into())))
 }

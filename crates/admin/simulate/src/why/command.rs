@@ -121,8 +121,8 @@ fn short(decision: &Decision, answers: &[Answer]) -> String {
         out.push('\n');
         let idle = answer.wanted_on.is_none().then(|| obstacle_now(decision, &answer.resource)).flatten();
         if let Some(reason) = answer.reasons.first().or(idle.as_ref()) {
-            let next = reason.fix.as_ref().map(|fix| format!(". Next: {fix}")).unwrap_or_default();
-            out.push_str(&format!("  because {}{next}\n", reason.text));
+            let next = reason.remedy.as_ref().map(|fix| format!(". Next: {fix}")).unwrap_or_default();
+            out.push_str(&format!("  because {}{next}\n", reason.kind));
         }
     }
     out + &displaced(decision, None)
@@ -133,7 +133,7 @@ fn displaced(decision: &Decision, id: Option<&str>) -> String {
     let cluster = &decision.cluster;
     let top = id.and_then(|id| cluster.find_rsc(id)).map(|rsc| &cluster.rscs[cluster.top_of(rsc, true)].id);
     let meant = super::displaced(decision).filter(|one| top.is_none_or(|top| **top == *one.resource));
-    meant.map(|one| format!("{}. Next: {}\n", one.text, one.fix)).collect()
+    meant.map(|one| format!("{one}. Next: {}\n", one.remedy)).collect()
 }
 
 fn json_of(answers: &[Answer]) -> String {
@@ -141,20 +141,16 @@ fn json_of(answers: &[Answer]) -> String {
     format!("{:#}\n", Value::Array(all))
 }
 
-fn reason_json(reason: &Reason) -> Value {
-    json!({ "cause": reason.cause, "text": reason.text, "fix": reason.fix })
-}
-
 fn answer_json(answer: &Answer) -> Value {
     let places = answer.nodes.iter().map(|place| {
         let steps = place
             .steps
             .iter()
-            .map(|step| json!({ "from": step.from, "to": step.to, "reason": reason_json(&step.reason) }));
+            .map(|step| json!({ "from": step.from, "to": step.to, "reason": step.reason.to_json() }));
         json!({
             "node": place.node,
             "chosen": place.chosen,
-            "unusable": place.unusable.as_ref().map(reason_json),
+            "unusable": place.unusable.as_ref().map(Reason::to_json),
             "score": place.score,
             "steps": steps.collect::<Vec<_>>(),
         })
@@ -167,8 +163,8 @@ fn answer_json(answer: &Answer) -> Value {
         "wanted_on": answer.wanted_on,
         "wanted_role": answer.wanted_role,
         "summary": text::headline(answer),
-        "reasons": answer.reasons.iter().map(reason_json).collect::<Vec<_>>(),
+        "reasons": answer.reasons.iter().map(Reason::to_json).collect::<Vec<_>>(),
         "nodes": places.collect::<Vec<_>>(),
-        "fixes": text::fixes(answer),
+        "fixes": text::fixes(answer).iter().map(ToString::to_string).collect::<Vec<_>>(),
     })
 }

@@ -5,6 +5,7 @@
 mod causes;
 mod command;
 mod promotion;
+pub mod reason;
 mod text;
 mod wishes;
 
@@ -12,10 +13,9 @@ use scheduler::{Action, Cluster, Decision, NoQuorum, NodeIx, Role, RscIx, Varian
 
 pub use causes::is_left_over;
 pub use command::main;
-pub use wishes::{Displaced, displaced};
-
-/// Why nothing starts in a cluster that has just been made.
-pub const WITHOUT_DEVICES: &str = "fencing is enabled but no fence device is configured: nothing is started";
+pub use reason::{NodeCondition, Reason, ReasonKind};
+use status::Remedy;
+pub use wishes::{Displaced, Displacement, displaced};
 
 /// Why one primitive is where it is.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -53,18 +53,18 @@ pub struct Step {
     pub to: Option<i32>,
 }
 
-/// A cause in words, and a safe command that removes it or shows more about it.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Reason {
-    /// Id of the constraint or the scheduler's own word.
-    pub cause: String,
-    pub text: String,
-    pub fix: Option<String>,
-}
+impl Place {
+    /// The condition of the node, if it is unusable.
+    fn condition(&self) -> Option<NodeCondition> {
+        match self.unusable.as_ref()?.kind {
+            ReasonKind::Node(condition) => Some(condition),
+            _ => None,
+        }
+    }
 
-impl Reason {
-    fn new(cause: &str, text: impl Into<String>, fix: Option<String>) -> Reason {
-        Reason { cause: cause.to_string(), text: text.into(), fix }
+    /// The reason why the node is unusable, restated as `kind`.
+    fn unusable_as(&self, kind: impl FnOnce(NodeCondition) -> ReasonKind) -> Option<Reason> {
+        Some(Reason { kind: kind(self.condition()?), ..self.unusable.clone()? })
     }
 }
 
@@ -102,16 +102,14 @@ pub fn obstacle(decision: &Decision, id: &str) -> Option<Reason> {
 
 /// What is wrong with the nodes when none can be used; the command is for the first of them.
 fn unusable_all(places: &[Place]) -> Option<Reason> {
-    let all: Vec<(&str, &Reason)> =
-        places.iter().filter_map(|place| Some((place.node.as_str(), place.unusable.as_ref()?))).collect();
-    let (_, first) = all.first()?;
-    let text = if all.iter().all(|(_, reason)| reason.text == first.text) {
-        format!("every node is {}", first.text)
-    } else {
-        let told: Vec<String> = all.iter().map(|(node, reason)| format!("{node}: {}", reason.text)).collect();
-        format!("no node can be used ({})", told.join("; "))
-    };
-    Some(Reason { text, ..(*first).clone() })
+    let all: Vec<_> =
+        places.iter().filter_map(|place| Some((place.node.clone(), place.condition()?))).collect();
+    places.iter().find(|place| place.unusable.is_some())?.unusable_as(|first| {
+        match all.iter().all(|(_, condition)| *condition == first) {
+            true => ReasonKind::AllNodes(first),
+            false => ReasonKind::NoUsableNode(all),
+        }
+    })
 }
 
 /// The same for a cluster as it is now. Where a resource may run is for the user to say: if the node that is left to it is
@@ -121,18 +119,19 @@ pub fn obstacle_now(decision: &Decision, id: &str) -> Option<Reason> {
     let ban = ban(&answer).filter(|_| answer.reasons.is_empty());
     // The instance of a clone that belongs on a node which cannot be used.
     if ban.as_ref().is_some_and(|ban| causes::is_taken(&ban.cause))
-        && let Some((node, away)) =
-            answer.nodes.iter().find_map(|place| Some((&place.node, place.unusable.clone()?)))
+        && let Some(place) = answer.nodes.iter().find(|place| place.unusable.is_some())
     {
-        return Some(Reason { text: format!("{node} is {}", away.text), ..away });
+        return place.unusable_as(|condition| ReasonKind::NamedNode { node: place.node.clone(), condition });
     }
     let wish = ban.filter(|ban| is_wanted(&decision.cluster, ban));
     let awaited = wish.and_then(|wish| {
         let may_run = |place: &&Place| place.score.is_some_and(|score| score > -base::INFINITY);
         let place = answer.nodes.iter().filter(|place| place.unusable.is_some()).find(may_run)?;
-        let away = place.unusable.clone()?;
-        let text = format!("{} is {}, and elsewhere {} forbids it", place.node, away.text, wish.text);
-        Some(Reason { text, ..away })
+        place.unusable_as(|condition| ReasonKind::AllowedNode {
+            node: place.node.clone(),
+            condition,
+            ban: Box::new(wish.kind),
+        })
     });
     awaited.or_else(|| obstacle(decision, id))
 }
@@ -158,14 +157,17 @@ fn ban<'a>(answer: &'a Answer) -> Option<Reason> {
         .filter(|place| place.unusable.is_none() && place.score.is_some_and(|score| score < 0));
     let mut dislikes = shunned
         .filter_map(|place| place.steps.iter().rfind(|step| step.to.unwrap_or(0) < step.from.unwrap_or(0)));
-    let reason = bans.next().or_else(|| dislikes.next())?.reason.clone();
-    // The line stands alone, without the node that a trail has above it.
-    let has_it = |place: &&Place| place.steps.iter().any(|step| step.reason.text == reason.text);
-    let nodes: Vec<&str> = answer.nodes.iter().filter(has_it).map(|place| place.node.as_str()).collect();
-    Some(Reason {
-        text: reason.text.replace("failed there", &format!("failed on {}", nodes.join(", "))),
-        ..reason
-    })
+    let mut reason = bans.next().or_else(|| dislikes.next())?.reason.clone();
+    // The reason is shown on its own, so it has to name the nodes.
+    let affected =
+        answer.nodes.iter().filter(|place| place.steps.iter().any(|step| step.reason.kind == reason.kind));
+    let affected = affected.map(|place| place.node.clone()).collect();
+    if let ReasonKind::Failure { failure, nodes, .. } = &mut reason.kind
+        && !matches!(failure, reason::Failure::Fatal | reason::Failure::Probe)
+    {
+        *nodes = affected;
+    }
+    Some(reason)
 }
 
 /// Whether a ban is a rule that somebody made to last.
@@ -235,26 +237,28 @@ fn unusable(cluster: &Cluster, node: NodeIx) -> Option<Reason> {
         return None;
     }
     let n = &cluster.nodes[node];
-    let name = &n.name;
-    Some(if n.unclean {
-        let fix = match status::may_be_off(cluster, node) {
-            true => format!("pcs stonith confirm {name}   (only when it is powered off for certain)"),
-            false => "pcs status --full   (shows the members and the fencing history)".to_string(),
-        };
-        Reason::new("unclean", "in an unknown state and to be fenced", Some(fix))
+    let name = n.name.to_string();
+    let (cause, condition, remedy) = if n.unclean {
+        let may_be_off = status::may_be_off(cluster, node);
+        (
+            "unclean",
+            NodeCondition::Unclean,
+            Some(if may_be_off { Remedy::ConfirmUnclean(name) } else { Remedy::ShowMembers }),
+        )
     } else if n.is_remote && !n.online {
-        Reason::new("offline", "offline", None)
+        ("offline", NodeCondition::Offline, None)
     } else if n.shutdown {
-        Reason::new("shutdown", "leaving the cluster", None)
+        ("shutdown", NodeCondition::ShuttingDown, None)
     } else if !n.online {
-        Reason::new("offline", "offline", Some(format!("pcs cluster start {name}")))
+        ("offline", NodeCondition::Offline, Some(Remedy::StartNode(name)))
     } else if n.is(nf::FAIL_STANDBY) {
-        Reason::new("fail-standby", "in standby, because an operation with on-fail=standby failed", None)
+        ("fail-standby", NodeCondition::StandbyOnFail, None)
     } else if n.is(nf::STANDBY) {
-        Reason::new("standby", "in standby", Some(format!("pcs node unstandby {name}")))
+        ("standby", NodeCondition::Standby, Some(Remedy::EndStandby(name)))
     } else {
-        Reason::new("maintenance", "in maintenance", Some(format!("pcs node unmaintenance {name}")))
-    })
+        ("maintenance", NodeCondition::Maintenance, Some(Remedy::EndMaintenance(name)))
+    };
+    Some(Reason::new(cause, ReasonKind::Node(condition), remedy))
 }
 
 /// What holds for the resource as a whole, the weightiest first.
@@ -262,31 +266,28 @@ fn reasons(cluster: &Cluster, rsc: RscIx) -> Vec<Reason> {
     let r = &cluster.rscs[rsc];
     let mut found = Vec::new();
     if r.is(rf::REMOVED) {
-        found.push(Reason::new("removed", "it is no longer configured", None));
+        found.push(Reason::new("removed", ReasonKind::Removed, None));
     }
     if cluster.config.stop_all {
-        let fix = "pcs property set stop-all-resources=false".to_string();
-        found.push(Reason::new("stop-all-resources", "stop-all-resources is set", Some(fix)));
+        let remedy = Remedy::SetProperty { name: "stop-all-resources", value: false };
+        found.push(Reason::new("stop-all-resources", ReasonKind::StopAllResources, Some(remedy)));
     }
     if cluster.config.fencing_enabled && !cluster.config.have_fencing {
-        let text = WITHOUT_DEVICES;
-        let fix =
-            "pcs stonith create …   (or, at the risk of split brain, pcs property set stonith-enabled=false)";
-        found.push(Reason::new("no-fencing", text, Some(fix.to_string())));
+        found.push(Reason::new("no-fencing", ReasonKind::NoFenceDevices, Some(Remedy::CreateFenceDevice)));
     } else if !r.is(rf::MANAGED) {
         found.push(unmanaged(cluster, rsc));
     }
     if cluster.is_disabled(rsc) {
-        let fix = format!("pcs resource enable {}", disabled(cluster, rsc));
+        let remedy = Remedy::EnableResource(disabled(cluster, rsc));
         if Role::parse(r.meta.get("target-role")) != Role::Unpromoted {
-            found.push(Reason::new("target-role", "it is disabled (target-role=Stopped)", Some(fix)));
+            found.push(Reason::new("target-role", ReasonKind::Disabled, Some(remedy)));
         } else if r.assigned.is_some() {
-            found.push(Reason::new("target-role", "its target-role is Unpromoted", Some(fix)));
+            found.push(Reason::new("target-role", ReasonKind::TargetUnpromoted, Some(remedy)));
         }
     }
     if r.is(rf::BLOCKED) {
-        let fix = format!("pcs resource cleanup {}", r.xml_id);
-        found.push(Reason::new("blocked", "it is blocked after a failure", Some(fix)));
+        let remedy = Remedy::CleanUpResource(r.xml_id.to_string());
+        found.push(Reason::new("blocked", ReasonKind::Blocked, Some(remedy)));
     }
     found.extend(blocked_actions(cluster, rsc));
     found
@@ -307,15 +308,11 @@ fn disabled(cluster: &Cluster, rsc: RscIx) -> String {
 
 fn unmanaged(cluster: &Cluster, rsc: RscIx) -> Reason {
     if cluster.config.maintenance {
-        let fix = "pcs property set maintenance-mode=false".to_string();
-        return Reason::new("maintenance-mode", "the cluster is in maintenance mode", Some(fix));
+        let remedy = Remedy::SetProperty { name: "maintenance-mode", value: false };
+        return Reason::new("maintenance-mode", ReasonKind::MaintenanceMode, Some(remedy));
     }
     let id = &cluster.rscs[rsc].xml_id;
-    Reason::new(
-        "is-managed",
-        "it is not managed: the cluster leaves it as it is",
-        Some(format!("pcs resource manage {id}")),
-    )
+    Reason::new("is-managed", ReasonKind::Unmanaged, Some(Remedy::ManageResource(id.to_string())))
 }
 
 /// The start (or promotion) that is wanted, if it is. One that cannot run stays marked as optional.

@@ -4,7 +4,8 @@
 use scheduler::{Cluster, Role, at};
 
 use super::wishes::Placed;
-use super::{Reason, causes, collect, reasons};
+use super::{Reason, ReasonKind, causes, collect, reasons};
+use status::Remedy;
 
 /// What forbids the promotion of an instance, or else what weighs most against it or for the promoted `rival`.
 pub(super) fn cause(cluster: &Cluster, own: Placed, rival: Option<Placed>) -> Option<Reason> {
@@ -36,15 +37,15 @@ fn of_agent(cluster: &Cluster, own: Placed, rival: Option<Placed>) -> (i64, Reas
     // Without a score the scheduler counts -1.
     let counted = |score: Option<i64>| score.unwrap_or(-1);
     let (here, there) = (score(cluster, own), rival.and_then(|rival| score(cluster, rival)));
-    let text = match (here, there) {
-        (None, _) => "its agent has given it no promotion score there".to_string(),
-        (Some(here), Some(there)) if here >= 0 => {
-            format!("its agent gives it a lower promotion score there ({here} against {there})")
-        }
-        (Some(here), _) => format!("its agent does not want it promoted there (promotion score {here})"),
+    let kind = match (here, there) {
+        (None, _) => ReasonKind::NoPromotionScore,
+        (Some(own), Some(rival)) if own >= 0 => ReasonKind::LowerPromotionScore { own, rival },
+        (Some(score), _) => ReasonKind::PromotionRefused { score },
     };
-    let fix = "crm_mon -1A   (shows the scores and what else the agent has noted)".to_string();
-    (counted(there).max(0) - counted(here), Reason::new("promotion score", text, Some(fix)))
+    (
+        counted(there).max(0) - counted(here),
+        Reason::new("promotion score", kind, Some(Remedy::ShowPromotionScores)),
+    )
 }
 
 /// What constraints add to the promotion of an instance on its node.

@@ -4,7 +4,10 @@ use std::fmt::Write;
 
 use base::INFINITY;
 
-use super::{Answer, Place, Reason, Step};
+use status::Remedy;
+
+use super::reason::{Colocation, ColocationOrigin};
+use super::{Answer, NodeCondition, Place, Reason, ReasonKind, Step};
 
 /// Width of a score.
 const SCORE_WIDTH: usize = 9;
@@ -21,7 +24,7 @@ fn score(value: Option<i32>) -> String {
 /// The node that was lost with the resource, if that has to wait until it is fenced.
 fn awaited(answer: &Answer) -> Option<&Place> {
     let [node] = answer.active_on.as_slice() else { return None };
-    let is_unclean = |place: &&Place| place.unusable.as_ref().is_some_and(|reason| reason.cause == "unclean");
+    let is_unclean = |place: &&Place| place.condition() == Some(NodeCondition::Unclean);
     answer.nodes.iter().find(|place| place.node == *node).filter(is_unclean)
 }
 
@@ -60,7 +63,7 @@ pub(super) fn headline(answer: &Answer) -> String {
 pub(super) fn answer(answer: &Answer) -> String {
     let mut out = headline(answer) + "\n";
     for reason in &answer.reasons {
-        let _ = writeln!(out, "  because {}", reason.text);
+        let _ = writeln!(out, "  because {}", reason.kind);
     }
     out.push('\n');
     for place in answer.nodes.iter().filter(|place| place.score.is_some() || !place.steps.is_empty()) {
@@ -94,26 +97,32 @@ fn tie(answer: &Answer) -> &'static str {
 fn node(out: &mut String, place: &Place) {
     let mark = if place.chosen { "  ← best" } else { "" };
     let _ = match &place.unusable {
-        Some(reason) => writeln!(out, "  {}: cannot be used, it is {}", place.node, reason.text),
+        Some(reason) => writeln!(out, "  {}: cannot be used, it is {}", place.node, reason.kind),
         None => writeln!(out, "  {}: {}{mark}", place.node, score(place.score)),
     };
     for step in &place.steps {
-        let _ = writeln!(out, "    {:>SCORE_WIDTH$}  {}", score(step.to), step.reason.text);
+        let _ = writeln!(out, "    {:>SCORE_WIDTH$}  {}", score(step.to), step.reason.kind);
     }
 }
 
 /// Commands that would take away what keeps the resource from running, or from running elsewhere.
-pub(super) fn fixes(answer: &Answer) -> Vec<String> {
+pub(super) fn fixes(answer: &Answer) -> Vec<Remedy> {
     let mut all: Vec<&Reason> = answer.reasons.iter().collect();
     for place in answer.nodes.iter().filter(|place| !place.chosen) {
         all.extend(&place.unusable);
         // What goes together keeps itself off a node that cannot be used: that constraint is not the cause.
-        let is_own = |step: &&Step| place.unusable.is_none() || !step.reason.text.starts_with("colocation ");
+        let is_own = |step: &&Step| {
+            place.unusable.is_none()
+                || !matches!(
+                    step.reason.kind,
+                    ReasonKind::Colocation(Colocation { origin: ColocationOrigin::Constraint { .. }, .. })
+                )
+        };
         let bans = place.steps.iter().filter(|step| step.to == Some(-INFINITY)).filter(is_own);
         all.extend(bans.map(|step| &step.reason));
     }
-    let mut found: Vec<String> = Vec::new();
-    for fix in all.into_iter().filter_map(|reason| reason.fix.clone()) {
+    let mut found: Vec<Remedy> = Vec::new();
+    for fix in all.into_iter().filter_map(|reason| reason.remedy.clone()) {
         if !found.contains(&fix) {
             found.push(fix);
         }
@@ -128,9 +137,15 @@ mod tests {
     /// `web` was on n1, which is lost; `db`, which goes with it, keeps it off there.
     #[test]
     fn what_waits_for_a_fencing_says_so() {
-        let reason = |cause: &str, text: &str, fix: &str| Reason::new(cause, text, Some(fix.to_string()));
+        let colocation = Colocation {
+            origin: ColocationOrigin::Constraint { id: "c1".into(), is_negative: false },
+            dependent: "db".into(),
+            primary: "web".into(),
+            primary_role: scheduler::Role::Started,
+            missing: None,
+        };
         let beside = Step {
-            reason: reason("c1", "colocation c1: db with web", "pcs constraint config"),
+            reason: Reason::new("c1", ReasonKind::Colocation(colocation), Some(Remedy::ShowConstraints)),
             from: Some(0),
             to: Some(-INFINITY),
         };
@@ -141,7 +156,8 @@ mod tests {
             unusable,
             score: Some(0),
         };
-        let unclean = reason("unclean", "in an unknown state and to be fenced", "pcs stonith confirm n1");
+        let confirm = Remedy::ConfirmUnclean("n1".into());
+        let unclean = Reason::new("unclean", ReasonKind::Node(NodeCondition::Unclean), Some(confirm.clone()));
         let found = Answer {
             resource: "web".into(),
             agent: "ocf:x:y".into(),
@@ -154,6 +170,6 @@ mod tests {
         };
         let said = "web (ocf:x:y) was on n1, which is lost, and starts on n2 only when n1 has been fenced.";
         assert_eq!(headline(&found), said);
-        assert_eq!(fixes(&found), ["pcs stonith confirm n1"]);
+        assert_eq!(fixes(&found), [confirm]);
     }
 }

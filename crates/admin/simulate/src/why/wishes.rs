@@ -1,19 +1,51 @@
 //! Resources that run, or are promoted, on other nodes than those that their location constraints prefer, and stay there.
 
 use std::collections::BTreeMap;
+use std::fmt;
 
 use scheduler::{Cluster, Decision, NodeIx, Role, RscIx, Variant, rf};
 
-use super::{Answer, Reason, Step, answer, causes, collect, promotion};
+use status::Remedy;
+
+use super::{Answer, Reason, ReasonKind, Step, answer, causes, collect, promotion};
 use crate::what_if::list;
 
 /// A primitive, a group or a clone that is not where it is preferred, or a clone that is promoted nowhere.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Displaced {
     pub resource: String,
-    /// A whole sentence without its end.
-    pub text: String,
-    pub fix: String,
+    pub displacement: Displacement,
+    pub reason: ReasonKind,
+    pub remedy: Remedy,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Displacement {
+    Running { nodes: Vec<String>, preferred: String },
+    Promoted { nodes: Vec<String>, preferred: String },
+    NotPromoted { best: String },
+}
+
+/// One sentence, without the full stop and the remedy.
+impl fmt::Display for Displaced {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self { resource, reason, .. } = self;
+        match &self.displacement {
+            Displacement::Running { nodes, preferred } => {
+                write!(f, "{resource} runs on {}, not on its preferred {preferred}: {reason}", list(nodes))
+            }
+            Displacement::Promoted { nodes, preferred } => {
+                write!(
+                    f,
+                    "{resource} is promoted on {}, not on its preferred {preferred}: {reason}",
+                    list(nodes)
+                )
+            }
+            Displacement::NotPromoted { best } => {
+                write!(f, "{resource} is promoted nowhere, not even on {best}: {reason}")
+            }
+        }
+    }
 }
 
 /// What the constraints give to each node.
@@ -31,7 +63,7 @@ pub fn displaced(decision: &Decision) -> impl Iterator<Item = Displaced> {
     let cluster = &decision.cluster;
     let promotable = cluster.top.iter().filter(|top| cluster.rscs[**top].is(rf::PROMOTABLE));
     let mut all: BTreeMap<RscIx, ByRole> = promotable.map(|top| (*top, ByRole::default())).collect();
-    for location in cluster.locations.iter().filter(|location| !causes::is_own(&location.id)) {
+    for location in cluster.locations.iter().filter(|location| !causes::is_built_in(&location.id)) {
         for (node, slot) in location.nodes.iter().filter(|(_, slot)| slot.score > 0) {
             let wishes = all.entry(cluster.top_of(location.rsc, true)).or_default();
             *wishes.promoted.entry(*node).or_default() += i64::from(slot.score);
@@ -77,8 +109,8 @@ fn passed_over(wishes: &Wishes, having: &[Placed]) -> Option<(NodeIx, Placed)> {
 
 fn one(cluster: &Cluster, top: RscIx, wishes: &ByRole) -> Option<Displaced> {
     let running = placed(cluster, top)?;
-    let names =
-        |all: &[Placed]| list(&all.iter().map(|(_, node)| cluster.node_name(*node)).collect::<Vec<_>>());
+    let name = |node: NodeIx| cluster.node_name(node).to_string();
+    let names = |all: &[Placed]| all.iter().map(|(_, node)| name(*node)).collect();
     let not_running = |best: NodeIx, here: NodeIx| {
         let mut members = Vec::new();
         collect(cluster, top, &mut members);
@@ -90,35 +122,24 @@ fn one(cluster: &Cluster, top: RscIx, wishes: &ByRole) -> Option<Displaced> {
     let promoted: Vec<Placed> = running.iter().filter(is_promoted(true)).copied().collect();
     let has_roles =
         cluster.rscs[top].is(rf::PROMOTABLE) && running.iter().filter(is_promoted(false)).eq(&promoted);
-    let (what, why) = if has_roles && promoted.is_empty() {
+    let (displacement, why) = if has_roles && promoted.is_empty() {
         let best = running.iter().rev().max_by_key(|(_, node)| wishes.promoted.get(node))?;
-        let what = format!("is promoted nowhere, not even on {}", cluster.node_name(best.1));
-        (what, promotion::cause(cluster, *best, None))
+        (Displacement::NotPromoted { best: name(best.1) }, promotion::cause(cluster, *best, None))
     } else if let Some((best, here)) = passed_over(&wishes.promoted, &promoted).filter(|_| has_roles) {
         let why = match running.iter().find(|(_, node)| *node == best) {
             Some(there) => promotion::cause(cluster, *there, Some(here)),
             None => not_running(best, here.1),
         };
-        (
-            format!("is promoted on {}, not on its preferred {}", names(&promoted), cluster.node_name(best)),
-            why,
-        )
+        (Displacement::Promoted { nodes: names(&promoted), preferred: name(best) }, why)
     } else {
         let (best, (_, here)) = passed_over(&wishes.started, &running)?;
-        (
-            format!("runs on {}, not on its preferred {}", names(&running), cluster.node_name(best)),
-            not_running(best, here),
-        )
+        (Displacement::Running { nodes: names(&running), preferred: name(best) }, not_running(best, here))
     };
     let resource = cluster.rscs[top].id.to_string();
     let why = why.map(|reason| of_follower(cluster, top, &reason).unwrap_or(reason));
-    let (why, fix) =
-        why.map_or_else(|| ("other scores weigh more".to_string(), None), |found| (found.text, found.fix));
-    Some(Displaced {
-        text: format!("{resource} {what}: {why}"),
-        fix: fix.unwrap_or_else(|| format!("relevo why {resource}")),
-        resource,
-    })
+    let (reason, remedy) = why.map_or((ReasonKind::OtherScores, None), |why| (why.kind, why.remedy));
+    let remedy = remedy.unwrap_or_else(|| Remedy::ExplainResource(resource.clone()));
+    Some(Displaced { resource, displacement, reason, remedy })
 }
 
 /// Where a colocation holds the resource that another one goes with, the cause is whatever holds that other one.
@@ -128,16 +149,15 @@ fn of_follower(cluster: &Cluster, top: RscIx, reason: &Reason) -> Option<Reason>
         return None;
     }
     let follower = &cluster.rscs[alike().find(|one| cluster.top_of(one.primary, true) == top)?.dependent].id;
-    let text =
-        format!("{follower} would have to go with it ({}), and is better off where it is", reason.cause);
-    Some(Reason::new(&reason.cause, text, Some(format!("relevo why {follower}"))))
+    let kind = ReasonKind::Dependent { resource: follower.to_string(), constraint: reason.cause.clone() };
+    Some(Reason::new(&reason.cause, kind, Some(Remedy::ExplainResource(follower.to_string()))))
 }
 
 /// What is wrong with the preferred node, or else what weighs most against it or for the other one.
 fn cause(answers: &[Answer], here: &str, best: &str) -> Option<Reason> {
     let places = || answers.iter().flat_map(|answer| &answer.nodes);
-    if let Some(away) = places().filter(|place| place.node == best).find_map(|place| place.unusable.clone()) {
-        return Some(Reason { text: format!("that node is {}", away.text), ..away });
+    if let Some(place) = places().find(|place| place.node == best && place.unusable.is_some()) {
+        return place.unusable_as(ReasonKind::PreferredNode);
     }
     if let Some(whole) = answers.first()?.reasons.first() {
         return Some(whole.clone());
@@ -154,8 +174,8 @@ fn cause(answers: &[Answer], here: &str, best: &str) -> Option<Reason> {
     let told =
         holding.chain(against).filter(|(weight, step)| *weight > 0 && causes::explains(&step.reason.cause));
     let reason = told.max_by_key(|(weight, _)| *weight)?.1.reason.clone();
-    Some(match reason.cause.as_str() {
-        "stickiness" => Reason { text: "resource-stickiness holds it where it is".into(), ..reason },
+    Some(match reason.kind {
+        ReasonKind::Stickiness => Reason { kind: ReasonKind::HeldByStickiness, ..reason },
         _ => reason,
     })
 }

@@ -26,6 +26,10 @@ fn device(id: &str, parameters: &[(&str, &str)], meta: &str) -> String {
     )
 }
 
+fn notice_lines(cluster: &Cluster, ask_fencer: impl FnOnce() -> Known) -> Vec<String> {
+    notices(cluster, ask_fencer).iter().map(ToString::to_string).collect()
+}
+
 const OFF: &str = "<nvpair id='s' name='stonith-enabled' value='false'/>";
 
 #[test]
@@ -260,7 +264,7 @@ fn a_node_that_waits_says_since_when_for_what_and_what_a_person_can_do() {
             relevo-lost-since='60' relevo-device='a' relevo-worker='n1'/><st_execute st_target='n2' \
             st_device_action='reboot' st_state='4' st_date='70' exit-reason='jammed' relevo-lost-since='60'/></st_history>";
     let known = Some(Ok(FenceHistory::read(&Document::parse(history).unwrap())));
-    let lines = notices(&cluster, || known);
+    let lines = notice_lines(&cluster, || known);
     assert_eq!(lines.len(), 1, "{lines:?}");
     for part in [
         "n2 waits for its fencing since ",
@@ -269,7 +273,7 @@ fn a_node_that_waits_says_since_when_for_what_and_what_a_person_can_do() {
     ] {
         assert!(lines[0].contains(part), "{lines:?}");
     }
-    assert!(notices(&cluster, || None)[0].contains("it has not begun yet"));
+    assert!(notice_lines(&cluster, || None)[0].contains("it has not begun yet"));
 }
 
 #[test]
@@ -285,6 +289,6 @@ fn confirming_is_not_suggested_for_a_node_that_may_be_running() {
     assert!(member.nodes[node].unclean && !may_be_off(&member, node));
     let mut minority = with(false);
     minority.config.quorate = false;
-    let lines = notices(&minority, || None);
+    let lines = notice_lines(&minority, || None);
     assert!(lines[0].ends_with("It may still be running") && !lines[0].contains("confirm"), "{lines:?}");
 }

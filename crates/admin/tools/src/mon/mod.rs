@@ -195,7 +195,10 @@ fn unserved(shape: &Shape, overview: &Overview) -> Vec<String> {
     } else {
         Vec::new()
     };
-    let all = session::unserved(&overview.cib).into_iter().chain(notices).chain(reasons(overview));
+    let all = session::unserved(&overview.cib)
+        .into_iter()
+        .chain(notices.iter().map(ToString::to_string))
+        .chain(reasons(overview));
     all.map(|found| format!("Warning: {found}")).collect()
 }
 
@@ -210,19 +213,20 @@ fn reasons(overview: &Overview) -> Vec<String> {
     let Ok(picture) = snapshot::Picture::new(&Arc::new(overview.cib.clone()), &outside) else {
         return Vec::new();
     };
-    let next = |fix: Option<&String>| fix.map(|fix| format!(". Next: {fix}")).unwrap_or_default();
+    let next = |fix: Option<&status::Remedy>| fix.map(|fix| format!(". Next: {fix}")).unwrap_or_default();
     // The line about the fencing says that already.
-    let causes =
-        picture.causes().into_iter().filter(|cause| cause.reason.text != simulate::why::WITHOUT_DEVICES);
+    let causes = picture
+        .causes()
+        .into_iter()
+        .filter(|cause| cause.reason.kind != simulate::why::ReasonKind::NoFenceDevices);
     let stopped = causes.map(|snapshot::Cause { reason, stopped, following }| {
         let ids = [stopped, following].concat();
         let verb = if ids.len() == 1 { "does" } else { "do" };
-        format!("{} {verb} not run: {}{}", ids.join(", "), reason.text, next(reason.fix.as_ref()))
+        format!("{} {verb} not run: {reason}{}", ids.join(", "), next(reason.remedy.as_ref()))
     });
-    let displaced = picture.warnings.iter().filter(|warning| warning.code == "displaced");
-    stopped
-        .chain(displaced.map(|warning| format!("{}{}", warning.text, next(warning.fix.as_ref()))))
-        .collect()
+    let displaced =
+        picture.warnings.iter().filter(|warning| matches!(warning.kind, snapshot::WarningKind::Displaced(_)));
+    stopped.chain(displaced.map(|warning| format!("{warning}{}", next(warning.remedy.as_ref())))).collect()
 }
 
 fn deliver(shape: &Shape, text: &str) -> ExitCode {

@@ -3,7 +3,8 @@
 use maud::{Markup, html};
 use snapshot::{Event, Picture, What};
 
-use crate::parts::{act, act_named, command, link, places, state_of, story};
+use crate::parts::{act, act_named, link, places, remedy, state_of, story};
+use crate::translate::Translate;
 use crate::{View, Viewer};
 
 pub(super) fn render(picture: &Picture, view: &View, viewer: &Viewer) -> Markup {
@@ -23,10 +24,10 @@ pub(super) fn render(picture: &Picture, view: &View, viewer: &Viewer) -> Markup 
             ))
         }
         @if let Some(protection) = &picture.protection {
-            div class={ "notice " (if protection.next.is_some() { "warn" } else { "ok" }) } {
-                p { strong { (l.translated(&protection.text)) "." } @if let Some(next) = &protection.next { " " (command(l, next)) } }
+            div class={ "notice " (if protection.remedy.is_some() { "warn" } else { "ok" }) } {
+                p { strong { (protection.verdict.text(l)) "." } @if let Some(next) = &protection.remedy { " " (remedy(l, next)) } }
                 // Who is protected is not asked to give it up.
-                @if protection.next.is_some() && (!devices.is_empty() || !is_off) {
+                @if protection.remedy.is_some() && (!devices.is_empty() || !is_off) {
                     (act_named(viewer, view, "property", &[("name", switch), ("value", value)], if is_off { l.say("Switch it on", "Activarlo") } else { l.say("Go without (for trying only)", "Seguir sin él (solo para probar)") }))
                 }
             }

@@ -3,8 +3,9 @@
 use maud::{Markup, html};
 use snapshot::{Node, NodeState, Picture, Resource};
 
-use crate::parts::{act, act_named, command, link, pill, state_of, story, warning};
+use crate::parts::{act, act_named, link, pill, remedy, state_of, story, warning};
 use crate::phrases::{self, Tone, resource_state};
+use crate::translate::Translate;
 use crate::words::say;
 use crate::{View, Viewer};
 
@@ -46,8 +47,8 @@ pub(super) fn render(picture: &Picture, view: &View, viewer: &Viewer) -> Markup 
                                         (link(&View::Resource(one.id.clone()), &one.id)) " " (state_of(l, one))
                                         @for failure in one.failures.iter().take(1) { p { (failure.text) " (" (failure.node) ")" } }
                                         // What keeps everything from running stands above.
-                                        @if let Some(reason) = one.reason.as_ref().filter(|reason| picture.has_quorum || !reason.text.contains("has no quorum")) {
-                                            p { (l.translated(&reason.text)) "." @if let Some(fix) = &reason.fix { " " (command(l, fix)) } }
+                                        @if let Some(reason) = one.reason.as_ref().filter(|reason| !picture.is_lack_of_quorum(reason)) {
+                                            p { (reason.kind.text(l)) "." @if let Some(fix) = &reason.remedy { " " (remedy(l, fix)) } }
                                         }
                                     }
                                     div.acts {
@@ -105,7 +106,7 @@ fn footing(picture: &Picture, viewer: &Viewer) -> Markup {
                 (pill(if up == all { Tone::Good } else { Tone::Warn }, &say!(l, "links from here: {up} of {all}", "enlaces desde aquí: {up} de {all}")))
             }
             // What it lacks is a warning above.
-            @if picture.protection.as_ref().is_some_and(|protection| protection.next.is_none()) {
+            @if picture.protection.as_ref().is_some_and(|protection| protection.remedy.is_none()) {
                 (pill(Tone::Good, l.say("protected against running twice", "protegido contra la doble ejecución")))
             }
         }

@@ -8,8 +8,9 @@ use simulate::why::{self, Answer};
 use snapshot::{Collection, Event, Picture, Resource, What};
 
 use super::missing;
-use crate::parts::{act, command, link, pairs, places, state_of, story, time};
+use crate::parts::{act, link, pairs, places, remedy, state_of, story, time};
 use crate::phrases;
+use crate::translate::Translate;
 use crate::{Language, Running, View, Viewer};
 
 /// Instances of a clone whose reasons are shown.
@@ -40,7 +41,7 @@ fn row(l: Language, resource: &Resource, depth: usize) -> Markup {
             td { (state_of(l, resource)) @if !resource.is_managed { " " small { (l.say("not managed", "no gestionado")) } } }
             td {
                 (places(l, &resource.places))
-                @if let Some(reason) = resource.reason.as_ref().filter(|_| resource.members.is_empty()) { p { small { (l.translated(&reason.text)) } } }
+                @if let Some(reason) = resource.reason.as_ref().filter(|_| resource.members.is_empty()) { p { small { (reason.kind.text(l)) } } }
             }
             td.soft { (kind(l, resource)) }
         }
@@ -197,10 +198,10 @@ fn why(running: &Running, resource: &Resource, viewer: &Viewer) -> Markup {
 /// A cause in words: the sentence of a rule says more than its id.
 fn cause(l: Language, picture: &Picture, reason: &why::Reason) -> String {
     // That a move has left the rule, or that the other resource runs nowhere, is not in the sentence.
-    let is_the_rule = reason.fix.as_deref().is_some_and(|fix| fix.starts_with("pcs constraint "));
+    let is_the_rule = reason.remedy == Some(status::Remedy::ShowConstraints);
     match picture.constraints.iter().find(|rule| is_the_rule && rule.id == reason.cause) {
         Some(rule) => phrases::constraint(l, rule).trim_end_matches('.').to_string(),
-        None => l.translated(&reason.text),
+        None => reason.kind.text(l),
     }
 }
 
@@ -216,19 +217,19 @@ fn answered(l: Language, picture: &Picture, answer: &Answer) -> Markup {
             }
             ul {
                 @for reason in &answer.reasons {
-                    li { (l.translated(&reason.text)) @if let Some(fix) = &reason.fix { " " (command(l, fix)) } }
+                    li { (reason.kind.text(l)) @if let Some(fix) = &reason.remedy { " " (remedy(l, fix)) } }
                 }
                 @for place in &answer.nodes {
                     // Where no rule says otherwise a score of nothing is given: that explains nothing.
-                    @let steps: Vec<_> = place.steps.iter().filter(|step| step.from != step.to && step.reason.cause != "symmetric_default").collect();
+                    @let steps: Vec<_> = place.steps.iter().filter(|step| step.from != step.to && step.reason.kind != why::ReasonKind::DefaultScore).collect();
                     li {
                         strong { (place.node) } ": "
-                        @if let Some(reason) = &place.unusable { (l.translated(&reason.text)) }
+                        @if let Some(reason) = &place.unusable { (reason.kind.text(l)) }
                         @else if steps.is_empty() { (if place.chosen { l.say("as good as any", "tan bueno como cualquiera") } else { l.say("it could run there as well", "también podría funcionar allí") }) }
                         @for (at, step) in steps.iter().enumerate() {
                             @if at > 0 || place.unusable.is_some() { "; " }
                             (cause(l, picture, &step.reason))
-                            @if step.to == Some(-1_000_000) { " (" (l.say("never there", "nunca allí")) ")" }
+                            @if step.to == Some(-base::INFINITY) { " (" (l.say("never there", "nunca allí")) ")" }
                         }
                     }
                 }

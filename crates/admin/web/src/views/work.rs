@@ -2,7 +2,7 @@
 
 use maud::{Markup, html};
 
-use crate::parts::{command, link, pill};
+use crate::parts::{link, pill};
 use crate::phrases::Tone;
 use crate::{View, Viewer};
 
@@ -20,7 +20,7 @@ pub(crate) fn render(id: &str, viewer: &Viewer) -> Markup {
             h1 { (work.title(l)) }
             @if !work.has_ended { (pill(Tone::Busy, &format!("{} {}", l.say("under way", "en curso"), work.since(l, viewer.now_s)))) }
         }
-        p { (command(l, &work.command)) }
+        p { code { (work.command) } }
         section.panel {
             // Only what is new is read out: a node at a time.
             ul.rows aria-live="polite" aria-atomic="false" aria-label=(l.say("How far it is", "Cómo va")) {

@@ -580,8 +580,8 @@ fn obstacle(doc: &Document, resource: &str) -> Option<String> {
     let options = scheduler::Options { now_s: sys::clock::now_s(), zone, trail: true, ..Default::default() };
     let decision = scheduler::schedule(doc, &options).ok()?;
     let reason = simulate::why::obstacle_now(&decision, resource)?;
-    let next = reason.fix.map(|fix| format!("; next: {fix}")).unwrap_or_default();
-    Some(format!("{}{next}", reason.text))
+    let next = reason.remedy.as_ref().map(|fix| format!("; next: {fix}")).unwrap_or_default();
+    Some(format!("{reason}{next}"))
 }
 
 /// The resources that an id stands for: itself, or what has the tag.

@@ -193,9 +193,11 @@ fn full(context: &mut Context<'_>, words: &[String]) -> Outcome {
     let mut cluster = unpack(&overview);
     let fencing = status::fencing::known(overview.fence_history("pcs"));
     let mut warnings = warnings::of_configuration(&overview.cib, has_sbd);
+    let mut notices = Vec::new();
     if overview.manager.is_some() {
         warnings.extend(status::unserved(&overview.cib).iter().map(ToString::to_string));
-        warnings.extend(status::notices(&cluster, || fencing.clone()));
+        notices = status::notices(&cluster, || fencing.clone());
+        warnings.extend(notices.iter().map(ToString::to_string));
     }
     let items = status::sections(&mut cluster, &show, &sections, &Outside { fencing, ..Outside::default() });
     // The list of bans has needed them already.
@@ -206,7 +208,7 @@ fn full(context: &mut Context<'_>, words: &[String]) -> Outcome {
     if let Some(daemons) = &daemons {
         // The services of the cluster stand first.
         let is_started = daemons.iter().take(2).all(|(_, is_enabled)| *is_enabled);
-        warnings.extend(warnings::of_running_cluster(context, &overview.cib, is_started, &warnings));
+        warnings.extend(warnings::of_running_cluster(context, &overview.cib, is_started, &notices));
     }
     if !warnings.is_empty() {
         lines.push(String::new());
@@ -311,7 +313,9 @@ fn shown_resources(context: &mut Context<'_>, words: &[String], stonith: bool) -
     }
     if stonith && overview.manager.is_some() {
         let history = || status::fencing::known(overview.fence_history("pcs"));
-        status::notices(&unpack(&overview), history).into_iter().for_each(|notice| context.warn(notice));
+        status::notices(&unpack(&overview), history)
+            .into_iter()
+            .for_each(|notice| context.warn(notice.to_string()));
     }
     Ok(())
 }

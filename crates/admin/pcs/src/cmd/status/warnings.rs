@@ -9,6 +9,9 @@ use cib_model::find;
 use cib_model::iso8601::Zone;
 use pacemaker_client::LostChanges;
 use scheduler::{Cluster, Level};
+use simulate::why::ReasonKind;
+use status::protection::{Gap, Verdict};
+use status::{Notice, Remedy};
 use xml::{Document, Element};
 
 use crate::cmd::qdevice::member;
@@ -94,21 +97,10 @@ pub(super) fn of_running_cluster(
     context: &mut Context<'_>,
     cib: &Document,
     is_started: bool,
-    said: &[String],
+    notices: &[Notice],
 ) -> Vec<String> {
-    // What is said of the fencing that lacks it need not be said of the device as well, and what keeps everything from
-    // running not of each resource.
-    let is_all_down = said.iter().any(|warning| warning.starts_with("Services do not start"));
-    let is_said = |line: &String| {
-        if is_all_down && line.contains(simulate::why::WITHOUT_DEVICES) {
-            return true;
-        }
-        let device = line.split(" does not run").next().unwrap_or_default();
-        said.iter().any(|warning| warning.contains(&format!(" {device} does not work (")))
-    };
     let stays_off = if is_started { None } else { context.local_node().ok() };
-    let mut found = advice(cib, snapshot::live::votes(), stays_off);
-    found.retain(|line| !is_said(line));
+    let mut found = advice(cib, snapshot::live::votes(), stays_off, notices);
     found.extend(silent_device(context));
     found.extend(pacemaker_client::lost_changes().iter().map(lost_changes));
     found
@@ -116,36 +108,54 @@ pub(super) fn of_running_cluster(
 
 /// Why resources that should run do not, with the command that would change it, those with one cause together; then what
 /// will go wrong when the next node fails.
-fn advice(cib: &Document, votes: Option<snapshot::Votes>, stays_off: Option<String>) -> Vec<String> {
+fn advice(
+    cib: &Document,
+    votes: Option<snapshot::Votes>,
+    stays_off: Option<String>,
+    notices: &[Notice],
+) -> Vec<String> {
     let zone = Zone::Local(sys::clock::utc_offset_s);
     let now_s = sys::clock::now_s();
     let outside = snapshot::Outside { now_s, zone, votes, stays_off, ..snapshot::Outside::default() };
     let Ok(picture) = snapshot::Picture::new(&std::sync::Arc::new(cib.clone()), &outside) else {
         return Vec::new();
     };
-    // What keeps everything from running is said once.
-    let is_own = |reason: &snapshot::Reason| picture.has_quorum || !reason.text.contains("has no quorum");
-    let causes: Vec<_> = picture.causes().into_iter().filter(|cause| is_own(cause.reason)).collect();
-    let line = |snapshot::Cause { reason, stopped, following }: &snapshot::Cause<'_>| {
-        // The command names the first of several.
-        let is_enough = |fix: &&String| stopped.len() == 1 || stopped.iter().all(|id| !fix.contains(id));
-        let next = reason.fix.as_ref().filter(is_enough);
-        let ids: Vec<&str> = stopped.iter().chain(following).copied().collect();
-        let verb = if ids.len() == 1 { "does" } else { "do" };
-        let next = next.map(|fix| format!(". Next: {fix}")).unwrap_or_default();
-        format!("{} {verb} not run: {}{next}", ids.join(", "), reason.text)
-    };
-    // A command that was named for what does not run need not be named again.
-    let is_new = |warning: &&snapshot::Warning| {
-        warning.fix.is_none() || causes.iter().all(|cause| cause.reason.fix != warning.fix)
-    };
-    let foreseen: Vec<_> =
-        picture.warnings.iter().filter(|warning| warning.is_for_status()).filter(is_new).collect();
-    let foreseen = foreseen.into_iter().map(|warning| match &warning.fix {
-        Some(fix) => format!("{}. Next: {fix}", warning.text),
-        None => warning.text.clone(),
+    // What a notice or warning reports already is not repeated for each resource.
+    let verdict = notices.iter().find_map(|notice| match notice {
+        Notice::Unprotected(protection) => Some(&protection.verdict),
+        Notice::Pending(_) => None,
     });
-    causes.iter().map(line).chain(foreseen).collect()
+    let is_reported =
+        |reason: &ReasonKind| verdict == Some(&Verdict::NoDevices) && *reason == ReasonKind::NoFenceDevices;
+    let is_failed_device = |ids: &[&str]| matches!(verdict, Some(Verdict::Unfenceable { gap: Gap::Failed { device, .. }, .. }) if ids == [device]);
+    let causes: Vec<_> =
+        picture.causes().into_iter().filter(|cause| !picture.is_lack_of_quorum(cause.reason)).collect();
+    let next = |remedy: Option<&Remedy>| remedy.map(|remedy| format!(". Next: {remedy}")).unwrap_or_default();
+    let stopped = causes.iter().filter_map(|snapshot::Cause { reason, stopped, following }| {
+        // A command for one of several resources would not be enough.
+        let is_enough = |remedy: &&Remedy| {
+            stopped.len() == 1 || remedy.resource().is_none_or(|id| !stopped.contains(&id))
+        };
+        let ids = [stopped.as_slice(), following].concat();
+        let verb = if ids.len() == 1 { "does" } else { "do" };
+        let line = format!(
+            "{} {verb} not run: {reason}{}",
+            ids.join(", "),
+            next(reason.remedy.as_ref().filter(is_enough))
+        );
+        (!is_reported(&reason.kind) && !is_failed_device(&ids)).then_some(line)
+    });
+    let is_new = |warning: &&snapshot::Warning| {
+        let has_new_remedy =
+            warning.remedy.is_none() || causes.iter().all(|cause| cause.reason.remedy != warning.remedy);
+        warning.is_for_status() && has_new_remedy && !warning.reason().is_some_and(is_reported)
+    };
+    let risks = picture
+        .warnings
+        .iter()
+        .filter(is_new)
+        .map(|warning| format!("{warning}{}", next(warning.remedy.as_ref())));
+    stopped.chain(risks).collect()
 }
 
 fn lost_changes(lost: &LostChanges) -> String {
@@ -236,7 +246,7 @@ mod tests {
             state("1"),
             state("2")
         );
-        let lines = advice(&Document::parse(&text).unwrap(), None, None);
+        let lines = advice(&Document::parse(&text).unwrap(), None, None, &[]);
         assert_eq!(lines.len(), 1, "{lines:?}");
         assert!(
             lines[0].starts_with("a does not run: ") && lines[0].ends_with("Next: pcs resource clear a"),

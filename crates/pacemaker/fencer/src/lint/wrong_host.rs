@@ -5,11 +5,11 @@ use std::collections::BTreeMap;
 
 use xml::Element;
 
-use crate::advice::{Mistake, Next};
+use super::{Finding, Fix, Problem};
 use crate::parameters::{Parameters, harmless_word, host_pairs, hosts};
 
 /// Agents that talk to the mainboard of one host: whatever node they are asked for, it is that one that they switch off.
-const OF_ONE_HOST: [&str; 20] = [
+const SINGLE_HOST_AGENTS: [&str; 20] = [
     "fence_alom",
     "fence_amt",
     "fence_drac",
@@ -32,8 +32,8 @@ const OF_ONE_HOST: [&str; 20] = [
     "fence_rsb",
 ];
 
-pub(crate) fn is_of_one_host(agent: &str) -> bool {
-    OF_ONE_HOST.contains(&agent)
+pub(crate) fn is_single_host_agent(agent: &str) -> bool {
+    SINGLE_HOST_AGENTS.contains(&agent)
 }
 
 struct Known<'a> {
@@ -71,16 +71,16 @@ impl<'a> Known<'a> {
     fn host(&self) -> Option<[Option<&str>; 4]> {
         let takes_plugs = self.value(&["port_as_ip"]).is_some() || !self.map.is_empty();
         let address = self.value(&["ip", "ipaddr"]);
-        (is_of_one_host(self.agent) && !takes_plugs && address.is_some()).then(|| {
+        (is_single_host_agent(self.agent) && !takes_plugs && address.is_some()).then(|| {
             [address, self.value(&["ipport"]), self.value(&["plug", "port"]), self.value(&["systems_uri"])]
         })
     }
 }
 
 /// All mistakes of this kind in the fence devices of a cluster, given as `<primitive>`.
-pub fn traps<'a>(devices: impl Iterator<Item = Element<'a>>) -> Vec<Mistake> {
+pub fn check_targets<'a>(devices: impl Iterator<Item = Element<'a>>) -> Vec<Finding> {
     let all: Vec<Known<'_>> = devices.filter_map(Known::read).collect();
-    let mut found: Vec<Mistake> = all.iter().flat_map(own).collect();
+    let mut found: Vec<Finding> = all.iter().flat_map(own).collect();
     for (place, device) in all.iter().enumerate() {
         let Some(host) = device.host() else { continue };
         let is_other = |other: &&Known<'_>| {
@@ -89,16 +89,13 @@ pub fn traps<'a>(devices: impl Iterator<Item = Element<'a>>) -> Vec<Mistake> {
         let earlier = all.iter().take(place).find(is_other);
         if let Some(other) = earlier.filter(|_| !device.nodes.is_empty()) {
             let address = host[0].unwrap_or_default();
-            found.push(Mistake {
-                text: format!(
-                    "{} and {} have the same address {address}, and are for different nodes ({} and {}): the wrong one \
-                     would be switched off",
-                    other.id,
-                    device.id,
-                    other.nodes.join(", "),
-                    device.nodes.join(", ")
-                ),
-                next: Next::set(device.id, "ip", "ADDRESS"),
+            found.push(Finding {
+                problem: Problem::SharedAddress {
+                    devices: [other.id.into(), device.id.into()],
+                    address: address.into(),
+                    targets: [other.nodes.clone(), device.nodes.clone()],
+                },
+                fix: Fix::set(device.id, "ip", "ADDRESS"),
             });
         }
     }
@@ -106,15 +103,13 @@ pub fn traps<'a>(devices: impl Iterator<Item = Element<'a>>) -> Vec<Mistake> {
 }
 
 /// What is wrong with a device by itself.
-fn own(device: &Known<'_>) -> Vec<Mistake> {
+fn own(device: &Known<'_>) -> Vec<Finding> {
     let (id, mut found) = (device.id, Vec::new());
     for action in ["off", "reboot"] {
         if let Some(word) = harmless_word(&device.parameters, action) {
-            found.push(Mistake {
-                text: format!(
-                    "pcmk_{action}_action={word} of {id} switches nothing off, so {id} is not used"
-                ),
-                next: Next::set(id, &format!("pcmk_{action}_action"), action),
+            found.push(Finding {
+                problem: Problem::HarmlessAction { device: id.into(), action, value: word.to_string() },
+                fix: Fix::set(id, &format!("pcmk_{action}_action"), action),
             });
         }
     }
@@ -126,12 +121,13 @@ fn own(device: &Known<'_>) -> Vec<Mistake> {
                     format!("{name}:{}", if name == node { "PLUG" } else { plug })
                 };
                 let map = device.map.iter().map(of).collect::<Vec<_>>().join(";");
-                found.push(Mistake {
-                    text: format!(
-                        "pcmk_host_map of {id} has the same plug {plug} for {other} and {node}: the wrong one would be \
-                         switched off"
-                    ),
-                    next: Next::set(id, "pcmk_host_map", &format!("\"{map}\"")),
+                found.push(Finding {
+                    problem: Problem::SharedPort {
+                        device: id.into(),
+                        port: plug.clone(),
+                        nodes: [other.into(), node.clone()],
+                    },
+                    fix: Fix::set(id, "pcmk_host_map", &format!("\"{map}\"")),
                 });
             }
             _ => {}
@@ -141,16 +137,13 @@ fn own(device: &Known<'_>) -> Vec<Mistake> {
         && device.nodes.len() != 1
         && device.value(&["pcmk_host_check"]).is_none()
     {
-        let whom = match device.nodes.as_slice() {
-            [] => "says so of no node, so it is taken to be for each".to_string(),
-            nodes => format!("is for {}", nodes.join(", ")),
-        };
-        found.push(Mistake {
-            text: format!(
-                "{id} switches off one host, the one with the address {address}, and {whom}: the wrong one would be \
-                 switched off"
-            ),
-            next: Next::set(id, "pcmk_host_list", "NODE"),
+        found.push(Finding {
+            problem: Problem::SingleHostAgent {
+                device: id.into(),
+                address: address.into(),
+                targets: device.nodes.clone(),
+            },
+            fix: Fix::set(id, "pcmk_host_list", "NODE"),
         });
     }
     found
@@ -159,7 +152,7 @@ fn own(device: &Known<'_>) -> Vec<Mistake> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::advice::Shell;
+    use crate::lint::Shell;
 
     /// Id, agent and options.
     type Device = (&'static str, &'static str, &'static str);
@@ -172,7 +165,7 @@ mod tests {
             format!("<primitive id='{id}' type='{agent}'><instance_attributes id='{id}-i'>{pairs}</instance_attributes></primitive>")
         });
         let doc = xml::Document::parse(&format!("<r>{}</r>", primitives.collect::<String>())).unwrap();
-        traps(doc.root_element().children()).iter().map(|trap| trap.told(Shell::Pcs)).collect()
+        check_targets(doc.root_element().children()).iter().map(|trap| trap.told(Shell::Pcs)).collect()
     }
 
     #[test]

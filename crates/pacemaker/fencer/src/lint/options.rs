@@ -3,11 +3,10 @@
 
 use xml::{Document, Element};
 
-use crate::advice::{Mistake, Next};
+use super::{Finding, Fix, LevelProblem, Problem, check_targets};
 use crate::device::HOST_CHECKS;
 use crate::parameters::{host_map, host_pairs, hosts, seconds, with_semicolons};
 use crate::topology::Topology;
-use crate::traps::traps;
 
 /// What an agent says that it knows.
 #[derive(Debug, Clone, Default)]
@@ -23,16 +22,16 @@ pub fn new_mistakes(
     after: &Document,
     nodes: impl Fn(&Document) -> Vec<String>,
     agent: impl Fn(&str) -> Option<AgentWords>,
-) -> Vec<Mistake> {
+) -> Vec<Finding> {
     let old = mistakes(before, &nodes(before));
     let new = mistakes(after, &nodes(after)).into_iter().filter(|mistake| !old.contains(mistake));
     new.chain(strange_words(before, after, agent)).collect()
 }
 
 /// What is wrong with the options that the fencer reads, and with its levels.
-fn mistakes(cib: &Document, nodes: &[String]) -> Vec<Mistake> {
+fn mistakes(cib: &Document, nodes: &[String]) -> Vec<Finding> {
     let of_devices = devices(cib).flat_map(|device| of_device(device, nodes));
-    traps(devices(cib)).into_iter().chain(of_devices).chain(of_levels(cib, nodes)).collect()
+    check_targets(devices(cib)).into_iter().chain(of_devices).chain(of_levels(cib, nodes)).collect()
 }
 
 fn devices(cib: &Document) -> impl Iterator<Item = Element<'_>> {
@@ -48,14 +47,8 @@ fn options(device: Element<'_>) -> impl Iterator<Item = (&str, &str)> {
     pairs.filter(|(_, value)| !value.is_empty())
 }
 
-fn quoted(items: impl IntoIterator<Item = impl AsRef<str>>) -> String {
-    let mut all: Vec<String> = items.into_iter().map(|item| format!("'{}'", item.as_ref())).collect();
-    all.sort();
-    all.join(", ")
-}
-
-fn did_you_mean<'a>(word: &str, known: impl IntoIterator<Item = &'a str>) -> String {
-    base::nearest(word, known).map(|near| format!(" (did you mean '{near}'?)")).unwrap_or_default()
+fn nearest<'a>(word: &str, known: impl IntoIterator<Item = &'a str>) -> Option<String> {
+    base::nearest(word, known).map(str::to_string)
 }
 
 /// Words for a device's agent that were not there before, and that it does not know: it would refuse them when a node is
@@ -64,7 +57,7 @@ fn strange_words(
     before: &Document,
     after: &Document,
     agent: impl Fn(&str) -> Option<AgentWords>,
-) -> Vec<Mistake> {
+) -> Vec<Finding> {
     fn words(device: Element<'_>) -> Vec<(&str, &str)> {
         let is_word = |name: &str| {
             name == "pcmk_host_argument" || name.starts_with("pcmk_") && name.ends_with("_action")
@@ -80,32 +73,32 @@ fn strange_words(
         // Only then is it worth to run the agent.
         let Some(known) = (!new.is_empty()).then(|| agent(kind)).flatten() else { continue };
         for (name, value) in new {
-            let (known, what) = match name {
-                "pcmk_host_argument" if value.eq_ignore_ascii_case("none") => continue,
-                "pcmk_host_argument" => (&known.options, "option"),
-                _ => (&known.actions, "action"),
-            };
-            if !known.iter().any(|word| word == value) {
-                let near = did_you_mean(value, known.iter().map(String::as_str));
-                found.push(Mistake {
-                    text: format!("{name} of '{id}' is '{value}', which is no {what} of {kind}{near}"),
-                    next: Next::Describe { agent: kind.into() },
-                });
+            let is_option = name == "pcmk_host_argument";
+            let known = if is_option { &known.options } else { &known.actions };
+            if is_option && value.eq_ignore_ascii_case("none") || known.iter().any(|word| word == value) {
+                continue;
             }
+            let near = nearest(value, known.iter().map(String::as_str));
+            let [device, option, value, agent] = [id, name, value, kind].map(str::to_string);
+            let problem = match is_option {
+                true => Problem::UnknownAgentOption { device, option, value, agent, near },
+                false => Problem::UnknownAgentAction { device, option, value, agent, near },
+            };
+            found.push(Finding { problem, fix: Fix::Describe { agent: kind.into() } });
         }
     }
     found
 }
 
 /// Levels for nobody, or of nothing: the node that is meant is fenced by any device, or by none.
-fn of_levels(cib: &Document, nodes: &[String]) -> Vec<Mistake> {
+fn of_levels(cib: &Document, nodes: &[String]) -> Vec<Finding> {
     let topology = cib.root_element().path(&["configuration", "fencing-topology"]);
     let levels = topology.into_iter().flat_map(|all| all.children_named("fencing-level"));
     let ids: Vec<&str> = devices(cib).filter_map(|device| device.attr("id")).collect();
     levels.flat_map(|level| of_level(level, nodes, &ids)).collect()
 }
 
-fn of_level(level: Element<'_>, nodes: &[String], devices: &[&str]) -> Vec<Mistake> {
+fn of_level(level: Element<'_>, nodes: &[String], devices: &[&str]) -> Vec<Finding> {
     let index = level.attr("index").unwrap_or_default();
     let (whom, target) = match (level.attr("target"), level.attr("target-pattern")) {
         (Some(node), _) => (node, node.to_string()),
@@ -113,39 +106,40 @@ fn of_level(level: Element<'_>, nodes: &[String], devices: &[&str]) -> Vec<Mista
         // The attribute may be given to a node later.
         (None, None) => return Vec::new(),
     };
-    let mistake = |text: String| Mistake {
-        text: format!("Fencing level {index} for '{whom}' {text}"),
-        next: Next::RemoveLevel { index: index.into(), target: target.clone() },
+    let mistake = |problem| Finding {
+        problem: Problem::Level { index: index.into(), target: whom.into(), problem },
+        fix: Fix::RemoveLevel { index: index.into(), target: target.clone() },
     };
     let mut found = Vec::new();
     let mut own = Topology::default();
     let is_read = own.add(level).is_ok();
     if level.attr("target").is_none() && !is_read {
-        found.push(mistake("counts for nothing, as that is no regular expression".into()));
+        found.push(mistake(LevelProblem::InvalidPattern));
     } else if is_read && !nodes.is_empty() && nodes.iter().all(|node| own.of(node, |_, _| false).is_none()) {
-        found.push(mistake(format!("is for none of the nodes {}", quoted(nodes))));
+        found.push(mistake(LevelProblem::NoTarget { nodes: nodes.to_vec() }));
     }
     let named = level.attr("devices").unwrap_or_default().split(',').map(str::trim);
     let is_strange = |name: &&str| !name.is_empty() && !devices.contains(name) && *name != crate::WATCHDOG;
     found.extend(named.filter(is_strange).map(|name| {
-        let near = did_you_mean(name, devices.iter().copied());
-        mistake(format!("names '{name}', which is no fence device{near}, and always fails"))
+        mistake(LevelProblem::UnknownDevice {
+            device: name.into(),
+            near: nearest(name, devices.iter().copied()),
+        })
     }));
     found
 }
 
-fn of_device(device: Element<'_>, known: &[String]) -> Vec<Mistake> {
+fn of_device(device: Element<'_>, known: &[String]) -> Vec<Finding> {
     let id = device.attr("id").unwrap_or_default();
     let value = |wanted: &str| options(device).find(|(name, _)| *name == wanted).map(|(_, value)| value);
-    let set = |option: &str, value: &str| Next::set(id, option, value);
+    let set = |option: &str, value: &str| Fix::set(id, option, value);
     let (map, bad) = value("pcmk_host_map").map(host_map).unwrap_or_default();
     let listed = value("pcmk_host_list").map(hosts).unwrap_or_default();
-    let mut found: Vec<Mistake> = Vec::new();
+    let mut found: Vec<Finding> = Vec::new();
     let right = value("pcmk_host_map").and_then(with_semicolons).unwrap_or("NODE:PLUG;NODE:PLUG".into());
     for mapping in bad {
-        let text =
-            format!("pcmk_host_map of '{id}': '{}' is not NODE:PLUG and counts for nothing", mapping.0);
-        found.push(Mistake { text, next: set("pcmk_host_map", &format!("\"{right}\"")) });
+        let problem = Problem::MalformedMapping { device: id.into(), mapping: mapping.0 };
+        found.push(Finding { problem, fix: set("pcmk_host_map", &format!("\"{right}\"")) });
     }
     // One delay for each node, or one for all.
     let delays = value("pcmk_delay_base").unwrap_or_default().split([';', ' ', '\t']);
@@ -159,19 +153,17 @@ fn of_device(device: Element<'_>, known: &[String]) -> Vec<Mistake> {
     }
     if let Some(check) = value("pcmk_host_check") {
         if !HOST_CHECKS.iter().any(|word| word.eq_ignore_ascii_case(check)) {
-            let text = format!(
-                "pcmk_host_check of '{id}' is '{check}' and none of {}, so the device is for no node{}",
-                quoted(HOST_CHECKS),
-                did_you_mean(check, HOST_CHECKS)
-            );
-            found.push(Mistake { text, next: set("pcmk_host_check", "WORD") });
+            let problem = Problem::UnknownHostCheck {
+                device: id.into(),
+                value: check.into(),
+                near: nearest(check, HOST_CHECKS),
+            };
+            found.push(Finding { problem, fix: set("pcmk_host_check", "WORD") });
         } else if check.eq_ignore_ascii_case("static-list")
             && value("pcmk_host_map").or(value("pcmk_host_list")).is_none()
         {
-            let text = format!(
-                "pcmk_host_check of '{id}' is '{check}', and there is no list, so the device is for no node"
-            );
-            found.push(Mistake { text, next: set("pcmk_host_list", &format!("\"{}\"", known.join(" "))) });
+            let problem = Problem::MissingHostList { device: id.into(), value: check.into() };
+            found.push(Finding { problem, fix: set("pcmk_host_list", &format!("\"{}\"", known.join(" "))) });
         }
     }
     found.extend(named_twice(id, value("pcmk_host_map").unwrap_or_default()));
@@ -180,18 +172,20 @@ fn of_device(device: Element<'_>, known: &[String]) -> Vec<Mistake> {
 }
 
 /// Of a node with two plugs the last one counts; mostly another node is meant by one of them.
-fn named_twice(id: &str, map: &str) -> Vec<Mistake> {
+fn named_twice(id: &str, map: &str) -> Vec<Finding> {
     let mut seen: Vec<(String, String)> = Vec::new();
     let mut found = Vec::new();
     for (node, plug) in host_pairs(map).0 {
         let twin = seen.iter().find(|(known, other)| known.eq_ignore_ascii_case(&node) && *other != plug);
         if let Some((_, other)) = twin {
             let map = format!("\"NODE:{other};{node}:{plug}\"");
-            found.push(Mistake {
-                text: format!(
-                    "pcmk_host_map of '{id}' names '{node}' twice, and its plug {other} counts for nothing"
-                ),
-                next: Next::set(id, "pcmk_host_map", &map),
+            found.push(Finding {
+                problem: Problem::NodeMappedTwice {
+                    device: id.into(),
+                    node: node.clone(),
+                    ignored_port: other.clone(),
+                },
+                fix: Fix::set(id, "pcmk_host_map", &map),
             });
         }
         seen.push((node, plug));
@@ -200,7 +194,7 @@ fn named_twice(id: &str, map: &str) -> Vec<Mistake> {
 }
 
 /// Names in an option that no node has, each with the option as it was probably meant.
-fn strangers(id: &str, option: &str, value: &str, names: &[String], known: &[String]) -> Vec<Mistake> {
+fn strangers(id: &str, option: &str, value: &str, names: &[String], known: &[String]) -> Vec<Finding> {
     let is_named = |node: &&String| names.iter().any(|name| name.eq_ignore_ascii_case(node));
     // Who is named already was not meant by another name.
     let mut free: Vec<&String> = known.iter().filter(|node| !is_named(node)).collect();
@@ -214,14 +208,15 @@ fn strangers(id: &str, option: &str, value: &str, names: &[String], known: &[Str
         })
         .collect();
     let (nodes, right) = match wrong.iter().all(|(_, meant)| meant.is_some()) {
-        true => (String::new(), format!("\"{}\"", renamed(option, value, &wrong))),
-        false => (format!("; the nodes are {}", quoted(known)), "…".to_string()),
+        true => (Vec::new(), format!("\"{}\"", renamed(option, value, &wrong))),
+        false => (known.to_vec(), "…".to_string()),
     };
     let mistake = |(name, meant): &(&String, Option<&str>)| {
-        let near = meant.map_or(String::new(), |node| format!(" (did you mean '{node}'?)"));
-        Mistake {
-            text: format!("{option} of '{id}' names '{name}', which is no node of this cluster{near}{nodes}"),
-            next: Next::set(id, option, &right),
+        let [device, name] = [id, name].map(str::to_string);
+        let (near, nodes) = (meant.map(str::to_string), nodes.clone());
+        Finding {
+            problem: Problem::UnknownNode { device, option: option.into(), name, near, nodes },
+            fix: Fix::set(id, option, &right),
         }
     };
     wrong.iter().map(mistake).collect()
@@ -244,31 +239,32 @@ fn renamed(option: &str, value: &str, names: &[(&String, Option<&str>)]) -> Stri
 }
 
 /// A time or a number that cannot be read: the default would count, and nobody would know.
-fn number(id: &str, name: &str, value: &str) -> Option<Mistake> {
+fn number(id: &str, name: &str, value: &str) -> Option<Finding> {
     let own = name.strip_prefix("pcmk_")?;
     let is_time = |text: &str| seconds(text).is_some();
-    let (is_right, what, example) = if own == "delay_base" {
-        // One time, or one for each node.
+    let (is_valid, is_duration, example) = if own == "delay_base" {
+        // One delay for all nodes, or one for each node.
         let mut parts = value.split([';', ' ', '\t']).filter(|part| !part.is_empty());
-        let is_right = parts.all(|part| is_time(part.split_once(':').map_or(part, |(_, time)| time)));
-        (is_right, "a time", "5s")
+        (parts.all(|part| is_time(part.split_once(':').map_or(part, |(_, time)| time))), true, "5s")
     } else if own == "delay_max" || own.ends_with("_timeout") {
-        (is_time(value), "a time", "60s")
+        (is_time(value), true, "60s")
     } else if own == "action_limit" || own.ends_with("_retries") {
-        (value.trim().parse::<i32>().is_ok(), "a number", "2")
+        (value.trim().parse::<i32>().is_ok(), false, "2")
     } else {
         return None;
     };
-    (!is_right).then(|| Mistake {
-        text: format!("{name} of '{id}' is '{value}', which is not {what} and counts for nothing"),
-        next: Next::set(id, name, example),
-    })
+    let [device, option, value] = [id, name, value].map(str::to_string);
+    let problem = match is_duration {
+        true => Problem::InvalidDuration { device, option, value },
+        false => Problem::InvalidNumber { device, option, value },
+    };
+    (!is_valid).then(|| Finding { problem, fix: Fix::set(id, name, example) })
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::advice::Shell;
+    use crate::lint::Shell;
 
     fn cib(resources: &str, levels: &str) -> Document {
         let text = format!(

@@ -1,0 +1,343 @@
+//! The reasons why a resource runs, or does not run, on a node, and their English text.
+
+use std::fmt;
+
+use scheduler::Role;
+use serde_json::{Value, json};
+use status::Remedy;
+
+/// A reason, and a safe command that removes it or shows more about it. `Display` omits the command.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Reason {
+    /// The id of a constraint, or the scheduler's name for a built-in cause.
+    pub cause: String,
+    pub kind: ReasonKind,
+    pub remedy: Option<Remedy>,
+}
+
+impl Reason {
+    pub(super) fn new(cause: &str, kind: ReasonKind, remedy: Option<Remedy>) -> Reason {
+        Reason { cause: cause.to_string(), kind, remedy }
+    }
+
+    pub(crate) fn to_json(&self) -> Value {
+        json!({ "cause": self.cause, "text": self.to_string(), "fix": self.remedy.as_ref().map(Remedy::to_string) })
+    }
+}
+
+impl fmt::Display for Reason {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.kind.fmt(f)
+    }
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum ReasonKind {
+    // Scores that the scheduler assigns by itself.
+    DefaultScore,
+    Stickiness,
+    UnmanagedOnNode,
+    PromotionScore,
+    ShutdownLock,
+    NoCapacity,
+    CloneMaxReached,
+    NoRoomForInstance,
+    TicketNotGranted,
+    TicketInStandby,
+    TicketLost,
+    PromotionTicketNotGranted,
+    /// `nodes` is empty if the context names the node.
+    Failure {
+        failure: Failure,
+        nodes: Vec<String>,
+        exit_reason: Option<String>,
+    },
+    /// A cause of the scheduler for which there is no description.
+    Other(String),
+
+    // Constraints.
+    /// A constraint that a move or ban has left.
+    LeftOver {
+        constraint: String,
+    },
+    Location {
+        constraint: String,
+        rule: Option<String>,
+        facts: Vec<Fact>,
+    },
+    NodeHealth {
+        strategy: String,
+        facts: Vec<Fact>,
+    },
+    Colocation(Colocation),
+    /// A colocated resource would have to move too.
+    Dependent {
+        resource: String,
+        constraint: String,
+    },
+
+    // The resource or the cluster as a whole.
+    Removed,
+    Disabled,
+    TargetUnpromoted,
+    Unmanaged,
+    Blocked,
+    StopAllResources,
+    MaintenanceMode,
+    NoFenceDevices,
+    NoQuorum {
+        freeze: bool,
+    },
+    OrderedAfter {
+        resource: String,
+    },
+    WaitsFor {
+        action: String,
+    },
+    /// `reason` is the scheduler's text.
+    Unrunnable {
+        task: String,
+        reason: String,
+    },
+
+    // Unusable nodes.
+    Node(NodeCondition),
+    NamedNode {
+        node: String,
+        condition: NodeCondition,
+    },
+    PreferredNode(NodeCondition),
+    AllNodes(NodeCondition),
+    NoUsableNode(Vec<(String, NodeCondition)>),
+    /// The only node that the constraints allow is unusable.
+    AllowedNode {
+        node: String,
+        condition: NodeCondition,
+        ban: Box<ReasonKind>,
+    },
+
+    // Why a resource is not where it is preferred.
+    NoPromotionScore,
+    LowerPromotionScore {
+        own: i64,
+        rival: i64,
+    },
+    PromotionRefused {
+        score: i64,
+    },
+    HeldByStickiness,
+    OtherScores,
+}
+
+/// `text` in parentheses after a space, or nothing.
+pub fn parenthesized(text: Option<&String>) -> String {
+    text.map(|text| format!(" ({text})")).unwrap_or_default()
+}
+
+/// The facts, separated by semicolons.
+pub fn join_facts(facts: &[Fact]) -> String {
+    facts.iter().map(Fact::to_string).collect::<Vec<_>>().join("; ")
+}
+
+impl fmt::Display for ReasonKind {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::DefaultScore => write!(f, "where no constraint says otherwise"),
+            Self::Stickiness => write!(f, "it is running there, and resource-stickiness holds it"),
+            Self::UnmanagedOnNode => write!(f, "it is running there and is not managed"),
+            Self::PromotionScore => write!(f, "its agent has given it a promotion score there"),
+            Self::ShutdownLock => write!(f, "it is locked to the node that was shut down (shutdown-lock)"),
+            Self::NoCapacity => write!(f, "the node has not enough capacity left (utilization)"),
+            Self::CloneMaxReached => write!(f, "all wanted instances run already (clone-max)"),
+            Self::NoRoomForInstance => {
+                write!(f, "no room for another instance there, or the clone is not allowed there")
+            }
+            Self::TicketNotGranted => write!(f, "the ticket that it depends on is not granted"),
+            Self::TicketInStandby => write!(f, "the ticket that it depends on is in standby"),
+            Self::TicketLost => write!(f, "the ticket that it depends on was lost"),
+            Self::PromotionTicketNotGranted => write!(f, "the ticket for the promoted role is not granted"),
+            Self::Failure { failure, nodes, exit_reason } => {
+                let place =
+                    if nodes.is_empty() { "there".into() } else { format!("on {}", nodes.join(", ")) };
+                match failure {
+                    Failure::MigrationThreshold => write!(f, "it failed {place} migration-threshold times"),
+                    Failure::OnFailBan => write!(f, "an operation with on-fail=stop or ban failed {place}"),
+                    Failure::Hard => write!(f, "it failed {place} in a way that will not pass by itself"),
+                    Failure::Fatal => write!(f, "it failed in a way that would be the same on every node"),
+                    Failure::Stop => write!(f, "a stop failed {place}"),
+                    Failure::Probe => write!(f, "its state there could not be found out"),
+                }?;
+                f.write_str(&parenthesized(exit_reason.as_ref()))
+            }
+            Self::Other(cause) => f.write_str(cause),
+            Self::LeftOver { constraint } => write!(f, "left by a move or ban by hand ({constraint})"),
+            Self::Location { constraint, rule: None, .. } => write!(f, "location constraint {constraint}"),
+            Self::Location { constraint, rule: Some(rule), facts } => {
+                let colon = if facts.is_empty() { "" } else { ": " };
+                write!(f, "location constraint {constraint} (rule {rule}{colon}{})", join_facts(facts))
+            }
+            Self::NodeHealth { strategy, facts } => {
+                let separator = if facts.is_empty() { "" } else { "; " };
+                write!(f, "node health ({}{separator}node-health-strategy={strategy})", join_facts(facts))
+            }
+            Self::Colocation(colocation) => colocation.fmt(f),
+            Self::Dependent { resource, constraint } => {
+                write!(f, "{resource} would have to go with it ({constraint}), and is better off where it is")
+            }
+            Self::Removed => write!(f, "it is no longer configured"),
+            Self::Disabled => write!(f, "it is disabled (target-role=Stopped)"),
+            Self::TargetUnpromoted => write!(f, "its target-role is Unpromoted"),
+            Self::Unmanaged => write!(f, "it is not managed: the cluster leaves it as it is"),
+            Self::Blocked => write!(f, "it is blocked after a failure"),
+            Self::StopAllResources => write!(f, "stop-all-resources is set"),
+            Self::MaintenanceMode => write!(f, "the cluster is in maintenance mode"),
+            Self::NoFenceDevices => {
+                write!(f, "fencing is enabled but no fence device is configured: nothing is started")
+            }
+            Self::NoQuorum { freeze } => {
+                let policy = if *freeze { "freeze" } else { "stop" };
+                write!(f, "this partition has no quorum (no-quorum-policy={policy})")
+            }
+            Self::OrderedAfter { resource } => write!(f, "it comes after {resource}, which does not run"),
+            Self::WaitsFor { action } => write!(f, "it waits for: {action}, which cannot be done now"),
+            Self::Unrunnable { task, reason } => write!(f, "it cannot {task} now: {reason}"),
+            Self::Node(condition) => condition.fmt(f),
+            Self::NamedNode { node, condition } => write!(f, "{node} is {condition}"),
+            Self::PreferredNode(condition) => write!(f, "that node is {condition}"),
+            Self::AllNodes(condition) => write!(f, "every node is {condition}"),
+            Self::NoUsableNode(nodes) => {
+                let each: Vec<String> =
+                    nodes.iter().map(|(node, condition)| format!("{node}: {condition}")).collect();
+                write!(f, "no node can be used ({})", each.join("; "))
+            }
+            Self::AllowedNode { node, condition, ban } => {
+                write!(f, "{node} is {condition}, and elsewhere {ban} forbids it")
+            }
+            Self::NoPromotionScore => write!(f, "its agent has given it no promotion score there"),
+            Self::LowerPromotionScore { own, rival } => {
+                write!(f, "its agent gives it a lower promotion score there ({own} against {rival})")
+            }
+            Self::PromotionRefused { score } => {
+                write!(f, "its agent does not want it promoted there (promotion score {score})")
+            }
+            Self::HeldByStickiness => write!(f, "resource-stickiness holds it where it is"),
+            Self::OtherScores => write!(f, "other scores weigh more"),
+        }
+    }
+}
+
+/// A failure that bans a resource from a node.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Failure {
+    MigrationThreshold,
+    OnFailBan,
+    Hard,
+    Fatal,
+    Stop,
+    Probe,
+}
+
+/// Why no resource may run on a node.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum NodeCondition {
+    Unclean,
+    Offline,
+    ShuttingDown,
+    StandbyOnFail,
+    Standby,
+    Maintenance,
+}
+
+impl fmt::Display for NodeCondition {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Self::Unclean => "in an unknown state and to be fenced",
+            Self::Offline => "offline",
+            Self::ShuttingDown => "leaving the cluster",
+            Self::StandbyOnFail => "in standby, because an operation with on-fail=standby failed",
+            Self::Standby => "in standby",
+            Self::Maintenance => "in maintenance",
+        })
+    }
+}
+
+/// A node attribute that affects a score. Secret values are masked.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Fact {
+    pub name: String,
+    pub value: Option<String>,
+    pub node: String,
+    pub effect: FactEffect,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub enum FactEffect {
+    Health,
+    /// It makes this rule expression true.
+    Satisfies(String),
+    IsScore,
+}
+
+impl fmt::Display for Fact {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{} is {} on {}", self.name, self.value.as_deref().unwrap_or("not defined"), self.node)?;
+        match &self.effect {
+            FactEffect::Health => Ok(()),
+            FactEffect::Satisfies(expression) => write!(f, ", so '{expression}' is true"),
+            FactEffect::IsScore => write!(f, ", which is the score"),
+        }
+    }
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Colocation {
+    pub origin: ColocationOrigin,
+    pub dependent: String,
+    pub primary: String,
+    pub primary_role: Role,
+    /// Why the dependent cannot follow the primary anywhere.
+    pub missing: Option<MissingPrimary>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum ColocationOrigin {
+    Constraint {
+        id: String,
+        is_negative: bool,
+    },
+    Group,
+    Container,
+    /// Any other colocation that the scheduler creates.
+    Implicit,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum MissingPrimary {
+    Stopped,
+    NotPromoted,
+}
+
+impl fmt::Display for Colocation {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self { origin, dependent, primary, primary_role, missing } = self;
+        match origin {
+            ColocationOrigin::Group => write!(f, "{dependent} follows {primary} in its group"),
+            ColocationOrigin::Container => write!(f, "{dependent} belongs to container {primary}"),
+            ColocationOrigin::Implicit => write!(f, "{dependent} belongs with {primary}"),
+            ColocationOrigin::Constraint { id, is_negative } => {
+                let relation = if *is_negative { "apart from" } else { "with" };
+                let instance = match primary_role {
+                    Role::Promoted => "the promoted instance of ",
+                    Role::Unpromoted => "an unpromoted instance of ",
+                    _ => "",
+                };
+                write!(f, "colocation {id}: {dependent} {relation} {instance}{primary}")
+            }
+        }?;
+        f.write_str(match missing {
+            Some(MissingPrimary::Stopped) => ", which runs nowhere",
+            Some(MissingPrimary::NotPromoted) => ", and none is or could be promoted",
+            None => "",
+        })
+    }
+}

@@ -1,0 +1,188 @@
+//! The results of the fencing check, and their English text.
+
+use std::fmt;
+
+use fencer::lint;
+
+use crate::Remedy;
+
+/// Whether every node can be fenced. `Display` gives one line, including the remedy.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Protection {
+    pub verdict: Verdict,
+    /// `None` if the cluster is protected.
+    pub remedy: Option<Remedy>,
+}
+
+impl fmt::Display for Protection {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match &self.remedy {
+            Some(remedy) => write!(f, "{}. Next: {remedy}", self.verdict),
+            None => write!(f, "{}.", self.verdict),
+        }
+    }
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Verdict {
+    /// All nodes are fenced by the same devices.
+    Protected(Means),
+    ProtectedPerNode(Vec<(String, Means)>),
+    FencingDisabled {
+        has_devices: bool,
+    },
+    /// Fencing is enabled without any device, so no resource starts.
+    NoDevices,
+    Misconfigured(lint::Problem),
+    Unfenceable {
+        node: String,
+        gap: Gap,
+    },
+    /// Another device can fence the node, but this one will fail when it is tried.
+    WrongPort {
+        device: String,
+        node: String,
+        gap: Gap,
+    },
+}
+
+impl fmt::Display for Verdict {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        const PROTECTED: &str = "Protected against running services twice";
+        const DISABLED: &str = "Nothing keeps services from running twice: fencing is off";
+        match self {
+            Self::Protected(means) => write!(f, "{PROTECTED}: each node can be fenced by {means}"),
+            Self::ProtectedPerNode(nodes) => {
+                let each: Vec<String> =
+                    nodes.iter().map(|(node, means)| format!("{node} by {means}")).collect();
+                write!(f, "{PROTECTED}: {}", each.join(", "))
+            }
+            Self::FencingDisabled { has_devices: true } => f.write_str(DISABLED),
+            Self::FencingDisabled { has_devices: false } => {
+                write!(f, "{DISABLED}, and there is no fence device")
+            }
+            Self::NoDevices => {
+                f.write_str("Services do not start: fencing is on, and there is no fence device")
+            }
+            Self::Misconfigured(problem) => problem.fmt(f),
+            Self::Unfenceable { node, gap } => write!(f, "{node} cannot be fenced: {gap}"),
+            Self::WrongPort { device, node, gap } => write!(f, "{device} cannot fence {node}: {gap}"),
+        }
+    }
+}
+
+/// How a node is fenced.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Means {
+    Devices(Vec<String>),
+    Watchdog,
+}
+
+impl fmt::Display for Means {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Devices(ids) => f.write_str(&ids.join(", ")),
+            Self::Watchdog => f.write_str("its watchdog"),
+        }
+    }
+}
+
+/// Why a node cannot be fenced.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub enum Gap {
+    #[error("no fence device is for it")]
+    NoDevice,
+    #[error("{device} is disabled")]
+    Disabled { device: String },
+    #[error("{device} does not work ({})", .exit_reason.as_deref().unwrap_or("it fails without a reason"))]
+    Failed { device: String, exit_reason: Option<String> },
+    #[error("{agent} is not installed on {}", .nodes.join(", "))]
+    AgentMissing { agent: String, nodes: Vec<String> },
+    /// The reason is the value of a node attribute that the node has set.
+    #[error("{reason}")]
+    NoWatchdog { reason: String },
+    #[error("level {level} names the device {device}, which there is not")]
+    LevelDeviceMissing { level: usize, device: String },
+    #[error("{device} of level {level} is disabled")]
+    LevelDeviceDisabled { level: usize, device: String },
+    #[error("{device} of level {level} is not for it")]
+    LevelDeviceUnsuited { level: usize, device: String },
+    #[error("{device} is for nobody, because its pcmk_host_check is {value}")]
+    UnknownHostCheck { device: String, value: String },
+    #[error("{device} is for nobody, because its pcmk_host_check is {value} and it has no list")]
+    MissingHostList { device: String, value: String },
+    #[error("'{mapping}' in the pcmk_host_map of {device} is not NODE:PLUG")]
+    MalformedMapping { device: String, mapping: String },
+    #[error("{device} is for {target}, which is no node")]
+    MisspeltTarget { device: String, target: String },
+    #[error("{device} is for {}, and no node is called so", .targets.join(", "))]
+    UnknownTargets { device: String, targets: Vec<String> },
+    #[error("{device} does not say whom it is for")]
+    NoTargetList { device: String },
+    #[error("{device} has the plugs {ports}, and none is called {wanted}")]
+    NoSuchPort { device: String, ports: String, wanted: String },
+}
+
+/// An unclean node whose resources cannot be recovered until it has been fenced. `Display` omits the advice.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct PendingFencing {
+    pub node: String,
+    /// When the node was lost, in local time.
+    pub since: Option<String>,
+    pub progress: Progress,
+    /// See [`may_be_off`](super::may_be_off).
+    pub may_be_off: bool,
+}
+
+impl fmt::Display for PendingFencing {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self { node, since, progress, may_be_off } = self;
+        let since = since.as_ref().map(|time| format!(" since {time}")).unwrap_or_default();
+        write!(f, "{node} waits for its fencing{since}, and what ran there starts nowhere else: {progress}")?;
+        if *may_be_off { Ok(()) } else { f.write_str(". It may still be running") }
+    }
+}
+
+/// How far a pending fencing has got.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Progress {
+    NotStarted,
+    NoQuorum,
+    Trying { device: String, delegate: Option<String>, last_failure: Option<String> },
+    Failed { exit_reason: String },
+}
+
+impl fmt::Display for Progress {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::NotStarted => f.write_str("it has not begun yet"),
+            Self::NoQuorum => f.write_str("nobody is fenced without quorum"),
+            Self::Trying { device, delegate, last_failure } => {
+                write!(f, "{device} is being tried")?;
+                delegate.iter().try_for_each(|node| write!(f, " on {node}"))?;
+                last_failure.iter().try_for_each(|reason| write!(f, "; before, it failed: {reason}"))
+            }
+            Self::Failed { exit_reason } => write!(f, "the last try failed: {exit_reason}"),
+        }
+    }
+}
+
+/// A fencing problem of a running cluster that needs the administrator. `Display` gives one line, including the advice.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Notice {
+    Unprotected(Protection),
+    Pending(PendingFencing),
+}
+
+impl fmt::Display for Notice {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Unprotected(protection) => protection.fmt(f),
+            Self::Pending(pending) if pending.may_be_off => {
+                let confirm = Remedy::ConfirmPending(pending.node.clone()).command();
+                write!(f, "{pending}. If you have seen that it is off: {confirm}")
+            }
+            Self::Pending(pending) => pending.fmt(f),
+        }
+    }
+}

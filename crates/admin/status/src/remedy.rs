@@ -1,0 +1,168 @@
+//! Commands that advice suggests, either to fix a problem or to learn more about it.
+
+use std::fmt;
+
+use fencer::lint::{Fix, Shell};
+
+/// A suggested next step. `Display` gives the command, followed by its note in parentheses.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Remedy {
+    EnableResource(String),
+    ManageResource(String),
+    CleanUpResource(String),
+    /// Removes the constraints that a move or ban of the resource has left.
+    ClearResource(String),
+    /// The cause lies with this other resource.
+    ExplainResource(String),
+    RaiseTimeout {
+        resource: String,
+        operation: String,
+        interval: Option<String>,
+        timeout_s: u64,
+    },
+    InstallAgent {
+        package: Option<&'static str>,
+        resource: String,
+    },
+    ShowUtilization(String),
+    /// Deleting a configured constraint is never suggested: it may be all that keeps a virtual IP on the primary, or a
+    /// service off a disconnected node.
+    ShowConstraints,
+    ShowAttributes,
+    ShowPromotionScores,
+    ShowHealthAttributes,
+    ShowQuorum,
+    ShowMissingNodes,
+    ShowMembers,
+    UnblockQuorum,
+    StartNode(String),
+    EndStandby(String),
+    EndMaintenance(String),
+    /// For an unclean node, as the obstacle of a resource.
+    ConfirmUnclean(String),
+    /// For a node whose fencing is pending.
+    ConfirmPending(String),
+    SetProperty {
+        name: &'static str,
+        value: bool,
+    },
+    EnableAtBoot,
+    SynchronizeClocks,
+    /// Stops systemd-networkd from removing virtual IPs from the interface that this file configures.
+    KeepVirtualIps {
+        network_file: String,
+    },
+    CreateFenceDevice,
+    ListFenceAgents,
+    ShowFenceDevices,
+    ShowFenceDevice(String),
+    EnableFenceDevice(String),
+    RecheckFenceDevice(String),
+    RaiseFenceTimeout {
+        device: String,
+        operation: String,
+    },
+    InstallFenceAgents {
+        device: String,
+    },
+    FixFencing(Fix),
+    ShowSbd,
+}
+
+impl Remedy {
+    pub fn command(&self) -> String {
+        match self {
+            Self::EnableResource(id) => format!("pcs resource enable {id}"),
+            Self::ManageResource(id) => format!("pcs resource manage {id}"),
+            Self::CleanUpResource(id) => format!("pcs resource cleanup {id}"),
+            Self::ClearResource(id) => format!("pcs resource clear {id}"),
+            Self::ExplainResource(id) => format!("relevo why {id}"),
+            Self::RaiseTimeout { resource, operation, interval, timeout_s } => {
+                let interval = interval.as_ref().map(|text| format!("interval={text} ")).unwrap_or_default();
+                format!("pcs resource update {resource} op {operation} {interval}timeout={timeout_s}s")
+            }
+            Self::InstallAgent { package, resource } => {
+                let install = package.map_or("install it".into(), |name| format!("apt install {name}"));
+                format!("{install} (there), then pcs resource cleanup {resource}")
+            }
+            Self::ShowUtilization(_) => "pcs node utilization".into(),
+            Self::ShowConstraints => "pcs constraint config --full".into(),
+            Self::ShowAttributes | Self::ShowPromotionScores => "crm_mon -1A".into(),
+            Self::ShowHealthAttributes => {
+                "cibadmin --query --xpath \"//nvpair[starts-with(@name,'#health')]\"".into()
+            }
+            Self::ShowQuorum | Self::ShowMissingNodes => "corosync-quorumtool".into(),
+            Self::ShowMembers => "pcs status --full".into(),
+            Self::UnblockQuorum => "pcs quorum unblock".into(),
+            Self::StartNode(node) => format!("pcs cluster start {node}"),
+            Self::EndStandby(node) => format!("pcs node unstandby {node}"),
+            Self::EndMaintenance(node) => format!("pcs node unmaintenance {node}"),
+            Self::ConfirmUnclean(node) | Self::ConfirmPending(node) => format!("pcs stonith confirm {node}"),
+            Self::SetProperty { name, value } => format!("pcs property set {name}={value}"),
+            Self::EnableAtBoot => "pcs cluster enable --all".into(),
+            Self::SynchronizeClocks => "timedatectl set-ntp true (on both)".into(),
+            Self::KeepVirtualIps { network_file } => sys::networkd::remedy(network_file),
+            Self::CreateFenceDevice => "pcs stonith create …".into(),
+            Self::ListFenceAgents => "pcs stonith list".into(),
+            Self::ShowFenceDevices => "pcs stonith config".into(),
+            Self::ShowFenceDevice(id) => format!("pcs stonith config {id}"),
+            Self::EnableFenceDevice(id) => format!("pcs stonith enable {id}"),
+            Self::RecheckFenceDevice(id) => {
+                format!("pcs stonith config {id}; when it is right: pcs stonith cleanup {id}")
+            }
+            Self::RaiseFenceTimeout { device, operation } => {
+                format!("if it only needs longer: pcs stonith update {device} op {operation} timeout=60s")
+            }
+            Self::InstallFenceAgents { device } => {
+                format!("apt install fence-agents (there), then pcs stonith cleanup {device}")
+            }
+            Self::FixFencing(fix) => fix.command(Shell::Pcs),
+            Self::ShowSbd => "pcs stonith sbd status; pcs stonith sbd config".into(),
+        }
+    }
+
+    /// What the user should know before running the command.
+    pub fn note(&self) -> Option<String> {
+        let note = match self {
+            Self::ShowUtilization(id) => {
+                return Some(format!("what nodes have; what it needs: pcs resource utilization {id}"));
+            }
+            Self::ShowConstraints => "shows the constraints",
+            Self::ShowAttributes => "shows the node attributes",
+            Self::ShowPromotionScores => "shows the scores and what else the agent has noted",
+            Self::ShowHealthAttributes => "shows the health attributes",
+            Self::ShowMissingNodes => "shows who is missing",
+            Self::ShowMembers => "shows the members and the fencing history",
+            Self::UnblockQuorum => "only when those that are missing are powered off for certain",
+            Self::ConfirmUnclean(_) => "only when it is powered off for certain",
+            Self::ConfirmPending(_) => "only when you have seen that it is off",
+            Self::CreateFenceDevice => {
+                "or, at the risk of split brain, pcs property set stonith-enabled=false"
+            }
+            _ => return None,
+        };
+        Some(note.into())
+    }
+
+    /// The resource that the command acts on.
+    pub fn resource(&self) -> Option<&str> {
+        match self {
+            Self::EnableResource(id)
+            | Self::ManageResource(id)
+            | Self::CleanUpResource(id)
+            | Self::ClearResource(id)
+            | Self::ExplainResource(id)
+            | Self::ShowUtilization(id)
+            | Self::RaiseTimeout { resource: id, .. }
+            | Self::InstallAgent { resource: id, .. } => Some(id),
+            _ => None,
+        }
+    }
+}
+
+impl fmt::Display for Remedy {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.command())?;
+        self.note().map_or(Ok(()), |note| write!(f, "   ({note})"))
+    }
+}

@@ -1,0 +1,163 @@
+//! A mistake, and the command that takes it away, in the words of the shell that somebody uses.
+
+use crate::device::HOST_CHECKS;
+
+/// Command lines that have words of their own for the same thing.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Shell {
+    Pcs,
+    Crm,
+}
+
+/// What to do about a mistake.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Fix {
+    /// The value is as one types it, with quotes where it needs them.
+    Set { device: String, option: String, value: String },
+    /// The target is as `pcs stonith level` has it.
+    RemoveLevel { index: String, target: String },
+    /// To see what an agent knows.
+    Describe { agent: String },
+}
+
+impl Fix {
+    pub fn set(device: &str, option: &str, value: &str) -> Fix {
+        Fix::Set { device: device.into(), option: option.into(), value: value.into() }
+    }
+
+    pub fn command(&self, shell: Shell) -> String {
+        match (self, shell) {
+            (Fix::Set { device, option, value }, Shell::Pcs) => {
+                format!("pcs stonith update {device} {option}={value}")
+            }
+            (Fix::Set { device, option, value }, Shell::Crm) => {
+                format!("crm resource param {device} set {option} {value}")
+            }
+            (Fix::RemoveLevel { index, target }, Shell::Pcs) => {
+                format!("pcs stonith level remove {index} target {target}")
+            }
+            // It has all levels as one object.
+            (Fix::RemoveLevel { .. }, Shell::Crm) => "crm configure edit".into(),
+            (Fix::Describe { agent }, Shell::Pcs) => format!("pcs stonith describe {agent} --full"),
+            (Fix::Describe { agent }, Shell::Crm) => format!("crm ra info stonith:{agent}"),
+        }
+    }
+
+    fn purpose(&self) -> &'static str {
+        match self {
+            Fix::Set { .. } => "to correct it",
+            Fix::RemoveLevel { .. } => "to remove it",
+            Fix::Describe { .. } => "to see what it has",
+        }
+    }
+}
+
+/// A misconfiguration that prevents a node from being fenced, or gets another node fenced instead.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub enum Problem {
+    #[error("{option} of '{device}' is '{value}', which is no option of {agent}{}", did_you_mean(.near))]
+    UnknownAgentOption { device: String, option: String, value: String, agent: String, near: Option<String> },
+    #[error("{option} of '{device}' is '{value}', which is no action of {agent}{}", did_you_mean(.near))]
+    UnknownAgentAction { device: String, option: String, value: String, agent: String, near: Option<String> },
+    #[error("Fencing level {index} for '{target}' {problem}")]
+    Level { index: String, target: String, problem: LevelProblem },
+    #[error("pcmk_host_map of '{device}': '{mapping}' is not NODE:PLUG and counts for nothing")]
+    MalformedMapping { device: String, mapping: String },
+    #[error(
+        "pcmk_host_check of '{device}' is '{value}' and none of {}, so the device is for no node{}",
+        quoted(HOST_CHECKS),
+        did_you_mean(.near)
+    )]
+    UnknownHostCheck { device: String, value: String, near: Option<String> },
+    #[error("pcmk_host_check of '{device}' is '{value}', and there is no list, so the device is for no node")]
+    MissingHostList { device: String, value: String },
+    #[error(
+        "pcmk_host_map of '{device}' names '{node}' twice, and its plug {ignored_port} counts for nothing"
+    )]
+    NodeMappedTwice { device: String, node: String, ignored_port: String },
+    /// `nodes` lists the cluster's nodes if the correct name cannot be guessed, and is empty otherwise.
+    #[error(
+        "{option} of '{device}' names '{name}', which is no node of this cluster{}{}",
+        did_you_mean(.near),
+        if .nodes.is_empty() { String::new() } else { format!("; the nodes are {}", quoted(.nodes)) }
+    )]
+    UnknownNode { device: String, option: String, name: String, near: Option<String>, nodes: Vec<String> },
+    #[error("{option} of '{device}' is '{value}', which is not a time and counts for nothing")]
+    InvalidDuration { device: String, option: String, value: String },
+    #[error("{option} of '{device}' is '{value}', which is not a number and counts for nothing")]
+    InvalidNumber { device: String, option: String, value: String },
+    #[error(
+        "{} and {} have the same address {address}, and are for different nodes ({} and {}): the wrong one would be \
+         switched off",
+        .devices[0], .devices[1], .targets[0].join(", "), .targets[1].join(", ")
+    )]
+    SharedAddress { devices: [String; 2], address: String, targets: [Vec<String>; 2] },
+    #[error("pcmk_{action}_action={value} of {device} switches nothing off, so {device} is not used")]
+    HarmlessAction { device: String, action: &'static str, value: String },
+    #[error(
+        "pcmk_host_map of {device} has the same plug {port} for {} and {}: the wrong one would be switched off",
+        .nodes[0], .nodes[1]
+    )]
+    SharedPort { device: String, port: String, nodes: [String; 2] },
+    /// The agent controls a single host, but the device has several targets or no list of targets.
+    #[error(
+        "{device} switches off one host, the one with the address {address}, and {}: the wrong one would be switched off",
+        match .targets.is_empty() {
+            true => "says so of no node, so it is taken to be for each".to_string(),
+            false => format!("is for {}", .targets.join(", ")),
+        }
+    )]
+    SingleHostAgent { device: String, address: String, targets: Vec<String> },
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub enum LevelProblem {
+    #[error("counts for nothing, as that is no regular expression")]
+    InvalidPattern,
+    #[error("is for none of the nodes {}", quoted(.nodes))]
+    NoTarget { nodes: Vec<String> },
+    #[error("names '{device}', which is no fence device{}, and always fails", did_you_mean(.near))]
+    UnknownDevice { device: String, near: Option<String> },
+}
+
+fn quoted(items: impl IntoIterator<Item = impl AsRef<str>>) -> String {
+    let mut all: Vec<String> = items.into_iter().map(|item| format!("'{}'", item.as_ref())).collect();
+    all.sort();
+    all.join(", ")
+}
+
+fn did_you_mean(near: &Option<String>) -> String {
+    near.as_ref().map(|near| format!(" (did you mean '{near}'?)")).unwrap_or_default()
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Finding {
+    pub problem: Problem,
+    pub fix: Fix,
+}
+
+impl Finding {
+    /// The problem and the command that fixes it, as one line.
+    pub fn told(&self, shell: Shell) -> String {
+        format!("{}; {}: {}", self.problem, self.fix.purpose(), self.fix.command(shell))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_fix_is_shown_in_the_syntax_of_each_shell() {
+        let problem = Problem::MalformedMapping { device: "a".into(), mapping: "n1".into() };
+        let finding = Finding { problem: problem.clone(), fix: Fix::set("a", "pcmk_host_map", "\"n1:1\"") };
+        assert_eq!(
+            finding.told(Shell::Pcs),
+            format!("{problem}; to correct it: pcs stonith update a pcmk_host_map=\"n1:1\"")
+        );
+        assert_eq!(
+            finding.told(Shell::Crm),
+            format!("{problem}; to correct it: crm resource param a set pcmk_host_map \"n1:1\"")
+        );
+    }
+}
