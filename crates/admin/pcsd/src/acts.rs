@@ -9,7 +9,7 @@ use axum::extract::{Extension, Request, State};
 use axum::http::{HeaderMap, StatusCode};
 use axum::response::{Html, IntoResponse, Redirect, Response};
 use serde_json::{Value, json};
-use snapshot::{NodeKind, Picture};
+use snapshot::{NodeKind, Snapshot};
 use web::actions::{Command, OVERRULING, find};
 use web::panel::{Parameter, Stage, fingerprint};
 use web::{Agent, Foreseen, Panel, Scene, Sheet, Told, View, Viewer, Work};
@@ -32,9 +32,9 @@ pub const QUICK: Duration = Duration::from_secs(1);
 /// Letters of what a command says that are shown.
 const SAID_MAX: usize = 2_000;
 
-pub fn picture(shown: &Shown) -> Option<&Picture> {
+pub fn snapshot(shown: &Shown) -> Option<&Snapshot> {
     match &shown.scene {
-        Scene::Running(running) => Some(&running.picture),
+        Scene::Running(running) => Some(&running.snapshot),
         _ => None,
     }
 }
@@ -102,7 +102,7 @@ pub async fn prepare(shared: &Shared, user: &User, shown: &Shown, mut panel: Pan
     if panel.action.creates() {
         panel.agents = agents(shared, user, is_device).await;
     }
-    if let Some(name) = panel.agent_name(picture(shown)) {
+    if let Some(name) = panel.agent_name(snapshot(shown)) {
         panel.agent = agent(shared, user, &name, is_device).await;
     }
     if panel.action.name == "property" {
@@ -195,7 +195,7 @@ pub async fn act(State(shared): App, Extension(peer): Extension<Peer>, request: 
         return (StatusCode::FORBIDDEN, text).into_response();
     }
     let is_order = form.text("step") == "go" && !action.words.is_empty();
-    let panel = Panel::new(action, form, picture(&shown));
+    let panel = Panel::new(action, form, snapshot(&shown));
     let sight = Sight { shared: &shared, user: &user, shown: &shown, viewer: &viewer, view: &view };
     if !is_order {
         let panel = prepare(&shared, &user, &shown, panel).await;
@@ -229,7 +229,7 @@ impl Sight<'_> {
         let seen = panel.form.text("seen").to_string();
         let is = now(self.shown, &panel);
         if !seen.is_empty() && seen != is {
-            let by = picture(self.shown).map(|picture| picture.change.user.clone()).unwrap_or_default();
+            let by = snapshot(self.shown).map(|snapshot| snapshot.change.user.clone()).unwrap_or_default();
             let mut panel = again(panel).await;
             panel.stage = if is.is_empty() { Stage::Gone { by } } else { Stage::Overtaken { by } };
             return Err(panel);
@@ -309,7 +309,7 @@ async fn log_in(shared: &Shared, user: &User, panel: &Panel) -> Result<(), Strin
 fn concerned(shown: &Shown, panel: &Panel) -> (Vec<String>, Vec<String>) {
     let members: Vec<String> = match &shown.scene {
         Scene::Running(running) => {
-            let members = running.picture.nodes.iter().filter(|node| node.kind == NodeKind::Member);
+            let members = running.snapshot.nodes.iter().filter(|node| node.kind == NodeKind::Member);
             members.map(|node| node.name.clone()).collect()
         }
         Scene::Stopped(stopped) => stopped.nodes.iter().map(|(name, _)| name.clone()).collect(),

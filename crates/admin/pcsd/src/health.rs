@@ -10,7 +10,7 @@ use axum::extract::State;
 use axum::http::{HeaderMap, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use axum::routing::get;
-use snapshot::{Kind, Picture};
+use snapshot::{Kind, Snapshot};
 use web::Scene;
 use xml::{Document, Element};
 
@@ -39,7 +39,7 @@ async fn healthz(State(shared): App) -> Response {
         None => {
             let read = tokio::task::spawn_blocking(|| scene::read("")).await;
             let (code, text) = match read.as_ref().map(|shown| &shown.scene) {
-                Ok(Scene::Running(running)) if running.picture.has_quorum => (StatusCode::OK, "ok\n"),
+                Ok(Scene::Running(running)) if running.snapshot.has_quorum => (StatusCode::OK, "ok\n"),
                 Ok(Scene::Running(_)) => (StatusCode::SERVICE_UNAVAILABLE, "no quorum\n"),
                 Ok(Scene::New) => (StatusCode::SERVICE_UNAVAILABLE, "no cluster\n"),
                 _ => (StatusCode::SERVICE_UNAVAILABLE, "stopped\n"),
@@ -76,7 +76,7 @@ async fn metrics(State(shared): App, headers: HeaderMap) -> Response {
     let state = Document::parse(&state.stdout).ok();
     let mut all = match (read.as_ref().map(|shown| (&shown.scene, &shown.here)), state) {
         (Ok((Scene::Running(running), here)), Some(state)) => {
-            Metrics::of(&running.picture, here, state.root_element())
+            Metrics::of(&running.snapshot, here, state.root_element())
         }
         _ => Metrics::unreachable(),
     };
@@ -148,10 +148,10 @@ impl Metrics {
     }
 
     /// From the picture and what `crm_mon` says, which has the statuses under their usual names.
-    fn of(picture: &Picture, here: &str, state: Element<'_>) -> Metrics {
+    fn of(snapshot: &Snapshot, here: &str, state: Element<'_>) -> Metrics {
         let mut all = Metrics::default();
         let flag = |holds: bool| f64::from(u8::from(holds));
-        for node in picture.nodes.iter().filter(|node| node.votes.is_some()) {
+        for node in snapshot.nodes.iter().filter(|node| node.votes.is_some()) {
             let is_here = node.name == here;
             if is_here || node.links.is_empty() || node.links.iter().any(|link| link.is_up) {
                 let local = if is_here { "true" } else { "false" };
@@ -159,8 +159,8 @@ impl Metrics {
                 all.add("ha_cluster_corosync_member_votes", &pairs, f64::from(node.votes.unwrap_or(0)));
             }
         }
-        all.add("ha_cluster_corosync_quorate", &[], flag(picture.has_quorum));
-        if let Some(votes) = picture.votes {
+        all.add("ha_cluster_corosync_quorate", &[], flag(snapshot.has_quorum));
+        if let Some(votes) = snapshot.votes {
             let types = [
                 ("expected_votes", votes.expected),
                 ("highest_expected", votes.highest_expected),
@@ -172,16 +172,16 @@ impl Metrics {
             });
         }
         // A node that is away has no faulty link: alerts are about those that nobody would miss otherwise.
-        let there = picture.nodes.iter().filter(|node| node.links.iter().any(|link| link.is_up));
+        let there = snapshot.nodes.iter().filter(|node| node.links.iter().any(|link| link.is_up));
         let broken = there.flat_map(|node| &node.links).filter(|link| !link.is_up).count();
         all.add("ha_cluster_corosync_ring_errors", &[], broken as f64);
-        let changed = jiff::fmt::strtime::parse("%a %b %e %H:%M:%S %Y", &picture.change.time).ok();
+        let changed = jiff::fmt::strtime::parse("%a %b %e %H:%M:%S %Y", &snapshot.change.time).ok();
         let changed =
             changed.and_then(|time| time.to_datetime().ok()?.to_zoned(jiff::tz::TimeZone::system()).ok());
         if let Some(changed) = changed {
             all.add("ha_cluster_pacemaker_config_last_change", &[], changed.timestamp().as_second() as f64);
         }
-        for constraint in &picture.constraints {
+        for constraint in &snapshot.constraints {
             if let Kind::Location { resource, node: Some(node), .. } = &constraint.kind {
                 let role = resource.word.to_lowercase();
                 let pairs = [
@@ -193,12 +193,12 @@ impl Metrics {
                 all.add("ha_cluster_pacemaker_location_constraints", &pairs, number(&constraint.score));
             }
         }
-        all.add("ha_cluster_pacemaker_stonith_enabled", &[], flag(!picture.is_fencing_off));
+        all.add("ha_cluster_pacemaker_stonith_enabled", &[], flag(!snapshot.is_fencing_off));
         all.nodes(state);
         if let Some(resources) = state.child("resources") {
             all.resources(resources, "", "");
         }
-        all.add("ha_cluster_scrape_success", &[("collector", "corosync")], flag(picture.votes.is_some()));
+        all.add("ha_cluster_scrape_success", &[("collector", "corosync")], flag(snapshot.votes.is_some()));
         all.add("ha_cluster_scrape_success", &[("collector", "pacemaker")], 1.0);
         all
     }

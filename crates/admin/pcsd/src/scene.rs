@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 
 use base::ExitCode;
 use pacemaker_client::{Cib, Error};
-use snapshot::Picture;
+use snapshot::Snapshot;
 use snapshot::live::{self, Facts};
 use tokio::sync::watch;
 use web::{Language, Rights, Running, Scene, Stopped, View, Viewer};
@@ -74,14 +74,14 @@ impl Shown {
 
     /// Whether this user may see only a part of it.
     pub fn is_restricted(&self, user: &str) -> bool {
-        matches!(&self.scene, Scene::Running(running) if running.picture.access.is_enabled && user != SUPERUSER)
+        matches!(&self.scene, Scene::Running(running) if running.snapshot.access.is_enabled && user != SUPERUSER)
     }
 }
 
 fn shown(cib: Document, facts: Facts) -> Shown {
     let cib = Arc::new(cib);
-    match Picture::new(&cib, &facts.outside()) {
-        Ok(picture) => Shown::new(Scene::Running(Arc::new(Running { picture, cib })), facts.here),
+    match Snapshot::new(&cib, &facts.outside()) {
+        Ok(snapshot) => Shown::new(Scene::Running(Arc::new(Running { snapshot, cib })), facts.here),
         Err(error) => stopped(Some(facts), error.to_string(), false),
     }
 }

@@ -213,7 +213,7 @@ async fn look(
     let action = find(query.text("do")).filter(|action| viewer.rights.allow(action.right));
     let panel = match action {
         Some(action) => {
-            let panel = Panel::open(action, query, acts::picture(&shown));
+            let panel = Panel::open(action, query, acts::snapshot(&shown));
             Some(acts::prepare(&shared, &user, &shown, panel).await)
         }
         None => None,

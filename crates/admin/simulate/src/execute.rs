@@ -3,7 +3,8 @@
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BinaryHeap, HashMap, HashSet};
 
-use cib_model::text::{Str, leading_int, parse_int, parse_uint};
+use base::leading_int;
+use cib_model::text::{Str, parse_int, parse_uint};
 use scheduler::{Cluster, add_scores};
 use xml::{Document, Element};
 

@@ -2,7 +2,8 @@
 
 use std::collections::{BTreeMap, HashMap};
 
-use cib_model::text::{Str, leading_int, op_key, parse_int};
+use base::leading_int;
+use cib_model::text::{Str, op_key, parse_int};
 use scheduler::digest;
 use xml::{Document, Element, NodeId};
 

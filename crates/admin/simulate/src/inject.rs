@@ -1,6 +1,7 @@
 //! Changes to the input that the user asks for.
 
-use cib_model::text::{leading_int, parse_op_key};
+use base::leading_int;
+use cib_model::text::parse_op_key;
 use scheduler::Cluster;
 
 use crate::fake::{Agent, Fake, Outcome};

@@ -93,7 +93,7 @@ fn constraints_are_named_with_their_scores() {
     assert_eq!(on_beta.first(), Some(&("symmetric_default", Some(0))));
     assert_eq!(on_beta.last().map(|(_, to)| *to), Some(Some(-base::INFINITY)));
     assert!(on_beta.iter().any(|(cause, _)| *cause == "cli-ban-web-on-beta"), "{on_beta:?}");
-    assert!(fixes(&answer).contains(&"pcs resource clear web"));
+    assert!(fixes(&answer).contains(&"pcs resource clear web".into()));
     let answer = web(&Setup {
         constraints: r#"<rsc_location id="l1" rsc="web" node="beta" score="-INFINITY"/>"#,
         ..PLAIN
@@ -210,7 +210,7 @@ fn nodes_that_cannot_be_used_say_why() {
     let answer = web(&Setup { node_attributes: standby, ..PLAIN });
     let alpha = answer.nodes.iter().find(|p| p.node == "alpha").and_then(|p| p.unusable.as_ref());
     assert_eq!(alpha.map(|r| r.cause.as_str()), Some("standby"));
-    assert!(fixes(&answer).contains(&"pcs node unstandby alpha"));
+    assert!(fixes(&answer).contains(&"pcs node unstandby alpha".into()));
     assert_eq!(answer.wanted_on.as_deref(), Some("beta"));
 }
 
@@ -265,7 +265,7 @@ fn an_ordering_that_holds_it_back_points_to_the_other() {
         "{:?}",
         answer.reasons
     );
-    assert!(fixes(&answer).contains(&"relevo why db"));
+    assert!(fixes(&answer).contains(&"relevo why db".into()));
 }
 
 #[test]
@@ -279,7 +279,7 @@ fn failures_point_to_cleanup() {
          call-id="6" rc-code="0" op-status="0" crm_feature_set="3.19.0" last-rc-change="1784999001"/></lrm_resource>"#;
     let answer = web(&Setup { history, failures: "INFINITY", ..PLAIN });
     assert_eq!(answer.wanted_on.as_deref(), Some("beta"));
-    assert!(fixes(&answer).contains(&"pcs resource cleanup web"), "{answer:#?}");
+    assert!(fixes(&answer).contains(&"pcs resource cleanup web".into()), "{answer:#?}");
 }
 
 #[test]

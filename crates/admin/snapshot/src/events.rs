@@ -1,7 +1,7 @@
 //! What happened lately, as far as the cluster's own records tell: operations of resources, and fencing.
 
 use cib_model::text::{parse_int, parse_transition_key};
-use event_log::{Effect, Entry, Event as Told, Teller};
+use event_log::{Effect, Entry, Event as Told, Formatter};
 use scheduler::Cluster;
 use serde::Serialize;
 use status::fencing::{FenceState, Known};
@@ -90,9 +90,9 @@ pub(crate) fn all(cluster: &Cluster, fencing: &Known, story: &[Entry]) -> Vec<Ev
         let is_going_on = |event: &Event| matches!(event.what, What::Fencing { is_pending: true, .. });
         found.retain(|event| event.at_s < first.at_ms / 1_000 || is_going_on(event));
     }
-    let mut teller = Teller::default();
+    let mut formatter = Formatter::default();
     let mut kept: Vec<Event> =
-        story.iter().filter_map(|entry| of_story(entry, &teller.follow(entry))).collect();
+        story.iter().filter_map(|entry| of_story(entry, &formatter.track(entry))).collect();
     // The latest first, also of those of one second.
     kept.reverse();
     kept.append(&mut found);

@@ -1,16 +1,16 @@
 //! The cluster as one value: what a page, a monitoring system or a script shows of it.
 //!
-//! [`Picture::new`] takes a CIB and what the CIB does not say ([`Outside`]); it asks the scheduler why something does not
+//! [`Snapshot::new`] takes a CIB and what the CIB does not say ([`Outside`]); it asks the scheduler why something does not
 //! run. There is no text for a particular language in here but that of the parts that are asked, and nothing is decided.
 
 mod constraints;
 mod events;
-mod foresight;
-mod lacks;
 pub mod live;
+pub mod log_files;
+mod missing_agents;
 mod nodes;
 mod resources;
-pub mod story;
+mod risks;
 mod warnings;
 
 use std::sync::Arc;
@@ -18,7 +18,7 @@ use std::sync::Arc;
 use cib_model::iso8601::Zone;
 pub use constraints::{Constraint, Kind, Member};
 pub use events::{Change, Event, What};
-pub use lacks::MissingAgent;
+pub use missing_agents::MissingAgent;
 pub use nodes::{Link, Node, NodeKind, NodeState};
 pub use resources::{Collection, Failure, Operation, Place, Resource, State};
 use scheduler::{Cluster, Options, schedule_shared};
@@ -33,7 +33,7 @@ pub const SCHEMA: &str = "1";
 
 /// Everything that is shown of a cluster.
 #[derive(Debug, Clone, Default, Serialize)]
-pub struct Picture {
+pub struct Snapshot {
     pub cluster_name: String,
     /// Version of the configuration, such as `0.12.3`.
     pub version: String,
@@ -167,7 +167,7 @@ pub struct Cause<'a> {
     pub following: Vec<&'a str>,
 }
 
-impl Picture {
+impl Snapshot {
     /// With the version of this form, for programs, and without secrets. What has a name now keeps it; new things come
     /// under new names.
     ///
@@ -190,7 +190,7 @@ impl Picture {
     ///
     /// # Errors
     /// When the document is no CIB that this program can read.
-    pub fn new(cib: &Arc<Document>, outside: &Outside) -> Result<Picture, scheduler::Error> {
+    pub fn new(cib: &Arc<Document>, outside: &Outside) -> Result<Snapshot, scheduler::Error> {
         let options = Options { now_s: outside.now_s, zone: outside.zone, ..Options::default() };
         scheduler::check_input(cib)?;
         let cluster = Cluster::unpack_shared(cib.clone(), &options);
@@ -198,7 +198,7 @@ impl Picture {
         let text = |name: &str| root.attr(name).unwrap_or_default().to_string();
         let configuration = root.child("configuration");
         let name = cluster.option("cluster-name");
-        let mut picture = Picture {
+        let mut snapshot = Snapshot {
             cluster_name: if name.is_empty() { outside.cluster_name.clone() } else { name.to_string() },
             version: format!("{}.{}.{}", text("admin_epoch"), text("epoch"), text("num_updates")),
             change: LastChange {
@@ -228,19 +228,19 @@ impl Picture {
             access: access(configuration, ::cib::acl::are_enabled(cib)),
         };
         let mut displaced = Vec::new();
-        if resources::wants_reasons(&picture.resources) || warnings::may_be_displaced(&picture) {
+        if resources::wants_reasons(&snapshot.resources) || warnings::may_be_displaced(&snapshot) {
             let decision = schedule_shared(cib.clone(), &Options { trail: true, ..options.clone() })?;
-            resources::give_reasons(&mut picture.resources, &decision);
+            resources::give_reasons(&mut snapshot.resources, &decision);
             displaced = warnings::displaced(&decision);
         }
-        picture.warnings = warnings::all(&picture, &cluster, &outside.fencing);
-        picture.warnings.extend(displaced);
+        snapshot.warnings = warnings::all(&snapshot, &cluster, &outside.fencing);
+        snapshot.warnings.extend(displaced);
         // Guides for replicated databases disable the start at boot: a failed primary must be rebuilt before it rejoins.
-        if picture.resources.iter().all(|resource| resource.collection != Collection::Promotable) {
-            picture.warnings.extend(outside.stays_off.as_deref().map(warnings::boot));
+        if snapshot.resources.iter().all(|resource| resource.collection != Collection::Promotable) {
+            snapshot.warnings.extend(outside.stays_off.as_deref().map(warnings::boot));
         }
-        picture.warnings.extend(foresight::all(&picture, cib, &options));
-        Ok(picture)
+        snapshot.warnings.extend(risks::all(&snapshot, cib, &options));
+        Ok(snapshot)
     }
 
     /// A resource, wherever it is.
@@ -264,7 +264,7 @@ impl Picture {
         let all: Vec<(&str, &Reason)> = stopped.collect();
         let mut causes: Vec<Cause<'_>> = Vec::new();
         for (id, reason) in &all {
-            let first = *foresight::first_cause(&all, reason, |reason| reason.remedy.as_ref());
+            let first = *risks::first_cause(&all, reason, |reason| reason.remedy.as_ref());
             let at = causes.iter().position(|known| known.reason.kind == first.kind).unwrap_or_else(|| {
                 causes.push(Cause { reason: first, stopped: Vec::new(), following: Vec::new() });
                 causes.len() - 1

@@ -118,7 +118,7 @@ pub fn facts(overview: Option<&Overview>) -> Option<Facts> {
         hosts.push(Host { id, addresses, votes: own_votes, links: links.collect() });
     }
     let fencing = status::fencing::known(overview.and_then(|overview| overview.fence_history(CLIENT)));
-    let story = if overview.is_some() { crate::story::latest() } else { Vec::new() };
+    let story = if overview.is_some() { crate::log_files::latest() } else { Vec::new() };
     let cluster_name = totem.to_string();
     Some(Facts { cluster_name, nodes, hosts, here, votes, starts_at_boot: None, fencing, story })
 }

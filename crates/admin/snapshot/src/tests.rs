@@ -32,9 +32,9 @@ fn shown(remedy: &Option<status::Remedy>) -> Option<String> {
     remedy.as_ref().map(ToString::to_string)
 }
 
-fn picture() -> Picture {
+fn snapshot() -> Snapshot {
     let cib = Arc::new(Document::parse(CIB).unwrap());
-    Picture::new(&cib, &Outside { now_s: 1_000, ..Outside::default() }).unwrap()
+    Snapshot::new(&cib, &Outside { now_s: 1_000, ..Outside::default() }).unwrap()
 }
 
 /// The metric and the page say that fencing is on or off; the scheduler takes more words for "off" than one.
@@ -42,7 +42,7 @@ fn picture() -> Picture {
 fn fencing_is_off_when_the_scheduler_takes_it_so() {
     let is_off = |value: &str| {
         let cib = Document::parse(&CIB.replace("value='false'", &format!("value='{value}'"))).unwrap();
-        Picture::new(&Arc::new(cib), &Outside::default()).unwrap().is_fencing_off
+        Snapshot::new(&Arc::new(cib), &Outside::default()).unwrap().is_fencing_off
     };
     assert_eq!(["false", "no", "0", "true", "flase"].map(is_off), [true, true, true, false, false]);
 }
@@ -50,7 +50,7 @@ fn fencing_is_off_when_the_scheduler_takes_it_so() {
 #[test]
 fn a_ban_of_the_promoted_role_is_told_as_that() {
     let cib = Document::parse(&CIB.replace("rsc='lone' node='n1'", "rsc='lone' role='Promoted' node='n1'"));
-    let warnings = Picture::new(&Arc::new(cib.unwrap()), &Outside::default()).unwrap().warnings;
+    let warnings = Snapshot::new(&Arc::new(cib.unwrap()), &Outside::default()).unwrap().warnings;
     assert!(
         warnings.iter().any(|one| one.to_string().starts_with("lone is not promoted on n1")),
         "{warnings:?}"
@@ -59,29 +59,29 @@ fn a_ban_of_the_promoted_role_is_told_as_that() {
 
 #[test]
 fn resources_are_as_the_configuration_has_them() {
-    let picture = picture();
-    let top: Vec<&str> = picture.resources.iter().map(|one| one.id.as_str()).collect();
+    let snapshot = snapshot();
+    let top: Vec<&str> = snapshot.resources.iter().map(|one| one.id.as_str()).collect();
     assert_eq!(top, ["g", "off", "lone"]);
-    let ip = picture.resource("ip").unwrap();
+    let ip = snapshot.resource("ip").unwrap();
     assert_eq!((ip.state, ip.agent.as_str()), (State::Running, "ocf:heartbeat:IPaddr2"));
     assert_eq!(ip.places, [Place { node: "n1".into(), role: "Started" }]);
     assert_eq!(ip.option("ip"), Some("10.0.0.1"));
-    let web = picture.resource("web").unwrap();
+    let web = snapshot.resource("web").unwrap();
     assert_eq!(web.state, State::Failed);
     assert_eq!(web.failures[0].text, "no answer");
-    assert_eq!(picture.resource("g").unwrap().state, State::Failed, "a collection is as its worst member");
-    assert_eq!(picture.resource("off").unwrap().state, State::Disabled);
-    assert!(picture.resource("off").unwrap().reason.is_none(), "who switched it off knows why");
+    assert_eq!(snapshot.resource("g").unwrap().state, State::Failed, "a collection is as its worst member");
+    assert_eq!(snapshot.resource("off").unwrap().state, State::Disabled);
+    assert!(snapshot.resource("off").unwrap().reason.is_none(), "who switched it off knows why");
 }
 
 #[test]
 fn what_does_not_run_has_a_reason_and_a_way_out() {
-    let picture = picture();
-    let lone = picture.resource("lone").unwrap();
+    let snapshot = snapshot();
+    let lone = snapshot.resource("lone").unwrap();
     assert_eq!(lone.state, State::Stopped);
     let reason = lone.reason.as_ref().unwrap();
     assert_eq!(shown(&reason.remedy).as_deref(), Some("pcs resource clear lone"));
-    let codes: Vec<&str> = picture.warnings.iter().map(|warning| warning.code()).collect();
+    let codes: Vec<&str> = snapshot.warnings.iter().map(|warning| warning.code()).collect();
     assert_eq!(codes, ["protection", "left-over"]);
 }
 
@@ -93,8 +93,8 @@ fn what_follows_something_is_named_with_its_cause() {
         "<rsc_colocation id='c1' rsc='off' with-rsc='lone' score='INFINITY'/><rsc_order id='o1'",
     );
     let cib = Arc::new(Document::parse(&text).unwrap());
-    let picture = Picture::new(&cib, &Outside { now_s: 1_000, ..Outside::default() }).unwrap();
-    let causes = picture.causes();
+    let snapshot = Snapshot::new(&cib, &Outside { now_s: 1_000, ..Outside::default() }).unwrap();
+    let causes = snapshot.causes();
     assert_eq!(causes.len(), 1, "{causes:?}");
     assert_eq!((&causes[0].stopped[..], &causes[0].following[..]), (&["lone"][..], &["off"][..]));
     assert_eq!(shown(&causes[0].reason.remedy).as_deref(), Some("pcs resource clear lone"));
@@ -102,23 +102,23 @@ fn what_follows_something_is_named_with_its_cause() {
 
 #[test]
 fn nodes_constraints_and_the_last_change() {
-    let picture = picture();
-    assert_eq!((picture.cluster_name.as_str(), picture.version.as_str()), ("demo", "0.12.3"));
-    assert_eq!((picture.change.user.as_str(), picture.dc.as_deref()), ("ana", Some("n1")));
-    let states: Vec<NodeState> = picture.nodes.iter().map(|node| node.state).collect();
+    let snapshot = snapshot();
+    assert_eq!((snapshot.cluster_name.as_str(), snapshot.version.as_str()), ("demo", "0.12.3"));
+    assert_eq!((snapshot.change.user.as_str(), snapshot.dc.as_deref()), ("ana", Some("n1")));
+    let states: Vec<NodeState> = snapshot.nodes.iter().map(|node| node.state).collect();
     assert_eq!(states, [NodeState::Online, NodeState::Standby]);
-    assert_eq!(picture.nodes[1].attributes, [("rack".to_string(), "b".to_string())]);
-    let Kind::Location { rule, .. } = &picture.constraints[1].kind else {
-        panic!("{:?}", picture.constraints)
+    assert_eq!(snapshot.nodes[1].attributes, [("rack".to_string(), "b".to_string())]);
+    let Kind::Location { rule, .. } = &snapshot.constraints[1].kind else {
+        panic!("{:?}", snapshot.constraints)
     };
     assert_eq!(rule.as_deref(), Some("#uname eq n1 or defined rack"));
-    assert!(matches!(&picture.constraints[2].kind, Kind::Order { is_optional: true, .. }));
+    assert!(matches!(&snapshot.constraints[2].kind, Kind::Order { is_optional: true, .. }));
 }
 
 #[test]
 fn events_are_what_changed_something_the_latest_first() {
-    let picture = picture();
-    let told: Vec<(i64, String, bool)> = picture
+    let snapshot = snapshot();
+    let told: Vec<(i64, String, bool)> = snapshot
         .events
         .iter()
         .map(|event| match &event.what {
@@ -157,8 +157,8 @@ fn the_story_goes_on_where_the_records_end() {
         operation(960_200, "web", "n1"),
     ];
     let cib = Arc::new(Document::parse(CIB).unwrap());
-    let picture = Picture::new(&cib, &Outside { now_s: 1_000, story, ..Outside::default() }).unwrap();
-    let told: Vec<(i64, &What)> = picture.events.iter().map(|event| (event.at_s, &event.what)).collect();
+    let snapshot = Snapshot::new(&cib, &Outside { now_s: 1_000, story, ..Outside::default() }).unwrap();
+    let told: Vec<(i64, &What)> = snapshot.events.iter().map(|event| (event.at_s, &event.what)).collect();
     assert!(matches!(told[0], (960, What::Operation { away_ms: Some(500), .. })), "{told:?}");
     assert!(matches!(told[1], (960, What::Node { change: Change::Lost, noticed_after_ms: Some(300) })));
     assert!(matches!(told[2], (905, What::Operation { away_ms: None, .. })));
@@ -180,15 +180,15 @@ fn a_node_without_a_state_is_away_and_its_links_are_those_of_the_engine() {
         votes: Some(1),
         links: vec![link.clone()],
     };
-    let picture =
-        Picture::new(&cib, &Outside { now_s: 1_000, hosts: vec![host], ..Outside::default() }).unwrap();
-    assert_eq!((picture.nodes[1].state, &picture.nodes[1].links), (NodeState::Offline, &vec![link]));
+    let snapshot =
+        Snapshot::new(&cib, &Outside { now_s: 1_000, hosts: vec![host], ..Outside::default() }).unwrap();
+    assert_eq!((snapshot.nodes[1].state, &snapshot.nodes[1].links), (NodeState::Offline, &vec![link]));
 }
 
 #[test]
 fn no_cib_is_refused() {
     let other = Arc::new(Document::parse("<other/>").unwrap());
-    assert!(Picture::new(&other, &Outside::default()).is_err());
+    assert!(Snapshot::new(&other, &Outside::default()).is_err());
 }
 
 #[test]
@@ -198,7 +198,7 @@ fn json_has_its_version_and_no_secret() {
         "<nvpair id='ip-p' name='passwd' value='hidden'/>",
     );
     let cib = Arc::new(Document::parse(&text).unwrap());
-    let json = Picture::new(&cib, &Outside::default()).unwrap().to_json().unwrap();
+    let json = Snapshot::new(&cib, &Outside::default()).unwrap().to_json().unwrap();
     assert!(
         json.contains("\"schema\": \"1\"") && json.contains("\"passwd\"") && !json.contains("hidden"),
         "{json}"
@@ -220,8 +220,8 @@ fn what_the_next_failure_will_do_is_said_before() {
         .replace("rc-code='7'", "rc-code='0'");
     let foreseen = |text: &str, votes: Option<Votes>| -> Vec<(String, Option<String>)> {
         let cib = Arc::new(Document::parse(text).unwrap());
-        let picture = Picture::new(&cib, &Outside { now_s: 1_000, votes, ..Outside::default() }).unwrap();
-        let told = picture.warnings.into_iter().filter(Warning::is_for_status);
+        let snapshot = Snapshot::new(&cib, &Outside { now_s: 1_000, votes, ..Outside::default() }).unwrap();
+        let told = snapshot.warnings.into_iter().filter(Warning::is_for_status);
         told.map(|warning| (warning.to_string(), shown(&warning.remedy))).collect()
     };
     let slow = (
@@ -285,10 +285,10 @@ fn who_waits_for_the_others_after_a_start_is_told_how_to_go_on() {
     let host = |id: &str, links| Host { id: id.into(), addresses: Vec::new(), votes: Some(1), links };
     let hosts = vec![host("1", Vec::new()), host("2", vec![link])];
     let outside = Outside { now_s: 1_000, votes: Some(votes), hosts, ..Outside::default() };
-    let picture = Picture::new(&cib, &outside).unwrap();
-    assert!(!picture.has_quorum);
-    assert_eq!([picture.nodes[0].state, picture.nodes[1].state], [NodeState::Pending, NodeState::Offline]);
-    let fixes: Vec<String> = picture.warnings.iter().filter_map(|warning| shown(&warning.remedy)).collect();
+    let snapshot = Snapshot::new(&cib, &outside).unwrap();
+    assert!(!snapshot.has_quorum);
+    assert_eq!([snapshot.nodes[0].state, snapshot.nodes[1].state], [NodeState::Pending, NodeState::Offline]);
+    let fixes: Vec<String> = snapshot.warnings.iter().filter_map(|warning| shown(&warning.remedy)).collect();
     assert!(fixes.iter().any(|fix| fix.starts_with("pcs quorum unblock ")), "{fixes:?}");
     assert!(
         !fixes.iter().any(|fix| fix.contains("stonith confirm")),
@@ -304,7 +304,7 @@ fn clocks_and_services_that_are_not_as_they_should_be_are_named() {
     let text = CIB.replace(&format!("{state}/>"), &format!("{state}>{attribute}</node_state>"));
     let cib = Arc::new(Document::parse(&text).unwrap());
     let outside = Outside { now_s: 1_000, stays_off: Some("n1".into()), ..Outside::default() };
-    let told = Picture::new(&cib, &outside).unwrap().warnings;
+    let told = Snapshot::new(&cib, &outside).unwrap().warnings;
     let of =
         |code: &str| told.iter().find(|warning| warning.code() == code).map(|warning| warning.to_string());
     assert!(of("clocks").unwrap().starts_with("The clock of n2 is 35 s behind that of n1"), "{told:?}");
@@ -328,8 +328,8 @@ fn a_node_that_would_lose_an_address_or_lacks_an_agent_is_named() {
         .replace("expected='member'/></status>", lacking);
     let told = |text: &str| -> Vec<(&'static str, String, Option<String>)> {
         let cib = Arc::new(Document::parse(text).unwrap());
-        let picture = Picture::new(&cib, &Outside { now_s: 1_000, ..Outside::default() }).unwrap();
-        let told = picture.warnings.into_iter().filter(Warning::is_for_status);
+        let snapshot = Snapshot::new(&cib, &Outside { now_s: 1_000, ..Outside::default() }).unwrap();
+        let told = snapshot.warnings.into_iter().filter(Warning::is_for_status);
         told.map(|warning| (warning.code(), warning.to_string(), shown(&warning.remedy))).collect()
     };
     let all = told(&text);
@@ -364,8 +364,9 @@ fn what_is_not_where_it_is_preferred_says_why() {
     let told = |text: &str, node: &str, more: &str| -> Vec<String> {
         let rules = format!("<rsc_location id='wish' rsc='g' node='{node}' score='50'/>{more}</constraints>");
         let cib = Arc::new(Document::parse(&text.replace("</constraints>", &rules)).unwrap());
-        let picture = Picture::new(&cib, &Outside { now_s: 1_000, ..Outside::default() }).unwrap();
-        let all = picture.warnings.into_iter().filter(|one| one.code() == "displaced" && one.is_for_status());
+        let snapshot = Snapshot::new(&cib, &Outside { now_s: 1_000, ..Outside::default() }).unwrap();
+        let all =
+            snapshot.warnings.into_iter().filter(|one| one.code() == "displaced" && one.is_for_status());
         all.map(|one| format!("{one}; {}", one.remedy.as_ref().unwrap())).collect()
     };
     let because = |rest: &str| [format!("g runs on n1, not on its preferred n2: {rest}")];
@@ -386,43 +387,43 @@ fn what_is_not_where_it_is_preferred_says_why() {
 #[test]
 fn a_small_score_against_the_last_node_is_the_reason() {
     let cib = Arc::new(Document::parse(&CIB.replace("score='-INFINITY'", "score='-10'")).unwrap());
-    let picture = Picture::new(&cib, &Outside { now_s: 1_000, ..Outside::default() }).unwrap();
-    let reason = picture.resource("lone").unwrap().reason.as_ref().unwrap();
+    let snapshot = Snapshot::new(&cib, &Outside { now_s: 1_000, ..Outside::default() }).unwrap();
+    let reason = snapshot.resource("lone").unwrap().reason.as_ref().unwrap();
     assert!(reason.to_string().contains("cli-ban-lone-on-n1"), "{reason:?}");
 }
 
-fn with_configuration(sections: &str) -> Picture {
+fn with_configuration(sections: &str) -> Snapshot {
     let text = format!(
         "<cib validate-with='pacemaker-3.9' epoch='1'><configuration>{sections}<nodes/><resources/><constraints/>\
          </configuration><status/></cib>"
     );
-    Picture::new(&Arc::new(Document::parse(&text).unwrap()), &Outside::default()).unwrap()
+    Snapshot::new(&Arc::new(Document::parse(&text).unwrap()), &Outside::default()).unwrap()
 }
 
 #[test]
 fn secrets_in_defaults_are_hidden_in_json() {
-    let picture = with_configuration(
+    let snapshot = with_configuration(
         "<crm_config/><rsc_defaults><meta_attributes id='d'><nvpair id='d-1' name='community' value='hush'/>\
          </meta_attributes></rsc_defaults>",
     );
-    let json = picture.to_json().unwrap();
+    let json = snapshot.to_json().unwrap();
     assert!(json.contains("community") && !json.contains("hush"), "{json}");
 }
 
 /// The web UI filters what it shows only while this flag is set.
 #[test]
 fn acls_count_as_enabled_whenever_the_cib_manager_enforces_them() {
-    let picture = with_configuration(
+    let snapshot = with_configuration(
         "<crm_config><cluster_property_set id='s'><rule id='r'><date_expression id='d' operation='lt' end='1960-01-01'/>\
          </rule><nvpair id='s-1' name='enable-acl' value='true'/></cluster_property_set></crm_config>",
     );
-    assert!(picture.access.is_enabled);
+    assert!(snapshot.access.is_enabled);
 }
 
 /// The field names are those of docs/reference/json.md.
 #[test]
 fn json_has_the_text_of_reasons_and_warnings() {
-    let json: serde_json::Value = serde_json::from_str(&picture().to_json().unwrap()).unwrap();
+    let json: serde_json::Value = serde_json::from_str(&snapshot().to_json().unwrap()).unwrap();
     let fix = "pcs resource clear lone";
     let text = "left by a move or ban by hand (cli-ban-lone-on-n1)";
     assert_eq!(json["resources"][2]["reason"], serde_json::json!({"text": text, "fix": fix}));

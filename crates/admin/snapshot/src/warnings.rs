@@ -9,7 +9,7 @@ use status::fencing::Known;
 use status::protection::{PendingFencing, Verdict};
 use status::{Notice, Remedy, Unsupported};
 
-use crate::{Kind, MissingAgent, Picture, State};
+use crate::{Kind, MissingAgent, Snapshot, State};
 
 /// Resources that are named for not being where they are preferred: a node that is away may displace hundreds.
 const DISPLACED_MAX: usize = 20;
@@ -244,11 +244,11 @@ impl Serialize for Warning {
     }
 }
 
-pub(crate) fn all(picture: &Picture, cluster: &Cluster, fencing: &Known) -> Vec<Warning> {
+pub(crate) fn all(snapshot: &Snapshot, cluster: &Cluster, fencing: &Known) -> Vec<Warning> {
     let mut found = Vec::new();
-    if picture.votes.is_some_and(|votes| votes.waits_for_all) {
+    if snapshot.votes.is_some_and(|votes| votes.waits_for_all) {
         found.push(Warning::serious(WarningKind::WaitForAll, Remedy::UnblockQuorum));
-    } else if !picture.has_quorum {
+    } else if !snapshot.has_quorum {
         found.push(Warning::serious(WarningKind::NoQuorum, Remedy::ShowQuorum));
     }
     found.extend(status::notices(cluster, || fencing.clone()).into_iter().map(|notice| match notice {
@@ -263,7 +263,7 @@ pub(crate) fn all(picture: &Picture, cluster: &Cluster, fencing: &Known) -> Vec<
         }
     }));
     let switch_off = |name| Remedy::SetProperty { name, value: false };
-    if picture.is_maintenance {
+    if snapshot.is_maintenance {
         found.push(Warning::notice(WarningKind::MaintenanceMode, switch_off("maintenance-mode")));
     }
     if cluster.config.stop_all {
@@ -274,7 +274,7 @@ pub(crate) fn all(picture: &Picture, cluster: &Cluster, fencing: &Known) -> Vec<
     for feature in status::unserved(&cluster.doc) {
         found.push(Warning::serious(WarningKind::Unsupported(feature), None));
     }
-    for constraint in picture.constraints.iter().filter(|constraint| constraint.is_left_over) {
+    for constraint in snapshot.constraints.iter().filter(|constraint| constraint.is_left_over) {
         let Kind::Location { resource, node, .. } = &constraint.kind else { continue };
         let effect = match (constraint.is_against(), resource.word.as_str()) {
             (true, "Promoted" | "Master") => LeftOver::PromotionBan,
@@ -284,7 +284,7 @@ pub(crate) fn all(picture: &Picture, cluster: &Cluster, fencing: &Known) -> Vec<
         let kind = WarningKind::LeftOver { resource: resource.id.clone(), node: node.clone(), effect };
         found.push(Warning::notice(kind, Remedy::ClearResource(resource.id.clone())));
     }
-    for (resource, _) in picture.primitives() {
+    for (resource, _) in snapshot.primitives() {
         if resource.state == State::Blocked {
             let kind = WarningKind::Blocked { resource: resource.id.clone() };
             found.push(Warning::serious(kind, Remedy::CleanUpResource(resource.id.clone())));
@@ -294,11 +294,11 @@ pub(crate) fn all(picture: &Picture, cluster: &Cluster, fencing: &Known) -> Vec<
 }
 
 /// Whether the scheduler has to be asked: not if everything runs on the node that a constraint names for it.
-pub(crate) fn may_be_displaced(picture: &Picture) -> bool {
+pub(crate) fn may_be_displaced(snapshot: &Snapshot) -> bool {
     let is_second = |place: &crate::Place| place.role == "Unpromoted";
-    picture.resources.iter().any(|one| !one.places.is_empty() && one.places.iter().all(is_second))
-        || picture.constraints.iter().filter(|rule| !rule.is_against()).any(|rule| match &rule.kind {
-            Kind::Location { resource, node: Some(node), .. } => picture
+    snapshot.resources.iter().any(|one| !one.places.is_empty() && one.places.iter().all(is_second))
+        || snapshot.constraints.iter().filter(|rule| !rule.is_against()).any(|rule| match &rule.kind {
+            Kind::Location { resource, node: Some(node), .. } => snapshot
                 .resource(&resource.id)
                 .is_none_or(|one| one.places.iter().all(|place| place.node != *node || is_second(place))),
             Kind::Location { .. } => true,

@@ -26,7 +26,7 @@ pub mod resources;
 mod rule_state;
 pub mod sections;
 pub mod tree;
-mod unserved;
+mod unsupported;
 mod whereabouts;
 pub mod xml;
 
@@ -35,7 +35,7 @@ pub use remedy::Remedy;
 pub use rule_state::{rule_state, state_of_rule};
 use scheduler::Cluster;
 pub use sections::{sections, status_text};
-pub use unserved::{Unsupported, unserved};
+pub use unsupported::{Unsupported, unserved};
 pub use whereabouts::{Whereabouts, instances};
 
 /// How much to show, and what of.

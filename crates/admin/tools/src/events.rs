@@ -4,7 +4,7 @@ use std::ffi::OsString;
 use std::time::Duration;
 
 use base::{ExitCode, parse_interval_ms};
-use event_log::{Entry, Teller};
+use event_log::{Entry, Formatter};
 use jiff::civil::DateTime;
 use jiff::{Timestamp, tz::TimeZone};
 
@@ -89,9 +89,9 @@ fn moment(text: &str, now: Timestamp, zone: &TimeZone) -> Result<i64, String> {
 }
 
 fn show(wish: &Wish) -> ExitCode {
-    let (mut teller, mut told) = (Teller::default(), 0);
+    let (mut formatter, mut told) = (Formatter::default(), 0);
     loop {
-        let entries = match snapshot::story::entries() {
+        let entries = match snapshot::log_files::entries() {
             Ok(entries) => entries,
             Err(error) => {
                 err(&format!(
@@ -108,13 +108,13 @@ fn show(wish: &Wish) -> ExitCode {
         }
         // The older of the two files went, and with it some that were told.
         if entries.len() < told {
-            (teller, told) = (Teller::default(), 0);
+            (formatter, told) = (Formatter::default(), 0);
         }
         let (new, count) = (entries[told..].to_vec(), entries.len());
         // Whoever follows hears afterwards what was told afterwards.
         let new = if told == 0 { event_log::in_order(new) } else { new };
         for entry in &new {
-            let text = teller.tell(entry);
+            let text = formatter.format(entry);
             if is_meant(wish, entry, &text) {
                 out(&if wish.is_json { entry.to_line() } else { line(entry, &text) });
             }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use base::ExitCode;
 use serde_json::json;
-use snapshot::{Picture, live};
+use snapshot::{Snapshot, live};
 
 use crate::{err, out, out_raw};
 
@@ -50,7 +50,7 @@ fn json() -> ExitCode {
         }
     };
     let outside = live::facts(Some(&overview)).map(|facts| facts.outside()).unwrap_or_default();
-    match Picture::new(&Arc::new(overview.cib), &outside).map(|picture| picture.to_json()) {
+    match Snapshot::new(&Arc::new(overview.cib), &outside).map(|snapshot| snapshot.to_json()) {
         Ok(Ok(text)) => {
             out(&text);
             ExitCode::OK

@@ -52,12 +52,12 @@ pub fn failover_time(arguments: Vec<OsString>) -> i32 {
 
 /// What was away for longest when nodes were lost, the latest last.
 fn outages() -> Vec<failover::Outage> {
-    let mut teller = event_log::Teller::default();
+    let mut formatter = event_log::Formatter::default();
     let mut found: Vec<failover::Outage> = Vec::new();
     // Of the node that was lost last: what ran there and is not back.
     let mut missing: Vec<String> = Vec::new();
-    for entry in snapshot::story::entries().unwrap_or_default() {
-        let effect = teller.follow(&entry);
+    for entry in snapshot::log_files::entries().unwrap_or_default() {
+        let effect = formatter.track(&entry);
         match &entry.event {
             event_log::Event::Lost { node, .. } if !effect.missing.is_empty() => {
                 missing = effect.missing;

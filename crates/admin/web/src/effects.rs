@@ -3,7 +3,7 @@
 use serde::Deserialize;
 
 use crate::Language;
-use crate::words::say;
+use crate::language::say;
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Deserialize)]
 pub struct Foreseen {

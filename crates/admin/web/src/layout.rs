@@ -1,11 +1,11 @@
 //! The page around the views: head, navigation, what is wrong, and the form of an action.
 
 use maud::{DOCTYPE, Markup, PreEscaped, html};
-use snapshot::{Picture, State};
+use snapshot::{Snapshot, State};
 
-use crate::parts::pill;
+use crate::components::pill;
+use crate::language::say;
 use crate::phrases::Tone;
-use crate::words::say;
 use crate::{Draft, Language, Panel, SCRIPT, STYLE, Scene, Told, View, Viewer, panel, permits, views};
 
 /// `is_waiting`: the page loads itself anew where no script does it. Style and script are within the page: the browser paints
@@ -41,7 +41,7 @@ pub fn document(
 ) -> String {
     let l = viewer.language;
     let name = match scene {
-        Scene::Running(running) => running.picture.cluster_name.as_str(),
+        Scene::Running(running) => running.snapshot.cluster_name.as_str(),
         Scene::Stopped(stopped) => stopped.cluster_name.as_str(),
         Scene::New => "",
     };
@@ -72,8 +72,8 @@ fn content(
     sheet: Option<Sheet<'_>>,
     told: Option<&Told>,
 ) -> Markup {
-    let picture = match scene {
-        Scene::Running(running) => Some(&running.picture),
+    let snapshot = match scene {
+        Scene::Running(running) => Some(&running.snapshot),
         _ => None,
     };
     html! {
@@ -84,7 +84,7 @@ fn content(
             }
             @if !matches!(view, View::Work(_)) { (views::notices(viewer)) }
             @match sheet {
-                Some(Sheet::Action(panel)) => (panel::render(panel, view, viewer, picture)),
+                Some(Sheet::Action(panel)) => (panel::render(panel, view, viewer, snapshot)),
                 Some(Sheet::Permit(draft)) => (permits::render(draft, viewer)),
                 None => div #panel data-keep="" {},
             }
@@ -137,8 +137,8 @@ fn header(scene: &Scene, view: &View, viewer: &Viewer) -> Markup {
         header {
             @match scene {
                 Scene::Running(running) => {
-                    b { (running.picture.cluster_name) }
-                    (summary(l, &running.picture))
+                    b { (running.snapshot.cluster_name) }
+                    (summary(l, &running.snapshot))
                 }
                 Scene::Stopped(stopped) => {
                     b { (stopped.cluster_name) }
@@ -171,15 +171,18 @@ fn header(scene: &Scene, view: &View, viewer: &Viewer) -> Markup {
 }
 
 /// How the nodes and the services are, in a few words.
-fn summary(l: Language, picture: &Picture) -> Markup {
-    let services: Vec<_> =
-        picture.resources.iter().filter(|one| !one.is_fence_device && one.state != State::Disabled).collect();
+fn summary(l: Language, snapshot: &Snapshot) -> Markup {
+    let services: Vec<_> = snapshot
+        .resources
+        .iter()
+        .filter(|one| !one.is_fence_device && one.state != State::Disabled)
+        .collect();
     let (all, down) = (services.len(), services.iter().filter(|one| one.is_in_trouble()).count());
-    let is_unprotected = picture.protection.as_ref().is_some_and(|protection| protection.next.is_some());
+    let is_unprotected = snapshot.protection.as_ref().is_some_and(|protection| protection.remedy.is_some());
     let (nodes, away) =
-        (picture.nodes.len(), picture.nodes.iter().filter(|node| !node.state.is_there()).count());
+        (snapshot.nodes.len(), snapshot.nodes.iter().filter(|node| !node.state.is_there()).count());
     html! {
-        @if !picture.has_quorum { (pill(Tone::Bad, l.say("no quorum", "sin quórum"))) }
+        @if !snapshot.has_quorum { (pill(Tone::Bad, l.say("no quorum", "sin quórum"))) }
         @if away > 0 { (pill(Tone::Warn, &say!(l, "{away} of {nodes} nodes away", "{away} de {nodes} nodos ausentes"))) }
         @if down > 0 {
             (pill(Tone::Bad, &say!(l, "{down} of {all} services down", "{down} de {all} servicios caídos")))

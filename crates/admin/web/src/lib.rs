@@ -6,17 +6,17 @@
 //! escapes it: nothing that a user wrote becomes markup.
 
 pub mod actions;
+mod components;
 mod effects;
 mod form;
+mod language;
 mod layout;
 pub mod panel;
-mod parts;
 pub mod permits;
 mod phrases;
 mod translate;
 mod view;
 mod views;
-mod words;
 mod work;
 
 #[cfg(test)]
@@ -27,12 +27,12 @@ use std::sync::Arc;
 use cib_model::iso8601::Zone;
 pub use effects::Foreseen;
 pub use form::Form;
+pub use language::Language;
 pub use layout::{Sheet, document, live, login};
 pub use panel::{Agent, Panel, Parameter};
 pub use permits::{Draft, Permit};
-use snapshot::Picture;
+use snapshot::Snapshot;
 pub use view::View;
-pub use words::Language;
 pub use work::Work;
 use xml::Document;
 
@@ -53,7 +53,7 @@ pub enum Scene {
 
 #[derive(Debug)]
 pub struct Running {
-    pub picture: Picture,
+    pub snapshot: Snapshot,
     /// What the picture was made of: some views ask the scheduler more.
     pub cib: Arc<Document>,
 }

@@ -2,7 +2,7 @@
 
 use maud::{Markup, html};
 use serde::Deserialize;
-use snapshot::Picture;
+use snapshot::Snapshot;
 
 use crate::actions::{Action, Slot, SlotKind};
 use crate::{Foreseen, Form, Language, View, Viewer};
@@ -208,15 +208,15 @@ pub fn fingerprint(cib: &xml::Document, id: &str) -> String {
 
 impl Panel {
     /// The form behind a control: what the control is about is not asked again.
-    pub fn open(action: &'static Action, mut form: Form, picture: Option<&Picture>) -> Panel {
+    pub fn open(action: &'static Action, mut form: Form, snapshot: Option<&Snapshot>) -> Panel {
         if form.has(action.about) {
             form.set(FIXED, "yes");
         }
-        Panel::new(action, form, picture)
+        Panel::new(action, form, snapshot)
     }
 
     /// A form with what is given already. Options that are as they were are no change, and neither are empty ones of something new.
-    pub fn new(action: &'static Action, mut form: Form, picture: Option<&Picture>) -> Panel {
+    pub fn new(action: &'static Action, mut form: Form, snapshot: Option<&Snapshot>) -> Panel {
         for slot in action.slots() {
             if let Some(known) =
                 field(slot.name).filter(|known| !known.preset.is_empty() && !form.has(known.name))
@@ -224,7 +224,7 @@ impl Panel {
                 form.set(known.name, known.preset);
             }
         }
-        let resource = picture.and_then(|picture| picture.resource(form.text("resource")));
+        let resource = snapshot.and_then(|snapshot| snapshot.resource(form.text("resource")));
         let is_as_before = |name: &str, value: &str| match resource {
             Some(resource) => {
                 let own = resource.option(name).unwrap_or_default();
@@ -250,11 +250,11 @@ impl Panel {
     }
 
     /// The agent whose settings the form has.
-    pub fn agent_name(&self, picture: Option<&Picture>) -> Option<String> {
+    pub fn agent_name(&self, snapshot: Option<&Snapshot>) -> Option<String> {
         if !self.action.slots().iter().any(|slot| slot.kind == SlotKind::Pairs) {
             return None;
         }
-        let existing = picture.and_then(|picture| picture.resource(self.form.text("resource")));
+        let existing = snapshot.and_then(|snapshot| snapshot.resource(self.form.text("resource")));
         let name = existing.map_or(self.form.text("agent"), |resource| resource.agent.as_str());
         Some(name.to_string()).filter(|name| !name.is_empty())
     }
@@ -283,10 +283,10 @@ fn choice(name: &str, given: &str, options: &[(&str, String)]) -> Markup {
     }
 }
 
-fn input(l: Language, panel: &Panel, slot: Slot, known: &Field, picture: Option<&Picture>) -> Markup {
+fn input(l: Language, panel: &Panel, slot: Slot, known: &Field, snapshot: Option<&Snapshot>) -> Markup {
     let given = panel.form.text(known.name);
     let is_needed = matches!(slot.kind, SlotKind::Needed | SlotKind::List);
-    let nodes = || picture.into_iter().flat_map(|picture| &picture.nodes).map(|node| node.name.as_str());
+    let nodes = || snapshot.into_iter().flat_map(|snapshot| &snapshot.nodes).map(|node| node.name.as_str());
     let none =
         (!is_needed).then(|| ("", l.say("as the cluster likes", "como quiera el clúster").to_string()));
     let label = l.say(known.label.0, known.label.1);
@@ -303,13 +303,13 @@ fn input(l: Language, panel: &Panel, slot: Slot, known: &Field, picture: Option<
                     (choice(known.name, given, &options))
                 }
                 Input::Resource => {
-                    @let all: Vec<&str> = ids(picture, |_| true).into_iter().filter(|id| known.name != "other" || *id != panel.about()).collect();
+                    @let all: Vec<&str> = ids(snapshot, |_| true).into_iter().filter(|id| known.name != "other" || *id != panel.about()).collect();
                     @let options: Vec<(&str, String)> = all.iter().map(|id| (*id, id.to_string())).collect();
                     (choice(known.name, given, &options))
                 }
                 Input::Group => {
                     input name=(known.name) value=(given) list="groups" required[is_needed] autocomplete="off";
-                    datalist id="groups" { @for id in ids(picture, |one| one.collection == snapshot::Collection::Group) { option value=(id); } }
+                    datalist id="groups" { @for id in ids(snapshot, |one| one.collection == snapshot::Collection::Group) { option value=(id); } }
                 }
                 Input::Agent => {
                     input name=(known.name) value=(given) list="agents" required[is_needed] autocomplete="off";
@@ -333,7 +333,7 @@ fn input(l: Language, panel: &Panel, slot: Slot, known: &Field, picture: Option<
 }
 
 /// Ids of resources and of what they are in.
-fn ids(picture: Option<&Picture>, fits: fn(&snapshot::Resource) -> bool) -> Vec<&str> {
+fn ids(snapshot: Option<&Snapshot>, fits: fn(&snapshot::Resource) -> bool) -> Vec<&str> {
     fn collect<'a>(
         all: &'a [snapshot::Resource],
         fits: fn(&snapshot::Resource) -> bool,
@@ -347,7 +347,7 @@ fn ids(picture: Option<&Picture>, fits: fn(&snapshot::Resource) -> bool) -> Vec<
         }
     }
     let mut found = Vec::new();
-    collect(picture.map(|picture| picture.resources.as_slice()).unwrap_or_default(), fits, &mut found);
+    collect(snapshot.map(|snapshot| snapshot.resources.as_slice()).unwrap_or_default(), fits, &mut found);
     found
 }
 
@@ -395,9 +395,9 @@ fn parameter(
     }
 }
 
-fn parameters(l: Language, panel: &Panel, picture: Option<&Picture>) -> Markup {
+fn parameters(l: Language, panel: &Panel, snapshot: Option<&Snapshot>) -> Markup {
     let Some(agent) = &panel.agent else { return html! {} };
-    let current = picture.and_then(|picture| picture.resource(panel.form.text("resource")));
+    let current = snapshot.and_then(|snapshot| snapshot.resource(panel.form.text("resource")));
     let is_set = |one: &Parameter| {
         current.is_some_and(|resource| resource.option(&one.name).is_some())
             || panel.form.has(&format!("o_{}", one.name))
@@ -419,7 +419,7 @@ fn parameters(l: Language, panel: &Panel, picture: Option<&Picture>) -> Markup {
 }
 
 /// The form with its preview.
-pub fn render(panel: &Panel, view: &View, viewer: &Viewer, picture: Option<&Picture>) -> Markup {
+pub fn render(panel: &Panel, view: &View, viewer: &Viewer, snapshot: Option<&Snapshot>) -> Markup {
     let l = viewer.language;
     let action = panel.action;
     let is_chosen = |slot: &Slot| slot.name == action.about && panel.form.has(FIXED) && !action.creates();
@@ -449,8 +449,8 @@ pub fn render(panel: &Panel, view: &View, viewer: &Viewer, picture: Option<&Pict
                 @for slot in action.slots().iter().filter(|slot| is_chosen(slot)) {
                     input type="hidden" name=(slot.name) value=(panel.form.text(slot.name));
                 }
-                @for (slot, known) in asked { (input(l, panel, slot, known, picture)) }
-                (parameters(l, panel, picture))
+                @for (slot, known) in asked { (input(l, panel, slot, known, snapshot)) }
+                (parameters(l, panel, snapshot))
                 @if !action.logs_in_to.is_empty() {
                     label {
                         span { (l.say("Password of hacluster on the nodes", "Contraseña de hacluster en los nodos")) }

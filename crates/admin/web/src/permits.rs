@@ -3,7 +3,7 @@
 use maud::{Markup, html};
 
 use crate::actions::Right;
-use crate::words::say;
+use crate::language::say;
 use crate::{Form, Language, View, Viewer};
 
 /// All permissions, the least first.

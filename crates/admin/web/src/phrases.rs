@@ -3,7 +3,7 @@
 use snapshot::{Change, Constraint, Event, Kind, Member, NodeState, State, What};
 
 use crate::Language;
-use crate::words::say;
+use crate::language::say;
 
 /// Colour and sign of a state. The word always stands beside it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

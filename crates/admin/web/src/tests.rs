@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use snapshot::{Outside, Picture};
+use snapshot::{Outside, Snapshot};
 
 use super::*;
 use crate::actions::{Right, find};
@@ -28,8 +28,8 @@ fn running() -> Scene {
          </lrm></node_state></status></cib>"
     );
     let cib = Arc::new(Document::parse(&text).unwrap());
-    let picture = Picture::new(&cib, &Outside { now_s: 1_000, ..Outside::default() }).unwrap();
-    Scene::Running(Arc::new(Running { picture, cib }))
+    let snapshot = Snapshot::new(&cib, &Outside { now_s: 1_000, ..Outside::default() }).unwrap();
+    Scene::Running(Arc::new(Running { snapshot, cib }))
 }
 
 fn viewer(rights: Rights) -> Viewer {
@@ -149,7 +149,7 @@ fn a_form_shows_what_would_happen_before_it_does_it() {
     let scene = running();
     let Scene::Running(running) = &scene else { panic!() };
     let form = Form::parse("resource=ip&node=n2");
-    let mut panel = Panel::new(find("move").unwrap(), form, Some(&running.picture));
+    let mut panel = Panel::new(find("move").unwrap(), form, Some(&running.snapshot));
     let page =
         |panel: &Panel| document(&scene, &View::Overview, &viewer(ALL), Some(Sheet::Action(panel)), None);
     assert!(!page(&panel).contains("value=\"go\""), "nothing to do before it was looked at");
@@ -169,7 +169,7 @@ fn a_form_shows_what_would_happen_before_it_does_it() {
 fn a_property_comes_with_its_values_and_what_they_mean() {
     let Scene::Running(running) = running() else { panic!() };
     let form = Form::parse("name=no-quorum-policy&value=freeze");
-    let mut panel = Panel::new(find("property").unwrap(), form, Some(&running.picture));
+    let mut panel = Panel::new(find("property").unwrap(), form, Some(&running.snapshot));
     let text = r#"[{"name": "no-quorum-policy", "longdesc": "What nodes do without quorum.", "type": "enum", "default": "stop",
         "enum": ["freeze", "stop"]}, {"name": "batch-limit", "shortdesc": "Most actions at once", "type": "integer"}]"#;
     panel.names = serde_json::from_str(text).unwrap();
@@ -200,7 +200,7 @@ fn a_property_comes_with_its_values_and_what_they_mean() {
 fn an_option_that_is_as_it_was_is_no_change() {
     let Scene::Running(running) = running() else { panic!() };
     let update = |fields: &str| {
-        let panel = Panel::new(find("update").unwrap(), Form::parse(fields), Some(&running.picture));
+        let panel = Panel::new(find("update").unwrap(), Form::parse(fields), Some(&running.snapshot));
         panel.action.command(&panel.form).map(|command| command.text())
     };
     assert!(update("resource=ip&o_ip=10.0.0.1&o_nic=").is_err());
@@ -297,7 +297,7 @@ fn what_takes_a_while_says_how_far_each_node_is() {
 #[test]
 fn what_has_to_be_known_before_a_command_is_no_part_of_it() {
     let fix = status::Remedy::ConfirmPending("n1".into());
-    let shown = parts::remedy(Language::Spanish, &fix).into_string();
+    let shown = components::remedy(Language::Spanish, &fix).into_string();
     assert_eq!(shown, "<code>pcs stonith confirm n1</code> (solo si ha visto que está apagado)");
 }
 
@@ -321,9 +321,9 @@ fn rules_for_sets_and_roles_say_all_that_they_mean() {
         set("s2"),
         set("s3")
     );
-    let picture = Picture::new(&Arc::new(Document::parse(&text).unwrap()), &Outside::default()).unwrap();
+    let snapshot = Snapshot::new(&Arc::new(Document::parse(&text).unwrap()), &Outside::default()).unwrap();
     let said: Vec<String> =
-        picture.constraints.iter().map(|one| phrases::constraint(Language::English, one)).collect();
+        snapshot.constraints.iter().map(|one| phrases::constraint(Language::English, one)).collect();
     let expected = [
         "Each of a and b never runs on n1.",
         "Each of a and b runs only while the ticket T is here.",

@@ -2,12 +2,12 @@
 
 mod access;
 mod clusters;
+mod constraints;
 mod daemons;
 mod fencing;
 mod nodes;
 mod overview;
 mod resource;
-mod rules;
 mod settings;
 mod start;
 mod watchdogs;
@@ -15,7 +15,7 @@ mod work;
 
 use maud::{Markup, html};
 
-use crate::{Running, View, Viewer, parts, permits};
+use crate::{Running, View, Viewer, components, permits};
 
 pub(crate) use clusters::render as clusters;
 pub(crate) use daemons::render as daemons;
@@ -27,18 +27,18 @@ pub(crate) use work::{notices, render as work};
 const STORY_MAX: usize = 200;
 
 pub(crate) fn render(running: &Running, view: &View, viewer: &Viewer) -> Markup {
-    let picture = &running.picture;
+    let snapshot = &running.snapshot;
     match view {
-        View::Overview => overview::render(picture, view, viewer),
-        View::Resources => resource::list(picture, view, viewer),
+        View::Overview => overview::render(snapshot, view, viewer),
+        View::Resources => resource::list(snapshot, view, viewer),
         View::Resource(id) => resource::one(running, id, view, viewer),
-        View::Nodes => nodes::list(picture, view, viewer),
-        View::Node(name) => nodes::one(picture, name, view, viewer),
-        View::Rules => rules::render(picture, view, viewer),
-        View::Fencing => fencing::render(picture, view, viewer),
+        View::Nodes => nodes::list(snapshot, view, viewer),
+        View::Node(name) => nodes::one(snapshot, name, view, viewer),
+        View::Rules => constraints::render(snapshot, view, viewer),
+        View::Fencing => fencing::render(snapshot, view, viewer),
         View::Story => story(running, viewer),
-        View::Settings => settings::render(picture, view, viewer),
-        View::Access => access::render(picture, view, viewer),
+        View::Settings => settings::render(snapshot, view, viewer),
+        View::Access => access::render(snapshot, view, viewer),
         View::Permissions => permits::list(viewer),
         View::Watchdogs => watchdogs::render(view, viewer),
         View::Daemons => daemons::render(view, viewer),
@@ -49,8 +49,8 @@ pub(crate) fn render(running: &Running, view: &View, viewer: &Viewer) -> Markup 
 
 fn story(running: &Running, viewer: &Viewer) -> Markup {
     let l = viewer.language;
-    let events: Vec<_> = running.picture.events.iter().take(STORY_MAX).collect();
-    let change = &running.picture.change;
+    let events: Vec<_> = running.snapshot.events.iter().take(STORY_MAX).collect();
+    let change = &running.snapshot.change;
     html! {
         h1 { (l.say("Story", "Historia")) }
         p.soft {
@@ -64,7 +64,7 @@ fn story(running: &Running, viewer: &Viewer) -> Markup {
                 "."
             }
         }
-        section.panel { (parts::story(viewer, &events)) }
+        section.panel { (components::story(viewer, &events)) }
     }
 }
 

@@ -3,7 +3,7 @@
 
 use crate::actions::Action;
 use crate::phrases::Tone;
-use crate::{Language, words::say};
+use crate::{Language, language::say};
 
 /// Lines that are kept of one command.
 const LINES_MAX: usize = 1_000;

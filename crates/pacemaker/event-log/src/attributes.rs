@@ -134,7 +134,7 @@ fn attributes(state: Element<'_>) -> impl Iterator<Item = (&str, &str)> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::Teller;
+    use crate::Formatter;
 
     fn cib(attributes: &str) -> Document {
         let pairs = attributes.split_whitespace().filter_map(|pair| pair.split_once('='));
@@ -159,7 +159,7 @@ mod tests {
         pending
             .causes(operation, began_ms, &cib(""))
             .iter()
-            .map(|entry| Teller::default().tell(entry))
+            .map(|entry| Formatter::default().format(entry))
             .collect()
     }
 

@@ -2,13 +2,13 @@
 //!
 //! Every node sees the same messages in the same order, so each keeps the same story without telling the others:
 //! [`Observer`] finds the [`Event`]s in those messages, an [`Entry`] is one of them with its time, as it stands in a file,
-//! and [`Teller`] says it in plain words, with how long something was away.
+//! and [`Formatter`] says it in plain words, with how long something was away.
 
 mod active;
 mod attributes;
 mod changes;
+mod format;
 mod observer;
-mod teller;
 
 use std::collections::BTreeMap;
 
@@ -16,8 +16,8 @@ use serde::{Deserialize, Serialize};
 
 pub use active::{Active, active_on};
 pub use changes::changes;
+pub use format::{Effect, Formatter, seconds};
 pub use observer::Observer;
-pub use teller::{Effect, Teller, seconds};
 
 /// Something that happened.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -186,8 +186,8 @@ mod tests {
         let stored = include_str!("../tests/stored/story.jsonl");
         let entries: Vec<Entry> = stored.lines().filter_map(Entry::read).collect();
         assert_eq!(entries.iter().map(|entry| entry.to_line() + "\n").collect::<String>(), stored);
-        let mut teller = Teller::default();
-        let told: Vec<String> = in_order(entries).iter().map(|entry| teller.tell(entry)).collect();
+        let mut formatter = Formatter::default();
+        let told: Vec<String> = in_order(entries).iter().map(|entry| formatter.format(entry)).collect();
         assert!(told.contains(&"n2 was lost, noticed after 0.75 s; it ran vip".to_string()), "{told:?}");
     }
 }

@@ -4,18 +4,18 @@
 
 mod causes;
 mod command;
+mod displacement;
 mod promotion;
 pub mod reason;
 mod text;
-mod wishes;
 
 use scheduler::{Action, Cluster, Decision, NoQuorum, NodeIx, Role, RscIx, Variant, af, nf, rf, slot};
 
 pub use causes::is_left_over;
 pub use command::main;
+pub use displacement::{Displaced, Displacement, displaced};
 pub use reason::{NodeCondition, Reason, ReasonKind};
 use status::Remedy;
-pub use wishes::{Displaced, Displacement, displaced};
 
 /// Why one primitive is where it is.
 #[derive(Debug, Clone, PartialEq, Eq)]

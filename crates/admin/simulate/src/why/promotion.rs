@@ -3,7 +3,7 @@
 
 use scheduler::{Cluster, Role, at};
 
-use super::wishes::Placed;
+use super::displacement::Placed;
 use super::{Reason, ReasonKind, causes, collect, reasons};
 use status::Remedy;
 

@@ -210,12 +210,12 @@ fn reasons(overview: &Overview) -> Vec<String> {
     }
     let scheduler::Options { now_s, zone, .. } = session::options();
     let outside = snapshot::Outside { now_s, zone, ..snapshot::Outside::default() };
-    let Ok(picture) = snapshot::Picture::new(&Arc::new(overview.cib.clone()), &outside) else {
+    let Ok(snapshot) = snapshot::Snapshot::new(&Arc::new(overview.cib.clone()), &outside) else {
         return Vec::new();
     };
     let next = |fix: Option<&status::Remedy>| fix.map(|fix| format!(". Next: {fix}")).unwrap_or_default();
     // The line about the fencing says that already.
-    let causes = picture
+    let causes = snapshot
         .causes()
         .into_iter()
         .filter(|cause| cause.reason.kind != simulate::why::ReasonKind::NoFenceDevices);
@@ -224,8 +224,10 @@ fn reasons(overview: &Overview) -> Vec<String> {
         let verb = if ids.len() == 1 { "does" } else { "do" };
         format!("{} {verb} not run: {reason}{}", ids.join(", "), next(reason.remedy.as_ref()))
     });
-    let displaced =
-        picture.warnings.iter().filter(|warning| matches!(warning.kind, snapshot::WarningKind::Displaced(_)));
+    let displaced = snapshot
+        .warnings
+        .iter()
+        .filter(|warning| matches!(warning.kind, snapshot::WarningKind::Displaced(_)));
     stopped.chain(displaced.map(|warning| format!("{warning}{}", next(warning.remedy.as_ref())))).collect()
 }
 

@@ -1,15 +1,15 @@
 //! Access rules: who may read and change which part of the configuration.
 
 use maud::{Markup, html};
-use snapshot::Picture;
+use snapshot::Snapshot;
 
-use crate::parts::{act, pill};
+use crate::components::{act, pill};
 use crate::phrases::Tone;
 use crate::{View, Viewer};
 
-pub(super) fn render(picture: &Picture, view: &View, viewer: &Viewer) -> Markup {
+pub(super) fn render(snapshot: &Snapshot, view: &View, viewer: &Viewer) -> Markup {
     let l = viewer.language;
-    let access = &picture.access;
+    let access = &snapshot.access;
     let (tone, text) = match access.is_enabled {
         true => (Tone::Good, l.say("applied", "se aplican")),
         false => (Tone::Warn, l.say("not applied", "no se aplican")),

@@ -2,10 +2,10 @@
 
 use maud::{Markup, html};
 
-use crate::parts::pill;
+use crate::components::pill;
+use crate::language::say;
 use crate::phrases::Tone;
-use crate::words::say;
-use crate::{Language, Neighbour, Viewer, parts};
+use crate::{Language, Neighbour, Viewer, components};
 
 pub(crate) fn render(viewer: &Viewer) -> Markup {
     let l = viewer.language;
@@ -57,7 +57,7 @@ fn one(viewer: &Viewer, cluster: &Neighbour) -> Markup {
                     }
                 }
             }
-            p.soft { (l.say("As of ", "Estado de las ")) (parts::time(viewer, cluster.at_s)) }
+            p.soft { (l.say("As of ", "Estado de las ")) (components::time(viewer, cluster.at_s)) }
             @if viewer.rights.full {
                 form method="post" action="/manage/removecluster" {
                     input type="hidden" name={ "clusterid-" (cluster.name) } value="on";

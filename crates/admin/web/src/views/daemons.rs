@@ -2,7 +2,7 @@
 
 use maud::{Markup, html};
 
-use crate::parts::{act, pill};
+use crate::components::{act, pill};
 use crate::phrases::Tone;
 use crate::{Daemon, Language, View, Viewer};
 

@@ -1,19 +1,19 @@
 //! How the cluster is protected against running things twice.
 
 use maud::{Markup, html};
-use snapshot::{Event, Picture, What};
+use snapshot::{Event, Snapshot, What};
 
-use crate::parts::{act, act_named, link, places, remedy, state_of, story};
+use crate::components::{act, act_named, link, places, remedy, state_of, story};
 use crate::translate::Translate;
 use crate::{View, Viewer};
 
-pub(super) fn render(picture: &Picture, view: &View, viewer: &Viewer) -> Markup {
+pub(super) fn render(snapshot: &Snapshot, view: &View, viewer: &Viewer) -> Markup {
     let l = viewer.language;
     let devices: Vec<_> =
-        picture.primitives().into_iter().map(|(one, _)| one).filter(|one| one.is_fence_device).collect();
+        snapshot.primitives().into_iter().map(|(one, _)| one).filter(|one| one.is_fence_device).collect();
     let events: Vec<&Event> =
-        picture.events.iter().filter(|event| matches!(event.what, What::Fencing { .. })).collect();
-    let is_off = picture.is_fencing_off;
+        snapshot.events.iter().filter(|event| matches!(event.what, What::Fencing { .. })).collect();
+    let is_off = snapshot.is_fencing_off;
     let (switch, value) = ("stonith-enabled", if is_off { "true" } else { "false" });
     html! {
         div.title { h1 { (l.say("Fencing", "Aislamiento")) } (act(viewer, view, "device-create", &[])) }
@@ -23,7 +23,7 @@ pub(super) fn render(picture: &Picture, view: &View, viewer: &Viewer) -> Markup 
                 "Cuando se pierde un nodo, nadie sabe qué hace todavía. Un dispositivo de aislamiento le corta la corriente, para que sus servicios arranquen en otro sitio sin funcionar dos veces.",
             ))
         }
-        @if let Some(protection) = &picture.protection {
+        @if let Some(protection) = &snapshot.protection {
             div class={ "notice " (if protection.remedy.is_some() { "warn" } else { "ok" }) } {
                 p { strong { (protection.verdict.text(l)) "." } @if let Some(next) = &protection.remedy { " " (remedy(l, next)) } }
                 // Who is protected is not asked to give it up.
@@ -47,14 +47,14 @@ pub(super) fn render(picture: &Picture, view: &View, viewer: &Viewer) -> Markup 
         section.panel {
             h2 { (l.say("Levels", "Niveles")) }
             ul.rows {
-                @for level in &picture.levels {
+                @for level in &snapshot.levels {
                     li {
                         span { strong { (level.target) } " " (level.index) ": " (level.devices.join(" + ")) }
                         (act(viewer, view, "level-remove", &[("node", &level.target), ("level", &level.index)]))
                     }
                 }
             }
-            @if picture.levels.is_empty() {
+            @if snapshot.levels.is_empty() {
                 p.soft { (l.say("Without levels every device that can is tried.", "Sin niveles se prueba cada dispositivo que pueda.")) }
             }
             div.acts { (act(viewer, view, "level-add", &[])) }

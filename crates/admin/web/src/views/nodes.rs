@@ -1,14 +1,14 @@
 //! All nodes, and one of them.
 
 use maud::{Markup, html};
-use snapshot::{Node, NodeKind, NodeState, Picture, Resource};
+use snapshot::{Node, NodeKind, NodeState, Resource, Snapshot};
 
 use super::missing;
-use crate::parts::{act, link, pairs, pill, state_of, story};
+use crate::components::{act, link, pairs, pill, state_of, story};
 use crate::phrases;
 use crate::{View, Viewer};
 
-pub(super) fn list(picture: &Picture, view: &View, viewer: &Viewer) -> Markup {
+pub(super) fn list(snapshot: &Snapshot, view: &View, viewer: &Viewer) -> Markup {
     let l = viewer.language;
     html! {
         div.title {
@@ -21,14 +21,14 @@ pub(super) fn list(picture: &Picture, view: &View, viewer: &Viewer) -> Markup {
                     th { (l.say("Name", "Nombre")) } th { (l.say("State", "Estado")) } th { (l.say("Addresses", "Direcciones")) }
                     th { (l.say("Votes", "Votos")) } th { (l.say("Runs", "Ejecuta")) }
                 } }
-                tbody { @for node in &picture.nodes {
+                tbody { @for node in &snapshot.nodes {
                     @let (tone, state) = phrases::node_state(l, node.state);
                     tr {
                         th scope="row" { (link(&View::Node(node.name.clone()), &node.name)) }
                         td { (pill(tone, state)) }
                         td { (node.addresses.join(", ")) }
                         td { (node.votes.map_or_else(|| "–".to_string(), |votes| votes.to_string())) }
-                        td { (on(picture, node).len()) }
+                        td { (on(snapshot, node).len()) }
                     }
                 } }
             }
@@ -37,16 +37,16 @@ pub(super) fn list(picture: &Picture, view: &View, viewer: &Viewer) -> Markup {
     }
 }
 
-fn on<'a>(picture: &'a Picture, node: &Node) -> Vec<&'a Resource> {
+fn on<'a>(snapshot: &'a Snapshot, node: &Node) -> Vec<&'a Resource> {
     let runs = |one: &&Resource| one.places.iter().any(|place| place.node == node.name);
-    picture.primitives().into_iter().map(|(one, _)| one).filter(runs).collect()
+    snapshot.primitives().into_iter().map(|(one, _)| one).filter(runs).collect()
 }
 
-pub(super) fn one(picture: &Picture, name: &str, view: &View, viewer: &Viewer) -> Markup {
+pub(super) fn one(snapshot: &Snapshot, name: &str, view: &View, viewer: &Viewer) -> Markup {
     let l = viewer.language;
-    let Some(node) = picture.node(name) else { return missing(viewer, name, &View::Nodes) };
+    let Some(node) = snapshot.node(name) else { return missing(viewer, name, &View::Nodes) };
     let (tone, state) = phrases::node_state(l, node.state);
-    let events: Vec<_> = picture.events.iter().filter(|event| event.node == name).collect();
+    let events: Vec<_> = snapshot.events.iter().filter(|event| event.node == name).collect();
     let act = |action: &str| act(viewer, view, action, &[("node", name)]);
     let is_away = matches!(node.state, NodeState::Offline | NodeState::Lost);
     html! {
@@ -58,7 +58,7 @@ pub(super) fn one(picture: &Picture, name: &str, view: &View, viewer: &Viewer) -
                 NodeKind::Guest => { (l.say("guest node", "nodo invitado")) " · " }
             }
             // Who was given names knows no addresses.
-            @let leads = (picture.dc.as_deref() == Some(name)).then(|| l.say("leads the cluster", "dirige el clúster"));
+            @let leads = (snapshot.dc.as_deref() == Some(name)).then(|| l.say("leads the cluster", "dirige el clúster"));
             @let facts: Vec<&str> = node.addresses.iter().map(String::as_str).filter(|one| *one != node.name).chain(leads).collect();
             (facts.join(" · "))
         }
@@ -75,9 +75,9 @@ pub(super) fn one(picture: &Picture, name: &str, view: &View, viewer: &Viewer) -
             section.panel {
                 h2 { (l.say("Runs here", "Funciona aquí")) }
                 ul.rows {
-                    @for one in on(picture, node) { li { (link(&View::Resource(one.id.clone()), &one.id)) (state_of(l, one)) } }
+                    @for one in on(snapshot, node) { li { (link(&View::Resource(one.id.clone()), &one.id)) (state_of(l, one)) } }
                 }
-                @if on(picture, node).is_empty() { p.soft { (l.say("Nothing.", "Nada.")) } }
+                @if on(snapshot, node).is_empty() { p.soft { (l.say("Nothing.", "Nada.")) } }
             }
             section.panel {
                 h2 { (l.say("Connections", "Conexiones")) }

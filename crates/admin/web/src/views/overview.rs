@@ -1,12 +1,12 @@
 //! The cluster at a glance.
 
 use maud::{Markup, html};
-use snapshot::{Node, NodeState, Picture, Resource};
+use snapshot::{Node, NodeState, Resource, Snapshot};
 
-use crate::parts::{act, act_named, link, pill, remedy, state_of, story, warning};
+use crate::components::{act, act_named, link, pill, remedy, state_of, story, warning};
+use crate::language::say;
 use crate::phrases::{self, Tone, resource_state};
 use crate::translate::Translate;
-use crate::words::say;
 use crate::{View, Viewer};
 
 /// Events that the overview shows.
@@ -14,27 +14,27 @@ const EVENTS: usize = 8;
 /// Resources that a node's card shows; a long list has a page of its own.
 const CHIPS: usize = 12;
 
-pub(super) fn render(picture: &Picture, view: &View, viewer: &Viewer) -> Markup {
+pub(super) fn render(snapshot: &Snapshot, view: &View, viewer: &Viewer) -> Markup {
     let l = viewer.language;
     let services: Vec<(&Resource, Vec<&str>)> =
-        picture.primitives().into_iter().filter(|(one, _)| !one.is_fence_device).collect();
+        snapshot.primitives().into_iter().filter(|(one, _)| !one.is_fence_device).collect();
     let down: Vec<&Resource> = services
         .iter()
         .map(|(one, _)| *one)
         .filter(|one| one.is_in_trouble() || one.places.is_empty())
         .collect();
-    let events: Vec<_> = picture.events.iter().take(EVENTS).collect();
+    let events: Vec<_> = snapshot.events.iter().take(EVENTS).collect();
     html! {
-        h1.unseen { (picture.cluster_name) }
-        @if !picture.warnings.is_empty() {
-            ul.notices { @for one in &picture.warnings { (warning(viewer, view, one)) } }
+        h1.unseen { (snapshot.cluster_name) }
+        @if !snapshot.warnings.is_empty() {
+            ul.notices { @for one in &snapshot.warnings { (warning(viewer, view, one)) } }
         }
         div.overview {
             div.now {
                 section.panel.stage aria-label=(l.say("Nodes and what they run", "Nodos y lo que ejecutan")) {
                     (addresses(viewer, &services))
-                    div.nodes { @for one in &picture.nodes { (card(picture, one, &services, viewer)) } }
-                    (footing(picture, viewer))
+                    div.nodes { @for one in &snapshot.nodes { (card(snapshot, one, &services, viewer)) } }
+                    (footing(snapshot, viewer))
                 }
                 @if services.is_empty() { (beginning(view, viewer)) }
                 @if !down.is_empty() {
@@ -47,7 +47,7 @@ pub(super) fn render(picture: &Picture, view: &View, viewer: &Viewer) -> Markup 
                                         (link(&View::Resource(one.id.clone()), &one.id)) " " (state_of(l, one))
                                         @for failure in one.failures.iter().take(1) { p { (failure.text) " (" (failure.node) ")" } }
                                         // What keeps everything from running stands above.
-                                        @if let Some(reason) = one.reason.as_ref().filter(|reason| !picture.is_lack_of_quorum(reason)) {
+                                        @if let Some(reason) = one.reason.as_ref().filter(|reason| !snapshot.is_lack_of_quorum(reason)) {
                                             p { (reason.kind.text(l)) "." @if let Some(fix) = &reason.remedy { " " (remedy(l, fix)) } }
                                         }
                                     }
@@ -64,7 +64,7 @@ pub(super) fn render(picture: &Picture, view: &View, viewer: &Viewer) -> Markup 
             section.panel {
                 h2 { (l.say("Story", "Historia")) }
                 (story(viewer, &events))
-                @if picture.events.len() > EVENTS { p { (link(&View::Story, l.say("All of it", "Toda"))) } }
+                @if snapshot.events.len() > EVENTS { p { (link(&View::Story, l.say("All of it", "Toda"))) } }
             }
         }
     }
@@ -92,28 +92,28 @@ fn addresses(viewer: &Viewer, services: &[(&Resource, Vec<&str>)]) -> Markup {
 }
 
 /// What the nodes stand on: quorum, links, protection.
-fn footing(picture: &Picture, viewer: &Viewer) -> Markup {
+fn footing(snapshot: &Snapshot, viewer: &Viewer) -> Markup {
     let l = viewer.language;
-    let links = || picture.nodes.iter().flat_map(|node| &node.links);
+    let links = || snapshot.nodes.iter().flat_map(|node| &node.links);
     let (up, all) = (links().filter(|link| link.is_up).count(), links().count());
     html! {
         p.footing {
-            @if let Some(snapshot::Votes { present, expected, .. }) = picture.votes {
-                @let (tone, word) = if picture.has_quorum { (Tone::Good, l.say("quorum", "quórum")) } else { (Tone::Bad, l.say("no quorum", "sin quórum")) };
+            @if let Some(snapshot::Votes { present, expected, .. }) = snapshot.votes {
+                @let (tone, word) = if snapshot.has_quorum { (Tone::Good, l.say("quorum", "quórum")) } else { (Tone::Bad, l.say("no quorum", "sin quórum")) };
                 (pill(tone, &say!(l, "{word}: {present} of {expected} votes", "{word}: {present} de {expected} votos")))
             }
             @if all > 0 {
                 (pill(if up == all { Tone::Good } else { Tone::Warn }, &say!(l, "links from here: {up} of {all}", "enlaces desde aquí: {up} de {all}")))
             }
             // What it lacks is a warning above.
-            @if picture.protection.as_ref().is_some_and(|protection| protection.remedy.is_none()) {
+            @if snapshot.protection.as_ref().is_some_and(|protection| protection.remedy.is_none()) {
                 (pill(Tone::Good, l.say("protected against running twice", "protegido contra la doble ejecución")))
             }
         }
     }
 }
 
-fn card(picture: &Picture, node: &Node, services: &[(&Resource, Vec<&str>)], viewer: &Viewer) -> Markup {
+fn card(snapshot: &Snapshot, node: &Node, services: &[(&Resource, Vec<&str>)], viewer: &Viewer) -> Markup {
     let l = viewer.language;
     let (tone, state) = phrases::node_state(l, node.state);
     let here: Vec<(&Resource, &str)> = services
@@ -129,7 +129,7 @@ fn card(picture: &Picture, node: &Node, services: &[(&Resource, Vec<&str>)], vie
                 // An engine that was given names knows no addresses.
                 @let addresses: Vec<&str> = node.addresses.iter().map(String::as_str).filter(|one| *one != node.name).collect();
                 (addresses.join(", "))
-                @if picture.dc.as_deref() == Some(&node.name) { @if !addresses.is_empty() { " · " } (l.say("leads the cluster", "dirige el clúster")) }
+                @if snapshot.dc.as_deref() == Some(&node.name) { @if !addresses.is_empty() { " · " } (l.say("leads the cluster", "dirige el clúster")) }
             }
             @if is_here { @for link in cut { p.bad { (l.say("no connection at ", "sin conexión en ")) (link.address) } } }
             ul {

@@ -5,10 +5,10 @@ use std::sync::Arc;
 use maud::{Markup, html};
 use scheduler::{Options, schedule_shared};
 use simulate::why::{self, Answer};
-use snapshot::{Collection, Event, Picture, Resource, What};
+use snapshot::{Collection, Event, Resource, Snapshot, What};
 
 use super::missing;
-use crate::parts::{act, link, pairs, places, remedy, state_of, story, time};
+use crate::components::{act, link, pairs, places, remedy, state_of, story, time};
 use crate::phrases;
 use crate::translate::Translate;
 use crate::{Language, Running, View, Viewer};
@@ -16,9 +16,9 @@ use crate::{Language, Running, View, Viewer};
 /// Instances of a clone whose reasons are shown.
 const ANSWERS_MAX: usize = 4;
 
-pub(super) fn list(picture: &Picture, view: &View, viewer: &Viewer) -> Markup {
+pub(super) fn list(snapshot: &Snapshot, view: &View, viewer: &Viewer) -> Markup {
     let l = viewer.language;
-    let services: Vec<&Resource> = picture.resources.iter().filter(|one| !one.is_fence_device).collect();
+    let services: Vec<&Resource> = snapshot.resources.iter().filter(|one| !one.is_fence_device).collect();
     html! {
         div.title { h1 { (l.say("Resources", "Recursos")) } (act(viewer, view, "create", &[])) }
         section.panel {
@@ -61,11 +61,11 @@ fn kind(l: Language, resource: &Resource) -> String {
 
 pub(super) fn one(running: &Running, id: &str, view: &View, viewer: &Viewer) -> Markup {
     let l = viewer.language;
-    let picture = &running.picture;
-    let Some(resource) = picture.resource(id) else { return missing(viewer, id, &View::Resources) };
-    let around = picture.resources.iter().find(|top| top.id != id && contains(top, id));
-    let events = events(picture, resource);
-    let rules: Vec<_> = picture.constraints.iter().filter(|rule| rule.concerns(id)).collect();
+    let snapshot = &running.snapshot;
+    let Some(resource) = snapshot.resource(id) else { return missing(viewer, id, &View::Resources) };
+    let around = snapshot.resources.iter().find(|top| top.id != id && contains(top, id));
+    let events = events(snapshot, resource);
+    let rules: Vec<_> = snapshot.constraints.iter().filter(|rule| rule.concerns(id)).collect();
     html! {
         div.title {
             h1 { (resource.id) } (state_of(l, resource))
@@ -131,13 +131,13 @@ fn contains(top: &Resource, id: &str) -> bool {
 }
 
 /// Events of a resource and of what is in it. The history numbers the instances of a clone.
-fn events<'a>(picture: &'a Picture, resource: &Resource) -> Vec<&'a Event> {
+fn events<'a>(snapshot: &'a Snapshot, resource: &Resource) -> Vec<&'a Event> {
     let is_own = |name: &str| {
         let plain = name.split(':').next().unwrap_or_default();
         resource.id == plain || contains(resource, plain)
     };
     let fits = |event: &&Event| matches!(&event.what, What::Operation { resource, .. } if is_own(resource));
-    picture.events.iter().filter(fits).collect()
+    snapshot.events.iter().filter(fits).collect()
 }
 
 fn since(viewer: &Viewer, resource: &Resource, events: &[&Event]) -> Markup {
@@ -177,7 +177,7 @@ fn actions(resource: &Resource, around: Option<&Resource>, view: &View, viewer: 
                 @if is_cloned { (act("unclone")) } @else if around.is_none() { (act("clone")) (act("promotable")) }
                 @match around {
                     Some(group) if group.collection == Collection::Group =>
-                        (crate::parts::act(viewer, view, "ungroup", &[("resource", id), ("group", &group.id)])),
+                        (crate::components::act(viewer, view, "ungroup", &[("resource", id), ("group", &group.id)])),
                     None if is_primitive => (act("group")),
                     _ => {}
                 }
@@ -192,20 +192,20 @@ fn why(running: &Running, resource: &Resource, viewer: &Viewer) -> Markup {
     let options = Options { now_s: viewer.now_s, zone: viewer.zone, trail: true, ..Options::default() };
     let decision = schedule_shared(Arc::clone(&running.cib), &options).ok();
     let answers = decision.and_then(|decision| why::explain(&decision, &resource.id)).unwrap_or_default();
-    html! { @for answer in answers.iter().take(ANSWERS_MAX) { (answered(viewer.language, &running.picture, answer)) } }
+    html! { @for answer in answers.iter().take(ANSWERS_MAX) { (answered(viewer.language, &running.snapshot, answer)) } }
 }
 
 /// A cause in words: the sentence of a rule says more than its id.
-fn cause(l: Language, picture: &Picture, reason: &why::Reason) -> String {
+fn cause(l: Language, snapshot: &Snapshot, reason: &why::Reason) -> String {
     // That a move has left the rule, or that the other resource runs nowhere, is not in the sentence.
     let is_the_rule = reason.remedy == Some(status::Remedy::ShowConstraints);
-    match picture.constraints.iter().find(|rule| is_the_rule && rule.id == reason.cause) {
+    match snapshot.constraints.iter().find(|rule| is_the_rule && rule.id == reason.cause) {
         Some(rule) => phrases::constraint(l, rule).trim_end_matches('.').to_string(),
         None => reason.kind.text(l),
     }
 }
 
-fn answered(l: Language, picture: &Picture, answer: &Answer) -> Markup {
+fn answered(l: Language, snapshot: &Snapshot, answer: &Answer) -> Markup {
     html! {
         div.why {
             h2.sub {
@@ -228,7 +228,7 @@ fn answered(l: Language, picture: &Picture, answer: &Answer) -> Markup {
                         @else if steps.is_empty() { (if place.chosen { l.say("as good as any", "tan bueno como cualquiera") } else { l.say("it could run there as well", "también podría funcionar allí") }) }
                         @for (at, step) in steps.iter().enumerate() {
                             @if at > 0 || place.unusable.is_some() { "; " }
-                            (cause(l, picture, &step.reason))
+                            (cause(l, snapshot, &step.reason))
                             @if step.to == Some(-base::INFINITY) { " (" (l.say("never there", "nunca allí")) ")" }
                         }
                     }

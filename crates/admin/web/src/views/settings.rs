@@ -1,24 +1,24 @@
 //! Properties and defaults of the cluster.
 
 use maud::{Markup, html};
-use snapshot::Picture;
+use snapshot::Snapshot;
 
-use crate::parts::{act, act_named};
+use crate::components::{act, act_named};
 use crate::{View, Viewer};
 
-pub(super) fn render(picture: &Picture, view: &View, viewer: &Viewer) -> Markup {
+pub(super) fn render(snapshot: &Snapshot, view: &View, viewer: &Viewer) -> Markup {
     let l = viewer.language;
     let lists = [
-        ("property", l.say("Properties", "Propiedades"), &picture.properties),
+        ("property", l.say("Properties", "Propiedades"), &snapshot.properties),
         (
             "default",
             l.say("Defaults of resources", "Valores predeterminados de recursos"),
-            &picture.resource_defaults,
+            &snapshot.resource_defaults,
         ),
         (
             "op-default",
             l.say("Defaults of operations", "Valores predeterminados de operaciones"),
-            &picture.operation_defaults,
+            &snapshot.operation_defaults,
         ),
     ];
     html! {
@@ -34,7 +34,7 @@ pub(super) fn render(picture: &Picture, view: &View, viewer: &Viewer) -> Markup 
                 ul.rows {
                     @for (name, value) in pairs {
                         li {
-                            span { (name) " = " strong { (crate::parts::masked(name, value)) } }
+                            span { (name) " = " strong { (crate::components::masked(name, value)) } }
                             // What the manager writes itself is nothing to set.
                             @if !matches!(name.as_str(), "have-watchdog" | "dc-version" | "cluster-infrastructure") {
                                 (act_named(viewer, view, action, &[("name", name), ("value", if base::is_secret_name(name) { "" } else { value })], l.say("Change", "Cambiar")))
@@ -50,6 +50,6 @@ pub(super) fn render(picture: &Picture, view: &View, viewer: &Viewer) -> Markup 
             h2 { (l.say("The whole cluster", "Todo el clúster")) }
             div.acts { (act(viewer, view, "stop-all", &[])) (act(viewer, view, "destroy", &[])) }
         }
-        p.soft { (l.say("Version of the configuration: ", "Versión de la configuración: ")) (picture.version) }
+        p.soft { (l.say("Version of the configuration: ", "Versión de la configuración: ")) (snapshot.version) }
     }
 }

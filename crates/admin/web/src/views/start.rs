@@ -2,7 +2,7 @@
 
 use maud::{Markup, html};
 
-use crate::parts::{act, link};
+use crate::components::{act, link};
 use crate::{Stopped, View, Viewer};
 
 pub(crate) fn stopped(stopped: &Stopped, view: &View, viewer: &Viewer) -> Markup {

@@ -2,7 +2,7 @@
 
 use maud::{Markup, html};
 
-use crate::parts::{link, pill};
+use crate::components::{link, pill};
 use crate::phrases::Tone;
 use crate::{View, Viewer};
 

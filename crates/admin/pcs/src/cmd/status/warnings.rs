@@ -117,7 +117,7 @@ fn advice(
     let zone = Zone::Local(sys::clock::utc_offset_s);
     let now_s = sys::clock::now_s();
     let outside = snapshot::Outside { now_s, zone, votes, stays_off, ..snapshot::Outside::default() };
-    let Ok(picture) = snapshot::Picture::new(&std::sync::Arc::new(cib.clone()), &outside) else {
+    let Ok(snapshot) = snapshot::Snapshot::new(&std::sync::Arc::new(cib.clone()), &outside) else {
         return Vec::new();
     };
     // What a notice or warning reports already is not repeated for each resource.
@@ -129,7 +129,7 @@ fn advice(
         |reason: &ReasonKind| verdict == Some(&Verdict::NoDevices) && *reason == ReasonKind::NoFenceDevices;
     let is_failed_device = |ids: &[&str]| matches!(verdict, Some(Verdict::Unfenceable { gap: Gap::Failed { device, .. }, .. }) if ids == [device]);
     let causes: Vec<_> =
-        picture.causes().into_iter().filter(|cause| !picture.is_lack_of_quorum(cause.reason)).collect();
+        snapshot.causes().into_iter().filter(|cause| !snapshot.is_lack_of_quorum(cause.reason)).collect();
     let next = |remedy: Option<&Remedy>| remedy.map(|remedy| format!(". Next: {remedy}")).unwrap_or_default();
     let stopped = causes.iter().filter_map(|snapshot::Cause { reason, stopped, following }| {
         // A command for one of several resources would not be enough.
@@ -150,7 +150,7 @@ fn advice(
             warning.remedy.is_none() || causes.iter().all(|cause| cause.reason.remedy != warning.remedy);
         warning.is_for_status() && has_new_remedy && !warning.reason().is_some_and(is_reported)
     };
-    let risks = picture
+    let risks = snapshot
         .warnings
         .iter()
         .filter(is_new)

@@ -6,7 +6,7 @@ use status::Remedy;
 use xml::Element;
 
 use crate::warnings::{Warning, WarningKind};
-use crate::{Kind, Picture, Resource};
+use crate::{Kind, Resource, Snapshot};
 
 /// Exit status of an agent whose programs are not there, and of one that is not there itself.
 const NOT_INSTALLED: &str = "5";
@@ -52,12 +52,12 @@ impl From<MissingAgent> for Warning {
     }
 }
 
-pub(crate) fn all(picture: &Picture, cib: Element<'_>) -> Vec<MissingAgent> {
-    let services = picture.primitives();
+pub(crate) fn all(snapshot: &Snapshot, cib: Element<'_>) -> Vec<MissingAgent> {
+    let services = snapshot.primitives();
     let states = cib.child("status").into_iter().flat_map(|status| status.children_named("node_state"));
     let mut found = Vec::new();
     for state in states {
-        let Some(node) = state.attr("uname").and_then(|name| picture.node(name)) else { continue };
+        let Some(node) = state.attr("uname").and_then(|name| snapshot.node(name)) else { continue };
         let histories = state.path(&["lrm", "lrm_resources"]).into_iter();
         let histories = histories.flat_map(|all| all.children_named("lrm_resource"));
         for history in histories.filter(|_| node.state.is_there()) {
@@ -69,7 +69,7 @@ pub(crate) fn all(picture: &Picture, cib: Element<'_>) -> Vec<MissingAgent> {
             let fits = |(service, around): &&(&Resource, Vec<&str>)| {
                 !service.is_fence_device
                     && !service.places.is_empty()
-                    && may_run(picture, id, around, &node.name)
+                    && may_run(snapshot, id, around, &node.name)
             };
             if let Some((service, _)) = service.filter(fits) {
                 found.push(missing_agent(
@@ -96,14 +96,14 @@ fn missing_agent(resource: &Resource, node: &str, exit_reason: &str) -> MissingA
 }
 
 /// Whether the rules leave the node to the service. Who keeps it away need not install anything there.
-fn may_run(picture: &Picture, id: &str, around: &[&str], node: &str) -> bool {
+fn may_run(snapshot: &Snapshot, id: &str, around: &[&str], node: &str) -> bool {
     let is_own = |name: &str| name == id || around.contains(&name);
-    let own = picture.constraints.iter().filter(|rule| match &rule.kind {
+    let own = snapshot.constraints.iter().filter(|rule| match &rule.kind {
         Kind::Location { resource, node: place, .. } => {
             is_own(&resource.id) && place.as_deref() == Some(node)
         }
         _ => false,
     });
     let (against, wishes): (Vec<_>, Vec<_>) = own.partition(|rule| rule.is_against());
-    !against.iter().any(|rule| rule.score.contains("INF")) && (!picture.is_opt_in || !wishes.is_empty())
+    !against.iter().any(|rule| rule.score.contains("INF")) && (!snapshot.is_opt_in || !wishes.is_empty())
 }

@@ -10,9 +10,9 @@ use simulate::why::reason::Failure;
 use status::Remedy;
 use xml::{Document, Element, NodeId};
 
-use crate::lacks::{self, MissingAgent};
+use crate::missing_agents::{self, MissingAgent};
 use crate::warnings::{Obstacle, Warning, WarningKind};
-use crate::{Collection, Operation, Picture, Resource, State};
+use crate::{Collection, Operation, Resource, Snapshot, State};
 
 /// Nodes times nodes times resources: beyond that it would take longer than somebody waits for a status. `relevo what-if`
 /// answers for any cluster.
@@ -24,22 +24,22 @@ const SHORT_MS: u64 = 2_000;
 /// The time of an action for which nobody has set one, in ms.
 const TIMEOUT_MS: u64 = 20_000;
 
-pub(crate) fn all(picture: &Picture, cib: &Arc<Document>, options: &Options) -> Vec<Warning> {
+pub(crate) fn all(snapshot: &Snapshot, cib: &Arc<Document>, options: &Options) -> Vec<Warning> {
     let mut found = Vec::new();
-    let mut lacks = lacks::all(picture, cib.root_element());
-    if !picture.is_maintenance && picture.has_quorum {
-        found.extend(quorum(picture));
-        found.extend(survivors(picture, cib, options, &mut lacks));
+    let mut lacks = missing_agents::all(snapshot, cib.root_element());
+    if !snapshot.is_maintenance && snapshot.has_quorum {
+        found.extend(quorum(snapshot));
+        found.extend(survivors(snapshot, cib, options, &mut lacks));
     }
     found.extend(lacks.into_iter().map(Warning::from));
-    found.extend(times(picture, cib.root_element()));
+    found.extend(times(snapshot, cib.root_element()));
     found
 }
 
 /// Whether the loss of one more node stops everything.
-fn quorum(picture: &Picture) -> Option<Warning> {
-    let votes = picture.votes.filter(|votes| !votes.can_shrink)?;
-    let there: Vec<_> = picture.nodes.iter().filter(|node| node.state.is_there()).collect();
+fn quorum(snapshot: &Snapshot) -> Option<Warning> {
+    let votes = snapshot.votes.filter(|votes| !votes.can_shrink)?;
+    let there: Vec<_> = snapshot.nodes.iter().filter(|node| node.state.is_there()).collect();
     let needed = |votes_of: u32| votes.present.saturating_sub(votes_of) < votes.quorum;
     let is_tight = there.len() > 1 && there.iter().any(|node| needed(node.votes.unwrap_or(1)));
     is_tight.then(|| Warning::notice(WarningKind::LastVote, Remedy::ShowQuorum))
@@ -47,16 +47,17 @@ fn quorum(picture: &Picture) -> Option<Warning> {
 
 /// Services that would run nowhere without the node on which they are.
 fn survivors(
-    picture: &Picture,
+    snapshot: &Snapshot,
     cib: &Arc<Document>,
     options: &Options,
     lacks: &mut Vec<MissingAgent>,
 ) -> Vec<Warning> {
     let usable: Vec<&str> =
-        picture.nodes.iter().filter(|node| node.state.is_usable()).map(|node| node.name.as_str()).collect();
-    let primitives = picture.primitives();
+        snapshot.nodes.iter().filter(|node| node.state.is_usable()).map(|node| node.name.as_str()).collect();
+    let primitives = snapshot.primitives();
     let is_one = |(resource, around): &&(&Resource, Vec<&str>)| {
-        let is_alone = |id: &&str| picture.resource(id).is_none_or(|one| one.collection == Collection::Group);
+        let is_alone =
+            |id: &&str| snapshot.resource(id).is_none_or(|one| one.collection == Collection::Group);
         resource.state == State::Running && !resource.is_fence_device && around.iter().all(is_alone)
     };
     let services: Vec<(&str, &str)> = primitives
@@ -145,14 +146,14 @@ fn without(cib: &Document, node: &str) -> Option<Document> {
 }
 
 /// Actions that last needed most of the time that they may take.
-fn times(picture: &Picture, cib: Element<'_>) -> Vec<Warning> {
-    let default = picture.operation_defaults.iter().find(|(name, _)| name == "timeout");
+fn times(snapshot: &Snapshot, cib: Element<'_>) -> Vec<Warning> {
+    let default = snapshot.operation_defaults.iter().find(|(name, _)| name == "timeout");
     let default_ms = default.and_then(|(_, value)| base::configured_interval_ms(value)).unwrap_or(TIMEOUT_MS);
     let histories = cib.child("status").into_iter().flat_map(|status| status.descendants());
     let mut found: BTreeMap<(&str, &str), (u64, u64, String)> = BTreeMap::new();
     for history in histories.filter(|element| element.name() == "lrm_resource") {
         let id = history.attr("id").unwrap_or_default().split(':').next().unwrap_or_default();
-        let Some(resource) = picture.resource(id).filter(|one| !one.is_removed) else { continue };
+        let Some(resource) = snapshot.resource(id).filter(|one| !one.is_removed) else { continue };
         for done in history.children_named("lrm_rsc_op") {
             let number = |name: &str| done.attr(name).and_then(|text| text.parse::<u64>().ok()).unwrap_or(0);
             let (name, took_ms) = (done.attr("operation").unwrap_or_default(), number("exec-time"));

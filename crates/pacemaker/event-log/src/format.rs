@@ -6,7 +6,7 @@ use crate::{Entry, Event};
 
 /// Tells one entry after the other. It has to hear all of them, from the first one on, to know how long something was away.
 #[derive(Debug, Default)]
-pub struct Teller {
+pub struct Formatter {
     /// Where a resource runs; a clone does on several nodes.
     places: BTreeMap<String, Vec<String>>,
     /// Since when nobody runs a resource that should run, in ms since 1970.
@@ -33,9 +33,9 @@ pub struct Effect {
     pub is_back: bool,
 }
 
-impl Teller {
+impl Formatter {
     /// What an entry says, as one line.
-    pub fn tell(&mut self, entry: &Entry) -> String {
+    pub fn format(&mut self, entry: &Entry) -> String {
         let text = self.sentence(entry);
         // A line break in a value or an exit reason would look like another entry.
         let shown = |c: char| if c.is_control() { c.escape_default().to_string() } else { c.to_string() };
@@ -43,7 +43,7 @@ impl Teller {
     }
 
     fn sentence(&mut self, entry: &Entry) -> String {
-        let effect = self.follow(entry);
+        let effect = self.track(entry);
         match &entry.event {
             Event::Started { node } | Event::Joined { node } if effect.is_back => {
                 format!("Pacemaker is back on {node}")
@@ -97,7 +97,7 @@ impl Teller {
     }
 
     /// Takes an entry without a word.
-    pub fn follow(&mut self, entry: &Entry) -> Effect {
+    pub fn track(&mut self, entry: &Entry) -> Effect {
         let at_ms = entry.at_ms;
         let before = |ms: u64| at_ms.saturating_sub(i64::try_from(ms).unwrap_or(i64::MAX));
         match &entry.event {
@@ -301,8 +301,8 @@ mod tests {
             (5_150, operation("vip", "start", "n2", 30)),
             (20_150, operation("web", "start", "n2", 15_000)),
         ];
-        let mut teller = Teller::default();
-        let told = all.map(|(at_ms, event)| teller.tell(&Entry { at_ms, event, is_late: false }));
+        let mut formatter = Formatter::default();
+        let told = all.map(|(at_ms, event)| formatter.format(&Entry { at_ms, event, is_late: false }));
         assert_eq!(
             told,
             [
@@ -323,21 +323,21 @@ mod tests {
             noticed_after_ms: Some(400),
             resources: BTreeMap::new(),
         };
-        let mut teller = Teller::default();
+        let mut formatter = Formatter::default();
         let entry = |at_ms, event| Entry { at_ms, event, is_late: false };
         for node in ["n1", "n2", "n3", "n4"] {
-            teller.follow(&entry(0, operation("db", "start", node, 1)));
+            formatter.track(&entry(0, operation("db", "start", node, 1)));
         }
         assert_eq!(
-            teller.tell(&entry(50, operation("db", "promote", "n1", 20))),
+            formatter.format(&entry(50, operation("db", "promote", "n1", 20))),
             "db was promoted on n1 in 0.02 s"
         );
-        assert!(teller.follow(&entry(1_000, lost("n4"))).missing.is_empty());
-        assert_eq!(teller.follow(&entry(5_000, lost("n1"))).missing, ["db"]);
-        let back = teller.tell(&entry(6_000, operation("db", "promote", "n2", 20)));
+        assert!(formatter.track(&entry(1_000, lost("n4"))).missing.is_empty());
+        assert_eq!(formatter.track(&entry(5_000, lost("n1"))).missing, ["db"]);
+        let back = formatter.format(&entry(6_000, operation("db", "promote", "n2", 20)));
         assert_eq!(back, "db was promoted on n2 in 0.02 s; no instance was promoted for 1.40 s");
-        teller.follow(&entry(9_000, operation("db", "demote", "n2", 100)));
-        assert_eq!(teller.follow(&entry(9_200, operation("db", "promote", "n3", 20))).away_ms, Some(300));
+        formatter.track(&entry(9_000, operation("db", "demote", "n2", 100)));
+        assert_eq!(formatter.track(&entry(9_200, operation("db", "promote", "n3", 20))).away_ms, Some(300));
     }
 
     #[test]
@@ -346,7 +346,7 @@ mod tests {
         let changes =
             ["primitive web removed", "rsc_order o1 created", "vip: ip=10.0.0.7"].map(str::to_string);
         let event = Event::Changed { user, client, node, changes: changes.to_vec() };
-        let told = Teller::default().tell(&Entry { at_ms: 0, event, is_late: false });
+        let told = Formatter::default().format(&Entry { at_ms: 0, event, is_late: false });
         let expected = "ana on n1 (cibadmin) changed: resource web removed, order constraint o1 created, vip: ip=10.0.0.7";
         assert_eq!(told, expected);
         assert_eq!([seconds(0), seconds(3), seconds(12)], ["less than 1 ms", "3 ms", "0.01 s"]);
@@ -371,8 +371,8 @@ mod tests {
             (9_100, operation("vip", "stop", "n1", 10)),
             (9_300, operation("vip", "start", "n1", 100)),
         ];
-        let mut teller = Teller::default();
-        let told = all.map(|(at_ms, event)| teller.tell(&Entry { at_ms, event, is_late: false }));
+        let mut formatter = Formatter::default();
+        let told = all.map(|(at_ms, event)| formatter.format(&Entry { at_ms, event, is_late: false }));
         assert_eq!(told[1], "vip was started on n1 in 0.30 s; it was away for 0.60 s");
         assert_eq!(told[2], "vip failed on n1: it does not run any more");
         assert_eq!(told[4], "vip was started on n1 in 0.10 s; it was away for 0.30 s");
@@ -389,14 +389,16 @@ mod tests {
             (20_000, lost()),
             (21_000, operation("vip", "start", "n1", 20)),
         ];
-        let mut teller = Teller::default();
-        let told = all.map(|(at_ms, event)| teller.tell(&Entry { at_ms, event, is_late: false }));
+        let mut formatter = Formatter::default();
+        let told = all.map(|(at_ms, event)| formatter.format(&Entry { at_ms, event, is_late: false }));
         assert_eq!((told[4].as_str(), told[5].as_str()), ("n2 was lost", "vip was started on n1 in 0.02 s"));
     }
 
-    fn tell_all(all: impl IntoIterator<Item = (i64, Event)>) -> Vec<String> {
-        let mut teller = Teller::default();
-        all.into_iter().map(|(at_ms, event)| teller.tell(&Entry { at_ms, event, is_late: false })).collect()
+    fn format_all(all: impl IntoIterator<Item = (i64, Event)>) -> Vec<String> {
+        let mut formatter = Formatter::default();
+        all.into_iter()
+            .map(|(at_ms, event)| formatter.format(&Entry { at_ms, event, is_late: false }))
+            .collect()
     }
 
     fn failed_monitor(resource: &str, node: &str, reason: &str) -> Event {
@@ -413,7 +415,7 @@ mod tests {
 
     #[test]
     fn the_time_without_a_primary_begins_with_its_failure() {
-        let told = tell_all([
+        let told = format_all([
             (0, Event::Found { resource: "db".into(), node: "n1".into(), promoted: true }),
             (10_000, failed_monitor("db", "n1", "a\nb")),
             (20_000, operation("db", "demote", "n1", 100)),
@@ -431,7 +433,7 @@ mod tests {
             noticed_after_ms: None,
             resources: [("db".into(), active)].into(),
         };
-        let told = tell_all([(1_000, lost), (4_000, operation("db", "promote", "n1", 20))]);
+        let told = format_all([(1_000, lost), (4_000, operation("db", "promote", "n1", 20))]);
         assert_eq!(
             told,
             [
@@ -445,7 +447,7 @@ mod tests {
     fn a_crash_of_pacemaker_is_an_outage_only_if_the_node_is_fenced() {
         let node = || "n2".to_string();
         let fenced = Event::Fenced { node: node(), action: "reboot".into(), by: "n1".into(), failure: None };
-        let told = tell_all([
+        let told = format_all([
             (1_000, Event::Crashed { node: node() }),
             (2_000, Event::Joined { node: node() }),
             (3_000, Event::Found { resource: "vip".into(), node: node(), promoted: false }),

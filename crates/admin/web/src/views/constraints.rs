@@ -1,16 +1,16 @@
 //! Constraints as sentences.
 
 use maud::{Markup, html};
-use snapshot::{Constraint, Kind, Picture};
+use snapshot::{Constraint, Kind, Snapshot};
 
-use crate::parts::act;
+use crate::components::act;
 use crate::phrases;
 use crate::{View, Viewer};
 
 /// A title, the actions that add to the list, and what belongs to it.
 type Section<'a> = (&'static str, &'static [&'static str], &'a dyn Fn(&Constraint) -> bool);
 
-pub(super) fn render(picture: &Picture, view: &View, viewer: &Viewer) -> Markup {
+pub(super) fn render(snapshot: &Snapshot, view: &View, viewer: &Viewer) -> Markup {
     let l = viewer.language;
     let place = |one: &Constraint| matches!(&one.kind, Kind::Location { .. }) || is_set(one, "location");
     let company =
@@ -33,7 +33,7 @@ pub(super) fn render(picture: &Picture, view: &View, viewer: &Viewer) -> Markup 
             section.panel {
                 h2 { (title) }
                 ul.rows {
-                    @for one in picture.constraints.iter().filter(|one| fits(one)) {
+                    @for one in snapshot.constraints.iter().filter(|one| fits(one)) {
                         li {
                             span {
                                 (phrases::constraint(l, one))
