@@ -2,10 +2,10 @@
 //! page. What is understood is written in a way that means the same.
 
 use admin::model::booth::Booth;
-use admin::model::conf::Section;
+use corosync_conf::Section;
 use admin::model::quorum_state::QuorumState;
 use admin::model::sbd;
-use admin::remote::hosts::KnownHosts;
+use admin::remote::KnownHosts;
 use admin::rule;
 use crm::{configure, input, render};
 use web::View;

@@ -8,7 +8,7 @@ use serde_json::Value;
 
 /// Layers, lowest first. A crate depends on crates of earlier lines only.
 const LAYERS: &[&[&str]] = &[
-    &["base", "test-support"],
+    &["base", "corosync-conf", "test-support"],
     &["xml", "sys"],
     &["cib-model"],
     &["totem", "pcsd-client", "cib", "executor", "fencer", "attributes", "qb", "event-log"],

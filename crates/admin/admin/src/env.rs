@@ -68,6 +68,8 @@ pub struct Env<'a> {
     pub request_timeout_s: u64,
     /// The user named the CIB file in this invocation, rather than through `CIB_file` or `CIB_shadow`.
     pub is_explicit_file: bool,
+    /// The user named [`Paths::corosync_conf`], so only that file may be changed, and no other node.
+    pub is_explicit_corosync_conf: bool,
 }
 
 impl std::fmt::Debug for Env<'_> {
@@ -86,6 +88,7 @@ impl<'a> Env<'a> {
             force: Force::default(),
             request_timeout_s: REQUEST_TIMEOUT_S,
             is_explicit_file: false,
+            is_explicit_corosync_conf: false,
         }
     }
 
@@ -98,6 +101,7 @@ impl<'a> Env<'a> {
             force: self.force.clone(),
             request_timeout_s: self.request_timeout_s,
             is_explicit_file: self.is_explicit_file,
+            is_explicit_corosync_conf: self.is_explicit_corosync_conf,
         }
     }
 

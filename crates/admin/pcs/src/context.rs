@@ -40,6 +40,7 @@ impl Context<'_> {
             force,
             request_timeout_s: self.options.request_timeout_s(),
             is_explicit_file: self.options.file().is_some(),
+            is_explicit_corosync_conf: self.options.has("--corosync_conf"),
             ..Env::new(&self.paths, &mut *self.store, &mut self.sink)
         }
     }

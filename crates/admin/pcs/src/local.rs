@@ -122,7 +122,11 @@ fn ask(options: &Options, words: &[String], context: &mut Context<'_>) -> Result
 }
 
 fn ask_port(form: Vec<(String, String)>) -> Result<String, String> {
-    let known = known_hosts().map(|path| KnownHosts::load(&path)).transpose()?.unwrap_or_default();
+    let known = known_hosts()
+        .map(|path| KnownHosts::load(&path))
+        .transpose()
+        .map_err(|e| e.to_string())?
+        .unwrap_or_default();
     let call =
         Call { host: known.find(HERE), path: "run_pcs".into(), body: Body::Form(form), timeout: LIMIT };
     let mut reply = None;
@@ -168,9 +172,9 @@ fn authenticate(context: &mut Context<'_>, words: &[String]) -> Outcome {
         admin::files::make_own_folder(folder)
             .map_err(|error| Failure::Error(admin::files::reason(&error, folder)))?;
     }
-    let mut known = KnownHosts::load(&path).map_err(Failure::Error)?;
+    let mut known = KnownHosts::load(&path).map_err(|e| Failure::Error(e.to_string()))?;
     known.hosts.insert(HERE.into(), Host { token, ..host });
-    known.save(&path).map_err(Failure::Error)
+    admin::remote::hosts::save(&mut known, &path).map_err(|e| Failure::Error(e.to_string()))
 }
 
 /// Files of a user who is not root, where they differ.

@@ -3,9 +3,9 @@
 #![allow(clippy::disallowed_methods, reason = "tests make their own files")]
 
 use admin::agent::{AgentName, Metadata};
-use admin::model::conf::Section;
-use admin::remote::hosts::KnownHosts;
+use admin::remote::KnownHosts;
 use admin::rule;
+use corosync_conf::Section;
 use proptest::prelude::*;
 
 const METADATA: &str = r#"<?xml version="1.0"?>

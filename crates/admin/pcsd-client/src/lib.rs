@@ -1,6 +1,7 @@
-//! One request to the node daemon of another host. This daemon makes them, and so does `pcs`, to many hosts at once.
+//! Requests to the pcsd of another host. Both pcsd and `pcs` make them.
 
 pub mod keys;
+pub mod known_hosts;
 
 use std::io;
 use std::net::SocketAddr;
@@ -9,7 +10,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use http_body_util::{BodyExt, Full, Limited};
-use hyper::{Method, Request, header};
+use hyper::{Method, header};
 use hyper_util::rt::TokioIo;
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
 use rustls::crypto::{verify_tls12_signature, verify_tls13_signature};
@@ -22,36 +23,67 @@ use tokio_rustls::TlsConnector;
 use crate::keys::VERIFIERS;
 
 /// Longest answer that is read, in bytes.
-const ANSWER_MAX_BYTES: usize = 16 << 20;
+const MAX_RESPONSE_BYTES: usize = 16 << 20;
 /// The part of a request's time after which a host that does not even take the connection is given up. It may need the rest
 /// for its answer.
-const CONNECT_PART: u32 = 6;
+const CONNECT_TIMEOUT_DIVISOR: u32 = 6;
 
-/// What is asked.
+/// The default port of pcsd.
+pub const PORT: u16 = 2224;
+
+/// Why there is no response.
+#[derive(Debug, thiserror::Error)]
+pub enum Error {
+    #[error("Failed to connect to {address} port {port}: {source}")]
+    Connect { address: String, port: u16, source: io::Error },
+    #[error("Connection timed out after {} milliseconds", .0.as_millis())]
+    ConnectTimeout(Duration),
+    #[error("Operation timed out after {} milliseconds", .0.as_millis())]
+    Timeout(Duration),
+    #[error("TLS: {0}")]
+    Tls(io::Error),
+    #[error(transparent)]
+    TlsSetup(#[from] rustls::Error),
+    #[error(transparent)]
+    ServerName(#[from] rustls_pki_types::InvalidDnsNameError),
+    #[error(transparent)]
+    InvalidRequest(#[from] hyper::http::Error),
+    #[error(transparent)]
+    Http(#[from] hyper::Error),
+    /// The body is truncated or too long.
+    #[error(transparent)]
+    Body(Box<dyn std::error::Error + Send + Sync>),
+}
+
 #[derive(Debug, Clone)]
-pub struct Question {
+pub struct Request {
     pub method: Method,
     /// With its query, and without the slash before it.
     pub path: String,
     /// What the body is; empty when there is none.
-    pub kind: String,
+    pub content_type: String,
     pub body: Bytes,
 }
 
-impl Question {
-    pub fn get(path: impl Into<String>) -> Question {
-        let (path, kind) = (path.into(), String::new());
-        Question { method: Method::GET, path, kind, body: Bytes::new() }
+impl Request {
+    pub fn get(path: impl Into<String>) -> Request {
+        let (path, content_type) = (path.into(), String::new());
+        Request { method: Method::GET, path, content_type, body: Bytes::new() }
     }
 
-    pub fn post(path: impl Into<String>, kind: impl Into<String>, body: impl Into<Bytes>) -> Question {
-        Question { method: Method::POST, path: path.into(), kind: kind.into(), body: body.into() }
+    pub fn post(path: impl Into<String>, content_type: impl Into<String>, body: impl Into<Bytes>) -> Request {
+        Request {
+            method: Method::POST,
+            path: path.into(),
+            content_type: content_type.into(),
+            body: body.into(),
+        }
     }
 
     /// Fields of a form.
-    pub fn form<T: AsRef<str>>(path: impl Into<String>, fields: &[(T, T)]) -> Question {
+    pub fn form<T: AsRef<str>>(path: impl Into<String>, fields: &[(T, T)]) -> Request {
         let body = form_urlencoded::Serializer::new(String::new()).extend_pairs(fields).finish();
-        Question::post(path, "application/x-www-form-urlencoded", body)
+        Request::post(path, "application/x-www-form-urlencoded", body)
     }
 }
 
@@ -59,61 +91,52 @@ impl Question {
 ///
 /// # Errors
 /// Why there is no answer.
-pub async fn ask(
+pub async fn send(
     address: &str,
     port: u16,
     cookies: &str,
-    question: &Question,
-    limit: Duration,
-) -> Result<(u16, String), String> {
-    ask_on(&mut None, address, port, cookies, question, limit).await
+    request: &Request,
+    timeout: Duration,
+) -> Result<(u16, String), Error> {
+    send_on(&mut None, address, port, cookies, request, timeout).await
 }
 
-/// A connection that has served one question and can take the next.
+/// A connection that has served one request and can take the next.
 #[derive(Debug)]
-pub struct Line(hyper::client::conn::http1::SendRequest<Full<Bytes>>);
+pub struct Connection(hyper::client::conn::http1::SendRequest<Full<Bytes>>);
 
-/// The same on a connection to that host that is open, or else on a new one. After an answer it is left in `line`.
+/// The same on a connection to that host that is open, or else on a new one. After an answer it is left in `connection`.
 ///
 /// # Errors
 /// Why there is no answer.
-pub async fn ask_on(
-    line: &mut Option<Line>,
+pub async fn send_on(
+    connection: &mut Option<Connection>,
     address: &str,
     port: u16,
     cookies: &str,
-    question: &Question,
-    limit: Duration,
-) -> Result<(u16, String), String> {
+    request: &Request,
+    timeout: Duration,
+) -> Result<(u16, String), Error> {
     let host =
         if address.contains(':') { format!("[{address}]:{port}") } else { format!("{address}:{port}") };
     let exchange = async {
         // A connection has to have its turn to notice that the other end has closed it.
         tokio::task::yield_now().await;
-        if let Some(mut open) = line.take()
+        if let Some(mut open) = connection.take()
             && open.0.ready().await.is_ok()
         {
-            return open.ask(&host, cookies, question).await.inspect(|_| *line = Some(open));
+            return open.send(&host, cookies, request).await.inspect(|_| *connection = Some(open));
         }
-        let connecting = tokio::time::timeout(limit / CONNECT_PART, connect(address, port));
-        let stream = match connecting.await {
-            Ok(connected) => {
-                connected.map_err(|error| format!("Failed to connect to {address} port {port}: {error}"))?
-            }
-            Err(_) => {
-                let ms = (limit / CONNECT_PART).as_millis();
-                return Err(format!("Connection timed out after {ms} milliseconds"));
-            }
-        };
-        let name = ServerName::try_from(address.to_string()).or_else(|_| ServerName::try_from("pcsd"));
-        let name = name.map_err(|error| error.to_string())?;
-        let stream = CONNECTOR.clone()?.connect(name, stream).await;
-        let stream = stream.map_err(|error| format!("TLS: {error}"))?;
-        let mut open = Line::over(stream).await?;
-        open.ask(&host, cookies, question).await.inspect(|_| *line = Some(open))
+        let connecting = tokio::time::timeout(timeout / CONNECT_TIMEOUT_DIVISOR, connect(address, port));
+        let stream =
+            connecting.await.map_err(|_| Error::ConnectTimeout(timeout / CONNECT_TIMEOUT_DIVISOR))?;
+        let stream = stream.map_err(|source| Error::Connect { address: address.into(), port, source })?;
+        let name = ServerName::try_from(address.to_string()).or_else(|_| ServerName::try_from("pcsd"))?;
+        let stream = CONNECTOR.clone()?.connect(name, stream).await.map_err(Error::Tls)?;
+        let mut open = Connection::over(stream).await?;
+        open.send(&host, cookies, request).await.inspect(|_| *connection = Some(open))
     };
-    let late = |_| Err(format!("Operation timed out after {} milliseconds", limit.as_millis()));
-    tokio::time::timeout(limit, exchange).await.unwrap_or_else(late)
+    tokio::time::timeout(timeout, exchange).await.unwrap_or(Err(Error::Timeout(timeout)))
 }
 
 /// To the first of the host's addresses that answers.
@@ -131,60 +154,57 @@ async fn connect(address: &str, port: u16) -> io::Result<TcpStream> {
 ///
 /// # Errors
 /// Why there is no answer.
-pub async fn converse(
+pub async fn send_over(
     stream: impl AsyncRead + AsyncWrite + Send + Unpin + 'static,
     host: &str,
     cookies: &str,
-    question: &Question,
-) -> Result<(u16, String), String> {
-    Line::over(stream).await?.ask(host, cookies, question).await
+    request: &Request,
+) -> Result<(u16, String), Error> {
+    Connection::over(stream).await?.send(host, cookies, request).await
 }
 
-impl Line {
-    async fn over(stream: impl AsyncRead + AsyncWrite + Send + Unpin + 'static) -> Result<Line, String> {
-        let (sender, connection) = hyper::client::conn::http1::handshake(TokioIo::new(stream))
-            .await
-            .map_err(|error| error.to_string())?;
+impl Connection {
+    async fn over(stream: impl AsyncRead + AsyncWrite + Send + Unpin + 'static) -> Result<Connection, Error> {
+        let (sender, connection) = hyper::client::conn::http1::handshake(TokioIo::new(stream)).await?;
         // It ends with the line; what is wrong with it shows there.
         tokio::spawn(async move {
             let _ = connection.await;
         });
-        Ok(Line(sender))
+        Ok(Connection(sender))
     }
 
-    async fn ask(&mut self, host: &str, cookies: &str, question: &Question) -> Result<(u16, String), String> {
-        let mut request = Request::builder()
-            .method(question.method.clone())
-            .uri(format!("/{}", question.path))
+    async fn send(&mut self, host: &str, cookies: &str, request: &Request) -> Result<(u16, String), Error> {
+        let mut message = hyper::Request::builder()
+            .method(request.method.clone())
+            .uri(format!("/{}", request.path))
             .header(header::HOST, host)
             .header(header::USER_AGENT, "pcs");
         if !cookies.is_empty() {
-            request = request.header(header::COOKIE, cookies);
+            message = message.header(header::COOKIE, cookies);
         }
-        if !question.kind.is_empty() {
-            request = request
-                .header(header::CONTENT_TYPE, &question.kind)
-                .header(header::CONTENT_LENGTH, question.body.len());
+        if !request.content_type.is_empty() {
+            message = message
+                .header(header::CONTENT_TYPE, &request.content_type)
+                .header(header::CONTENT_LENGTH, request.body.len());
         }
-        let request = request.body(Full::new(question.body.clone())).map_err(|error| error.to_string())?;
-        let response = self.0.send_request(request).await.map_err(|error| error.to_string())?;
+        let message = message.body(Full::new(request.body.clone()))?;
+        let response = self.0.send_request(message).await?;
         let code = response.status().as_u16();
-        let body =
-            Limited::new(response.into_body(), ANSWER_MAX_BYTES).collect().await.map(|body| body.to_bytes());
-        let body = body.map_err(|error| error.to_string())?;
+        let body = Limited::new(response.into_body(), MAX_RESPONSE_BYTES)
+            .collect()
+            .await
+            .map(|body| body.to_bytes());
+        let body = body.map_err(Error::Body)?;
         Ok((code, String::from_utf8_lossy(&body).into_owned()))
     }
 }
 
 /// Certificates of nodes are their own: hosts prove themselves by knowing the token that they gave out.
-static CONNECTOR: LazyLock<Result<TlsConnector, String>> = LazyLock::new(|| {
+static CONNECTOR: LazyLock<Result<TlsConnector, rustls::Error>> = LazyLock::new(|| {
     let provider = Arc::new(rustls::crypto::ring::default_provider());
     let config = ClientConfig::builder_with_provider(provider).with_safe_default_protocol_versions();
-    let config = config
-        .map_err(|error| error.to_string())?
-        .dangerous()
-        .with_custom_certificate_verifier(Arc::new(AnyCertificate))
-        .with_no_client_auth();
+    let config =
+        config?.dangerous().with_custom_certificate_verifier(Arc::new(AnyCertificate)).with_no_client_auth();
     Ok(TlsConnector::from(Arc::new(config)))
 });
 

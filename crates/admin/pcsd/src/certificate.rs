@@ -201,8 +201,11 @@ mod tests {
         let port = listener.local_addr().unwrap().port();
         let guests = crate::connections::Shared::new(log.clone());
         tokio::spawn(crate::connections::serve(listener, greeting, axum::Router::new(), guests, log));
-        let (question, limit) = (pcsd_client::Question::get(""), std::time::Duration::from_secs(120));
-        assert_eq!(pcsd_client::ask("127.0.0.1", port, "", &question, limit).await, Ok((404, String::new())));
+        let (question, limit) = (pcsd_client::Request::get(""), std::time::Duration::from_secs(120));
+        assert_eq!(
+            pcsd_client::send("127.0.0.1", port, "", &question, limit).await.unwrap(),
+            (404, String::new())
+        );
         let presented = openssl(format!("s_client -connect 127.0.0.1:{port}")).await;
         assert_eq!(std::fs::read_to_string(directory.join("pcsd.crt")).unwrap(), stored);
         std::fs::remove_dir_all(&directory).unwrap();

@@ -95,7 +95,7 @@ async fn call(
     let call = call.trim_matches('/');
     let is_change = method == Method::POST;
     let asked = Asked { shared: &shared, user: &user, cluster: &cluster, nodes };
-    let question = Question { method, path: String::new(), kind, body };
+    let question = Question { method, path: String::new(), content_type: kind, body };
     let answer = asked.answer(call, query.as_deref().unwrap_or_default(), question).await;
     if is_change || answer.code != 200 {
         let from = peer.address;

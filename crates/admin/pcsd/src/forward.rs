@@ -5,7 +5,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use base64::Engine as _;
-pub use pcsd_client::Question;
+pub use pcsd_client::Request as Question;
 use serde_json::Value;
 use tokio::task::JoinSet;
 
@@ -93,7 +93,8 @@ pub async fn ask(host: &Value, user: &User, question: &Question, limit: Duration
     let port =
         place["port"].as_u64().and_then(|port| u16::try_from(port).ok()).unwrap_or(crate::settings::PORT);
     let cookies = format!("token={token};{}", identity(user)?);
-    let (code, text) = pcsd_client::ask(address, port, &cookies, question, limit).await?;
+    let (code, text) =
+        pcsd_client::send(address, port, &cookies, question, limit).await.map_err(|e| e.to_string())?;
     Ok(Answer { code, text })
 }
 

@@ -6,15 +6,13 @@ use cib_model::iso8601::Zone;
 use corosync_client::info_flags::{
     ALLOW_DOWNSCALE, AUTO_TIE_BREAKER, LAST_MAN_STANDING, QUORATE, WAIT_FOR_ALL,
 };
+use corosync_conf::{Section, Syntax};
 use pacemaker_client::{Error, Overview, Place};
 
 use crate::{Host, Link, Outside, Votes};
 
 /// The name under which the fencer is asked.
 const CLIENT: &str = "picture";
-const COROSYNC_CONF: &str = "/etc/corosync/corosync.conf";
-/// Links that a node can have.
-const LINKS: u8 = 8;
 
 /// What the CIB does not say.
 #[derive(Debug, Clone, PartialEq)]
@@ -86,9 +84,8 @@ pub fn votes() -> Option<Votes> {
 
 /// What `corosync.conf` and the engine know; nothing where there is no cluster.
 pub fn facts(overview: Option<&Overview>) -> Option<Facts> {
-    let text = std::fs::read_to_string(COROSYNC_CONF).ok()?;
-    let conf = corosync::conf::parse(COROSYNC_CONF, &text).ok()?;
-    let totem = conf.sections("totem").find_map(|totem| totem.value("cluster_name")).unwrap_or_default();
+    let text = std::fs::read_to_string(corosync_conf::PATH).ok()?;
+    let conf = Section::parse_as(&text, Syntax::Corosync).ok()?;
     let mut engine = overview.and_then(|_| corosync_client::Cfg::open().ok());
     if let Some(engine) = &mut engine {
         engine.set_retry(Duration::ZERO);
@@ -97,13 +94,11 @@ pub fn facts(overview: Option<&Overview>) -> Option<Facts> {
     let own_id = own.as_ref().map(|own| own.node.to_string());
     let votes = own.map(|own| votes_of(&own));
     let (mut nodes, mut hosts, mut here) = (Vec::new(), Vec::new(), host_name());
-    for node in conf.sections("nodelist").flat_map(|list| list.sections("node")) {
-        let value = |key: &str| node.value(key).map(str::to_string);
-        let addresses: Vec<String> =
-            (0..LINKS).filter_map(|link| value(&format!("ring{link}_addr"))).collect();
+    for node in conf.nodes() {
+        let addresses: Vec<String> = node.addresses().map(|(_, address)| address.to_string()).collect();
         let Some(first) = addresses.first().cloned() else { continue };
-        let name = value("name").unwrap_or_else(|| first.clone());
-        let id = value("nodeid").unwrap_or_default();
+        let name = node.name().unwrap_or(&first).to_string();
+        let id = node.id().unwrap_or_default().to_string();
         let is_here = own_id.as_ref().map_or_else(|| is_same_host(&name, &here), |own| *own == id);
         if is_here {
             here.clone_from(&name);
@@ -113,13 +108,12 @@ pub fn facts(overview: Option<&Overview>) -> Option<Facts> {
         let links = links.into_iter().flat_map(|status| status.links).filter(|link| link.enabled);
         let links =
             links.map(|link| Link { number: link.link, address: link.destination, is_up: link.connected });
-        let own_votes = value("quorum_votes").and_then(|votes| votes.parse().ok()).or(Some(1));
         nodes.push((name, first));
-        hosts.push(Host { id, addresses, votes: own_votes, links: links.collect() });
+        hosts.push(Host { id, addresses, votes: Some(node.votes()), links: links.collect() });
     }
     let fencing = status::fencing::known(overview.and_then(|overview| overview.fence_history(CLIENT)));
     let story = if overview.is_some() { crate::log_files::latest() } else { Vec::new() };
-    let cluster_name = totem.to_string();
+    let cluster_name = conf.cluster_name().unwrap_or_default().to_string();
     Some(Facts { cluster_name, nodes, hosts, here, votes, starts_at_boot: None, fencing, story })
 }
 

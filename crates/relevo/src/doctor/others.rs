@@ -28,11 +28,9 @@ pub(super) fn nodes(here: &str) -> Vec<Node> {
     let text = std::fs::read_to_string(CONFIGURATION).unwrap_or_default();
     let Ok(conf) = corosync::conf::parse(CONFIGURATION, &text) else { return Vec::new() };
     let short = |name: &str| name.split('.').next().unwrap_or_default().to_ascii_lowercase();
-    let all = conf.sections("nodelist").flat_map(|list| list.sections("node"));
-    let nodes = all.filter_map(|node| {
-        let name = node.value("name").or_else(|| node.value("ring0_addr"))?.to_string();
-        Some(Node { id: node.value("nodeid")?.parse().ok()?, name })
-    });
+    let nodes = conf
+        .nodes()
+        .filter_map(|node| Some(Node { id: node.id()?.parse().ok()?, name: node.label()?.into() }));
     nodes.filter(|node| short(&node.name) != short(here)).collect()
 }
 

@@ -2,7 +2,6 @@
 
 pub mod booth;
 pub mod bundles;
-pub mod conf;
 pub mod fencing;
 pub mod members;
 pub mod quorum_state;

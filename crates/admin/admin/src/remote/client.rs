@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::{LazyLock, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
-use pcsd_client::{Line, Question, ask_on, converse};
+use pcsd_client::{Connection, Request, send_on, send_over};
 use tokio::runtime::Runtime;
 
 use super::{Host, answers};
@@ -67,7 +67,7 @@ const NEWS_INTERVAL: Duration = Duration::from_secs(1);
 const KEPT_FOR: Duration = Duration::from_secs(5);
 
 /// Open connections by address and port, with the time of their last answer.
-static LINES: Mutex<BTreeMap<(String, u16), (Line, Instant)>> = Mutex::new(BTreeMap::new());
+static CONNECTIONS: Mutex<BTreeMap<(String, u16), (Connection, Instant)>> = Mutex::new(BTreeMap::new());
 /// They live in it.
 static RUNTIME: LazyLock<Result<Runtime, String>> = LazyLock::new(|| {
     tokio::runtime::Builder::new_current_thread().enable_all().build().map_err(|e| e.to_string())
@@ -132,22 +132,25 @@ impl Fleet {
 async fn perform(call: Call) -> (Host, Reply) {
     let Call { host, path, body, timeout } = call;
     let cookies = if host.token.is_empty() { String::new() } else { cookies(&host.token, &path, own_user()) };
-    let question = match body {
-        Body::None => Question::get(path),
-        Body::Form(fields) => Question::form(path, &fields),
-        Body::Text(kind, text) => Question::post(path, kind, text),
+    let request = match body {
+        Body::None => Request::get(path),
+        Body::Form(fields) => Request::form(path, &fields),
+        Body::Text(kind, text) => Request::post(path, kind, text),
     };
-    let lines = || LINES.lock().unwrap_or_else(PoisonError::into_inner);
+    let connections = || CONNECTIONS.lock().unwrap_or_else(PoisonError::into_inner);
     let place = (host.address.clone(), host.port);
-    let mut line = lines().remove(&place).filter(|(_, used)| used.elapsed() < KEPT_FOR).map(|(line, _)| line);
-    let answer = ask_on(&mut line, &host.address, host.port, &cookies, &question, timeout).await;
+    let mut connection = connections()
+        .remove(&place)
+        .filter(|(_, used)| used.elapsed() < KEPT_FOR)
+        .map(|(connection, _)| connection);
+    let answer = send_on(&mut connection, &host.address, host.port, &cookies, &request, timeout).await;
     // Who refuses a call may not have read all of it.
-    if let (Some(line), Ok((200..=299, _))) = (line, &answer) {
-        lines().insert(place, (line, Instant::now()));
+    if let (Some(connection), Ok((200..=299, _))) = (connection, &answer) {
+        connections().insert(place, (connection, Instant::now()));
     }
     let reply = match answer {
-        Ok((status, body)) => judge(&host, &question.path, status, body),
-        Err(cause) => Err(ReplyError::Unreachable { node: host.name.clone(), cause }),
+        Ok((status, body)) => judge(&host, &request.path, status, body),
+        Err(cause) => Err(ReplyError::Unreachable { node: host.name.clone(), cause: cause.to_string() }),
     };
     (host, reply)
 }
@@ -190,11 +193,12 @@ const SOCKET: &str = "/run/pcsd.socket";
 /// Asks the node daemon of this host, which sees who asks. Nothing if it cannot be reached this way.
 pub fn ask_socket(path: &str, form: &[(String, String)], limit: Duration) -> Option<Result<String, String>> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().ok()?;
-    let question = Question::form(path, form);
+    let request = Request::form(path, form);
     runtime.block_on(async {
         let stream = tokio::net::UnixStream::connect(SOCKET).await.ok()?;
         let exchange = async {
-            let (status, text) = converse(stream, "localhost", "", &question).await?;
+            let (status, text) =
+                send_over(stream, "localhost", "", &request).await.map_err(|error| error.to_string())?;
             match status {
                 200..=399 => Ok(text),
                 401 => {

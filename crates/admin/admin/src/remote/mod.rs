@@ -24,7 +24,5 @@ pub mod client;
 pub mod hosts;
 
 pub use client::{Body, Call, Fleet, News, Reply, ReplyError};
-pub use hosts::{Host, KnownHosts};
-
-/// Port of the node daemon.
-pub const PORT: u16 = 2224;
+pub use pcsd_client::PORT;
+pub use pcsd_client::known_hosts::{Host, KnownHosts};

@@ -9,11 +9,11 @@ use std::time::Duration;
 
 use admin::archive::{Contents, content, unpack};
 use admin::files::{NewFile, PUBLIC, SECRET};
-use admin::model::conf::Section;
 use admin::remote::{Body, Host};
 use admin::{Paths, files};
 use bzip2::Compression;
 use bzip2::write::BzEncoder;
+use corosync_conf::Section;
 use serde_json::Value;
 
 use super::cluster::push::{self, Nameless};

@@ -1,6 +1,6 @@
 //! `pcs config`, and what else is only ever shown.
 
-use admin::model::{conf, members};
+use admin::model::members;
 use admin::rule::Dates;
 use cib_model::nodes;
 use xml::Document;
@@ -43,7 +43,8 @@ fn show(context: &mut Context<'_>, words: &[String]) -> Outcome {
     }
     if has_engine_conf(context) {
         let text = admin::files::read_text(&context.paths.corosync_conf).unwrap_or_default();
-        let quorum: Vec<String> = conf::Section::parse(&text).iter().flat_map(quorum::lines).collect();
+        let quorum: Vec<String> =
+            corosync_conf::Section::parse(&text).iter().flat_map(quorum::lines).collect();
         if !quorum.is_empty() {
             lines.extend([String::new(), "Quorum:".into()]);
             lines.extend(quorum.iter().map(|line| format!("  {line}")));

@@ -236,7 +236,8 @@ pub(super) fn with_token(context: &mut Context<'_>, hosts: Vec<Host>, path: &str
             Err(error) => context.warn(error.to_string()),
         }
     })?;
-    known.save(&context.paths.known_hosts).map_err(Failure::Error)?;
+    admin::remote::hosts::save(&mut known, &context.paths.known_hosts)
+        .map_err(|e| Failure::Error(e.to_string()))?;
     super::host::share(context, &known, &[])
 }
 

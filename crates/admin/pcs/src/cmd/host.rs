@@ -33,7 +33,7 @@ pub const COMMANDS: &[Command] = &[
 ];
 
 pub(super) fn load(context: &Context<'_>) -> Result<KnownHosts, Failure> {
-    KnownHosts::load(&context.paths.known_hosts).map_err(Failure::Error)
+    KnownHosts::load(&context.paths.known_hosts).map_err(|e| Failure::Error(e.to_string()))
 }
 
 /// The refusal of a host without a token.
@@ -109,7 +109,8 @@ pub(super) fn log_in(context: &mut Context<'_>, wanted: &[Host]) -> Outcome {
     })?;
     if !new.is_empty() {
         known.hosts.extend(new.iter().map(|host| (host.name.clone(), host.clone())));
-        known.save(&context.paths.known_hosts).map_err(Failure::Error)?;
+        admin::remote::hosts::save(&mut known, &context.paths.known_hosts)
+            .map_err(|e| Failure::Error(e.to_string()))?;
         share(context, &known, &[])?;
     }
     if failed { Err(Failure::Exit(1)) } else { Ok(()) }
@@ -253,7 +254,8 @@ fn deauth(context: &mut Context<'_>, words: &[String]) -> Outcome {
         if words.is_empty() { known.hosts.keys().cloned().collect() } else { words.to_vec() };
     let mut left = known.clone();
     left.hosts.retain(|name, _| !gone.contains(name));
-    left.save(&context.paths.known_hosts).map_err(Failure::Error)?;
+    admin::remote::hosts::save(&mut left, &context.paths.known_hosts)
+        .map_err(|e| Failure::Error(e.to_string()))?;
     if gone.is_empty() { Ok(()) } else { share(context, &known, &gone) }
 }
 

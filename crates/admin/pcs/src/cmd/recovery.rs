@@ -1,10 +1,10 @@
 //! `pcs dr`: another cluster that takes over when this site is lost. Each site knows the nodes of the other.
 
-use admin::model::conf::Section;
 use admin::remote::{Body, Host};
 use admin::{Report, Reports, files};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
+use corosync_conf::Section;
 use serde_json::{Value, json};
 
 use super::cluster::push::{self, Nameless, Skip};

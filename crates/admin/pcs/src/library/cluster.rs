@@ -131,7 +131,7 @@ fn ask_status(session: &mut Session<'_>, _: Value) -> Answer {
 }
 
 fn ask(session: &mut Session<'_>, Question { path, form, hosts }: &Question) -> Answer {
-    let known = KnownHosts::load(&session.paths.known_hosts).map_err(|text| session.refuse(text))?;
+    let known = KnownHosts::load(&session.paths.known_hosts).map_err(|e| session.refuse(e.to_string()))?;
     let members = || members::in_corosync_conf(&session.paths.corosync_conf).unwrap_or_default();
     let asked = hosts.clone().unwrap_or_else(members);
     let timeout = Duration::from_secs(session.request_timeout_s.unwrap_or(ASK_TIMEOUT_S));

@@ -1,9 +1,10 @@
 //! From the tree of the file to the keys of the configuration map, names and values checked.
 
+use corosync_conf::{Attribute, Entry, Section};
 use corosync_core::{Map, Value, ValueType};
 
+use super::ConfError;
 use super::keys::{DSCP_NAMES, Kind, Schema, find, nearest};
-use super::{ConfError, Item, Section};
 
 /// Where a section's keys go in the map.
 struct Target<'a> {
@@ -27,18 +28,17 @@ pub fn load(file: &str, root: &Section, map: &mut Map) -> Result<(), ConfError> 
 /// Anything but a section `uidgid` with `uid` and `gid`.
 pub fn uidgid_keys(file: &str, root: &Section, map: &mut Map) -> Result<(), ConfError> {
     let mut target = Target { file, map, nodes: 0 };
-    for item in &root.items {
+    for item in root.entries() {
         match item {
-            Item::Section(section) if section.name == "uidgid" => {
+            Entry::Section(section) if section.name == "uidgid" => {
                 target.section(section, "uidgid", "uidgid")?
             }
-            Item::Section(section) => {
+            Entry::Section(section) => {
                 return Err(target.error(section.line, "uidgid: Can't add subsection different than uidgid"));
             }
-            Item::Key { line, .. } => {
+            Entry::Attribute(Attribute { line, .. }) => {
                 return Err(target.error(*line, "uidgid: Only uid and gid are allowed items"));
             }
-            Item::Comment(_) => {}
         }
     }
     Ok(())
@@ -54,15 +54,14 @@ impl Target<'_> {
         let Some(schema) = find(path) else {
             return Err(self.error(section.line, format!("Unknown section \"{}\"", section.name)));
         };
-        for item in &section.items {
+        for item in section.entries() {
             match item {
-                Item::Comment(_) => {}
-                Item::Key { name, value, line } => {
+                Entry::Attribute(Attribute { name, value, line }) => {
                     let is_logging = path.split('.').next() == Some("logging");
                     self.key(schema, path, prefix, name, value, *line)
                         .map_err(|error| ConfError { is_logging, ..error })?;
                 }
-                Item::Section(inner) => self.inner_section(schema, path, prefix, inner)?,
+                Entry::Section(inner) => self.inner_section(schema, path, prefix, inner)?,
             }
         }
         Ok(())

@@ -3,10 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, ToSocketAddrs};
 
-use admin::model::conf::Section;
 use admin::report::{did_you_mean, quoted_list};
 use admin::{Report, Reports};
 use cib_model::Pairs;
+use corosync_conf::Section;
 
 use super::members::transport;
 use super::rules::{self, LINKS_MAX, Purpose, Transport};

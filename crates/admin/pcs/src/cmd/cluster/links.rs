@@ -1,9 +1,9 @@
 //! `pcs cluster link`: more or fewer links between the nodes, and their options.
 
-use admin::model::conf::Section;
 use admin::report::quoted_list;
 use admin::{Report, Reports};
 use cib_model::Pairs;
+use corosync_conf::Section;
 
 use super::conf::{MIXED, addresses, check_link, check_version, interface, ip_version, mixes_versions};
 use super::members::{links, nodes, of_remotes, transport};

@@ -3,13 +3,13 @@
 use std::collections::BTreeSet;
 
 use admin::dry_run::Event;
-use admin::model::conf::Section;
 use admin::model::quorum_state::QuorumState;
 use admin::remote::{Body, Host, ReplyError};
 use admin::report::quoted_list;
 use admin::{Report, Reports, dry_run};
 use base64::Engine;
 use cib_model::nodes::{Remote, remotes};
+use corosync_conf::Section;
 use serde_json::{Value, json};
 
 use super::conf::{Node, Plan, addresses, check_version, ip_version, version_of};

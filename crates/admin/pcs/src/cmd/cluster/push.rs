@@ -1,8 +1,8 @@
 //! Giving a changed corosync.conf to all nodes of a cluster: every one of them must have the same.
 
-use admin::model::conf::Section;
 use admin::remote::{Body, Host, Reply, ReplyError};
 use admin::{Report, Reports};
+use corosync_conf::Section;
 use serde_json::Value;
 
 use super::members::nodes;
@@ -136,7 +136,10 @@ pub(crate) fn ensure_stopped(context: &mut Context<'_>, hosts: &[Host]) -> Outco
 /// Writes the file on all these nodes.
 pub(crate) fn distribute(context: &mut Context<'_>, conf: &Section, hosts: &[Host]) -> Outcome {
     context.info("Sending updated corosync.conf to nodes...");
-    let body = Body::Form(vec![("corosync_conf".into(), conf.checked_text()?)]);
+    let body = Body::Form(vec![(
+        "corosync_conf".into(),
+        conf.checked_text().map_err(|e| Failure::Error(e.to_string()))?,
+    )]);
     let told = |context: &mut Context<'_>, name: &str, _: &str| context.info(format!("{name}: Succeeded"));
     let progress = spread(context, hosts, "remote/set_corosync_conf", |_| body.clone(), told)?;
     for name in &progress.failed {

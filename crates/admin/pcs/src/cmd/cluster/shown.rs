@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use admin::export;
 use admin::export::Json;
-use admin::model::conf::Section;
+use corosync_conf::Section;
 
 use crate::context::Context;
 use crate::format::Format;

@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use admin::files;
-use admin::model::conf::Section;
+use corosync_conf::Section;
 
 use crate::context::Context;
 use crate::report::{Failure, Outcome};

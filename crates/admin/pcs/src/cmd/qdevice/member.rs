@@ -2,8 +2,8 @@
 //! that asks it for a vote.
 
 use admin::Report;
-use admin::model::conf::Section;
 use admin::remote::{Body, Host, ReplyError};
+use corosync_conf::Section;
 
 use super::certificates::{self, decoded, encoded};
 use crate::cmd::cluster::setup::remote_text;

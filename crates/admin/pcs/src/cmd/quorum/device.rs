@@ -1,11 +1,11 @@
 //! `pcs quorum device`: a vote from outside of the cluster. Its server is another host, see [`crate::cmd::qdevice`].
 
 use admin::check::{Check, Force};
-use admin::model::conf::Section;
 use admin::remote::Host;
 use admin::report::quoted_list;
 use admin::{Report, Reports, program};
 use cib_model::Pairs;
+use corosync_conf::Section;
 
 use super::{WITHOUT_DEVICE, read, save, settle};
 use crate::cmd::cluster::push::{self, Nameless, Skip, When};
@@ -289,7 +289,7 @@ fn members(context: &mut Context<'_>, conf: &Section) -> Result<Option<Vec<Host>
         return Ok(None);
     }
     // Certificates and services come before the file: they must not be changed for one that cannot be written.
-    conf.checked_text()?;
+    conf.checked_text().map_err(|e| Failure::Error(e.to_string()))?;
     let all = push::hosts(context, conf, Nameless::Refused)?;
     push::online(context, &all, Skip::Failing).map(Some)
 }

@@ -3,11 +3,11 @@
 pub(crate) mod device;
 
 use admin::check::{Check, Force};
-use admin::model::conf::Section;
 use admin::model::quorum_state::QuorumState;
 use admin::report::quoted_list;
 use admin::{Report, Reports};
 use cib_model::Pairs;
+use corosync_conf::Section;
 
 use crate::cmd::cluster::push::{When, push};
 use crate::cmd::qdevice::member::device;
@@ -61,7 +61,7 @@ pub(crate) fn read(context: &Context<'_>) -> Result<Section, Failure> {
     })?;
     let unreadable = |error| Failure::issue(Report::new(format!("Unable to parse corosync config: {error}")));
     let mut conf = Section::parse(&text).map_err(unreadable)?;
-    conf.unite();
+    conf.merge_repeated();
     Ok(conf)
 }
 
@@ -101,9 +101,10 @@ fn settle(conf: &mut Section) {
 /// Writes this node's file, or the one that the options name.
 pub(super) fn save(context: &Context<'_>, conf: &Section) -> Outcome {
     let path = &context.paths.corosync_conf;
-    admin::files::rewrite(path, conf.checked_text()?.as_bytes()).map_err(|e| {
-        Failure::Error(format!("Unable to write Corosync configuration '{}': {e}", path.display()))
-    })
+    admin::files::rewrite(path, conf.checked_text().map_err(|e| Failure::Error(e.to_string()))?.as_bytes())
+        .map_err(|e| {
+            Failure::Error(format!("Unable to write Corosync configuration '{}': {e}", path.display()))
+        })
 }
 
 /// Two nodes are a special case unless something else decides between them.

@@ -8,12 +8,12 @@ use serde_json::Value;
 pub(super) mod local;
 
 use admin::check::{Check, Force, number};
-use admin::model::conf::Section;
 use admin::model::sbd;
 use admin::remote::{Body, Host};
 use admin::report::quoted_list;
 use admin::{Report, Reports};
 use cib_model::Pairs;
+use corosync_conf::Section;
 
 use super::cluster::push::{self, Nameless, Skip};
 use super::cluster::setup::remote_text;
