@@ -1,10 +1,10 @@
 //! What people type and keep in files: the commands of `crm configure`, rules, the files that pcs reads, addresses of the
 //! page. What is understood is written in a way that means the same.
 
-use admin::model::booth::Booth;
+use admin::booth::config::Booth;
 use corosync_conf::Section;
 use admin::model::quorum_state::QuorumState;
-use admin::model::sbd;
+use admin::sbd::config as sbd;
 use admin::remote::KnownHosts;
 use admin::rule;
 use crm::{configure, input, render};

@@ -10,20 +10,20 @@ use bzip2::read::BzDecoder;
 pub type Contents = BTreeMap<String, Vec<u8>>;
 
 /// As with `tar -x`, the last of several members with one name counts: `tar -r` and `tar -u` append new versions.
-pub fn unpack(packed: &[u8]) -> Result<Contents, String> {
-    let archive = sys::file::read_stream(BzDecoder::new(packed)).map_err(|error| error.to_string())?;
+pub fn unpack(packed: &[u8]) -> std::io::Result<Contents> {
+    let archive = sys::file::read_stream(BzDecoder::new(packed))?;
     let mut archive = tar::Archive::new(archive.as_slice());
     let mut found = Contents::new();
-    for entry in archive.entries().map_err(|error| error.to_string())? {
-        let mut entry = entry.map_err(|error| error.to_string())?;
+    for entry in archive.entries()? {
+        let mut entry = entry?;
         if !entry.header().entry_type().is_file() {
             continue;
         }
-        let path = entry.path().map_err(|error| error.to_string())?;
+        let path = entry.path()?;
         // `./a` and `a//b` are other spellings of `a` and `a/b`.
         let name: PathBuf = path.components().filter(|part| *part != Component::CurDir).collect();
         let mut content = Vec::new();
-        entry.read_to_end(&mut content).map_err(|error| error.to_string())?;
+        entry.read_to_end(&mut content)?;
         found.insert(name.to_string_lossy().into_owned(), content);
     }
     Ok(found)

@@ -145,7 +145,7 @@ pub fn change_stored(cib: &mut Cib, before: &Document, after: &Document) -> Resu
     cib.apply(before, after)
 }
 
-pub fn reload_engine() -> Result<(), corosync_client::Error> {
+pub fn reload_corosync() -> Result<(), corosync_client::Error> {
     let mut engine = Cfg::open()?;
     if instead(|| "corosync has all nodes read corosync.conf again.".into()) {
         return Ok(());

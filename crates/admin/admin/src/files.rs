@@ -9,11 +9,52 @@ use rustix::io::Errno;
 use sys::file::Staged;
 
 use crate::dry_run::{self, lines};
+use crate::{Error, reports};
 
 /// Readable by all.
 pub const PUBLIC: u32 = 0o644;
 /// Readable by the owner alone.
 pub const SECRET: u32 = 0o600;
+
+reports! {
+    /// `file_type` is what the text calls the file.
+    pub enum FileReport {
+        Io { reason: String } = FileIoError("{reason}"),
+        Read { file_type: &'static str, file_path: String, reason: String } =
+            FileIoError("Unable to read {file_type} '{file_path}': {reason}"),
+        Write { file_type: &'static str, file_path: String, reason: String } =
+            FileIoError("Unable to write {file_type} '{file_path}': {reason}"),
+        ReadPath { file_path: String, reason: String } = FileIoError("Unable to read {file_path}: {reason}"),
+        Exists { file_type: &'static str, file_path: String } = FileAlreadyExists("{file_type} '{file_path}' already exists"),
+        NoRandomness { reason: String } = Other("no random numbers: {reason}"),
+    }
+}
+
+impl FileReport {
+    pub fn io(error: &io::Error, path: &Path) -> FileReport {
+        FileReport::Io { reason: reason(error, path) }
+    }
+
+    pub fn read(file_type: &'static str, error: &io::Error, path: &Path) -> FileReport {
+        FileReport::Read { file_type, file_path: path.display().to_string(), reason: reason(error, path) }
+    }
+
+    pub fn write(file_type: &'static str, error: &io::Error, path: &Path) -> FileReport {
+        FileReport::Write { file_type, file_path: path.display().to_string(), reason: reason(error, path) }
+    }
+
+    pub fn read_path(error: &io::Error, path: &Path) -> FileReport {
+        FileReport::ReadPath { file_path: path.display().to_string(), reason: error.to_string() }
+    }
+}
+
+/// The content of a new key file.
+pub(crate) fn random_bytes(length: usize) -> Result<Vec<u8>, Error> {
+    let mut bytes = vec![0; length];
+    getrandom::fill(&mut bytes)
+        .map_err(|error| Error::failed(FileReport::NoRandomness { reason: error.to_string() }))?;
+    Ok(bytes)
+}
 
 /// Reads a text file that the user may have named, within the limits for input.
 ///
@@ -56,7 +97,7 @@ pub struct NewFile<'a> {
 ///
 /// # Errors
 /// The file that cannot be written, and why.
-pub fn replace_all(files: &[NewFile<'_>]) -> Result<(), String> {
+pub fn replace_all(files: &[NewFile<'_>]) -> Result<(), FileReport> {
     if dry_run::is_on() {
         files.iter().for_each(|file| tell(&file.path, file.content, file.permissions));
         return Ok(());
@@ -69,8 +110,9 @@ pub fn replace_all(files: &[NewFile<'_>]) -> Result<(), String> {
         }
         Ok(staged)
     };
-    let staged = files.iter().map(|file| stage(file).map_err(|error| reason(&error, &file.path)));
-    sys::file::commit_all(staged.collect::<Result<_, _>>()?).map_err(|(path, error)| reason(&error, &path))
+    let staged = files.iter().map(|file| stage(file).map_err(|error| FileReport::io(&error, &file.path)));
+    sys::file::commit_all(staged.collect::<Result<_, _>>()?)
+        .map_err(|(path, error)| FileReport::io(&error, &path))
 }
 
 /// Writes into a file that the user has named, which stays what it is: a link, a pipe, somebody else's.

@@ -8,25 +8,36 @@
 #[allow(clippy::disallowed_methods, reason = "agents are asked to describe and to check, nothing else")]
 pub mod agent;
 pub mod archive;
+pub mod backup;
+pub mod booth;
 pub mod check;
+pub mod cluster;
 #[allow(clippy::disallowed_methods, reason = "a dry run is asked here")]
 pub mod daemon_calls;
+pub mod dr;
 pub mod dry_run;
 mod env;
 mod error;
 pub mod export;
 #[allow(clippy::disallowed_methods, reason = "a dry run is asked here")]
 pub mod files;
+pub mod host;
 #[allow(clippy::disallowed_methods, reason = "a dry run has a copy in its place")]
 pub mod live;
 pub mod model;
 mod paths;
+pub mod pcsd;
 #[allow(clippy::disallowed_methods, reason = "a dry run is asked here")]
 pub mod program;
+pub mod qdevice;
+pub mod quorum;
 #[allow(clippy::disallowed_methods, reason = "a dry run is asked here")]
 pub mod remote;
+pub mod remote_node;
 pub mod report;
 pub mod rule;
+pub mod sbd;
+pub mod service;
 #[allow(clippy::disallowed_methods, reason = "a dry run has a copy in its place")]
 pub mod store;
 pub mod values;

@@ -50,6 +50,13 @@ impl Default for AgentDirs {
     }
 }
 
+impl Paths {
+    /// A file in pcsd's directory.
+    pub fn pcsd_file(&self, name: &str) -> PathBuf {
+        self.known_hosts.with_file_name(name)
+    }
+}
+
 impl Default for Paths {
     fn default() -> Self {
         Paths {
@@ -62,7 +69,7 @@ impl Default for Paths {
             booth_dir: "/etc/booth".into(),
             qnetd_certificates: "/etc/corosync/qnetd/nssdb".into(),
             qdevice_certificates: "/etc/corosync/qdevice/net/nssdb".into(),
-            sbd_settings: crate::model::sbd::place(),
+            sbd_settings: crate::sbd::config::default_path(),
             agents: AgentDirs::default(),
         }
     }

@@ -7,9 +7,10 @@ use std::path::PathBuf;
 use std::process::{Child, Command, ExitStatus, Output, Stdio};
 use std::time::{Duration, Instant};
 
-use crate::Error;
 use crate::agent::packages;
 use crate::dry_run;
+use crate::report::Kind;
+use crate::{Error, Report, reports};
 
 /// Programs that need not be there, and the packages that bring them.
 const PACKAGES: &[(&str, &str)] = &[
@@ -46,6 +47,14 @@ const READING: &[&str] = &[
 const LIMIT: Duration = Duration::from_secs(60);
 /// Pause between two looks at a program that runs.
 const LOOK_INTERVAL: Duration = Duration::from_millis(5);
+
+reports! {
+    pub enum ProgramReport {
+        NotInstalled { command: String } = RunExternalProcessError("{command} is not installed on this host"),
+        Failed { command: String, reason: String } = RunExternalProcessError("{command}: {reason}"),
+        TimedOut { command: String, timeout_s: u64 } = RunExternalProcessError("'{command}' did not end within {timeout_s} s"),
+    }
+}
 
 /// How a program ended.
 #[derive(Debug, Default, Clone, PartialEq, Eq)]
@@ -159,16 +168,21 @@ pub fn run(name: &str, words: &[&str]) -> Result<Ended, Error> {
 
 /// The failure for a program that is not there.
 pub fn missing(name: &str) -> Error {
-    Error::failed(match PACKAGES.iter().find(|(program, _)| *program == name) {
-        Some((_, package)) => {
-            format!("{name} is not installed on this host\nHint: try: {}", packages::install(package))
-        }
-        None => format!("{name}: {}", std::io::Error::from(rustix::io::Errno::NOENT)),
-    })
+    match PACKAGES.iter().find(|(program, _)| *program == name) {
+        Some((_, package)) => Error::Failed(
+            Report::new(ProgramReport::NotInstalled { command: name.into() })
+                .try_next(packages::install(package)),
+        ),
+        None => failed(name, &rustix::io::Errno::NOENT.into()),
+    }
+}
+
+pub(crate) fn failed(name: &str, error: &std::io::Error) -> Error {
+    Error::failed(ProgramReport::Failed { command: name.into(), reason: error.to_string() })
 }
 
 fn run_within(name: &str, words: &[&str], limit: Duration) -> Result<Ended, Error> {
-    let fault = |error: std::io::Error| Error::failed(format!("{name}: {error}"));
+    let fault = |error: std::io::Error| failed(name, &error);
     let mut command = Command::new(name);
     command.args(words).stdout(Stdio::piped()).stderr(Stdio::piped());
     let child = start(&mut command)
@@ -183,8 +197,8 @@ fn run_within(name: &str, words: &[&str], limit: Duration) -> Result<Ended, Erro
         if begin.elapsed() > limit {
             // It may have ended just now.
             let _ = child.kill().and_then(|()| child.wait().map(drop));
-            let call = [&[name], words].concat().join(" ");
-            return Err(Error::failed(format!("'{call}' did not end within {} s", limit.as_secs())));
+            let command = [&[name], words].concat().join(" ");
+            return Err(Error::failed(ProgramReport::TimedOut { command, timeout_s: limit.as_secs() }));
         }
         std::thread::sleep(LOOK_INTERVAL);
     };
@@ -213,6 +227,19 @@ fn collect(stream: Option<impl Read + Send + 'static>) -> std::thread::JoinHandl
 pub fn must(name: &str, words: &[&str], what: &str) -> Result<String, Error> {
     let ended = run(name, words)?;
     if ended.code == 0 { Ok(ended.stdout) } else { Err(Error::failed(format!("{what}: {}", ended.said()))) }
+}
+
+/// Runs a program that must succeed, and returns its standard output.
+///
+/// # Errors
+/// As [`run`]. If the program fails, `failure` makes the report from its output.
+pub fn stdout<K: Kind>(
+    name: &str,
+    words: &[&str],
+    failure: impl FnOnce(String) -> K,
+) -> Result<String, Error> {
+    let ended = run(name, words)?;
+    if ended.code == 0 { Ok(ended.stdout) } else { Err(Error::failed(failure(ended.said()))) }
 }
 
 #[cfg(test)]
@@ -246,6 +273,6 @@ mod tests {
         let text = run("relevo-no-such-program", &[]).unwrap_err().to_string();
         assert!(text.starts_with("relevo-no-such-program: "), "{text}");
         let late = run_within("sleep", &["100"], Duration::from_millis(20)).unwrap_err();
-        assert_eq!(late, Error::failed("'sleep 100' did not end within 0 s"));
+        assert_eq!(late.to_string(), "'sleep 100' did not end within 0 s");
     }
 }

@@ -130,7 +130,7 @@ fn ask_port(form: Vec<(String, String)>) -> Result<String, String> {
     let call =
         Call { host: known.find(HERE), path: "run_pcs".into(), body: Body::Form(form), timeout: LIMIT };
     let mut reply = None;
-    Fleet::new()?.run(vec![call], |_, answer| reply = Some(answer));
+    Fleet::new().map_err(|e| e.to_string())?.run(vec![call], |_, answer| reply = Some(answer));
     match reply {
         Some(Ok(text)) => Ok(text),
         Some(Err(ReplyError::Unauthorized(_))) => Err(
@@ -161,7 +161,9 @@ fn authenticate(context: &mut Context<'_>, words: &[String]) -> Outcome {
     let timeout = Duration::from_secs(context.options.request_timeout_s());
     let call = Call { host: host.clone(), path: "remote/auth".into(), body, timeout };
     let mut reply = None;
-    Fleet::new().map_err(Failure::Error)?.run(vec![call], |_, answer| reply = Some(answer));
+    Fleet::new()
+        .map_err(|e| Failure::Error(e.to_string()))?
+        .run(vec![call], |_, answer| reply = Some(answer));
     let token = match reply {
         Some(Ok(token)) if !token.trim().is_empty() => token.trim().to_string(),
         Some(Err(error)) => return Err(Failure::Error(error.to_string())),
@@ -174,7 +176,7 @@ fn authenticate(context: &mut Context<'_>, words: &[String]) -> Outcome {
     }
     let mut known = KnownHosts::load(&path).map_err(|e| Failure::Error(e.to_string()))?;
     known.hosts.insert(HERE.into(), Host { token, ..host });
-    admin::remote::hosts::save(&mut known, &path).map_err(|e| Failure::Error(e.to_string()))
+    admin::host::save(&mut known, &path).map_err(|e| Failure::Error(e.to_string()))
 }
 
 /// Files of a user who is not root, where they differ.

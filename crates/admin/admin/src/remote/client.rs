@@ -69,9 +69,8 @@ const KEPT_FOR: Duration = Duration::from_secs(5);
 /// Open connections by address and port, with the time of their last answer.
 static CONNECTIONS: Mutex<BTreeMap<(String, u16), (Connection, Instant)>> = Mutex::new(BTreeMap::new());
 /// They live in it.
-static RUNTIME: LazyLock<Result<Runtime, String>> = LazyLock::new(|| {
-    tokio::runtime::Builder::new_current_thread().enable_all().build().map_err(|e| e.to_string())
-});
+static RUNTIME: LazyLock<std::io::Result<Runtime>> =
+    LazyLock::new(|| tokio::runtime::Builder::new_current_thread().enable_all().build());
 
 /// Makes calls to several hosts in parallel on the calling thread.
 #[derive(Debug)]
@@ -81,9 +80,9 @@ pub struct Fleet {
 
 impl Fleet {
     /// # Errors
-    /// A message when the system gives no event loop.
-    pub fn new() -> Result<Fleet, String> {
-        RUNTIME.as_ref().map(|runtime| Fleet { runtime }).map_err(String::clone)
+    /// When the event loop cannot be created.
+    pub fn new() -> Result<Fleet, &'static std::io::Error> {
+        RUNTIME.as_ref().map(|runtime| Fleet { runtime })
     }
 
     /// Makes all calls at once; `each` gets the answers in the order in which they arrive.

@@ -21,8 +21,18 @@
 
 pub mod answers;
 pub mod client;
-pub mod hosts;
+mod fan_out;
+mod report;
+mod transfer;
 
 pub use client::{Body, Call, Fleet, News, Reply, ReplyError};
+pub(crate) use fan_out::{
+    Outcome, Skip, broadcast, broadcast_quietly, call_all, call_each, calls, fan_out, json, names, online,
+    query_one, responding,
+};
+pub use fan_out::{Replies, query, require_cluster_scope};
 pub use pcsd_client::PORT;
 pub use pcsd_client::known_hosts::{Host, KnownHosts};
+pub use report::{Remedy, RemoteReport, RequestReport, Step};
+pub use transfer::TransferReport;
+pub(crate) use transfer::{File, remove_file, send_files};

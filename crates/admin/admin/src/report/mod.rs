@@ -15,6 +15,7 @@ use std::sync::Arc;
 pub use code::Code;
 pub use common::{Common, plural, strings};
 pub use force::{Force, ForceFlag};
+pub(crate) use text::phrases;
 pub use text::{did_you_mean, quoted_list};
 
 /// The fields of a report, by name.

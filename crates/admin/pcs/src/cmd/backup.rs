@@ -152,7 +152,7 @@ fn restore(context: &mut Context<'_>, words: &[String]) -> Outcome {
     if packed.len() as u64 > MAX_PACKED {
         return Err(unreadable(format!("it is larger than {} MiB", MAX_PACKED >> 20)));
     }
-    let contents = unpack(&packed).map_err(unreadable)?;
+    let contents = unpack(&packed).map_err(|e| unreadable(e.to_string()))?;
     if context.options.has("--local") {
         return restore_here(context, &contents);
     }
@@ -188,7 +188,9 @@ fn restore_here(context: &mut Context<'_>, contents: &Contents) -> Outcome {
     let failed = |error: String| {
         Failure::Error(format!("unable to restore the cluster: {error}; nothing was changed"))
     };
-    places(&items, contents).and_then(|wanted| files::replace_all(&wanted)).map_err(failed)?;
+    places(&items, contents)
+        .and_then(|wanted| files::replace_all(&wanted).map_err(|e| e.to_string()))
+        .map_err(failed)?;
     // It is the signature of what was there before.
     let signature = context.paths.cib_dir.join("cib.xml.sig");
     match files::remove(&signature) {

@@ -125,7 +125,8 @@ fn certkey(context: &mut Context<'_>, words: &[String]) -> Outcome {
         return Err(Failure::error("certificate and/or key already exists, use --force to overwrite"));
     }
     let new = |path, content| files::NewFile { path, content, permissions: SECRET, is_pacemakers: false };
-    files::replace_all(&[new(own_key, &key), new(own_certificate, &certificate)]).map_err(Failure::Error)?;
+    files::replace_all(&[new(own_key, &key), new(own_certificate, &certificate)])
+        .map_err(admin::Error::failed)?;
     context.info("Certificate and key updated, you may need to restart pcsd for new settings to take effect");
     Ok(())
 }
@@ -236,8 +237,7 @@ pub(super) fn with_token(context: &mut Context<'_>, hosts: Vec<Host>, path: &str
             Err(error) => context.warn(error.to_string()),
         }
     })?;
-    admin::remote::hosts::save(&mut known, &context.paths.known_hosts)
-        .map_err(|e| Failure::Error(e.to_string()))?;
+    admin::host::save(&mut known, &context.paths.known_hosts).map_err(|e| Failure::Error(e.to_string()))?;
     super::host::share(context, &known, &[])
 }
 

@@ -109,7 +109,7 @@ pub(super) fn log_in(context: &mut Context<'_>, wanted: &[Host]) -> Outcome {
     })?;
     if !new.is_empty() {
         known.hosts.extend(new.iter().map(|host| (host.name.clone(), host.clone())));
-        admin::remote::hosts::save(&mut known, &context.paths.known_hosts)
+        admin::host::save(&mut known, &context.paths.known_hosts)
             .map_err(|e| Failure::Error(e.to_string()))?;
         share(context, &known, &[])?;
     }
@@ -254,8 +254,7 @@ fn deauth(context: &mut Context<'_>, words: &[String]) -> Outcome {
         if words.is_empty() { known.hosts.keys().cloned().collect() } else { words.to_vec() };
     let mut left = known.clone();
     left.hosts.retain(|name, _| !gone.contains(name));
-    admin::remote::hosts::save(&mut left, &context.paths.known_hosts)
-        .map_err(|e| Failure::Error(e.to_string()))?;
+    admin::host::save(&mut left, &context.paths.known_hosts).map_err(|e| Failure::Error(e.to_string()))?;
     if gone.is_empty() { Ok(()) } else { share(context, &known, &gone) }
 }
 

@@ -143,7 +143,7 @@ fn ask(session: &mut Session<'_>, Question { path, form, hosts }: &Question) -> 
         timeout,
     });
     let mut answers = Map::new();
-    let fleet = Fleet::new().map_err(|text| session.refuse(text))?;
+    let fleet = Fleet::new().map_err(|e| session.refuse(e.to_string()))?;
     fleet.run(calls.collect(), |host, reply| {
         answers.insert(host.name.clone(), reply.ok().into());
     });

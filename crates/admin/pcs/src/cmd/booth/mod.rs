@@ -4,8 +4,8 @@ pub(crate) mod running;
 
 use std::path::{Path, PathBuf};
 
+use admin::booth::config::{Booth, GLOBAL_OPTIONS as GLOBAL, TICKET_OPTIONS as OF_TICKET};
 use admin::check::{Check, Force};
-use admin::model::booth::{Booth, GLOBAL, OF_TICKET};
 use admin::report::quoted_list;
 use admin::{Report, Reports, files};
 use cib_model::find::resources;

@@ -3,9 +3,9 @@
 
 use std::path::{Path, PathBuf};
 
+use admin::booth::config::Booth;
 use admin::dry_run::Event;
 use admin::files::{PUBLIC, SECRET};
-use admin::model::booth::Booth;
 use admin::remote::{Body, Host};
 use admin::{Report, Reports, dry_run, files, program};
 use base64::Engine;

@@ -258,7 +258,7 @@ pub(super) fn sync(context: &mut Context<'_>, words: &[String]) -> Outcome {
 }
 
 pub(super) fn reload(context: &mut Context<'_>, _: &[String]) -> Outcome {
-    admin::daemon_calls::reload_engine()
+    admin::daemon_calls::reload_corosync()
         .map_err(|e| Failure::Error(format!("Unable to reload corosync configuration: {e}")))?;
     context.info("Corosync reloaded");
     Ok(())

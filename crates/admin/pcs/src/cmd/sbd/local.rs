@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::io::Read;
 
 use admin::check::Check;
-use admin::model::sbd;
 use admin::report::quoted_list;
+use admin::sbd::config as sbd;
 use admin::values::seconds;
 use admin::{Report, Reports, dry_run, files, program};
 use cib_model::Pairs;

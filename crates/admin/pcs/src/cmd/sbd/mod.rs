@@ -8,9 +8,9 @@ use serde_json::Value;
 pub(super) mod local;
 
 use admin::check::{Check, Force, number};
-use admin::model::sbd;
 use admin::remote::{Body, Host};
 use admin::report::quoted_list;
+use admin::sbd::config as sbd;
 use admin::{Report, Reports};
 use cib_model::Pairs;
 use corosync_conf::Section;
@@ -393,7 +393,7 @@ fn enable(context: &mut Context<'_>, words: &[String]) -> Outcome {
         quorum::update_two_node(&mut conf);
         push::distribute(context, &conf, &hosts)?;
     }
-    let mut common = sbd::usual();
+    let mut common = sbd::defaults();
     wanted.options.iter().for_each(|(name, value)| common.set(name, value));
     set_up(context, &hosts, &common, &wanted, THEN)?;
     property(context, &hosts, "remote/remove_stonith_watchdog_timeout")?;
@@ -618,7 +618,7 @@ mod tests {
 
     #[test]
     fn settings_are_shown_by_node() {
-        let first = sbd::of_node(&sbd::usual(), "n1", "/dev/w", &["/dev/a".into()]);
+        let first = sbd::of_node(&sbd::defaults(), "n1", "/dev/w", &["/dev/a".into()]);
         let shown = config_lines(&first, &[("n1", Some(first.clone())), ("n2", None)]).join("\n");
         assert_eq!(
             shown,

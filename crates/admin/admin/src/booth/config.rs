@@ -1,7 +1,7 @@
 //! The configuration of booth: `key = value`; what follows a ticket belongs to it. (booth(8))
 
 /// Options of the whole file, wherever they stand.
-pub const GLOBAL: &[&str] = &[
+pub const GLOBAL_OPTIONS: &[&str] = &[
     "arbitrator",
     "arbitrator-group",
     "arbitrator-user",
@@ -18,7 +18,7 @@ pub const GLOBAL: &[&str] = &[
 ];
 
 /// Options of a ticket.
-pub const OF_TICKET: &[&str] = &[
+pub const TICKET_OPTIONS: &[&str] = &[
     "acquire-after",
     "attr-prereq",
     "before-acquire-handler",
@@ -49,7 +49,9 @@ impl Booth {
             match (setting(line), booth.tickets.last_mut()) {
                 (None, _) => wrong.push(line.to_string()),
                 (Some((key, name)), _) if key == "ticket" => booth.tickets.push((name, Vec::new())),
-                (Some(own), Some((_, options))) if !GLOBAL.contains(&own.0.as_str()) => options.push(own),
+                (Some(own), Some((_, options))) if !GLOBAL_OPTIONS.contains(&own.0.as_str()) => {
+                    options.push(own)
+                }
                 (Some(own), _) => booth.global.push(own),
             }
         }

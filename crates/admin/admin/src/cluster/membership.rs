@@ -1,0 +1,460 @@
+//! Adding nodes to an existing cluster and removing them. The cluster may be running.
+
+use std::process::Command;
+
+use cib_model::nodes::{Remote, remotes};
+use corosync_conf::Section;
+use pacemaker_client::{Cib, Place};
+use serde_json::json;
+
+use super::conf::{self, Nameless};
+use super::plan::{self, IpVersion};
+use super::{HostCheckReport, NewNode, PlanReport, Progress, Startup, destroy, hosts, services, setup};
+use crate::dry_run::{self, Event};
+use crate::files::FileReport;
+use crate::quorum::state::{self, Loss};
+use crate::remote::{self, Body, File, Host, Remedy, Skip, Step};
+use crate::report::common::node_not_found;
+use crate::report::strings;
+use crate::report::{plural, quoted_list};
+use crate::{
+    Env, Error, Paths, Report, Reports, booth, daemon_calls, dr, host, program, qdevice, reports, sbd,
+};
+
+reports! {
+    pub enum MembershipReport {
+        RemoteNodesUnknown = CibLoadErrorGetNodesForValidation(
+            "Unable to load CIB to get guest and remote nodes from it, those nodes cannot be considered in configuration validation"
+        ),
+        NameInUse { name_list: Vec<String> } =
+            NodeNamesAlreadyExist("Node name {} is already used by existing nodes; please, use other name", quoted_list(name_list)),
+        SbdNotUsed { node: String, options: Vec<String> } = SbdNotUsedCannotSetSbdOptions(
+            "Cluster is not configured to use SBD, cannot specify SBD option(s) {} for node '{node}'", quoted_list(options)
+        ),
+        TieBreaker { node: String, node_id: String } = NodeUsedAsTieBreaker(
+            "Node '{node}' with id '{node_id}' is used as a tie breaker for a qdevice and therefore cannot be removed, run \
+             'pcs quorum device update model tie_breaker=<node id>' to change it"
+        ),
+        NoNodesLeft = CannotRemoveAllClusterNodes("No nodes would be left in the cluster"),
+        NoRemainingNodeOnline = UnableToConnectToAnyRemainingNode("Unable to connect to any remaining cluster node"),
+        RemainingNodesOffline { node_list: Vec<String> } = UnableToConnectToAllRemainingNode(
+            "Remaining cluster node{0} {1} could not be reached, run 'pcs cluster sync' on any currently online node once the \
+             unreachable one{0} become available", plural(node_list.len()), quoted_list(node_list)
+        ),
+        QuorumLoss = CorosyncQuorumWillBeLost("This action will cause a loss of the quorum"),
+        QuorumUnknown { reasons: Vec<String> } = CorosyncQuorumLossUnableToCheck(
+            "Unable to determine whether this action will cause a loss of the quorum ({})", reasons.join("; ")
+        ),
+        RemovedNodesOffline { node_list: Vec<String> } = NodesToRemoveUnreachable(
+            "Removed node(s) {} could not be reached and subsequently deconfigured. Run 'pcs cluster destroy' on the unreachable node(s).",
+            quoted_list(node_list)
+        ),
+        PacemakerRefused { node_list_to_remove: Vec<String>, reason: String } =
+            NodeRemoveInPacemakerFailed("Unable to remove node(s) {} from pacemaker: {reason}", quoted_list(node_list_to_remove)),
+        StoredCibRefused { reason: String } = Other("Unable to remove nodes from the CIB: {reason}"),
+        StillInCluster { node: String } = NodeToClearIsStillInCluster(
+            "node '{node}' seems to be still in the cluster; this command should be used only with nodes that have been removed \
+             from the cluster"
+        ),
+    }
+}
+
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct AddNode {
+    pub node: NewNode,
+    /// For a cluster with SBD only, as are `devices`.
+    pub watchdog: Option<String>,
+    pub devices: Vec<String>,
+    pub no_watchdog_validation: bool,
+    pub startup: Startup,
+}
+
+/// The remote and guest nodes, whose names and addresses a member must not use.
+pub(super) fn remote_nodes(env: &mut Env<'_>, issues: &mut Reports) -> Vec<Remote> {
+    env.load().map(|cib| remotes(&cib)).unwrap_or_else(|_| {
+        issues.push(Report::forceable(MembershipReport::RemoteNodesUnknown));
+        Vec::new()
+    })
+}
+
+/// `used`: the names and addresses of remote and guest nodes.
+fn check_new(conf: &Section, used: &[String], new: &NewNode, issues: &mut Reports) {
+    if conf.node_names().any(|name| name == new.name) || used.contains(&new.name) {
+        issues.push(Report::new(MembershipReport::NameInUse { name_list: vec![new.name.clone()] }));
+    }
+    let links = conf.links();
+    let (count, actual_count) = (links.len(), new.addresses.len());
+    if actual_count != count {
+        let node_name = new.name.clone();
+        issues.push(Report::new(PlanReport::AddressCount {
+            node_name,
+            actual_count,
+            min_count: count,
+            max_count: count,
+        }));
+    }
+    let is_in_use = |address: &&String| {
+        used.contains(address)
+            || conf.nodes().flat_map(|node| node.addresses()).any(|(_, known)| known == *address)
+    };
+    let address_list = strings(new.addresses.iter().filter(is_in_use));
+    if !address_list.is_empty() {
+        issues.push(Report::new(PlanReport::AddressesInUse { address_list }));
+    }
+    if actual_count == count {
+        for (link, address) in links.into_iter().zip(&new.addresses) {
+            let of_others = conf.nodes().find_map(|node| IpVersion::of(node.address(link)?));
+            issues.extend(plan::check_version(
+                address,
+                of_others.or(IpVersion::required_by(conf)),
+                Some(&link.to_string()),
+            ));
+        }
+        plan::check_nodes(std::slice::from_ref(new), conf.transport(), issues);
+    }
+}
+
+fn check_without_sbd(request: &AddNode) -> Option<Report> {
+    let given =
+        [(!request.devices.is_empty()).then_some("device"), request.watchdog.as_ref().map(|_| "watchdog")];
+    let options = strings(given.into_iter().flatten());
+    (!options.is_empty())
+        .then(|| Report::new(MembershipReport::SbdNotUsed { node: request.node.name.clone(), options }))
+}
+
+/// Appends a node with the lowest free id.
+fn insert(conf: &mut Section, new: &NewNode) {
+    let is_free = |id: &usize| conf.nodes().all(|node| node.id() != Some(&id.to_string()));
+    let node = plan::node_section(new, (1..).find(is_free).unwrap_or_default(), conf.links());
+    conf.ensure("nodelist").sections.push(node);
+    conf.update_two_node();
+}
+
+/// The keys and settings that every node has.
+fn shared_files(paths: &Paths) -> Result<Vec<(File, Vec<u8>)>, Error> {
+    let mut found = Vec::new();
+    for (file, path) in [
+        (File::CorosyncAuthkey, &paths.corosync_authkey),
+        (File::PacemakerAuthkey, &paths.pacemaker_authkey),
+        (File::DisasterRecovery, &paths.pcsd_file(dr::FILE)),
+        (File::Settings, &paths.pcsd_file("pcs_settings.conf")),
+    ] {
+        match std::fs::read(path) {
+            Ok(content) => found.push((file, content)),
+            // A cluster without encryption may have no keys, and most have no settings.
+            Err(error) if error.kind() == std::io::ErrorKind::NotFound => {}
+            Err(error) => return Err(Error::failed(FileReport::read_path(&error, path))),
+        }
+    }
+    Ok(found)
+}
+
+/// Adds a known host to the cluster.
+///
+/// # Errors
+/// When the node conflicts with another, the host is unfit, or a step fails on a host.
+pub fn add_node(env: &mut Env<'_>, request: &AddNode) -> Result<(), Error> {
+    let mut conf = conf::read(env.paths)?;
+    let (mut new, mut issues) = (request.node.clone(), Reports::default());
+    let host = host::known(env.paths)?.hosts.remove(&new.name);
+    match &host {
+        None => issues.push(host::not_authenticated(&new.name)),
+        Some(host) if new.addresses.is_empty() => {
+            env.info(HostCheckReport::DefaultAddress {
+                host_name: host.name.clone(),
+                address: host.address.clone(),
+            });
+            new.addresses.push(host.address.clone());
+        }
+        Some(_) => {}
+    }
+    let used: Vec<String> =
+        remote_nodes(env, &mut issues).into_iter().flat_map(|node| [node.name, node.address]).collect();
+    check_new(&conf, &used, &new, &mut issues);
+    let joining = sbd::Joining::new(env.paths, request, &mut issues)?;
+    if joining.is_none() {
+        issues.extend(check_without_sbd(request));
+    }
+    issues.extend(request.startup.check());
+    let qnetd = qdevice::client::server(env.paths, &conf)?;
+    issues.extend(
+        qnetd.iter().filter(|server| server.token.is_empty()).map(|server| host::not_known(&server.name)),
+    );
+    let members = conf::hosts(env, &conf, Nameless::Refused)?;
+    let Some(host) = host else { return env.settle(issues) };
+    let new_hosts = [host];
+    hosts::check(env, &new_hosts, &mut issues)?;
+    if let Some(joining) = &joining {
+        joining.check(env, &new_hosts, &mut issues)?;
+    }
+    let booth_files = booth::sync::all_files(env, &mut issues);
+    env.settle(issues)?;
+    let files = shared_files(env.paths)?;
+    // Offline members are included, so that the new node can reach them when they return.
+    let with_token: Vec<Host> =
+        members.iter().chain(&new_hosts).filter(|host| !host.token.is_empty()).cloned().collect();
+    let members = remote::online(env, &members, Skip::Absent)?;
+    insert(&mut conf, &new);
+    let must_be_stopped = sbd::add_tie_breaker(env, &mut conf);
+    if must_be_stopped {
+        conf::require_stopped(env, &members)?;
+    }
+
+    // A CIB left from another cluster would replace this cluster's if its version is higher.
+    destroy::wipe(env, &new_hosts)?;
+    dry_run::expect(Event::Added(new.name.clone()));
+    setup::send_tokens(env, &new_hosts, &with_token)?;
+    if let Some(server) = &qnetd {
+        qdevice::client::set_up_certificates(env, server, &conf, &new_hosts, Remedy::NodeNotAdded)?;
+    }
+    match &joining {
+        Some(joining) => joining.set_up(env, &new_hosts)?,
+        // SBD left from another cluster would reset the node in this one.
+        None => sbd::switch(env, &new_hosts, false)?.require(Step::ManageService, Remedy::RepeatWithForce)?,
+    }
+    booth::sync::send_all(env, &new_hosts, booth_files)?;
+    if !files.is_empty() {
+        remote::send_files(env, &new_hosts, &files, Remedy::RepeatWithForce)?;
+    }
+    // corosync.conf comes last, because from then on the node counts as a member.
+    conf::distribute(env, &conf, &[members.as_slice(), &new_hosts].concat())?;
+    if !must_be_stopped {
+        conf::reload_on(env, &members)?;
+    }
+    request.startup.run(env, &new_hosts)
+}
+
+/// The node that the quorum device prefers in a tie must stay.
+fn check_tie_breaker(conf: &Section, leaving: &[String]) -> Option<Report> {
+    let id = conf.quorum_device()?.value_in("net", "tie_breaker")?;
+    let node = conf.nodes().find(|node| node.id() == Some(id))?.name()?.to_string();
+    leaving.contains(&node).then(|| Report::new(MembershipReport::TieBreaker { node, node_id: id.into() }))
+}
+
+/// Removes nodes from the cluster and destroys the cluster on them.
+///
+/// # Errors
+/// When a node is unknown, none would be left, quorum would be lost (forceable), or a step fails on a remaining node.
+pub fn remove_nodes(env: &mut Env<'_>, names: &[String]) -> Result<(), Error> {
+    let mut conf = conf::read(env.paths)?;
+    let members = conf::hosts(env, &conf, Nameless::Refused)?;
+    let mut issues = Reports::default();
+    for name in names.iter().filter(|name| !conf.node_names().any(|known| known == *name)) {
+        issues.push(node_not_found(name).meant(name, conf.node_names()));
+    }
+    issues.extend(check_tie_breaker(&conf, names));
+    let (leaving, remaining): (Vec<Host>, Vec<Host>) =
+        members.iter().cloned().partition(|host| names.contains(&host.name));
+    if remaining.is_empty() {
+        issues.push(Report::new(MembershipReport::NoNodesLeft).try_next("pcs cluster destroy --all"));
+    }
+    env.settle(issues)?;
+    remote::require_cluster_scope(env)?;
+    let online = remote::responding(env, &members, Skip::Absent)?;
+    let (staying, offline): (Vec<Host>, Vec<Host>) =
+        remaining.into_iter().partition(|host| online.contains(host));
+    if staying.is_empty() {
+        return Err(Report::new(MembershipReport::NoRemainingNodeOnline).into());
+    }
+    let mut issues = Reports::default();
+    if !offline.is_empty() {
+        // They count the votes of the removed nodes until they get the new file.
+        issues.push(Report::warning(MembershipReport::RemainingNodesOffline {
+            node_list: remote::names(&offline),
+        }));
+    }
+    match state::loss_without(env, names, &online)? {
+        Loss::No => {}
+        Loss::Yes => issues.push(Report::forceable(MembershipReport::QuorumLoss)),
+        Loss::Unknown(reasons) => issues.push(Report::forceable(MembershipReport::QuorumUnknown { reasons })),
+    }
+    env.settle(issues)?;
+
+    for list in conf.sections.iter_mut().filter(|section| section.name == "nodelist") {
+        list.sections.retain(|node| !names.iter().any(|name| node.value("name") == Some(name)));
+    }
+    conf.prune();
+    conf.update_two_node();
+    let must_be_stopped = sbd::add_tie_breaker(env, &mut conf);
+    if must_be_stopped {
+        conf::require_stopped(env, &staying)?;
+    }
+    destroy_leaving(env, leaving, &online)?;
+    conf::distribute(env, &conf, &staying)?;
+    if !must_be_stopped {
+        conf::reload_on(env, &staying)?;
+    }
+    remove_from_cib_on(env, &staying, names)
+}
+
+fn destroy_leaving(env: &mut Env<'_>, leaving: Vec<Host>, online: &[Host]) -> Result<(), Error> {
+    // A host that has not responded before would only cause another timeout.
+    let (leaving, offline): (Vec<Host>, Vec<Host>) =
+        leaving.into_iter().partition(|host| online.contains(host));
+    if !leaving.is_empty() {
+        env.info(Progress::Destroying { host_name_list: remote::names(&leaving) });
+    }
+    let mut node_list = remote::names(&offline);
+    let calls = remote::calls(&leaving, "remote/cluster_destroy", &Body::None, services::stop_timeout(env));
+    remote::call_each(env, calls, |env, node, reply| match reply {
+        Ok(_) => env.info(Progress::Destroyed { node }),
+        Err(error) => {
+            node_list.push(node);
+            env.report(error.warning());
+        }
+    })?;
+    if !node_list.is_empty() {
+        env.warn(MembershipReport::RemovedNodesOffline { node_list });
+    }
+    Ok(())
+}
+
+fn remove_from_cib_on(env: &mut Env<'_>, hosts: &[Host], names: &[String]) -> Result<(), Error> {
+    let body = Body::data_json(&json!({ "node_list": names }));
+    let mut refusals = Vec::new();
+    let outcome = remote::fan_out(
+        env,
+        hosts,
+        "remote/remove_nodes_from_cib",
+        |_| body.clone(),
+        |_, node, text| {
+            let response = remote::json(text);
+            if response["code"] != "success" {
+                refusals.push(format!(
+                    "{node}: {}",
+                    response["message"].as_str().unwrap_or("Invalid format of response")
+                ));
+            }
+        },
+    )?;
+    outcome.require(Step::RemoveNodeFromCib, Remedy::ClearNode)?;
+    if refusals.is_empty() {
+        return Ok(());
+    }
+    let refused = MembershipReport::PacemakerRefused {
+        node_list_to_remove: names.to_vec(),
+        reason: refusals.join("; "),
+    };
+    Err(Error::Failed(Report::new(refused).try_next("crm_node --force --remove NODE")))
+}
+
+/// Removes a node that has left the cluster for good from Pacemaker's caches and from the CIB.
+///
+/// # Errors
+/// When the node is still configured (forceable), or Pacemaker refuses.
+pub fn clear_node(env: &mut Env<'_>, name: &str) -> Result<(), Error> {
+    env.need_live()?;
+    let is_member = conf::members(env.paths).unwrap_or_default().iter().any(|member| member == name);
+    if remotes(&env.load()?).iter().any(|node| node.name == name) || is_member {
+        env.settle(Reports(vec![Report::forceable(MembershipReport::StillInCluster { node: name.into() })]))?;
+    }
+    purge(name)
+}
+
+/// The same for former remote and guest nodes, as far as the CIB has an entry for them.
+///
+/// # Errors
+/// When Pacemaker refuses.
+pub fn forget_nodes(env: &mut Env<'_>, names: &[String]) -> Result<(), Error> {
+    let cib = env.load()?;
+    names
+        .iter()
+        .filter(|name| !entries(&cib, std::slice::from_ref(name)).is_empty())
+        .try_for_each(|name| purge(name))
+}
+
+/// The `node` and `node_state` elements of these nodes.
+fn entries(cib: &xml::Document, names: &[String]) -> Vec<xml::NodeId> {
+    let all =
+        cib.root_element().descendants().filter(|element| matches!(element.name(), "node" | "node_state"));
+    all.filter(|entry| names.iter().any(|name| entry.attr("uname") == Some(name)))
+        .map(xml::Element::id)
+        .collect()
+}
+
+/// The part of [`remove_nodes`] that runs on each remaining node, whether or not Pacemaker is running there.
+///
+/// # Errors
+/// When Pacemaker refuses, or the stored CIB cannot be changed.
+pub fn remove_nodes_from_cib(env: &mut Env<'_>, names: &[String]) -> Result<(), Error> {
+    if env.local_node().is_ok() {
+        return names.iter().try_for_each(|name| purge(name));
+    }
+    // Pacemaker is stopped, and would bring the nodes back at its next start.
+    let file = env.paths.cib_dir.join("cib.xml");
+    if !file.exists() {
+        return Ok(());
+    }
+    let refused = |error: pacemaker_client::Error| {
+        Error::failed(MembershipReport::StoredCibRefused { reason: error.explained() })
+    };
+    let mut cib = Cib::open("pcs", &Place::File(file)).map_err(refused)?;
+    let before = cib.query(None, 0).map_err(refused)?;
+    let mut after = before.clone();
+    entries(&before, names).into_iter().for_each(|entry| after.remove(entry));
+    daemon_calls::change_stored(&mut cib, &before, &after).map_err(refused)
+}
+
+/// Runs the installed `crm_node`, which matches the running Pacemaker even if that is upstream's.
+fn purge(name: &str) -> Result<(), Error> {
+    let output = program::output(Command::new("crm_node").args(["--force", "--remove", name]));
+    let output = output.map_err(|error| program::failed("crm_node", &error))?;
+    if output.status.success() {
+        return Ok(());
+    }
+    let reason = String::from_utf8_lossy(&output.stderr).trim().into();
+    Err(Error::failed(MembershipReport::PacemakerRefused { node_list_to_remove: vec![name.into()], reason }))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const CONF: &str = "totem {\n    transport: knet\n}\n\nnodelist {\n    node {\n        ring0_addr: 127.0.0.1\n        \
+                        ring2_addr: 127.0.1.1\n        name: n1\n        nodeid: 1\n    }\n\n    node {\n        ring0_addr: \
+                        127.0.0.3\n        ring2_addr: 127.0.1.3\n        name: n3\n        nodeid: 3\n    }\n}\n\nquorum {\n    \
+                        provider: corosync_votequorum\n    two_node: 1\n}\n";
+
+    fn new(name: &str, addresses: &[&str]) -> NewNode {
+        NewNode { name: name.into(), addresses: strings(addresses) }
+    }
+
+    #[test]
+    fn a_new_node_takes_the_free_id_and_the_existing_links() {
+        let mut conf = Section::parse(CONF).unwrap();
+        insert(&mut conf, &new("n2", &["127.0.0.2", "127.0.1.2"]));
+        let text = conf.text();
+        let node = "    node {\n        ring0_addr: 127.0.0.2\n        ring2_addr: 127.0.1.2\n        name: n2\n        nodeid: 2\n";
+        assert!(text.contains(node) && !text.contains("two_node"), "{text}");
+    }
+
+    #[test]
+    fn conflicts_of_a_new_node() {
+        let conf = Section::parse(CONF).unwrap();
+        let found = |node: NewNode, devices: &[&str]| -> Vec<String> {
+            let mut issues = Reports::default();
+            check_new(&conf, &["guest".into()], &node, &mut issues);
+            issues.extend(check_without_sbd(&AddNode {
+                node,
+                devices: strings(devices),
+                ..AddNode::default()
+            }));
+            issues.0.iter().map(Report::to_string).collect()
+        };
+        assert_eq!(found(new("n2", &["127.0.0.2", "127.0.1.2"]), &[]), Vec::<String>::new());
+        assert_eq!(
+            found(new("n3", &["127.0.0.3"]), &["/dev/x"]),
+            [
+                "Node name 'n3' is already used by existing nodes; please, use other name",
+                "2 addresses must be specified for a node, 1 address specified for node 'n3'",
+                "Node address '127.0.0.3' is already used by existing nodes; please, use other address",
+                "Cluster is not configured to use SBD, cannot specify SBD option(s) 'device' for node 'n3'",
+            ]
+        );
+        assert_eq!(
+            found(new("n2", &["127.0.0.2", "::1"]), &[]),
+            ["Address '::1' cannot be used in link '2' because the link uses IPv4 addresses"]
+        );
+        assert_eq!(found(new("guest", &["127.0.0.2", "127.0.1.2"]), &[]).len(), 1);
+    }
+}

@@ -1,0 +1,41 @@
+//! Operations on the cluster as a whole: its creation, its nodes and links, its services and corosync.conf.
+
+pub mod cib;
+pub mod conf;
+mod config;
+mod destroy;
+pub(crate) mod hosts;
+pub mod link;
+mod membership;
+mod options;
+mod plan;
+mod progress;
+mod rename;
+mod rename_cib;
+mod services;
+mod setup;
+mod startup;
+pub mod uidgid;
+
+pub use config::{Config, ConfigUpdate, Options, generate_uuid, set_authkey, update_config};
+pub use destroy::{destroy_all, destroy_local};
+pub use hosts::HostCheckReport;
+pub use membership::{
+    AddNode, MembershipReport, add_node, clear_node, forget_nodes, remove_nodes, remove_nodes_from_cib,
+};
+pub use options::OptionReport;
+pub use plan::{NewNode, Plan, PlanReport};
+pub use progress::{NodeAction, Progress};
+pub use rename::{RenameReport, remove_name_from_cib, rename, rename_node_in_corosync};
+pub use rename_cib::rename_node_in_cib;
+pub use services::{Component, ServicesReport, Target, disable, enable, kill, start, stop};
+pub(crate) use setup::KEY_BYTES;
+pub use setup::{Setup, setup, setup_file};
+pub use startup::Startup;
+
+/// The items that occur more than once, each once and in ascending order.
+pub(crate) fn duplicates<S: AsRef<str>>(items: impl IntoIterator<Item = S>) -> Vec<String> {
+    let mut all = crate::report::strings(items);
+    all.sort();
+    all.chunk_by(PartialEq::eq).filter_map(|same| same.get(1).cloned()).collect()
+}

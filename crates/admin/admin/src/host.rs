@@ -1,0 +1,217 @@
+//! Authentication to the pcsd of other hosts: the tokens in the known-hosts file.
+
+use std::collections::BTreeMap;
+use std::path::Path;
+
+use pcsd_client::known_hosts;
+
+use crate::cluster::conf::{self, Nameless};
+use crate::remote::{self, Body, Host, KnownHosts, RemoteReport, ReplyError, call_all};
+use crate::report::quoted_list;
+use crate::{Env, Error, Paths, Report, dry_run, files, reports};
+
+reports! {
+    pub enum HostReport {
+        Authorized { node: String } = AuthorizationSuccessful("{node}: Authorized"),
+        AlreadyAuthorized { node: String } = Other("{node}: Already authorized"),
+        NotAuthorized { node: String } = Other("{node}: Not authorized"),
+        IncorrectCredentials { node: String } = IncorrectCredentials("{node}: Username and/or password is incorrect"),
+        Unreachable { node: String } = NodeCommunicationError("Unable to communicate with {node}"),
+        NotFound { host_list: Vec<String> } = Other("Following hosts were not found: {}", quoted_list(host_list)),
+        NotSynchronized { node_list: Vec<String>, is_removal: bool } = Other(
+            "Unable to synchronize and save known-hosts on nodes: {}. Run 'pcs host {}' there.",
+            quoted_list(node_list), if *is_removal { "deauth" } else { "auth" }
+        ),
+    }
+}
+
+#[derive(Clone)]
+pub struct Credentials {
+    pub username: String,
+    pub password: String,
+}
+
+/// # Errors
+/// When the known-hosts file cannot be read or parsed.
+pub fn known(paths: &Paths) -> Result<KnownHosts, Error> {
+    Ok(KnownHosts::load(&paths.known_hosts)?)
+}
+
+/// The hosts with these names. An unknown host has no token, and its name is its address.
+///
+/// # Errors
+/// As [`known`].
+pub fn find_all(paths: &Paths, names: &[String]) -> Result<Vec<Host>, Error> {
+    let known = known(paths)?;
+    Ok(names.iter().map(|name| known.find(name)).collect())
+}
+
+/// Writes a known-hosts file.
+///
+/// # Errors
+/// When it cannot be written.
+#[allow(clippy::disallowed_methods, reason = "a dry run is handled here")]
+pub fn save(known: &mut KnownHosts, path: &Path) -> Result<(), Error> {
+    if !dry_run::is_on() {
+        return Ok(known.save(path)?);
+    }
+    files::may_change(path).map_err(|source| known_hosts::Error::Write { path: path.into(), source })?;
+    let old = KnownHosts::load(path).unwrap_or_default();
+    // The tokens are secret.
+    let line = |host: &Host| {
+        let is_new = old.hosts.get(&host.name).is_none_or(|known| known.token != host.token);
+        let token = if is_new { ", with a new token" } else { "" };
+        format!("{} at {} port {}{token}\n", host.name, host.address, host.port)
+    };
+    let text = |all: &KnownHosts| all.hosts.values().map(line).collect::<String>();
+    dry_run::note(dry_run::lines::change(&path.display().to_string(), Some(&text(&old)), &text(known)));
+    Ok(())
+}
+
+pub(crate) fn not_authenticated(name: &str) -> Report {
+    Report::new(RemoteReport::HostNotAuthenticated { host_list: vec![name.into()] })
+}
+
+/// The same error, with the command as a hint.
+pub(crate) fn not_known(name: &str) -> Report {
+    let report = Report::new(RemoteReport::HostNotKnown { host_list: vec![name.into()] });
+    Report { next: Some(format!("pcs host auth {name}")), ..report }
+}
+
+pub(crate) fn warn_if_file_missing(env: &mut Env<'_>) {
+    let path = &env.paths.known_hosts;
+    if let Err(error) = std::fs::metadata(path) {
+        env.warn(RemoteReport::KnownHostsMissing { reason: files::reason(&error, path) });
+    }
+}
+
+/// Logs in to the hosts and stores their tokens.
+///
+/// # Errors
+/// When a login fails. The tokens of the other hosts are stored all the same.
+pub fn auth(env: &mut Env<'_>, hosts: &[Host], credentials: &Credentials) -> Result<(), Error> {
+    let mut known = known(env.paths)?;
+    let body = Body::form([("username", &credentials.username), ("password", &credentials.password)]);
+    let mut new = Vec::new();
+    call_all(env, hosts, "remote/auth", &body, |env, node, reply| match reply {
+        Ok(token) if !token.trim().is_empty() => {
+            let host = hosts.iter().find(|host| host.name == node);
+            new.extend(host.map(|host| (node.clone(), Host { token: token.trim().into(), ..host.clone() })));
+            env.info(HostReport::Authorized { node });
+        }
+        Ok(_) => env.report(Report::new(HostReport::IncorrectCredentials { node })),
+        Err(error @ ReplyError::Foreign { .. }) => env.report(Report::new(error.clone())),
+        Err(_) => env.report(Report::new(HostReport::Unreachable { node })),
+    })?;
+    let is_complete = new.len() == hosts.len();
+    if !new.is_empty() {
+        known.hosts.extend(new);
+        save(&mut known, &env.paths.known_hosts)?;
+        share(env, &known, &[])?;
+    }
+    if is_complete { Ok(()) } else { Err(Error::Reported) }
+}
+
+/// Stores a token that the hosts have been given in another way ([`crate::pcsd::accept_token`]).
+///
+/// # Errors
+/// When the known-hosts file cannot be read or written.
+pub fn auth_with_token(env: &mut Env<'_>, hosts: &[Host], token: &str) -> Result<(), Error> {
+    let mut known = known(env.paths)?;
+    known
+        .hosts
+        .extend(hosts.iter().map(|host| (host.name.clone(), Host { token: token.into(), ..host.clone() })));
+    // A refusal is only a warning, because the hosts may be given the token later.
+    let new: Vec<Host> = known.hosts.values().filter(|host| host.token == token).cloned().collect();
+    call_all(env, &new, "remote/check_auth", &Body::None, |env, node, reply| match reply {
+        Ok(_) => env.info(HostReport::Authorized { node }),
+        Err(error) => env.warn(error.clone()),
+    })?;
+    save(&mut known, &env.paths.known_hosts)?;
+    share(env, &known, &[])
+}
+
+/// The nodes of the local cluster for which [`auth`] is needed. If there are none, all nodes get the tokens.
+///
+/// # Errors
+/// When corosync.conf or the known-hosts file cannot be read.
+pub fn check_cluster_auth(env: &mut Env<'_>) -> Result<Vec<Host>, Error> {
+    let conf = conf::read(env.paths)?;
+    let all = conf::hosts(env, &conf, Nameless::Omitted)?;
+    let (with_token, mut needed): (Vec<Host>, Vec<Host>) =
+        all.into_iter().partition(|host| !host.token.is_empty());
+    for host in &mut needed {
+        env.info(HostReport::NotAuthorized { node: host.name.clone() });
+        // A node's name need not resolve.
+        let node = conf.nodes().find(|node| node.name() == Some(&host.name));
+        host.address =
+            node.and_then(|node| node.addresses().next()).map_or(&*host.name, |(_, address)| address).into();
+    }
+    call_all(env, &with_token, "remote/check_auth", &Body::None, |env, node, reply| match reply {
+        Ok(_) => env.info(HostReport::AlreadyAuthorized { node }),
+        Err(error) => {
+            env.report(Report { severity: crate::Severity::Info, ..error.report() });
+            needed.extend(with_token.iter().find(|host| host.name == node).cloned());
+        }
+    })?;
+    if needed.is_empty() {
+        share(env, &known(env.paths)?, &[])?;
+    }
+    Ok(needed)
+}
+
+/// Removes the tokens of these hosts, or of all hosts if `names` is empty.
+///
+/// # Errors
+/// When a host is not known.
+pub fn deauth(env: &mut Env<'_>, names: &[String]) -> Result<(), Error> {
+    let known = known(env.paths)?;
+    let host_list: Vec<String> =
+        names.iter().filter(|name| !known.hosts.contains_key(*name)).cloned().collect();
+    if !host_list.is_empty() {
+        return Err(Error::failed(HostReport::NotFound { host_list }));
+    }
+    let removed: Vec<String> =
+        if names.is_empty() { known.hosts.keys().cloned().collect() } else { names.to_vec() };
+    let mut kept = known.clone();
+    kept.hosts.retain(|name, _| !removed.contains(name));
+    save(&mut kept, &env.paths.known_hosts)?;
+    if removed.is_empty() { Ok(()) } else { share(env, &known, &removed) }
+}
+
+/// Gives the tokens to all nodes of the local cluster, so that the next command can run on any of them.
+fn share(env: &mut Env<'_>, known: &KnownHosts, removed: &[String]) -> Result<(), Error> {
+    let Some(members) = conf::read_lossy(env.paths).map(|conf| conf.node_labels()) else { return Ok(()) };
+    let targets: Vec<Host> = members.iter().filter_map(|name| known.hosts.get(name)).cloned().collect();
+    let kept = known.hosts.values().filter(|host| !removed.contains(&host.name));
+    let body = Body::data_json(&known.change_request(kept, removed));
+    let replies = remote::query(env, &targets, "remote/known_hosts_change", &body)?;
+    let node_list: Vec<String> =
+        members.into_iter().filter(|name| !matches!(replies.get(name), Some(Ok(_)))).collect();
+    if !node_list.is_empty() {
+        env.warn(HostReport::NotSynchronized { node_list, is_removal: !removed.is_empty() });
+    }
+    Ok(())
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum PcsdStatus {
+    Online,
+    Offline,
+    Unauthorized,
+}
+
+/// Whether the pcsd of each host responds and accepts this host's token.
+///
+/// # Errors
+/// As [`known`].
+pub fn pcsd_status(env: &mut Env<'_>, names: &[String]) -> Result<BTreeMap<String, PcsdStatus>, Error> {
+    let hosts = find_all(env.paths, names)?;
+    let replies = remote::query(env, &hosts, "remote/check_auth?check_auth_only=1", &Body::None)?;
+    let status = |reply| match reply {
+        Err(ReplyError::Unreachable { .. }) => PcsdStatus::Offline,
+        Err(ReplyError::Unauthorized(_)) => PcsdStatus::Unauthorized,
+        _ => PcsdStatus::Online,
+    };
+    Ok(replies.into_iter().map(|(name, reply)| (name, status(reply))).collect())
+}

@@ -1,0 +1,152 @@
+//! Reports about requests to other hosts.
+
+use super::ReplyError;
+use crate::report::{phrases, quoted_list};
+use crate::{Error, Report, reports};
+
+reports! {
+    /// Why a host gave no usable response. Every variant has the field `node`.
+    pub enum RequestReport {
+        Unreachable { node: String, reason: String } = NodeCommunicationErrorUnableToConnect(
+            "{node}: Unable to connect to {node}, check if pcsd is running there or try setting higher timeout with \
+             --request-timeout option ({reason})"
+        ),
+        Unauthorized { node: String } = NodeCommunicationErrorNotAuthorized(
+            "{node}: Unable to authenticate to {node} (HTTP error: 401), try running 'pcs host auth {node}'"
+        ),
+        Unsupported { node: String } =
+            NodeCommunicationErrorUnsupportedCommand("{node}: Unsupported command (HTTP error: 404), try upgrading pcsd"),
+        Unsuccessful { node: String, reason: String } = NodeCommunicationCommandUnsuccessful("{node}: {reason}"),
+        InvalidResponse { node: String } = InvalidResponseFormat("{node}: Invalid format of response"),
+        NoResponse { node: String } = NodeCommunicationError("{node} gave no answer"),
+    }
+}
+
+impl crate::report::Kind for ReplyError {
+    fn code(&self) -> crate::Code {
+        use crate::Code;
+        match self {
+            ReplyError::Unreachable { .. } => Code::NodeCommunicationErrorUnableToConnect,
+            ReplyError::Unauthorized(_) => Code::NodeCommunicationErrorNotAuthorized,
+            ReplyError::Denied(_) => Code::NodeCommunicationErrorPermissionDenied,
+            ReplyError::Status { .. } => Code::NodeCommunicationError,
+            ReplyError::Foreign { .. } => Code::InvalidResponseFormat,
+        }
+    }
+
+    fn payload(&self) -> crate::report::Payload {
+        let (node, reason) = match self {
+            ReplyError::Unreachable { node, cause } => (node, cause.clone()),
+            ReplyError::Unauthorized(node) => (node, "HTTP error: 401".into()),
+            ReplyError::Denied(node) => (node, "HTTP error: 403".into()),
+            ReplyError::Status { node, status, .. } => (node, format!("HTTP error: {status}")),
+            ReplyError::Foreign { node, said, .. } => (node, said.clone()),
+        };
+        [("node".into(), node.as_str().into()), ("reason".into(), reason.into())].into_iter().collect()
+    }
+}
+
+impl ReplyError {
+    /// The error as most operations report it: it starts with the node, and gives the node's own reason if there is one.
+    pub fn report(&self) -> Report {
+        Report::new(match self.clone() {
+            ReplyError::Unreachable { node, cause } => RequestReport::Unreachable { node, reason: cause },
+            ReplyError::Unauthorized(node) => RequestReport::Unauthorized { node },
+            ReplyError::Status { node, status: 404, .. } => RequestReport::Unsupported { node },
+            ReplyError::Status { node, body, .. } if !body.trim().is_empty() => {
+                RequestReport::Unsuccessful { node, reason: body.trim().into() }
+            }
+            other => return Report::new(other),
+        })
+    }
+
+    pub(crate) fn warning(&self) -> Report {
+        Report { severity: crate::Severity::Warning, ..self.report() }
+    }
+
+    pub(crate) fn skippable(&self) -> Report {
+        Report { forceable: true, flag: crate::ForceFlag::SkipOffline, ..self.report() }
+    }
+}
+
+reports! {
+    pub enum RemoteReport {
+        KnownHostsFile { reason: String } = FileIoError("{reason}"),
+        KnownHostsMissing { reason: String } = FileIoError("Unable to read the known-hosts file: {reason}"),
+        NoRuntime { reason: String } = Other("unable to start communication with nodes: {reason}"),
+        HostNotKnown { host_list: Vec<String> } = HostNotFound("Host {} is not known to pcs", quoted_list(host_list)),
+        HostNotAuthenticated { host_list: Vec<String> } = HostNotFound(
+            "Host {} is not known to pcs, try to authenticate the host using 'pcs host auth {}' command",
+            quoted_list(host_list), host_list.join(" ")
+        ),
+        NoNodeAvailable = UnableToPerformOperationOnAnyNode(
+            "Unable to perform operation on any available node/host, therefore it is not possible to continue"
+        ),
+        NotForFiles { forbidden_options: [&'static str; 1] } =
+            LiveEnvironmentRequired("Specified option {} is not supported in this command", quoted_list(forbidden_options)),
+        Waiting { pending: Vec<String>, total: usize, elapsed_s: u64 } =
+            Other("{elapsed_s} s: {} of {total} have not answered yet: {}", pending.len(), pending.join(", ")),
+        Incomplete { step: Step, succeeded: Vec<String>, failed: Vec<String>, remedy: Remedy } = Other(
+            "{step} {}, and not on {}: {remedy}",
+            if succeeded.is_empty() { "no node".into() } else { succeeded.join(", ") }, failed.join(", ")
+        ),
+    }
+}
+
+impl From<pcsd_client::known_hosts::Error> for Error {
+    fn from(error: pcsd_client::known_hosts::Error) -> Error {
+        Error::failed(RemoteReport::KnownHostsFile { reason: error.to_string() })
+    }
+}
+
+phrases! {
+    /// A step that changes several hosts. The phrase is followed by the hosts on which it succeeded.
+    pub enum Step {
+        DestroyCluster = "What was left of another cluster is gone from",
+        EnableCluster = "The cluster is enabled on",
+        StartCluster = "The cluster was started on",
+        SendKnownHosts = "The cluster's hosts are known on",
+        SendFiles = "The new files are on",
+        RemoveFiles = "The old files are gone from",
+        RemoveNodeFromCib = "The node is forgotten on",
+        SendPcsdCertificate = "The new certificate is on",
+        SendCorosyncConf = "The new corosync.conf is on",
+        SyncCorosyncConf = "This node's corosync.conf is on",
+        SendQnetdCertificate = "The certificate of the device's server is on",
+        SendQdeviceCertificate = "The cluster's certificate for the device is on",
+        RemoveQdeviceCertificates = "The certificates were removed on",
+        EnableQdevice = "corosync-qdevice is enabled on",
+        DisableQdevice = "corosync-qdevice is disabled on",
+        StartNewQdevice = "The quorum device is configured, and its client was started on",
+        StopQdevice = "corosync-qdevice is stopped on",
+        StopQdeviceForRestart = "corosync-qdevice was stopped on",
+        RestartQdevice = "corosync-qdevice was started on",
+        SendSbdConfig = "SBD's settings are on",
+        EnableSbd = "sbd was enabled on",
+        DisableSbd = "sbd was disabled on",
+        SendBoothConfig = "The booth configuration is on",
+        ManageService = "This is done on",
+    }
+}
+
+phrases! {
+    /// What an incomplete step means, and how to complete it.
+    pub enum Remedy {
+        Repeat = "mend that, then run this command again",
+        /// The earlier steps have made the hosts look like members of a cluster.
+        RepeatWithForce = "mend that, then run this command again, with --force",
+        EnableAll = "mend that, then run 'pcs cluster enable --all'",
+        StartAll = "mend that, then run 'pcs cluster start --all'",
+        ClearNode = "mend that, then run 'pcs cluster node clear NODE'",
+        Sync = "mend that, then run 'pcs cluster sync' on a node that has it",
+        RepeatSync = "mend that, then run 'pcs cluster sync' again",
+        NodeNotAdded = "the node is in no corosync.conf yet. Mend that, then run this command again",
+        QdeviceNotAdded =
+            "corosync.conf was not changed, so the cluster goes on without the device. Mend that, then run this command again",
+        QdeviceNotUpdated = "the device of old is still in corosync.conf. Mend that, then run this command again",
+        QdeviceNotRemoved = "the device is still in corosync.conf. Mend that, then run this command again",
+        StartQdevice = "the others lack its vote. There: systemctl start corosync-qdevice",
+        RestartQdevice = "the new options hold where it runs anew. On the others: systemctl restart corosync-qdevice",
+        SbdIncomplete = "SBD works when all nodes have it. Mend that, then run this command again",
+    }
+}

@@ -1,0 +1,4 @@
+//! Remote and guest nodes.
+
+#[allow(dead_code)]
+pub(crate) mod host;

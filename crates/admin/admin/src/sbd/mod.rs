@@ -1,0 +1,462 @@
+//! SBD in the cluster: nodes that fence themselves with a watchdog, or when told to through shared disks.
+
+pub mod config;
+pub mod local;
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use cib_model::Pairs;
+use corosync_conf::Section;
+use serde_json::{Value, json};
+
+pub use self::local::check_watchdog_timeout;
+use crate::check::{Check, Force, number};
+use crate::cluster::conf::{self, Nameless};
+use crate::cluster::{AddNode, HostCheckReport};
+use crate::remote::{self, Body, Host, Outcome, Remedy, RemoteReport, RequestReport, Skip, Step};
+use crate::report::common::node_not_found;
+use crate::report::quoted_list;
+use crate::service::{Action, ServiceReport};
+use crate::{Env, Error, Paths, Report, Reports, Severity, reports};
+
+/// The options that a user may set.
+const OPTIONS: &[&str] = &["SBD_DELAY_START", "SBD_STARTMODE", "SBD_TIMEOUT_ACTION", "SBD_WATCHDOG_TIMEOUT"];
+/// The options that follow from the rest of a request.
+pub const DERIVED_OPTIONS: &[&str] = &["SBD_DEVICE", "SBD_OPTS", "SBD_PACEMAKER", "SBD_WATCHDOG_DEV"];
+const MAX_DEVICES: usize = 3;
+
+reports! {
+    pub enum SbdReport {
+        InvalidWatchdog { watchdog: String } = WatchdogInvalid("Watchdog path '{watchdog}' is invalid."),
+        NoDevice { node: String, sbd_enabled_in_cluster: bool } = SbdNoDeviceForNode("{} specified for node '{node}'", match sbd_enabled_in_cluster {
+            true => "Cluster uses SBD with shared storage so SBD devices must be specified for all nodes, no device",
+            false => "No SBD device",
+        }),
+        TooManyDevices { node: String, device_list: Vec<String> } = SbdTooManyDevicesForNode(
+            "At most {MAX_DEVICES} SBD devices can be specified for a node, {} specified for node '{node}'", quoted_list(device_list)
+        ),
+        DeviceNotAbsolute { device: String, node: String } = SbdDevicePathNotAbsolute("Device path '{device}' on node '{node}' is not absolute"),
+        DevicesNotUsed { node: String } = SbdWithDevicesNotUsedCannotSetDevice(
+            "Cluster is not configured to use SBD with shared storage, cannot specify SBD devices for node '{node}'"
+        ),
+        DefaultWatchdog { node: String, watchdog: &'static str } =
+            UsingDefaultWatchdog("No watchdog has been specified for node '{node}'. Using default watchdog '{watchdog}'"),
+        TieBreakerNeeded =
+            CorosyncQuorumAtbCannotBeDisabledDueToSbd("Unable to disable auto_tie_breaker, SBD fencing would have no effect"),
+        TieBreakerAdded = CorosyncQuorumAtbWillBeEnabledDueToSbd(
+            "auto_tie_breaker quorum option will be enabled to make SBD fencing effective. Cluster has to be offline to be able to \
+             make this change."
+        ),
+        Untested = Other(
+            "SBD's daemon has not been tried with Relevo's manager yet, and resets a node that it takes for unhealthy. Start the \
+             cluster where that does no harm"
+        ),
+        WatchdogNotValidated = SbdWatchdogValidationInactive("Not validating the watchdog"),
+        Checking = SbdCheckStarted("Running SBD pre-enabling checks..."),
+        Checked { node: String } = SbdCheckSuccess("{node}: SBD pre-enabling checks done"),
+        WatchdogNotFound { watchdog: String, node: String } = WatchdogNotFound("Watchdog '{watchdog}' does not exist on node '{node}'"),
+        WatchdogNotSupported { watchdog: String, node: String } =
+            SbdWatchdogNotSupported("{node}: Watchdog '{watchdog}' is not supported (it may be a software watchdog)"),
+        DeviceNotFound { device: String, node: String } = SbdDeviceDoesNotExist("{node}: device '{device}' not found"),
+        NotBlockDevice { device: String, node: String } = SbdDeviceIsNotBlockDevice("{node}: device '{device}' is not a block device"),
+        SendingConfig = SbdConfigDistributionStarted("Distributing SBD config..."),
+        ConfigAccepted { node: String } = SbdConfigAcceptedByNode("{node}: SBD config saved"),
+        RestartRequired = ClusterRestartRequiredToApplyChanges("Cluster restart is required in order to apply these changes."),
+        StatusUnknown { node: String } = UnableToGetSbdStatus("Unable to get status of SBD from node '{node}'"),
+        ConfigUnknown { node: String } = UnableToGetSbdConfig("Unable to get SBD configuration from node '{node}'"),
+    }
+}
+
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Enable {
+    /// For nodes without an entry in `watchdogs`; [`config::WATCHDOG`] by default.
+    pub default_watchdog: Option<String>,
+    /// By node name.
+    pub watchdogs: BTreeMap<String, String>,
+    /// For nodes without an entry in `devices`.
+    pub default_devices: Vec<String>,
+    /// By node name.
+    pub devices: BTreeMap<String, Vec<String>>,
+    /// The names are not case-sensitive.
+    pub options: Pairs,
+    /// Checking a watchdog that cannot be closed may reset the node.
+    pub no_watchdog_validation: bool,
+}
+
+impl Enable {
+    fn has_devices(&self) -> bool {
+        !self.default_devices.is_empty() || !self.devices.is_empty()
+    }
+
+    pub fn watchdog_of(&self, node: &str) -> &str {
+        self.watchdogs.get(node).or(self.default_watchdog.as_ref()).map_or(config::WATCHDOG, String::as_str)
+    }
+
+    pub fn devices_of(&self, node: &str) -> &[String] {
+        self.devices.get(node).unwrap_or(&self.default_devices)
+    }
+
+    /// `base` with the options, whose names become upper case.
+    fn options_over(&self, mut base: Pairs) -> Pairs {
+        self.options.iter().for_each(|(name, value)| base.set(&name.to_uppercase(), value));
+        base
+    }
+
+    fn check(&self, nodes: &[String], issues: &mut Reports) {
+        let named: BTreeSet<&String> = self.watchdogs.keys().chain(self.devices.keys()).collect();
+        for name in named.into_iter().filter(|name| !nodes.contains(name)) {
+            issues.push(node_not_found(name).meant(name, nodes.iter().map(String::as_str)));
+        }
+        for node in nodes {
+            if self.watchdog_of(node).is_empty() {
+                issues.push(Report::new(SbdReport::InvalidWatchdog { watchdog: String::new() }));
+            }
+            if self.has_devices() {
+                check_devices(node, self.devices_of(node), false, issues);
+            }
+        }
+        let options = self.options_over(Pairs::default()).0.into_iter();
+        let (derived, own): (Vec<_>, Vec<_>) =
+            options.partition(|(name, _)| DERIVED_OPTIONS.contains(&name.as_str()));
+        Check::new(&Pairs(derived), "", issues).names(OPTIONS, Force::No);
+        let own = Pairs(own);
+        let mut check = Check::new(&own, "", issues);
+        check.names(OPTIONS, Force::Yes);
+        // SBD takes 1 for yes.
+        let is_delay = |value: &str| matches!(value, "yes" | "no") || number(value).is_some_and(|s| s > 1);
+        check.value("SBD_DELAY_START", "'yes', 'no' or an integer greater than 1", Force::Yes, is_delay);
+        check.choice("SBD_STARTMODE", &["always", "clean"], Force::Yes);
+        check.not_negative("SBD_WATCHDOG_TIMEOUT");
+        let actions = timeout_actions();
+        let actions: Vec<&str> = actions.iter().map(String::as_str).collect();
+        check.choice("SBD_TIMEOUT_ACTION", &actions, Force::Yes);
+    }
+}
+
+/// Whether to flush buffers and how to end the node, alone or together in either order.
+fn timeout_actions() -> Vec<String> {
+    let (first, second) = (["flush", "noflush"], ["crashdump", "off", "reboot"]);
+    let alone = first.iter().chain(&second).map(ToString::to_string);
+    let both =
+        first.iter().flat_map(|a| second.iter().flat_map(move |b| [format!("{a},{b}"), format!("{b},{a}")]));
+    alone.chain(both).collect()
+}
+
+fn check_devices(node: &str, devices: &[String], sbd_enabled_in_cluster: bool, issues: &mut Reports) {
+    if devices.is_empty() {
+        issues.push(Report::new(SbdReport::NoDevice { node: node.into(), sbd_enabled_in_cluster }));
+    }
+    if devices.len() > MAX_DEVICES {
+        issues.push(Report::new(SbdReport::TooManyDevices {
+            node: node.into(),
+            device_list: devices.to_vec(),
+        }));
+    }
+    for device in devices.iter().filter(|device| !device.starts_with('/')) {
+        issues.push(Report::new(SbdReport::DeviceNotAbsolute { device: device.clone(), node: node.into() }));
+    }
+}
+
+/// Whether an even split would leave no partition with quorum, so that SBD would reset all nodes.
+fn lacks_tie_breaker(conf: &Section) -> bool {
+    !conf.has_auto_tie_breaker() && conf.quorum_device().is_none() && conf.nodes().count().is_multiple_of(2)
+}
+
+/// The same, if this node uses SBD without shared disks. With disks no tie breaker is needed.
+fn needs_tie_breaker(paths: &Paths, conf: &Section) -> bool {
+    lacks_tie_breaker(conf) && local::is_enabled() && config::devices(&local::settings(paths)).is_empty()
+}
+
+/// An error if a changed configuration lacks the tie breaker that SBD needs.
+pub(crate) fn check_tie_breaker(paths: &Paths, conf: &Section) -> Option<Report> {
+    needs_tie_breaker(paths, conf).then(|| Report::forceable(SbdReport::TieBreakerNeeded))
+}
+
+fn set_tie_breaker(env: &mut Env<'_>, conf: &mut Section) {
+    env.warn(SbdReport::TieBreakerAdded);
+    conf.ensure("quorum").set("auto_tie_breaker", "1");
+    conf.update_two_node();
+}
+
+/// Adds the tie breaker to a changed configuration if SBD needs it. If it returns true, the cluster must be stopped.
+pub(crate) fn add_tie_breaker(env: &mut Env<'_>, conf: &mut Section) -> bool {
+    needs_tie_breaker(env.paths, conf).then(|| set_tie_breaker(env, conf)).is_some()
+}
+
+/// Asks each host whether SBD can work there with its watchdog and its disks.
+fn check_hosts(
+    env: &mut Env<'_>,
+    hosts: &[Host],
+    request: &Enable,
+    issues: &mut Reports,
+) -> Result<(), Error> {
+    if request.no_watchdog_validation {
+        env.warn(SbdReport::WatchdogNotValidated);
+    }
+    env.info(SbdReport::Checking);
+    let body = |host: &Host| {
+        let watchdog = if request.no_watchdog_validation { "" } else { request.watchdog_of(&host.name) };
+        Body::form([
+            ("watchdog", watchdog),
+            ("device_list", &json!(request.devices_of(&host.name)).to_string()),
+        ])
+    };
+    let outcome = remote::fan_out(env, hosts, "remote/check_sbd", body, |env, node, text| {
+        let found = problems(&node, &remote::json(text));
+        if found.is_empty() {
+            env.info(SbdReport::Checked { node });
+        }
+        issues.extend(found);
+    })?;
+    if outcome.failed.is_empty() { Ok(()) } else { Err(Error::Invalid(std::mem::take(&mut issues.0))) }
+}
+
+/// The problems in a response to `check_sbd`.
+fn problems(name: &str, response: &Value) -> Vec<Report> {
+    let node = || name.to_string();
+    let Some(is_installed) = response["sbd"]["installed"].as_bool() else {
+        return vec![Report::new(RequestReport::InvalidResponse { node: node() })];
+    };
+    let path = |of: &Value| of["path"].as_str().unwrap_or_default().to_string();
+    let mut found = Vec::new();
+    if !is_installed {
+        let report =
+            Report::new(HostCheckReport::NotInstalled { node: node(), service_list: vec!["sbd".into()] });
+        found.push(report.try_next(format!("install the package sbd on {name}, then this command again")));
+    }
+    let watchdog = &response["watchdog"];
+    if watchdog["exist"] == false {
+        let report = Report::new(SbdReport::WatchdogNotFound { watchdog: path(watchdog), node: node() });
+        found.push(report.try_next(format!("pcs stonith sbd watchdog list   (on {name})")));
+    } else if watchdog["is_supported"] == false {
+        found.push(Report::new(SbdReport::WatchdogNotSupported { watchdog: path(watchdog), node: node() }));
+    }
+    for device in response["device_list"].as_array().into_iter().flatten() {
+        if device["exist"] == false {
+            found.push(Report::new(SbdReport::DeviceNotFound { device: path(device), node: node() }));
+        } else if device["block_device"] == false {
+            found.push(Report::new(SbdReport::NotBlockDevice { device: path(device), node: node() }));
+        }
+    }
+    found
+}
+
+fn send_config(
+    env: &mut Env<'_>,
+    hosts: &[Host],
+    common: &Pairs,
+    request: &Enable,
+    remedy: Remedy,
+) -> Result<(), Error> {
+    env.info(SbdReport::SendingConfig);
+    let body = |Host { name, .. }: &Host| {
+        Body::form([(
+            "config",
+            &config::text(&config::of_node(
+                common,
+                name,
+                request.watchdog_of(name),
+                request.devices_of(name),
+            )),
+        )])
+    };
+    remote::fan_out(env, hosts, "remote/set_sbd_config", body, |env, node, _| {
+        env.info(SbdReport::ConfigAccepted { node })
+    })?
+    .finish(Step::SendSbdConfig, remedy)
+}
+
+/// Enables or disables the service on the hosts.
+pub(crate) fn switch(env: &mut Env<'_>, hosts: &[Host], is_on: bool) -> Result<Outcome, Error> {
+    let action = if is_on { Action::Enable } else { Action::Disable };
+    env.info(ServiceReport::Started { action, service: "sbd".into() });
+    let success = |node| ServiceReport::SucceededOn { action, service: "sbd".into(), node };
+    remote::broadcast(env, hosts, &format!("remote/sbd_{action}"), &Body::None, success)
+}
+
+/// Changes `stonith-watchdog-timeout` on every host, because each node of a stopped cluster has only its own CIB. If no host
+/// succeeds, SBD must stay as it is: the cluster would assume that a lost node has self-fenced although no watchdog resets it.
+fn change_property(env: &mut Env<'_>, hosts: &[Host], path: &str) -> Result<(), Error> {
+    let replies = remote::call_all(env, hosts, path, &Body::None, |env, _, reply| {
+        if let Err(error) = reply {
+            env.report(error.warning());
+        }
+    })?;
+    if replies.values().any(Result::is_ok) {
+        Ok(())
+    } else {
+        Err(Report::new(RemoteReport::NoNodeAvailable).into())
+    }
+}
+
+/// Configures and enables SBD on all nodes. It takes effect at the next start of the cluster.
+///
+/// # Errors
+/// When the request is invalid, a host is unfit, or a step fails on a host.
+pub fn enable(env: &mut Env<'_>, request: &Enable) -> Result<(), Error> {
+    let mut conf = conf::read(env.paths)?;
+    let hosts = conf::hosts(env, &conf, Nameless::Omitted)?;
+    let mut issues = Reports::default();
+    request.check(&remote::names(&hosts), &mut issues);
+    env.settle(issues)?;
+    let hosts = remote::online(env, &hosts, Skip::Absent)?;
+    env.warn(SbdReport::Untested);
+    let mut issues = Reports::default();
+    check_hosts(env, &hosts, request, &mut issues)?;
+    env.settle(issues)?;
+    if !request.has_devices() && lacks_tie_breaker(&conf) {
+        set_tie_breaker(env, &mut conf);
+        env.settle(Reports(conf::check_names(&conf, Nameless::Refused).into_iter().collect()))?;
+        conf::require_stopped(env, &hosts)?;
+        conf::distribute(env, &conf, &hosts)?;
+    }
+    send_config(env, &hosts, &request.options_over(config::defaults()), request, Remedy::SbdIncomplete)?;
+    change_property(env, &hosts, "remote/remove_stonith_watchdog_timeout")?;
+    switch(env, &hosts, true)?.finish(Step::EnableSbd, Remedy::SbdIncomplete)?;
+    env.warn(SbdReport::RestartRequired);
+    Ok(())
+}
+
+/// SBD for a node that is being added, based on this node's settings.
+pub(crate) struct Joining {
+    common: Pairs,
+    request: Enable,
+}
+
+impl Joining {
+    /// `None` if the cluster does not use SBD.
+    pub fn new(paths: &Paths, new: &AddNode, issues: &mut Reports) -> Result<Option<Joining>, Error> {
+        if !local::is_enabled() {
+            return Ok(None);
+        }
+        let common = config::parse(&local::config_text(paths)?);
+        if !config::devices(&common).is_empty() {
+            check_devices(&new.node.name, &new.devices, true, issues);
+        } else if !new.devices.is_empty() {
+            issues.push(Report::new(SbdReport::DevicesNotUsed { node: new.node.name.clone() }));
+        }
+        let request = Enable {
+            default_watchdog: new.watchdog.clone(),
+            default_devices: new.devices.clone(),
+            no_watchdog_validation: new.no_watchdog_validation,
+            ..Enable::default()
+        };
+        Ok(Some(Joining { common, request }))
+    }
+
+    pub fn check(&self, env: &mut Env<'_>, hosts: &[Host], issues: &mut Reports) -> Result<(), Error> {
+        if let (None, Some(host)) = (&self.request.default_watchdog, hosts.first()) {
+            env.info(SbdReport::DefaultWatchdog { node: host.name.clone(), watchdog: config::WATCHDOG });
+        }
+        check_hosts(env, hosts, &self.request, issues)
+    }
+
+    pub fn set_up(&self, env: &mut Env<'_>, hosts: &[Host]) -> Result<(), Error> {
+        send_config(env, hosts, &self.common, &self.request, Remedy::NodeNotAdded)?;
+        switch(env, hosts, true)?.finish(Step::EnableSbd, Remedy::NodeNotAdded)
+    }
+}
+
+/// The state of the service on a node; `None` where the node did not say.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct NodeStatus {
+    pub node: String,
+    pub installed: Option<bool>,
+    pub enabled: Option<bool>,
+    pub running: Option<bool>,
+}
+
+/// # Errors
+/// When the nodes of the cluster are not known.
+pub fn status(env: &mut Env<'_>) -> Result<Vec<NodeStatus>, Error> {
+    let hosts = conf::hosts(env, &conf::read(env.paths)?, Nameless::Omitted)?;
+    // No watchdog and no disk is to be checked.
+    let body = Body::form([("watchdog", ""), ("device_list", "[]")]);
+    let mut all = Vec::new();
+    remote::call_all(env, &hosts, "remote/check_sbd", &body, |env, node, reply| {
+        let reply = reply.as_ref().inspect_err(|error| env.report(error.warning()));
+        let state = reply.map(|text| remote::json(text)["sbd"].clone()).unwrap_or_default();
+        if state.is_null() {
+            env.warn(SbdReport::StatusUnknown { node: node.clone() });
+        }
+        let [installed, enabled, running] =
+            ["installed", "enabled", "running"].map(|name| state[name].as_bool());
+        all.push(NodeStatus { node, installed, enabled, running });
+    })?;
+    Ok(all)
+}
+
+/// Whether SBD is both running and enabled on some node.
+pub fn is_active(env: &mut Env<'_>) -> bool {
+    status(env)
+        .is_ok_and(|all| all.iter().any(|node| node.enabled == Some(true) && node.running == Some(true)))
+}
+
+/// The settings of each node; `None` for a node that did not send them.
+///
+/// # Errors
+/// As [`status`].
+pub fn node_configs(env: &mut Env<'_>) -> Result<Vec<(String, Option<Pairs>)>, Error> {
+    let hosts = conf::hosts(env, &conf::read(env.paths)?, Nameless::Omitted)?;
+    let replies = remote::call_all(env, &hosts, "remote/get_sbd_config", &Body::None, |env, node, reply| {
+        if let Err(error) = reply {
+            env.report(error.warning());
+            env.warn(SbdReport::ConfigUnknown { node });
+        }
+    })?;
+    let settings = |name: &str| replies.get(name)?.as_deref().ok().map(config::parse);
+    Ok(hosts.iter().map(|host| (host.name.clone(), settings(&host.name))).collect())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn check(request: &Enable) -> Vec<Report> {
+        let mut issues = Reports::default();
+        request.check(&["n1".into(), "n2".into()], &mut issues);
+        issues.0
+    }
+
+    fn pairs(all: &[(&str, &str)]) -> Pairs {
+        Pairs(all.iter().map(|(name, value)| (name.to_string(), value.to_string())).collect())
+    }
+
+    #[test]
+    fn requests_are_checked() {
+        let options = pairs(&[("sbd_watchdog_timeout", "10")]);
+        assert_eq!(
+            check(&Enable { default_devices: vec!["/dev/a".into()], options, ..Enable::default() }),
+            []
+        );
+        let found = check(&Enable {
+            devices: [("n1".into(), vec!["a".into()])].into(),
+            watchdogs: [("n9".into(), "/dev/w".into())].into(),
+            options: pairs(&[
+                ("SBD_DEVICE", "x"),
+                ("SBD_OTHER", "1"),
+                ("SBD_WATCHDOG_TIMEOUT", "x"),
+                ("SBD_TIMEOUT_ACTION", "off,x"),
+            ]),
+            ..Enable::default()
+        });
+        assert_eq!(found.len(), 7, "{found:#?}");
+        assert!(
+            found[3].to_string().starts_with("invalid option 'SBD_DEVICE', allowed options are: "),
+            "{found:#?}"
+        );
+        assert!(!found[3].forceable && found[4].forceable);
+        assert_eq!(timeout_actions().len(), 17);
+    }
+
+    #[test]
+    fn an_even_number_of_nodes_needs_a_tie_breaker() {
+        let conf = |quorum: &str, nodes: usize| {
+            let nodes = "node {\nname: n\n}\n".repeat(nodes);
+            Section::parse(&format!("nodelist {{\n{nodes}}}\nquorum {{\n{quorum}\n}}\n")).unwrap()
+        };
+        assert!(lacks_tie_breaker(&conf("two_node: 1", 2)) && !lacks_tie_breaker(&conf("", 3)));
+        assert!(!lacks_tie_breaker(&conf("auto_tie_breaker: 1", 2)));
+        assert!(!lacks_tie_breaker(&conf("device {\nmodel: net\n}", 2)));
+    }
+}
