@@ -7,43 +7,20 @@
 //! Whatever changes the cluster is done by running our own `pcs` on this node, so that both ways have one
 //! meaning: [`library`] for its calls, [`command`] for its commands.
 
-mod access;
-mod acts;
-mod add_ons;
 mod api;
 mod auth;
-mod beginnings;
-mod certificate;
-mod changes;
-mod clusters;
-mod command;
-mod connections;
-mod elsewhere;
-mod entities;
-mod files;
-mod forward;
-mod health;
-mod known_hosts;
-mod library;
+mod http;
 mod log;
-mod overview;
-mod permissions;
-mod permits;
+mod monitoring;
+mod node;
+mod peers;
 mod remote;
-mod run_pcs;
-mod scene;
 pub mod server;
-pub mod services;
-mod sessions;
 pub mod settings;
-mod status;
-mod sync;
-mod tasks;
-mod tokens;
-mod watchdogs;
-mod web;
+mod state;
+mod ui;
 mod web_ui;
-mod works;
+mod worker;
 
 use std::ffi::OsString;
 
@@ -73,7 +50,7 @@ pub fn main(args: Vec<OsString>) -> i32 {
                 }
             }
             // Used by the daemon itself: name and password on standard input.
-            Ok(Some(Long(auth::CHECK_PASSWORD))) => return auth::check_password_child(),
+            Ok(Some(Long(auth::user::CHECK_PASSWORD))) => return auth::user::check_password_child(),
             Ok(Some(Long("help") | Short('h'))) => {
                 sys::outln!(
                     "pcsd: the cluster's HTTPS node daemon\n\nUsage: pcsd [--port N] [--version [--full]]\nSettings: PCSD_PORT, PCSD_BIND_ADDR and others, in the environment or /etc/default/pcsd"

@@ -1,0 +1,70 @@
+//! API calls about pcsd's own files and this host, which the daemon answers without a worker.
+
+use std::path::Path;
+
+use serde_json::{Value, json};
+
+use crate::auth::access;
+use crate::auth::user::User;
+use crate::node::{local, sync};
+use crate::peers::clusters;
+use crate::worker::client::Order;
+
+/// A report of the daemon's own.
+pub fn report(code: &str, text: &str) -> Value {
+    json!({
+        "severity": {"level": "ERROR", "force_code": null},
+        "message": {"code": code, "message": text, "payload": {}},
+        "context": null,
+    })
+}
+
+enum Own {
+    Configs,
+    Daemons,
+    AddCluster,
+}
+
+/// What is about the daemon's own files and this host is answered by the daemon itself.
+pub async fn own(directory: &Path, user: &User, order: &Order) -> Option<Result<Value, Value>> {
+    let (call, access) = match (order.command.as_str(), order.is_old) {
+        ("cfgsync-get-configs/v1", true) | ("pcs_cfgsync.get_configs", false) => {
+            (Own::Configs, access::Access::Full)
+        }
+        ("cluster.get_host_daemons_info", false) => (Own::Daemons, access::Access::Read),
+        ("manage_clusters.add_existing_cluster", false) => (Own::AddCluster, access::Access::Full),
+        _ => return None,
+    };
+    if !access::is_allowed(directory, user, access) {
+        return Some(Err(report("NOT_AUTHORIZED", "Current user is not authorized for this operation")));
+    }
+    let text = |name: &str| order.params.get(name).and_then(Value::as_str);
+    Some(match call {
+        Own::Configs => configs(directory, text("cluster_name").unwrap_or("")),
+        Own::Daemons => Ok(local::daemons().await),
+        Own::AddCluster => add_cluster(directory, text("node_name")).await,
+    })
+}
+
+async fn add_cluster(directory: &Path, node: Option<&str>) -> Result<Value, Value> {
+    let missing = || report("COMMAND_INVALID_PAYLOAD", "Invalid command payload: missing field `node_name`");
+    let added = clusters::add_known(directory, node.ok_or_else(missing)?).await;
+    added.map(|()| Value::Null).map_err(|text| report("OTHER", &text))
+}
+
+fn configs(directory: &Path, asked: &str) -> Result<Value, Value> {
+    let found = sync::get(directory, &local::cluster_name(), asked);
+    match found["status"].as_str() {
+        Some("ok") => {
+            let text = |name: &str| found["configs"][name]["text"].as_str().unwrap_or("").to_string();
+            Ok(json!({"cluster_name": asked, "configs": {
+                "PCS_KNOWN_HOSTS": text("known-hosts"), "PCS_SETTINGS_CONF": text("pcs_settings.conf"),
+            }}))
+        }
+        Some("wrong_cluster_name") => Err(report(
+            "NODE_REPORTS_UNEXPECTED_CLUSTER_NAME",
+            &format!("The node is not in the cluster named '{asked}'"),
+        )),
+        _ => Err(report("NODE_NOT_IN_CLUSTER", "The node does not currently have a cluster configured")),
+    }
+}

@@ -1,0 +1,141 @@
+//! What a user may do: the permissions in `pcs_settings.conf`, and what each call needs.
+
+use std::path::Path;
+
+use serde_json::Value;
+
+use crate::auth::user::User;
+
+/// May do everything, whatever the file says.
+pub const SUPERUSER: &str = "hacluster";
+/// Without a file this group may read, write and grant.
+const DEFAULT_GROUP: &str = "haclient";
+const FILE: &str = "pcs_settings.conf";
+
+/// A kind of permission, with the reference's names.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Access {
+    Read,
+    Write,
+    Grant,
+    Full,
+}
+
+impl Access {
+    fn from_name(name: &str) -> Option<Access> {
+        Some(match name {
+            "read" => Access::Read,
+            "write" => Access::Write,
+            "grant" => Access::Grant,
+            "full" => Access::Full,
+            _ => return None,
+        })
+    }
+
+    /// Whether somebody with this permission has that one as well.
+    fn includes(self, other: Access) -> bool {
+        self == other || self == Access::Full || (self == Access::Write && other == Access::Read)
+    }
+}
+
+/// What a user may do, in the names of the settings; the superuser has one more.
+pub fn given(directory: &Path, user: &User) -> Vec<&'static str> {
+    named(user, |access| is_allowed(directory, user, access))
+}
+
+/// The same with other settings.
+pub fn given_by(settings: &str, user: &User) -> Vec<&'static str> {
+    named(user, |access| user.name == SUPERUSER || allows(settings, user, access))
+}
+
+fn named(user: &User, may: impl Fn(Access) -> bool) -> Vec<&'static str> {
+    let all =
+        [("read", Access::Read), ("write", Access::Write), ("grant", Access::Grant), ("full", Access::Full)];
+    let own = all.into_iter().filter(|(_, access)| may(*access)).map(|(name, _)| name);
+    own.chain((user.name == SUPERUSER).then_some("superuser")).collect()
+}
+
+/// Whether a user may do something on this node's cluster.
+pub fn is_allowed(directory: &Path, user: &User, access: Access) -> bool {
+    if user.name == SUPERUSER {
+        return true;
+    }
+    let file = match std::fs::read_to_string(directory.join(FILE)) {
+        Ok(text) => text,
+        Err(error) if error.kind() == std::io::ErrorKind::NotFound => return is_default(user, access),
+        // Nobody can say what the file would have allowed.
+        Err(_) => return false,
+    };
+    allows(&file, user, access)
+}
+
+fn is_default(user: &User, access: Access) -> bool {
+    access != Access::Full && user.groups.iter().any(|group| group == DEFAULT_GROUP)
+}
+
+fn allows(file: &str, user: &User, access: Access) -> bool {
+    let Ok(settings) = serde_json::from_str::<Value>(file) else { return false };
+    // The oldest format is a bare list of clusters and knows no permissions.
+    if settings.is_array() {
+        return is_default(user, access);
+    }
+    let entries = settings.pointer("/permissions/local_cluster").and_then(Value::as_array);
+    entries.into_iter().flatten().any(|entry| {
+        let text = |key: &str| entry.get(key).and_then(Value::as_str).unwrap_or("");
+        let concerns = match text("type") {
+            "user" => text("name") == user.name,
+            "group" => user.groups.iter().any(|group| group == text("name")),
+            _ => false,
+        };
+        let allowed = entry.get("allow").and_then(Value::as_array).into_iter().flatten();
+        let mut allowed = allowed.filter_map(Value::as_str).filter_map(Access::from_name);
+        concerns && allowed.any(|given| given.includes(access))
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const ALL: [Access; 4] = [Access::Read, Access::Write, Access::Grant, Access::Full];
+
+    fn alice() -> User {
+        User { name: "alice".into(), groups: vec!["users".into(), "haclient".into()] }
+    }
+
+    fn given(file: &str) -> Vec<Access> {
+        ALL.into_iter().filter(|access| allows(file, &alice(), *access)).collect()
+    }
+
+    fn file(kind: &str, name: &str, allow: &str) -> String {
+        format!(
+            r#"{{"format_version": 2, "data_version": 3, "clusters": [], "permissions": {{"local_cluster":
+                [{{"type": "{kind}", "name": "{name}", "allow": [{allow}]}}]}}}}"#
+        )
+    }
+
+    #[test]
+    fn permissions_of_users_and_groups() {
+        assert_eq!(given(&file("user", "alice", r#""read""#)), [Access::Read]);
+        assert_eq!(given(&file("group", "users", r#""write""#)), [Access::Read, Access::Write]);
+        assert_eq!(given(&file("user", "alice", r#""grant", "read""#)), [Access::Read, Access::Grant]);
+        assert_eq!(given(&file("group", "haclient", r#""full""#)), ALL);
+        assert_eq!(given(&file("user", "haclient", r#""full""#)), [], "a group's name is no user's");
+        assert_eq!(given(&file("group", "others", r#""full""#)), []);
+    }
+
+    #[test]
+    fn without_a_word_on_permissions() {
+        let usual = [Access::Read, Access::Write, Access::Grant];
+        assert_eq!(given("[]"), usual, "the oldest format");
+        assert_eq!(given(r#"{"format_version": 2}"#), []);
+        assert_eq!(given("damaged"), []);
+        assert_eq!(given(""), []);
+        let nowhere = Path::new("/nonexistent");
+        assert_eq!(ALL.map(|access| is_allowed(nowhere, &alice(), access)), [true, true, true, false]);
+        let stranger = User { name: "bob".into(), groups: vec!["users".into()] };
+        assert!(!is_allowed(nowhere, &stranger, Access::Read));
+        let superuser = User { name: SUPERUSER.into(), groups: vec![] };
+        assert!(is_allowed(nowhere, &superuser, Access::Full));
+    }
+}

@@ -1,0 +1,108 @@
+//! Sessions of browsers.
+
+use std::collections::HashMap;
+use std::io;
+use std::sync::Mutex;
+use std::time::{Duration, Instant};
+
+use web::Told;
+
+/// Sessions of one user at once; that user's least recently used one ends first.
+const MAX_SESSIONS: usize = 1_000;
+
+struct Session {
+    user: String,
+    used: Instant,
+    /// What came of the last action, until a page has shown it.
+    told: Option<Told>,
+}
+
+/// All sessions of this daemon's life.
+pub struct Sessions {
+    /// A session that was not used for so long is over.
+    lifetime: Duration,
+    table: Mutex<HashMap<String, Session>>,
+}
+
+impl Sessions {
+    pub fn new(lifetime: Duration) -> Sessions {
+        Sessions { lifetime, table: Mutex::default() }
+    }
+
+    /// Opens a session; gives its secret.
+    ///
+    /// # Errors
+    /// When the kernel has no randomness.
+    pub fn open(&self, user: &str) -> io::Result<String> {
+        let secret = crate::auth::tokens::random_text()?;
+        if let Ok(mut table) = self.table.lock() {
+            let own = || table.iter().filter(|(_, session)| session.user == user);
+            if own().count() >= MAX_SESSIONS
+                && let Some(oldest) =
+                    own().min_by_key(|(_, session)| session.used).map(|(secret, _)| secret.clone())
+            {
+                table.remove(&oldest);
+            }
+            table
+                .insert(secret.clone(), Session { user: user.to_string(), used: Instant::now(), told: None });
+        }
+        Ok(secret)
+    }
+
+    /// Whose session this is.
+    pub fn user(&self, secret: &str) -> Option<String> {
+        let mut table = self.table.lock().ok()?;
+        table.retain(|_, session| session.used.elapsed() < self.lifetime);
+        table.get(secret).map(|session| session.user.clone())
+    }
+
+    /// Restarts the lifetime of a session.
+    pub fn renew(&self, secret: &str) {
+        if let Some(session) = self.table.lock().ok().as_mut().and_then(|table| table.get_mut(secret)) {
+            session.used = Instant::now();
+        }
+    }
+
+    /// Keeps what came of an action for the next page.
+    pub fn tell(&self, secret: &str, told: Told) {
+        if let Some(session) = self.table.lock().ok().as_mut().and_then(|table| table.get_mut(secret)) {
+            session.told = Some(told);
+        }
+    }
+
+    /// What has not been shown yet.
+    pub fn news(&self, secret: &str) -> Option<Told> {
+        self.table.lock().ok()?.get_mut(secret)?.told.take()
+    }
+
+    pub fn close(&self, secret: &str) {
+        if let Ok(mut table) = self.table.lock() {
+            table.remove(secret);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_renewing_extends_a_session() {
+        let sessions = Sessions::new(Duration::from_secs(600));
+        let secret = sessions.open("ana").unwrap();
+        let used = || sessions.table.lock().unwrap()[&secret].used;
+        let opened = used();
+        std::thread::sleep(Duration::from_millis(2));
+        assert_eq!((sessions.user(&secret).as_deref(), used()), (Some("ana"), opened));
+        sessions.renew(&secret);
+        assert!(used() > opened);
+    }
+
+    #[test]
+    fn logins_of_one_user_end_no_session_of_another() {
+        let sessions = Sessions::new(Duration::from_secs(600));
+        let [other, own] = ["hacluster", "ana"].map(|user| sessions.open(user).unwrap());
+        (0..MAX_SESSIONS).for_each(|_| drop(sessions.open("ana")));
+        assert_eq!([other, own].map(|secret| sessions.user(&secret).is_some()), [true, false]);
+    }
+}

@@ -1,0 +1,7 @@
+//! TLS, connections, and reading requests.
+
+pub mod answer;
+pub mod certificate;
+pub mod connections;
+pub mod identity;
+pub mod request;

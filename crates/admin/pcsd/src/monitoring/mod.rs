@@ -1,0 +1,4 @@
+//! `/healthz` and `/metrics`.
+
+pub mod health;
+pub mod metrics;

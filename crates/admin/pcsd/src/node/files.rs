@@ -1,0 +1,283 @@
+//! Files that other nodes may put here or remove: a fixed list, by name of their kind.
+
+use std::io;
+use std::path::{Path, PathBuf};
+
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
+use serde_json::{Map, Value, json};
+
+use crate::auth::access::Access;
+
+/// Largest file accepted, in bytes.
+const MAX_FILE_BYTES: usize = 4 << 20;
+
+struct Kind {
+    name: &'static str,
+    path: &'static str,
+    mode: u32,
+    owner: Option<(&'static str, &'static str)>,
+    binary: bool,
+    /// What whoever puts it here or removes it must be allowed to do.
+    access: Access,
+}
+
+const KINDS: &[Kind] = &[
+    Kind {
+        name: "corosync_authkey",
+        path: "/etc/corosync/authkey",
+        mode: 0o400,
+        owner: None,
+        binary: true,
+        access: Access::Full,
+    },
+    Kind {
+        name: "pcmk_remote_authkey",
+        path: "/etc/pacemaker/authkey",
+        mode: 0o400,
+        owner: Some(("hacluster", "haclient")),
+        binary: true,
+        access: Access::Write,
+    },
+    Kind {
+        name: "corosync_conf",
+        path: "/etc/corosync/corosync.conf",
+        mode: 0o644,
+        owner: None,
+        binary: false,
+        access: Access::Full,
+    },
+    Kind {
+        name: "pcs_settings_conf",
+        path: "/var/lib/pcsd/pcs_settings.conf",
+        mode: 0o644,
+        owner: None,
+        binary: false,
+        access: Access::Full,
+    },
+    Kind {
+        name: "pcs_disaster_recovery_conf",
+        path: "/var/lib/pcsd/disaster-recovery",
+        mode: 0o600,
+        owner: None,
+        binary: true,
+        access: Access::Write,
+    },
+];
+
+/// Whether somebody may put these files here, or remove them. Without the settings everybody in haclient may grant rights,
+/// so who may not grant them must not take the settings away either.
+pub fn may_change(files: &Map<String, Value>, is_allowed: impl Fn(Access) -> bool) -> bool {
+    let kinds = files.values().filter_map(|file| file.get("type")?.as_str()).map(one_name);
+    let needed = kinds.filter_map(|name| KINDS.iter().find(|kind| kind.name == name)).map(|kind| kind.access);
+    needed.chain([Access::Write]).all(is_allowed)
+}
+
+/// The settings have another name in `remove_file` than in `put_file`.
+fn one_name(name: &str) -> &str {
+    if name == "pcsd_settings" { "pcs_settings_conf" } else { name }
+}
+
+/// Answers `put_file`: what became of each file.
+///
+/// # Errors
+/// A text for the asker when the request cannot be read.
+pub fn put(files: &Map<String, Value>) -> Result<Value, String> {
+    each(files, |kind, data| {
+        let text = data.get("data").and_then(Value::as_str).ok_or("'data' is missing")?;
+        let content = if kind.binary {
+            STANDARD.decode(text).map_err(|_| "'data' is not base64")?
+        } else {
+            text.as_bytes().to_vec()
+        };
+        if content.len() > MAX_FILE_BYTES {
+            return Err("the file is too large".into());
+        }
+        let path = Path::new(kind.path);
+        let rewrite = data.get("rewrite_existing").and_then(Value::as_bool).unwrap_or(false);
+        let code = match (std::fs::read(path), rewrite) {
+            (Err(_), _) => "written",
+            (Ok(_), true) => "rewritten",
+            (Ok(old), false) if old == content => return Ok("same_content"),
+            (Ok(_), false) => return Ok("conflict"),
+        };
+        write_owned(path, &content, kind).map_err(|error| format!("{}: {error}", kind.path))?;
+        Ok(code)
+    })
+}
+
+/// Answers `remove_file`.
+///
+/// # Errors
+/// A text for the asker when the request cannot be read.
+pub fn remove(files: &Map<String, Value>) -> Result<Value, String> {
+    each(files, |kind, _| match std::fs::remove_file(kind.path) {
+        Ok(()) => Ok("deleted"),
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok("not_found"),
+        Err(error) => Err(format!("{}: {error}", kind.path)),
+    })
+}
+
+/// Where booth's configurations and keys are.
+const BOOTH: &str = "/etc/booth";
+
+/// Writes a file of booth: `config` has text, `authfile` base64.
+fn put_booth(file: &Value, is_key: bool, rewrite: bool) -> Result<&'static str, String> {
+    let text = |name: &str| file.get(name).and_then(Value::as_str).ok_or(format!("'{name}' is missing"));
+    let (name, data) = (text("name")?, text("data")?);
+    if name.is_empty() || name.contains('/') || name.starts_with('.') {
+        return Err("'name' must be the name of a file".into());
+    }
+    let content = if is_key {
+        STANDARD.decode(data).map_err(|_| "'data' is not base64")?
+    } else {
+        data.as_bytes().to_vec()
+    };
+    if !Path::new(BOOTH).is_dir() {
+        return Err(format!("Configuration directory for booth '{BOOTH}' is missing. Is booth installed?"));
+    }
+    let path = Path::new(BOOTH).join(name);
+    let code = match std::fs::read(&path) {
+        Err(_) => "written",
+        Ok(_) if rewrite => "rewritten",
+        Ok(old) if old == content => return Ok("same_content"),
+        Ok(_) => return Ok("conflict"),
+    };
+    let mode = if is_key { 0o600 } else { 0o644 };
+    sys::file::replace(&path, &content, mode).map_err(|error| format!("{}: {error}", path.display()))?;
+    Ok(code)
+}
+
+/// Answers `booth_set_config`.
+///
+/// # Errors
+/// A text for the asker.
+pub fn set_booth(data: &Value) -> Result<String, String> {
+    let config = data.get("config").ok_or("Invalid input data format: 'config' is missing")?;
+    let files = [(Some(config), false), (data.get("authfile").filter(|file| !file.is_null()), true)];
+    for (file, is_key) in files {
+        if let Some(file) = file {
+            put_booth(file, is_key, true)
+                .map_err(|error| format!("Unable to save booth configuration: {error}"))?;
+        }
+    }
+    Ok("Booth configuration saved.".into())
+}
+
+/// Answers `booth_save_files`: what became of each.
+///
+/// # Errors
+/// A text for the asker.
+pub fn save_booth(data: &Value, rewrite: bool) -> Result<String, String> {
+    let files = data.as_array().ok_or("Invalid input data format: a list is expected")?;
+    let (mut saved, mut existing, mut failed) = (Vec::new(), Vec::new(), Map::new());
+    for file in files {
+        let name = file.get("name").and_then(Value::as_str).unwrap_or("").to_string();
+        let is_key = file.get("is_authfile").and_then(Value::as_bool).unwrap_or(false);
+        match put_booth(file, is_key, rewrite) {
+            Ok("written") => saved.push(name),
+            Ok(_) => existing.push(name),
+            Err(error) => {
+                failed.insert(name, error.into());
+            }
+        }
+    }
+    Ok(json!({"existing": existing, "saved": saved, "failed": failed}).to_string())
+}
+
+/// Answers `booth_get_config`: a configuration with its key, which is base64.
+///
+/// # Errors
+/// A text for the asker.
+pub fn get_booth(name: Option<&str>) -> Result<String, String> {
+    let name = format!("{}.conf", name.unwrap_or("booth"));
+    if name.contains('/') {
+        return Err("Invalid name of booth configuration".into());
+    }
+    let text = std::fs::read_to_string(Path::new(BOOTH).join(&name)).map_err(|_| "Config doesn't exist")?;
+    let key = text.lines().filter_map(|line| line.split_once('=')).find(|(key, _)| key.trim() == "authfile");
+    let key = key.map(|(_, path)| PathBuf::from(path.trim().trim_matches('"')));
+    let mut authfile = json!({"name": null, "data": null});
+    if let Some(path) = key {
+        if path.parent() != Some(Path::new(BOOTH)) {
+            return Err(format!("Authfile of specified config is not in '{BOOTH}'"));
+        }
+        let content =
+            std::fs::read(&path).map_err(|error| format!("Unable to read booth config/key file: {error}"))?;
+        authfile = json!({"name": path.file_name().map(|name| name.to_string_lossy()), "data": STANDARD.encode(content)});
+    }
+    Ok(json!({"config": {"name": name, "data": text}, "authfile": authfile}).to_string())
+}
+
+fn each(
+    files: &Map<String, Value>,
+    work: impl Fn(&Kind, &Value) -> Result<&'static str, String>,
+) -> Result<Value, String> {
+    let mut results = Map::new();
+    for (id, data) in files {
+        let name =
+            data.get("type").and_then(Value::as_str).ok_or(format!("file '{id}': 'type' is missing"))?;
+        let booth = |is_key| {
+            let rewrite = data.get("rewrite_existing").and_then(Value::as_bool).unwrap_or(false);
+            put_booth(data, is_key, rewrite)
+        };
+        let result = match KINDS.iter().find(|kind| kind.name == one_name(name)) {
+            None if data.get("data").is_some() && name.starts_with("booth_") => {
+                match booth(name == "booth_authfile") {
+                    Ok(code) => json!({"code": code, "message": ""}),
+                    Err(message) => json!({"code": "unexpected", "message": message}),
+                }
+            }
+            None => return Err(format!("file '{id}': unsupported 'type' ('{name}')")),
+            Some(kind) => match work(kind, data) {
+                Ok(code) => json!({"code": code, "message": ""}),
+                Err(message) => json!({"code": "unexpected", "message": message}),
+            },
+        };
+        results.insert(id.clone(), result);
+    }
+    Ok(json!({ "files": results }))
+}
+
+fn write_owned(path: &Path, content: &[u8], kind: &Kind) -> io::Result<()> {
+    if let Some(parent) = path.parent() {
+        std::fs::create_dir_all(parent)?;
+    }
+    let file = sys::file::Staged::new(path, content, kind.mode)?;
+    if let Some((user, group)) = kind.owner {
+        // Without the daemon's user the file stays root's; the manager can read it all the same.
+        file.chown(sys::accounts::user_id(user), sys::accounts::group_id(group))?;
+    }
+    file.commit()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn who_may_change_resources_does_not_change_rights() {
+        let may = |kinds: &[&str], given: &[Access]| {
+            let files = kinds.iter().map(|kind| ((*kind).to_string(), json!({"type": kind}))).collect();
+            may_change(&files, |access| given.contains(&access))
+        };
+        let write = [Access::Read, Access::Write];
+        assert!(may(&["booth_config", "booth_authfile", "pcmk_remote_authkey"], &write));
+        for kind in ["pcsd_settings", "pcs_settings_conf", "corosync_authkey", "corosync_conf"] {
+            assert!(!may(&["booth_config", kind], &write), "{kind}");
+            assert!(may(&[kind], &[Access::Write, Access::Full]), "{kind}");
+        }
+        assert!(!may(&["booth_config"], &[Access::Read, Access::Grant]));
+    }
+
+    #[test]
+    fn only_known_kinds_are_taken() {
+        let wrong = json!({"x": {"type": "shadow", "data": "a"}});
+        assert!(put(wrong.as_object().unwrap()).unwrap_err().contains("shadow"));
+        let wrong = json!({"x": {"data": "a"}});
+        assert!(put(wrong.as_object().unwrap()).is_err());
+        let broken = json!({"x": {"type": "corosync_authkey", "data": "???"}});
+        let answer = put(broken.as_object().unwrap()).unwrap();
+        assert_eq!(answer["files"]["x"]["code"], "unexpected");
+    }
+}

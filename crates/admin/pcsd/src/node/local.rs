@@ -1,0 +1,73 @@
+//! Facts about this node: its cluster, its services and their versions.
+
+use std::path::Path;
+
+use serde_json::{Map, Value, json};
+
+use crate::node::services;
+
+pub const COROSYNC_CONF: &str = "/etc/corosync/corosync.conf";
+
+pub const CIB: &str = "/var/lib/pacemaker/cib/cib.xml";
+
+/// Empty where this node belongs to no cluster.
+pub fn cluster_name() -> String {
+    totem("cluster_name").unwrap_or_default()
+}
+
+pub fn totem(key: &str) -> Option<String> {
+    let text = std::fs::read_to_string(COROSYNC_CONF).ok()?;
+    let value = text.lines().find_map(|line| line.trim().strip_prefix(key)?.strip_prefix(':'))?;
+    Some(value.trim().to_string())
+}
+
+/// Names of the nodes of this node's cluster.
+pub fn members() -> Vec<String> {
+    snapshot::live::facts(None).into_iter().flat_map(|facts| facts.nodes).map(|(name, _)| name).collect()
+}
+
+/// Versions as lists of numbers.
+pub fn software() -> Value {
+    let numbers = |text: &str| text.split('.').filter_map(|part| part.parse().ok()).collect::<Vec<u32>>();
+    let name = |service: &str| if service == "pcsd" { "pcs" } else { service }.to_string();
+    let all = VERSIONS.iter().map(|(service, version)| (name(service), numbers(version).into()));
+    all.chain([("rhel".to_string(), json!([]))]).collect::<Map<_, _>>().into()
+}
+
+/// Services of a cluster's hosts, and the versions of those that there are here.
+const SERVICES: [&str; 7] = ["pacemaker", "pacemaker_remote", "corosync", "pcsd", "sbd", "qdevice", "booth"];
+
+const VERSIONS: [(&str, &str); 3] =
+    [("pacemaker", "2.1.5"), ("corosync", "3.1.7"), ("pcsd", pacemaker_client::versions::PCS)];
+
+/// The same facts as [`check_host`], in the form of today's calls.
+pub async fn daemons() -> Value {
+    let host = check_host().await;
+    let services = SERVICES.iter().map(|name| {
+        let found = &host["services"][*name];
+        let name = if *name == "qdevice" { "corosync-qdevice" } else { name };
+        json!({"service": name, "installed": found["installed"], "enabled": found["enabled"], "running": found["running"]})
+    });
+    let versions = VERSIONS.iter().map(|(name, version)| {
+        let mut numbers = version.split('.').map(|number| number.parse::<u32>().ok());
+        let mut next = || numbers.next().flatten();
+        ((*name).to_string(), json!({"major": next(), "minor": next(), "revision": next()}))
+    });
+    json!({
+        "cluster_configuration_exists": host["cluster_configuration_exists"],
+        "services": services.collect::<Vec<_>>(),
+        "versions": versions.collect::<Map<_, _>>(),
+    })
+}
+
+pub async fn check_host() -> Value {
+    let units = SERVICES.map(|name| if name == "qdevice" { "corosync-qdevice" } else { name });
+    let mut all = Map::new();
+    for (name, mut state) in SERVICES.into_iter().zip(services::states(&units).await) {
+        state["version"] =
+            VERSIONS.iter().find(|(known, _)| *known == name).map(|(_, version)| *version).into();
+        all.insert(name.to_string(), state);
+    }
+    let exists = Path::new(COROSYNC_CONF).exists() || Path::new(CIB).exists();
+    json!({"services": all, "cluster_configuration_exists": exists})
+}

@@ -1,0 +1,7 @@
+//! This node's files and services.
+
+pub mod files;
+pub mod known_hosts;
+pub mod local;
+pub mod services;
+pub mod sync;

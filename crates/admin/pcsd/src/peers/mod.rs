@@ -1,0 +1,6 @@
+//! Requests to the pcsd of other nodes and clusters.
+
+pub mod clusters;
+pub mod daemons;
+pub mod forward;
+pub mod overview;

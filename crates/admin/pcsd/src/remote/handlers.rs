@@ -1,0 +1,151 @@
+//! The HTTP handlers of `/remote/`, `/run_pcs` and `/capabilities`: authentication, permissions and logging.
+
+use std::collections::HashMap;
+use std::sync::Arc;
+use std::time::Instant;
+
+use axum::body::Body;
+use axum::extract::{Path, Query, Request, State};
+use axum::http::{HeaderMap, StatusCode, header};
+use axum::response::{IntoResponse, Response};
+use axum::routing::{get, post};
+use axum::{Extension, Router};
+
+use crate::auth::access;
+use crate::auth::access::Access;
+use crate::auth::user::User;
+use crate::http::answer::unauthorized;
+use crate::http::connections::Peer;
+use crate::http::identity::{acting_for, body, caller, log_in};
+use crate::http::request::{binary_field, fields, login_form};
+use crate::remote::{calls, required_access, run_pcs};
+use crate::state::{App, AppState};
+
+pub fn routes() -> Router<Arc<AppState>> {
+    Router::new()
+        .route("/remote/auth", post(remote_auth).get(remote_auth))
+        .route("/remote/{name}", post(remote_call).get(remote_call))
+        .route("/run_pcs", post(run_pcs))
+        .route("/capabilities", get(capabilities))
+}
+
+async fn remote_auth(
+    State(shared): App,
+    Extension(peer): Extension<Peer>,
+    Query(query): Query<HashMap<String, String>>,
+    request: Request,
+) -> Response {
+    let form = match login_form(request.into_body()).await {
+        Ok(form) => form,
+        Err(code) => return code.into_response(),
+    };
+    let text = |name: &str| form.get(name).or(query.get(name)).cloned().unwrap_or_default();
+    let Some(user) = log_in(&shared, &peer, &text("username"), &text("password")).await else {
+        // The reference's answer to a wrong password is an empty one.
+        return String::new().into_response();
+    };
+    match shared.tokens.create(&user.name) {
+        Ok(token) => token.into_response(),
+        Err(error) => (StatusCode::BAD_REQUEST, format!("Unable to store token: {error}")).into_response(),
+    }
+}
+
+async fn remote_call(
+    State(shared): App,
+    Extension(peer): Extension<Peer>,
+    Path(name): Path<String>,
+    Query(query): Query<HashMap<String, String>>,
+    request: Request,
+) -> Response {
+    let headers = request.headers().clone();
+    let Some(user) = caller(&shared, &peer, &headers).await else {
+        shared.log.info(&format!("{name} from {}: 401, no valid token", peer.address));
+        return unauthorized();
+    };
+    let user = acting_for(user, &headers);
+    let begun = Instant::now();
+    let response = answer(&shared, &user, &name, query, request.into_body()).await;
+    let (code, ms) = (response.status().as_u16(), begun.elapsed().as_millis());
+    let text = format!("{name} by '{}' from {}: {code} in {ms} ms", user.name, peer.address);
+    // Questions come every second from those who wait; what changes something or is refused is worth a line.
+    if required_access::needed(&name).is_some_and(|access| access != Access::Read) || code >= 400 {
+        shared.log.info(&text);
+    } else {
+        shared.log.debug(&text);
+    }
+    response
+}
+
+async fn answer(
+    shared: &Arc<AppState>,
+    user: &User,
+    name: &str,
+    mut form: HashMap<String, String>,
+    content: Body,
+) -> Response {
+    let is_allowed = |access| access::is_allowed(&shared.directory, user, access);
+    if required_access::needed(name).is_some_and(|access| !is_allowed(access))
+        && !is_allowed_in_part(name, is_allowed)
+    {
+        return (StatusCode::FORBIDDEN, "Permission denied").into_response();
+    }
+    match body(shared, user, content).await {
+        Ok(body) => {
+            form.extend(fields(&body));
+            // The only field that is no text.
+            if let Some(packed) = (name == "config_restore").then(|| binary_field(&body, "tarball")).flatten()
+            {
+                use base64::Engine as _;
+                form.insert("tarball".into(), base64::engine::general_purpose::STANDARD.encode(packed));
+            }
+        }
+        Err(code) => return code.into_response(),
+    }
+    let (shared, user, name) = (shared.clone(), user.clone(), name.to_string());
+    // What was begun is brought to its end, also when nobody waits for the answer any more.
+    let work = tokio::spawn(async move {
+        let place = calls::Place { directory: &shared.directory, user: &user, greeting: &shared.greeting };
+        calls::call(&name, &form, &place).await
+    });
+    match work.await {
+        Ok(Some(answer)) => {
+            let code = StatusCode::from_u16(answer.code).unwrap_or(StatusCode::INTERNAL_SERVER_ERROR);
+            (code, answer.text).into_response()
+        }
+        Ok(None) => (StatusCode::NOT_FOUND, "{\"error\":\"unknown command\"}").into_response(),
+        Err(_) => StatusCode::INTERNAL_SERVER_ERROR.into_response(),
+    }
+}
+
+/// Who may change access rules may also switch them on and off, which is a property like others.
+fn is_allowed_in_part(name: &str, is_allowed: impl Fn(Access) -> bool) -> bool {
+    name == "update_cluster_settings" && is_allowed(Access::Grant)
+}
+
+async fn run_pcs(State(shared): App, Extension(peer): Extension<Peer>, request: Request) -> Response {
+    let headers = request.headers().clone();
+    let Some(user) = caller(&shared, &peer, &headers).await else { return unauthorized() };
+    let user = acting_for(user, &headers);
+    let form = match body(&shared, &user, request.into_body()).await {
+        Ok(body) => fields(&body),
+        Err(code) => return code.into_response(),
+    };
+    let command = run_pcs::logged(&form);
+    let may = |access| access::is_allowed(&shared.directory, &user, access);
+    let begun = Instant::now();
+    let (answer, result) = run_pcs::answer(&user, &form, may).await;
+    let ms = begun.elapsed().as_millis();
+    let who = format!("'{}' from {}", user.name, peer.address);
+    shared.log.info(&format!("run_pcs {command} by {who}: {result} in {ms} ms"));
+    match answer {
+        Some(text) => text.into_response(),
+        None => (StatusCode::FORBIDDEN, "Permission denied").into_response(),
+    }
+}
+
+async fn capabilities(State(shared): App, Extension(peer): Extension<Peer>, headers: HeaderMap) -> Response {
+    if caller(&shared, &peer, &headers).await.is_none() {
+        return StatusCode::UNAUTHORIZED.into_response();
+    }
+    ([(header::CONTENT_TYPE, "application/json")], calls::capabilities()).into_response()
+}

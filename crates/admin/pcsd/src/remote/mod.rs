@@ -1,0 +1,10 @@
+//! `/remote/` and `/run_pcs`: the calls that pcs, other nodes and pcs-web-ui make.
+
+pub mod add_ons;
+pub mod calls;
+pub mod entities;
+pub mod handlers;
+pub mod legacy;
+pub mod required_access;
+pub mod run_pcs;
+pub mod status;

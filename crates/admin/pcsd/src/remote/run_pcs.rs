@@ -1,0 +1,196 @@
+//! `/run_pcs`: commands of pcs for users of this node who are not root.
+
+use std::collections::HashMap;
+use std::time::Duration;
+
+use serde_json::{Value, json};
+
+use crate::auth::access::Access::{self, Full, Read, Write};
+use crate::auth::user::User;
+use crate::worker::command;
+
+const LIMIT: Duration = Duration::from_secs(60 * 60);
+
+/// Commands that may be run, and what they need. `...`: with any words behind. What runs on other nodes alone is checked
+/// there.
+const ALLOWED: &[(&str, Option<Access>)] = &[
+    ("cluster auth ...", Some(Write)),
+    ("cluster corosync", Some(Read)),
+    ("cluster corosync ...", None),
+    ("cluster destroy ...", Some(Full)),
+    ("cluster disable", Some(Write)),
+    ("cluster disable ...", None),
+    ("cluster enable", Some(Write)),
+    ("cluster enable ...", None),
+    ("cluster node ...", Some(Full)),
+    ("cluster pcsd-status ...", None),
+    ("cluster start", Some(Write)),
+    ("cluster start ...", None),
+    ("cluster stop", Some(Write)),
+    ("cluster stop ...", None),
+    ("cluster sync ...", Some(Full)),
+    ("config restore ...", Some(Full)),
+    ("host auth ...", Some(Write)),
+    ("host deauth ...", Some(Write)),
+    ("pcsd deauth ...", Some(Full)),
+    ("pcsd status ...", None),
+    ("pcsd sync-certificates ...", Some(Full)),
+    ("quorum device status ...", Some(Read)),
+    ("quorum status ...", Some(Read)),
+    ("status", Some(Read)),
+    ("status corosync ...", Some(Read)),
+    ("status pcsd ...", None),
+    ("status quorum ...", Some(Read)),
+    ("status status ...", Some(Read)),
+];
+
+/// `--debug` and what stands for it would show tokens.
+const DEBUG: [&str; 4] = ["--de", "--deb", "--debu", "--debug"];
+
+/// Options without a value that a caller may give. pcs runs as root, so no option may name a file (`-f`, `--token`,
+/// `--corosync_conf`).
+const FLAGS: &[&str] = &[
+    "--all",
+    "--corosync",
+    "--dry-run",
+    "--enable",
+    "--force",
+    "--full",
+    "--future",
+    "--hide-inactive",
+    "--local",
+    "--no-default-ops",
+    "--no-stop",
+    "--no-watchdog-validation",
+    "--pacemaker",
+    "--skip-offline",
+    "--start",
+    "--wait",
+    "--yes",
+];
+/// Options with a value that a caller may give, each as it precedes an attached value.
+const VALUED: [&str; 4] = ["--request-timeout=", "--wait=", "-u", "-p"];
+
+/// The options in a form that pcs cannot read as anything else, or the first that is not allowed.
+fn checked(options: &[String]) -> Result<Vec<String>, &str> {
+    let mut checked = Vec::new();
+    let mut rest = options.iter().map(String::as_str);
+    while let Some(option) = rest.next() {
+        if DEBUG.contains(&option) {
+            continue;
+        }
+        if FLAGS.contains(&option) {
+            checked.push(option.to_string());
+        } else if let Some(prefix) = VALUED.iter().find(|prefix| prefix.trim_end_matches('=') == option) {
+            match rest.next().ok_or(option)? {
+                "" => checked.extend([option.to_string(), String::new()]),
+                value => checked.push(format!("{prefix}{value}")),
+            }
+        } else if VALUED.iter().any(|prefix| option.starts_with(prefix)) {
+            checked.push(option.to_string());
+        } else {
+            return Err(option);
+        }
+    }
+    Ok(checked)
+}
+
+/// The command of a request for the log, without tokens and passwords.
+pub fn logged(form: &HashMap<String, String>) -> String {
+    let words: Vec<String> =
+        form.get("command").and_then(|text| serde_json::from_str(text).ok()).unwrap_or_default();
+    let has_tokens = words.starts_with(&["pcsd", "deauth"].map(str::to_string));
+    let shown = |(at, word): (usize, &String)| {
+        if has_tokens && at > 1 { base::HIDDEN_VALUE.to_string() } else { base::shown_argument(word) }
+    };
+    words.iter().enumerate().map(shown).collect::<Value>().to_string()
+}
+
+fn needed(words: &[String]) -> Option<Option<Access>> {
+    let fits = |pattern: &str| match pattern.strip_suffix(" ...") {
+        Some(start) => {
+            let start: Vec<&str> = start.split(' ').collect();
+            words.len() >= start.len() && words.iter().zip(&start).all(|(word, known)| word == known)
+        }
+        None => pattern.split(' ').eq(words.iter().map(String::as_str)),
+    };
+    ALLOWED.iter().find(|(pattern, _)| fits(pattern)).map(|(_, access)| *access)
+}
+
+/// What the answer is, or that it is forbidden; and how it ended, for the log.
+pub async fn answer(
+    user: &User,
+    form: &HashMap<String, String>,
+    may: impl Fn(Access) -> bool,
+) -> (Option<String>, String) {
+    let list = |name: &str| match form.get(name) {
+        None => Ok(Vec::new()),
+        Some(text) => serde_json::from_str::<Vec<String>>(text),
+    };
+    let say = |status: &str, data: Value| {
+        serde_json::to_string_pretty(&json!({"status": status, "data": data})).ok()
+    };
+    let (Ok(words), Ok(options)) = (list("command"), list("options")) else {
+        return (say("error", json!({})), "not understood".into());
+    };
+    let Some(access) = needed(&words) else {
+        return (say("bad_command", json!({})), "not allowed to anybody".into());
+    };
+    if access.is_some_and(|access| !may(access)) {
+        return (None, "403".into());
+    }
+    let options = match checked(&options) {
+        Ok(options) => options,
+        Err(option) => {
+            let stderr = format!(
+                "Error: '{option}' is not accepted in a command that pcsd runs; run the command as root\n"
+            );
+            return (say("ok", json!({"stdout": "", "stderr": stderr, "code": 1})), "option refused".into());
+        }
+    };
+    let options = options.iter().map(String::as_str);
+    let arguments: Vec<&str> = options.chain(["--"]).chain(words.iter().map(String::as_str)).collect();
+    let input = form.get("stdin").cloned().unwrap_or_default();
+    let ended = command::run_with(user, "pcs", &arguments, input.into_bytes(), LIMIT).await;
+    let answer = say("ok", json!({"stdout": ended.stdout, "stderr": ended.stderr, "code": ended.code}));
+    (answer, format!("exit status {}", ended.code))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_known_commands() {
+        let of = |line: &str| needed(&line.split(' ').map(str::to_string).collect::<Vec<_>>());
+        assert_eq!(of("cluster start"), Some(Some(Write)));
+        assert_eq!(of("cluster start n1"), Some(None));
+        assert_eq!(of("cluster destroy"), Some(Some(Full)));
+        assert_eq!(of("status"), Some(Some(Read)));
+        for wrong in ["status resources", "cluster", "resource create", "", "cluster cib", "--library-call"] {
+            assert_eq!(of(wrong), None, "{wrong}");
+        }
+    }
+
+    #[test]
+    fn options_cannot_change_the_command_or_name_files() {
+        let of = |line: &str| {
+            let options: Vec<String> = line.split(' ').map(str::to_string).collect();
+            checked(&options).map(|options| options.join(" ")).map_err(str::to_string)
+        };
+        assert_eq!(of("--full --debug --wait=5 -u a -pb").unwrap(), "--full --wait=5 -ua -pb");
+        assert_eq!(of("--request-timeout 9 -p --dry-run").unwrap(), "--request-timeout=9 -p--dry-run");
+        for refused in
+            ["acl", "--", "-f", "-f/x", "-hf/x", "--token=/x", "--tok=/x", "--corosync_conf=/x", "-p"]
+        {
+            assert_eq!(of(&format!("--full {refused}")), Err(refused.to_string()));
+        }
+    }
+
+    #[test]
+    fn the_log_has_no_secrets() {
+        let of = |command: &str| logged(&HashMap::from([("command".to_string(), command.to_string())]));
+        assert_eq!(of(r#"["pcsd", "deauth", "abc"]"#), r#"["pcsd","deauth","********"]"#);
+        assert_eq!(of(r#"["x", "apikey=abc", "ip=1"]"#), r#"["x","apikey=********","ip=1"]"#);
+    }
+}

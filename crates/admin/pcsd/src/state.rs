@@ -1,0 +1,43 @@
+//! The state that all request handlers share.
+
+use std::path::PathBuf;
+use std::sync::{Arc, Mutex};
+use std::time::Instant;
+
+use axum::extract::State;
+use axum::http::StatusCode;
+use tokio::sync::watch;
+
+use crate::api::tasks::Tasks;
+use crate::auth::sessions::Sessions;
+use crate::auth::tokens::Tokens;
+use crate::http::certificate::Greeting;
+use crate::log::Log;
+use crate::peers::clusters::Neighbours;
+use crate::peers::daemons::Watchdogs;
+use crate::ui::jobs::Works;
+use crate::ui::live_state::Seen;
+
+/// What all requests share.
+pub struct AppState {
+    pub directory: PathBuf,
+    pub tokens: Tokens,
+    pub sessions: Sessions,
+    pub state: watch::Sender<Seen>,
+    /// Keeps the state up to date while it has receivers; wakes up sooner when it is told that there is one.
+    pub watcher: std::thread::Thread,
+    pub port: u16,
+    pub tasks: Tasks,
+    pub health: Health,
+    pub neighbours: Neighbours,
+    pub watchdogs: Watchdogs,
+    pub works: Works,
+    pub greeting: Greeting,
+    pub log: Log,
+}
+
+pub type App = State<Arc<AppState>>;
+
+/// The last answer to whether all is well.
+#[derive(Default)]
+pub struct Health(pub Mutex<Option<(Instant, StatusCode, &'static str)>>);

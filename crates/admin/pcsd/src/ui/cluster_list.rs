@@ -1,0 +1,109 @@
+//! The handlers that list, add and remove other clusters.
+
+use std::sync::Arc;
+
+use axum::extract::{Extension, Request, State};
+use axum::http::StatusCode;
+use axum::response::{IntoResponse, Redirect, Response};
+use axum::routing::{get, post};
+use axum::{Json, Router};
+use serde_json::{Value, json};
+use web::{Form, Told};
+
+use crate::auth::access::Access;
+use crate::auth::user::User;
+use crate::auth::{access, permissions};
+use crate::http::connections::Peer;
+use crate::http::identity::{Posted, posted, visitor};
+use crate::node::local;
+use crate::peers::clusters::{add_known, forget};
+use crate::state::{App, AppState};
+use crate::ui::context::tell;
+use crate::worker::client;
+use crate::worker::client::{End, Order};
+
+pub fn routes() -> Router<Arc<AppState>> {
+    Router::new()
+        .route("/imported-cluster-list", get(list))
+        .route("/manage/existingcluster", post(add))
+        .route("/manage/removecluster", post(remove))
+}
+
+/// For pcs-web-ui.
+pub async fn list(State(shared): App, Extension(peer): Extension<Peer>, request: Request) -> Response {
+    if visitor(&shared, &peer, request.headers()).await.is_none() {
+        return StatusCode::UNAUTHORIZED.into_response();
+    }
+    // Such interfaces have no other way to the cluster to which this node belongs.
+    let own = Some(local::cluster_name()).filter(|name| !name.is_empty());
+    let listed = permissions::clusters(&shared.directory).into_iter().map(|(name, _)| name);
+    let listed: Vec<String> = listed.filter(|name| own.as_ref() != Some(name)).collect();
+    let all: Vec<Value> = own.into_iter().chain(listed).map(|name| json!({ "name": name })).collect();
+    Json(json!({ "cluster_list": all })).into_response()
+}
+
+async fn add(State(shared): App, Extension(peer): Extension<Peer>, request: Request) -> Response {
+    change(shared, peer, request, |shared, user, form| async move {
+        let node = form.text("node-name").trim().to_string();
+        let done = add_cluster(&shared, &user, &node, form.text("password")).await;
+        (format!("{node}: Add a cluster"), done)
+    })
+    .await
+}
+
+async fn remove(State(shared): App, Extension(peer): Extension<Peer>, request: Request) -> Response {
+    change(shared, peer, request, |shared, _, form| async move {
+        let gone: Vec<String> = form.starting("clusterid-").map(|(name, _)| name.to_string()).collect();
+        (format!("{}: Take off the list", gone.join(", ")), forget(&shared.directory, &gone).await)
+    })
+    .await
+}
+
+/// What both have in common: who may do it, the line in the log, and the way back to the page for browsers.
+async fn change<F>(
+    shared: Arc<AppState>,
+    peer: Peer,
+    request: Request,
+    act: impl FnOnce(Arc<AppState>, User, Form) -> F,
+) -> Response
+where
+    F: Future<Output = (String, Result<(), String>)>,
+{
+    let Posted { user, headers, form } = match posted(&shared, &peer, request).await {
+        Ok(posted) => posted,
+        Err(refusal) => return refusal,
+    };
+    if !access::is_allowed(&shared.directory, &user, Access::Full) {
+        return (StatusCode::FORBIDDEN, "Permission denied").into_response();
+    }
+    let is_page = form.has("back");
+    let (what, done) = act(shared.clone(), user.clone(), form).await;
+    let result = done.as_ref().map_or_else(String::as_str, |()| "done");
+    shared.log.info(&format!("'{}' from {}: {what}: {result}", user.name, peer.address));
+    shared.neighbours.forget();
+    match done {
+        _ if is_page => {
+            let text = done.as_ref().err().cloned().unwrap_or_default();
+            tell(&shared, &headers, Told { is_good: done.is_ok(), command: what, text });
+            Redirect::to(&web::View::Clusters.address()).into_response()
+        }
+        Ok(()) => StatusCode::OK.into_response(),
+        Err(text) => (StatusCode::BAD_REQUEST, text).into_response(),
+    }
+}
+
+async fn add_cluster(shared: &Arc<AppState>, user: &User, node: &str, password: &str) -> Result<(), String> {
+    if node.is_empty() {
+        return Err("Name one of its nodes".into());
+    }
+    if !password.is_empty() {
+        let login = json!({"username": access::SUPERUSER, "password": password,
+            "dest_list": [{"addr": node, "port": shared.port}]});
+        let order = Order::new("auth.auth_hosts", json!({"hosts": {node: login}}));
+        let ended = client::carry_out(&shared.directory, user, &order).await;
+        if ended.end != End::Success {
+            return Err(ended.errors());
+        }
+    }
+    add_known(&shared.directory, node).await
+}

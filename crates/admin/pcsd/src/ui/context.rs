@@ -1,0 +1,93 @@
+//! What every page of the web UI needs: the viewer, and the cluster as that user may see it.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use axum::http::{HeaderMap, header};
+use cib_model::iso8601::Zone;
+use web::{Language, Rights, Viewer};
+
+use crate::auth::access::Access;
+use crate::auth::user::User;
+use crate::auth::{access, permissions};
+use crate::http::identity::SESSION_COOKIE;
+use crate::http::request::cookie;
+use crate::state::AppState;
+use crate::ui::live_state::{Seen, Shown};
+use crate::ui::{jobs, live_state};
+
+/// A state that was confirmed within this time is shown without another look at the cluster.
+pub const FRESH: Duration = Duration::from_millis(1_500);
+
+pub const LANGUAGE_COOKIE: &str = "lang";
+
+pub fn language(headers: &HeaderMap) -> Language {
+    let chosen = cookie(headers, LANGUAGE_COOKIE).and_then(Language::from_code);
+    let wanted = headers.get(header::ACCEPT_LANGUAGE).and_then(|value| value.to_str().ok());
+    chosen.unwrap_or_else(|| Language::preferred(wanted.unwrap_or_default()))
+}
+
+pub fn viewer(shared: &AppState, user: &User, headers: &HeaderMap, here: &str) -> Viewer {
+    let may = |access| access::is_allowed(&shared.directory, user, access);
+    Viewer {
+        user: user.name.clone(),
+        rights: Rights { write: may(Access::Write), grant: may(Access::Grant), full: may(Access::Full) },
+        language: language(headers),
+        here: here.to_string(),
+        port: shared.port,
+        now_s: sys::clock::now_s(),
+        zone: Zone::Local(sys::clock::utc_offset_s),
+        permits: if may(Access::Grant) {
+            permissions::permits(&shared.directory).into()
+        } else {
+            Arc::default()
+        },
+        watchdogs: shared.watchdogs.known(),
+        neighbours: shared.neighbours.known(),
+        works: shared.works.of(user, jobs::QUICK),
+    }
+}
+
+/// The cluster as this user may see it now.
+pub async fn shown(shared: &AppState, user: &User) -> Arc<Shown> {
+    let seen: Seen = shared.state.borrow().clone();
+    let is_fresh =
+        shared.state.receiver_count() > 0 && seen.at.elapsed() < FRESH && !seen.shown.here.is_empty();
+    if is_fresh && !seen.shown.is_restricted(&user.name) {
+        return seen.shown;
+    }
+    read(seen.shown, user).await
+}
+
+/// Reads the cluster on a thread that may wait; as the user, if access rules hold for them.
+pub async fn read(fallback: Arc<Shown>, user: &User) -> Arc<Shown> {
+    let name = user.name.clone();
+    let read = tokio::task::spawn_blocking(move || {
+        let all = live_state::read("");
+        if all.is_restricted(&name) { live_state::read(&name) } else { all }
+    });
+    read.await.map_or(fallback, Arc::new)
+}
+
+/// Keeps what came of an action for the next page of this session.
+pub fn tell(shared: &AppState, headers: &HeaderMap, told: web::Told) {
+    if let Some(secret) = cookie(headers, SESSION_COOKIE) {
+        shared.sessions.tell(secret, told);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn who_has_chosen_a_language_gets_it() {
+        let of = |pairs: &[(&'static str, &'static str)]| {
+            let pairs = pairs.iter().map(|(name, value)| (name.parse().unwrap(), value.parse().unwrap()));
+            language(&pairs.collect::<HeaderMap>())
+        };
+        assert_eq!(of(&[]), Language::English);
+        assert_eq!(of(&[("accept-language", "es-ES,en;q=0.5")]), Language::Spanish);
+        assert_eq!(of(&[("accept-language", "es-ES"), ("cookie", "lang=en")]), Language::English);
+    }
+}

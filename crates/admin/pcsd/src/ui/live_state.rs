@@ -1,0 +1,241 @@
+//! The cluster as people look at it. While somebody does, a thread keeps a connection to the manager, which tells it of every
+//! change; then everything is read anew.
+
+use std::collections::HashMap;
+use std::sync::{Arc, Mutex};
+use std::thread;
+use std::thread::Thread;
+use std::time::{Duration, Instant};
+
+use base::ExitCode;
+use pacemaker_client::{Cib, Error};
+use snapshot::live::Facts;
+use snapshot::{Snapshot, live};
+use tokio::sync::watch;
+use web::{Language, Rights, Running, Scene, Stopped, View, Viewer};
+use xml::Document;
+
+use crate::auth::access::SUPERUSER;
+
+/// The name under which we ask.
+const CLIENT: &str = "pcsd";
+/// Changes come in swarms: what follows within this time is shown together.
+const SWARM: Duration = Duration::from_millis(40);
+/// How often the manager has to show that it is there, and links and fencing are looked at.
+const TICK: Duration = Duration::from_secs(1);
+/// How long the answer holds to the question whether the cluster is started at boot.
+const BOOT_LOOK: Duration = Duration::from_secs(5);
+/// Pause before a cluster that does not run is asked again, and before it is looked whether somebody looks.
+const PAUSE: Duration = Duration::from_millis(500);
+/// Views that are kept of one state.
+const VIEWS_MAX: usize = 200;
+
+/// What was read at one time, and the views that were made of it.
+pub struct Shown {
+    pub scene: Scene,
+    /// Name of this node.
+    pub here: String,
+    views: Mutex<HashMap<Key, Arc<str>>>,
+}
+
+/// What is looked at, by whom, in which language.
+type Key = (View, String, Language, Rights);
+
+/// The newest state, and when the cluster last confirmed it.
+#[derive(Clone)]
+pub struct Seen {
+    pub shown: Arc<Shown>,
+    pub at: Instant,
+}
+
+impl Seen {
+    /// Before anything was read.
+    pub fn nothing() -> Seen {
+        Seen { shown: Arc::new(Shown::new(Scene::New, String::new())), at: Instant::now() }
+    }
+}
+
+impl Shown {
+    fn new(scene: Scene, here: String) -> Shown {
+        Shown { scene, here, views: Mutex::default() }
+    }
+
+    /// A view, made once for all who see the same.
+    pub fn view(&self, view: &View, viewer: &Viewer, make: impl FnOnce() -> String) -> Arc<str> {
+        let key = (view.clone(), viewer.user.clone(), viewer.language, viewer.rights);
+        let known = self.views.lock().ok().and_then(|views| views.get(&key).cloned());
+        known.unwrap_or_else(|| {
+            let made: Arc<str> = make().into();
+            if let Some(mut views) = self.views.lock().ok().filter(|views| views.len() < VIEWS_MAX) {
+                views.insert(key, made.clone());
+            }
+            made
+        })
+    }
+
+    /// Whether this user may see only a part of it.
+    pub fn is_restricted(&self, user: &str) -> bool {
+        matches!(&self.scene, Scene::Running(running) if running.snapshot.access.is_enabled && user != SUPERUSER)
+    }
+}
+
+fn shown(cib: Document, facts: Facts) -> Shown {
+    let cib = Arc::new(cib);
+    match Snapshot::new(&cib, &facts.outside()) {
+        Ok(snapshot) => Shown::new(Scene::Running(Arc::new(Running { snapshot, cib })), facts.here),
+        Err(error) => stopped(Some(facts), error.to_string(), false),
+    }
+}
+
+fn stopped(facts: Option<Facts>, reason: String, is_hidden: bool) -> Shown {
+    match facts {
+        Some(Facts { cluster_name, nodes, here, .. }) => {
+            Shown::new(Scene::Stopped(Stopped { cluster_name, nodes, reason, is_hidden }), here)
+        }
+        None => Shown::new(Scene::New, live::host_name()),
+    }
+}
+
+/// Why nobody answers, unless that only means that the cluster does not run.
+fn reason(error: &Error) -> String {
+    if matches!(error, Error::NotConnected) { String::new() } else { error.to_string() }
+}
+
+/// Reads everything once, as this user may see it; all of it without a user.
+pub fn read(user: &str) -> Shown {
+    match live::connect(CLIENT, user) {
+        Ok(overview) => match live::facts(Some(&overview)) {
+            Some(mut facts) => {
+                facts.starts_at_boot = starts_at_boot();
+                // The story tells of all, whatever the rules let this user see.
+                if !user.is_empty() && user != SUPERUSER {
+                    facts.story.clear();
+                }
+                shown(overview.cib, facts)
+            }
+            None => stopped(None, String::new(), false),
+        },
+        Err(error) => {
+            let is_hidden = error.exit() == ExitCode::INSUFFICIENT_PRIV;
+            stopped(live::facts(None), reason(&error), is_hidden)
+        }
+    }
+}
+
+/// What was heard last of the start at boot, and when.
+static BOOT: Mutex<Option<(Instant, Option<bool>)>> = Mutex::new(None);
+
+/// Whether the cluster is started at boot; nothing where nobody can say. Each question is a process, so not every look asks.
+fn starts_at_boot() -> Option<bool> {
+    let Ok(mut known) = BOOT.lock() else { return None };
+    match *known {
+        Some((at, is_started)) if at.elapsed() < BOOT_LOOK => is_started,
+        _ => known.insert((Instant::now(), are_enabled())).1,
+    }
+}
+
+fn are_enabled() -> Option<bool> {
+    let asked =
+        std::process::Command::new("systemctl").args(["is-enabled", "corosync", "pacemaker"]).output();
+    let text = String::from_utf8(asked.ok()?.stdout).ok()?;
+    Some(!text.lines().any(|line| line.trim() == "disabled"))
+}
+
+/// Version and quorum of a CIB: while they stay, so does everything in it.
+fn version(cib: &Document) -> Vec<String> {
+    let text = |name: &str| cib.attr(cib.root(), name).unwrap_or_default().to_string();
+    ["admin_epoch", "epoch", "num_updates", "have-quorum", "dc-uuid"].iter().map(|name| text(name)).collect()
+}
+
+/// Follows the cluster while the state has receivers.
+///
+/// # Errors
+/// When there can be no thread.
+pub fn watch(state: watch::Sender<Seen>) -> std::io::Result<Thread> {
+    let thread = thread::Builder::new().name("scene".into()).spawn(move || {
+        loop {
+            if state.receiver_count() == 0 {
+                thread::park_timeout(PAUSE);
+                continue;
+            }
+            if let Err(error) = follow(&state) {
+                let shown = Arc::new(stopped(live::facts(None), reason(&error), false));
+                publish(&state, shown);
+                thread::park_timeout(PAUSE);
+            }
+        }
+    })?;
+    Ok(thread.thread().clone())
+}
+
+fn publish(state: &watch::Sender<Seen>, shown: Arc<Shown>) {
+    let is_same = match (&state.borrow().shown.scene, &shown.scene) {
+        (Scene::Stopped(old), Scene::Stopped(new)) => old == new,
+        (Scene::New, Scene::New) => true,
+        _ => false,
+    };
+    state.send_modify(|seen| {
+        if !is_same {
+            seen.shown = shown;
+        }
+        seen.at = Instant::now();
+    });
+}
+
+/// Until the cluster goes away, or nobody looks any more.
+fn follow(state: &watch::Sender<Seen>) -> Result<(), Error> {
+    let mut overview = live::connect(CLIENT, "")?;
+    if let Cib::Live(live) = &mut overview.source {
+        live.watch()?;
+        // What changed before the watch began.
+        overview.cib = live.query(None, 0)?;
+    }
+    let mut last: Option<(Vec<String>, Facts)> = None;
+    while state.receiver_count() > 0 {
+        let Some(mut facts) = live::facts(Some(&overview)) else { return Err(Error::NotConnected) };
+        facts.starts_at_boot = starts_at_boot();
+        let now = (version(&overview.cib), facts);
+        if last.as_ref() != Some(&now) {
+            publish(state, Arc::new(shown(overview.cib.clone(), now.1.clone())));
+            last = Some(now);
+        }
+        let Cib::Live(live) = &mut overview.source else { return Err(Error::NotConnected) };
+        if live.next_change(TICK)?.is_some() {
+            thread::sleep(SWARM);
+            while live.next_change(Duration::ZERO)?.is_some() {}
+        }
+        let is_new = |found: &Document| last.as_ref().is_none_or(|(known, _)| *known != version(found));
+        if is_new(&live.query(None, cib::options::NO_CHILDREN)?) {
+            overview.cib = live.query(None, 0)?;
+        }
+        state.send_modify(|seen| seen.at = Instant::now());
+    }
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_view_is_made_once_for_all_who_see_the_same() {
+        let shown = Shown::new(Scene::New, "n1".into());
+        let make = |text: &str, write| {
+            let viewer = Viewer {
+                user: "ana".into(),
+                rights: Rights { write, ..Rights::default() },
+                language: Language::English,
+                here: "n1".into(),
+                port: 2224,
+                now_s: 0,
+                zone: cib_model::iso8601::Zone::default(),
+                permits: Arc::default(),
+                watchdogs: Arc::default(),
+                neighbours: Arc::default(),
+                works: Arc::default(),
+            };
+            shown.view(&View::Overview, &viewer, || text.to_string()).to_string()
+        };
+        assert_eq!([make("a", true), make("b", true), make("c", false)], ["a", "a", "c"]);
+    }
+}

@@ -1,0 +1,9 @@
+//! Relevo's own web UI. The crate `web` renders its HTML.
+
+pub mod actions;
+pub mod cluster_list;
+pub mod context;
+pub mod jobs;
+pub mod live_state;
+pub mod pages;
+pub mod permits;

@@ -1,0 +1,311 @@
+//! The page for people: log-in, the views, and the stream that keeps them live.
+
+use std::convert::Infallible;
+use std::sync::{Arc, LazyLock};
+use std::time::{Duration, Instant};
+
+use axum::extract::{Extension, Path, RawQuery, Request, State};
+use axum::http::{HeaderMap, HeaderName, StatusCode, header};
+use axum::response::sse::{Event, Sse};
+use axum::response::{Html, IntoResponse, Redirect, Response};
+use axum::routing::{get, post};
+use axum::{Json, Router};
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
+use sha2::{Digest, Sha256};
+use web::actions::find;
+use web::{Form, Language, Panel, Sheet, View};
+
+use crate::auth::access;
+use crate::auth::access::Access;
+use crate::auth::user::User;
+use crate::http::connections::Peer;
+use crate::http::identity::{SESSION_COOKIE, log_in, refuse, user_of, watcher};
+use crate::http::request::{cookie, is_from_elsewhere, login_form};
+use crate::remote::status;
+use crate::state::{App, AppState};
+use crate::ui::context::{FRESH, LANGUAGE_COOKIE, language, read, shown, viewer};
+use crate::ui::live_state::{Seen, Shown};
+use crate::ui::{actions, permits};
+use crate::web_ui::assets;
+
+/// How often every open page hears from us. A page that hears nothing for some times as long says so.
+const BEAT: Duration = Duration::from_millis(250);
+/// How often the rights of somebody who only watches are looked at again.
+const RECHECK: Duration = Duration::from_secs(5);
+const ICON_HEADERS: [(HeaderName, &str); 2] = [
+    (header::CONTENT_TYPE, "image/svg+xml"),
+    (header::CACHE_CONTROL, "private, max-age=31536000, immutable"),
+];
+
+/// What browsers may do with an answer. No style is applied and no script runs but the page's own, known by their digests.
+pub static POLICY: LazyLock<String> = LazyLock::new(|| {
+    let [style, script] = [web::STYLE, web::SCRIPT].map(|text| STANDARD.encode(Sha256::digest(text)));
+    format!(
+        "default-src 'self'; style-src 'sha256-{style}'; script-src 'sha256-{script}'; frame-ancestors 'none'; \
+         form-action 'self'; base-uri 'none'"
+    )
+});
+
+pub fn routes() -> Router<Arc<AppState>> {
+    Router::new()
+        .route("/", get(|| async { Redirect::to("/manage") }))
+        .route("/manage", get(overview))
+        .route("/manage/{view}", get(look))
+        .route("/manage/do", post(actions::act))
+        .route("/manage/permit", post(permits::act))
+        .route("/manage/live", get(live))
+        .route("/manage/session", get(session))
+        .route("/manage/state.json", get(state_json))
+        .route("/manage/events", get(events))
+        .route("/login", get(ask_to_log_in).post(post_login))
+        .route("/ui/login", get(assets::serve).post(post_login_of_script))
+        .route("/logout", get(log_out).post(log_out))
+        .route("/ui/logout", get(log_out_of_script))
+        .route("/assets/icon.svg", get(|| async { (ICON_HEADERS, web::ICON) }))
+}
+
+async fn overview(app: App, peer: Extension<Peer>, query: RawQuery, headers: HeaderMap) -> Response {
+    look(app, peer, Path(String::new()), query, headers).await
+}
+
+async fn look(
+    State(shared): App,
+    Extension(peer): Extension<Peer>,
+    Path(path): Path<String>,
+    RawQuery(query): RawQuery,
+    headers: HeaderMap,
+) -> Response {
+    let Some(user) = user_of(&shared, &headers).await else { return Redirect::to("/login").into_response() };
+    peer.introduce(&user.name);
+    let query = Form::parse(&query.unwrap_or_default());
+    let Some(view) = View::parse(&path, &query) else { return Redirect::to("/manage").into_response() };
+    if let Some(language) = Language::from_code(query.text("lang")).filter(|_| query.has("lang")) {
+        let cookie =
+            format!("{LANGUAGE_COOKIE}={}; Path=/; Secure; SameSite=Lax; Max-Age=31536000", language.code());
+        return ([(header::SET_COOKIE, cookie)], Redirect::to(&view.address())).into_response();
+    }
+    let shown = shown(&shared, &user).await;
+    if let View::Work(id) = &view
+        && let Some(ended) = shared.works.ended(&user, id)
+    {
+        return actions::result(&shared, &user, &shown, &headers, ended).await;
+    }
+    look_further(&shared, &user, &view).await;
+    let viewer = viewer(&shared, &user, &headers, &shown.here);
+    let draft = if view == View::Permissions { permits::open(&query, &viewer) } else { None };
+    let action = find(query.text("do")).filter(|action| viewer.rights.allow(action.right));
+    let panel = match action {
+        Some(action) => {
+            let panel = Panel::open(action, query, actions::snapshot(&shown));
+            Some(actions::prepare(&shared, &user, &shown, panel).await)
+        }
+        None => None,
+    };
+    let told = cookie(&headers, SESSION_COOKIE).and_then(|secret| shared.sessions.news(secret));
+    let sheet = panel.as_ref().map(Sheet::Action).or(draft.as_ref().map(Sheet::Permit));
+    Html(web::document(&shown.scene, &view, &viewer, sheet, told.as_ref())).into_response()
+}
+
+/// Asks for what this node does not know by itself and the view shows.
+async fn look_further(shared: &AppState, user: &User, view: &View) {
+    match view {
+        View::Clusters => shared.neighbours.look(&shared.directory).await,
+        View::Daemons | View::Watchdogs => shared.watchdogs.look(&shared.directory, user).await,
+        _ => {}
+    }
+}
+
+async fn ask_to_log_in(headers: HeaderMap) -> Html<String> {
+    Html(web::login(language(&headers), ""))
+}
+
+/// Why nobody gets in, in both languages.
+type Refusal = (StatusCode, &'static str, &'static str);
+
+/// Opens a session for who sends name and password; gives its cookie.
+async fn enter(shared: &AppState, peer: &Peer, request: Request) -> Result<String, Refusal> {
+    if is_from_elsewhere(request.headers()) {
+        return Err((
+            refuse(shared, peer, StatusCode::FORBIDDEN),
+            "This log-in came from a page of another site. Log in here:",
+            "Esta entrada vino de una página de otro sitio. Entre aquí:",
+        ));
+    }
+    let unreadable =
+        |code| (refuse(shared, peer, code), "The form cannot be read.", "No se puede leer el formulario.");
+    let form = login_form(request.into_body()).await.map_err(unreadable)?;
+    let text = |name: &str| form.get(name).map_or("", String::as_str);
+    let Some(user) = log_in(shared, peer, text("username"), text("password")).await else {
+        return Err((
+            StatusCode::UNAUTHORIZED,
+            "User name or password is wrong.",
+            "El usuario o la contraseña no son correctos.",
+        ));
+    };
+    if !access::is_allowed(&shared.directory, &user, Access::Read) {
+        return Err((
+            StatusCode::FORBIDDEN,
+            "This user may not look at the cluster (pcs_settings.conf).",
+            "Este usuario no puede ver el clúster (pcs_settings.conf).",
+        ));
+    }
+    let secret = shared.sessions.open(&user.name).map_err(|_| {
+        let code = StatusCode::INTERNAL_SERVER_ERROR;
+        (code, "The kernel gives no random numbers.", "El núcleo no da números aleatorios.")
+    })?;
+    Ok(format!("{SESSION_COOKIE}={secret}; Path=/; Secure; HttpOnly; SameSite=Lax"))
+}
+
+async fn post_login(State(shared): App, Extension(peer): Extension<Peer>, request: Request) -> Response {
+    let l = language(request.headers());
+    match enter(&shared, &peer, request).await {
+        Ok(cookie) => ([(header::SET_COOKIE, cookie)], Redirect::to("/manage")).into_response(),
+        Err((code, english, spanish)) => (code, Html(web::login(l, l.say(english, spanish)))).into_response(),
+    }
+}
+
+/// As pcs-web-ui logs in: it wants no page.
+async fn post_login_of_script(
+    State(shared): App,
+    Extension(peer): Extension<Peer>,
+    request: Request,
+) -> Response {
+    match enter(&shared, &peer, request).await {
+        Ok(cookie) => [(header::SET_COOKIE, cookie)].into_response(),
+        Err((code, text, _)) => (code, text).into_response(),
+    }
+}
+
+fn close(shared: &AppState, headers: &HeaderMap) {
+    if let Some(secret) = cookie(headers, SESSION_COOKIE).filter(|_| !is_from_elsewhere(headers)) {
+        shared.sessions.close(secret);
+    }
+}
+
+async fn log_out(State(shared): App, headers: HeaderMap) -> Response {
+    close(&shared, &headers);
+    Redirect::to("/login").into_response()
+}
+
+async fn log_out_of_script(State(shared): App, headers: HeaderMap) -> &'static str {
+    close(&shared, &headers);
+    "OK"
+}
+
+/// Whether the session still holds: a page asks when its stream has broken off.
+async fn session(State(shared): App, headers: HeaderMap) -> StatusCode {
+    match watcher(&shared, &headers).await {
+        Some(_) => StatusCode::NO_CONTENT,
+        None => StatusCode::UNAUTHORIZED,
+    }
+}
+
+async fn state_json(State(shared): App, Extension(peer): Extension<Peer>, headers: HeaderMap) -> Response {
+    let Some(user) = user_of(&shared, &headers).await else {
+        return StatusCode::UNAUTHORIZED.into_response();
+    };
+    peer.introduce(&user.name);
+    Json(status::cluster(&user).await).into_response()
+}
+
+/// The state as JSON, whenever it changes.
+async fn events(State(shared): App, Extension(peer): Extension<Peer>, headers: HeaderMap) -> Response {
+    let Some(user) = watcher(&shared, &headers).await else {
+        return StatusCode::UNAUTHORIZED.into_response();
+    };
+    peer.introduce(&user.name);
+    stream(shared, headers, None)
+}
+
+/// A view as markup, whenever it changes.
+async fn live(
+    State(shared): App,
+    Extension(peer): Extension<Peer>,
+    RawQuery(query): RawQuery,
+    headers: HeaderMap,
+) -> Response {
+    let Some(user) = watcher(&shared, &headers).await else {
+        return StatusCode::UNAUTHORIZED.into_response();
+    };
+    peer.introduce(&user.name);
+    let query = Form::parse(&query.unwrap_or_default());
+    let view = View::at(query.text("at")).unwrap_or_default();
+    stream(shared, headers, Some(view))
+}
+
+/// One state in the form that the listener wants.
+async fn message(shared: &AppState, headers: &HeaderMap, seen: &Seen, view: Option<&View>) -> Option<String> {
+    let user = watcher(shared, headers).await?;
+    let Some(view) = view else { return Some(status::cluster(&user).await.to_string()) };
+    let shown = if seen.shown.is_restricted(&user.name) {
+        read(seen.shown.clone(), &user).await
+    } else {
+        seen.shown.clone()
+    };
+    let viewer = viewer(shared, &user, headers, &shown.here);
+    let make = || web::live(&shown.scene, view, &viewer);
+    let is_own = view.is_of_more() || !viewer.works.is_empty();
+    let markup = if is_own { make().into() } else { shown.view(view, &viewer, make) };
+    // The protocol knows it as an end of line; markup does not need it.
+    Some(markup.replace('\r', " "))
+}
+
+/// What changes, and a beat with its age in between, until the session ends.
+fn stream(shared: Arc<AppState>, headers: HeaderMap, view: Option<View>) -> Response {
+    let told = async_stream::stream! {
+        let mut receiver = shared.state.subscribe();
+        shared.watcher.unpark();
+        let (mut last, mut last_text) = (None::<Arc<Shown>>, String::new());
+        let (mut checked, mut looked, mut beaten) = (Instant::now(), Instant::now(), None::<Instant>);
+        let mut works = shared.works.version();
+        let mut asking = tokio::task::JoinSet::new();
+        let opened = Instant::now();
+        loop {
+            let seen: Seen = receiver.borrow_and_update().clone();
+            // While nobody looked nothing was followed: what was seen before that is no news for a page that has just been made.
+            let is_waking = seen.at.elapsed() >= FRESH && opened.elapsed() < FRESH;
+            let mut is_news = last.as_ref().is_none_or(|last| !Arc::ptr_eq(last, &seen.shown));
+            let version = shared.works.version();
+            // What takes a while says for how long, with each look.
+            if version != works || matches!(view, Some(View::Work(_))) {
+                (is_news, works) = (true, version);
+            }
+            // Beside the beats: another node that is silent must not make this one look dead.
+            if asking.try_join_next().is_some() {
+                (is_news, looked) = (true, Instant::now());
+            }
+            if let Some(view) = view.as_ref().filter(|view| view.is_of_more() && asking.is_empty() && looked.elapsed() >= RECHECK)
+                && let Some(user) = watcher(&shared, &headers).await
+            {
+                let (shared, view) = (shared.clone(), view.clone());
+                asking.spawn(async move { look_further(&shared, &user, &view).await });
+            }
+            if is_news && !is_waking && !seen.shown.here.is_empty() {
+                if let Some(text) = message(&shared, &headers, &seen, view.as_ref()).await.filter(|text| *text != last_text) {
+                    yield Ok::<Event, Infallible>(Event::default().data(&text));
+                    last_text = text;
+                }
+                last = Some(seen.shown.clone());
+            }
+            if beaten.is_none_or(|at| at.elapsed() >= BEAT) {
+                let age = if is_waking { opened.elapsed() } else { seen.at.elapsed() };
+                let age_ms = u64::try_from(age.as_millis()).unwrap_or(u64::MAX);
+                yield Ok(Event::default().event("beat").data(age_ms.to_string()));
+                beaten = Some(Instant::now());
+            }
+            // The end of the wait and a change mean the same: look again.
+            let _ = tokio::time::timeout(BEAT, receiver.changed()).await;
+            let is_open = cookie(&headers, SESSION_COOKIE).is_some_and(|secret| shared.sessions.user(secret).is_some());
+            let is_due = checked.elapsed() >= RECHECK;
+            if !is_open || (is_due && watcher(&shared, &headers).await.is_none()) {
+                yield Ok(Event::default().event("end").data("logged out"));
+                return;
+            }
+            if is_due {
+                checked = Instant::now();
+            }
+        }
+    };
+    Sse::new(told).into_response()
+}

@@ -1,0 +1,99 @@
+//! `/ui/`: the files of pcs-web-ui, where its package is installed. What that interface asks is answered by [`crate::elsewhere`].
+
+use std::path::{Component, Path, PathBuf};
+use std::sync::Arc;
+
+use axum::Router;
+use axum::http::{StatusCode, Uri, header};
+use axum::response::{IntoResponse, Redirect, Response};
+use axum::routing::get;
+
+use crate::state::AppState;
+
+/// Where its package puts it: on Debian, and on Red Hat's and SUSE's systems.
+const PLACES: [&str; 3] =
+    ["/usr/share/pcsd/public/ui", "/usr/lib64/pcsd/public/ui", "/usr/lib/pcsd/public/ui"];
+const INDEX: &str = "index.html";
+/// Everything comes from this node, but for the small pictures that its style has within it.
+const POLICY: &str =
+    "default-src 'self'; img-src 'self' data:; frame-ancestors 'none'; form-action 'self'; base-uri 'none'";
+/// Its large files have a mark of their content in their names; the others change with its package.
+const KEPT: &str = "private, max-age=3600";
+const KINDS: [(&str, &str); 8] = [
+    ("html", "text/html; charset=utf-8"),
+    ("js", "text/javascript; charset=utf-8"),
+    ("css", "text/css; charset=utf-8"),
+    ("json", "application/json"),
+    ("png", "image/png"),
+    ("svg", "image/svg+xml"),
+    ("woff", "font/woff"),
+    ("woff2", "font/woff2"),
+];
+
+pub fn routes() -> Router<Arc<AppState>> {
+    Router::new()
+        .route("/ui", get(|| async { Redirect::to("/ui/") }))
+        .route("/ui/", get(serve))
+        .route("/ui/{*rest}", get(serve))
+}
+
+/// Looked for each time: the package may come and go while the daemon runs. Without it people get our own page.
+pub async fn serve(address: Uri) -> Response {
+    let Some(place) = PLACES.iter().map(Path::new).find(|place| place.join(INDEX).is_file()) else {
+        return Redirect::to("/manage").into_response();
+    };
+    answer(place, address.path().strip_prefix("/ui/").unwrap_or_default()).await
+}
+
+async fn answer(place: &Path, asked: &str) -> Response {
+    let Some(name) = file(asked) else { return StatusCode::NOT_FOUND.into_response() };
+    let Ok(bytes) = tokio::fs::read(place.join(&name)).await else {
+        return StatusCode::NOT_FOUND.into_response();
+    };
+    let kind = KINDS.iter().find(|(end, _)| name.extension().is_some_and(|own| own == *end));
+    let kind = (header::CONTENT_TYPE, kind.map_or("application/octet-stream", |(_, kind)| kind));
+    let more = if name == Path::new(INDEX) {
+        (header::CONTENT_SECURITY_POLICY, POLICY)
+    } else {
+        (header::CACHE_CONTROL, KEPT)
+    };
+    ([kind, more], bytes).into_response()
+}
+
+/// The file for an address. Those of views are all the same page: its script reads the address.
+fn file(asked: &str) -> Option<PathBuf> {
+    if !asked.starts_with("static/") && asked != "manifest.json" {
+        return Some(INDEX.into());
+    }
+    let name = PathBuf::from(asked);
+    name.components().all(|part| matches!(part, Component::Normal(_))).then_some(name)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test(flavor = "current_thread")]
+    async fn its_files_are_served_and_no_others() {
+        let folder = std::env::temp_dir().join(format!("relevo-web-ui-{}", std::process::id()));
+        let place = folder.join("ui");
+        std::fs::create_dir_all(place.join("static")).unwrap();
+        for name in ["ui/index.html", "ui/static/main.js", "beside"] {
+            std::fs::write(folder.join(name), name).unwrap();
+        }
+        for (asked, kind, text) in [
+            ("", "text/html", "ui/index.html"),
+            ("cluster/one/nodes/n1.example.com", "text/html", "ui/index.html"),
+            ("../beside", "text/html", "ui/index.html"),
+            ("static/main.js", "text/javascript", "ui/static/main.js"),
+        ] {
+            let answer = answer(&place, asked).await;
+            assert!(answer.headers()[header::CONTENT_TYPE].to_str().unwrap().starts_with(kind), "{asked}");
+            assert_eq!(axum::body::to_bytes(answer.into_body(), 100).await.unwrap(), text, "{asked}");
+        }
+        for asked in ["static/../../beside", "static/", "static/none.js"] {
+            assert_eq!(answer(&place, asked).await.status(), StatusCode::NOT_FOUND, "{asked}");
+        }
+        std::fs::remove_dir_all(folder).unwrap();
+    }
+}

@@ -1,0 +1,5 @@
+//! Support for upstream's pcs-web-ui.
+
+pub mod assets;
+pub mod proxy;
+pub mod setup;

@@ -1,0 +1,257 @@
+//! `/managec/CLUSTER/…`: web interfaces speak with any cluster of the list through the daemon at which somebody has logged in.
+//! Each call goes to the nodes of that cluster, one after the other until one can answer, and for the user who has logged in:
+//! what this one may do there is for those nodes to say.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use axum::extract::{Extension, RawQuery, Request, State};
+use axum::http::{Method, StatusCode, header};
+use axum::response::{IntoResponse, Response};
+use axum::routing::get;
+use axum::{Router, extract};
+use serde_json::{Value, json};
+use web::Form;
+
+use crate::auth::access::SUPERUSER;
+use crate::auth::user::User;
+use crate::http::answer::Answer;
+use crate::http::connections::Peer;
+use crate::http::identity::{body, script_user};
+use crate::peers::forward::{Question, Reply, ask_node, introduction, knock};
+use crate::peers::{clusters, overview};
+use crate::state::{App, AppState};
+
+/// Time for one node to answer, as the reference has it.
+const LIMIT: Duration = Duration::from_secs(30);
+/// The same for what starts and stops services: they take their time, and another node would begin it a second time.
+const LONG: Duration = Duration::from_secs(600);
+const SLOW_CALLS: [&str; 6] = [
+    "remote/cluster_start",
+    "remote/cluster_stop",
+    "remote/cluster_destroy",
+    "remote/remove_resource",
+    "api/v1/cluster-remove-nodes/v1",
+    "api/v1/resource-move-autoclean/v1",
+];
+/// Time for a node to show that it is there.
+const KNOCK: Duration = Duration::from_secs(3);
+/// Levels of a field's name that are told apart: no form has more.
+const LEVELS_MAX: usize = 4;
+/// An answer after which the next node is asked, beside those that are errors of the node.
+const NO_CLUSTER: &str = r#"{"pacemaker_not_running":true}"#;
+
+pub fn routes() -> Router<Arc<AppState>> {
+    Router::new().route("/managec/{cluster}/{*call}", get(call).post(call))
+}
+
+async fn call(
+    State(shared): App,
+    Extension(peer): Extension<Peer>,
+    extract::Path((cluster, call)): extract::Path<(String, String)>,
+    RawQuery(query): RawQuery,
+    request: Request,
+) -> Response {
+    let headers = request.headers().clone();
+    let user = match script_user(&shared, &peer, &headers).await {
+        Ok(user) => user,
+        Err(refusal) => return refusal,
+    };
+    let Some(nodes) = clusters::nodes(&shared.directory, &cluster) else {
+        return (StatusCode::NOT_FOUND, "Unknown cluster").into_response();
+    };
+    let method = request.method().clone();
+    let kind =
+        headers.get(header::CONTENT_TYPE).and_then(|kind| kind.to_str().ok()).unwrap_or_default().to_string();
+    let body = match body(&shared, &user, request.into_body()).await {
+        Ok(body) => body,
+        Err(code) => return code.into_response(),
+    };
+    let call = call.trim_matches('/');
+    let is_change = method == Method::POST;
+    let asked = Asked { shared: &shared, user: &user, cluster: &cluster, nodes };
+    let question = Question { method, path: String::new(), content_type: kind, body };
+    let answer = asked.answer(call, query.as_deref().unwrap_or_default(), question).await;
+    if is_change || answer.code != 200 {
+        let from = peer.address;
+        let text = format!("{call} in cluster '{cluster}' by '{}' from {from}: {}", user.name, answer.code);
+        shared.log.info(&text);
+    }
+    answer.into_response()
+}
+
+/// A cluster, and who wants something of it.
+struct Asked<'a> {
+    shared: &'a Arc<AppState>,
+    user: &'a User,
+    cluster: &'a str,
+    nodes: Vec<String>,
+}
+
+impl Asked<'_> {
+    /// Most calls are those that nodes make to each other, under the same names; some have another form here.
+    async fn answer(&self, call: &str, query: &str, question: Question) -> Answer {
+        let fields = Form::parse(&String::from_utf8_lossy(&question.body));
+        let is_change = question.method == Method::POST;
+        match call {
+            "cluster_status" if !is_change => self.state().await,
+            "get_resource_agent_metadata" | "get_fence_agent_metadata" if !is_change => {
+                let name = if call.contains("fence") { "fence_agent" } else { "resource_agent" };
+                let agent = Form::parse(query);
+                let query = form_urlencoded::Serializer::new(String::new())
+                    .append_pair(name, agent.text("agent"))
+                    .finish();
+                self.first(self.user, &Question::get(format!("remote/{call}?{query}"))).await
+            }
+            "permissions_save" if is_change => {
+                let data = nested(&fields).to_string();
+                self.first(self.user, &Question::form("remote/set_permissions", &[("json_data", &data)]))
+                    .await
+            }
+            "fix_auth_of_cluster" if is_change => {
+                let superuser = User { name: SUPERUSER.into(), groups: vec!["haclient".into()] };
+                let answer = self.introduce(&superuser, &self.nodes).await;
+                match answer.code {
+                    200 => Answer::ok("Authentication of nodes in cluster should be fixed."),
+                    _ => Answer::bad("Authentication failed."),
+                }
+            }
+            "send-known-hosts" if is_change && self.user.name != SUPERUSER => {
+                Answer { code: 403, text: "Permission denied.".into() }
+            }
+            "send-known-hosts" if is_change => {
+                let names: Vec<String> = form_urlencoded::parse(&question.body)
+                    .filter(|(name, _)| name == "node_names[]")
+                    .map(|(_, value)| value.into_owned())
+                    .collect();
+                let answer = self.introduce(self.user, &names).await;
+                Answer::ok(if answer.code == 200 { "success" } else { "error" })
+            }
+            _ => match path(call) {
+                Some(path) => {
+                    let mark = if query.is_empty() { "" } else { "?" };
+                    self.first(self.user, &Question { path: format!("{path}{mark}{query}"), ..question })
+                        .await
+                }
+                None => Answer { code: 404, text: r#"{"error":"unknown command"}"#.into() },
+            },
+        }
+    }
+
+    /// The answer of the first node that can give one.
+    async fn first(&self, user: &User, question: &Question) -> Answer {
+        let limit = if SLOW_CALLS.contains(&question.path.as_str()) { LONG } else { LIMIT };
+        let mut last = Reply::LockedOut;
+        for node in self.in_turn().await {
+            let reply = ask_node(&self.shared.directory, node, user, question, limit).await;
+            if let Reply::Silence(reason) = &reply {
+                self.shared.log.info(&format!("No answer of {node} to {}: {reason}", question.path));
+            }
+            match reply {
+                Reply::Answer(answer) if !matches!(answer.code, 404 | 500..) && !is_stopped(&answer) => {
+                    return answer;
+                }
+                reply @ Reply::Answer(_) => last = reply,
+                // What a node has said tells more than that a later one says nothing.
+                _ if matches!(last, Reply::Answer(_)) => {}
+                reply => last = reply,
+            }
+        }
+        last.into_answer()
+    }
+
+    /// The nodes in the order in which they are asked: one that is there goes before those that would keep the user waiting.
+    async fn in_turn(&self) -> Vec<&String> {
+        let mut nodes: Vec<&String> = self.nodes.iter().collect();
+        for at in 0..nodes.len() {
+            let replies = knock(&self.shared.directory, &self.nodes[at..=at], self.user, KNOCK).await;
+            if matches!(replies.as_slice(), [(_, Reply::Answer(_))]) {
+                nodes.rotate_left(at);
+                break;
+            }
+        }
+        nodes
+    }
+
+    /// How all nodes together see their cluster.
+    async fn state(&self) -> Answer {
+        let Some(told) = overview::ask(&self.shared.directory, self.user, self.cluster, &self.nodes).await
+        else {
+            return Answer::denied();
+        };
+        let names = |key: &str| told[key].as_array().into_iter().flatten().filter_map(Value::as_str);
+        let members: Vec<String> =
+            names("corosync_online").chain(names("corosync_offline")).map(str::to_string).collect();
+        clusters::follow(&self.shared.directory, &self.shared.log, self.cluster, members).await;
+        Answer::ok(told.to_string())
+    }
+
+    /// Gives the cluster the tokens of these nodes.
+    async fn introduce(&self, user: &User, names: &[String]) -> Answer {
+        self.first(user, &introduction(&self.shared.directory, names)).await
+    }
+}
+
+/// Whether a node could not do it because the cluster does not run there. Calls of the library say so in a report.
+fn is_stopped(answer: &Answer) -> bool {
+    let is_reported = |told: Value| {
+        let mut reports = told["report_list"].as_array().into_iter().flatten();
+        told["status"] == "error" && reports.any(|report| report["message"]["code"] == "CIB_LOAD_ERROR")
+    };
+    answer.text == NO_CLUSTER || serde_json::from_str(&answer.text).is_ok_and(is_reported)
+}
+
+/// Where a node has a call; nothing for what is none.
+fn path(call: &str) -> Option<String> {
+    let is_name = |name: &str| {
+        !name.is_empty() && name.bytes().all(|b| b.is_ascii_alphanumeric() || b"_-".contains(&b))
+    };
+    match call.strip_prefix("api/v1/") {
+        Some(name) => is_name(name).then(|| format!("api/v1/{name}/v1")),
+        None => is_name(call).then(|| format!("remote/{call}")),
+    }
+}
+
+/// Fields whose names say where they belong: `permissions[0][allow][read]=1`.
+fn nested(fields: &Form) -> Value {
+    let mut all = json!({});
+    for (name, value) in fields.pairs() {
+        let mut place = &mut all;
+        for part in name.splitn(LEVELS_MAX, '[').map(|part| part.trim_end_matches(']')) {
+            if !place.is_object() {
+                *place = json!({});
+            }
+            place = &mut place[part];
+        }
+        *place = value.into();
+    }
+    all
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn calls_stay_among_calls() {
+        assert_eq!(path("cluster_start").as_deref(), Some("remote/cluster_start"));
+        assert_eq!(path("api/v1/resource-create").as_deref(), Some("api/v1/resource-create/v1"));
+        for other in ["", "../login", "a/b", "api/v1/", "api/v1/../x", "a?b", "a b", "api/v2/task/run"] {
+            assert_eq!(path(other), None, "{other}");
+        }
+    }
+
+    /// The form of pcs-web-ui.
+    #[test]
+    fn fields_with_places() {
+        let form = Form::parse(
+            "cluster_name=a&permissions%5B0%5D%5Bname%5D=ana&permissions%5B0%5D%5Ballow%5D%5Bread%5D=1&permissions%5B0%5D%5Ballow%5D%5Bfull%5D=0",
+        );
+        let expected = json!({"cluster_name": "a",
+            "permissions": {"0": {"name": "ana", "allow": {"read": "1", "full": "0"}}}});
+        assert_eq!(nested(&form), expected);
+        assert_eq!(nested(&Form::parse("a=1&a%5Bb%5D=2")), json!({"a": {"b": "2"}}));
+        // Each level of a value takes room on the stack of who writes it.
+        assert!(nested(&Form::parse(&"[a]".repeat(100_000))).to_string().ends_with(":\"\"}}}}"));
+    }
+}
