@@ -40,7 +40,7 @@ const WORDS: &[(&str, Entry)] = &[
     ("status", tools::status),
     ("events", tools::events),
     ("why", tools::why),
-    ("what-if", tools::what_if),
+    ("what-if", |arguments| tools::what_if(arguments, pcs::router::refuses_file)),
     ("failover-time", tools::failover_time),
     ("replay", pacemakerd::replay_main),
     ("complete", complete::main),

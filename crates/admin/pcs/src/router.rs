@@ -171,6 +171,13 @@ pub fn call(context: &mut Context<'_>, command: &'static Command, words: &[Strin
     run_command(context, command, words)
 }
 
+/// Whether this command line names a command that does not accept `-f`.
+pub fn refuses_file(arguments: &[String]) -> bool {
+    let parsed = crate::options::split(arguments, &mut crate::report::Kept::default());
+    let command = parsed.ok().and_then(|(_, words)| find(&words));
+    command.is_some_and(|(command, _)| !command.options.contains(&"-f"))
+}
+
 /// Words that a command has no use for are refused: it would do more than was asked for.
 fn run_command(context: &mut Context<'_>, command: &Command, words: &[String]) -> Outcome {
     if !words.is_empty() && word_counts(command.synopsis).1 == Some(0) {

@@ -123,7 +123,7 @@ impl Desk {
             port,
             addresses: vec!["127.0.0.1".into()],
             session_lifetime: Duration::from_secs(60),
-            has_page: false,
+            has_web_ui: false,
             debug: false,
             tls12: true,
             notes: Vec::new(),

@@ -12,17 +12,17 @@ use crate::api::routes;
 use crate::api::tasks::Tasks;
 use crate::auth::sessions::Sessions;
 use crate::auth::tokens::Tokens;
-use crate::http::certificate::{CertificateError, Greeting};
+use crate::http::certificate::{CertificateError, TlsConfig};
 use crate::http::connections;
 use crate::http::connections::Peer;
 use crate::log::Log;
 use crate::monitoring::health;
-use crate::peers::clusters::Neighbours;
+use crate::peers::clusters::OtherClusters;
 use crate::peers::daemons::Watchdogs;
 use crate::settings::Settings;
 use crate::state::{App, AppState, Health};
-use crate::ui::jobs::Works;
-use crate::ui::live_state::Seen;
+use crate::ui::jobs::Jobs;
+use crate::ui::live_state::Latest;
 use crate::ui::{cluster_list, live_state, pages};
 use crate::web_ui::{assets, proxy};
 
@@ -63,7 +63,7 @@ async fn serve(settings: &Settings) -> Result<(), ServeError> {
     for note in &settings.notes {
         log.warning(note);
     }
-    let greeting = Greeting::load(&directory, &host_name(), settings.tls12, &log)?;
+    let tls = TlsConfig::load(&directory, &host_name(), settings.tls12, &log)?;
     let port = settings.port;
     let listeners = connections::listen(&settings.addresses, port)
         .await
@@ -72,11 +72,11 @@ async fn serve(settings: &Settings) -> Result<(), ServeError> {
     let local = connections::listen_locally(socket)
         .map_err(|error| ServeError::Local { place: socket.display().to_string(), error })?;
     let tokens = Tokens::new(&directory);
-    let (state, _) = watch::channel(Seen::nothing());
+    let (state, _) = watch::channel(Latest::nothing());
     let watcher = live_state::watch(state.clone())?;
     let sessions = Sessions::new(settings.session_lifetime);
     let tasks = Tasks::new(directory.clone(), log.clone());
-    let greetings = greeting.clone();
+    let tls_config = tls.clone();
     let shared = Arc::new(AppState {
         directory,
         tokens,
@@ -86,18 +86,18 @@ async fn serve(settings: &Settings) -> Result<(), ServeError> {
         port,
         tasks,
         health: Health::default(),
-        neighbours: Neighbours::default(),
+        other_clusters: OtherClusters::default(),
         watchdogs: Watchdogs::default(),
-        works: Works::default(),
-        greeting,
+        jobs: Jobs::default(),
+        tls,
         log: log.clone(),
     });
-    let router = router(shared, settings.has_page);
+    let router = router(shared, settings.has_web_ui);
     let guests = connections::Shared::new(log.clone());
     for listener in listeners {
         tokio::spawn(connections::serve(
             listener,
-            greetings.clone(),
+            tls_config.clone(),
             router.clone(),
             guests.clone(),
             log.clone(),
@@ -110,7 +110,7 @@ async fn serve(settings: &Settings) -> Result<(), ServeError> {
     Ok(())
 }
 
-fn router(shared: Arc<AppState>, has_page: bool) -> Router {
+fn router(shared: Arc<AppState>, has_web_ui: bool) -> Router {
     let calls = Router::new()
         .merge(crate::remote::handlers::routes())
         .merge(routes::routes())
@@ -119,7 +119,7 @@ fn router(shared: Arc<AppState>, has_page: bool) -> Router {
         .merge(cluster_list::routes())
         .merge(proxy::routes())
         .merge(crate::web_ui::setup::routes());
-    let all = if has_page { calls.merge(pages::routes()).merge(assets::routes()) } else { calls };
+    let all = if has_web_ui { calls.merge(pages::routes()).merge(assets::routes()) } else { calls };
     all.fallback(unknown_path).layer(axum::middleware::map_response(secure)).with_state(shared)
 }
 

@@ -65,7 +65,7 @@ pub struct Settings {
     pub addresses: Vec<String>,
     pub session_lifetime: Duration,
     /// Whether there is a page for people.
-    pub has_page: bool,
+    pub has_web_ui: bool,
     pub debug: bool,
     /// TLS 1.2 is offered beside 1.3.
     pub tls12: bool,
@@ -125,7 +125,7 @@ impl Settings {
             port,
             addresses: addresses.map(|text| text.trim().to_owned()).filter(|text| !text.is_empty()).collect(),
             session_lifetime,
-            has_page: !is_true("PCSD_DISABLE_GUI"),
+            has_web_ui: !is_true("PCSD_DISABLE_GUI"),
             debug: is_true("PCSD_DEBUG"),
             tls12: !options.contains(&"OP_NO_TLSv1_2"),
             notes,
@@ -153,7 +153,7 @@ mod tests {
         let settings =
             read("PCSD_BIND_ADDR='127.0.0.1, ::1,nodo1'\nPCSD_PORT=2225\nPCSD_DISABLE_GUI=true").unwrap();
         assert_eq!(settings.addresses, ["127.0.0.1", "::1", "nodo1"]);
-        assert_eq!((settings.port, settings.has_page), (2225, false));
+        assert_eq!((settings.port, settings.has_web_ui), (2225, false));
     }
 
     #[test]

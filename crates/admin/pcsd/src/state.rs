@@ -11,28 +11,28 @@ use tokio::sync::watch;
 use crate::api::tasks::Tasks;
 use crate::auth::sessions::Sessions;
 use crate::auth::tokens::Tokens;
-use crate::http::certificate::Greeting;
+use crate::http::certificate::TlsConfig;
 use crate::log::Log;
-use crate::peers::clusters::Neighbours;
+use crate::peers::clusters::OtherClusters;
 use crate::peers::daemons::Watchdogs;
-use crate::ui::jobs::Works;
-use crate::ui::live_state::Seen;
+use crate::ui::jobs::Jobs;
+use crate::ui::live_state::Latest;
 
 /// What all requests share.
 pub struct AppState {
     pub directory: PathBuf,
     pub tokens: Tokens,
     pub sessions: Sessions,
-    pub state: watch::Sender<Seen>,
+    pub state: watch::Sender<Latest>,
     /// Keeps the state up to date while it has receivers; wakes up sooner when it is told that there is one.
     pub watcher: std::thread::Thread,
     pub port: u16,
     pub tasks: Tasks,
     pub health: Health,
-    pub neighbours: Neighbours,
+    pub other_clusters: OtherClusters,
     pub watchdogs: Watchdogs,
-    pub works: Works,
-    pub greeting: Greeting,
+    pub jobs: Jobs,
+    pub tls: TlsConfig,
     pub log: Log,
 }
 

@@ -16,13 +16,13 @@ use crate::record::{self, Part};
 use crate::sim::{self, Request, Run};
 use crate::{profile, render};
 
-/// Gets the CIB of the running cluster, or says why it cannot.
+/// Fetches the CIB of the running cluster.
 pub type Live<'a> = &'a dyn Fn() -> Result<Document, String>;
 
-/// Version of the XML that is written, as the reference counts it.
+/// The version of upstream's XML API that the output follows.
 const API_VERSION: &str = "2.38";
 
-/// The schema of what is saved.
+/// The schema of saved files.
 const NEWEST_SCHEMA: &str = "pacemaker-4.0";
 
 const HELP: &str = "\
@@ -139,7 +139,7 @@ enum Format {
 struct Args {
     request: Request,
     source: Source,
-    /// The file behind [`Source::Live`], for who works on a copy of the configuration.
+    /// The file behind [`Source::Live`], if the environment selects a CIB file or shadow CIB.
     copy: Option<PathBuf>,
     in_place: bool,
     all_actions: bool,
@@ -156,11 +156,11 @@ struct Args {
     print: Option<String>,
 }
 
-/// A failure: what to say, and the exit status.
+/// An exit status and an error message.
 struct Failure(ExitCode, String);
 
 impl From<lexopt::Error> for Failure {
-    /// In the words of GLib, which the reference uses.
+    /// Uses the wording of GLib's option parser, as upstream does.
     fn from(error: lexopt::Error) -> Failure {
         let message = match &error {
             lexopt::Error::MissingValue { option: Some(option) } => format!("Missing argument for {option}"),
@@ -176,7 +176,7 @@ pub fn main(args: Vec<OsString>, live: Live<'_>) -> i32 {
     main_on(args, live, None)
 }
 
-/// As [`main`]; `copy` is the file that `live` reads, when that is a copy of the configuration.
+/// Like [`main`]. `copy` is the file that `live` reads, if it is a CIB file or shadow CIB.
 pub fn main_on(args: Vec<OsString>, live: Live<'_>, copy: Option<PathBuf>) -> i32 {
     let command =
         std::iter::once("crm_simulate".to_string()).chain(args.iter().map(|a| quoted(&a.to_string_lossy())));
@@ -203,7 +203,7 @@ impl Failure {
     }
 }
 
-/// A word as a shell would need it.
+/// An argument, quoted for the shell.
 fn quoted(word: &str) -> String {
     let plain = !word.is_empty()
         && !word.contains(char::is_whitespace)
@@ -235,7 +235,7 @@ fn parse(args: Vec<OsString>) -> Result<Args, Failure> {
         let name = match arg {
             Arg::Short(short) => SHORT.iter().find(|(s, _)| *s == short).map(|(_, long)| (*long).to_string()),
             Arg::Long(long) => Some(long.to_string()),
-            // As with the reference, words by themselves say nothing.
+            // Upstream ignores positional arguments too.
             Arg::Value(_) => continue,
         };
         let Some(name) = name else { return Err(arg.unexpected().into()) };
@@ -246,7 +246,7 @@ fn parse(args: Vec<OsString>) -> Result<Args, Failure> {
         }
     }
     out.request.xml = out.format == Format::Xml;
-    // What is formatted for programs is always complete.
+    // XML output is always complete.
     out.request.quiet &= !out.request.xml;
     Ok(out)
 }
@@ -256,7 +256,7 @@ fn path(parser: &mut Parser) -> Result<Option<PathBuf>, Failure> {
 }
 
 impl Args {
-    /// Options without a value; whether it is one.
+    /// Applies an option that takes no value. Returns false for any other option.
     fn flag(&mut self, name: &str) -> bool {
         let request = &mut self.request;
         match name {
@@ -299,7 +299,7 @@ impl Args {
         true
     }
 
-    /// Made-up events.
+    /// Options that inject events.
     fn synthetic(&mut self, name: &str, parser: &mut Parser) -> Result<bool, Failure> {
         let request = &mut self.request;
         let events = &mut request.injections;
@@ -400,7 +400,7 @@ fn load(source: &Source, live: Live<'_>) -> Result<Document, Failure> {
     Ok(cib)
 }
 
-/// The configuration in today's words, if it conforms to its schema.
+/// The CIB upgraded to the current schema, if it is valid.
 fn usable(mut cib: Document) -> Result<Document, Failure> {
     if let Err(faults) = cib::schema::validate_upgradable(&cib) {
         let faults: Vec<String> = faults.iter().map(ToString::to_string).collect();
@@ -409,7 +409,7 @@ fn usable(mut cib: Document) -> Result<Document, Failure> {
     }
     cib::upgrade::for_decision(&mut cib).map_err(|e| Failure(ExitCode::CONFIG, e.to_string()))?;
     let root = cib.root();
-    // Whoever reads a saved copy finds it in today's words.
+    // A saved copy declares the current schema.
     if cib.attr(root, "validate-with").is_some_and(|schema| schema != "none") {
         cib.set_attr(root, "validate-with", NEWEST_SCHEMA);
     }
@@ -419,7 +419,7 @@ fn usable(mut cib: Document) -> Result<Document, Failure> {
     Ok(cib)
 }
 
-/// Writes a file; a failure ends with a status that says why, or with this one.
+/// Writes a file. On failure, the exit status reflects the cause, or is the given default.
 fn save(
     path: Option<&PathBuf>,
     code: Option<ExitCode>,
@@ -432,7 +432,7 @@ fn save(
     })
 }
 
-/// What went wrong, without the number that the standard library adds.
+/// The text of an I/O error, without the number that the standard library appends.
 fn reason(error: &std::io::Error) -> String {
     let text = error.to_string();
     text.split(" (os error").next().unwrap_or(&text).to_string()
@@ -448,7 +448,7 @@ fn status_of(error: &std::io::Error) -> ExitCode {
 }
 
 fn run(args: &Args, command: &str, live: Live<'_>) -> Result<ExitCode, Failure> {
-    // It is made at once, as by the reference: nothing is decided if it cannot be.
+    // As in upstream, the output file is created first, so that nothing is scheduled if that fails.
     save(args.output_to.as_ref(), None, String::new)?;
     if let Some(text) = &args.print {
         return show(args, text).map(|()| ExitCode::OK);
@@ -464,13 +464,13 @@ fn run(args: &Args, command: &str, live: Live<'_>) -> Result<ExitCode, Failure> 
         sim::run_shared(cib.clone(), &args.request).map_err(|e| Failure(ExitCode::DATAERR, e.to_string()))?;
     tell(&run.warnings);
     if args.verbose {
-        tell(&complaints(&run));
+        tell(&config_errors(&run));
     }
     let code = match save_all(args, &cib, &run) {
         Ok(()) if run.complete => ExitCode::OK,
         Ok(()) => ExitCode::ERROR,
         Err((failure, unseen)) => {
-            // What was found before the file could not be written is shown.
+            // Show the results from before the failed write.
             let end = run.parts.iter().position(|part| unseen.contains(&part.element()));
             run.parts.truncate(end.unwrap_or(run.parts.len()));
             ExitCode(failure.tell())
@@ -478,13 +478,13 @@ fn run(args: &Args, command: &str, live: Live<'_>) -> Result<ExitCode, Failure> 
     };
     tell(&run.errors);
     show(args, &rendered(args, &run.parts, command, code, &run.errors))?;
-    // The process ends here, and with it its memory: taking a million small things apart is of no use.
+    // The process is about to exit, so freeing a million small allocations would only waste time.
     std::mem::forget((run, cib));
     Ok(code)
 }
 
-/// What the scheduler finds wrong with the configuration, such as that nothing starts without fence devices.
-fn complaints(run: &sim::Run) -> Vec<String> {
+/// The scheduler's configuration errors, such as that no resource can start without fence devices.
+fn config_errors(run: &sim::Run) -> Vec<String> {
     let messages = run.decided.iter().flat_map(|(cluster, _)| &cluster.messages);
     let line = |message: &scheduler::Message| match message.level {
         Level::Error => Some(format!("error: {}", message.text)),
@@ -501,17 +501,17 @@ fn tell(lines: &[String]) {
     }
 }
 
-/// Elements of all that a report has, of what follows the input, and of what follows the decision.
+/// The XML elements of the whole report, of the part after the input, and of the part after scheduling.
 const ALL: [&str; 2] = ["", "cluster_status"];
 const AFTER_INPUT: [&str; 6] =
     ["allocations", "utilizations", "allocations_utilizations", "actions", "transition", "bare"];
 const AFTER_DECISION: [&str; 2] = ["actions", "transition"];
 
-/// Writes what is to be written; a failure comes with the parts of the report that are not reached.
+/// Writes the requested files. An error comes with the parts of the report that must be omitted.
 fn save_all(args: &Args, cib: &Arc<Document>, run: &Run) -> Result<(), (Failure, &'static [&'static str])> {
     let input = run.input.as_ref().unwrap_or(cib);
     let output = run.output.as_ref().unwrap_or(input);
-    // As in the reference, the input's file is the one that is written if it is to be changed.
+    // As in upstream, `--in-place` writes to the input file.
     let save_output = args.save_output.as_ref().filter(|_| !args.in_place);
     save(save_output, None, || output.to_pretty()).map_err(|f| (f, &ALL[..]))?;
     save(args.save_input.as_ref(), None, || input.to_pretty()).map_err(|f| (f, &AFTER_INPUT[..]))?;
@@ -530,7 +530,7 @@ fn save_all(args: &Args, cib: &Arc<Document>, run: &Run) -> Result<(), (Failure,
             "--in-place needs --xml-file: only a file can be changed".to_string(),
         )),
         Source::Live if args.in_place => save(args.copy.as_ref(), None, || output.to_pretty()),
-        // As in the reference, nothing is stored in a live cluster.
+        // As in upstream, a live cluster is never changed.
         _ => Ok(()),
     }
     .map_err(|f| (f, &ALL[..]))
@@ -538,14 +538,14 @@ fn save_all(args: &Args, cib: &Arc<Document>, run: &Run) -> Result<(), (Failure,
 
 fn rendered(args: &Args, parts: &[Part], command: &str, code: ExitCode, errors: &[String]) -> String {
     match args.format {
-        // Only scores: without lists, so without bullets.
+        // Scores are printed without lists, and so without bullets.
         Format::Text => tree::text(&record::text(parts)),
         Format::Html => tree::html("Cluster Status", &record::text(parts)),
         Format::Xml => enveloped(parts, command, code, errors),
     }
 }
 
-/// The whole of the XML that a run prints.
+/// The complete XML output of a run.
 fn enveloped(parts: &[Part], command: &str, code: ExitCode, errors: &[String]) -> String {
     let mut doc = Document::new("pacemaker-result");
     let root = doc.root();

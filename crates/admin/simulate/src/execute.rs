@@ -1,4 +1,4 @@
-//! Pretends to execute a transition: every action succeeds unless the user wants it to fail.
+//! Simulates the execution of a transition. Every action succeeds unless the user has asked for it to fail.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BinaryHeap, HashMap, HashSet};
@@ -11,16 +11,16 @@ use xml::{Document, Element};
 use crate::fake::{Agent, Fake, Outcome};
 use crate::record::Record;
 
-/// Priority of what is done even after a failure.
+/// The priority of actions that run even after a failure.
 const INFINITY: i64 = 1_000_000;
 
-/// How an execution went.
+/// The result of a simulated transition.
 #[derive(Debug, Default)]
 pub struct Executed {
     pub records: Vec<Record>,
-    /// Complaints, for the standard error output.
+    /// Messages for standard error.
     pub errors: Vec<String>,
-    /// The transition could be executed to its end.
+    /// Whether the transition completed.
     pub complete: bool,
 }
 
@@ -32,7 +32,7 @@ struct Step<'a> {
     waits_for: usize,
 }
 
-/// What is to be done, and which steps wait for which action.
+/// The actions to execute, and the steps that wait for each.
 #[derive(Default)]
 struct Plan<'a> {
     steps: Vec<Step<'a>>,
@@ -81,7 +81,7 @@ struct Run<'a> {
 }
 
 impl<'a> Run<'a> {
-    /// Goes through the steps from the first to the last again and again, as long as one may run.
+    /// Repeatedly scans the steps in order until none is ready.
     fn run(&mut self, mut plan: Plan<'a>) {
         let ready = plan.steps.iter().enumerate().filter(|(_, step)| step.waits_for == 0);
         let mut round: BinaryHeap<Reverse<usize>> = ready.map(|(at, _)| Reverse(at)).collect();
@@ -225,7 +225,7 @@ impl<'a> Run<'a> {
         offset.parse::<base::Score>().is_ok_and(|s| add_scores(s.value(), 0) >= INFINITY as i32)
     }
 
-    /// Name under which, and exit status with which, an operation is to fail.
+    /// The operation key and exit code of a requested failure of this operation.
     fn wanted_failure(&mut self, rsc: &str, outcome: &Outcome) -> Option<(String, i32)> {
         let matches = |spec: &str, name: &str| {
             let start = format!("{name}_{}_{}@{}=", outcome.task, outcome.interval_ms, outcome.node);

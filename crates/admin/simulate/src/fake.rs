@@ -1,27 +1,28 @@
-//! A CIB of one's own, into which made-up events are written.
+//! A private CIB into which simulated events are written.
 
 use std::collections::{BTreeMap, HashMap};
 
 use base::leading_int;
+use cib_model::nvset::{self, NvPair, SetKind};
 use cib_model::text::{Str, op_key, parse_int};
 use scheduler::digest;
 use xml::{Document, Element, NodeId};
 
 use crate::record::Record;
 
-/// Who is recorded as the origin of made-up entries.
+/// The origin that is recorded in simulated entries.
 const ORIGIN: &str = "crm_simulate";
 
-/// The same for nodes that were fenced: the name of the reference's function.
+/// The origin for fenced nodes: the name of upstream's function.
 const FENCING: &str = "simulate_fencing_action";
 
 /// The set of cluster options that tools write to.
 const OPTIONS: &str = "cib-bootstrap-options";
 
-/// UUID of transitions that nobody computed.
+/// The transition UUID of injected results.
 const FAKE_TRANSITION: &str = "xxxxxxxx-xxxx-xxxx-xxxx-xxxxxxxxxxxx";
 
-/// Exit status of a monitor that finds nothing.
+/// The exit code of a monitor that finds the resource stopped.
 const NOT_RUNNING: i32 = 7;
 
 /// Agent of a resource.
@@ -32,7 +33,7 @@ pub struct Agent {
     pub kind: Option<String>,
 }
 
-/// A made-up result of an operation.
+/// A simulated operation result.
 #[derive(Debug, Clone, Default)]
 pub struct Outcome {
     pub rsc: String,
@@ -41,7 +42,7 @@ pub struct Outcome {
     pub node: String,
     pub exit: i32,
     pub target: i32,
-    /// Only results that were asked for say why they are there.
+    /// The exit reason. Only injected results have one.
     pub reason: &'static str,
     /// Seconds since 1970.
     pub when_s: i64,
@@ -52,13 +53,13 @@ pub struct Outcome {
 #[derive(Debug, Clone)]
 pub struct Fake {
     pub doc: Document,
-    /// Nodes that are touched become cluster nodes, as in the reference once a node was brought up.
+    /// Whether referenced nodes are added to the configuration. Upstream does that once a node has been brought up.
     pub adds_nodes: bool,
-    /// Something was changed since the version was last counted.
+    /// Whether anything has changed since the version was last incremented.
     changed: bool,
-    /// Histories of the nodes' states that were asked for, by resource.
+    /// A cache of resource histories, by node state and resource.
     histories: HashMap<NodeId, HashMap<String, NodeId>>,
-    /// Histories of which a node's state has a second one: list, first one, later one.
+    /// Duplicate histories in a node state: the list, the first history and the later one.
     duplicates: Vec<(NodeId, NodeId, NodeId)>,
 }
 
@@ -80,7 +81,7 @@ fn duplicates(doc: &Document) -> Vec<(NodeId, NodeId, NodeId)> {
     out
 }
 
-/// Makes a text an XML id: dots for what must not be in one, an underscore for what must not come first.
+/// Makes a valid XML id: invalid characters become dots, and an invalid first character an underscore.
 fn xml_id(text: &str) -> String {
     let fits = |at: usize, c: char| {
         let anywhere = c.is_alphabetic() || matches!(c, '_' | ':');
@@ -101,8 +102,8 @@ impl Fake {
         }
     }
 
-    /// Counts the changes so far as one update of the CIB, if there are any: the reference writes each of
-    /// its changes to a file through the CIB manager's code.
+    /// Counts the changes so far, if any, as one CIB update. Upstream passes each change to a file through the CIB manager's
+    /// code.
     pub fn commit(&mut self) {
         if std::mem::take(&mut self.changed) {
             self.raise("num_updates");
@@ -141,7 +142,7 @@ impl Fake {
         self.doc.child(parent, name).unwrap_or_else(|| self.doc.append(parent, name))
     }
 
-    /// State of a node; made up if there is none. Pacemaker Remote nodes have their names as ids.
+    /// The state of a node, created if missing. The id of a Pacemaker Remote node is its name.
     pub fn node_state(&mut self, name: &str, id: Option<&str>) -> NodeId {
         if self.adds_nodes {
             self.add_node(name);
@@ -183,7 +184,7 @@ impl Fake {
         node.and_then(|n| n.attr("id")).unwrap_or(name).to_string()
     }
 
-    /// Says what a node is in the ring, to the manager, and among the joined ones; and who says so.
+    /// Sets a node's cluster membership, controller membership and join state, and the origin of the update.
     fn set_state(&mut self, name: &str, [member, crmd, join]: [&str; 3], origin: &str) -> NodeId {
         let state = self.node_state(name, None);
         for (attr, value) in [
@@ -198,19 +199,19 @@ impl Fake {
         state
     }
 
-    /// Says that a node joined.
+    /// Records that a node has joined.
     pub fn bring_up(&mut self, name: &str) {
         self.set_state(name, ["true", "online", "member"], ORIGIN);
         self.commit();
     }
 
-    /// Says that a node is no member any more, though nobody expected that.
+    /// Records that a node has left unexpectedly.
     pub fn fail(&mut self, name: &str) {
         self.set_state(name, ["false", "online", "member"], ORIGIN);
         self.commit();
     }
 
-    /// Says that a node left, and forgets what ran there.
+    /// Records that a node has shut down, and deletes its resource history.
     pub fn take_down(&mut self, name: &str) {
         self.forget(name, ORIGIN);
     }
@@ -233,7 +234,7 @@ impl Fake {
         }
     }
 
-    /// History of a resource on a node; made up if there is none.
+    /// The history of a resource on a node, created if missing.
     pub fn history(&mut self, state: NodeId, rsc: &str, config_id: &str, agent: &Agent) -> Option<NodeId> {
         let doc = &self.doc;
         let known = self.histories.entry(state).or_insert_with(|| {
@@ -271,7 +272,7 @@ impl Fake {
         };
         let param = |name: &str| outcome.params.get(name).map_or("", |v| &**v);
         let failed = outcome.exit != outcome.target && task != "notify";
-        // As in the reference, migrations and what went well have none.
+        // As in upstream, migrations and successful operations have none.
         let key = op_key(&outcome.rsc, task, outcome.interval_ms);
         let ids = match task {
             "notify" => {
@@ -290,7 +291,7 @@ impl Fake {
         let calls =
             self.doc.element(history).children().filter_map(|op| op.attr("call-id").and_then(parse_int));
         let call = calls.max().unwrap_or(0).max(0).saturating_add(1);
-        // With a duplicate the reference finds neither, and starts to count anew.
+        // With a duplicate, upstream finds neither history and restarts the call ids.
         let call = if self.duplicates.iter().any(|(_, first, _)| *first == history) { 1 } else { call };
         for id in ids {
             let known =
@@ -300,8 +301,7 @@ impl Fake {
         }
     }
 
-    /// As in the reference, which writes back the whole state of a node: what a later duplicate of a
-    /// history says ends up in the first one.
+    /// Merges a duplicate history into the first one. Upstream has this effect because it writes back the whole node state.
     fn merge_duplicates(&mut self, changed: NodeId) {
         let list = self.doc.parent(changed);
         for (_, first, later) in self.duplicates.clone().into_iter().filter(|(at, ..)| list == Some(*at)) {
@@ -368,7 +368,7 @@ impl Fake {
         }
     }
 
-    /// Counts a failure; returns the attributes that were set.
+    /// Increments the fail count. Returns the attributes that were set.
     pub fn count_failure(
         &mut self,
         state: NodeId,
@@ -393,7 +393,7 @@ impl Fake {
 
     /// Reports on attributes that were set.
     pub fn attribute_records(&self, state: NodeId, set: &[(String, String)]) -> Vec<Record> {
-        // The reference names the path within its own copy of the element.
+        // Upstream prints the path within its own copy of the element.
         let (id, path) = (self.doc.attr(state, "id").unwrap_or(""), "/node_state");
         let record = |(name, value): &(String, String)| {
             let text = format!("Injecting attribute {name}={value} into {path} '{id}'");
@@ -409,7 +409,7 @@ impl Fake {
         if self.doc.attr(attrs, "id").is_none() {
             self.doc.set_attr(attrs, "id", &id);
         }
-        let block = self.entry(attrs, "instance_attributes");
+        let block = self.entry(attrs, SetKind::Instance.element());
         if self.doc.attr(block, "id").is_none() {
             self.doc.set_attr(block, "id", &id);
         }
@@ -417,8 +417,9 @@ impl Fake {
         let pair_id = xml_id(&format!("{block_id}-{name}"));
         let pairs = self.doc.element(block).children();
         let known = pairs.filter(|e| e.attr("id") == Some(&pair_id)).last().map(Element::id);
-        let pair = known
-            .unwrap_or_else(|| self.doc.append_with(block, "nvpair", &[("id", &pair_id), ("name", name)]));
+        let pair = known.unwrap_or_else(|| {
+            self.doc.append_with(block, NvPair::ELEMENT, &[("id", &pair_id), ("name", name)])
+        });
         self.doc.set_attr(pair, "value", value);
     }
 
@@ -436,16 +437,16 @@ impl Fake {
     pub fn set_option(&mut self, name: &str, value: &str) {
         let configuration = self.section("configuration");
         let config = self.entry(configuration, "crm_config");
-        let pairs = self.doc.element(config).descendants();
         let known =
-            pairs.filter(|e| e.name() == "nvpair").find(|e| e.attr("name") == Some(name)).map(Element::id);
+            nvset::pairs_below(self.doc.element(config)).find(|pair| pair.is_named(name)).map(NvPair::node);
         let pair = known.unwrap_or_else(|| {
-            let sets = self.doc.element(config).children_named("cluster_property_set");
+            let sets = self.doc.element(config).children_named(SetKind::ClusterProperties.element());
             let known = sets.filter(|set| set.attr("id") == Some(OPTIONS)).map(Element::id).next();
-            let set = known
-                .unwrap_or_else(|| self.doc.append_with(config, "cluster_property_set", &[("id", OPTIONS)]));
+            let set = known.unwrap_or_else(|| {
+                self.doc.append_with(config, SetKind::ClusterProperties.element(), &[("id", OPTIONS)])
+            });
             let id = format!("{OPTIONS}-{name}");
-            self.doc.append_with(set, "nvpair", &[("id", &id), ("name", name)])
+            self.doc.append_with(set, NvPair::ELEMENT, &[("id", &id), ("name", name)])
         });
         self.set(pair, "value", value);
         self.commit_configuration();

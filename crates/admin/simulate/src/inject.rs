@@ -23,7 +23,7 @@ pub struct Injections {
 }
 
 impl Injections {
-    /// Whether anything is to be changed. As in the reference, the quorum alone does not count.
+    /// Whether anything is to be changed. As in upstream, quorum alone does not count.
     pub fn any(&self) -> bool {
         let lists = [
             &self.node_up,
@@ -38,7 +38,7 @@ impl Injections {
         self.watchdog.is_some() || lists.iter().any(|l| !l.is_empty())
     }
 
-    /// Makes the changes; returns what was done, and complaints.
+    /// Applies the changes. Returns their descriptions, and any errors.
     pub fn apply(&self, cib: &mut Fake, cluster: &Cluster, when_s: i64) -> (Vec<Record>, Vec<String>) {
         cib.adds_nodes = !self.node_up.is_empty();
         let (mut out, mut errors) = (self.apply_options(cib), Vec::new());

@@ -1,11 +1,11 @@
-//! crm_simulate: what-if runs over the scheduler.
+//! Runs the scheduler on a copy of the CIB: `crm_simulate`, `relevo why`, `relevo what-if` and `relevo failover-time`.
 
 mod cli;
 pub mod execute;
 pub mod fake;
 pub mod inject;
 mod profile;
-mod question;
+mod query;
 pub mod record;
 pub mod render;
 pub mod sim;

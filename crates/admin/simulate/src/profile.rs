@@ -1,4 +1,4 @@
-//! Timing of decisions over a directory of CIBs.
+//! Times the scheduler on a directory of CIBs.
 
 use crate::record::{Part, Record};
 use crate::render;
@@ -10,8 +10,8 @@ use std::sync::Arc;
 use std::time::Instant;
 use xml::Document;
 
-/// Decides on every `.xml` file of a directory, each as often as asked for; returns the timings, each after
-/// the scores and utilization of its decisions, and what is wrong with files that are left out.
+/// Schedules every `.xml` file of a directory `repeat` times. Returns the timings, each preceded by its scores and
+/// utilization, and the errors of skipped files.
 ///
 /// # Errors
 /// When the directory cannot be read.
@@ -38,7 +38,7 @@ pub fn profile(dir: &Path, repeat: u32, request: &Request) -> std::io::Result<(P
             Err(error) => errors.push(format!("{name}: {error}")),
         }
     }
-    // As in a run, a quiet list of scores is lines only; XML keeps its element.
+    // As in a normal run, quiet scores are bare lines in text, but keep their element in XML.
     let part = match request.quiet && request.scores && !request.xml {
         true => Part::Bare(records),
         false => Part::List { title: "Timings", element: "timings", records },
@@ -51,7 +51,7 @@ fn record(name: &str, seconds: f64) -> Record {
     Record::new("timing", text, &[("file", name), ("duration", &format!("{seconds:.6}"))])
 }
 
-/// What the decisions on a file have to say.
+/// The output of scheduling one file.
 fn decide(file: &Path, repeat: u32, request: &Request) -> Result<Vec<Record>, String> {
     let bytes = sys::file::read_input(file).map_err(|e| e.to_string())?;
     let mut cib = Document::parse_bytes(&bytes).map_err(|e| e.to_string())?;
@@ -95,7 +95,7 @@ mod tests {
       <status><node_state id="1" uname="n1" in_ccm="true" crmd="online" join="member" expected="member"/></status>
     </cib>"#;
 
-    /// What the reference prints, but for the seconds.
+    /// Upstream's output, apart from the times.
     const LISTED: &str = "\
 Timings:
 Setting effective cluster time: 2020-01-01

@@ -6,12 +6,12 @@ use xml::{Document, NodeId};
 /// One thing that was found or done.
 #[derive(Debug, Clone, Default)]
 pub struct Record {
-    /// For people.
+    /// The text form.
     pub text: String,
     /// Name of the element, empty if XML leaves it out.
     pub element: &'static str,
     pub attrs: Vec<(&'static str, String)>,
-    /// Elements inside, each with its text.
+    /// Child elements, each with its text.
     pub inside: Vec<(String, String)>,
 }
 
@@ -32,7 +32,7 @@ impl Record {
 pub enum Part {
     /// A line by itself; text only.
     Notice(Item),
-    /// The same, but no empty line follows it.
+    /// Like `Notice`, without an empty line after it.
     Aside(Item),
     /// A list of records.
     List { title: &'static str, element: &'static str, records: Vec<Record> },
@@ -43,7 +43,7 @@ pub enum Part {
 }
 
 impl Part {
-    /// The element that XML has for it, if it is one.
+    /// The name of its XML element, if it has one.
     pub fn element(&self) -> &'static str {
         match self {
             Part::List { element, .. } | Part::Status { element, .. } => element,
@@ -57,7 +57,7 @@ impl Part {
 pub fn text(parts: &[Part]) -> Vec<Item> {
     let (mut out, mut spaced) = (Vec::new(), false);
     for part in parts {
-        // Notices among records stand at the margin.
+        // Notices among records are not indented.
         let line = |r: &Record| match r.element {
             "" => Item::Raw(r.text.clone()),
             _ => Item::line(&*r.text),

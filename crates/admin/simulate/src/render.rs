@@ -1,4 +1,4 @@
-//! Scores, utilization and drawings of the graph, in the reference's layout.
+//! Scores, utilization and the dot graph, in upstream's layout.
 
 use std::fmt::Write;
 
@@ -36,7 +36,7 @@ pub fn record(of: &Line) -> Record {
     }
 }
 
-/// Amounts whose names can be names of elements.
+/// The amounts whose names are valid element names.
 fn amounts(values: &[(Str, Str)]) -> Vec<(String, String)> {
     let starts = |c: char| c.is_alphabetic() || c == '_';
     let goes_on = |c: char| c.is_alphanumeric() || matches!(c, '_' | '-' | '.');
@@ -72,7 +72,7 @@ pub fn line(line: &Line) -> String {
     }
 }
 
-/// The transition as a drawing for Graphviz. `all`: optional actions as well; `verbose`: with ids.
+/// The transition as a Graphviz graph. `all` includes optional actions, and `verbose` their ids.
 pub fn dot(cluster: &Cluster, all: bool, verbose: bool) -> String {
     let label = |action: ActIx| match verbose {
         true => format!("{} ({})", cluster.action_label(action), cluster.action_number(action)),

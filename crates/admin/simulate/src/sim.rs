@@ -1,4 +1,4 @@
-//! One what-if run: status, changes, decision, pretended execution, status again.
+//! One simulation: show the status, inject changes, schedule, execute the transition, and show the status again.
 
 use std::sync::Arc;
 
@@ -21,18 +21,18 @@ const NOT_VALIDATED: &str = "Schema validation of configuration is disabled (sup
 /// What to do in a run.
 #[derive(Debug, Clone, Default)]
 pub struct Request {
-    /// Time to pretend, as the user wrote it.
+    /// The simulated time, as the user wrote it.
     pub date: Option<String>,
     /// The real time, in seconds since 1970 UTC.
     pub now_s: i64,
-    /// Zone of times without one, and in which times are shown.
+    /// The zone for times that name none, and for display.
     pub zone: Zone,
     pub injections: Injections,
     /// Operations that fail when executed.
     pub op_fail: Vec<String>,
-    /// Decide.
+    /// Run the scheduler.
     pub process: bool,
-    /// Decide and execute.
+    /// Run the scheduler and execute the transition.
     pub simulate: bool,
     pub scores: bool,
     pub utilization: bool,
@@ -67,13 +67,14 @@ pub struct Run {
     pub input: Option<Arc<Document>>,
     /// The input after the execution.
     pub output: Option<Arc<Document>>,
-    /// The decision, if one was asked for.
+    /// The scheduler's result, if it was run.
     pub decided: Option<(Cluster, Graph)>,
     /// The transition could be executed (true if it was not tried).
     pub complete: bool,
 }
 
-/// The effective time, and how to announce it. Rules look at a date in the zone that it names, or the one of today.
+/// The effective time, and the notice that announces it. Rules evaluate a date in the zone that it names, or else in the
+/// current one.
 fn effective_time(cib: &Document, request: &Request) -> (Moment, Option<String>) {
     let at = |epoch_s: i64| Moment { epoch_s, zone: request.zone };
     let now = at(request.now_s);
@@ -132,10 +133,10 @@ fn status(cluster: &mut Cluster, revised: bool, request: &Request) -> Part {
     Part::Status { title, element, items, xml }
 }
 
-/// Runs.
+/// Runs a simulation.
 ///
 /// # Errors
-/// When the input is no CIB, or one that is too new.
+/// If the input is not a CIB, or is too new.
 pub fn run(cib: &Document, request: &Request) -> Result<Run, scheduler::Error> {
     scheduler::check_input(cib)?;
     run_shared(Arc::new(cib.clone()), request)
@@ -212,7 +213,7 @@ impl Run {
         }
     }
 
-    /// What was noticed while the status was read.
+    /// The messages from unpacking the status.
     fn notices(&mut self, cluster: &mut Cluster, request: &Request) {
         let (notices, rest): (Vec<Line>, Vec<Line>) =
             std::mem::take(&mut cluster.lines).into_iter().partition(|line| matches!(line, Line::Info(_)));
@@ -247,7 +248,7 @@ impl Run {
         if let Some((title, element)) = list {
             let shown = cluster.lines.iter().filter(|line| !request.quiet || !matches!(line, Line::Info(_)));
             let records = shown.map(render::record).collect();
-            // Only with scores, as in the reference, does a quiet list do without title.
+            // As in upstream, a quiet list omits its title only when scores are shown.
             self.parts.push(match request.quiet && request.scores {
                 true => Part::Bare(records),
                 false => Part::List { title, element, records },
@@ -276,7 +277,7 @@ impl Run {
         self.parts.push(Part::List { title: "Executing Cluster Transition", element: "transition", records });
         let (opts, date) = options(&output, request);
         self.announce(request, date.as_ref());
-        // The reference has forgotten by now where its input came from.
+        // At this point upstream no longer knows where its input came from.
         let opts = Options { sanitized: false, ..opts };
         let mut after = Cluster::unpack_shared(output, &opts);
         self.notices(&mut after, request);

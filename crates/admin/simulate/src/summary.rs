@@ -8,7 +8,7 @@ use crate::record::Record;
 /// Width of the longest word for a change.
 const CHANGE_WIDTH: usize = 8;
 
-/// Least width of names, and of what happens to them.
+/// The minimum width of the name and action columns.
 const LEAST_WIDTH: usize = 5;
 
 /// One line on a resource, before its columns are aligned.
@@ -28,7 +28,7 @@ pub fn summary(cluster: &Cluster) -> Vec<Record> {
     for rsc in &cluster.top {
         Changes { cluster, out: &mut changes }.resource(*rsc);
     }
-    // As the reference counts: each name that does not fit makes room for itself and two more.
+    // Upstream's rule: a name that does not fit widens the column to its length plus two.
     let ids =
         changes.iter().map(|c| c.rsc.len()).fold(LEAST_WIDTH, |w, len| if len > w { len + 2 } else { w });
     let details = changes.iter().map(|c| c.details.len()).fold(LEAST_WIDTH, usize::max);
@@ -58,7 +58,7 @@ fn node_line(cluster: &Cluster, action: ActIx) -> Option<Record> {
         Some(launcher) => format!("{} (resource: {})", cluster.node_name(node), cluster.rscs[launcher].id),
         None => cluster.node_name(node).to_string(),
     };
-    // As in the reference, what has no reason is not listed.
+    // As in upstream, an action without a reason is not listed.
     let reason = a.reason()?;
     let attrs = [("task", task.as_str()), ("node", &name), ("reason", reason)];
     Some(Record::new("node_action", format!("{task} {name} '{reason}'"), &attrs))
@@ -220,7 +220,7 @@ impl Changes<'_> {
         self.out.push(Change { what, rsc, details, reason, attrs });
     }
 
-    /// Places and roles, for people and as attributes.
+    /// Nodes and roles, as text and as XML attributes.
     fn details(&self, at: Move) -> (String, Vec<(&'static str, String)>) {
         let r = &self.cluster.rscs[at.rsc];
         let role = if at.from.is_some() && r.role == Role::Stopped { Role::Started } else { r.role };

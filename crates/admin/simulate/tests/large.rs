@@ -1,4 +1,4 @@
-//! Configurations that would take minutes, or for ever, if something were walked again and again.
+//! Configurations that would take minutes, or never finish, if the scheduler repeated a traversal.
 
 use simulate::sim::{self, Request};
 use std::fmt::Write;
@@ -48,7 +48,7 @@ fn constraint(kind: &str, first: usize, then: usize) -> String {
     }
 }
 
-/// Starts in the decision, and the work spent on walks along colocations.
+/// The number of scheduled starts, and the work spent on traversing colocations.
 fn decide(doc: &Document) -> (usize, u64) {
     let request = Request { process: true, quiet: true, now_s: 1_785_000_000, ..Request::default() };
     let run = sim::run(doc, &request).expect("a CIB");

@@ -1,10 +1,10 @@
-//! Configurations that contradict themselves, name what is not there or say absurd things: the decision
-//! is the one that Pacemaker 3.0.2 was seen to make, or they are refused.
+//! Configurations that are contradictory, absurd, or refer to missing objects. The result must be the one observed with
+//! Pacemaker 3.0.2, or a refusal.
 
 use simulate::sim::{self, Request};
 use xml::Document;
 
-/// Resources of the most that a cluster is asked to have here.
+/// The number of resources in the largest test cluster.
 const MANY: usize = 100_000;
 
 fn primitive(id: &str) -> String {
@@ -53,7 +53,7 @@ fn starts(text: &str) -> String {
 /// As if there were no constraint at all.
 const FREE: &str = "r0@n1 r1@n2 r2@n1 r3@n2";
 
-/// A request to fence a node is a yes or a time; a number that does not fit is neither.
+/// A fencing request is a boolean or a timestamp; a number that overflows is neither.
 #[test]
 fn a_node_is_fenced_for_a_number_that_fits() {
     for (value, expected) in [("1", true), ("yes", true), ("0", false), ("99999999999999999999", false)] {
@@ -143,7 +143,7 @@ fn absurd_scores_are_numbers_or_nothing() {
     }
 }
 
-/// The addresses of three replicas: what is no address has no next one, and the third begins again.
+/// The addresses of three replicas: an invalid address has no successor, and the third replica starts over.
 #[test]
 fn ranges_that_are_no_addresses_are_counted_on_as_c_does() {
     for (start, addresses) in [
@@ -199,8 +199,7 @@ fn what_is_no_xml_or_grows_when_read_is_refused() {
     assert!(Document::parse_bytes(whole.replace("r3", "r\0").as_bytes()).is_err());
 }
 
-/// The history of a clone's member names an instance that is only made later, and by then the name is that of a
-/// removed resource as well.
+/// The history of a clone member names an instance that is created only later, when a removed resource has that name too.
 #[test]
 fn a_clone_comes_before_what_only_the_history_knows() {
     let state = |node: usize, entries: &[(&str, &str)]| {
@@ -234,7 +233,7 @@ fn a_clone_comes_before_what_only_the_history_knows() {
     let (cluster, _) = run.decided.unwrap_or_else(|| panic!("no decision"));
     let is_there =
         |rsc: &&scheduler::Resource| rsc.active_nodes.iter().any(|n| cluster.node_name(*n) == "n4");
-    // With whether it is part of another one.
+    // Each id, and whether the resource has a parent.
     let there: Vec<(&str, bool)> =
         cluster.rscs.iter().filter(is_there).map(|rsc| (&*rsc.id, rsc.parent.is_some())).collect();
     assert_eq!(there, [("c", false), ("g:3", true), ("b:3", true)]);

@@ -1,5 +1,5 @@
-//! A bundle that has fewer replicas than are running: what runs in a removed one is a resource by itself, on each
-//! guest node (Pacemaker 3.0.2 shows the two lines below for this input).
+//! A bundle with fewer replicas than are running. The resource in a removed replica is shown separately on each guest node;
+//! Pacemaker 3.0.2 prints the two lines below for this input.
 
 #![allow(clippy::unwrap_used, reason = "a test says what it expects by panicking")]
 

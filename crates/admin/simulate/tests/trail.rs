@@ -1,5 +1,5 @@
-//! The trail accounts for every score: over all cases of the regression suite, for each resource and
-//! node, the steps are a chain that ends at the score which the decision was made with.
+//! The score trail accounts for every score. In all cases of the regression suite, the steps for each resource and node form
+//! a chain that ends at the final score.
 
 use std::collections::HashMap;
 use std::fs;

@@ -1,7 +1,7 @@
-//! `relevo what-if` tells what the cluster would do, and changes nothing.
+//! `relevo what-if` predicts what the cluster would do, and changes nothing.
 
 use cib_model::iso8601::Zone;
-use simulate::what_if::{Change, Foreseen, Kind, Supposed, Trial, at_rest, foresee};
+use simulate::what_if::{Change, Kind, Prediction, Scenario, Trial, at_rest, predict};
 use xml::Document;
 
 const NOW_S: i64 = 1_785_000_000;
@@ -17,7 +17,7 @@ fn resource(id: &str, inside: &str) -> String {
     )
 }
 
-/// What the history of a node says of a resource that runs there, or does not.
+/// A node's history of a running or stopped resource.
 fn history(id: &str, runs: bool) -> String {
     let result = |key: &str, task: &str, interval: u32, call: u32, code: u32| {
         format!(
@@ -67,21 +67,21 @@ fn cluster(options: &str, web: &str, more: &str, constraints: &str, has_gamma: b
     Document::parse(&text).expect("well-formed")
 }
 
-fn lost(keeps_quorum: bool) -> Supposed {
-    Supposed { lost: vec!["alpha".into()], keeps_quorum, failed: Vec::new() }
+fn lost(keeps_quorum: bool) -> Scenario {
+    Scenario { lost: vec!["alpha".into()], keeps_quorum, failed: Vec::new() }
 }
 
-fn fails(resource: &str) -> Supposed {
-    Supposed { failed: vec![resource.into()], ..Supposed::default() }
+fn fails(resource: &str) -> Scenario {
+    Scenario { failed: vec![resource.into()], ..Scenario::default() }
 }
 
-fn ask(cib: Document, supposed: &Supposed) -> Result<Foreseen, String> {
+fn ask(cib: Document, scenario: &Scenario) -> Result<Prediction, simulate::what_if::Error> {
     let before = at_rest(cib, NOW_S, Zone::Fixed(0))?;
-    foresee(&before, before.clone(), supposed, NOW_S, Zone::Fixed(0))
+    predict(&before, before.clone(), scenario, NOW_S, Zone::Fixed(0))
 }
 
 /// What happens to a resource: kind, from and to.
-fn of(found: &Foreseen, resource: &str) -> Vec<(Kind, String, String)> {
+fn of(found: &Prediction, resource: &str) -> Vec<(Kind, String, String)> {
     let own = found.changes.iter().filter(|change| change.resource == resource);
     own.map(|Change { kind, from, to, .. }| (*kind, from.join(" "), to.join(" "))).collect()
 }
@@ -115,7 +115,7 @@ fn without_quorum_nothing_starts() {
     assert_eq!(of(&found, "web"), [(Kind::Stop, "alpha".into(), String::new())]);
 }
 
-/// The stop of `db` waits in vain for that of `web`, whose node nobody may fence.
+/// The stop of `db` waits for that of `web`, whose node cannot be fenced.
 #[test]
 fn without_quorum_also_that_stops_which_waits_for_the_lost_node() {
     let rules =
@@ -134,11 +134,11 @@ fn what_is_not_managed_is_neither_stopped_nor_recovered() {
     let unmanaged =
         r#"<meta_attributes id="m"><nvpair id="m-m" name="is-managed" value="false"/></meta_attributes>"#;
     let cib = cluster(UNFENCED, unmanaged, "", "", false);
-    assert!(ask(cib.clone(), &fails("web")).unwrap_err().contains("web is not managed"));
+    assert!(ask(cib.clone(), &fails("web")).unwrap_err().to_string().contains("web is not managed"));
     let mut trial = Trial::new(cib, NOW_S, Zone::Fixed(0)).unwrap();
     trial.leave(vec!["alpha".into()], true).unwrap();
     let left = "web is not managed: it goes on running on alpha, and nobody watches it.";
-    assert_eq!(trial.finish(Supposed::default()).unwrap().lines(), ["db moves from alpha to beta.", left]);
+    assert_eq!(trial.finish(Scenario::default()).unwrap().lines(), ["db moves from alpha to beta.", left]);
 }
 
 #[test]
@@ -154,10 +154,10 @@ fn a_failure_restarts_a_resource_until_its_threshold_sends_it_away() {
 #[test]
 fn what_is_not_there_is_named_with_the_nearest() {
     let error = ask(cluster("", "", "", "", false), &fails("wbe")).unwrap_err();
-    assert!(error.contains("there is no resource 'wbe' (did you mean 'web'?)"), "{error}");
-    let supposed = Supposed { lost: vec!["alpa".into()], ..Supposed::default() };
-    let error = ask(cluster("", "", "", "", false), &supposed).unwrap_err();
-    assert!(error.contains("there is no node 'alpa' (did you mean 'alpha'?)"), "{error}");
+    assert!(error.to_string().contains("there is no resource 'wbe' (did you mean 'web'?)"), "{error}");
+    let scenario = Scenario { lost: vec!["alpa".into()], ..Scenario::default() };
+    let error = ask(cluster("", "", "", "", false), &scenario).unwrap_err();
+    assert!(error.to_string().contains("there is no node 'alpa' (did you mean 'alpha'?)"), "{error}");
 }
 
 #[test]
@@ -175,14 +175,14 @@ fn a_new_resource_that_cannot_start_is_told() {
     let before = at_rest(cluster("", "", "", "", false), NOW_S, Zone::Fixed(0)).unwrap();
     let more = resource("new", "");
     let after = at_rest(cluster("", "", &more, "", false), NOW_S, Zone::Fixed(0)).unwrap();
-    let found = foresee(&before, after, &Supposed::default(), NOW_S, Zone::Fixed(0)).unwrap();
+    let found = predict(&before, after, &Scenario::default(), NOW_S, Zone::Fixed(0)).unwrap();
     assert_eq!(of(&found, "new"), [(Kind::Nowhere, String::new(), String::new())]);
     let obstacle =
         found.changes.iter().find(|change| change.resource == "new").and_then(|c| c.obstacle.as_ref());
     assert_eq!(obstacle.map(|reason| reason.cause.as_str()), Some("no-fencing"));
 }
 
-/// Nobody fences alpha then, so the others go on believing that it runs there.
+/// alpha cannot be fenced, so the other nodes still consider the resource active there.
 #[test]
 fn what_is_lost_with_its_node_and_the_quorum_runs_nowhere() {
     let found = ask(cluster("", "", FENCED, "", true), &lost(false)).expect("an answer");

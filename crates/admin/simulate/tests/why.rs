@@ -1,4 +1,4 @@
-//! `relevo why` names the cause that really decided, and the command that takes it away.
+//! `relevo why` names the deciding cause, and the command that removes it.
 
 use scheduler::{Decision, Options, schedule};
 use scheduler_tests::suite;
@@ -214,7 +214,7 @@ fn nodes_that_cannot_be_used_say_why() {
     assert_eq!(answer.wanted_on.as_deref(), Some("beta"));
 }
 
-/// A fence device may not run on the node that it is for: when the other one is down, the constraint is no mistake.
+/// A fence device is banned from its own target. When the other node is down, that constraint is not the problem.
 #[test]
 fn a_node_that_is_away_is_the_reason_not_the_rule_that_needs_it() {
     let standby =
@@ -249,7 +249,7 @@ fn what_stops_the_whole_resource_comes_first() {
     let unsafe_cluster = r#"<nvpair id="o-s2" name="stonith-enabled" value="true"/>"#;
     let plain = decide(&PLAIN);
     assert!(explain(&plain, "web").is_some_and(|a| a[0].reasons.is_empty()));
-    // Of two values of an option the first counts, so fencing stays off here and nothing is wrong.
+    // The first of two values counts, so fencing stays disabled here and nothing is wrong.
     assert!(web(&Setup { options: unsafe_cluster, ..PLAIN }).reasons.is_empty());
 }
 
@@ -331,7 +331,7 @@ fn in_a_group_each_names_the_one_before_it_and_who_is_switched_off() {
     assert_eq!(of("c").remedy.as_ref().map(ToString::to_string).as_deref(), Some("relevo why b"));
 }
 
-/// The agent was asked on beta only; what it said there holds for alpha, too, which is named first.
+/// The agent ran on beta only. Its exit reason also applies to alpha, which is listed first.
 #[test]
 fn what_is_wrong_everywhere_is_told_in_the_agents_words() {
     let operation = r#"<lrm_resource id="web" type="Dummy" class="ocf" provider="pacemaker"><lrm_rsc_op id="web_last_0"
@@ -428,8 +428,8 @@ fn about_clone(meta: &[(&str, &str)], states: [(&str, &str); 3], constraints: &s
         &Options { now_s: 1_785_000_000, trail: true, ..Options::default() },
     );
     let decision = decision.expect("a decision");
-    let is_made_up = |answer: &Answer| answer.reasons.iter().any(|reason| reason.cause == "removed");
-    assert!(!explain_all(&decision).iter().any(is_made_up), "all of it is configured");
+    let is_placeholder = |answer: &Answer| answer.reasons.iter().any(|reason| reason.cause == "removed");
+    assert!(!explain_all(&decision).iter().any(is_placeholder), "all of it is configured");
     simulate::why::displaced(&decision).map(|one| format!("{one}; {}", one.remedy.command())).collect()
 }
 

@@ -1,5 +1,5 @@
-//! Local time: rules look at the effective time in the zone of its date, times are shown as the clock on the wall
-//! showed them. The answers are Pacemaker 3.0.2's in `Europe/Madrid`.
+//! Local time: rules evaluate the effective time in the zone of its date, and times are shown as wall-clock times. The
+//! expected results are from Pacemaker 3.0.2 in `Europe/Madrid`.
 
 use cib_model::iso8601::Zone;
 use simulate::sim::{self, Request};
@@ -67,7 +67,7 @@ fn rules_look_at_a_date_in_its_own_zone() {
     assert!(!at_noon(Some("2024-07-15 15:30:00 +05:00"), NOW_S));
     assert!(at_noon(Some("2024-07-15 12:30:00Z"), NOW_S));
     assert!(!at_noon(Some("2024-07-15 10:30:00Z"), NOW_S));
-    // Without a zone: that of now.
+    // Without a zone, the current one applies.
     assert!(at_noon(Some("2024-07-15 12:30:00"), NOW_S));
     assert!(!at_noon(Some("2024-07-15 11:30:00"), NOW_S));
 }

@@ -1,9 +1,9 @@
-//! Constraints, taken apart so that a sentence can be made of them in any language.
+//! Constraints as structured values, from which a sentence can be built in any language.
 
 use serde::Serialize;
 use xml::Element;
 
-/// A resource with the role or the action that a constraint is about, which may be empty.
+/// A resource, and the role or action to which the constraint applies (may be empty).
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
 pub struct Member {
     pub id: String,
@@ -32,11 +32,11 @@ pub enum Kind {
         ticket: String,
         loss_policy: String,
     },
-    /// Several resources at once; what is wanted of them is the element's name.
+    /// A constraint on resource sets. `of` is the kind of constraint.
     Sets {
         of: String,
         sets: Vec<Vec<String>>,
-        /// Of a location, one of these two.
+        /// A location constraint has either a node or a rule.
         node: Option<String>,
         rule: Option<String>,
         ticket: Option<String>,
@@ -50,12 +50,12 @@ pub struct Constraint {
     pub kind: Kind,
     /// As it is written: a number, `INFINITY` or `-INFINITY`; empty when none is given.
     pub score: String,
-    /// A move or a ban by hand has left it.
+    /// Whether a move or ban created it.
     pub is_left_over: bool,
 }
 
 impl Constraint {
-    /// Whether it keeps something away.
+    /// Whether its score is negative.
     pub fn is_against(&self) -> bool {
         self.score.starts_with('-')
     }
@@ -99,7 +99,7 @@ fn one(element: Element<'_>) -> Option<Constraint> {
                     .into(),
             },
             node: element.attr("node").map(str::to_string),
-            rule: rule.map(in_words),
+            rule: rule.map(rule_text),
         },
         "rsc_colocation" if sets.is_empty() => Kind::Colocation {
             resource: member("rsc", "rsc-role"),
@@ -120,7 +120,7 @@ fn one(element: Element<'_>) -> Option<Constraint> {
             of: element.name().trim_start_matches("rsc_").to_string(),
             sets,
             node: element.attr("node").map(str::to_string),
-            rule: rule.map(in_words),
+            rule: rule.map(rule_text),
             ticket: element.attr("ticket").map(str::to_string),
         },
         _ => return None,
@@ -130,14 +130,14 @@ fn one(element: Element<'_>) -> Option<Constraint> {
     Some(Constraint { kind, score: score.unwrap_or_default().to_string(), is_left_over, id })
 }
 
-/// A rule as `pcs` takes it, such as `#uname eq nodo1 and date gt 2026-01-01`.
-fn in_words(rule: Element<'_>) -> String {
+/// A rule in pcs syntax, such as `#uname eq nodo1 and date gt 2026-01-01`.
+fn rule_text(rule: Element<'_>) -> String {
     let parts: Vec<String> = rule
         .children()
         .filter_map(|part| {
             let text = |name: &str| part.attr(name).unwrap_or_default();
             Some(match part.name() {
-                "rule" => format!("({})", in_words(part)),
+                "rule" => format!("({})", rule_text(part)),
                 "expression" if part.attr("value").is_none() => {
                     format!("{} {}", text("operation"), text("attribute"))
                 }

@@ -1,36 +1,36 @@
-//! What happened lately, as far as the cluster's own records tell: operations of resources, and fencing.
+//! Recent events, from the event log, the operation history and the fencing history.
 
 use cib_model::text::{parse_int, parse_transition_key};
-use event_log::{Effect, Entry, Event as Told, Formatter};
+use event_log::{Effect, Entry, Event as Logged, Formatter};
 use scheduler::Cluster;
 use serde::Serialize;
 use status::fencing::{FenceState, Known};
 use xml::Element;
 
-/// The records of a large cluster are not kept twice.
+/// Limits the size of a snapshot of a large cluster.
 const EVENTS_MAX: usize = 500;
-/// Exit status of a monitor that finds a promoted instance where one is expected.
+/// The exit code of a monitor that finds a promoted instance.
 const PROMOTED: i64 = 8;
 const NOT_RUNNING: i64 = 7;
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "lowercase", tag = "what")]
-pub enum What {
+pub enum EventKind {
     /// An operation of a resource that changed something, or failed.
     Operation {
         resource: String,
         operation: String,
         took_ms: Option<i64>,
-        /// How long a resource was away that runs again with this.
+        /// The downtime that this operation ended.
         away_ms: Option<i64>,
     },
-    /// A node was isolated, or given back its access.
+    /// A node was fenced or unfenced.
     Fencing {
         action: String,
         by: Option<String>,
         is_pending: bool,
     },
-    /// The node came, went, or was lost.
+    /// A change of membership.
     Node {
         change: Change,
         noticed_after_ms: Option<u64>,
@@ -49,7 +49,7 @@ pub enum What {
         from: Option<String>,
         to: Option<String>,
     },
-    /// Somebody has changed the configuration on this node.
+    /// The configuration was changed from this node.
     Configuration {
         user: String,
         client: String,
@@ -57,7 +57,7 @@ pub enum What {
     },
 }
 
-/// What became of a node.
+/// A change of a node's membership.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Change {
@@ -67,7 +67,7 @@ pub enum Change {
     Joined,
     Left,
     Lost,
-    /// It stood still, and the others went on.
+    /// It stalled, and the other nodes formed a ring without it.
     Stalled,
     /// Pacemaker exited unexpectedly, and the node stayed up.
     Crashed,
@@ -78,22 +78,22 @@ pub struct Event {
     pub at_s: i64,
     pub node: String,
     #[serde(flatten)]
-    pub what: What,
-    /// Why it failed; nothing when it did not.
+    pub what: EventKind,
+    /// The reason of a failure.
     pub failure: Option<String>,
 }
 
-/// What the cluster's own records tell, and the story that this node has kept: it knows more, from its beginning on.
-pub(crate) fn all(cluster: &Cluster, fencing: &Known, story: &[Entry]) -> Vec<Event> {
+/// The events in this node's event log, and older ones from the operation and fencing histories.
+pub(crate) fn all(cluster: &Cluster, fencing: &Known, log_entries: &[Entry]) -> Vec<Event> {
     let mut found = recorded(cluster, fencing);
-    if let Some(first) = story.first() {
-        let is_going_on = |event: &Event| matches!(event.what, What::Fencing { is_pending: true, .. });
+    if let Some(first) = log_entries.first() {
+        let is_going_on = |event: &Event| matches!(event.what, EventKind::Fencing { is_pending: true, .. });
         found.retain(|event| event.at_s < first.at_ms / 1_000 || is_going_on(event));
     }
     let mut formatter = Formatter::default();
     let mut kept: Vec<Event> =
-        story.iter().filter_map(|entry| of_story(entry, &formatter.track(entry))).collect();
-    // The latest first, also of those of one second.
+        log_entries.iter().filter_map(|entry| of_entry(entry, &formatter.track(entry))).collect();
+    // Newest first, even within one second.
     kept.reverse();
     kept.append(&mut found);
     kept.sort_by_key(|event| std::cmp::Reverse(event.at_s));
@@ -101,34 +101,36 @@ pub(crate) fn all(cluster: &Cluster, fencing: &Known, story: &[Entry]) -> Vec<Ev
     kept
 }
 
-fn of_story(entry: &Entry, effect: &Effect) -> Option<Event> {
+fn of_entry(entry: &Entry, effect: &Effect) -> Option<Event> {
     let of_node = |node: &String, change, noticed_after_ms| {
-        Some((node.clone(), What::Node { change, noticed_after_ms }, None))
+        Some((node.clone(), EventKind::Node { change, noticed_after_ms }, None))
     };
     let (node, what, failure) = match &entry.event {
-        Told::Started { node } => of_node(node, Change::Started, None),
-        Told::Stopped { node } => of_node(node, Change::Stopped, None),
-        Told::Joined { node } => of_node(node, Change::Joined, None),
-        Told::Left { node } => of_node(node, Change::Left, None),
-        Told::Lost { node, noticed_after_ms, .. } => of_node(node, Change::Lost, *noticed_after_ms),
-        Told::Stalled { node } => of_node(node, Change::Stalled, None),
-        Told::Crashed { node } => of_node(node, Change::Crashed, None),
-        Told::Found { resource, node, promoted } => {
-            Some((node.clone(), What::Found { resource: resource.clone(), is_promoted: *promoted }, None))
-        }
-        Told::Attribute { node, name, from, to } => Some((
+        Logged::Started { node } => of_node(node, Change::Started, None),
+        Logged::Stopped { node } => of_node(node, Change::Stopped, None),
+        Logged::Joined { node } => of_node(node, Change::Joined, None),
+        Logged::Left { node } => of_node(node, Change::Left, None),
+        Logged::Lost { node, noticed_after_ms, .. } => of_node(node, Change::Lost, *noticed_after_ms),
+        Logged::Stalled { node } => of_node(node, Change::Stalled, None),
+        Logged::Crashed { node } => of_node(node, Change::Crashed, None),
+        Logged::Found { resource, node, promoted } => Some((
             node.clone(),
-            What::Attribute { name: name.clone(), from: from.clone(), to: to.clone() },
+            EventKind::Found { resource: resource.clone(), is_promoted: *promoted },
             None,
         )),
-        Told::Quorum { has } => Some((String::new(), What::Quorum { has: *has }, None)),
-        Told::Fenced { node, action, by, failure } => {
-            let what = What::Fencing { action: action.clone(), by: Some(by.clone()), is_pending: false };
+        Logged::Attribute { node, name, from, to } => Some((
+            node.clone(),
+            EventKind::Attribute { name: name.clone(), from: from.clone(), to: to.clone() },
+            None,
+        )),
+        Logged::Quorum { has } => Some((String::new(), EventKind::Quorum { has: *has }, None)),
+        Logged::Fenced { node, action, by, failure } => {
+            let what = EventKind::Fencing { action: action.clone(), by: Some(by.clone()), is_pending: false };
             Some((node.clone(), what, failure.clone()))
         }
-        Told::Operation { resource, operation, node, took_ms, failure, .. } => {
+        Logged::Operation { resource, operation, node, took_ms, failure, .. } => {
             let operation = if effect.is_reload { "reload" } else { operation };
-            let what = What::Operation {
+            let what = EventKind::Operation {
                 resource: resource.clone(),
                 operation: operation.to_string(),
                 took_ms: i64::try_from(*took_ms).ok(),
@@ -136,11 +138,11 @@ fn of_story(entry: &Entry, effect: &Effect) -> Option<Event> {
             };
             Some((node.clone(), what, failure.clone()))
         }
-        Told::Changed { user, client, node, changes } => {
+        Logged::Changed { user, client, node, changes } => {
             let (user, client, changes) = (user.clone(), client.clone(), changes.clone());
-            Some((node.clone(), What::Configuration { user, client, changes }, None))
+            Some((node.clone(), EventKind::Configuration { user, client, changes }, None))
         }
-        Told::Unknown => None,
+        Logged::Unknown => None,
     }?;
     Some(Event { at_s: entry.at_ms / 1_000, node, what, failure })
 }
@@ -165,7 +167,7 @@ fn recorded(cluster: &Cluster, fencing: &Known) -> Vec<Event> {
                     .filter(|_| event.is_pending())
                     .map_or(event.completed.0, |wait| wait.since_s),
                 node: event.target.clone(),
-                what: What::Fencing {
+                what: EventKind::Fencing {
                     action: event.action.clone(),
                     by: event.delegate.clone(),
                     is_pending: event.is_pending(),
@@ -176,7 +178,7 @@ fn recorded(cluster: &Cluster, fencing: &Known) -> Vec<Event> {
         }));
     }
     found.sort_by_key(|event| std::cmp::Reverse(event.at_s));
-    // The last operation and the last failure may be one and the same.
+    // The last operation may also be the last failure.
     found.dedup();
     found.truncate(EVENTS_MAX);
     found
@@ -190,7 +192,7 @@ fn event(record: Element<'_>, node: &str, resource: &str) -> Option<Event> {
         .attr("transition-key")
         .and_then(parse_transition_key)
         .map_or(0, |key| i64::from(key.target_rc));
-    // Not done yet, or a monitor that only looked.
+    // Skip pending operations, and monitors that found nothing wrong.
     let is_good =
         status == 0 && (code == wanted || code == 0 || (operation == "monitor" && code == PROMOTED));
     let is_probe = operation == "monitor" && number("interval") == Some(0);
@@ -202,7 +204,7 @@ fn event(record: Element<'_>, node: &str, resource: &str) -> Option<Event> {
     Some(Event {
         at_s: number("last-rc-change").filter(|at| *at > 0)?,
         node: node.to_string(),
-        what: What::Operation {
+        what: EventKind::Operation {
             resource: resource.to_string(),
             operation: if is_probe { "probe" } else { operation }.to_string(),
             took_ms: number("exec-time"),

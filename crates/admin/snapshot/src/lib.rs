@@ -1,7 +1,7 @@
-//! The cluster as one value: what a page, a monitoring system or a script shows of it.
+//! The state of the cluster as one value, for the web UI, monitoring and scripts.
 //!
-//! [`Snapshot::new`] takes a CIB and what the CIB does not say ([`Outside`]); it asks the scheduler why something does not
-//! run. There is no text for a particular language in here but that of the parts that are asked, and nothing is decided.
+//! [`Snapshot::new`] takes a CIB and the facts that are not in it ([`Outside`]), and asks the scheduler why resources are
+//! stopped. Reasons and warnings are typed values; their `Display` is English.
 
 mod constraints;
 mod events;
@@ -16,8 +16,9 @@ mod warnings;
 use std::sync::Arc;
 
 use cib_model::iso8601::Zone;
+use cib_model::nvset::{self, NvSet, SetKind};
 pub use constraints::{Constraint, Kind, Member};
-pub use events::{Change, Event, What};
+pub use events::{Change, Event, EventKind};
 pub use missing_agents::MissingAgent;
 pub use nodes::{Link, Node, NodeKind, NodeState};
 pub use resources::{Collection, Failure, Operation, Place, Resource, State};
@@ -28,7 +29,7 @@ use status::Protection;
 pub use warnings::{LeftOver, Obstacle, Warning, WarningKind, Weight};
 use xml::{Document, Element};
 
-/// Version of the JSON form.
+/// The version of the JSON format.
 pub const SCHEMA: &str = "1";
 
 /// Everything that is shown of a cluster.
@@ -38,25 +39,25 @@ pub struct Snapshot {
     /// Version of the configuration, such as `0.12.3`.
     pub version: String,
     pub change: LastChange,
-    /// The node that leads, if one does.
+    /// The DC, if one has been elected.
     pub dc: Option<String>,
     pub has_quorum: bool,
-    /// Nothing when the engine was not asked.
+    /// `None` if Corosync was not queried.
     pub votes: Option<Votes>,
-    /// The cluster leaves everything as it is.
+    /// Whether `maintenance-mode` is set.
     pub is_maintenance: bool,
-    /// This and the next as the scheduler has them: `properties` has them as they are written, which may be `no` or `0`.
+    /// This and the next field are the effective values. `properties` has the text as written, which may be `no` or `0`.
     #[serde(skip)]
     pub is_fencing_off: bool,
-    /// Resources run only where a constraint lets them (`symmetric-cluster`).
+    /// Whether `symmetric-cluster` is false, so that resources run only where a constraint allows it.
     #[serde(skip)]
     pub is_opt_in: bool,
     pub nodes: Vec<Node>,
-    /// In the order of the configuration; what is inside of others is inside of them here too.
+    /// The top-level resources, in configuration order.
     pub resources: Vec<Resource>,
     pub constraints: Vec<Constraint>,
     pub levels: Vec<Level>,
-    /// The latest first.
+    /// Newest first.
     pub events: Vec<Event>,
     #[serde(serialize_with = "protection_json")]
     pub protection: Option<Protection>,
@@ -68,19 +69,19 @@ pub struct Snapshot {
     pub access: Access,
 }
 
-/// Votes in this part of the cluster, and how many are needed.
+/// The votes in this partition, and the number needed for quorum.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 pub struct Votes {
     pub present: u32,
     pub quorum: u32,
     pub expected: u32,
     pub highest_expected: u32,
-    /// The engine may do with fewer votes when nodes go one after the other.
+    /// Whether Corosync may lower the quorum as nodes leave one by one.
     #[serde(skip)]
     pub can_shrink: bool,
     #[serde(skip)]
     pub is_quorate: bool,
-    /// There would be votes enough, but the engine has not seen all nodes since it was started.
+    /// Whether there are enough votes, but `wait_for_all` withholds quorum.
     #[serde(skip)]
     pub waits_for_all: bool,
 }
@@ -99,7 +100,7 @@ fn protection_json<S: Serializer>(protection: &Option<Protection>, serializer: S
     protection.as_ref().map(json).serialize(serializer)
 }
 
-/// Devices that are tried together, one level after the other.
+/// A fencing level.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Level {
     pub index: String,
@@ -108,7 +109,7 @@ pub struct Level {
     pub devices: Vec<String>,
 }
 
-/// Access rules.
+/// The ACLs.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
 pub struct Access {
     pub is_enabled: bool,
@@ -129,11 +130,11 @@ pub struct Permission {
     pub id: String,
     /// `read`, `write` or `deny`.
     pub kind: String,
-    /// The XPath or the id that it is about.
+    /// The XPath or id to which it applies.
     pub about: String,
 }
 
-/// A node as the engine knows it.
+/// A node as Corosync knows it.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Host {
     pub id: String,
@@ -142,37 +143,37 @@ pub struct Host {
     pub links: Vec<Link>,
 }
 
-/// What the CIB does not say.
+/// Facts that are not in the CIB.
 #[derive(Debug, Clone, Default)]
 pub struct Outside {
     pub now_s: i64,
     pub zone: Zone,
-    /// The engine's name for the cluster, for when the CIB has none.
+    /// Corosync's cluster name, used if the CIB has none.
     pub cluster_name: String,
     pub hosts: Vec<Host>,
     pub votes: Option<Votes>,
     pub fencing: status::fencing::Known,
-    /// This node, if its cluster is not started when it boots.
+    /// The name of this node, if the cluster does not start at boot on it.
     pub stays_off: Option<String>,
-    /// What this node has kept of the cluster's story, for those who may see everything.
-    pub story: Vec<event_log::Entry>,
+    /// This node's event log. Only for users who may read the whole CIB.
+    pub log_entries: Vec<event_log::Entry>,
 }
 
-/// One reason, and all that does not run because of it.
+/// A reason, and the resources that are stopped because of it.
 #[derive(Debug)]
 pub struct Cause<'a> {
     pub reason: &'a Reason,
     pub stopped: Vec<&'a str>,
-    /// What would run if those did.
+    /// The resources that depend on those.
     pub following: Vec<&'a str>,
 }
 
 impl Snapshot {
-    /// With the version of this form, for programs, and without secrets. What has a name now keeps it; new things come
-    /// under new names.
+    /// The snapshot as JSON, with the format version and without secrets. Existing fields keep their names; new information
+    /// gets new fields.
     ///
     /// # Errors
-    /// Never for a picture: `serde_json` has to say so.
+    /// Never in practice.
     pub fn to_json(&self) -> serde_json::Result<String> {
         let mut shown = self.clone();
         resources::mask(&mut shown.resources);
@@ -186,10 +187,10 @@ impl Snapshot {
         serde_json::to_string_pretty(&all)
     }
 
-    /// Reads everything out of a CIB.
+    /// Builds the snapshot.
     ///
     /// # Errors
-    /// When the document is no CIB that this program can read.
+    /// If the document is not a supported CIB.
     pub fn new(cib: &Arc<Document>, outside: &Outside) -> Result<Snapshot, scheduler::Error> {
         let options = Options { now_s: outside.now_s, zone: outside.zone, ..Options::default() };
         scheduler::check_input(cib)?;
@@ -208,7 +209,7 @@ impl Snapshot {
                 node: text("update-origin"),
             },
             dc: cluster.dc.map(|dc| cluster.node_name(dc).to_string()),
-            // Who may read a part of the configuration only is not told.
+            // ACLs may hide `have-quorum`.
             has_quorum: (cluster.config.quorate || root.attr("have-quorum").is_none())
                 && outside.votes.is_none_or(|votes| votes.is_quorate),
             votes: outside.votes,
@@ -219,12 +220,12 @@ impl Snapshot {
             resources: resources::all(&cluster),
             constraints: constraints::all(configuration),
             levels: levels(configuration),
-            events: events::all(&cluster, &outside.fencing, &outside.story),
+            events: events::all(&cluster, &outside.fencing, &outside.log_entries),
             protection: status::protection(&cluster),
             warnings: Vec::new(),
-            properties: pairs(section(configuration, "crm_config"), "cluster_property_set"),
-            resource_defaults: pairs(section(configuration, "rsc_defaults"), "meta_attributes"),
-            operation_defaults: pairs(section(configuration, "op_defaults"), "meta_attributes"),
+            properties: pairs(section(configuration, "crm_config"), SetKind::ClusterProperties),
+            resource_defaults: pairs(section(configuration, "rsc_defaults"), SetKind::Meta),
+            operation_defaults: pairs(section(configuration, "op_defaults"), SetKind::Meta),
             access: access(configuration, ::cib::acl::are_enabled(cib)),
         };
         let mut displaced = Vec::new();
@@ -243,7 +244,7 @@ impl Snapshot {
         Ok(snapshot)
     }
 
-    /// A resource, wherever it is.
+    /// Finds a resource at any depth.
     pub fn resource(&self, id: &str) -> Option<&Resource> {
         resources::find(&self.resources, id)
     }
@@ -257,7 +258,7 @@ impl Snapshot {
         !self.has_quorum && matches!(reason.kind, simulate::why::ReasonKind::NoQuorum { .. })
     }
 
-    /// Why things do not run that should.
+    /// The stopped resources, grouped by root cause.
     pub fn causes(&self) -> Vec<Cause<'_>> {
         let stopped =
             self.primitives().into_iter().filter_map(|(one, _)| Some((&*one.id, one.reason.as_ref()?)));
@@ -275,7 +276,7 @@ impl Snapshot {
         causes
     }
 
-    /// All primitives, each with the ids of what it is in, the outermost first.
+    /// All primitives, each with the ids of its ancestors, the outermost first.
     pub fn primitives(&self) -> Vec<(&Resource, Vec<&str>)> {
         let mut found = Vec::new();
         let mut around = Vec::new();
@@ -294,15 +295,13 @@ fn section<'a>(configuration: Option<Element<'a>>, name: &str) -> Option<Element
     configuration?.child(name)
 }
 
-/// Names and values in the sets of this kind, without those that hold by a rule.
-fn pairs(owner: Option<Element<'_>>, set: &str) -> Vec<(String, String)> {
-    let sets = owner.into_iter().flat_map(|owner| owner.children()).filter(|found| found.name() == set);
-    let plain = sets.filter(|set| set.child("rule").is_none());
-    let all = plain.flat_map(|set| set.children_named("nvpair"));
-    all.filter_map(|pair| {
-        Some((pair.attr("name")?.to_string(), pair.attr("value").unwrap_or_default().to_string()))
-    })
-    .collect()
+/// The names and values in the sets of this kind that have no rule.
+fn pairs(owner: Option<Element<'_>>, kind: SetKind) -> Vec<(String, String)> {
+    let sets =
+        owner.into_iter().flat_map(|owner| nvset::sets(owner, kind)).filter(|set| set.rule().is_none());
+    sets.flat_map(NvSet::pairs)
+        .filter_map(|pair| Some((pair.name()?.to_string(), pair.value().unwrap_or_default().to_string())))
+        .collect()
 }
 
 fn levels(configuration: Option<Element<'_>>) -> Vec<Level> {

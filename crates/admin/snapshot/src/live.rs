@@ -1,4 +1,4 @@
-//! What the daemons of this node know, for a picture.
+//! Collects the input for a snapshot from the daemons of this node.
 
 use std::time::Duration;
 
@@ -11,10 +11,10 @@ use pacemaker_client::{Error, Overview, Place};
 
 use crate::{Host, Link, Outside, Votes};
 
-/// The name under which the fencer is asked.
+/// The client name that the fencer sees.
 const CLIENT: &str = "picture";
 
-/// What the CIB does not say.
+/// Facts that are not in the CIB.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Facts {
     pub cluster_name: String,
@@ -24,14 +24,14 @@ pub struct Facts {
     /// Name of this node.
     pub here: String,
     pub votes: Option<Votes>,
-    /// Whether the cluster is started when this node boots, for those who have asked.
+    /// Whether the cluster starts at boot. The caller fills this in.
     pub starts_at_boot: Option<bool>,
     pub fencing: status::fencing::Known,
-    pub story: Vec<event_log::Entry>,
+    pub log_entries: Vec<event_log::Entry>,
 }
 
 impl Facts {
-    /// For a picture of now.
+    /// These facts with the current time.
     pub fn outside(&self) -> Outside {
         Outside {
             now_s: sys::clock::now_s(),
@@ -41,7 +41,7 @@ impl Facts {
             votes: self.votes,
             stays_off: (self.starts_at_boot == Some(false)).then(|| self.here.clone()),
             fencing: self.fencing.clone(),
-            story: self.story.clone(),
+            log_entries: self.log_entries.clone(),
         }
     }
 }
@@ -51,7 +51,7 @@ pub fn host_name() -> String {
     std::fs::read_to_string("/proc/sys/kernel/hostname").unwrap_or_default().trim().to_string()
 }
 
-/// The same host, with or without its domain.
+/// Whether two names are the same host, with or without a domain.
 fn is_same_host(one: &str, other: &str) -> bool {
     let short = |name: &str| name.split('.').next().unwrap_or_default().to_ascii_lowercase();
     one.eq_ignore_ascii_case(other)
@@ -77,12 +77,12 @@ fn votes_of(own: &corosync_client::NodeInfo) -> Votes {
     }
 }
 
-/// The votes of this part of the cluster, if its engine answers.
+/// The votes of this partition, if Corosync answers.
 pub fn votes() -> Option<Votes> {
     own_votes().map(|own| votes_of(&own))
 }
 
-/// What `corosync.conf` and the engine know; nothing where there is no cluster.
+/// The facts from `corosync.conf` and Corosync; `None` if this node has no cluster.
 pub fn facts(overview: Option<&Overview>) -> Option<Facts> {
     let text = std::fs::read_to_string(corosync_conf::PATH).ok()?;
     let conf = Section::parse_as(&text, Syntax::Corosync).ok()?;
@@ -112,15 +112,15 @@ pub fn facts(overview: Option<&Overview>) -> Option<Facts> {
         hosts.push(Host { id, addresses, votes: Some(node.votes()), links: links.collect() });
     }
     let fencing = status::fencing::known(overview.and_then(|overview| overview.fence_history(CLIENT)));
-    let story = if overview.is_some() { crate::log_files::latest() } else { Vec::new() };
+    let log_entries = if overview.is_some() { crate::log_files::latest() } else { Vec::new() };
     let cluster_name = conf.cluster_name().unwrap_or_default().to_string();
-    Some(Facts { cluster_name, nodes, hosts, here, votes, starts_at_boot: None, fencing, story })
+    Some(Facts { cluster_name, nodes, hosts, here, votes, starts_at_boot: None, fencing, log_entries })
 }
 
-/// The CIB as this user may see it; all of it without a user. The connection stays open.
+/// The CIB as this user may see it, or all of it if `user` is empty. The connection stays open.
 ///
 /// # Errors
-/// When the manager does not answer.
+/// If Pacemaker does not answer.
 pub fn connect(client: &str, user: &str) -> Result<Overview, Error> {
     let mut overview = pacemaker_client::overview(client, &Place::Live)?;
     if !user.is_empty() {

@@ -1,4 +1,4 @@
-//! The cluster's story as this node has kept it.
+//! Reads this node's event log.
 
 use std::fs::File;
 use std::io::{self, BufRead, BufReader, Seek, SeekFrom};
@@ -9,10 +9,10 @@ use event_log::Entry;
 /// The older file first.
 const FILES: [&str; 2] = ["/var/lib/pacemaker/story/story.old.jsonl", "/var/lib/pacemaker/story/story.jsonl"];
 
-/// How much of the newer file a picture shows, in bytes: some 1,000 entries.
+/// How many bytes of the newer file a snapshot reads: about 1,000 entries.
 const LATEST_BYTES: u64 = 128 << 10;
 
-/// The latest entries, the oldest first; none where the files may not be read.
+/// The latest entries, oldest first. Empty if the file is not readable.
 pub fn latest() -> Vec<Entry> {
     let open = || {
         let mut file = File::open(FILES[1])?;
@@ -20,14 +20,14 @@ pub fn latest() -> Vec<Entry> {
         file.seek(SeekFrom::Start(start))?;
         Ok::<File, io::Error>(file)
     };
-    // Of the first line only the end may be there; it is no entry then.
+    // The first line may be partial, and is then skipped.
     event_log::in_order(open().map(read_all).unwrap_or_default())
 }
 
-/// All entries as they came; none where no cluster has run yet.
+/// All entries in file order. Empty if no cluster has run on this node.
 ///
 /// # Errors
-/// When the files may not be read.
+/// If the files are not readable.
 pub fn entries() -> io::Result<Vec<Entry>> {
     let mut found = Vec::new();
     for file in FILES {

@@ -1,4 +1,4 @@
-//! Nodes that lack what a service needs: all is well until it has to move there.
+//! Finds nodes that lack a resource's agent or its dependencies, which goes unnoticed until the resource has to fail over.
 
 use std::fmt;
 
@@ -8,16 +8,16 @@ use xml::Element;
 use crate::warnings::{Warning, WarningKind};
 use crate::{Kind, Resource, Snapshot};
 
-/// Exit status of an agent whose programs are not there, and of one that is not there itself.
+/// The exit code for a missing agent or a missing dependency.
 const NOT_INSTALLED: &str = "5";
 
-/// Where agents are: who complains of a file there lacks the agent itself.
+/// An exit reason that names a file in this directory means that the agent itself is missing.
 const AGENTS: &str = "/ocf/resource.d/";
-/// Debian's packages of agents.
+/// The Debian packages that provide agents.
 const PACKAGES: [(&str, &str); 2] =
     [("ocf:heartbeat:", "resource-agents"), ("ocf:pacemaker:", "pacemaker-resource-agents")];
 
-/// Why a service that runs elsewhere cannot run on a node.
+/// Why a resource that runs elsewhere cannot run on a node.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct MissingAgent {
     pub resource: String,
@@ -65,7 +65,7 @@ pub(crate) fn all(snapshot: &Snapshot, cib: Element<'_>) -> Vec<MissingAgent> {
             let Some(failure) = history.children_named("lrm_rsc_op").find(is_failure) else { continue };
             let id = history.attr("id").unwrap_or_default().split(':').next().unwrap_or_default();
             let service = services.iter().find(|(service, _)| service.id == id);
-            // Of fence devices the line about protection speaks, of what runs nowhere its own reason.
+            // Fence devices are covered by the fencing verdict, and stopped resources by their own reason.
             let fits = |(service, around): &&(&Resource, Vec<&str>)| {
                 !service.is_fence_device
                     && !service.places.is_empty()
@@ -95,7 +95,7 @@ fn missing_agent(resource: &Resource, node: &str, exit_reason: &str) -> MissingA
     }
 }
 
-/// Whether the rules leave the node to the service. Who keeps it away need not install anything there.
+/// Whether the constraints allow the resource on the node. If not, nothing needs to be installed there.
 fn may_run(snapshot: &Snapshot, id: &str, around: &[&str], node: &str) -> bool {
     let is_own = |name: &str| name == id || around.contains(&name);
     let own = snapshot.constraints.iter().filter(|rule| match &rule.kind {

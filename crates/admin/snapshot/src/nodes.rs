@@ -1,5 +1,6 @@
-//! Nodes: how they are, and how the engine reaches them.
+//! The nodes, their states and their Corosync links.
 
+use cib_model::nvset::SetKind;
 use scheduler::{Cluster, NodeIx, nf};
 use serde::Serialize;
 
@@ -17,17 +18,16 @@ pub enum NodeKind {
 #[serde(rename_all = "lowercase")]
 pub enum NodeState {
     Online,
-    /// It runs nothing, because somebody said so.
+    /// Put in standby by an administrator.
     Standby,
-    /// It runs nothing, because an operation failed.
+    /// In standby because an operation with `on-fail=standby` failed.
     StandbyOnFail,
-    /// The cluster leaves it as it is.
     Maintenance,
-    /// It is joining.
+    /// Joining the cluster.
     Pending,
     Leaving,
     Offline,
-    /// Nobody knows what it does; it waits for its fencing.
+    /// Unclean: its state is unknown until it has been fenced.
     Lost,
 }
 
@@ -37,13 +37,13 @@ impl NodeState {
         self == NodeState::Online
     }
 
-    /// Whether it takes part in the cluster.
+    /// Whether it is a member of the cluster.
     pub fn is_there(self) -> bool {
         !matches!(self, NodeState::Offline | NodeState::Lost)
     }
 }
 
-/// A link from the node that answers to another one.
+/// A link from the local node to this one.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Link {
     pub number: u8,
@@ -57,22 +57,22 @@ pub struct Node {
     pub name: String,
     pub kind: NodeKind,
     pub state: NodeState,
-    /// It is to run nothing, also when it is not there now.
+    /// Whether standby is set, even if the node is offline.
     pub is_standby: bool,
     pub is_maintenance: bool,
     pub addresses: Vec<String>,
     pub votes: Option<u32>,
     pub links: Vec<Link>,
-    /// Attributes that the configuration has.
+    /// Its permanent attributes.
     pub attributes: Vec<(String, String)>,
     pub utilization: Vec<(String, String)>,
 }
 
-/// `is_here`: it is the node that answers.
+/// `is_here` tells whether it is the local node.
 fn state(cluster: &Cluster, node: NodeIx, is_here: bool) -> NodeState {
     let n = &cluster.nodes[node];
     match () {
-        // Nobody leads yet, so nobody is found lost.
+        // Without a DC, no node has been declared unclean yet.
         () if cluster.dc.is_none() && is_here => NodeState::Pending,
         () if cluster.dc.is_none() && n.unclean => NodeState::Offline,
         () if n.unclean => NodeState::Lost,
@@ -88,14 +88,14 @@ fn state(cluster: &Cluster, node: NodeIx, is_here: bool) -> NodeState {
 
 pub(crate) fn all(cluster: &Cluster, hosts: &[Host]) -> Vec<Node> {
     let configured = cluster.doc.root_element().path(&["configuration", "nodes"]);
-    // A node has links to the others only.
+    // Only the other nodes have links.
     let is_seen = hosts.iter().any(|host| !host.links.is_empty());
     let one = |node: NodeIx| {
         let n = &cluster.nodes[node];
         let host = hosts.iter().find(|host| *host.id == *n.id);
         let entry = configured.and_then(|all| all.children().find(|entry| entry.attr("id") == Some(&*n.id)));
-        // What commands of their own switch is no attribute for people.
-        let mut attributes = pairs(entry, "instance_attributes");
+        // These two attributes have commands and fields of their own.
+        let mut attributes = pairs(entry, SetKind::Instance);
         attributes.retain(|(name, _)| !matches!(name.as_str(), "standby" | "maintenance"));
         Node {
             id: n.id.to_string(),
@@ -112,7 +112,7 @@ pub(crate) fn all(cluster: &Cluster, hosts: &[Host]) -> Vec<Node> {
             votes: host.and_then(|host| host.votes),
             links: host.map(|host| host.links.clone()).unwrap_or_default(),
             attributes,
-            utilization: pairs(entry, "utilization"),
+            utilization: pairs(entry, SetKind::Utilization),
         }
     };
     cluster.node_order.iter().map(|node| one(*node)).collect()

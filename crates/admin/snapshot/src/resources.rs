@@ -1,7 +1,8 @@
-//! Resources as the configuration has them, each with its state.
+//! The configured resources and their states.
 
 use std::collections::HashMap;
 
+use cib_model::nvset::SetKind;
 use cib_model::text::parse_int;
 use scheduler::{Cluster, Decision, Role, RscIx, at, rf};
 use serde::{Serialize, Serializer};
@@ -10,10 +11,10 @@ use xml::Element;
 
 use crate::pairs;
 
-/// How many resources that do not run get a reason: each costs a walk over the scheduler's trail.
+/// The most stopped resources that get a reason. Each costs a pass over the scheduler's score trail.
 const REASONS_MAX: usize = 50;
 
-/// How a resource is, in one word.
+/// The state of a resource. Later variants are worse.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "lowercase")]
 pub enum State {
@@ -23,12 +24,12 @@ pub enum State {
     Promoting,
     Demoting,
     Migrating,
-    /// Somebody has switched it off.
+    /// Stopped by an administrator.
     Disabled,
-    /// It should run and does not.
+    /// Stopped although it should run.
     Stopped,
     Failed,
-    /// The cluster cannot do anything more with it.
+    /// The cluster cannot recover it.
     Blocked,
 }
 
@@ -61,15 +62,15 @@ pub struct Operation {
     pub timeout: String,
 }
 
-/// An operation that failed and counts.
+/// A failed operation that has not been cleaned up.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Failure {
     pub operation: String,
     pub node: String,
-    /// What the agent said, or the meaning of its exit status.
+    /// The exit reason, or else the meaning of the exit code.
     pub text: String,
     pub at_s: Option<i64>,
-    /// When it is forgotten by itself.
+    /// When the failure expires.
     pub until_s: Option<i64>,
 }
 
@@ -85,7 +86,7 @@ pub struct Resource {
     pub is_disabled: bool,
     pub is_managed: bool,
     pub is_fence_device: bool,
-    /// It runs although the configuration does not have it any more.
+    /// Whether it is an orphan: active, but no longer configured.
     pub is_removed: bool,
     /// Why it does not run.
     #[serde(serialize_with = "reason_json")]
@@ -99,7 +100,7 @@ pub struct Resource {
 }
 
 impl Resource {
-    /// It should run and does not, or does not run as it should.
+    /// Whether it is stopped unintentionally, failed or blocked.
     pub fn is_in_trouble(&self) -> bool {
         matches!(self.state, State::Stopped | State::Failed | State::Blocked)
     }
@@ -167,7 +168,7 @@ fn resource(cluster: &Cluster, instances: &Instances<'_>, element: Element<'_>) 
     })
 }
 
-/// What the configuration alone says.
+/// The resource without any state.
 fn bare(element: Element<'_>) -> Resource {
     let text = |name: &str| element.attr(name).unwrap_or_default().to_string();
     let operation = |op: Element<'_>| {
@@ -189,9 +190,9 @@ fn bare(element: Element<'_>) -> Resource {
         is_removed: false,
         reason: None,
         failures: Vec::new(),
-        options: pairs(Some(element), "instance_attributes"),
-        meta: pairs(Some(element), "meta_attributes"),
-        utilization: pairs(Some(element), "utilization"),
+        options: pairs(Some(element), SetKind::Instance),
+        meta: pairs(Some(element), SetKind::Meta),
+        utilization: pairs(Some(element), SetKind::Utilization),
         operations: element
             .child("operations")
             .into_iter()
@@ -291,13 +292,13 @@ pub(crate) fn primitives<'a>(
     }
 }
 
-/// Whether a reason would help with it.
-fn is_a_riddle(resource: &Resource) -> bool {
+/// Whether it is a stopped primitive that should run.
+fn needs_reason(resource: &Resource) -> bool {
     resource.collection == Collection::None && resource.state == State::Stopped
 }
 
 pub(crate) fn wants_reasons(all: &[Resource]) -> bool {
-    all.iter().any(|one| is_a_riddle(one) || wants_reasons(&one.members))
+    all.iter().any(|one| needs_reason(one) || wants_reasons(&one.members))
 }
 
 pub(crate) fn give_reasons(all: &mut [Resource], decision: &Decision) {
@@ -307,7 +308,7 @@ pub(crate) fn give_reasons(all: &mut [Resource], decision: &Decision) {
 
 fn explain(all: &mut [Resource], decision: &Decision, left: &mut usize) {
     for one in all {
-        if *left > 0 && is_a_riddle(one) {
+        if *left > 0 && needs_reason(one) {
             *left -= 1;
             one.reason = simulate::why::obstacle_now(decision, &one.id);
         }

@@ -1,5 +1,5 @@
-//! What will go wrong next time although all is well now: services that nobody would take over, a quorum that hangs on each
-//! node, and actions that nearly took as long as they may.
+//! Risks in a healthy cluster: resources that could not fail over, a quorum that depends on every node, and operations that
+//! came close to their timeout.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -14,29 +14,29 @@ use crate::missing_agents::{self, MissingAgent};
 use crate::warnings::{Obstacle, Warning, WarningKind};
 use crate::{Collection, Operation, Resource, Snapshot, State};
 
-/// Nodes times nodes times resources: beyond that it would take longer than somebody waits for a status. `relevo what-if`
-/// answers for any cluster.
+/// The limit of nodes × nodes × resources for the failover check, beyond which a status would take too long. `relevo
+/// what-if` has no limit.
 const SIZE_MAX: usize = 4_000;
-/// An action that needed this share of its time, in percent, will sooner or later need all of it.
+/// An operation that has used this percentage of its timeout will eventually exceed it.
 const SHARE_MAX: u64 = 75;
-/// What is shorter is a matter of chance, in ms.
+/// Shorter durations, in ms, are too noisy to judge.
 const SHORT_MS: u64 = 2_000;
-/// The time of an action for which nobody has set one, in ms.
+/// The default operation timeout, in ms.
 const TIMEOUT_MS: u64 = 20_000;
 
 pub(crate) fn all(snapshot: &Snapshot, cib: &Arc<Document>, options: &Options) -> Vec<Warning> {
     let mut found = Vec::new();
-    let mut lacks = missing_agents::all(snapshot, cib.root_element());
+    let mut missing_agents = missing_agents::all(snapshot, cib.root_element());
     if !snapshot.is_maintenance && snapshot.has_quorum {
         found.extend(quorum(snapshot));
-        found.extend(survivors(snapshot, cib, options, &mut lacks));
+        found.extend(failover_risks(snapshot, cib, options, &mut missing_agents));
     }
-    found.extend(lacks.into_iter().map(Warning::from));
+    found.extend(missing_agents.into_iter().map(Warning::from));
     found.extend(times(snapshot, cib.root_element()));
     found
 }
 
-/// Whether the loss of one more node stops everything.
+/// Warns if the loss of one more node would cost quorum.
 fn quorum(snapshot: &Snapshot) -> Option<Warning> {
     let votes = snapshot.votes.filter(|votes| !votes.can_shrink)?;
     let there: Vec<_> = snapshot.nodes.iter().filter(|node| node.state.is_there()).collect();
@@ -45,12 +45,12 @@ fn quorum(snapshot: &Snapshot) -> Option<Warning> {
     is_tight.then(|| Warning::notice(WarningKind::LastVote, Remedy::ShowQuorum))
 }
 
-/// Services that would run nowhere without the node on which they are.
-fn survivors(
+/// The resources that could not run anywhere if their current node failed.
+fn failover_risks(
     snapshot: &Snapshot,
     cib: &Arc<Document>,
     options: &Options,
-    lacks: &mut Vec<MissingAgent>,
+    missing_agents: &mut Vec<MissingAgent>,
 ) -> Vec<Warning> {
     let usable: Vec<&str> =
         snapshot.nodes.iter().filter(|node| node.state.is_usable()).map(|node| node.name.as_str()).collect();
@@ -86,14 +86,15 @@ fn survivors(
                 reason.kind,
                 ReasonKind::Failure { failure: Failure::Hard | Failure::Fatal | Failure::Probe, .. }
             );
-            let obstacle = match lacks.iter().position(|missing| missing.resource == id && may_be_agent) {
-                Some(at) => {
-                    let missing = lacks.remove(at);
-                    let remedy = missing.remedy();
-                    (Obstacle::MissingAgent(missing), Some(remedy))
-                }
-                None => (Obstacle::Placement(reason.kind), reason.remedy),
-            };
+            let obstacle =
+                match missing_agents.iter().position(|missing| missing.resource == id && may_be_agent) {
+                    Some(at) => {
+                        let missing = missing_agents.remove(at);
+                        let remedy = missing.remedy();
+                        (Obstacle::MissingAgent(missing), Some(remedy))
+                    }
+                    None => (Obstacle::Placement(reason.kind), reason.remedy),
+                };
             obstacles.push((id, obstacle));
         }
         // One warning for each root cause, in alphabetical order.
@@ -113,7 +114,7 @@ fn survivors(
     found
 }
 
-/// What only follows something else runs nowhere for the reason of that.
+/// Follows dependencies to the root cause: a resource that is stopped because of another has that one's reason.
 pub(crate) fn first_cause<'a, R>(
     reasons: &'a [(&str, R)],
     reason: &'a R,
@@ -130,7 +131,7 @@ pub(crate) fn first_cause<'a, R>(
     found
 }
 
-/// The configuration as it would be after this node has failed and is known to be off.
+/// The CIB after this node has failed and been fenced.
 fn without(cib: &Document, node: &str) -> Option<Document> {
     let mut cib = cib.clone();
     let status = cib.child(cib.root(), "status")?;
@@ -145,7 +146,7 @@ fn without(cib: &Document, node: &str) -> Option<Document> {
     Some(cib)
 }
 
-/// Actions that last needed most of the time that they may take.
+/// The operations whose last run took most of their timeout.
 fn times(snapshot: &Snapshot, cib: Element<'_>) -> Vec<Warning> {
     let default = snapshot.operation_defaults.iter().find(|(name, _)| name == "timeout");
     let default_ms = default.and_then(|(_, value)| base::configured_interval_ms(value)).unwrap_or(TIMEOUT_MS);
@@ -157,7 +158,7 @@ fn times(snapshot: &Snapshot, cib: Element<'_>) -> Vec<Warning> {
         for done in history.children_named("lrm_rsc_op") {
             let number = |name: &str| done.attr(name).and_then(|text| text.parse::<u64>().ok()).unwrap_or(0);
             let (name, took_ms) = (done.attr("operation").unwrap_or_default(), number("exec-time"));
-            // A probe is a monitor without an interval, and has its time from one that has.
+            // A probe takes its timeout from a recurring monitor.
             let own = resource.operations.iter().filter(|own| own.name == name);
             let of = |own: &Operation| {
                 (base::configured_interval_ms(&own.timeout).unwrap_or(default_ms), own.interval.clone())

@@ -37,7 +37,7 @@ fn snapshot() -> Snapshot {
     Snapshot::new(&cib, &Outside { now_s: 1_000, ..Outside::default() }).unwrap()
 }
 
-/// The metric and the page say that fencing is on or off; the scheduler takes more words for "off" than one.
+/// Metrics and the web UI show whether fencing is enabled, and the scheduler accepts several spellings of "false".
 #[test]
 fn fencing_is_off_when_the_scheduler_takes_it_so() {
     let is_off = |value: &str| {
@@ -85,7 +85,7 @@ fn what_does_not_run_has_a_reason_and_a_way_out() {
     assert_eq!(codes, ["protection", "left-over"]);
 }
 
-/// `lone` is banned, and `off` is to be where it is.
+/// `lone` is banned, and `off` is colocated with it.
 #[test]
 fn what_follows_something_is_named_with_its_cause() {
     let text = CIB.replace("name='target-role' value='Stopped'", "name='priority' value='0'").replace(
@@ -122,7 +122,7 @@ fn events_are_what_changed_something_the_latest_first() {
         .events
         .iter()
         .map(|event| match &event.what {
-            What::Operation { resource, operation, .. } => {
+            EventKind::Operation { resource, operation, .. } => {
                 (event.at_s, format!("{operation} {resource}"), event.failure.is_some())
             }
             other => (event.at_s, format!("{other:?}"), false),
@@ -138,7 +138,7 @@ fn events_are_what_changed_something_the_latest_first() {
     );
 }
 
-/// What the story has, the records need not tell once more; what was before it, they do.
+/// The operation history supplies only the events from before the event log begins.
 #[test]
 fn the_story_goes_on_where_the_records_end() {
     use event_log::{Entry, Event};
@@ -151,18 +151,19 @@ fn the_story_goes_on_where_the_records_end() {
         }
     };
     let lost = Event::Lost { node: "n2".into(), noticed_after_ms: Some(300), resources: Default::default() };
-    let story = vec![
+    let log_entries = vec![
         operation(905_000, "web", "n2"),
         Entry { at_ms: 960_000, event: lost, is_late: false },
         operation(960_200, "web", "n1"),
     ];
     let cib = Arc::new(Document::parse(CIB).unwrap());
-    let snapshot = Snapshot::new(&cib, &Outside { now_s: 1_000, story, ..Outside::default() }).unwrap();
-    let told: Vec<(i64, &What)> = snapshot.events.iter().map(|event| (event.at_s, &event.what)).collect();
-    assert!(matches!(told[0], (960, What::Operation { away_ms: Some(500), .. })), "{told:?}");
-    assert!(matches!(told[1], (960, What::Node { change: Change::Lost, noticed_after_ms: Some(300) })));
-    assert!(matches!(told[2], (905, What::Operation { away_ms: None, .. })));
-    assert!(matches!(told[3], (900, What::Operation { resource, .. }) if resource == "ip"), "{told:?}");
+    let snapshot = Snapshot::new(&cib, &Outside { now_s: 1_000, log_entries, ..Outside::default() }).unwrap();
+    let told: Vec<(i64, &EventKind)> =
+        snapshot.events.iter().map(|event| (event.at_s, &event.what)).collect();
+    assert!(matches!(told[0], (960, EventKind::Operation { away_ms: Some(500), .. })), "{told:?}");
+    assert!(matches!(told[1], (960, EventKind::Node { change: Change::Lost, noticed_after_ms: Some(300) })));
+    assert!(matches!(told[2], (905, EventKind::Operation { away_ms: None, .. })));
+    assert!(matches!(told[3], (900, EventKind::Operation { resource, .. }) if resource == "ip"), "{told:?}");
     assert_eq!(told.len(), 4);
 }
 
@@ -205,7 +206,7 @@ fn json_has_its_version_and_no_secret() {
     );
 }
 
-/// That `log` was started.
+/// The history of a started resource `log`.
 const LOG: &str = "<lrm_resource id='log' class='ocf' provider='heartbeat' type='Dummy'><lrm_rsc_op id='log_last_0' \
     operation_key='log_start_0' operation='start' interval='0' call-id='9' rc-code='0' op-status='0' transition-key='1:1:0:x' \
     transition-magic='0:0;1:1:0:x' last-rc-change='900' exec-time='21'/></lrm_resource>";
@@ -238,7 +239,7 @@ fn what_the_next_failure_will_do_is_said_before() {
     );
     assert_eq!(foreseen(&bound, None), [lone.clone(), slow.clone()]);
 
-    // What follows another one is named with it, and not for a reason of its own.
+    // A dependent resource is listed with the resource that it depends on.
     let chained = bound
         .replace(
             "</resources>",
@@ -249,7 +250,7 @@ fn what_the_next_failure_will_do_is_said_before() {
     let both = ("If n1 fails, web, log run nowhere: location constraint here".to_string(), lone.1);
     assert_eq!(foreseen(&chained, None)[0], both);
 
-    // Two nodes whose engine does not know that they are two.
+    // Two nodes without `two_node`.
     let votes = |quorum, can_shrink| {
         Some(Votes {
             present: 2,
@@ -266,7 +267,7 @@ fn what_the_next_failure_will_do_is_said_before() {
     assert!(foreseen(&whole, votes(2, false))[0].0.starts_with("If one more node fails"));
 }
 
-/// One of two nodes has started alone: nobody leads, nobody is lost, and there is one way on.
+/// One of two nodes has started alone. There is no DC, no node is unclean, and there is one remedy.
 #[test]
 fn who_waits_for_the_others_after_a_start_is_told_how_to_go_on() {
     let start = CIB.split("<status>").next().unwrap().replace(" have-quorum='1' dc-uuid='1'", "");
@@ -311,7 +312,7 @@ fn clocks_and_services_that_are_not_as_they_should_be_are_named() {
     assert_eq!(of("boot").as_deref(), Some("The cluster does not start when n1 boots"));
 }
 
-/// A fact that each node tells, and another one that its history tells.
+/// The first warning comes from a node attribute, the second from the operation history.
 #[test]
 fn a_node_that_would_lose_an_address_or_lacks_an_agent_is_named() {
     let attribute = "<transient_attributes id='1'><instance_attributes id='t'><nvpair id='t1' name='#network-forgets' \
@@ -346,15 +347,15 @@ fn a_node_that_would_lose_an_address_or_lacks_an_agent_is_named() {
         ("no-survivor", format!("If n1 fails, web runs nowhere: {missing}"))
     );
 
-    // A third node could take it over: that the second one cannot is still worth a line.
+    // A third node could take over, but the missing agent on the second still deserves a warning.
     let third = "<node_state id='3' uname='n3' in_ccm='true' crmd='online' join='member' expected='member'/></status>";
     let three =
         text.replace("<node id='2'", "<node id='3' uname='n3'/><node id='2'").replace("</status>", third);
     assert_eq!(told(&three)[1].1, missing);
-    // Who keeps it away from there has nothing to install.
+    // A node from which the resource is banned does not need the agent.
     let rule = "<rsc_location id='away' rsc='web' node='n2' score='-INFINITY'/><rsc_order id='o1'";
     assert_eq!(told(&three.replace("<rsc_order id='o1'", rule)).len(), 1);
-    // A value that is no file's name is no command either.
+    // A value that is not a plain file name must not end up in a command.
     assert_eq!(told(&text.replace("10-eth0.network", "x; reboot"))[0].2, None);
 }
 

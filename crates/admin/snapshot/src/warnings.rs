@@ -1,4 +1,4 @@
-//! What somebody should do something about, one line each, with the command that mends it.
+//! Problems that need the administrator, each with a remedy.
 
 use std::fmt;
 
@@ -11,13 +11,13 @@ use status::{Notice, Remedy, Unsupported};
 
 use crate::{Kind, MissingAgent, Snapshot, State};
 
-/// Resources that are named for not being where they are preferred: a node that is away may displace hundreds.
+/// The most warnings about displaced resources. One offline node may displace hundreds.
 const DISPLACED_MAX: usize = 20;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Weight {
-    /// Services are down, or nothing would take them over.
+    /// Resources are down, or could not be recovered.
     Serious,
     Notice,
 }
@@ -293,7 +293,7 @@ pub(crate) fn all(snapshot: &Snapshot, cluster: &Cluster, fencing: &Known) -> Ve
     found
 }
 
-/// Whether the scheduler has to be asked: not if everything runs on the node that a constraint names for it.
+/// Whether the scheduler has to be run. It does not if every resource runs on the node that its constraint prefers.
 pub(crate) fn may_be_displaced(snapshot: &Snapshot) -> bool {
     let is_second = |place: &crate::Place| place.role == "Unpromoted";
     snapshot.resources.iter().any(|one| !one.places.is_empty() && one.places.iter().all(is_second))
@@ -307,7 +307,7 @@ pub(crate) fn may_be_displaced(snapshot: &Snapshot) -> bool {
         })
 }
 
-/// What runs elsewhere than it is preferred.
+/// The resources that are not on their preferred nodes.
 pub(crate) fn displaced(decision: &Decision) -> Vec<Warning> {
     let all = simulate::why::displaced(decision).take(DISPLACED_MAX);
     all.map(|one| {
@@ -317,22 +317,22 @@ pub(crate) fn displaced(decision: &Decision) -> Vec<Warning> {
     .collect()
 }
 
-/// A node that comes back after a power cut, and its cluster does not.
+/// The cluster would not start on this node after a power cut.
 pub(crate) fn boot(node: &str) -> Warning {
     Warning::notice(WarningKind::NotEnabledAtBoot { node: node.into() }, Remedy::EnableAtBoot)
 }
 
-/// A node's clock that is not that of the DC.
+/// Warns if a node's clock differs from the DC's.
 fn clock(cluster: &Cluster, node: &scheduler::Node) -> Option<Warning> {
     let ahead_s = node.attr(base::CLOCK_ATTRIBUTE)?.parse::<i64>().ok().filter(|_| node.online)?;
     let (node, dc) = (node.name.to_string(), cluster.node_name(cluster.dc?).to_string());
     Some(Warning::notice(WarningKind::ClockSkew { node, dc, ahead_s }, Remedy::SynchronizeClocks))
 }
 
-/// A node whose network manager will take floating addresses away.
+/// Warns if systemd-networkd will remove virtual IPs on a node.
 fn network(node: &scheduler::Node) -> Option<Warning> {
     let file = node.attr(base::NETWORK_ATTRIBUTE).filter(|_| node.online)?;
-    // Somebody will type it as it stands.
+    // The name becomes part of a command that the user will paste into a shell.
     let is_plain = file.chars().all(|c| c.is_ascii_alphanumeric() || "-_.@:".contains(c));
     let remedy = is_plain.then(|| Remedy::KeepVirtualIps { network_file: file.into() });
     Some(Warning::notice(WarningKind::NetworkdRemovesAddresses { node: node.name.to_string() }, remedy))

@@ -24,7 +24,7 @@ pub(crate) fn parts(replica: &Replica) -> impl Iterator<Item = RscIx> {
     [replica.ip, replica.child, Some(replica.container), replica.remote].into_iter().flatten()
 }
 
-/// The parts of a replica that are shown; `whole`: the bundle itself was asked for.
+/// The parts of a replica that are shown. `whole` means that the bundle itself was selected.
 pub(crate) fn shown_parts(cluster: &Cluster, replica: &Replica, whole: bool, show: &Show) -> Vec<RscIx> {
     parts(replica).filter(|p| !resources::is_filtered(cluster, *p, show, whole)).collect()
 }

@@ -7,7 +7,7 @@ use scheduler::{Cluster, NodeIx, Role, RscIx, at, rf};
 use crate::tree::Item;
 use crate::{Show, nodes, resources};
 
-/// Id of the resource that a clone multiplies.
+/// The id of the cloned resource.
 pub fn child_id(cluster: &Cluster, rsc: RscIx) -> String {
     let xml = cluster.rscs[rsc].clone.as_ref().and_then(|c| c.child_xml);
     xml.and_then(|x| cluster.doc.attr(x, "id")).unwrap_or("").to_string()
@@ -75,7 +75,7 @@ fn place(cluster: &Cluster, rsc: RscIx, child: RscIx, show: &Show) -> Place {
     }
 }
 
-/// Nodes on which nothing of a clone runs, by what is said about them.
+/// The nodes on which no instance is active, grouped by the state that is shown for them.
 fn stopped(cluster: &Cluster, rsc: RscIx, show: &Show) -> BTreeMap<String, Vec<NodeIx>> {
     let r = &cluster.rscs[rsc];
     let mut known = scheduler::row_nodes(&r.allowed);

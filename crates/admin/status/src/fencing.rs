@@ -1,4 +1,4 @@
-//! What was fenced, and is being fenced, for people.
+//! The fencing history, as text and as XML.
 
 use base::ExitCode;
 use cib_model::iso8601::Zone;
@@ -8,43 +8,43 @@ use xml::{Document, Element, NodeId};
 use crate::tree::Item;
 use crate::{Sections, Show};
 
-/// How far a fencing is.
+/// The state of a fencing action.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum FenceState {
-    /// Under way; the number tells how far.
+    /// In progress, with the fencer's state number.
     Pending(i32),
     Done,
     Failed,
 }
 
-/// One fencing, or unfencing.
+/// One fencing or unfencing action.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct FenceEvent {
     pub target: String,
     /// `off`, `reboot` or `on`.
     pub action: String,
-    /// Program that asked for it.
+    /// The client that requested it.
     pub client: String,
-    /// Node on which it was asked for.
+    /// The node on which it was requested.
     pub origin: String,
-    /// Node that carried it out.
+    /// The node that executed it.
     pub delegate: Option<String>,
     pub state: FenceState,
-    /// When it ended: seconds, and nanoseconds beyond them.
+    /// The completion time, as seconds and nanoseconds.
     pub completed: (i64, u32),
     pub exit_reason: Option<String>,
-    /// The target heard that it was isolated, and was still there.
+    /// The target received the notification of its own fencing, so it was still running.
     pub is_survived: bool,
-    /// The target is lost and waits for its fencing.
+    /// Set if the target is unclean and waiting to be fenced.
     pub wait: Option<Wait>,
 }
 
-/// How far the fencing of a lost node is.
+/// The progress of fencing an unclean node.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Wait {
     /// When the node was lost.
     pub since_s: i64,
-    /// What is being tried now: the device, and the node that uses it.
+    /// The device that is being tried, and the node that executes it.
     pub device: Option<String>,
     pub node: Option<String>,
 }
@@ -52,7 +52,7 @@ pub struct Wait {
 /// How a line about an event is worded.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Wording {
-    /// Words for a machine's log instead of a sentence.
+    /// Use the detailed `key=value` form instead of a sentence.
     pub technical: bool,
     /// The whole history is shown, not the last event of each kind.
     pub whole: bool,
@@ -89,7 +89,7 @@ impl FenceEvent {
         matches!(self.state, FenceState::Pending(_))
     }
 
-    /// `2026-06-21 20:02:42.356811Z`, for what has ended.
+    /// The completion time as `2026-06-21 20:02:42.356811Z`; `None` while pending.
     fn completed_text(&self, zone: Zone) -> Option<String> {
         if self.is_pending() {
             return None;
@@ -100,7 +100,7 @@ impl FenceEvent {
         Some(format!("{clock}.{:06}{rest}", self.completed.1 / 1000))
     }
 
-    /// A line about it. `later` is the node from which a later attempt succeeded.
+    /// One line of text. `later` is the node from which a later attempt succeeded.
     pub fn text(&self, wording: Wording, later: Option<&str>, zone: Zone) -> String {
         let what = match self.action.as_str() {
             "on" => "unfencing",
@@ -147,7 +147,7 @@ impl FenceEvent {
         out
     }
 
-    /// The same as an element.
+    /// The event as an XML element.
     pub fn element(&self, doc: &mut Document, parent: NodeId, zone: Zone) {
         let attributes = [
             ("action", self.action.as_str()),
@@ -177,7 +177,7 @@ impl FenceEvent {
         }
     }
 
-    /// The same was done to the same target.
+    /// Whether both events have the same action and target.
     fn is_like(&self, other: &FenceEvent) -> bool {
         self.action == other.action && self.target.eq_ignore_ascii_case(&other.target)
     }
@@ -188,12 +188,12 @@ impl FenceEvent {
     }
 }
 
-/// Everything the fencer remembers: pending first, then the latest first.
+/// The fencer's history: pending actions first, then the others, newest first.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct FenceHistory(Vec<FenceEvent>);
 
 impl FenceHistory {
-    /// From the fencer's answer.
+    /// Parses the fencer's reply.
     pub fn read(answer: &Document) -> FenceHistory {
         let mut events: Vec<FenceEvent> = answer.root_element().children().map(FenceEvent::read).collect();
         events.sort_by_key(|event| std::cmp::Reverse((event.is_pending(), event.completed)));
@@ -204,7 +204,7 @@ impl FenceHistory {
         &self.0
     }
 
-    /// The last event of each kind: what is pending, and of what has ended one for each target and action.
+    /// Keeps the pending actions, and the last completed one for each target and action.
     #[must_use]
     pub fn reduced(&self) -> FenceHistory {
         let mut kept: Vec<FenceEvent> = Vec::new();
@@ -222,7 +222,7 @@ impl FenceHistory {
         FenceHistory(kept)
     }
 
-    /// Events in technical words and their number: the whole history, or the last success.
+    /// The whole history, or only the last success, as numbered lines in the detailed form.
     pub fn lines(&self, whole: bool, zone: Zone) -> Vec<String> {
         let wording = Wording { technical: true, whole };
         let line =
@@ -240,7 +240,7 @@ impl FenceHistory {
         self.0.iter().find(|event| event.state == FenceState::Done)
     }
 
-    /// The node from which the same succeeded after this event; the one that failed before, if it was among them.
+    /// The node from which the same action succeeded later. The node that failed is preferred if it is one of them.
     pub fn later_success(&self, event: &FenceEvent) -> Option<&str> {
         let later = |newer: &&FenceEvent| {
             newer.state == FenceState::Done && event.is_like(newer) && event.completed < newer.completed
@@ -252,15 +252,15 @@ impl FenceHistory {
     }
 }
 
-/// What is known about fencing: nothing was asked for, the history, or why there is none.
+/// The fencing history, or the reason why it is unavailable. `None` if the fencer was not queried.
 pub type Known = Option<Result<FenceHistory, ExitCode>>;
 
-/// From the answer of the fencer, if it was asked.
+/// Converts the fencer's reply, if it was queried.
 pub fn known(answer: Option<Result<Document, ExitCode>>) -> Known {
     answer.map(|answer| answer.map(|doc| FenceHistory::read(&doc)))
 }
 
-/// The whole history is wanted.
+/// Whether the whole history was requested.
 fn whole(wanted: &Sections) -> bool {
     wanted.fence_failed && wanted.fence_pending && wanted.fence_worked
 }
@@ -280,7 +280,7 @@ fn list(
     (!lines.is_empty()).then(|| Item::list(title, lines))
 }
 
-/// Failed fencing, or that nobody knows.
+/// The section of failed fencing actions, or the error if the history is unavailable.
 pub(crate) fn failed(known: &Known, show: &Show, wanted: &Sections, zone: Zone) -> Option<Item> {
     let any = wanted.fence_failed || wanted.fence_pending || wanted.fence_worked;
     match known.as_ref().filter(|_| any)? {
@@ -296,7 +296,7 @@ pub(crate) fn failed(known: &Known, show: &Show, wanted: &Sections, zone: Zone) 
     }
 }
 
-/// What was fenced, or only what is being fenced.
+/// The section with the fencing history, or with pending actions only.
 pub(crate) fn others(known: &Known, show: &Show, wanted: &Sections, zone: Zone) -> Option<Item> {
     let Some(Ok(history)) = known else { return None };
     if wanted.fence_worked {
@@ -309,7 +309,7 @@ pub(crate) fn others(known: &Known, show: &Show, wanted: &Sections, zone: Zone) 
     }
 }
 
-/// All of it as elements.
+/// Appends the fencing history as XML.
 pub(crate) fn elements(doc: &mut Document, parent: NodeId, known: &Known, show: &Show, zone: Zone) {
     match known {
         None => {}

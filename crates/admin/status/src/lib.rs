@@ -1,4 +1,4 @@
-//! Cluster status as text, XML and HTML, in the reference's layout.
+//! Cluster status as text, XML and HTML, in upstream's layout.
 //!
 //! ```no_run
 //! # fn main() -> Result<(), xml::XmlError> {
@@ -12,9 +12,8 @@
 //! # Ok(()) }
 //! ```
 //!
-//! The text is a tree of [`tree::Item`]s: a tool adds what it knows itself (fencing history, header)
-//! before it prints the tree with [`tree::text`] or [`tree::html`]. [`xml::xml`](crate::xml::xml) gives
-//! the same as elements.
+//! The text is a tree of [`tree::Item`]s, to which a tool can add its own parts, such as a header, before printing it with
+//! [`tree::text`] or [`tree::html`]. [`xml::xml`](crate::xml::xml) produces the same information as XML.
 
 pub mod bundle;
 pub mod clone;
@@ -38,7 +37,7 @@ pub use sections::{sections, status_text};
 pub use unsupported::{Unsupported, unserved};
 pub use whereabouts::{Whereabouts, instances};
 
-/// How much to show, and what of.
+/// Display options and filters.
 #[derive(Debug, Clone, Default)]
 pub struct Show {
     /// Inactive resources as well.
@@ -51,9 +50,9 @@ pub struct Show {
     pub node_ids: bool,
     /// Every instance of a clone.
     pub clone_detail: bool,
-    /// Resources that a bundle consists of.
+    /// The implicit resources of bundles.
     pub implicit: bool,
-    /// Actions that are under way.
+    /// Pending actions.
     pub pending: bool,
     /// Times of operations.
     pub timing: bool,
@@ -67,7 +66,7 @@ pub struct Show {
     pub only_nodes: Vec<String>,
     /// Only these resources (ids); all if empty.
     pub only_rscs: Vec<String>,
-    /// Only location constraints whose ids start so.
+    /// Only location constraints whose ids have this prefix.
     pub ban_prefix: String,
     /// The name of a node is known from the context.
     pub rsc_only: bool,
@@ -82,7 +81,7 @@ impl Show {
         self.only_rscs.is_empty() || self.only_rscs.iter().any(|r| r == id)
     }
 
-    /// The same with members in the place of tags. A name that is neither stays, and shows nothing.
+    /// These options with each tag replaced by its members. An unknown name is kept, and matches nothing.
     pub(crate) fn without_tags(&self, cluster: &Cluster) -> Show {
         let is_node =
             |name: &str| cluster.nodes.indices().any(|n| cluster.node_name(n).eq_ignore_ascii_case(name));
@@ -136,7 +135,7 @@ pub struct Sections {
     pub failcounts: bool,
     pub operations: bool,
     pub failures: bool,
-    /// Fencing that failed, that is under way, and that succeeded.
+    /// Failed, pending and successful fencing actions.
     pub fence_failed: bool,
     pub fence_pending: bool,
     pub fence_worked: bool,
@@ -166,7 +165,7 @@ impl Sections {
         bans: false,
     };
 
-    /// What a monitor shows unless asked for more.
+    /// The default sections of `crm_mon`.
     pub const MON: Sections = Sections {
         stack: true,
         dc: true,
@@ -191,12 +190,12 @@ impl Sections {
     };
 }
 
-/// What the CIB does not say.
+/// Information that is not in the CIB.
 #[derive(Debug, Clone, Default)]
 pub struct Outside {
-    /// State of the manager on this node, as shown ("Pacemaker is running").
+    /// The state of Pacemaker on this node, as shown ("Pacemaker is running").
     pub manager_state: Option<String>,
-    /// The same as a word ("running"), for XML.
+    /// The same state as a keyword ("running"), for XML.
     pub manager_word: Option<String>,
     /// Name of this node.
     pub local_node: Option<String>,

@@ -6,7 +6,7 @@ use scheduler::{Cluster, NodeIx, nf};
 use crate::tree::Item;
 use crate::{Show, resources};
 
-/// Condition of a node, from its health attributes.
+/// The health of a node, according to its health attributes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Health {
     Red,
@@ -14,7 +14,6 @@ pub enum Health {
     Green,
 }
 
-/// A node's condition.
 pub fn health(cluster: &Cluster, node: NodeIx) -> Health {
     let strategy = cluster.option("node-health-strategy");
     let mut found = Health::Green;
@@ -58,7 +57,7 @@ pub fn display_name(cluster: &Cluster, node: NodeIx, detail: bool) -> String {
     out
 }
 
-/// A node's state in words.
+/// A node's state, as shown.
 pub fn state(cluster: &Cluster, node: NodeIx) -> &'static str {
     let n = &cluster.nodes[node];
     match (n.online, n.running.is_empty()) {
@@ -77,7 +76,7 @@ pub fn state(cluster: &Cluster, node: NodeIx) -> &'static str {
     }
 }
 
-/// Feature set of a node, as far as it is of interest.
+/// A node's feature set, if it should be shown.
 pub fn feature_set(cluster: &Cluster, node: NodeIx) -> Option<&str> {
     let n = &cluster.nodes[node];
     (n.online && n.is(nf::EXPECTED_UP) && !n.is_remote).then(|| n.attr("#feature-set").unwrap_or("<3.15.1"))

@@ -1,12 +1,13 @@
-//! How a cluster is protected against running services twice, and nodes that wait for their fencing: a line each.
+//! Checks whether every node can be fenced, and describes pending fencing.
 //!
-//! The rule for where it is told: `relevo why` always says how the cluster is protected. `pcs status` (among its
-//! WARNINGS), `pcs stonith status` (on standard error) and `crm_mon` (there too, or above its screen) say only what somebody has to do, and only of a
-//! running cluster; that fencing was switched off, `crm_mon` does not repeat. What programs read stays as it is: the
-//! lists, XML, HTML, `crm_mon -s`, and the status of files.
+//! `relevo why` always prints the verdict. `pcs status` (under WARNINGS), `pcs stonith status` (on standard error) and
+//! `crm_mon` (on standard error, or above its screen) print only problems, and only for a running cluster. `crm_mon` does
+//! not report that fencing is disabled. Output that programs read is unaffected: the lists, XML, HTML, `crm_mon -s`, and the
+//! status of a CIB file.
 
 mod verdict;
 
+use cib_model::nvset::{self, NvPair, SetKind};
 use fencer::Unlisted;
 use fencer::lint::{self, Fix};
 use scheduler::{Cluster, NodeIx, Resource, Role, rf};
@@ -24,59 +25,59 @@ fn set(device: &str, option: &str, value: &str) -> Remedy {
     Remedy::FixFencing(Fix::set(device, option, value))
 }
 
-/// Result of an operation whose agent is not there.
+/// The exit code of an operation whose agent is not installed.
 const NOT_INSTALLED: &str = "5";
-/// How a node says so that was only asked whether the device runs.
-const LACKS: &str = " is not installed";
+/// Part of the exit reason with which a probe records a missing agent. It is stored in the CIB, so it must not be reworded.
+const NOT_INSTALLED_REASON: &str = " is not installed";
 
 /// `op-status` of an operation that timed out.
 const TIMED_OUT: &str = "2";
 
-/// A fence device, as far as the configuration and the results of its operations tell.
+/// A fence device, according to its configuration and operation history.
 struct Device {
     id: String,
-    /// The nodes that it is for, in small letters; without a list the device is asked when it is needed.
+    /// Its targets, in lower case. `None` if it has no static list and is queried when needed.
     nodes: Option<Vec<String>>,
     map: Option<String>,
-    /// Nodes that it has no plug for, and the plugs that it has.
+    /// The nodes for which it has no port, and the ports that it has.
     unlisted: (Vec<Unlisted>, Option<String>),
     is_disabled: bool,
-    /// Why it does not run anywhere.
-    fault: Option<Fault>,
+    /// The failure that keeps it from running anywhere.
+    failure: Option<LastFailure>,
     agent: String,
-    /// Nodes that lack the agent, as far as it was tried there.
+    /// The nodes on which an operation has found the agent missing.
     missing_on: Vec<String>,
-    /// Why its option `pcmk_host_check` makes it a device for nobody, and what helps.
-    for_nobody: Option<(Gap, Remedy)>,
+    /// Set if its `pcmk_host_check` leaves it without any target.
+    host_check_gap: Option<(Gap, Remedy)>,
 }
 
 impl Device {
     fn is_for(&self, node: &str) -> bool {
         let is_named = self.nodes.as_ref().is_none_or(|nodes| nodes.contains(&node.to_ascii_lowercase()));
-        is_named && self.without_plug(node).is_none()
+        is_named && self.missing_port(node).is_none()
     }
 
-    fn without_plug(&self, node: &str) -> Option<&Unlisted> {
+    fn missing_port(&self, node: &str) -> Option<&Unlisted> {
         self.unlisted.0.iter().find(|unlisted| unlisted.node.eq_ignore_ascii_case(node))
     }
 }
 
 fn parameter<'a>(resource: Element<'a>, wanted: &str) -> Option<&'a str> {
-    let sets = resource.children_named("instance_attributes");
-    let pair =
-        sets.flat_map(|set| set.children_named("nvpair")).find(|pair| pair.attr("name") == Some(wanted));
-    pair?.attr("value").filter(|value| !value.is_empty())
+    nvset::own_pairs(resource, SetKind::Instance)
+        .find(|pair| pair.is_named(wanted))?
+        .value()
+        .filter(|value| !value.is_empty())
 }
 
 fn configured(cluster: &Cluster) -> impl Iterator<Item = &Resource> {
-    // What is no longer configured may still be on record.
+    // A removed device may still have an operation history.
     let is_device =
         |rsc: &&Resource| rsc.is(rf::FENCE_DEVICE) && !rsc.is(rf::REMOVED) && rsc.children.is_empty();
     cluster.rscs.iter().filter(is_device)
 }
 
-/// A device whose `pcmk_host_check` is no word that the fencer knows, or asks for a list that is not there.
-fn for_nobody(id: &str, check: Option<&str>, has_list: bool) -> Option<(Gap, Remedy)> {
+/// Detects a `pcmk_host_check` that the fencer does not know, or that requires a list which is missing.
+fn host_check_gap(id: &str, check: Option<&str>, has_list: bool) -> Option<(Gap, Remedy)> {
     let check = check?;
     if !fencer::HOST_CHECKS.iter().any(|word| word.eq_ignore_ascii_case(check)) {
         let gap = Gap::UnknownHostCheck { device: id.into(), value: check.into() };
@@ -97,30 +98,30 @@ fn devices(cluster: &Cluster) -> Vec<Device> {
         let (list, map) = (parameter(element, "pcmk_host_list"), parameter(element, "pcmk_host_map"));
         let check = parameter(element, "pcmk_host_check");
         let has_list = list.is_some() || map.is_some();
-        let for_nobody = for_nobody(&rsc.xml_id, check, has_list);
+        let host_check_gap = host_check_gap(&rsc.xml_id, check, has_list);
         let is_static = check.is_none_or(|check| check.eq_ignore_ascii_case("static-list"));
         let mapped = map.map(|map| fencer::host_map(map).0.into_keys()).into_iter().flatten();
         let listed = list.map(fencer::hosts).unwrap_or_default();
         let nodes = mapped.chain(listed.iter().map(|node| node.to_ascii_lowercase())).collect();
         found.push(Device {
             id: rsc.xml_id.to_string(),
-            nodes: match &for_nobody {
+            nodes: match &host_check_gap {
                 Some(_) => Some(Vec::new()),
                 None => Some(nodes).filter(|_| is_static && has_list),
             },
-            for_nobody,
+            host_check_gap,
             unlisted: unlisted(cluster, &rsc.id, map),
             map: map.map(str::to_string),
             is_disabled: rsc.meta.get("target-role").is_some_and(|role| role.eq_ignore_ascii_case("Stopped")),
             agent: element.attr("type").unwrap_or_default().to_string(),
             missing_on: missing_on(cluster, &rsc.id),
-            fault: fault(cluster, &rsc.id).filter(|_| rsc.role <= Role::Stopped),
+            failure: failure(cluster, &rsc.id).filter(|_| rsc.role <= Role::Stopped),
         });
     }
     found
 }
 
-/// What a device said of its plugs when it was started last, as far as it is still configured so.
+/// The ports that a device reported at its last start, and the nodes that still have none under the current configuration.
 fn unlisted(cluster: &Cluster, id: &str, map: Option<&str>) -> (Vec<Unlisted>, Option<String>) {
     let states = cluster.doc.root_element().child("status");
     let states = states.into_iter().flat_map(|status| status.children_named("node_state"));
@@ -142,14 +143,14 @@ fn unlisted(cluster: &Cluster, id: &str, map: Option<&str>) -> (Vec<Unlisted>, O
     (nodes, plugs.map(str::to_string))
 }
 
-/// Nodes that could not start a device because its agent is not there, or said so when they were asked whether it runs.
+/// The nodes on which a start or probe of the device found its agent missing.
 fn missing_on(cluster: &Cluster, id: &str) -> Vec<String> {
     let states = cluster.doc.root_element().child("status");
     let states = states.into_iter().flat_map(|status| status.children_named("node_state"));
     let is_missing = |op: Element<'_>| {
         op.attr("rc-code") == Some(NOT_INSTALLED)
             || op.attr("operation") == Some("monitor")
-                && op.attr("exit-reason").is_some_and(|said| said.contains(LACKS))
+                && op.attr("exit-reason").is_some_and(|said| said.contains(NOT_INSTALLED_REASON))
     };
     let lacks = |state: &Element<'_>| {
         let all = state.path(&["lrm", "lrm_resources"]).into_iter();
@@ -161,18 +162,18 @@ fn missing_on(cluster: &Cluster, id: &str) -> Vec<String> {
 }
 
 /// The last failed operation of a device.
-struct Fault {
+struct LastFailure {
     exit_reason: Option<String>,
     /// The name of the operation, if it timed out.
     timed_out: Option<String>,
 }
 
-fn fault(cluster: &Cluster, id: &str) -> Option<Fault> {
+fn failure(cluster: &Cluster, id: &str) -> Option<LastFailure> {
     let failed = cluster.failed.iter().rfind(|failed| *failed.rsc == *id)?;
     let reason = cluster.doc.attr(failed.xml, "exit-reason").filter(|reason| !reason.is_empty());
     let has_timed_out = cluster.doc.attr(failed.xml, "op-status") == Some(TIMED_OUT);
     let timed_out = cluster.doc.attr(failed.xml, "operation").filter(|_| has_timed_out).map(str::to_string);
-    Some(Fault { exit_reason: reason.map(str::to_string), timed_out })
+    Some(LastFailure { exit_reason: reason.map(str::to_string), timed_out })
 }
 
 fn full_nodes(cluster: &Cluster) -> Vec<(NodeIx, String)> {
@@ -180,7 +181,7 @@ fn full_nodes(cluster: &Cluster) -> Vec<(NodeIx, String)> {
     all.map(|node| (node, cluster.node_name(node).to_string())).collect()
 }
 
-/// How the cluster is protected; nothing for one node, which has nobody to run things twice with.
+/// Checks the cluster's fencing. Returns `None` for a single node, which cannot run a resource twice.
 pub fn protection(cluster: &Cluster) -> Option<Protection> {
     let nodes: Vec<String> = full_nodes(cluster).into_iter().map(|(_, name)| name).collect();
     if nodes.len() < 2 {
@@ -188,7 +189,7 @@ pub fn protection(cluster: &Cluster) -> Option<Protection> {
     }
     let all = devices(cluster);
     let usable: Vec<&Device> =
-        all.iter().filter(|device| !device.is_disabled && device.fault.is_none()).collect();
+        all.iter().filter(|device| !device.is_disabled && device.failure.is_none()).collect();
     if !cluster.config.fencing_enabled {
         let remedy = match all.is_empty() {
             true => Remedy::ListFenceAgents,
@@ -207,7 +208,7 @@ pub fn protection(cluster: &Cluster) -> Option<Protection> {
         let (gap, remedy) = gap(cluster, node, &nodes, &all)?;
         Some(unprotected(Verdict::Unfenceable { node: node.clone(), gap }, remedy))
     });
-    Some(unfenceable.or_else(|| wrong_plug(&nodes, &usable)).unwrap_or_else(|| {
+    Some(unfenceable.or_else(|| wrong_port(&nodes, &usable)).unwrap_or_else(|| {
         let means = |node: &str| {
             let own = usable.iter().filter(|device| device.is_for(node));
             let ids: Vec<String> = own.map(|device| device.id.clone()).collect();
@@ -230,18 +231,18 @@ fn has_watchdogs(cluster: &Cluster) -> bool {
         && ["fencing-watchdog-timeout", "stonith-watchdog-timeout"].into_iter().any(is_set)
 }
 
-/// Why a node's watchdog cannot be relied on, if the node has said so.
+/// Why a node's watchdog is unreliable, if the node has reported that.
 fn no_watchdog<'a>(cluster: &'a Cluster, node: &str) -> Option<&'a str> {
     let mut nodes = cluster.doc.root_element().path(&["configuration", "nodes"])?.children();
     parameter(nodes.find(|known| known.attr("uname") == Some(node))?, fencer::NO_WATCHDOG)
 }
 
-/// Whether the fencer has anything that it would try for a host.
+/// Whether the fencer has a device or watchdog that it would try for this node.
 pub fn can_be_fenced(cluster: &Cluster, host: &str) -> bool {
     has_watchdogs(cluster) || devices(cluster).iter().any(|one| !one.is_disabled && one.is_for(host))
 }
 
-/// Why a node cannot be fenced, as far as that is known beforehand.
+/// Why a node cannot be fenced, as far as that can be known in advance.
 fn gap(cluster: &Cluster, node: &str, nodes: &[String], all: &[Device]) -> Option<(Gap, Remedy)> {
     let levels = levels(cluster, node);
     let is_there = |id: &&String| all.iter().any(|device| device.id == **id);
@@ -265,11 +266,11 @@ fn gap(cluster: &Cluster, node: &str, nodes: &[String], all: &[Device]) -> Optio
     }
     if own.is_empty() {
         return (!has_watchdogs(cluster)).then(|| {
-            let unread = all.iter().find_map(|device| device.for_nobody.clone());
+            let unread = all.iter().find_map(|device| device.host_check_gap.clone());
             unread
-                .or_else(|| stranger(node, nodes, all))
-                .or_else(|| all.iter().find_map(|device| without_plug(node, nodes, device)))
-                .or_else(|| all.iter().find_map(|device| for_strangers(nodes, device)))
+                .or_else(|| misspelt_target(node, nodes, all))
+                .or_else(|| all.iter().find_map(|device| missing_port(node, nodes, device)))
+                .or_else(|| all.iter().find_map(|device| unknown_targets(nodes, device)))
                 .unwrap_or((Gap::NoDevice, Remedy::ShowFenceDevices))
         });
     }
@@ -279,8 +280,8 @@ fn gap(cluster: &Cluster, node: &str, nodes: &[String], all: &[Device]) -> Optio
             Remedy::EnableFenceDevice(device.id.clone()),
         ));
     }
-    let is_useless = |device: &Device| device.is_disabled || device.fault.is_some();
-    // A node is fenced by another one.
+    let is_useless = |device: &Device| device.is_disabled || device.failure.is_some();
+    // A node does not fence itself, so only the agents on the other nodes count.
     let others: Vec<&String> = nodes.iter().filter(|other| *other != node).collect();
     let is_out_of_reach = |device: &Device| others.iter().all(|other| device.missing_on.contains(other));
     let working: Vec<&&Device> = own.iter().filter(|device| !is_useless(device)).collect();
@@ -289,22 +290,22 @@ fn gap(cluster: &Cluster, node: &str, nodes: &[String], all: &[Device]) -> Optio
             Gap::AgentMissing { agent: device.agent.clone(), nodes: others.into_iter().cloned().collect() };
         return Some((gap, Remedy::InstallFenceAgents { device: device.id.clone() }));
     }
-    let broken = own.iter().find_map(|device| Some((&device.id, device.fault.as_ref()?)));
-    let (id, fault) = broken.filter(|_| own.iter().all(|device| is_useless(device)))?;
-    let remedy = match fault.timed_out.clone() {
+    let broken = own.iter().find_map(|device| Some((&device.id, device.failure.as_ref()?)));
+    let (id, failure) = broken.filter(|_| own.iter().all(|device| is_useless(device)))?;
+    let remedy = match failure.timed_out.clone() {
         Some(operation) => Remedy::RaiseFenceTimeout { device: id.clone(), operation },
         None => Remedy::RecheckFenceDevice(id.clone()),
     };
-    Some((Gap::Failed { device: id.clone(), exit_reason: fault.exit_reason.clone() }, remedy))
+    Some((Gap::Failed { device: id.clone(), exit_reason: failure.exit_reason.clone() }, remedy))
 }
 
-/// A typing error in the place where a device names this node: what is wrong, and the command that mends it.
-fn stranger(node: &str, nodes: &[String], all: &[Device]) -> Option<(Gap, Remedy)> {
+/// Detects a typing error where a device names this node.
+fn misspelt_target(node: &str, nodes: &[String], all: &[Device]) -> Option<(Gap, Remedy)> {
     all.iter().find_map(|device| {
         let id = &device.id;
-        if let Some(wrong) = unreadable(node, device) {
+        if let Some(wrong) = malformed_mapping(node, device) {
             let right = device.map.as_deref().and_then(fencer::with_semicolons);
-            let remedy = match right.or_else(|| mended_map(device, &wrong, node)) {
+            let remedy = match right.or_else(|| corrected_map(device, &wrong, node)) {
                 Some(right) => set(id, "pcmk_host_map", &format!("\"{right}\"")),
                 None => Remedy::ShowFenceDevice(id.clone()),
             };
@@ -312,10 +313,10 @@ fn stranger(node: &str, nodes: &[String], all: &[Device]) -> Option<(Gap, Remedy
         }
         let named = device.nodes.as_ref()?;
         let is_known = |name: &str| nodes.iter().any(|node| node.eq_ignore_ascii_case(name));
-        let strangers = named.iter().map(String::as_str).filter(|name| !is_known(name));
-        let meant = base::nearest(&node.to_ascii_lowercase(), strangers)?;
+        let unknown = named.iter().map(String::as_str).filter(|name| !is_known(name));
+        let meant = base::nearest(&node.to_ascii_lowercase(), unknown)?;
         let (option, right) = match &device.map {
-            Some(_) => ("pcmk_host_map", mended_map(device, meant, node)?),
+            Some(_) => ("pcmk_host_map", corrected_map(device, meant, node)?),
             None => {
                 let right = named.iter().map(|name| if name == meant { node } else { name });
                 ("pcmk_host_list", right.collect::<Vec<_>>().join(" "))
@@ -328,8 +329,8 @@ fn stranger(node: &str, nodes: &[String], all: &[Device]) -> Option<(Gap, Remedy
     })
 }
 
-/// A device for nobody but names that no node has, and that are not like any.
-fn for_strangers(nodes: &[String], device: &Device) -> Option<(Gap, Remedy)> {
+/// Detects a device none of whose targets is a node or resembles one.
+fn unknown_targets(nodes: &[String], device: &Device) -> Option<(Gap, Remedy)> {
     let named = device.nodes.as_ref().filter(|named| !named.is_empty())?;
     let is_node = |name: &String| nodes.iter().any(|node| node.eq_ignore_ascii_case(name));
     let (option, value) =
@@ -342,33 +343,33 @@ fn for_strangers(nodes: &[String], device: &Device) -> Option<(Gap, Remedy)> {
     })
 }
 
-/// A node has another device as well, and yet this one was configured for it, and will fail when it is needed.
-fn wrong_plug(nodes: &[String], devices: &[&Device]) -> Option<Protection> {
+/// Detects a device that is configured for a node but has no port for it, even though another device can fence that node.
+fn wrong_port(nodes: &[String], devices: &[&Device]) -> Option<Protection> {
     let configured = devices.iter().filter(|device| device.nodes.is_some());
     configured.flat_map(|device| nodes.iter().map(move |node| (node, device))).find_map(|(node, device)| {
-        let (gap, remedy) = without_plug(node, nodes, device)?;
+        let (gap, remedy) = missing_port(node, nodes, device)?;
         Some(unprotected(Verdict::WrongPort { device: device.id.clone(), node: node.clone(), gap }, remedy))
     })
 }
 
-/// A device that works, and has no plug of the node's name, or of the configured one.
-fn without_plug(node: &str, nodes: &[String], device: &Device) -> Option<(Gap, Remedy)> {
-    let (unlisted, id) = (device.without_plug(node)?, &device.id);
+/// Detects a working device that has no port with the node's name or the mapped name.
+fn missing_port(node: &str, nodes: &[String], device: &Device) -> Option<(Gap, Remedy)> {
+    let (unlisted, id) = (device.missing_port(node)?, &device.id);
     let Some(plugs) = &device.unlisted.1 else {
         return Some((Gap::NoTargetList { device: id.clone() }, set(id, "pcmk_host_list", "NODE")));
     };
-    // A plug is only proposed that has the node's short name: another one could switch off somebody else.
+    // Only a port with the node's short name is suggested, because any other might power off a different host.
     let plug = |node: &str| {
         let short = node.split('.').next().unwrap_or(node);
         plugs.split(", ").find(|plug| plug.eq_ignore_ascii_case(short)).unwrap_or("PLUG")
     };
     let written = device.map.as_ref().map(|map| fencer::host_pairs(map).0).unwrap_or_default();
     let is_written = |node: &&String| written.iter().any(|(name, _)| name.eq_ignore_ascii_case(node));
-    let mapping = |(name, now): &(String, String)| match device.without_plug(name) {
+    let mapping = |(name, now): &(String, String)| match device.missing_port(name) {
         Some(_) => format!("{name}:{}", plug(name)),
         None => format!("{name}:{now}"),
     };
-    let lacking = nodes.iter().filter(|node| device.without_plug(node).is_some() && !is_written(node));
+    let lacking = nodes.iter().filter(|node| device.missing_port(node).is_some() && !is_written(node));
     let lacking = lacking.map(|node| format!("{node}:{}", plug(node)));
     let map: Vec<String> = written.iter().map(mapping).chain(lacking).collect();
     let wanted = unlisted.plug.as_deref().unwrap_or(node).to_string();
@@ -378,27 +379,27 @@ fn without_plug(node: &str, nodes: &[String], device: &Device) -> Option<(Gap, R
     ))
 }
 
-/// The mapping that names this node and cannot be read: `n2,4` or `n2`.
-fn unreadable(node: &str, device: &Device) -> Option<String> {
+/// The malformed mapping that names this node, such as `n2,4` or `n2`.
+fn malformed_mapping(node: &str, device: &Device) -> Option<String> {
     let (_, bad) = fencer::host_map(device.map.as_ref()?);
-    bad.into_iter().map(|mapping| mapping.0).find(|mapping| plug_after(node, mapping).is_some())
+    bad.into_iter().map(|mapping| mapping.0).find(|mapping| port_after(node, mapping).is_some())
 }
 
-/// What follows the node's name and a character that is no part of it.
-fn plug_after<'a>(node: &str, mapping: &'a str) -> Option<&'a str> {
+/// The text after the node's name and a separator.
+fn port_after<'a>(node: &str, mapping: &'a str) -> Option<&'a str> {
     let (name, rest) = mapping.split_at_checked(node.len())?;
     let plug = rest.trim_start_matches(|c: char| !c.is_alphanumeric());
     (name.eq_ignore_ascii_case(node) && (rest.is_empty() || plug.len() < rest.len())).then_some(plug)
 }
 
-/// The map with this node in the place of a wrong name or mapping. What else cannot be read counts for nothing, and is left
-/// out. Nothing when the plug of the node is not known.
-fn mended_map(device: &Device, wrong: &str, node: &str) -> Option<String> {
+/// The map with the wrong name or mapping replaced by this node. Other malformed mappings have no effect and are dropped.
+/// `None` if the node's port is unknown.
+fn corrected_map(device: &Device, wrong: &str, node: &str) -> Option<String> {
     let mappings = device.map.as_ref()?.split([';', ' ', '\t']).filter(|mapping| !mapping.is_empty());
     let mut right = Vec::new();
     for mapping in mappings {
         if mapping == wrong {
-            let plug = plug_after(node, mapping).filter(|plug| !plug.is_empty())?;
+            let plug = port_after(node, mapping).filter(|plug| !plug.is_empty())?;
             right.push(format!("{node}:{plug}"));
             continue;
         }
@@ -412,28 +413,26 @@ fn mended_map(device: &Device, wrong: &str, node: &str) -> Option<String> {
 
 type Level = (usize, String, Vec<String>);
 
-/// The levels that the fencer uses for a node: number, whom it is for, and devices.
+/// The fencing levels that apply to a node: index, target and devices.
 fn levels(cluster: &Cluster, node: &str) -> Vec<Level> {
     let configuration = cluster.doc.root_element().child("configuration");
     let all = configuration.and_then(|all| all.child("fencing-topology"));
     let mut topology = fencer::Topology::default();
     for level in all.into_iter().flat_map(|all| all.children_named("fencing-level")) {
-        // One that is none is not used.
+        // The fencer ignores an invalid level too.
         let _ = topology.add(level);
     }
     let own = configuration.and_then(|all| all.child("nodes")).into_iter().flat_map(|all| all.children());
     let own = own.filter(|known| known.attr("uname").is_some_and(|name| name.eq_ignore_ascii_case(node)));
-    let sets = own.flat_map(|node| node.children_named("instance_attributes"));
-    let pairs: Vec<Element<'_>> = sets.flat_map(|set| set.children_named("nvpair")).collect();
-    let has = |name: &str, value: &str| {
-        pairs.iter().any(|pair| (pair.attr("name"), pair.attr("value")) == (Some(name), Some(value)))
-    };
+    let pairs: Vec<_> =
+        own.flat_map(|node| nvset::own_pairs(node, SetKind::Instance)).filter_map(NvPair::entry).collect();
+    let has = |name: &str, value: &str| pairs.contains(&(name, value));
     let Some(levels) = topology.of(node, has) else { return Vec::new() };
     let numbers = std::iter::successors(levels.next(0), |(number, _)| levels.next(*number));
     numbers.map(|(number, devices)| (number, levels.target(), devices.to_vec())).collect()
 }
 
-/// What is wrong with the first level when each level has a device that cannot be used against the node.
+/// The problem of the first level, if every level has a device that cannot fence the node.
 fn useless_levels(node: &str, levels: &[Level], all: &[Device]) -> Option<(Gap, Remedy)> {
     let gap = |(level, _, devices): &Level| {
         let mut devices = devices.iter().filter_map(|id| all.iter().find(|device| device.id == *id));
@@ -452,13 +451,13 @@ fn useless_levels(node: &str, levels: &[Level], all: &[Device]) -> Option<(Gap, 
     levels.iter().map(gap).collect::<Option<Vec<_>>>()?.into_iter().next()
 }
 
-/// What somebody has to do about the protection of a running cluster, and about nodes that wait for their fencing. The
-/// fencer is asked only if there are any.
+/// The fencing problems of a running cluster, and its nodes that wait to be fenced. The fencer is queried only if there are
+/// such nodes.
 pub fn notices(cluster: &Cluster, ask_fencer: impl FnOnce() -> Known) -> Vec<Notice> {
     let lacking = protection(cluster).filter(|found| found.remedy.is_some());
     let is_lost = |node: NodeIx| cluster.nodes[node].unclean && !cluster.nodes[node].online;
     let mut lost = full_nodes(cluster);
-    // Until somebody leads, nobody has been looked for.
+    // Before a DC is elected, nodes are unclean merely because they have not been seen yet.
     lost.retain(|(node, _)| is_lost(*node) && cluster.config.fencing_enabled && cluster.dc.is_some());
     let fencing = if lost.is_empty() { None } else { ask_fencer() };
     let waits = lost.iter().map(|(node, name)| Notice::Pending(pending(*node, name, &fencing, cluster)));

@@ -10,8 +10,8 @@ use xml::NodeId;
 use crate::tree::Item;
 use crate::{Show, bundle, clone, nodes};
 
-/// Whether a resource is left out because only others were asked for. `with_parent`: what it belongs
-/// to counts as well (the reference's `is_filtered` methods, `lib/pengine`).
+/// Whether the resource filter excludes this resource. With `with_parent`, a match of its parent counts too (upstream's
+/// `is_filtered` methods in `lib/pengine`).
 pub fn is_filtered(cluster: &Cluster, rsc: RscIx, show: &Show, with_parent: bool) -> bool {
     if show.only_rscs.is_empty() || names_self(cluster, rsc, show) {
         return false;
@@ -42,7 +42,7 @@ pub(crate) fn names_self(cluster: &Cluster, rsc: RscIx, show: &Show) -> bool {
     show.names_rsc(cluster.printable_id(rsc)) || show.names_rsc(&cluster.rscs[rsc].id)
 }
 
-/// Whether a resource is active, but on none of the wanted nodes.
+/// Whether a resource is active, but on none of the selected nodes.
 pub(crate) fn elsewhere(cluster: &Cluster, rsc: RscIx, show: &Show) -> bool {
     let places = cluster.places(rsc, scheduler::at::CURRENT);
     !show.only_nodes.is_empty()
@@ -87,7 +87,7 @@ pub(crate) fn shown_role(cluster: &Cluster, rsc: RscIx) -> Role {
     }
 }
 
-/// Word for a state that is being changed.
+/// The state as shown, which names a pending action if requested.
 pub(crate) fn shown_state(cluster: &Cluster, rsc: RscIx, show: &Show) -> &'static str {
     let pending = cluster.rscs[rsc].pending_action.as_deref().filter(|_| show.pending);
     match pending {
@@ -100,7 +100,7 @@ pub(crate) fn shown_state(cluster: &Cluster, rsc: RscIx, show: &Show) -> &'stati
     }
 }
 
-/// The failed probe of a resource on a node (any, if `None`) that only says that the resource cannot run there.
+/// The masked probe failure of a resource on a node (any node if `None`), which only means that it cannot run there.
 pub(crate) fn failed_probe(cluster: &Cluster, rsc: RscIx, node: Option<NodeIx>) -> Option<NodeId> {
     let top = cluster.top_of(rsc, false);
     let id =
@@ -249,7 +249,7 @@ fn group(cluster: &Cluster, rsc: RscIx, show: &Show) -> Option<Item> {
         .then(|| Item::list(title, children.iter().flat_map(|c| resource(cluster, *c, show)).collect()))
 }
 
-/// Words for what keeps a collective resource from being managed.
+/// The flags that show why a collective resource is not managed.
 pub(crate) fn state_words(cluster: &Cluster, rsc: RscIx) -> Vec<String> {
     let mut out = Vec::new();
     if cluster.is_disabled(rsc) {
@@ -263,7 +263,7 @@ pub(crate) fn state_words(cluster: &Cluster, rsc: RscIx) -> Vec<String> {
     out
 }
 
-/// One resource, with what it consists of.
+/// One resource with its members.
 pub fn resource(cluster: &Cluster, rsc: RscIx, show: &Show) -> Option<Item> {
     if is_filtered(cluster, rsc, show, true) {
         return None;
@@ -320,7 +320,7 @@ fn is_listed(cluster: &Cluster, rsc: RscIx, show: &Show) -> bool {
     (some || show.inactive) && !elsewhere(cluster, rsc, show)
 }
 
-/// The resource list. `summary`: say so when it is empty.
+/// The resource list. With `summary`, an empty list is reported as such.
 pub fn list(cluster: &Cluster, show: &Show, summary: bool) -> Option<Item> {
     if show.by_node && !show.inactive {
         return None;

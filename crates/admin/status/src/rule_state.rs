@@ -1,4 +1,4 @@
-//! Whether a rule with a date in it is in effect.
+//! Whether a date-based rule is in effect.
 
 use base::ExitCode;
 use cib_model::iso8601::Time;
@@ -6,11 +6,11 @@ use cib_model::rules;
 use cib_model::rules::Verdict;
 use xml::{Document, Element};
 
-/// In words, and as exit status of `crm_rule`; or why it cannot be told. Only rules with one date in them can be:
-/// whether the others pass depends on the node or the resource.
+/// The state as text and as the exit status of `crm_rule`. Only rules with exactly one date expression can be checked,
+/// because the others depend on the node or resource.
 ///
 /// # Errors
-/// The status and the reason.
+/// The exit status and the reason why the rule cannot be checked.
 pub fn rule_state(
     doc: &Document,
     id: &str,
@@ -25,10 +25,10 @@ pub fn rule_state(
     state_of_rule(rule, when)
 }
 
-/// As [`rule_state`], for who has the rule at hand.
+/// Like [`rule_state`], given the rule's element.
 ///
 /// # Errors
-/// The status and the reason.
+/// See [`rule_state`].
 pub fn state_of_rule(
     rule: Element<'_>,
     when: Time,

@@ -1,6 +1,7 @@
 //! The parts of the display, in their order.
 
 use base::ExitCode;
+use cib_model::nvset::{self, SetKind};
 use cib_model::text::{parse_int, parse_op_key, parse_uint, readable_interval};
 use scheduler::{Cluster, NoQuorum, NodeIx, Role, RscIx, Variant, rf};
 use xml::NodeId;
@@ -8,7 +9,7 @@ use xml::NodeId;
 use crate::tree::Item;
 use crate::{Outside, Sections, Show, fencing, nodes, resources, time_text};
 
-/// The wanted parts, as a tree, with empty lines between them.
+/// The selected sections as a tree, separated by empty lines.
 pub fn sections(cluster: &mut Cluster, show: &Show, wanted: &Sections, outside: &Outside) -> Vec<Item> {
     if (wanted.bans || wanted.tickets) && cluster.locations.is_empty() {
         cluster.unpack_constraints();
@@ -65,19 +66,14 @@ pub(crate) fn plural(count: usize) -> &'static str {
     if count == 1 { "" } else { "s" }
 }
 
-/// A time as people read it.
+/// A time in the local zone.
 pub fn local_time(cluster: &Cluster, epoch_s: i64) -> String {
     time_text(epoch_s, cluster.opts.zone)
 }
 
-/// The first `<nvpair>` of this name, wherever it is.
+/// The value of the first pair with this name, anywhere in the CIB.
 pub(crate) fn any_option<'a>(cluster: &'a Cluster, name: &str) -> Option<&'a str> {
-    let pair = cluster
-        .doc
-        .root_element()
-        .descendants()
-        .find(|e| e.name() == "nvpair" && e.attr("name") == Some(name));
-    pair.and_then(|e| e.attr("value"))
+    nvset::pairs_below(cluster.doc.root_element()).find(|pair| pair.is_named(name))?.value()
 }
 
 /// Whether nodes run different versions.
@@ -96,7 +92,7 @@ fn dc_line(cluster: &Cluster, show: &Show) -> String {
     format!("Current DC: {name} (version {version}) - {mixed}partition {with} quorum")
 }
 
-/// Who changed the configuration last.
+/// The time and author of the last configuration change.
 fn last_change(cluster: &Cluster) -> String {
     let attr = |name: &str| cluster.doc.attr(cluster.doc.root(), name);
     let mut out = attr("cib-last-written").unwrap_or("").to_string();
@@ -160,7 +156,7 @@ fn summary(cluster: &Cluster, show: &Show, wanted: &Sections, outside: &Outside)
     (!lines.is_empty()).then(|| Item::list("Cluster Summary", lines.into_iter().map(Item::Line).collect()))
 }
 
-/// Notice that the cluster manages nothing.
+/// The notice that resource management is disabled.
 pub fn maintenance(cluster: &Cluster) -> Option<Item> {
     let lines = match (cluster.config.maintenance, cluster.config.stop_all) {
         (true, _) => [
@@ -175,7 +171,7 @@ pub fn maintenance(cluster: &Cluster) -> Option<Item> {
     Some(Item::Raw(lines.join("\n")))
 }
 
-/// Node attributes that say nothing to people.
+/// Internal node attributes, which are not shown.
 const HIDDEN_ATTRIBUTES: [&str; 6] = ["fail-count", "last-failure", "shutdown", "terminate", "standby", "#"];
 
 pub(crate) fn shown_attributes(cluster: &Cluster, node: NodeIx) -> Vec<(String, String)> {
@@ -189,7 +185,7 @@ pub(crate) fn shown_attributes(cluster: &Cluster, node: NodeIx) -> Vec<(String, 
     shown
 }
 
-/// What a ping resource on the node should have put into an attribute.
+/// The value that a ping resource on the node should have given the attribute.
 pub(crate) fn expected_score(cluster: &Cluster, node: NodeIx, attr: &str) -> Option<i32> {
     for rsc in &cluster.nodes[node].running {
         let r = &cluster.rscs[*rsc];
@@ -197,10 +193,9 @@ pub(crate) fn expected_score(cluster: &Cluster, node: NodeIx, attr: &str) -> Opt
             continue;
         }
         let param = |name: &str| {
-            let sets = cluster.doc.element(r.xml).children_named("instance_attributes");
-            sets.flat_map(|s| s.children_named("nvpair"))
-                .find(|p| p.attr("name") == Some(name))?
-                .attr("value")
+            nvset::own_pairs(cluster.doc.element(r.xml), SetKind::Instance)
+                .find(|pair| pair.is_named(name))?
+                .value()
         };
         if param("name").unwrap_or("pingd").eq_ignore_ascii_case(attr) {
             let hosts = param("host_list").map_or(0, |h| h.split(' ').count()) as i64;
@@ -281,8 +276,7 @@ pub(crate) fn histories(
     out
 }
 
-/// Members of a group are shown when they or the group are named: their own names do not count as
-/// their group's.
+/// A group member is shown if it or its group is selected. Selecting one member does not select the others.
 fn has_shown_history(cluster: &Cluster, rsc: RscIx, show: &Show) -> bool {
     let top = cluster.top_of(rsc, false);
     if cluster.rscs[top].variant != Variant::Group {
@@ -371,7 +365,7 @@ fn history(cluster: &mut Cluster, show: &Show, operations: bool) -> Option<Item>
     any.then(|| Item::list(title, lists))
 }
 
-/// What an execution status means, in the words of Pacemaker 3.0 (2.1 wrote some of them in other letters).
+/// The name of an execution status, as in Pacemaker 3.0 (2.1 capitalised some differently).
 pub fn status_text(status: i64) -> &'static str {
     match status {
         -1 => "Pending",
@@ -471,7 +465,8 @@ fn tickets(cluster: &Cluster) -> Option<Item> {
     (!cluster.tickets.is_empty()).then(|| Item::list("Tickets", cluster.tickets.iter().map(line).collect()))
 }
 
-/// Constraints that keep a resource off a node: id, resource, node, score, whether only a role.
+/// Location constraints that ban a resource from a node: id, resource, node, score, and whether only the promoted role is
+/// banned.
 pub(crate) fn shown_bans(cluster: &Cluster, show: &Show) -> Vec<(String, String, NodeIx, i32, bool)> {
     let mut out = Vec::new();
     for location in cluster.locations.iter() {

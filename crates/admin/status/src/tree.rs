@@ -1,13 +1,13 @@
-//! Output as a tree of lists, and how it looks as text and as HTML.
+//! Output as a tree of lists, rendered as text or HTML.
 
 /// One entry of a list.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Item {
     /// A line by itself.
     Line(String),
-    /// A line as it is: no bullet, no indentation.
+    /// A line without bullet or indentation.
     Raw(String),
-    /// A list within; without a title only the indentation grows.
+    /// A nested list. Without a title, it only adds indentation.
     List(Option<String>, Vec<Item>),
     /// An empty line.
     Space,
@@ -23,7 +23,7 @@ impl Item {
     }
 }
 
-/// As the tools print it on a terminal: two columns and a bullet for each level.
+/// Renders text as the tools print it: each level is indented by two columns and has a bullet.
 pub fn text(items: &[Item]) -> String {
     let mut out = String::new();
     write_text(items, 0, &mut out);
@@ -50,11 +50,11 @@ fn write_text(items: &[Item], level: usize, out: &mut String) {
     }
 }
 
-/// The page's look: the classes that the reference uses, without its JavaScript.
+/// The CSS classes that upstream uses.
 const STYLE: &str = "body{font-family:sans-serif}.bold{font-weight:bold}\
 .online{color:green}.offline{color:red}.maint{color:blue}.standby{color:orange}";
 
-/// As one web page.
+/// Renders a complete HTML page.
 pub fn html(title: &str, items: &[Item]) -> String {
     let title = escape(title);
     let mut out = format!(

@@ -1,9 +1,10 @@
-//! What a configuration may ask for and this program does not do yet. Whoever builds one of these takes it out here,
-//! and the warnings of all tools go with it.
+//! Features that a configuration may use but that are not supported yet. Removing a feature here removes its warning from
+//! all tools.
 
+use cib_model::nvset::{self, SetKind};
 use xml::{Document, Element};
 
-/// Something that is configured and not carried out.
+/// An unsupported feature, with the ids of the resources that use it.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum Unsupported {
     #[error("Remote and guest nodes are accepted but not connected yet ({}): nothing runs on them", .ids.join(", "))]
@@ -12,7 +13,7 @@ pub enum Unsupported {
     Bundles { ids: Vec<String> },
 }
 
-/// What this configuration asks for in vain.
+/// The unsupported features that this configuration uses.
 pub fn unserved(cib: &Document) -> Vec<Unsupported> {
     let root = cib.root_element();
     let resources = root.path(&["configuration", "resources"]);
@@ -33,11 +34,7 @@ fn is_remote(element: &Element<'_>) -> bool {
     }
     let is_connection =
         element.attr("provider") == Some("pacemaker") && element.attr("type") == Some("remote");
-    is_connection
-        || element
-            .children_named("meta_attributes")
-            .flat_map(|set| set.children())
-            .any(|pair| pair.attr("name") == Some("remote-node"))
+    is_connection || nvset::own_pairs(*element, SetKind::Meta).any(|pair| pair.is_named("remote-node"))
 }
 
 #[cfg(test)]

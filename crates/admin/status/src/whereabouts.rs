@@ -1,4 +1,4 @@
-//! Where a resource is, as far as moving it away is concerned.
+//! The nodes on which a resource is active, for move and ban.
 
 use scheduler::{Cluster, NodeIx, Role, RscIx, at};
 
@@ -10,7 +10,7 @@ pub struct Whereabouts {
 }
 
 impl Whereabouts {
-    /// Of the resource with this id; nowhere if there is none.
+    /// Empty if there is no resource with this id.
     pub fn of(cluster: &Cluster, id: &str) -> Whereabouts {
         let Some(rsc) = cluster.find_rsc(id) else { return Whereabouts::default() };
         let found = instances(cluster, rsc);
@@ -28,8 +28,7 @@ impl Whereabouts {
         }
     }
 
-    /// The node that is meant by who names none: the only one with an active instance, or else the only one with a
-    /// promoted one.
+    /// The default node of a command: the only one with an active instance, or else the only one with a promoted instance.
     pub fn meant(&self) -> Option<&str> {
         match (self.active.as_slice(), self.promoted.as_slice()) {
             ([one], _) | (_, [one]) => Some(one),

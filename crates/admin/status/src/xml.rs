@@ -1,4 +1,4 @@
-//! Status as XML, in the reference's element and attribute names.
+//! Status as XML, with upstream's element and attribute names.
 
 use base::ExitCode;
 use cib_model::text::{parse_int, parse_uint};
@@ -8,7 +8,7 @@ use xml::{Document, NodeId};
 use crate::sections::{self, RscHistory};
 use crate::{Outside, Sections, Show, bundle, clone, nodes, resources};
 
-/// Appends the wanted parts to an element.
+/// Appends the selected sections to an element.
 pub fn xml(
     doc: &mut Document,
     parent: NodeId,
@@ -280,7 +280,7 @@ impl Out<'_> {
         let r = &cluster.rscs[rsc];
         let members = resources::shown_members(cluster, rsc, self.show);
         let Some(first) = members.first() else { return };
-        // As in the reference, members before the first one that is shown do not count.
+        // As in upstream, members before the first shown one are not counted.
         let count = r.children.iter().skip_while(|c| *c != first).count().to_string();
         let at = self.add(parent, "group", &[("id", &r.id), ("number_resources", &count)]);
         self.flags(at, r, &[("maintenance", rf::MAINTENANCE), ("managed", rf::MANAGED)]);

@@ -1,4 +1,4 @@
-//! `relevo events`: the story of the cluster in plain words.
+//! `relevo events`: prints the event log.
 
 use std::ffi::OsString;
 use std::time::Duration;
@@ -26,19 +26,19 @@ All nodes have the same story, for weeks; who was away is told what happened mea
 Examples: relevo events --since 1h
           relevo events vip
 ";
-/// How often the files are looked at for more.
+/// How often `--follow` checks for new entries.
 const LOOK_EVERY: Duration = Duration::from_millis(200);
 
-/// What was asked for.
+/// The parsed command line.
 #[derive(Debug, Default, PartialEq, Eq)]
-struct Wish {
+struct Request {
     words: Vec<String>,
     since_ms: Option<i64>,
     follows: bool,
     is_json: bool,
 }
 
-/// The command: words after its name, to an exit status.
+/// Runs the command and returns its exit status.
 pub fn main(arguments: Vec<OsString>) -> i32 {
     let words: Vec<String> = arguments.iter().map(|word| word.to_string_lossy().into_owned()).collect();
     if words.iter().any(|word| ["--help", "-?", "-h"].contains(&word.as_str())) {
@@ -46,7 +46,7 @@ pub fn main(arguments: Vec<OsString>) -> i32 {
         return 0;
     }
     match read(&words, Timestamp::now(), &TimeZone::system()) {
-        Ok(wish) => show(&wish).0,
+        Ok(request) => show(&request).0,
         Err(problem) => {
             err(&format!("relevo events: {problem} (relevo events --help)"));
             ExitCode::USAGE.0
@@ -54,28 +54,28 @@ pub fn main(arguments: Vec<OsString>) -> i32 {
     }
 }
 
-fn read(words: &[String], now: Timestamp, zone: &TimeZone) -> Result<Wish, String> {
-    let mut wish = Wish::default();
+fn read(words: &[String], now: Timestamp, zone: &TimeZone) -> Result<Request, String> {
+    let mut request = Request::default();
     let mut rest = words.iter();
     while let Some(word) = rest.next() {
         match word.as_str() {
-            "--follow" | "-f" => wish.follows = true,
-            "--json" => wish.is_json = true,
+            "--follow" | "-f" => request.follows = true,
+            "--json" => request.is_json = true,
             "--since" | "-S" => {
                 let text = rest.next().ok_or("--since needs a time, such as 2h")?;
-                wish.since_ms = Some(moment(text, now, zone)?);
+                request.since_ms = Some(moment(text, now, zone)?);
             }
             option if option.starts_with("--since=") => {
-                wish.since_ms = Some(moment(&option["--since=".len()..], now, zone)?);
+                request.since_ms = Some(moment(&option["--since=".len()..], now, zone)?);
             }
             option if option.starts_with('-') => return Err(format!("unknown option '{option}'")),
-            word => wish.words.push(word.to_lowercase()),
+            word => request.words.push(word.to_lowercase()),
         }
     }
-    Ok(wish)
+    Ok(request)
 }
 
-/// A moment in ms since 1970: so long ago, or a date with or without a time of the day.
+/// Parses an age, or a date with an optional time, into Unix time in ms.
 fn moment(text: &str, now: Timestamp, zone: &TimeZone) -> Result<i64, String> {
     let days = text.strip_suffix('d').and_then(|days| days.parse::<u64>().ok());
     let ago = days.and_then(|days| days.checked_mul(86_400_000)).or_else(|| parse_interval_ms(text));
@@ -88,8 +88,8 @@ fn moment(text: &str, now: Timestamp, zone: &TimeZone) -> Result<i64, String> {
         .ok_or_else(|| format!("'{text}' is no time: say '2h', '3d', '2026-12-24' or '2026-12-24 18:00'"))
 }
 
-fn show(wish: &Wish) -> ExitCode {
-    let (mut formatter, mut told) = (Formatter::default(), 0);
+fn show(request: &Request) -> ExitCode {
+    let (mut formatter, mut printed) = (Formatter::default(), 0);
     loop {
         let entries = match snapshot::log_files::entries() {
             Ok(entries) => entries,
@@ -100,44 +100,44 @@ fn show(wish: &Wish) -> ExitCode {
                 return ExitCode::NOPERM;
             }
         };
-        if entries.is_empty() && !wish.follows {
+        if entries.is_empty() && !request.follows {
             err(
                 "relevo events: nothing is on record here: no cluster has run on this node yet. Start it: pcs cluster start",
             );
             return ExitCode::NOSUCH;
         }
-        // The older of the two files went, and with it some that were told.
-        if entries.len() < told {
-            (formatter, told) = (Formatter::default(), 0);
+        // The log was rotated, and entries that were printed are gone.
+        if entries.len() < printed {
+            (formatter, printed) = (Formatter::default(), 0);
         }
-        let (new, count) = (entries[told..].to_vec(), entries.len());
-        // Whoever follows hears afterwards what was told afterwards.
-        let new = if told == 0 { event_log::in_order(new) } else { new };
+        let (new, count) = (entries[printed..].to_vec(), entries.len());
+        // With `--follow`, late entries are printed when they arrive.
+        let new = if printed == 0 { event_log::in_order(new) } else { new };
         for entry in &new {
             let text = formatter.format(entry);
-            if is_meant(wish, entry, &text) {
-                out(&if wish.is_json { entry.to_line() } else { line(entry, &text) });
+            if is_meant(request, entry, &text) {
+                out(&if request.is_json { entry.to_line() } else { line(entry, &text) });
             }
         }
-        told = count;
-        if !wish.follows || sys::console::is_closed() {
+        printed = count;
+        if !request.follows || sys::console::is_closed() {
             return ExitCode::OK;
         }
         std::thread::sleep(LOOK_EVERY);
     }
 }
 
-fn is_meant(wish: &Wish, entry: &Entry, text: &str) -> bool {
+fn is_meant(request: &Request, entry: &Entry, text: &str) -> bool {
     let text = text.to_lowercase();
-    wish.since_ms.is_none_or(|since_ms| entry.at_ms >= since_ms)
-        && wish.words.iter().all(|word| text.contains(word.as_str()))
+    request.since_ms.is_none_or(|since_ms| entry.at_ms >= since_ms)
+        && request.words.iter().all(|word| text.contains(word.as_str()))
 }
 
 fn line(entry: &Entry, text: &str) -> String {
     format!("{} {text}", time(entry.at_ms))
 }
 
-/// A time in ms since 1970 as people read it here.
+/// Formats a Unix time in ms as local time.
 pub(crate) fn time(at_ms: i64) -> String {
     let at = Timestamp::from_millisecond(at_ms).unwrap_or_default().to_zoned(TimeZone::system());
     at.strftime("%Y-%m-%d %H:%M:%S%.3f").to_string()
@@ -152,8 +152,8 @@ mod tests {
     fn times_are_read_as_people_write_them() {
         let now: Timestamp = "2026-12-24T18:00:00Z".parse().unwrap();
         let since = |text: &str| {
-            let wish = read(&["--since".into(), text.into()], now, &TimeZone::UTC)?;
-            Ok::<i64, String>((now.as_millisecond() - wish.since_ms.unwrap()) / 60_000)
+            let request = read(&["--since".into(), text.into()], now, &TimeZone::UTC)?;
+            Ok::<i64, String>((now.as_millisecond() - request.since_ms.unwrap()) / 60_000)
         };
         for (text, minutes) in [
             ("30min", 30),

@@ -7,28 +7,30 @@ use std::os::unix::fs::OpenOptionsExt;
 use std::path::PathBuf;
 use std::process::{Command, Stdio};
 
-use simulate::what_if::failover;
+use simulate::what_if::{Error, failover, live_quorum};
 
-/// Outages on record that are told.
+/// The most recorded outages that are shown.
 const OUTAGES_MAX: usize = 10;
 
-/// The program: words after its name, to an exit status.
+/// Runs `crm_simulate` and returns its exit status.
 pub fn crm_simulate(arguments: Vec<OsString>) -> i32 {
     let place = pacemaker_client::Place::chosen(None).unwrap_or_default();
     simulate::main_on(arguments, &|| live("crm_simulate"), place.path())
 }
 
-/// `relevo why`: words after it, to an exit status.
+/// Runs `relevo why` and returns its exit status.
 pub fn why(arguments: Vec<OsString>) -> i32 {
     simulate::why::main(arguments, &|| live("relevo why"))
 }
 
-/// `relevo what-if`: words after it, to an exit status.
-pub fn what_if(arguments: Vec<OsString>) -> i32 {
+/// Runs `relevo what-if` and returns its exit status.
+///
+/// `needs_cluster` tells whether a pcs command line cannot work on a CIB file.
+pub fn what_if(arguments: Vec<OsString>, needs_cluster: fn(&[String]) -> bool) -> i32 {
     let programs = simulate::what_if::Programs {
         live: &|| live("relevo what-if"),
-        keeps_quorum: &|lost| keeps_quorum(lost).ok(),
-        pcs: &|cib, words| after_pcs(cib, words),
+        keeps_quorum: &live_quorum,
+        pcs: &|cib, words| after_pcs(cib, words, needs_cluster),
     };
     match sys::arguments::resolve(arguments) {
         Ok(arguments) => simulate::what_if::main(arguments, &programs),
@@ -39,22 +41,22 @@ pub fn what_if(arguments: Vec<OsString>) -> i32 {
     }
 }
 
-/// `relevo failover-time`: words after it, to an exit status.
+/// Runs `relevo failover-time` and returns its exit status.
 pub fn failover_time(arguments: Vec<OsString>) -> i32 {
     let facts = failover::Facts {
         live: &|| live("relevo failover-time"),
-        keeps_quorum: &|lost| keeps_quorum(lost).ok(),
+        keeps_quorum: &live_quorum,
         detection: &|| corosync_client::Detection::read().ok().flatten(),
         outages: &outages,
     };
     failover::main(arguments, &facts)
 }
 
-/// What was away for longest when nodes were lost, the latest last.
+/// For each recorded loss of a node, the resource that was down longest; oldest first.
 fn outages() -> Vec<failover::Outage> {
     let mut formatter = event_log::Formatter::default();
     let mut found: Vec<failover::Outage> = Vec::new();
-    // Of the node that was lost last: what ran there and is not back.
+    // The resources of the last lost node that have not been recovered yet.
     let mut missing: Vec<String> = Vec::new();
     for entry in snapshot::log_files::entries().unwrap_or_default() {
         let effect = formatter.track(&entry);
@@ -81,24 +83,17 @@ fn outages() -> Vec<failover::Outage> {
     found.split_off(found.len().saturating_sub(OUTAGES_MAX))
 }
 
-/// Whether the votes suffice that are left when these nodes are lost.
-fn keeps_quorum(lost: &[u32]) -> Result<bool, corosync_client::Error> {
-    let mut engine = corosync_client::VoteQuorum::open()?;
-    engine.set_retry(std::time::Duration::ZERO);
-    let here = engine.info(0)?;
-    let mut left = here.total_votes;
-    for node in lost {
-        let node = engine.info(*node)?;
-        let is_member = node.state == corosync_client::NodeState::Member;
-        left = left.saturating_sub(if is_member { node.votes } else { 0 });
+/// Runs a pcs command on a copy of the CIB. With `-f`, pcs refuses every command that would change anything else.
+fn after_pcs(
+    cib: &xml::Document,
+    words: &[String],
+    needs_cluster: fn(&[String]) -> bool,
+) -> Result<xml::Document, Error> {
+    let command = words.iter().map(|word| base::shown_argument(word)).collect::<Vec<_>>().join(" ");
+    if needs_cluster(words) {
+        return Err(Error::NeedsCluster { command });
     }
-    Ok(left >= here.quorum)
-}
-
-/// Carries out a command of pcs on a copy. With `-f`, pcs refuses every command that would touch anything else.
-fn after_pcs(cib: &xml::Document, words: &[String]) -> Result<xml::Document, String> {
-    let copy =
-        Copy::new(&cib.to_text()).map_err(|error| format!("cannot make a copy to work on: {error}"))?;
+    let copy = Copy::new(&cib.to_text()).map_err(Error::Copy)?;
     let run = || {
         let arguments = [&["-f".to_string(), copy.0.display().to_string()], words].concat();
         let input = sys::arguments::encode(&arguments)?;
@@ -108,30 +103,24 @@ fn after_pcs(cib: &xml::Document, words: &[String]) -> Result<xml::Document, Str
         pcs.stdin.take().map_or(Ok(()), |mut stdin| stdin.write_all(&input))?;
         pcs.wait_with_output()
     };
-    let done = run().map_err(|error| format!("cannot run pcs: {error}"))?;
+    let done = run().map_err(Error::Spawn)?;
     if !done.status.success() {
-        let said = String::from_utf8_lossy(&done.stderr).trim().to_string();
-        let command = words.iter().map(|word| base::shown_argument(word)).collect::<Vec<_>>().join(" ");
-        if said.contains("'-f' is not supported") {
-            return Err(format!(
-                "'pcs {command}' does more than change the configuration, so it cannot be tried on a copy. Next: pcs \
-                 {command} --dry-run"
-            ));
-        }
-        return Err(format!("pcs {command}: {said}"));
+        return Err(Error::PcsFailed {
+            command,
+            output: String::from_utf8_lossy(&done.stderr).trim().to_string(),
+        });
     }
-    let changed = std::fs::read(&copy.0).map_err(|error| format!("{}: {error}", copy.0.display()))?;
-    xml::Document::parse_bytes(&changed).map_err(|error| error.to_string())
+    Ok(xml::Document::parse_bytes(&std::fs::read(&copy.0).map_err(Error::Copy)?)?)
 }
 
-/// A file that only we can read, gone when we are done with it.
+/// A private temporary file, deleted when dropped.
 struct Copy(PathBuf);
 
 impl Copy {
     fn new(text: &str) -> std::io::Result<Copy> {
         let name = format!("relevo-what-if-{}-{}.xml", std::process::id(), sys::clock::now_s());
         let path = std::env::temp_dir().join(name);
-        // Nobody can have put a link there: the file must be new.
+        // `create_new` does not follow a symbolic link that somebody has placed there.
         let mut file = OpenOptions::new().write(true).create_new(true).mode(0o600).open(&path)?;
         let copy = Copy(path);
         file.write_all(text.as_bytes()).map(|()| copy)

@@ -130,7 +130,7 @@ pub fn warning(viewer: &Viewer, view: &View, warning: &Warning) -> Markup {
 const AT_ONCE_MS: i64 = 10;
 
 /// Events as a list.
-pub fn story(viewer: &Viewer, events: &[&snapshot::Event]) -> Markup {
+pub fn event_list(viewer: &Viewer, events: &[&snapshot::Event]) -> Markup {
     html! {
         ol.story {
             @for event in events {
@@ -138,7 +138,7 @@ pub fn story(viewer: &Viewer, events: &[&snapshot::Event]) -> Markup {
                 li {
                     (time(viewer, event.at_s))
                     p class=(tone.class()) { (text) }
-                    @if let snapshot::What::Operation { took_ms: Some(took_ms @ AT_ONCE_MS..), .. } = event.what {
+                    @if let snapshot::EventKind::Operation { took_ms: Some(took_ms @ AT_ONCE_MS..), .. } = event.what {
                         small { (took(took_ms)) }
                     }
                 }

@@ -137,12 +137,12 @@ mod tests {
             "obstacle": {"cause": "x", "text": "location constraint l1", "fix": null}}], "settled": true}"#;
         let foreseen = Foreseen::parse(text).unwrap();
         assert!(foreseen.stops_something());
-        let told = |l| foreseen.sentences(l).into_iter().map(|one| one.text).collect::<Vec<_>>();
+        let flash = |l| foreseen.sentences(l).into_iter().map(|one| one.text).collect::<Vec<_>>();
         assert_eq!(
-            told(Language::English)[1..],
+            flash(Language::English)[1..],
             ["ip moves from n1 to n2.", "web stops on n1 and runs nowhere then: location constraint l1."]
         );
-        assert_eq!(told(Language::Spanish)[1], "ip pasa de n1 a n2.");
+        assert_eq!(flash(Language::Spanish)[1], "ip pasa de n1 a n2.");
         assert!(foreseen.sentences(Language::English)[2].is_loss);
         assert!(Foreseen::parse("{}").is_err());
     }

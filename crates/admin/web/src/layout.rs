@@ -6,7 +6,9 @@ use snapshot::{Snapshot, State};
 use crate::components::pill;
 use crate::language::say;
 use crate::phrases::Tone;
-use crate::{Draft, Language, Panel, SCRIPT, STYLE, Scene, Told, View, Viewer, panel, permits, views};
+use crate::{
+    ClusterState, Draft, Flash, Language, Panel, SCRIPT, STYLE, View, Viewer, panel, permits, views,
+};
 
 /// `is_waiting`: the page loads itself anew where no script does it. Style and script are within the page: the browser paints
 /// it without asking again.
@@ -33,26 +35,26 @@ pub enum Sheet<'a> {
 
 /// The whole page.
 pub fn document(
-    scene: &Scene,
+    scene: &ClusterState,
     view: &View,
     viewer: &Viewer,
     sheet: Option<Sheet<'_>>,
-    told: Option<&Told>,
+    flash: Option<&Flash>,
 ) -> String {
     let l = viewer.language;
     let name = match scene {
-        Scene::Running(running) => running.snapshot.cluster_name.as_str(),
-        Scene::Stopped(stopped) => stopped.cluster_name.as_str(),
-        Scene::New => "",
+        ClusterState::Running(running) => running.snapshot.cluster_name.as_str(),
+        ClusterState::Stopped(stopped) => stopped.cluster_name.as_str(),
+        ClusterState::New => "",
     };
     let title = if name.is_empty() { l.say("Cluster", "Clúster") } else { name };
     let page = html! {
         (DOCTYPE)
         html lang=(l.code()) {
-            (head(title, matches!(view, View::Work(_))))
+            (head(title, matches!(view, View::Job(_))))
             body data-at=(view.address()) {
                 a.skip href="#content" { (l.say("Skip to the content", "Ir al contenido")) }
-                div #live { (content(scene, view, viewer, sheet, told)) }
+                div #live { (content(scene, view, viewer, sheet, flash)) }
                 script { (PreEscaped(SCRIPT)) }
             }
         }
@@ -61,28 +63,28 @@ pub fn document(
 }
 
 /// What changes while somebody looks.
-pub fn live(scene: &Scene, view: &View, viewer: &Viewer) -> String {
+pub fn live(scene: &ClusterState, view: &View, viewer: &Viewer) -> String {
     content(scene, view, viewer, None, None).into_string()
 }
 
 fn content(
-    scene: &Scene,
+    scene: &ClusterState,
     view: &View,
     viewer: &Viewer,
     sheet: Option<Sheet<'_>>,
-    told: Option<&Told>,
+    flash: Option<&Flash>,
 ) -> Markup {
     let snapshot = match scene {
-        Scene::Running(running) => Some(&running.snapshot),
+        ClusterState::Running(running) => Some(&running.snapshot),
         _ => None,
     };
     html! {
         (header(scene, view, viewer))
         main #content tabindex="-1" {
-            div #told data-keep="" {
-                @if let Some(told) = told { (outcome(viewer.language, told)) }
+            div #flash data-keep="" {
+                @if let Some(flash) = flash { (outcome(viewer.language, flash)) }
             }
-            @if !matches!(view, View::Work(_)) { (views::notices(viewer)) }
+            @if !matches!(view, View::Job(_)) { (views::notices(viewer)) }
             @match sheet {
                 Some(Sheet::Action(panel)) => (panel::render(panel, view, viewer, snapshot)),
                 Some(Sheet::Permit(draft)) => (permits::render(draft, viewer)),
@@ -94,66 +96,66 @@ fn content(
                 (View::Daemons, _) => (views::daemons(view, viewer)),
                 (View::Permissions, _) => (permits::list(viewer)),
                 (View::Watchdogs, _) => (views::watchdogs(view, viewer)),
-                (View::Work(id), _) => (views::work(id, viewer)),
-                (_, Scene::Running(running)) => (views::render(running, view, viewer)),
-                (_, Scene::Stopped(stopped)) => (views::stopped(stopped, view, viewer)),
-                (_, Scene::New) => (views::new(view, viewer)),
+                (View::Job(id), _) => (views::job(id, viewer)),
+                (_, ClusterState::Running(running)) => (views::render(running, view, viewer)),
+                (_, ClusterState::Stopped(stopped)) => (views::stopped(stopped, view, viewer)),
+                (_, ClusterState::New) => (views::new(view, viewer)),
             }
         }
     }
 }
 
-fn outcome(l: Language, told: &Told) -> Markup {
-    let tone = if told.is_good { Tone::Good } else { Tone::Bad };
+fn outcome(l: Language, flash: &Flash) -> Markup {
+    let tone = if flash.is_good { Tone::Good } else { Tone::Bad };
     html! {
         div class={ "notice " (tone.class()) } role="status" tabindex="-1" {
             div {
-                strong { (if told.is_good { l.say("Done.", "Hecho.") } else { l.say("That failed.", "Eso ha fallado.") }) } " "
-                code { (told.command) }
-                @match told.text.lines().count() {
+                strong { (if flash.is_good { l.say("Done.", "Hecho.") } else { l.say("That failed.", "Eso ha fallado.") }) } " "
+                code { (flash.command) }
+                @match flash.text.lines().count() {
                     0 => {}
-                    1 => { br; (told.text) }
-                    _ => details { summary { (l.say("What it said", "Qué dijo")) } pre { (told.text) } },
+                    1 => { br; (flash.text) }
+                    _ => details { summary { (l.say("What it said", "Qué dijo")) } pre { (flash.text) } },
                 }
             }
         }
     }
 }
 
-fn header(scene: &Scene, view: &View, viewer: &Viewer) -> Markup {
+fn header(scene: &ClusterState, view: &View, viewer: &Viewer) -> Markup {
     let l = viewer.language;
     let chapter = view.chapter();
     let chapters = [
         (View::Overview, l.say("Overview", "Resumen")),
         (View::Resources, l.say("Resources", "Recursos")),
         (View::Nodes, l.say("Nodes", "Nodos")),
-        (View::Rules, l.say("Rules", "Reglas")),
+        (View::Constraints, l.say("Rules", "Reglas")),
         (View::Fencing, l.say("Fencing", "Aislamiento")),
-        (View::Story, l.say("Story", "Historia")),
+        (View::Events, l.say("Story", "Historia")),
         (View::Settings, l.say("Settings", "Ajustes")),
     ];
     let other = l.other();
     html! {
         header {
             @match scene {
-                Scene::Running(running) => {
+                ClusterState::Running(running) => {
                     b { (running.snapshot.cluster_name) }
                     (summary(l, &running.snapshot))
                 }
-                Scene::Stopped(stopped) => {
+                ClusterState::Stopped(stopped) => {
                     b { (stopped.cluster_name) }
                     @if !stopped.is_hidden { (pill(Tone::Bad, &{ let here = &viewer.here; say!(l, "stopped on {here}", "parado en {here}") })) }
                 }
-                Scene::New => b { "Relevo" },
+                ClusterState::New => b { "Relevo" },
             }
-            @if matches!(scene, Scene::Running(_)) {
+            @if matches!(scene, ClusterState::Running(_)) {
                 nav aria-label=(l.say("Views", "Vistas")) {
                     @for (target, name) in &chapters {
                         a href=(target.address()) aria-current=[(*target == chapter).then_some("page")] { (name) }
                     }
                 }
             }
-            @if !viewer.neighbours.is_empty() && *view != View::Clusters {
+            @if !viewer.other_clusters.is_empty() && *view != View::Clusters {
                 a href=(View::Clusters.address()) { (l.say("Other clusters", "Otros clústeres")) }
             }
             // The script says here how old the state is.

@@ -1,6 +1,6 @@
 //! The web page of a cluster, as functions from what is known to HTML. `pcsd` serves it.
 //!
-//! [`View`] says what is looked at, [`Scene`] what is known, [`Viewer`] who looks. [`document`] makes the whole page,
+//! [`View`] says what is looked at, [`ClusterState`] what is known, [`Viewer`] who looks. [`document`] makes the whole page,
 //! [`live`] the part of it that changes while somebody looks. [`actions`] is the table of what can be done from the page:
 //! each is a command of pcs, with its form, its preview and the right that it needs. Every text goes through `maud`, which
 //! escapes it: nothing that a user wrote becomes markup.
@@ -9,6 +9,7 @@ pub mod actions;
 mod components;
 mod effects;
 mod form;
+mod job;
 mod language;
 mod layout;
 pub mod panel;
@@ -17,7 +18,6 @@ mod phrases;
 mod translate;
 mod view;
 mod views;
-mod work;
 
 #[cfg(test)]
 mod tests;
@@ -27,13 +27,13 @@ use std::sync::Arc;
 use cib_model::iso8601::Zone;
 pub use effects::Foreseen;
 pub use form::Form;
+pub use job::Job;
 pub use language::Language;
 pub use layout::{Sheet, document, live, login};
 pub use panel::{Agent, Panel, Parameter};
 pub use permits::{Draft, Permit};
 use snapshot::Snapshot;
 pub use view::View;
-pub use work::Work;
 use xml::Document;
 
 pub const STYLE: &str = include_str!("../assets/style.css");
@@ -42,7 +42,7 @@ pub const ICON: &str = include_str!("../assets/icon.svg");
 
 /// What is known of the cluster.
 #[derive(Debug, Clone)]
-pub enum Scene {
+pub enum ClusterState {
     /// The cluster runs on the node that answers.
     Running(Arc<Running>),
     /// It is set up, and does not run here.
@@ -94,9 +94,9 @@ pub struct Viewer {
     /// How SBD stood on the nodes when they were asked last.
     pub watchdogs: Arc<[Watchdog]>,
     /// Other clusters, as they were seen last.
-    pub neighbours: Arc<[Neighbour]>,
+    pub other_clusters: Arc<[OtherCluster]>,
     /// What this user has begun and has not seen the end of.
-    pub works: Arc<[Work]>,
+    pub jobs: Arc<[Job]>,
 }
 
 /// A node's SBD, and the daemons beside it.
@@ -124,7 +124,7 @@ pub struct Daemon {
 
 /// Another cluster, as one of its nodes describes it.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Neighbour {
+pub struct OtherCluster {
     pub name: String,
     /// The node that has answered; empty if none has.
     pub host: String,
@@ -139,7 +139,7 @@ pub struct Neighbour {
     pub at_s: i64,
 }
 
-impl Neighbour {
+impl OtherCluster {
     /// Its own page.
     pub fn address(&self) -> Option<String> {
         let host = if self.host.contains(':') { format!("[{}]", self.host) } else { self.host.clone() };
@@ -149,7 +149,7 @@ impl Neighbour {
 
 /// What came of something that was done.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Told {
+pub struct Flash {
     pub is_good: bool,
     pub command: String,
     pub text: String,

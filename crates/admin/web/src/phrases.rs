@@ -1,6 +1,6 @@
 //! States, rules and events as people say them.
 
-use snapshot::{Change, Constraint, Event, Kind, Member, NodeState, State, What};
+use snapshot::{Change, Constraint, Event, EventKind, Kind, Member, NodeState, State};
 
 use crate::Language;
 use crate::language::say;
@@ -196,7 +196,7 @@ pub fn event(l: Language, event: &Event) -> (Tone, String) {
     let why = why.unwrap_or_default();
     let is_bad = event.failure.is_some();
     let text = match &event.what {
-        What::Operation { resource: id, operation, away_ms, .. } => match (operation.as_str(), is_bad) {
+        EventKind::Operation { resource: id, operation, away_ms, .. } => match (operation.as_str(), is_bad) {
             ("start", false) if away_ms.is_some() => {
                 let away =
                     away_ms.and_then(|ms| u64::try_from(ms).ok()).map(event_log::seconds).unwrap_or_default();
@@ -233,7 +233,7 @@ pub fn event(l: Language, event: &Event) -> (Tone, String) {
             }
             (other, false) => say!(l, "{other} of {id} on {node}.", "{other} de {id} en {node}."),
         },
-        What::Fencing { by, is_pending, .. } => {
+        EventKind::Fencing { by, is_pending, .. } => {
             let by = by.as_ref().map(|by| say!(l, " by {by}", " por {by}")).unwrap_or_default();
             match (is_pending, is_bad) {
                 (true, _) => say!(l, "{node} is being fenced.", "{node} se está aislando."),
@@ -243,38 +243,42 @@ pub fn event(l: Language, event: &Event) -> (Tone, String) {
                 _ => say!(l, "{node} was fenced{by}.", "{node} fue aislado{by}."),
             }
         }
-        What::Node { change, noticed_after_ms } => became(l, node, *change, *noticed_after_ms),
-        What::Found { resource: id, is_promoted: true } => {
+        EventKind::Node { change, noticed_after_ms } => became(l, node, *change, *noticed_after_ms),
+        EventKind::Found { resource: id, is_promoted: true } => {
             say!(l, "{id} was found promoted on {node}.", "{id} se encontró promovido en {node}.")
         }
-        What::Found { resource: id, .. } => {
+        EventKind::Found { resource: id, .. } => {
             say!(l, "{id} was found running on {node}.", "{id} se encontró en marcha en {node}.")
         }
-        What::Attribute { name, to: Some(value), .. } => {
+        EventKind::Attribute { name, to: Some(value), .. } => {
             say!(
                 l,
                 "The attribute {name} of {node} became {value}.",
                 "El atributo {name} de {node} pasó a {value}."
             )
         }
-        What::Attribute { name, .. } => {
+        EventKind::Attribute { name, .. } => {
             say!(l, "The attribute {name} of {node} was deleted.", "Se borró el atributo {name} de {node}.")
         }
-        What::Quorum { has: true } => say!(l, "There is quorum.", "Hay quórum."),
-        What::Quorum { has: false } => say!(l, "Quorum is lost.", "Se perdió el quórum."),
-        What::Configuration { user, changes, .. } => {
+        EventKind::Quorum { has: true } => say!(l, "There is quorum.", "Hay quórum."),
+        EventKind::Quorum { has: false } => say!(l, "Quorum is lost.", "Se perdió el quórum."),
+        EventKind::Configuration { user, changes, .. } => {
             let changes = changes.iter().map(|change| changed(l, change)).collect::<Vec<_>>().join(", ");
             say!(l, "{user} changed on {node}: {changes}.", "{user} cambió en {node}: {changes}.")
         }
     };
     let tone = match (&event.what, is_bad) {
         (_, true)
-        | (What::Node { change: Change::Lost | Change::Stalled, .. } | What::Quorum { has: false }, _) => {
-            Tone::Bad
-        }
-        (What::Fencing { .. } | What::Attribute { .. } | What::Node { change: Change::Crashed, .. }, _) => {
-            Tone::Warn
-        }
+        | (
+            EventKind::Node { change: Change::Lost | Change::Stalled, .. } | EventKind::Quorum { has: false },
+            _,
+        ) => Tone::Bad,
+        (
+            EventKind::Fencing { .. }
+            | EventKind::Attribute { .. }
+            | EventKind::Node { change: Change::Crashed, .. },
+            _,
+        ) => Tone::Warn,
         _ => Tone::Good,
     };
     (tone, text)

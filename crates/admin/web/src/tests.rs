@@ -12,7 +12,7 @@ use crate::permits::DraftStage;
 /// Names and values that would be markup if they were not escaped.
 const EVIL: &str = "&lt;script&gt;alert(1)&lt;/script&gt;&quot;";
 
-fn running() -> Scene {
+fn running() -> ClusterState {
     let text = format!(
         "<cib crm_feature_set='3.16.1' admin_epoch='0' epoch='1' num_updates='0' have-quorum='1' dc-uuid='1' update-user='{EVIL}' \
          cib-last-written='now'><configuration><crm_config><cluster_property_set id='o'><nvpair id='a' name='cluster-name' value='{EVIL}'/>\
@@ -29,7 +29,7 @@ fn running() -> Scene {
     );
     let cib = Arc::new(Document::parse(&text).unwrap());
     let snapshot = Snapshot::new(&cib, &Outside { now_s: 1_000, ..Outside::default() }).unwrap();
-    Scene::Running(Arc::new(Running { snapshot, cib }))
+    ClusterState::Running(Arc::new(Running { snapshot, cib }))
 }
 
 fn viewer(rights: Rights) -> Viewer {
@@ -51,25 +51,25 @@ fn viewer(rights: Rights) -> Viewer {
             is_known: true,
             ..Watchdog::default()
         }]),
-        neighbours: Arc::new([Neighbour {
+        other_clusters: Arc::new([OtherCluster {
             name: EVIL.replace("&lt;", "<").replace("&gt;", ">"),
             host: "b1".into(),
             nodes: vec![("b1".into(), "online".into())],
-            ..Neighbour::default()
+            ..OtherCluster::default()
         }]),
-        works: Arc::new([work()]),
+        jobs: Arc::new([job()]),
     }
 }
 
 /// Something under way, with a name and a line that would be markup.
-fn work() -> Work {
+fn job() -> Job {
     let evil = EVIL.replace("&lt;", "<").replace("&gt;", ">");
     let action = find("start-all").unwrap();
     let nodes = [evil.clone(), "n2".to_string()];
-    let mut work = Work::new("7".into(), action, &evil, &evil, 990, &nodes, &[]);
-    work.hear(&format!("{evil}: {evil}"));
-    work.hear("n2: Started");
-    work
+    let mut job = Job::new("7".into(), action, &evil, &evil, 990, &nodes, &[]);
+    job.hear(&format!("{evil}: {evil}"));
+    job.hear("n2: Started");
+    job
 }
 
 const ALL: Rights = Rights { write: true, grant: true, full: true };
@@ -80,30 +80,30 @@ fn views() -> Vec<View> {
         View::Overview,
         View::Resources,
         View::Nodes,
-        View::Rules,
+        View::Constraints,
         View::Fencing,
-        View::Story,
+        View::Events,
         View::Settings,
         View::Access,
         View::Permissions,
         View::Watchdogs,
         View::Daemons,
         View::Clusters,
-        View::Work("7".into()),
-        View::Work("8".into()),
+        View::Job("7".into()),
+        View::Job("8".into()),
     ];
     lists.into_iter().chain(one("ip")).chain(one("n1")).chain(one("<script>")).collect()
 }
 
 /// The page without its style and script, whose words are not what people see.
 fn document(
-    scene: &Scene,
+    scene: &ClusterState,
     view: &View,
     viewer: &Viewer,
     sheet: Option<Sheet<'_>>,
-    told: Option<&Told>,
+    flash: Option<&Flash>,
 ) -> String {
-    let page = crate::document(scene, view, viewer, sheet, told);
+    let page = crate::document(scene, view, viewer, sheet, flash);
     assert!(
         page.contains(STYLE) && page.contains(SCRIPT),
         "a browser would have to ask again before it paints"
@@ -147,7 +147,7 @@ fn secrets_are_not_shown() {
 #[test]
 fn a_form_shows_what_would_happen_before_it_does_it() {
     let scene = running();
-    let Scene::Running(running) = &scene else { panic!() };
+    let ClusterState::Running(running) = &scene else { panic!() };
     let form = Form::parse("resource=ip&node=n2");
     let mut panel = Panel::new(find("move").unwrap(), form, Some(&running.snapshot));
     let page =
@@ -167,7 +167,7 @@ fn a_form_shows_what_would_happen_before_it_does_it() {
 
 #[test]
 fn a_property_comes_with_its_values_and_what_they_mean() {
-    let Scene::Running(running) = running() else { panic!() };
+    let ClusterState::Running(running) = running() else { panic!() };
     let form = Form::parse("name=no-quorum-policy&value=freeze");
     let mut panel = Panel::new(find("property").unwrap(), form, Some(&running.snapshot));
     let text = r#"[{"name": "no-quorum-policy", "longdesc": "What nodes do without quorum.", "type": "enum", "default": "stop",
@@ -175,7 +175,7 @@ fn a_property_comes_with_its_values_and_what_they_mean() {
     panel.names = serde_json::from_str(text).unwrap();
     let page = |panel: &Panel| {
         document(
-            &Scene::Running(running.clone()),
+            &ClusterState::Running(running.clone()),
             &View::Settings,
             &viewer(ALL),
             Some(Sheet::Action(panel)),
@@ -198,7 +198,7 @@ fn a_property_comes_with_its_values_and_what_they_mean() {
 
 #[test]
 fn an_option_that_is_as_it_was_is_no_change() {
-    let Scene::Running(running) = running() else { panic!() };
+    let ClusterState::Running(running) = running() else { panic!() };
     let update = |fields: &str| {
         let panel = Panel::new(find("update").unwrap(), Form::parse(fields), Some(&running.snapshot));
         panel.action.command(&panel.form).map(|command| command.text())
@@ -230,15 +230,15 @@ fn a_node_without_a_cluster_says_how_to_begin() {
         nodes: vec![("n1".into(), "10.0.0.1".into()), ("n2".into(), "fd00::2".into())],
         ..Stopped::default()
     };
-    let page = document(&Scene::Stopped(stopped), &View::Overview, &viewer(ALL), None, None);
+    let page = document(&ClusterState::Stopped(stopped), &View::Overview, &viewer(ALL), None, None);
     assert!(page.contains("https://[fd00::2]:2224/manage") && page.contains("do=node-start"), "{page}");
-    assert!(document(&Scene::New, &View::Overview, &viewer(ALL), None, None).contains("do=setup"));
+    assert!(document(&ClusterState::New, &View::Overview, &viewer(ALL), None, None).contains("do=setup"));
 }
 
 #[test]
 fn who_may_see_nothing_is_not_told_that_it_stands_still() {
     let hidden = Stopped { cluster_name: "demo".into(), is_hidden: true, ..Stopped::default() };
-    let page = document(&Scene::Stopped(hidden), &View::Overview, &viewer(ALL), None, None);
+    let page = document(&ClusterState::Stopped(hidden), &View::Overview, &viewer(ALL), None, None);
     assert!(page.contains("pcs acl user create") && !page.contains("do=node-start"), "{page}");
     assert!(!page.contains("stopped on") && !page.contains("does not run"), "{page}");
 }
@@ -268,7 +268,7 @@ fn who_gives_up_a_permission_is_told_before() {
 
 #[test]
 fn permissions_are_for_those_who_may_give_them() {
-    let page = |rights| document(&Scene::New, &View::Permissions, &viewer(rights), None, None);
+    let page = |rights| document(&ClusterState::New, &View::Permissions, &viewer(rights), None, None);
     assert!(page(ALL).contains("see the cluster and change it"));
     let plain = page(Rights { write: true, ..Rights::default() });
     assert!(!plain.contains("see the cluster") && !plain.contains("type=user"), "{plain}");
@@ -276,18 +276,18 @@ fn permissions_are_for_those_who_may_give_them() {
 
 #[test]
 fn what_takes_a_while_says_how_far_each_node_is() {
-    let page = |view: &View, works: Vec<Work>| {
-        document(&Scene::New, view, &Viewer { works: works.into(), ..viewer(ALL) }, None, None)
+    let page = |view: &View, jobs: Vec<Job>| {
+        document(&ClusterState::New, view, &Viewer { jobs: jobs.into(), ..viewer(ALL) }, None, None)
     };
-    let view = View::Work("7".into());
-    let shown = page(&view, vec![work()]);
+    let view = View::Job("7".into());
+    let shown = page(&view, vec![job()]);
     for part in ["under way for 10 s", "aria-live=\"polite\"", "http-equiv=\"refresh\"", "ok\">runs<"] {
         assert!(shown.contains(part), "{part}: {shown}");
     }
     assert!(!shown.contains("data-go"), "there is nothing to see yet");
-    let elsewhere = page(&View::Overview, vec![work()]);
+    let elsewhere = page(&View::Overview, vec![job()]);
     assert!(elsewhere.contains("/manage/work?id=7") && !elsewhere.contains("refresh"), "{elsewhere}");
-    let mut done = work();
+    let mut done = job();
     done.has_ended = true;
     let ended = page(&view, vec![done]);
     assert!(ended.contains("data-go") && !ended.contains("under way"), "{ended}");

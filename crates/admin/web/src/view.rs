@@ -11,9 +11,9 @@ pub enum View {
     Nodes,
     Node(String),
     Daemons,
-    Rules,
+    Constraints,
     Fencing,
-    Story,
+    Events,
     Settings,
     Access,
     Permissions,
@@ -21,7 +21,7 @@ pub enum View {
     /// Others than this one.
     Clusters,
     /// Something that takes a while, by its number.
-    Work(String),
+    Job(String),
 }
 
 /// Where all views are.
@@ -30,7 +30,7 @@ pub const ROOT: &str = "/manage";
 impl View {
     /// Whether it shows something that changes while the cluster stays as it is.
     pub fn is_of_more(&self) -> bool {
-        matches!(self, View::Clusters | View::Daemons | View::Permissions | View::Watchdogs | View::Work(_))
+        matches!(self, View::Clusters | View::Daemons | View::Permissions | View::Watchdogs | View::Job(_))
     }
 
     /// From what follows the root and the query; nothing for an unknown one.
@@ -42,15 +42,15 @@ impl View {
             "nodes" => View::Nodes,
             "node" => View::Node(query.text("id").to_string()),
             "daemons" => View::Daemons,
-            "rules" => View::Rules,
+            "rules" => View::Constraints,
             "fencing" => View::Fencing,
-            "story" => View::Story,
+            "story" => View::Events,
             "settings" => View::Settings,
             "access" => View::Access,
             "permissions" => View::Permissions,
             "watchdogs" => View::Watchdogs,
             "clusters" => View::Clusters,
-            "work" => View::Work(query.text("id").to_string()),
+            "work" => View::Job(query.text("id").to_string()),
             _ => return None,
         })
     }
@@ -69,15 +69,15 @@ impl View {
             View::Nodes => ("/nodes", None),
             View::Node(name) => ("/node", Some(name)),
             View::Daemons => ("/daemons", None),
-            View::Rules => ("/rules", None),
+            View::Constraints => ("/rules", None),
             View::Fencing => ("/fencing", None),
-            View::Story => ("/story", None),
+            View::Events => ("/story", None),
             View::Settings => ("/settings", None),
             View::Access => ("/access", None),
             View::Permissions => ("/permissions", None),
             View::Watchdogs => ("/watchdogs", None),
             View::Clusters => ("/clusters", None),
-            View::Work(id) => ("/work", Some(id)),
+            View::Job(id) => ("/work", Some(id)),
         }
     }
 
@@ -118,7 +118,7 @@ mod tests {
             View::Overview,
             View::Resource("a b&c=d/é".into()),
             View::Node("n1".into()),
-            View::Work("7".into()),
+            View::Job("7".into()),
         ];
         for view in all {
             let address = view.with(&[("do", "x")]);

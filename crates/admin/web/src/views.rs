@@ -5,13 +5,13 @@ mod clusters;
 mod constraints;
 mod daemons;
 mod fencing;
+mod job;
 mod nodes;
 mod overview;
 mod resource;
 mod settings;
 mod start;
 mod watchdogs;
-mod work;
 
 use maud::{Markup, html};
 
@@ -19,12 +19,12 @@ use crate::{Running, View, Viewer, components, permits};
 
 pub(crate) use clusters::render as clusters;
 pub(crate) use daemons::render as daemons;
+pub(crate) use job::{notices, render as job};
 pub(crate) use start::{new, stopped};
 pub(crate) use watchdogs::render as watchdogs;
-pub(crate) use work::{notices, render as work};
 
 /// Events on a page of their own at most.
-const STORY_MAX: usize = 200;
+const EVENTS_MAX: usize = 200;
 
 pub(crate) fn render(running: &Running, view: &View, viewer: &Viewer) -> Markup {
     let snapshot = &running.snapshot;
@@ -34,22 +34,22 @@ pub(crate) fn render(running: &Running, view: &View, viewer: &Viewer) -> Markup 
         View::Resource(id) => resource::one(running, id, view, viewer),
         View::Nodes => nodes::list(snapshot, view, viewer),
         View::Node(name) => nodes::one(snapshot, name, view, viewer),
-        View::Rules => constraints::render(snapshot, view, viewer),
+        View::Constraints => constraints::render(snapshot, view, viewer),
         View::Fencing => fencing::render(snapshot, view, viewer),
-        View::Story => story(running, viewer),
+        View::Events => event_list(running, viewer),
         View::Settings => settings::render(snapshot, view, viewer),
         View::Access => access::render(snapshot, view, viewer),
         View::Permissions => permits::list(viewer),
         View::Watchdogs => watchdogs::render(view, viewer),
         View::Daemons => daemons::render(view, viewer),
         View::Clusters => clusters::render(viewer),
-        View::Work(id) => work::render(id, viewer),
+        View::Job(id) => job::render(id, viewer),
     }
 }
 
-fn story(running: &Running, viewer: &Viewer) -> Markup {
+fn event_list(running: &Running, viewer: &Viewer) -> Markup {
     let l = viewer.language;
-    let events: Vec<_> = running.snapshot.events.iter().take(STORY_MAX).collect();
+    let events: Vec<_> = running.snapshot.events.iter().take(EVENTS_MAX).collect();
     let change = &running.snapshot.change;
     html! {
         h1 { (l.say("Story", "Historia")) }
@@ -64,7 +64,7 @@ fn story(running: &Running, viewer: &Viewer) -> Markup {
                 "."
             }
         }
-        section.panel { (components::story(viewer, &events)) }
+        section.panel { (components::event_list(viewer, &events)) }
     }
 }
 

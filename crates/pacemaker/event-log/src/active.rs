@@ -8,7 +8,7 @@ use xml::{Document, Element};
 
 use crate::attributes::node_states;
 
-/// Resources that one entry lists, to keep its line short. Of the others, the teller knows those that it saw start.
+/// The most resources that one entry lists, to keep its line short. The formatter still knows any others that it saw start.
 const LISTED_MAX: usize = 200;
 
 /// Where a resource is active.
@@ -28,7 +28,7 @@ pub fn active_on(cib: &Document, node: &str) -> BTreeMap<String, Active> {
         of_node.take(LISTED_MAX).map(|(id, _)| (id.to_string(), Active::default())).collect();
     for state in node_states(cib) {
         let name = state.attr("uname").unwrap_or_default();
-        // The history of a node that has gone stays until it is fenced or joins again.
+        // The history of a node that has left remains until it is fenced or rejoins.
         if name != node && matches!(state.attr("crmd"), Some("offline" | "0")) {
             continue;
         }

@@ -5,14 +5,15 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
+use cib_model::nvset::{self, NvPair, SetKind};
 use xml::{Document, Element};
 
 use crate::changes::shown;
 use crate::{Entry, Event};
 
-/// An operation that begins later than this after a change is not taken for its effect, in ms.
+/// An operation that begins more than this many ms after a change is not attributed to it.
 const CAUSE_WINDOW_MS: i64 = 120_000;
-/// Changes that are kept of one attribute. The value may have returned before the operation that it caused has ended.
+/// The number of changes kept per attribute. The value may change back before the resulting operation ends.
 const CHANGES_MAX: usize = 2;
 /// Attributes with changes that wait for an operation; beyond that, new ones are ignored.
 const ATTRIBUTES_MAX: usize = 10_000;
@@ -98,7 +99,7 @@ impl<'a> Named<'a> {
                 "expression" => named.names.extend(element.attr("attribute")),
                 "rule" => named.names.extend(element.attr("score-attribute")),
                 "rsc_colocation" => named.names.extend(element.attr("node-attribute")),
-                "nvpair" if element.attr("name") == Some("node-health-strategy") => {
+                NvPair::ELEMENT if element.attr("name") == Some("node-health-strategy") => {
                     named.has_health_strategy |= element.attr("value") != Some("none");
                 }
                 _ => {}
@@ -124,11 +125,11 @@ pub(crate) fn node_states(cib: &Document) -> impl Iterator<Item = Element<'_>> {
 }
 
 fn attributes(state: Element<'_>) -> impl Iterator<Item = (&str, &str)> {
-    let sets = state
+    state
         .child("transient_attributes")
         .into_iter()
-        .flat_map(|all| all.children_named("instance_attributes"));
-    sets.flat_map(Element::children).filter_map(|pair| Some((pair.attr("name")?, pair.attr("value")?)))
+        .flat_map(|all| nvset::own_pairs(all, SetKind::Instance))
+        .filter_map(NvPair::entry)
 }
 
 #[cfg(test)]

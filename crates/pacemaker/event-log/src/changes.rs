@@ -1,10 +1,11 @@
-//! What a patch changes in the configuration, in a few words for each change.
+//! Short descriptions of the configuration changes in a patch.
 
+use cib_model::nvset::{NvPair, NvSet, SetKind};
 use xml::{Document, Element};
 
-/// Changes that are told one by one; of more only the number is.
-const TOLD_MAX: usize = 20;
-/// Longer values are cut.
+/// The most changes that are listed. Any others are only counted.
+const LISTED_MAX: usize = 20;
+/// Longer values are truncated.
 const VALUE_CHARS_MAX: usize = 80;
 
 /// Each change of a patch, such as `stonith-enabled=false`, `vip: ip=10.0.0.7`, or `primitive web removed`. `cib` is the state
@@ -14,13 +15,13 @@ pub fn changes(patch: Element<'_>, cib: &Document) -> Vec<String> {
     let all = patch.children_named("change");
     let in_configuration =
         all.filter(|change| change.attr("path").is_some_and(|path| path.starts_with("/cib/configuration")));
-    let mut told: Vec<String> = in_configuration.flat_map(|change| of_change(change, cib)).collect();
-    if told.len() > TOLD_MAX {
-        let more = told.len() - TOLD_MAX;
-        told.truncate(TOLD_MAX);
-        told.push(format!("and {more} more"));
+    let mut texts: Vec<String> = in_configuration.flat_map(|change| of_change(change, cib)).collect();
+    if texts.len() > LISTED_MAX {
+        let more = texts.len() - LISTED_MAX;
+        texts.truncate(LISTED_MAX);
+        texts.push(format!("and {more} more"));
     }
-    told
+    texts
 }
 
 fn of_change(change: Element<'_>, cib: &Document) -> Vec<String> {
@@ -37,7 +38,7 @@ fn of_change(change: Element<'_>, cib: &Document) -> Vec<String> {
         Some("move") => vec![format!("{} moved", place(path))],
         Some("modify") => {
             let now = change.child("change-result").and_then(|result| result.children().next());
-            if let Some(pair) = now.filter(|now| now.name() == "nvpair") {
+            if let Some(pair) = now.and_then(NvPair::of) {
                 return vec![of_pair(pair, owner)];
             }
             let set = change.child("change-list").into_iter().flat_map(|list| list.children());
@@ -54,23 +55,21 @@ fn of_change(change: Element<'_>, cib: &Document) -> Vec<String> {
     }
 }
 
-/// An element with all that came with it: sets of options are told by what is in them.
+/// Describes a new element. A name-value set is described by its pairs.
 fn of_new(new: Element<'_>, owner: Option<&str>) -> Vec<String> {
-    match new.name() {
-        "nvpair" => vec![of_pair(new, owner)],
-        "cluster_property_set" | "meta_attributes" | "instance_attributes" | "utilization" => {
-            new.children_named("nvpair").map(|pair| of_pair(pair, owner)).collect()
-        }
-        name => vec![match new.attr("id") {
-            Some(id) => format!("{name} {id} created"),
-            None => format!("{name} created"),
-        }],
+    if let Some(pair) = NvPair::of(new) {
+        return vec![of_pair(pair, owner)];
     }
+    if let Some(set) = NvSet::of(new) {
+        return set.pairs().map(|pair| of_pair(pair, owner)).collect();
+    }
+    let name = new.name();
+    vec![new.attr("id").map_or_else(|| format!("{name} created"), |id| format!("{name} {id} created"))]
 }
 
-fn of_pair(pair: Element<'_>, owner: Option<&str>) -> String {
-    let name = pair.attr("name").or(pair.attr("id")).unwrap_or_default();
-    let text = format!("{name}={}", shown(name, pair.attr("value").unwrap_or_default()));
+fn of_pair(pair: NvPair<'_>, owner: Option<&str>) -> String {
+    let name = pair.name().or(pair.id()).unwrap_or_default();
+    let text = format!("{name}={}", shown(name, pair.value().unwrap_or_default()));
     owner.map_or(text.clone(), |owner| format!("{owner}: {text}"))
 }
 
@@ -85,7 +84,7 @@ pub(crate) fn shown(name: &str, value: &str) -> String {
 
 /// The elements of a path that have an id: (name, id).
 fn named(path: &str) -> impl DoubleEndedIterator<Item = (&str, &str)> {
-    // No id has a quotation mark.
+    // An id cannot contain a quotation mark.
     let steps = path.split("[@id='").collect::<Vec<_>>();
     let pairs = steps.windows(2).map(|pair| {
         let name = pair[0].rsplit('/').next().unwrap_or_default();
@@ -94,22 +93,21 @@ fn named(path: &str) -> impl DoubleEndedIterator<Item = (&str, &str)> {
     pairs.collect::<Vec<_>>().into_iter()
 }
 
-const SETS: [&str; 4] = ["cluster_property_set", "meta_attributes", "instance_attributes", "utilization"];
-
-/// The resource, node or rule that a set of options belongs to; nothing for those of the cluster.
+/// The resource, node or rule that owns a name-value set; `None` for cluster-wide sets.
 fn owner(path: &str, cib: &Document) -> Option<String> {
-    let is_owner = |(name, _): &(&str, &str)| !SETS.contains(name) && *name != "nvpair";
+    let is_owner =
+        |(name, _): &(&str, &str)| SetKind::from_element(name).is_none() && *name != NvPair::ELEMENT;
     let (name, id) = named(path).rfind(is_owner)?;
-    // Nodes have numbers, which nobody knows by heart.
+    // Show a node's name rather than its numeric id.
     let node = cib.find_id(cib.root(), id).filter(|_| name == "node");
     Some(node.and_then(|node| cib.attr(node, "uname")).unwrap_or(id).to_string())
 }
 
-/// The name of an option that is gone: the tools make its id of that of the set and the name.
+/// The name of a removed pair. The tools derive its id from the set's id and the name.
 fn removed_option(path: &str) -> Option<&str> {
     let mut last = named(path).rev();
     let (option, set) = (last.next()?, last.next()?);
-    let is_option = option.0 == "nvpair" && SETS.contains(&set.0);
+    let is_option = option.0 == NvPair::ELEMENT && SetKind::from_element(set.0).is_some();
     option.1.strip_prefix(set.1)?.strip_prefix('-').filter(|name| is_option && !name.is_empty())
 }
 
@@ -129,7 +127,7 @@ mod tests {
         <nvpair id='i-ip' name='ip' value='10.0.0.1'/></instance_attributes></primitive><primitive id='db' class='ocf'/></resources>\
         </configuration></cib>";
 
-    fn told(replacements: &[(&str, &str)]) -> Vec<String> {
+    fn texts(replacements: &[(&str, &str)]) -> Vec<String> {
         let old = Document::parse(CIB).unwrap();
         let new = replacements.iter().fold(CIB.to_string(), |text, (from, to)| {
             assert!(text.contains(from));
@@ -141,16 +139,19 @@ mod tests {
 
     #[test]
     fn each_change_is_told_as_its_author_would() {
-        assert_eq!(told(&[("value='true'", "value='false'")]), ["stonith-enabled=false"]);
-        assert_eq!(told(&[("10.0.0.1", "10.0.0.7")]), ["vip: ip=10.0.0.7"]);
-        assert_eq!(told(&[("<primitive id='db' class='ocf'/>", "")]), ["primitive db removed"]);
-        assert_eq!(told(&[("<nvpair id='i-ip' name='ip' value='10.0.0.1'/>", "")]), ["vip: ip removed"]);
+        assert_eq!(texts(&[("value='true'", "value='false'")]), ["stonith-enabled=false"]);
+        assert_eq!(texts(&[("10.0.0.1", "10.0.0.7")]), ["vip: ip=10.0.0.7"]);
+        assert_eq!(texts(&[("<primitive id='db' class='ocf'/>", "")]), ["primitive db removed"]);
+        assert_eq!(texts(&[("<nvpair id='i-ip' name='ip' value='10.0.0.1'/>", "")]), ["vip: ip removed"]);
         let standby = "<node id='3' uname='n3'><instance_attributes id='nodes-3'><nvpair id='nodes-3-standby' name='standby' \
             value='on'/></instance_attributes></node>";
-        assert_eq!(told(&[("<node id='3' uname='n3'/>", standby)]), ["n3: standby=on"]);
-        assert_eq!(told(&[("</resources>", "<primitive id='web'/></resources>")]), ["primitive web created"]);
+        assert_eq!(texts(&[("<node id='3' uname='n3'/>", standby)]), ["n3: standby=on"]);
         assert_eq!(
-            told(&[(
+            texts(&[("</resources>", "<primitive id='web'/></resources>")]),
+            ["primitive web created"]
+        );
+        assert_eq!(
+            texts(&[(
                 "</cluster_property_set>",
                 "<nvpair id='c-m' name='maintenance-mode' value='true'/></cluster_property_set>"
             )]),
@@ -158,16 +159,16 @@ mod tests {
         );
         let set = "<primitive id='db' class='ocf'><meta_attributes id='m'><nvpair id='m-t' name='target-role' value='Stopped'/>\
             </meta_attributes></primitive>";
-        assert_eq!(told(&[("<primitive id='db' class='ocf'/>", set)]), ["db: target-role=Stopped"]);
-        assert_eq!(told(&[("id='db' class='ocf'", "id='db' class='lsb'")]), ["primitive db: class=lsb"]);
+        assert_eq!(texts(&[("<primitive id='db' class='ocf'/>", set)]), ["db: target-role=Stopped"]);
+        assert_eq!(texts(&[("id='db' class='ocf'", "id='db' class='lsb'")]), ["primitive db: class=lsb"]);
     }
 
     #[test]
     fn secrets_and_floods_stay_out() {
         let secret = "<nvpair id='i-p' name='passwd' value='hush'/></instance_attributes>";
-        assert_eq!(told(&[("</instance_attributes>", secret)]), ["vip: passwd=********"]);
+        assert_eq!(texts(&[("</instance_attributes>", secret)]), ["vip: passwd=********"]);
         let many: String = (0..50).map(|number| format!("<primitive id='r{number}'/>")).collect();
-        let told = told(&[("</resources>", &format!("{many}</resources>"))]);
-        assert_eq!((told.len(), told.last().unwrap().as_str()), (TOLD_MAX + 1, "and 30 more"));
+        let texts = texts(&[("</resources>", &format!("{many}</resources>"))]);
+        assert_eq!((texts.len(), texts.last().unwrap().as_str()), (LISTED_MAX + 1, "and 30 more"));
     }
 }

@@ -1,15 +1,15 @@
-//! The story in plain words.
+//! Formats entries as English sentences.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::{Entry, Event};
 
-/// Tells one entry after the other. It has to hear all of them, from the first one on, to know how long something was away.
+/// Formats entries in order. It must see all of them from the first one, in order to compute downtimes.
 #[derive(Debug, Default)]
 pub struct Formatter {
-    /// Where a resource runs; a clone does on several nodes.
+    /// The nodes on which each resource is active.
     places: BTreeMap<String, Vec<String>>,
-    /// Since when nobody runs a resource that should run, in ms since 1970.
+    /// The Unix time in ms since which each resource has been down.
     away_since_ms: BTreeMap<String, i64>,
     /// The same two for the promoted role.
     promoted: BTreeMap<String, Vec<String>>,
@@ -18,23 +18,23 @@ pub struct Formatter {
     crashed: BTreeSet<String>,
 }
 
-/// What an entry means for what runs.
+/// The effect of an entry on resources.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct Effect {
-    /// What ran on the node that was lost.
+    /// The resources that were active on the lost node.
     pub ran: Vec<String>,
-    /// What of that runs nowhere now, or is promoted nowhere.
+    /// Those of them that are now active nowhere, or promoted nowhere.
     pub missing: Vec<String>,
-    /// How long a resource was away that runs again now, or is promoted again, in ms.
+    /// The downtime in ms that this start or promotion ended.
     pub away_ms: Option<i64>,
-    /// It went on running: the history calls a reload a start.
+    /// The resource kept running: the history records a reload as a start.
     pub is_reload: bool,
     /// Pacemaker runs again on a node on which it had crashed.
     pub is_back: bool,
 }
 
 impl Formatter {
-    /// What an entry says, as one line.
+    /// Formats an entry as one line.
     pub fn format(&mut self, entry: &Entry) -> String {
         let text = self.sentence(entry);
         // A line break in a value or an exit reason would look like another entry.
@@ -96,12 +96,12 @@ impl Formatter {
         }
     }
 
-    /// Takes an entry without a word.
+    /// Updates the state with an entry, without formatting it.
     pub fn track(&mut self, entry: &Entry) -> Effect {
         let at_ms = entry.at_ms;
         let before = |ms: u64| at_ms.saturating_sub(i64::try_from(ms).unwrap_or(i64::MAX));
         match &entry.event {
-            // What was missing here may have run elsewhere, where this node could not see it.
+            // Resources that seemed down may have run in the other partition.
             Event::Joined { node } => {
                 let is_back = self.crashed.remove(node);
                 // Its probes will show what runs there.
@@ -252,7 +252,7 @@ fn fenced(node: &str, action: &str, by: &str, failure: Option<&str>) -> String {
     }
 }
 
-/// What the configuration calls by the name of an element, in the words of people.
+/// Replaces the XML element name with which a stored change begins by the usual term.
 fn plain(change: &str) -> String {
     let (kind, rest) = change.split_once(' ').unwrap_or((change, ""));
     let word = match kind {
@@ -267,7 +267,7 @@ fn plain(change: &str) -> String {
     format!("{word} {rest}")
 }
 
-/// A time as people say it.
+/// Formats a duration.
 #[must_use]
 pub fn seconds(ms: u64) -> String {
     match ms {
@@ -302,9 +302,9 @@ mod tests {
             (20_150, operation("web", "start", "n2", 15_000)),
         ];
         let mut formatter = Formatter::default();
-        let told = all.map(|(at_ms, event)| formatter.format(&Entry { at_ms, event, is_late: false }));
+        let texts = all.map(|(at_ms, event)| formatter.format(&Entry { at_ms, event, is_late: false }));
         assert_eq!(
-            told,
+            texts,
             [
                 "vip was started on n1 in 0.02 s",
                 "web was started on n1 in 1.50 s",
@@ -346,9 +346,9 @@ mod tests {
         let changes =
             ["primitive web removed", "rsc_order o1 created", "vip: ip=10.0.0.7"].map(str::to_string);
         let event = Event::Changed { user, client, node, changes: changes.to_vec() };
-        let told = Formatter::default().format(&Entry { at_ms: 0, event, is_late: false });
+        let texts = Formatter::default().format(&Entry { at_ms: 0, event, is_late: false });
         let expected = "ana on n1 (cibadmin) changed: resource web removed, order constraint o1 created, vip: ip=10.0.0.7";
-        assert_eq!(told, expected);
+        assert_eq!(texts, expected);
         assert_eq!([seconds(0), seconds(3), seconds(12)], ["less than 1 ms", "3 ms", "0.01 s"]);
     }
 
@@ -372,10 +372,10 @@ mod tests {
             (9_300, operation("vip", "start", "n1", 100)),
         ];
         let mut formatter = Formatter::default();
-        let told = all.map(|(at_ms, event)| formatter.format(&Entry { at_ms, event, is_late: false }));
-        assert_eq!(told[1], "vip was started on n1 in 0.30 s; it was away for 0.60 s");
-        assert_eq!(told[2], "vip failed on n1: it does not run any more");
-        assert_eq!(told[4], "vip was started on n1 in 0.10 s; it was away for 0.30 s");
+        let texts = all.map(|(at_ms, event)| formatter.format(&Entry { at_ms, event, is_late: false }));
+        assert_eq!(texts[1], "vip was started on n1 in 0.30 s; it was away for 0.60 s");
+        assert_eq!(texts[2], "vip failed on n1: it does not run any more");
+        assert_eq!(texts[4], "vip was started on n1 in 0.10 s; it was away for 0.30 s");
     }
 
     #[test]
@@ -390,8 +390,11 @@ mod tests {
             (21_000, operation("vip", "start", "n1", 20)),
         ];
         let mut formatter = Formatter::default();
-        let told = all.map(|(at_ms, event)| formatter.format(&Entry { at_ms, event, is_late: false }));
-        assert_eq!((told[4].as_str(), told[5].as_str()), ("n2 was lost", "vip was started on n1 in 0.02 s"));
+        let texts = all.map(|(at_ms, event)| formatter.format(&Entry { at_ms, event, is_late: false }));
+        assert_eq!(
+            (texts[4].as_str(), texts[5].as_str()),
+            ("n2 was lost", "vip was started on n1 in 0.02 s")
+        );
     }
 
     fn format_all(all: impl IntoIterator<Item = (i64, Event)>) -> Vec<String> {
@@ -415,14 +418,14 @@ mod tests {
 
     #[test]
     fn the_time_without_a_primary_begins_with_its_failure() {
-        let told = format_all([
+        let texts = format_all([
             (0, Event::Found { resource: "db".into(), node: "n1".into(), promoted: true }),
             (10_000, failed_monitor("db", "n1", "a\nb")),
             (20_000, operation("db", "demote", "n1", 100)),
             (33_000, operation("db", "promote", "n2", 100)),
         ]);
-        assert_eq!(told[..2], ["db was found promoted on n1", "db failed on n1: a\\nb"]);
-        assert!(told[3].ends_with("no instance was promoted for 23 s"), "{told:?}");
+        assert_eq!(texts[..2], ["db was found promoted on n1", "db failed on n1: a\\nb"]);
+        assert!(texts[3].ends_with("no instance was promoted for 23 s"), "{texts:?}");
     }
 
     #[test]
@@ -433,9 +436,9 @@ mod tests {
             noticed_after_ms: None,
             resources: [("db".into(), active)].into(),
         };
-        let told = format_all([(1_000, lost), (4_000, operation("db", "promote", "n1", 20))]);
+        let texts = format_all([(1_000, lost), (4_000, operation("db", "promote", "n1", 20))]);
         assert_eq!(
-            told,
+            texts,
             [
                 "n2 was lost; it ran db",
                 "db was promoted on n1 in 0.02 s; no instance was promoted for 3.00 s"
@@ -447,7 +450,7 @@ mod tests {
     fn a_crash_of_pacemaker_is_an_outage_only_if_the_node_is_fenced() {
         let node = || "n2".to_string();
         let fenced = Event::Fenced { node: node(), action: "reboot".into(), by: "n1".into(), failure: None };
-        let told = format_all([
+        let texts = format_all([
             (1_000, Event::Crashed { node: node() }),
             (2_000, Event::Joined { node: node() }),
             (3_000, Event::Found { resource: "vip".into(), node: node(), promoted: false }),
@@ -456,9 +459,9 @@ mod tests {
             (9_500, operation("vip", "start", "n1", 20)),
         ]);
         assert_eq!(
-            told[..2],
+            texts[..2],
             ["Pacemaker exited unexpectedly on n2; the node itself is still up", "Pacemaker is back on n2"]
         );
-        assert!(told[5].ends_with("it was away for 0.50 s"), "{told:?}");
+        assert!(texts[5].ends_with("it was away for 0.50 s"), "{texts:?}");
     }
 }

@@ -1,8 +1,8 @@
-//! What happened in a cluster, for people who ask afterwards.
+//! The cluster's event log.
 //!
-//! Every node sees the same messages in the same order, so each keeps the same story without telling the others:
-//! [`Observer`] finds the [`Event`]s in those messages, an [`Entry`] is one of them with its time, as it stands in a file,
-//! and [`Formatter`] says it in plain words, with how long something was away.
+//! Every node receives the same messages in the same order, so each writes the same log without further communication.
+//! [`Observer`] finds the [`Event`]s in those messages, an [`Entry`] is an event with its time as stored in the file, and
+//! [`Formatter`] turns entries into sentences with downtimes.
 
 mod active;
 mod attributes;
@@ -19,26 +19,26 @@ pub use changes::changes;
 pub use format::{Effect, Formatter, seconds};
 pub use observer::Observer;
 
-/// Something that happened.
+/// An event. Its serialised form is stored on disk and must not change.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase", tag = "event")]
 pub enum Event {
-    /// The cluster was started on the node that keeps this story. What happened while it was away is not in it.
+    /// The cluster was started on the local node. Events from while it was down are missing.
     Started {
         node: String,
     },
-    /// The cluster was stopped on the node that keeps this story.
+    /// The cluster was stopped on the local node.
     Stopped {
         node: String,
     },
     Joined {
         node: String,
     },
-    /// It has left as it was asked to.
+    /// A node has shut down cleanly.
     Left {
         node: String,
     },
-    /// It is gone without a word. The engine tells how long it took to notice that.
+    /// A node has disappeared. Corosync reports how long the detection took.
     Lost {
         node: String,
         #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -68,11 +68,11 @@ pub enum Event {
     Stalled {
         node: String,
     },
-    /// This part of the cluster may decide, or may not any more.
+    /// This partition has gained or lost quorum.
     Quorum {
         has: bool,
     },
-    /// Somebody has tried to isolate a node, or to let it in again.
+    /// An attempt to fence or unfence a node.
     Fenced {
         node: String,
         action: String,
@@ -86,23 +86,23 @@ pub enum Event {
         node: String,
         took_ms: u64,
         failure: Option<String>,
-        /// The resource is a floating address: its node answers for it from the end of its start.
+        /// Whether the resource is a virtual IP, which answers as soon as its start has completed.
         #[serde(default, rename = "address", skip_serializing_if = "std::ops::Not::not")]
         is_address: bool,
     },
-    /// Somebody has changed the configuration.
+    /// The configuration was changed.
     Changed {
         user: String,
         client: String,
         node: String,
         changes: Vec<String>,
     },
-    /// A kind that later versions know.
+    /// An event of a later version.
     #[serde(other)]
     Unknown,
 }
 
-/// An event with its time, in ms since 1970 by the clock of the node that keeps the story.
+/// An event with its Unix time in ms, by the local clock.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Entry {
     pub at_ms: i64,
@@ -114,7 +114,7 @@ pub struct Entry {
     pub is_late: bool,
 }
 
-/// Puts entries of a file in order. Others than the late ones are in order, also where the clock was set back meanwhile.
+/// Sorts late entries into place. The others keep their order, even if the clock was set back.
 #[must_use]
 pub fn in_order(entries: Vec<Entry>) -> Vec<Entry> {
     let (mut late, usual): (Vec<Entry>, Vec<Entry>) = entries.into_iter().partition(|entry| entry.is_late);
@@ -132,14 +132,14 @@ pub fn in_order(entries: Vec<Entry>) -> Vec<Entry> {
 }
 
 impl Entry {
-    /// The line of a file.
+    /// The entry as a line of the file.
     #[must_use]
     pub fn to_line(&self) -> String {
-        // Only a map whose keys are no texts cannot be written, and there is none.
+        // Serialisation fails only for maps with non-string keys, and there are none.
         serde_json::to_string(self).unwrap_or_default()
     }
 
-    /// Reads a line; `None` for one that was not written to its end, or that only later versions understand.
+    /// Parses a line. Returns `None` if it is truncated, or comes from a later version.
     #[must_use]
     pub fn read(line: &str) -> Option<Entry> {
         serde_json::from_str(line).ok().filter(|entry: &Entry| entry.event != Event::Unknown)
@@ -187,7 +187,7 @@ mod tests {
         let entries: Vec<Entry> = stored.lines().filter_map(Entry::read).collect();
         assert_eq!(entries.iter().map(|entry| entry.to_line() + "\n").collect::<String>(), stored);
         let mut formatter = Formatter::default();
-        let told: Vec<String> = in_order(entries).iter().map(|entry| formatter.format(entry)).collect();
-        assert!(told.contains(&"n2 was lost, noticed after 0.75 s; it ran vip".to_string()), "{told:?}");
+        let texts: Vec<String> = in_order(entries).iter().map(|entry| formatter.format(entry)).collect();
+        assert!(texts.contains(&"n2 was lost, noticed after 0.75 s; it ran vip".to_string()), "{texts:?}");
     }
 }

@@ -1,4 +1,4 @@
-//! Events in the messages by which nodes change the CIB.
+//! Finds events in the messages by which nodes change the CIB.
 
 use std::collections::HashMap;
 use std::hash::{DefaultHasher, Hash, Hasher};
@@ -9,18 +9,18 @@ use crate::active::found_promoted;
 use crate::attributes::Pending;
 use crate::{Entry, Event};
 
-/// `crm-debug-origin` of a node's state that tells what ran there before: the DC writes it when the node joins.
-const TOLD_AT_JOINING: &str = "controld_query_executor_state";
+/// The `crm-debug-origin` of the old history that the DC writes when a node joins.
+const JOIN_ORIGIN: &str = "controld_query_executor_state";
 /// `op-status` of an operation that has not ended.
 const PENDING: i64 = -1;
 const NOT_RUNNING: i64 = 7;
-/// With more operations than this all are forgotten; at worst something is told twice then.
+/// Beyond this many operations the table is cleared. At worst, an event is then logged twice.
 const SEEN_MAX: usize = 200_000;
 
-/// Remembers what it has seen, as nodes tell some results more than once.
+/// Remembers operations, because nodes report some results more than once.
 #[derive(Debug, Default)]
 pub struct Observer {
-    /// By what an operation is, what was told of it last; both as hashes, as there may be many.
+    /// The last result of each operation. Both are hashed to save memory.
     seen: HashMap<u64, u64>,
     attributes: Pending,
 }
@@ -53,7 +53,7 @@ impl Observer {
         entries
     }
 
-    /// What the operations in a message have done.
+    /// The events for the operation results in a message.
     fn operations(&mut self, message: &Document) -> Vec<Event> {
         let root = message.root_element();
         let is_change = root.attr("cib_op") == Some("cib_modify");
@@ -70,7 +70,7 @@ impl Observer {
     }
 
     fn state(&mut self, state: Element<'_>, found: &mut Vec<Event>) {
-        if state.attr("crm-debug-origin") == Some(TOLD_AT_JOINING) {
+        if state.attr("crm-debug-origin") == Some(JOIN_ORIGIN) {
             return;
         }
         let node = state.attr("uname").unwrap_or_default();
@@ -86,7 +86,7 @@ impl Observer {
         }
     }
 
-    /// A failure stands in the history twice, as the last operation and as the last failure.
+    /// A failure appears twice in the history: as the last operation and as the last failure.
     fn is_new(&mut self, node: &str, resource: &str, operation: Element<'_>) -> bool {
         let hash = |names: &[&str], more: &[&str]| {
             let mut hasher = DefaultHasher::new();
@@ -95,11 +95,11 @@ impl Observer {
             hasher.finish()
         };
         let key = hash(&["operation", "interval"], &[node, resource]);
-        let told = hash(&["call-id", "transition-magic", "last-rc-change"], &[]);
+        let result = hash(&["call-id", "transition-magic", "last-rc-change"], &[]);
         if self.seen.len() >= SEEN_MAX {
             self.seen.clear();
         }
-        self.seen.insert(key, told) != Some(told)
+        self.seen.insert(key, result) != Some(result)
     }
 }
 
@@ -110,7 +110,7 @@ fn event(node: &str, resource: &str, record: Element<'_>) -> Option<Event> {
     if status == PENDING {
         return None;
     }
-    // `action:transition:wanted status:uuid`
+    // `action:transition:expected exit code:uuid`
     let wanted = record.attr("transition-key").and_then(|key| key.split(':').nth(2)?.parse().ok());
     let is_monitor = operation == "monitor";
     let exit = base::OcfExit(i32::try_from(code).unwrap_or(1));
@@ -164,7 +164,7 @@ mod tests {
         )
     }
 
-    fn told(observer: &mut Observer, operations: &[String]) -> Vec<String> {
+    fn texts(observer: &mut Observer, operations: &[String]) -> Vec<String> {
         let found = observer.operations(&message("do_update_resource", &operations.concat()));
         let words = found.into_iter().map(|event| match event {
             Event::Operation { operation, failure, .. } => format!("{operation} {failure:?}"),
@@ -179,21 +179,21 @@ mod tests {
         let probe = operation("vip_last_0", "monitor", 0, 5, [0, 7, 7]);
         let begun = operation("vip_last_0", "start", 0, 6, [-1, 193, 0]);
         let start = operation("vip_last_0", "start", 0, 6, [0, 0, 0]);
-        assert_eq!(told(&mut observer, &[probe, begun]), [""; 0]);
-        assert_eq!(told(&mut observer, std::slice::from_ref(&start)), ["start None"]);
+        assert_eq!(texts(&mut observer, &[probe, begun]), [""; 0]);
+        assert_eq!(texts(&mut observer, std::slice::from_ref(&start)), ["start None"]);
         let watched = operation("vip_monitor_10000", "monitor", 10_000, 7, [0, 0, 0]);
-        assert_eq!(told(&mut observer, &[start, watched]), [""; 0], "it is told again");
+        assert_eq!(texts(&mut observer, &[start, watched]), [""; 0], "it is told again");
         let failed = operation("vip_last_failure_0", "monitor", 10_000, 7, [0, 7, 0]);
-        assert_eq!(told(&mut observer, &[failed]), ["monitor Some(\"it does not run any more\")"]);
+        assert_eq!(texts(&mut observer, &[failed]), ["monitor Some(\"it does not run any more\")"]);
         let both = ["vip_last_failure_0", "vip_last_0"].map(|id| operation(id, "stop", 0, 8, [0, 1, 0]));
-        assert_eq!(told(&mut observer, &both), ["stop Some(\"error\")"]);
+        assert_eq!(texts(&mut observer, &both), ["stop Some(\"error\")"]);
     }
 
     #[test]
     fn a_monitor_fails_when_it_finds_another_role_and_not_when_the_service_is_degraded() {
         let has_failed = |[rc, wanted]: [i32; 2]| {
             let watched = operation("vip_last_failure_0", "monitor", 10_000, 7, [0, rc, wanted]);
-            !told(&mut Observer::default(), &[watched]).is_empty()
+            !texts(&mut Observer::default(), &[watched]).is_empty()
         };
         assert_eq!([[9, 8], [0, 8], [8, 0]].map(has_failed), [true; 3]);
         assert_eq!([[8, 8], [190, 0], [191, 8], [7, 7]].map(has_failed), [false; 4]);
@@ -202,13 +202,13 @@ mod tests {
     #[test]
     fn what_a_node_ran_before_it_joined_is_no_news() {
         let start = operation("vip_last_0", "start", 0, 6, [0, 0, 0]);
-        assert!(Observer::default().operations(&message(TOLD_AT_JOINING, &start)).is_empty());
+        assert!(Observer::default().operations(&message(JOIN_ORIGIN, &start)).is_empty());
     }
 
     #[test]
     fn a_probe_is_reported_when_it_fails_or_finds_the_resource_running() {
         let probe = |rc| {
-            told(&mut Observer::default(), &[operation("vip_last_0", "monitor", 0, 5, [0, rc, 7])]).concat()
+            texts(&mut Observer::default(), &[operation("vip_last_0", "monitor", 0, 5, [0, rc, 7])]).concat()
         };
         assert_eq!(probe(7), "");
         assert_eq!(probe(5).to_lowercase(), "probe some(\"not installed\")");

@@ -4,7 +4,7 @@ use cib::{Operation, Request};
 use cib_model::iso8601::Zone;
 use pacemaker_client::Place;
 use simulate::inject::Injections;
-use simulate::what_if::{Supposed, Trial};
+use simulate::what_if::{Scenario, Trial};
 use xml::Document;
 
 use super::notes::{self, Event};
@@ -21,15 +21,25 @@ pub struct Copy<'a> {
     was_different: bool,
 }
 
-fn trial_of(cib: Document) -> Result<Trial, String> {
-    // Who may read only a part gets it without a version, and a part cannot be judged.
+/// Why the effect of a command on resources cannot be predicted.
+#[derive(Debug, thiserror::Error)]
+enum Unpredictable {
+    #[error("you may read only a part of the configuration. Nor is it checked whether you may change it")]
+    PartialCib,
+    #[error("the cluster does not run on this host")]
+    NotRunning,
+    #[error(transparent)]
+    Store(StoreError),
+    #[error(transparent)]
+    Simulation(#[from] simulate::what_if::Error),
+}
+
+fn trial_of(cib: Document) -> Result<Trial, Unpredictable> {
+    // A CIB that ACLs have filtered has no version.
     if cib.attr(cib.root(), "epoch").is_none() {
-        return Err(
-            "you may read only a part of the configuration. Nor is it checked whether you may change it"
-                .into(),
-        );
+        return Err(Unpredictable::PartialCib);
     }
-    Trial::new(cib, sys::clock::now_s(), Zone::Local(sys::clock::utc_offset_s))
+    Ok(Trial::new(cib, sys::clock::now_s(), Zone::Local(sys::clock::utc_offset_s))?)
 }
 
 fn section(cib: &Document, name: &str) -> String {
@@ -111,7 +121,10 @@ impl Store for Copy<'_> {
 
     fn wait_idle(&mut self, limit_s: Option<u64>) -> Result<(), StoreError> {
         match &mut self.trial {
-            Some(trial) => trial.settle(Injections::default()).map(drop).map_err(StoreError::Unreadable),
+            Some(trial) => trial
+                .settle(Injections::default())
+                .map(drop)
+                .map_err(|error| StoreError::Unreadable(error.to_string())),
             None if notes::has_left_out() => Ok(()),
             None => self.real.wait_idle(limit_s),
         }
@@ -151,12 +164,12 @@ impl<'a> Copy<'a> {
         [title].into_iter().chain(lines.iter().map(|line| format!("  {line}"))).collect()
     }
 
-    fn outlook(&mut self, events: &[Event]) -> Result<Vec<String>, String> {
+    fn outlook(&mut self, events: &[Event]) -> Result<Vec<String>, Unpredictable> {
         let mut trial = match self.trial.take() {
             Some(trial) => trial,
             None => trial_of(self.load().map_err(|error| match error {
-                StoreError::NotRunning => "the cluster does not run on this host".to_string(),
-                other => other.to_string(),
+                StoreError::NotRunning => Unpredictable::NotRunning,
+                other => Unpredictable::Store(other),
             })?)?,
         };
         let cluster = trial.cluster();
@@ -177,7 +190,7 @@ impl<'a> Copy<'a> {
                     cib.set_attr(cib.root(), "have-quorum", "1");
                     trial.replace(cib);
                 }
-                Event::Forgiven { resource, node } => trial.forgive(|id, name| {
+                Event::Forgiven { resource, node } => trial.clear_failures(|id, name| {
                     resource.as_ref().is_none_or(|own| own == id)
                         && node.as_ref().is_none_or(|own| own == name)
                 }),
@@ -209,7 +222,7 @@ impl<'a> Copy<'a> {
             trial.join(joining)?;
         }
         let keeps_quorum = lost.is_empty() || (cluster.config.quorate && keeps_quorum(&lost));
-        Ok(trial.finish(Supposed { lost, keeps_quorum, failed: Vec::new() })?.lines())
+        Ok(trial.finish(Scenario { lost, keeps_quorum, failed: Vec::new() })?.lines())
     }
 }
 

@@ -106,16 +106,16 @@ impl Task {
 }
 
 /// The line of a call in the log. It is written at the end, also when the call is stopped.
-struct Told<'a> {
+struct LogEntry<'a> {
     log: &'a Log,
     call: String,
     begun: Instant,
     finish: &'static str,
 }
 
-impl Told<'_> {
-    fn new(log: &Log, call: String) -> Told<'_> {
-        Told { log, call, begun: Instant::now(), finish: "KILL" }
+impl LogEntry<'_> {
+    fn new(log: &Log, call: String) -> LogEntry<'_> {
+        LogEntry { log, call, begun: Instant::now(), finish: "KILL" }
     }
 
     fn end(mut self, finish: &'static str) {
@@ -123,7 +123,7 @@ impl Told<'_> {
     }
 }
 
-impl Drop for Told<'_> {
+impl Drop for LogEntry<'_> {
     fn drop(&mut self) {
         let ms = self.begun.elapsed().as_millis();
         self.log.info(&format!("{}: {} in {ms} ms", self.call, self.finish));
@@ -184,7 +184,7 @@ impl Tasks {
         table.insert(id.clone(), task);
         let (tasks, own) = (self.clone(), id.clone());
         let work = tokio::spawn(async move {
-            let told = Told::new(
+            let entry = LogEntry::new(
                 &tasks.log,
                 format!(
                     "{:.200} by '{}' from {address}",
@@ -193,7 +193,7 @@ impl Tasks {
                 ),
             );
             let _place = owner_places.acquire().await;
-            told.end(tasks.work(&own, &user, &order).await);
+            entry.end(tasks.work(&own, &user, &order).await);
         });
         if let Some(task) = table.get_mut(&id) {
             task.work = Some(work.abort_handle());

@@ -5,7 +5,7 @@ use std::io;
 use std::sync::Mutex;
 use std::time::{Duration, Instant};
 
-use web::Told;
+use web::Flash;
 
 /// Sessions of one user at once; that user's least recently used one ends first.
 const MAX_SESSIONS: usize = 1_000;
@@ -14,7 +14,7 @@ struct Session {
     user: String,
     used: Instant,
     /// What came of the last action, until a page has shown it.
-    told: Option<Told>,
+    flash: Option<Flash>,
 }
 
 /// All sessions of this daemon's life.
@@ -43,8 +43,10 @@ impl Sessions {
             {
                 table.remove(&oldest);
             }
-            table
-                .insert(secret.clone(), Session { user: user.to_string(), used: Instant::now(), told: None });
+            table.insert(
+                secret.clone(),
+                Session { user: user.to_string(), used: Instant::now(), flash: None },
+            );
         }
         Ok(secret)
     }
@@ -64,15 +66,15 @@ impl Sessions {
     }
 
     /// Keeps what came of an action for the next page.
-    pub fn tell(&self, secret: &str, told: Told) {
+    pub fn tell(&self, secret: &str, flash: Flash) {
         if let Some(session) = self.table.lock().ok().as_mut().and_then(|table| table.get_mut(secret)) {
-            session.told = Some(told);
+            session.flash = Some(flash);
         }
     }
 
     /// What has not been shown yet.
-    pub fn news(&self, secret: &str) -> Option<Told> {
-        self.table.lock().ok()?.get_mut(secret)?.told.take()
+    pub fn news(&self, secret: &str) -> Option<Flash> {
+        self.table.lock().ok()?.get_mut(secret)?.flash.take()
     }
 
     pub fn close(&self, secret: &str) {

@@ -35,17 +35,17 @@ const YEARS: i32 = 10;
 
 /// What new connections are greeted with. It is exchanged while the daemon serves; connections that are there stay.
 #[derive(Clone)]
-pub struct Greeting {
+pub struct TlsConfig {
     config: Arc<RwLock<Arc<ServerConfig>>>,
     tls12: bool,
 }
 
-impl Greeting {
+impl TlsConfig {
     /// From the files of the directory, which are made if they are not there.
     ///
     /// # Errors
     /// [`CertificateError`].
-    pub fn load(directory: &Path, host: &str, tls12: bool, log: &Log) -> Result<Greeting, CertificateError> {
+    pub fn load(directory: &Path, host: &str, tls12: bool, log: &Log) -> Result<TlsConfig, CertificateError> {
         let key = match stored(directory, host) {
             // Without pcsd, pcs cannot reach this node, not even to install another certificate.
             Err(CertificateError::Key(error)) => {
@@ -62,7 +62,7 @@ impl Greeting {
             }
             other => other?,
         };
-        Ok(Greeting { config: Arc::new(RwLock::new(config_of(key, tls12)?)), tls12 })
+        Ok(TlsConfig { config: Arc::new(RwLock::new(config_of(key, tls12)?)), tls12 })
     }
 
     pub fn acceptor(&self) -> TlsAcceptor {
@@ -161,19 +161,17 @@ mod tests {
         };
         let (own, other) = (folder("own"), folder("other"));
         let log = Log::open(&own.join("log"), false);
-        let greeting = Greeting::load(&own, "n1", true, &log).unwrap();
-        Greeting::load(&other, "n2", true, &log).unwrap();
+        let tls = TlsConfig::load(&own, "n1", true, &log).unwrap();
+        TlsConfig::load(&other, "n2", true, &log).unwrap();
         let read = |folder: &Path, name: &str| std::fs::read_to_string(folder.join(name)).unwrap();
         let (certificate, key) = (read(&other, "pcsd.crt"), read(&other, "pcsd.key"));
         let old = read(&own, "pcsd.crt");
-        assert!(
-            greeting.set(&own, &certificate, &read(&own, "pcsd.key")).unwrap_err().contains("does not match")
-        );
+        assert!(tls.set(&own, &certificate, &read(&own, "pcsd.key")).unwrap_err().contains("does not match"));
         for (certificate, key) in [("", key.as_str()), (&certificate, ""), ("x", &key), (&certificate, "x")] {
-            assert!(greeting.set(&own, certificate, key).is_err());
+            assert!(tls.set(&own, certificate, key).is_err());
         }
         assert_eq!(read(&own, "pcsd.crt"), old);
-        greeting.set(&own, &certificate, &key).unwrap();
+        tls.set(&own, &certificate, &key).unwrap();
         assert_eq!((read(&own, "pcsd.crt"), read(&own, "pcsd.key")), (certificate, key));
         for folder in [own, other] {
             std::fs::remove_dir_all(folder).unwrap();
@@ -196,11 +194,11 @@ mod tests {
             .await;
         let stored = std::fs::read_to_string(directory.join("pcsd.crt")).unwrap();
         let log = Log::open(Path::new("/dev/null"), false);
-        let greeting = Greeting::load(&directory, "n1", true, &log).unwrap();
+        let tls = TlsConfig::load(&directory, "n1", true, &log).unwrap();
         let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
         let port = listener.local_addr().unwrap().port();
         let guests = crate::http::connections::Shared::new(log.clone());
-        tokio::spawn(crate::http::connections::serve(listener, greeting, axum::Router::new(), guests, log));
+        tokio::spawn(crate::http::connections::serve(listener, tls, axum::Router::new(), guests, log));
         let (question, limit) = (pcsd_client::Request::get(""), std::time::Duration::from_secs(120));
         assert_eq!(
             pcsd_client::send("127.0.0.1", port, "", &question, limit).await.unwrap(),

@@ -17,7 +17,7 @@ use tokio::net::{TcpListener, UnixListener};
 use tokio::task::AbortHandle;
 
 use crate::auth::access::SUPERUSER;
-use crate::http::certificate::Greeting;
+use crate::http::certificate::TlsConfig;
 use crate::log::Log;
 
 /// Connections at once.
@@ -29,7 +29,7 @@ const WARNING_INTERVAL: Duration = Duration::from_secs(60);
 /// Calls of the kernel's queue for connections that nobody has taken yet.
 const BACKLOG: u32 = 1_024;
 /// A peer that sends nothing for so long during its handshake or headers is dropped.
-pub const PATIENCE: Duration = Duration::from_secs(15);
+pub const REQUEST_TIMEOUT: Duration = Duration::from_secs(15);
 
 /// The other end of a connection, as requests see it.
 #[derive(Debug, Clone)]
@@ -134,7 +134,7 @@ fn bind(address: SocketAddr, own_family_only: bool) -> std::io::Result<TcpListen
 }
 
 /// Serves connections at one port for ever.
-pub async fn serve(listener: TcpListener, greeting: Greeting, router: Router, guests: Shared, log: Log) {
+pub async fn serve(listener: TcpListener, tls: TlsConfig, router: Router, guests: Shared, log: Log) {
     loop {
         let Ok((stream, address)) = listener.accept().await else {
             // Out of descriptors: wait until others have ended.
@@ -144,9 +144,9 @@ pub async fn serve(listener: TcpListener, greeting: Greeting, router: Router, gu
         // Otherwise the end of an answer may wait 40 ms for the client's acknowledgement. Without it things are only slower.
         let _ = stream.set_nodelay(true);
         let peer = Peer { address: address.ip().to_canonical(), local_user: None, user: Arc::default() };
-        let (acceptor, log) = (greeting.acceptor(), log.clone());
+        let (acceptor, log) = (tls.acceptor(), log.clone());
         guests.welcome(peer.clone(), router.clone(), |router| async move {
-            attend(acceptor.accept(stream), router, &peer, &log, PATIENCE).await;
+            attend(acceptor.accept(stream), router, &peer, &log, REQUEST_TIMEOUT).await;
         });
     }
 }
@@ -208,7 +208,7 @@ pub async fn serve_locally(listener: UnixListener, router: Router, guests: Share
         let peer = Peer { address, local_user: name, user: Arc::default() };
         guests.welcome(peer, router.clone(), |router| async move {
             // A connection that ends badly is its own problem.
-            let _ = connection(stream, router, PATIENCE).await;
+            let _ = connection(stream, router, REQUEST_TIMEOUT).await;
         });
     }
 }

@@ -6,7 +6,6 @@ use axum::body::{Body, Bytes};
 use axum::extract::Request;
 use axum::http::{HeaderMap, StatusCode};
 use axum::response::{IntoResponse, Redirect, Response};
-use base64::Engine as _;
 use web::Form;
 
 use crate::auth::access::Access;
@@ -14,7 +13,7 @@ use crate::auth::user::User;
 use crate::auth::{access, user};
 use crate::http::answer::unauthorized;
 use crate::http::connections::Peer;
-use crate::http::request::{cookie, is_from_elsewhere, is_script, read_body};
+use crate::http::request::{cookie, is_cross_site, is_script, read_body};
 use crate::state::AppState;
 
 /// Largest body of a request that somebody makes who is logged in, in bytes.
@@ -95,7 +94,7 @@ pub struct Posted {
 /// The answer for who is not let in.
 pub async fn posted(shared: &AppState, peer: &Peer, request: Request) -> Result<Posted, Response> {
     let headers = request.headers().clone();
-    if is_from_elsewhere(&headers) {
+    if is_cross_site(&headers) {
         let text = "This form came from a page of another site.";
         return Err((refuse(shared, peer, StatusCode::FORBIDDEN), text).into_response());
     }
@@ -140,7 +139,7 @@ pub async fn visitor(shared: &AppState, peer: &Peer, headers: &HeaderMap) -> Opt
 
 /// Who asks by a script of a page, or the refusal.
 pub async fn script_user(shared: &AppState, peer: &Peer, headers: &HeaderMap) -> Result<User, Response> {
-    let is_own = is_script(headers) && !is_from_elsewhere(headers);
+    let is_own = is_script(headers) && !is_cross_site(headers);
     let user = if is_own { visitor(shared, peer, headers).await } else { None };
     let Some(user) = user else {
         return Err(unauthorized());

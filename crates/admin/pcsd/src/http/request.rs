@@ -6,7 +6,7 @@ use std::time::Duration;
 use axum::body::{Body, Bytes};
 use axum::http::{HeaderMap, StatusCode, header};
 
-use crate::http::connections::PATIENCE;
+use crate::http::connections::REQUEST_TIMEOUT;
 
 /// Largest body of a log-in, in bytes.
 const MAX_LOGIN_BYTES: usize = 16 << 10;
@@ -28,7 +28,7 @@ pub async fn read_body(body: Body, limit_bytes: usize, limit: Duration) -> Resul
 
 /// Fields of a form that somebody sends who has not logged in yet.
 pub async fn login_form(body: Body) -> Result<HashMap<String, String>, StatusCode> {
-    read_body(body, MAX_LOGIN_BYTES, PATIENCE).await.map(|body| fields(&body))
+    read_body(body, MAX_LOGIN_BYTES, REQUEST_TIMEOUT).await.map(|body| fields(&body))
 }
 
 /// Fields of a form; a body of another kind has none. Of two fields with one name the last counts; what is a list by its
@@ -71,7 +71,7 @@ pub fn binary_field(body: &[u8], name: &str) -> Option<Vec<u8>> {
 }
 
 /// Browsers say where a request comes from. A page of another site must not do anything here.
-pub fn is_from_elsewhere(headers: &HeaderMap) -> bool {
+pub fn is_cross_site(headers: &HeaderMap) -> bool {
     let text = |name: &str| headers.get(name).and_then(|value| value.to_str().ok());
     if let Some(site) = text("sec-fetch-site") {
         return !matches!(site, "same-origin" | "none");
@@ -142,7 +142,7 @@ mod tests {
             for (name, value) in pairs {
                 headers.insert(*name, value.parse().unwrap());
             }
-            is_from_elsewhere(&headers)
+            is_cross_site(&headers)
         };
         assert!(!from(&[("host", "nodo1:2224")]), "curl says nothing");
         assert!(!from(&[("sec-fetch-site", "same-origin"), ("origin", "https://nodo1:2224")]));

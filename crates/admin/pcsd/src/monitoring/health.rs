@@ -8,7 +8,7 @@ use axum::extract::State;
 use axum::http::{HeaderMap, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use axum::routing::get;
-use web::Scene;
+use web::ClusterState;
 use xml::Document;
 
 use crate::auth::access::Access;
@@ -36,9 +36,9 @@ async fn healthz(State(shared): App) -> Response {
         None => {
             let read = tokio::task::spawn_blocking(|| live_state::read("")).await;
             let (code, text) = match read.as_ref().map(|shown| &shown.scene) {
-                Ok(Scene::Running(running)) if running.snapshot.has_quorum => (StatusCode::OK, "ok\n"),
-                Ok(Scene::Running(_)) => (StatusCode::SERVICE_UNAVAILABLE, "no quorum\n"),
-                Ok(Scene::New) => (StatusCode::SERVICE_UNAVAILABLE, "no cluster\n"),
+                Ok(ClusterState::Running(running)) if running.snapshot.has_quorum => (StatusCode::OK, "ok\n"),
+                Ok(ClusterState::Running(_)) => (StatusCode::SERVICE_UNAVAILABLE, "no quorum\n"),
+                Ok(ClusterState::New) => (StatusCode::SERVICE_UNAVAILABLE, "no cluster\n"),
                 _ => (StatusCode::SERVICE_UNAVAILABLE, "stopped\n"),
             };
             let fresh = (Instant::now(), code, text);
@@ -72,7 +72,7 @@ async fn metrics(State(shared): App, headers: HeaderMap) -> Response {
     let state = command::run_as(&user, "crm_mon", &options, LIMIT).await;
     let state = Document::parse(&state.stdout).ok();
     let mut all = match (read.as_ref().map(|shown| (&shown.scene, &shown.here)), state) {
-        (Ok((Scene::Running(running), here)), Some(state)) => {
+        (Ok((ClusterState::Running(running), here)), Some(state)) => {
             Metrics::of(&running.snapshot, here, state.root_element())
         }
         _ => Metrics::unreachable(),

@@ -224,6 +224,8 @@ impl Metrics {
 
 #[cfg(test)]
 mod tests {
+    use xml::Document;
+
     use super::*;
 
     #[test]

@@ -6,7 +6,7 @@ use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
 use serde_json::{Map, Value, json};
-use web::Neighbour;
+use web::OtherCluster;
 
 use crate::auth::user::User;
 use crate::auth::{access, permissions};
@@ -30,11 +30,11 @@ const CLUSTERS_MAX: usize = 32;
 
 /// What the other clusters said last.
 #[derive(Default)]
-pub struct Neighbours(Mutex<Option<(Instant, Arc<[Neighbour]>)>>);
+pub struct OtherClusters(Mutex<Option<(Instant, Arc<[OtherCluster]>)>>);
 
-impl Neighbours {
+impl OtherClusters {
     /// What is known, without asking.
-    pub fn known(&self) -> Arc<[Neighbour]> {
+    pub fn known(&self) -> Arc<[OtherCluster]> {
         let kept = self.0.lock().ok().and_then(|kept| kept.as_ref().map(|(_, all)| all.clone()));
         kept.unwrap_or_default()
     }
@@ -75,7 +75,7 @@ async fn ask(directory: &Path, hosts: &[String], path: &str, limit_s: i64) -> Ma
     answers.into_iter().filter_map(read).collect()
 }
 
-async fn look_at_all(directory: &Path) -> Vec<Neighbour> {
+async fn look_at_all(directory: &Path) -> Vec<OtherCluster> {
     let mut clusters = permissions::clusters(directory);
     clusters.truncate(CLUSTERS_MAX);
     let known = known_hosts::hosts(directory);
@@ -91,20 +91,20 @@ async fn look_at_all(directory: &Path) -> Vec<Neighbour> {
     let read = |(name, nodes): (String, Vec<String>)| {
         let told = nodes.iter().find_map(|node| Some((node, answers.get(node)?)));
         if let Some((node, answer)) = told.filter(|(_, answer)| answer["cluster_name"] == *name) {
-            return neighbour(&name, &known[node], answer);
+            return other_cluster(&name, &known[node], answer);
         }
         let problem = match some(&nodes).as_slice() {
             [] => "no token for any of its nodes is known here: add it again".to_string(),
             asked => format!("asked: {}", asked.join(", ")),
         };
         let nodes = nodes.into_iter().map(|node| (node, "unknown".into())).collect();
-        Neighbour { name, nodes, problem, at_s: sys::clock::now_s(), ..Neighbour::default() }
+        OtherCluster { name, nodes, problem, at_s: sys::clock::now_s(), ..OtherCluster::default() }
     };
     clusters.into_iter().map(read).collect()
 }
 
 /// Reads the answer to `cluster_status`, as nodes with any pcsd give it.
-fn neighbour(name: &str, host: &Value, answer: &Value) -> Neighbour {
+fn other_cluster(name: &str, host: &Value, answer: &Value) -> OtherCluster {
     let place = &host["dest_list"][0];
     let list = |name: &str| answer[name].as_array().into_iter().flatten();
     let text = |value: &Value| value.as_str().unwrap_or_default().to_string();
@@ -113,7 +113,7 @@ fn neighbour(name: &str, host: &Value, answer: &Value) -> Neighbour {
         .filter_map(|resource| resource["status"].as_str())
         .filter(|status| *status != "disabled")
         .collect();
-    Neighbour {
+    OtherCluster {
         name: name.to_string(),
         host: text(&place["addr"]),
         port: place["port"].as_u64().and_then(|port| u16::try_from(port).ok()).unwrap_or(PORT),
@@ -219,7 +219,7 @@ async fn keep(directory: &Path, clusters: Vec<(String, Vec<String>)>) -> Result<
         let hosts = std::fs::read_to_string(directory.join("known-hosts")).unwrap_or_default();
         let file = |text: &str| json!({"type": "file", "text": text});
         let configs = json!({permissions::FILE: file(&settings), "known-hosts": file(&hosts)});
-        forward::spread(directory, &cluster, &configs).await;
+        forward::sync_configs(directory, &cluster, &configs).await;
     }
     Ok(())
 }
@@ -235,10 +235,10 @@ mod tests {
             "node_list": [{"name": "a1", "status": "online"}, {"name": "a2", "status": "offline"}],
             "resource_list": [{"id": "f", "stonith": true, "status": "failed"}, {"id": "v", "status": "running"},
                 {"id": "w", "status": "blocked"}, {"id": "x", "status": "disabled"}, 7]});
-        let found = neighbour("a", &host, &answer);
+        let found = other_cluster("a", &host, &answer);
         assert_eq!((found.services, found.down, found.has_quorum), (2, 1, true));
         assert_eq!(found.nodes[1], ("a2".to_string(), "offline".to_string()));
         assert_eq!(found.address().as_deref(), Some("https://[fd00::1]:2224/manage"));
-        assert!(!neighbour("a", &host, &json!([])).has_quorum, "rubbish is no quorum");
+        assert!(!other_cluster("a", &host, &json!([])).has_quorum, "rubbish is no quorum");
     }
 }

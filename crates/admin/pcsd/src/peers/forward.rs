@@ -5,7 +5,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use base64::Engine as _;
-pub use pcsd_client::Request as Question;
+pub use pcsd_client::Request as Outgoing;
 use serde_json::{Map, Value, json};
 use tokio::task::JoinSet;
 
@@ -20,9 +20,9 @@ use crate::worker::client::Order;
 pub enum Reply {
     Answer(Answer),
     /// There is no token for it here, or it does not accept that one.
-    LockedOut,
+    NotAuthorized,
     /// Why there is no answer.
-    Silence(String),
+    Unreachable(String),
 }
 
 impl Reply {
@@ -30,8 +30,8 @@ impl Reply {
     pub fn into_answer(self) -> Answer {
         match self {
             Reply::Answer(answer) => answer,
-            Reply::LockedOut => Answer::bad(r#"{"notoken":true}"#),
-            Reply::Silence(_) => Answer::bad(r#"{"noresponse":true}"#),
+            Reply::NotAuthorized => Answer::bad(r#"{"notoken":true}"#),
+            Reply::Unreachable(_) => Answer::bad(r#"{"noresponse":true}"#),
         }
     }
 }
@@ -41,15 +41,15 @@ pub async fn ask_node(
     directory: &Path,
     node: &str,
     user: &User,
-    question: &Question,
+    question: &Outgoing,
     limit: Duration,
 ) -> Reply {
-    let Some(host) = known_hosts::hosts(directory).remove(node) else { return Reply::LockedOut };
+    let Some(host) = known_hosts::hosts(directory).remove(node) else { return Reply::NotAuthorized };
     match ask(&host, user, question, limit).await {
         // The library's calls say so with status 200.
-        Ok(answer) if answer.code == 401 || is_refusal(&answer.text) => Reply::LockedOut,
+        Ok(answer) if answer.code == 401 || is_refusal(&answer.text) => Reply::NotAuthorized,
         Ok(answer) => Reply::Answer(answer),
-        Err(reason) => Reply::Silence(reason),
+        Err(reason) => Reply::Unreachable(reason),
     }
 }
 
@@ -62,7 +62,7 @@ pub async fn ask_all(
     directory: &Path,
     nodes: &[String],
     user: &User,
-    question: &Question,
+    question: &Outgoing,
     limit: Duration,
 ) -> Vec<(String, Reply)> {
     let mut asked = JoinSet::new();
@@ -80,15 +80,20 @@ pub async fn ask_all(
 }
 
 /// Asks these nodes whether they let this one in.
-pub async fn knock(directory: &Path, nodes: &[String], user: &User, limit: Duration) -> Vec<(String, Reply)> {
-    ask_all(directory, nodes, user, &Question::get("remote/check_auth?check_auth_only=1"), limit).await
+pub async fn check_auth(
+    directory: &Path,
+    nodes: &[String],
+    user: &User,
+    limit: Duration,
+) -> Vec<(String, Reply)> {
+    ask_all(directory, nodes, user, &Outgoing::get("remote/check_auth?check_auth_only=1"), limit).await
 }
 
 /// Asks a host of `known-hosts`.
 ///
 /// # Errors
 /// Why there is no answer.
-pub async fn ask(host: &Value, user: &User, question: &Question, limit: Duration) -> Result<Answer, String> {
+pub async fn ask(host: &Value, user: &User, question: &Outgoing, limit: Duration) -> Result<Answer, String> {
     let place = &host["dest_list"][0];
     let (Some(address), Some(token)) = (place["addr"].as_str(), host["token"].as_str()) else {
         return Err("its address or its token is not known".into());
@@ -114,7 +119,7 @@ fn identity(user: &User) -> Result<String, String> {
 
 /// Gives the other nodes files that all nodes of the cluster have, in the name of the superuser: this daemon has decided
 /// already who may change them.
-pub async fn spread(directory: &Path, cluster: &str, configs: &Value) {
+pub async fn sync_configs(directory: &Path, cluster: &str, configs: &Value) {
     let superuser = User { name: access::SUPERUSER.into(), groups: vec!["haclient".into()] };
     let configs = json!({"cluster_name": cluster, "configs": configs});
     let form = json!({"configs": configs.to_string()});
@@ -123,11 +128,11 @@ pub async fn spread(directory: &Path, cluster: &str, configs: &Value) {
 }
 
 /// The request that gives somebody the tokens of these nodes.
-pub fn introduction(directory: &Path, names: &[String]) -> Question {
+pub fn introduction(directory: &Path, names: &[String]) -> Outgoing {
     let known = known_hosts::hosts(directory);
     let hosts: Map<String, Value> = known.into_iter().filter(|(name, _)| names.contains(name)).collect();
     let data = json!({"known_hosts_add": hosts, "known_hosts_remove": []}).to_string();
-    Question::form("remote/known_hosts_change", &[("data_json", &data)])
+    Outgoing::form("remote/known_hosts_change", &[("data_json", &data)])
 }
 
 #[cfg(test)]

@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 
 use crate::auth::user::User;
 use crate::peers::forward;
-use crate::peers::forward::{Question, Reply};
+use crate::peers::forward::{Outgoing, Reply};
 
 /// Time for a node to tell its state: all nodes are asked at once.
 const LIMIT: Duration = Duration::from_secs(15);
@@ -17,15 +17,15 @@ const FENCING_SWITCHES: [&str; 2] = ["stonith-enabled", "fencing-enabled"];
 
 /// Asks the nodes in the user's name, so that they show no more than that user may see. Nothing if one of them forbids it.
 pub async fn ask(directory: &Path, user: &User, name: &str, nodes: &[String]) -> Option<Value> {
-    let question = Question::get("remote/status?version=2&operations=1");
+    let question = Outgoing::get("remote/status?version=2&operations=1");
     let replies = forward::ask_all(directory, nodes, user, &question, LIMIT).await;
     let is_forbidden = |reply: &Reply| matches!(reply, Reply::Answer(answer) if answer.code == 403);
     (!replies.iter().any(|(_, reply)| is_forbidden(reply))).then(|| cluster(name, replies))
 }
 
 /// The warning at which web interfaces offer a new log-in, if some of these nodes do not let this one in.
-pub fn locked_out(replies: &[(String, Reply)]) -> Option<Value> {
-    let nodes = replies.iter().filter(|(_, reply)| matches!(reply, Reply::LockedOut));
+pub fn not_authorized(replies: &[(String, Reply)]) -> Option<Value> {
+    let nodes = replies.iter().filter(|(_, reply)| matches!(reply, Reply::NotAuthorized));
     about("Not authorized against", "nodes_not_authorized", nodes.map(|(node, _)| node.as_str()).collect())
 }
 
@@ -35,7 +35,7 @@ fn about(text: &str, kind: &str, nodes: Vec<&str>) -> Option<Value> {
 }
 
 fn cluster(name: &str, replies: Vec<(String, Reply)>) -> Value {
-    let locked_out = locked_out(&replies);
+    let not_authorized = not_authorized(&replies);
     let (mut nodes, mut told): (Vec<Value>, Vec<Value>) = (Vec::new(), Vec::new());
     for (node, reply) in replies {
         let answer = match reply {
@@ -68,7 +68,7 @@ fn cluster(name: &str, replies: Vec<(String, Reply)>) -> Value {
     let resources = list(&all["resource_list"]).to_vec();
     let mut warnings =
         if is_quorate { of_fencing(&all["cluster_settings"], &resources, &nodes) } else { Vec::new() };
-    warnings.extend(locked_out);
+    warnings.extend(not_authorized);
     let errors = told.is_empty().then(|| json!({"message": "Unable to connect to the cluster."}));
     let is = |list: &[Value], states: &[&str]| {
         list.iter().any(|one| one["status"].as_str().is_some_and(|s| states.contains(&s)))
@@ -160,14 +160,16 @@ mod tests {
         let all = cluster("c", vec![node("n2", |_| ())]);
         assert_eq!((&all["status"], &all["node_list"][0]["name"]), (&json!("ok"), &json!("n2")));
         let odd = node("n2", |all| all["node"] = "rubbish".into());
-        let all = cluster("c", vec![("n1".into(), Reply::Silence(String::new())), odd]);
+        let all = cluster("c", vec![("n1".into(), Reply::Unreachable(String::new())), odd]);
         assert_eq!((&all["status"], &all["quorate"]), (&json!("unknown"), &Value::Null));
     }
 
     #[test]
     fn nodes_that_do_not_let_this_one_in_are_named() {
-        let all =
-            cluster("c", vec![("n1".into(), Reply::LockedOut), ("n2".into(), Reply::Silence(String::new()))]);
+        let all = cluster(
+            "c",
+            vec![("n1".into(), Reply::NotAuthorized), ("n2".into(), Reply::Unreachable(String::new()))],
+        );
         let expected = json!([{"message": "Not authorized against node(s) n1", "type": "nodes_not_authorized",
             "node_list": ["n1"]}]);
         assert_eq!(all["warning_list"], expected);

@@ -11,11 +11,11 @@ use sys::service::has_unit;
 use crate::auth::user::User;
 use crate::auth::{access, permissions};
 use crate::http::answer::Answer;
-use crate::http::certificate::Greeting;
+use crate::http::certificate::TlsConfig;
 use crate::node::local::{COROSYNC_CONF, check_host, cluster_name, members, software, totem};
 use crate::node::services::systemctl;
 use crate::node::{files, known_hosts, sync};
-use crate::peers::forward::{Question, Reply, spread};
+use crate::peers::forward::{Outgoing, Reply, sync_configs};
 use crate::peers::{forward, overview};
 use crate::remote::{add_ons, legacy, status};
 use crate::worker::client::{End, Order};
@@ -26,7 +26,7 @@ use crate::worker::{client, command};
 const LONG: Duration = Duration::from_secs(600);
 const SHORT: Duration = Duration::from_secs(60);
 /// Time for the other nodes to say whether they let this one in, while somebody waits for its state.
-const KNOCK: Duration = Duration::from_secs(3);
+const CHECK_AUTH_TIMEOUT: Duration = Duration::from_secs(3);
 /// Calls that are meant for another node when this field names one.
 const FOR_OTHERS: [(&str, &str); 6] = [
     ("cluster_start", "name"),
@@ -42,7 +42,7 @@ pub struct Place<'a> {
     pub directory: &'a Path,
     /// In whose name the call is carried out.
     pub user: &'a User,
-    pub greeting: &'a Greeting,
+    pub tls: &'a TlsConfig,
 }
 
 /// Answers a call of an authorised asker. `None`: there is no such call.
@@ -88,19 +88,19 @@ async fn hand_on(
     };
     let fields: Vec<String> = form.iter().filter(|(name, _)| *name != field).map(written).collect();
     let question =
-        Question::post(format!("remote/{name}"), "application/x-www-form-urlencoded", fields.join("&"));
+        Outgoing::post(format!("remote/{name}"), "application/x-www-form-urlencoded", fields.join("&"));
     // A node that is gone would be waited for as long as one that is stopping its services.
-    let there = forward::knock(place.directory, &[node.to_string()], place.user, SHORT).await.pop();
+    let there = forward::check_auth(place.directory, &[node.to_string()], place.user, SHORT).await.pop();
     let reply = match there {
-        Some((_, reply @ (Reply::LockedOut | Reply::Silence(_)))) => reply,
+        Some((_, reply @ (Reply::NotAuthorized | Reply::Unreachable(_)))) => reply,
         _ => forward::ask_node(place.directory, node, place.user, &question, LONG).await,
     };
     match reply {
         Reply::Answer(answer) => answer,
-        Reply::LockedOut => {
+        Reply::NotAuthorized => {
             Answer::bad(format!("Unable to authenticate to {node}, try running 'pcs host auth {node}'"))
         }
-        Reply::Silence(reason) => Answer::bad(format!("Unable to connect to {node}: {reason}")),
+        Reply::Unreachable(reason) => Answer::bad(format!("Unable to connect to {node}: {reason}")),
     }
 }
 
@@ -191,7 +191,7 @@ async fn settings(name: &str, form: &HashMap<String, String>, place: &Place<'_>)
         "set_permissions" => set_permissions(form, place).await,
         "set_certs" => {
             let text = |name: &str| form.get(name).map_or("", |text| text.trim());
-            match place.greeting.set(place.directory, text("ssl_cert"), text("ssl_key")) {
+            match place.tls.set(place.directory, text("ssl_cert"), text("ssl_key")) {
                 Ok(()) => Answer::ok("success"),
                 Err(text) => Answer::bad(text),
             }
@@ -257,10 +257,10 @@ async fn node_status(form: &HashMap<String, String>, place: &Place<'_>) -> Value
     let name = cluster_name();
     let (mut all, replies) = tokio::join!(
         status::of_node(place.user, &name, is_set("operations")),
-        forward::knock(place.directory, &others, place.user, KNOCK)
+        forward::check_auth(place.directory, &others, place.user, CHECK_AUTH_TIMEOUT)
     );
     all["cluster_uuid"] = totem("cluster_uuid").into();
-    all["node"]["warning_list"] = overview::locked_out(&replies).into_iter().collect();
+    all["node"]["warning_list"] = overview::not_authorized(&replies).into_iter().collect();
     all
 }
 
@@ -284,7 +284,7 @@ async fn set_permissions(form: &HashMap<String, String>, place: &Place<'_>) -> A
     if !name.is_empty() {
         // The other nodes have the same; who is away gets it with the next change.
         let configs = json!({permissions::FILE: {"type": "file", "text": text}});
-        spread(place.directory, &name, &configs).await;
+        sync_configs(place.directory, &name, &configs).await;
     }
     Answer::ok("Permissions saved")
 }

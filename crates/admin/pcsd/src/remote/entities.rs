@@ -1,6 +1,7 @@
 //! The cluster as web interfaces of pcs know it (`/remote/status`): nodes, resources with their
 //! states, constraints, access rules.
 
+use cib_model::nvset::{self, NvPair, NvSet, SetKind};
 use cib_model::text::is_true;
 use serde_json::{Map, Value, json};
 use xml::{Document, Element};
@@ -14,31 +15,26 @@ fn attributes(element: Element<'_>) -> Map<String, Value> {
 }
 
 /// Pairs in all sets of a kind, but for those that only point to another one.
-fn pairs(element: Element<'_>, sets: &str) -> Vec<Value> {
-    let pairs = element.children_named(sets).flat_map(|set| set.children_named("nvpair"));
-    let told = |pair: Element<'_>| {
-        Some(
-            json!({"id": pair.attr("id")?, "name": pair.attr("name")?, "value": pair.attr("value").unwrap_or("")}),
-        )
+fn pairs(element: Element<'_>, kind: SetKind) -> Vec<Value> {
+    let json = |pair: NvPair<'_>| {
+        Some(json!({"id": pair.id()?, "name": pair.name()?, "value": pair.value().unwrap_or("")}))
     };
-    pairs.filter_map(told).collect()
+    nvset::own_pairs(element, kind).filter_map(json).collect()
 }
 
-fn value<'a>(element: Element<'a>, sets: &str, name: &str) -> Option<&'a str> {
-    let sets = element.children().filter(|set| set.name() == sets);
-    let pairs = sets.flat_map(|set| set.children_named("nvpair"));
-    pairs.filter(|pair| pair.attr("name") == Some(name)).find_map(|pair| pair.attr("value"))
+fn value<'a>(element: Element<'a>, kind: SetKind, name: &str) -> Option<&'a str> {
+    nvset::own_pairs(element, kind).filter(|pair| pair.is_named(name)).find_map(NvPair::value)
 }
 
 /// The configuration, and what the manager says of the state.
-pub struct Scene<'a> {
+pub struct Entities<'a> {
     pub cib: &'a Document,
     pub state: &'a Document,
     /// Whether what agents answered is told.
     pub with_operations: bool,
 }
 
-impl<'a> Scene<'a> {
+impl<'a> Entities<'a> {
     fn section(&self, name: &str) -> impl Iterator<Item = Element<'a>> {
         let found = self.cib.root_element().path(&["configuration", name]);
         found.into_iter().flat_map(|section| section.children())
@@ -50,11 +46,11 @@ impl<'a> Scene<'a> {
     }
 
     fn resource(&self, element: Element<'a>, parent: Option<&str>, is_off: bool) -> Option<Value> {
-        let role = value(element, "meta_attributes", "target-role");
+        let role = value(element, SetKind::Meta, "target-role");
         let is_off = is_off || role.is_some_and(|role| role.eq_ignore_ascii_case("stopped"));
         let mut all = json!({
             "id": element.attr("id"), "error_list": [], "warning_list": [], "parent_id": parent,
-            "meta_attr": pairs(element, "meta_attributes"), "disabled": is_off,
+            "meta_attr": pairs(element, SetKind::Meta), "disabled": is_off,
         });
         let members = || -> Vec<Value> {
             let inside = element.children().filter(|child| matches!(child.name(), "primitive" | "group"));
@@ -71,7 +67,7 @@ impl<'a> Scene<'a> {
             "clone" | "master" => {
                 let member = members().into_iter().next()?;
                 let is_promotable =
-                    element.name() == "master" || is_true(value(element, "meta_attributes", "promotable"));
+                    element.name() == "master" || is_true(value(element, SetKind::Meta, "promotable"));
                 let is_promoted = ["Promoted", "Master"].iter().any(|role| has_role(&member, role));
                 all["class_type"] = "clone".into();
                 all["promotable"] = is_promotable.into();
@@ -112,7 +108,7 @@ impl<'a> Scene<'a> {
             "class_type": "primitive", "status": status, "disabled": is_off && !is_device, "stonith": is_device,
             "agentname": format!("{}{provider}:{}", text("class"), text("type")), "class": text("class"),
             "provider": element.attr("provider"), "type": text("type"), "crm_status": states, "operations": operations,
-            "instance_attr": pairs(element, "instance_attributes"), "utilization": pairs(element, "utilization"),
+            "instance_attr": pairs(element, SetKind::Instance), "utilization": pairs(element, SetKind::Utilization),
         });
         if let (Some(all), Value::Object(more)) = (all.as_object_mut(), more) {
             all.extend(more);
@@ -269,7 +265,7 @@ impl<'a> Scene<'a> {
     pub fn alerts(&self) -> Vec<Value> {
         let common = |one: Element<'_>| {
             json!({"id": one.attr("id"), "description": one.attr("description").unwrap_or(""),
-                "instance_attributes": pairs(one, "instance_attributes"), "meta_attributes": pairs(one, "meta_attributes")})
+                "instance_attributes": pairs(one, SetKind::Instance), "meta_attributes": pairs(one, SetKind::Meta)})
         };
         let alert = |alert: Element<'_>| {
             let mut all = common(alert);
@@ -302,21 +298,19 @@ impl<'a> Scene<'a> {
     }
 
     /// Pairs of each node.
-    pub fn of_nodes(&self, sets: &str) -> Value {
+    pub fn of_nodes(&self, kind: SetKind) -> Value {
         let nodes = self
             .section("nodes")
-            .filter_map(|node| Some((node.attr("uname")?.to_string(), pairs(node, sets))));
+            .filter_map(|node| Some((node.attr("uname")?.to_string(), pairs(node, kind))));
         Value::Object(
             nodes.filter(|(_, pairs)| !pairs.is_empty()).map(|(name, pairs)| (name, pairs.into())).collect(),
         )
     }
 
     pub fn settings(&self) -> Value {
-        let pairs = self.section("crm_config").flat_map(|set| set.children_named("nvpair"));
+        let pairs = self.section("crm_config").filter_map(NvSet::of).flat_map(NvSet::pairs);
         Value::Object(
-            pairs
-                .filter_map(|pair| Some((pair.attr("name")?.to_string(), pair.attr("value")?.into())))
-                .collect(),
+            pairs.filter_map(NvPair::entry).map(|(name, value)| (name.to_string(), value.into())).collect(),
         )
     }
 
@@ -388,8 +382,8 @@ mod tests {
     #[test]
     fn resources_have_the_states_that_web_interfaces_know() {
         let (cib, state) = (Document::parse(CIB).unwrap(), Document::parse(STATE).unwrap());
-        let scene = Scene { cib: &cib, state: &state, with_operations: true };
-        let resources = scene.resources();
+        let entities = Entities { cib: &cib, state: &state, with_operations: true };
+        let resources = entities.resources();
         assert_eq!(
             (&resources[0]["status"], &resources[0]["members"][1]["status"]),
             (&json!("partially running"), &json!("failed"))
@@ -403,13 +397,13 @@ mod tests {
             (&json!("partially running"), &json!("no_master"))
         );
         assert_eq!(resources[0]["members"][0]["agentname"], "ocf::heartbeat:IPaddr2");
-        let constraints = scene.constraints();
+        let constraints = entities.constraints();
         assert_eq!(
             constraints["rsc_location"][0],
             json!({"id": "r", "score": "5", "rsc": "A", "rule_string": "#uname eq n1 or defined x"})
         );
         assert_eq!(constraints["rsc_order"][0]["sets"][0]["resources"], json!(["A"]));
-        assert_eq!(scene.of_nodes("instance_attributes")["n1"][0]["value"], "b");
+        assert_eq!(entities.of_nodes(SetKind::Instance)["n1"][0]["value"], "b");
     }
 
     /// pcs-web-ui shows nothing of a cluster if one part of the answer has a form that it does not know.
@@ -426,9 +420,9 @@ mod tests {
                 "<nvpair id='m1' name='promotable' value='yes'/><nvpair id-ref='n-a'/>",
             );
         let (cib, state) = (Document::parse(&cib).unwrap(), Document::parse(STATE).unwrap());
-        let scene = Scene { cib: &cib, state: &state, with_operations: true };
-        assert_eq!(scene.constraints()["rsc_location"].as_array().unwrap().len(), 1);
-        let clone = &scene.resources()[1];
+        let entities = Entities { cib: &cib, state: &state, with_operations: true };
+        assert_eq!(entities.constraints()["rsc_location"].as_array().unwrap().len(), 1);
+        let clone = &entities.resources()[1];
         assert_eq!(clone["meta_attr"], json!([{"id": "m1", "name": "promotable", "value": "yes"}]));
         assert_eq!(clone["promotable"], true);
     }

@@ -104,7 +104,7 @@ async fn answer(
     let (shared, user, name) = (shared.clone(), user.clone(), name.to_string());
     // What was begun is brought to its end, also when nobody waits for the answer any more.
     let work = tokio::spawn(async move {
-        let place = calls::Place { directory: &shared.directory, user: &user, greeting: &shared.greeting };
+        let place = calls::Place { directory: &shared.directory, user: &user, tls: &shared.tls };
         calls::call(&name, &form, &place).await
     });
     match work.await {

@@ -3,12 +3,13 @@
 use std::time::Duration;
 
 use base::ExitCode;
+use cib_model::nvset::SetKind;
 use serde_json::{Value, json};
 use xml::{Document, Element};
 
 use crate::auth::user::User;
 use crate::remote::add_ons;
-use crate::remote::entities::Scene;
+use crate::remote::entities::Entities;
 use crate::worker::command;
 
 const LIMIT: Duration = Duration::from_secs(20);
@@ -68,7 +69,7 @@ pub async fn of_node(user: &User, name: &str, with_operations: bool) -> Value {
     let cib = Document::parse(&cib.stdout).ok().or_else(empty);
     let state = Document::parse(&state.stdout).ok().or_else(empty);
     let (Some(cib), Some(state)) = (cib, state) else { return json!({}) };
-    let scene = Scene { cib: &cib, state: &state, with_operations };
+    let entities = Entities { cib: &cib, state: &state, with_operations };
     let root = state.root_element();
     let nodes: Vec<Element<'_>> =
         root.child("nodes").into_iter().flat_map(|all| all.children_named("node")).collect();
@@ -88,16 +89,16 @@ pub async fn of_node(user: &User, name: &str, with_operations: bool) -> Value {
     let dc = root.child("summary").and_then(|summary| summary.child("current_dc"));
     let quorum = dc.is_some_and(|dc| dc.attr("with_quorum") == Some("true"));
     let mut all = json!({
-        "cluster_name": name, "username": user.name, "groups": scene.groups(),
-        "constraints": scene.constraints(), "cluster_settings": scene.settings(), "acls": scene.access_rules(),
-        "fence_levels": scene.fence_levels(), "node_attr": scene.of_nodes("instance_attributes"),
-        "nodes_utilization": scene.of_nodes("utilization"), "alerts": scene.alerts(),
+        "cluster_name": name, "username": user.name, "groups": entities.groups(),
+        "constraints": entities.constraints(), "cluster_settings": entities.settings(), "acls": entities.access_rules(),
+        "fence_levels": entities.fence_levels(), "node_attr": entities.of_nodes(SetKind::Instance),
+        "nodes_utilization": entities.of_nodes(SetKind::Utilization), "alerts": entities.alerts(),
         "known_nodes": known, "corosync_online": online, "corosync_offline": offline,
         "pacemaker_online": named(|node| node.attr("online") == Some("true") && node.attr("standby") != Some("true")),
         "pacemaker_offline": named(|node| node.attr("online") != Some("true")),
         "pacemaker_standby": named(|node| node.attr("online") == Some("true") && node.attr("standby") == Some("true")),
         "pcsd_capabilities": pacemaker_client::versions::capabilities(pacemaker_client::versions::Part::Pcsd),
-        "resource_list": scene.resources(),
+        "resource_list": entities.resources(),
     });
     all["node"] = json!({
         "id": id, "name": null, "error_list": [], "warning_list": [], "uptime": uptime(), "sbd_config": sbd,

@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 use snapshot::{NodeKind, Snapshot};
 use web::actions::{Command, OVERRULING, find};
 use web::panel::{Parameter, Stage, fingerprint};
-use web::{Agent, Foreseen, Panel, Scene, Sheet, Told, View, Viewer, Work};
+use web::{Agent, ClusterState, Flash, Foreseen, Job, Panel, Sheet, View, Viewer};
 
 use crate::auth::access;
 use crate::auth::user::User;
@@ -22,7 +22,7 @@ use crate::state::{App, AppState};
 use crate::ui::context::{shown, tell, viewer};
 use crate::ui::jobs;
 use crate::ui::jobs::{Ended, QUICK};
-use crate::ui::live_state::Shown;
+use crate::ui::live_state::Observed;
 use crate::worker::client::{End, Order};
 use crate::worker::{client, command};
 
@@ -33,17 +33,17 @@ const LIMIT: Duration = Duration::from_secs(300);
 /// Letters of what a command says that are shown.
 const SAID_MAX: usize = 2_000;
 
-pub fn snapshot(shown: &Shown) -> Option<&Snapshot> {
+pub fn snapshot(shown: &Observed) -> Option<&Snapshot> {
     match &shown.scene {
-        Scene::Running(running) => Some(&running.snapshot),
+        ClusterState::Running(running) => Some(&running.snapshot),
         _ => None,
     }
 }
 
 /// What the object of the action looks like now.
-fn now(shown: &Shown, panel: &Panel) -> String {
+fn now(shown: &Observed, panel: &Panel) -> String {
     match &shown.scene {
-        Scene::Running(running) => fingerprint(&running.cib, panel.form.text(panel.action.about)),
+        ClusterState::Running(running) => fingerprint(&running.cib, panel.form.text(panel.action.about)),
         _ => String::new(),
     }
 }
@@ -97,7 +97,7 @@ async fn agent(shared: &AppState, user: &User, name: &str, is_device: bool) -> O
 }
 
 /// Finds out what the form needs to know, and what would come of the action if nothing is missing.
-pub async fn prepare(shared: &AppState, user: &User, shown: &Shown, mut panel: Panel) -> Panel {
+pub async fn prepare(shared: &AppState, user: &User, shown: &Observed, mut panel: Panel) -> Panel {
     let is_device = panel.action.name.starts_with("device-");
     panel.seen = now(shown, &panel);
     if panel.action.creates() {
@@ -197,27 +197,27 @@ pub async fn act(State(shared): App, Extension(peer): Extension<Peer>, request: 
     }
     let is_order = form.text("step") == "go" && !action.words.is_empty();
     let panel = Panel::new(action, form, snapshot(&shown));
-    let sight = Sight { shared: &shared, user: &user, shown: &shown, viewer: &viewer, view: &view };
+    let context = ActionContext { shared: &shared, user: &user, shown: &shown, viewer: &viewer, view: &view };
     if !is_order {
         let panel = prepare(&shared, &user, &shown, panel).await;
-        return sight.page(&panel);
+        return context.page(&panel);
     }
-    match sight.carry_out(panel, &peer).await {
+    match context.carry_out(panel, &peer).await {
         Ok(next) => Redirect::to(&next.address()).into_response(),
-        Err(panel) => sight.page(&panel),
+        Err(panel) => context.page(&panel),
     }
 }
 
 /// What surrounds an action.
-struct Sight<'a> {
+struct ActionContext<'a> {
     shared: &'a Arc<AppState>,
     user: &'a User,
-    shown: &'a Shown,
+    shown: &'a Observed,
     viewer: &'a Viewer,
     view: &'a View,
 }
 
-impl Sight<'_> {
+impl ActionContext<'_> {
     fn page(&self, panel: &Panel) -> Response {
         let sheet = Some(Sheet::Action(panel));
         Html(web::document(&self.shown.scene, self.view, self.viewer, sheet, None)).into_response()
@@ -250,33 +250,33 @@ impl Sight<'_> {
                 Stage::Refused { command: String::new(), text: text.into(), overrule: String::new() };
             return Err(panel);
         };
-        self.shared.works.wait(&id, QUICK).await;
-        Ok(View::Work(id))
+        self.shared.jobs.wait(&id, QUICK).await;
+        Ok(View::Job(id))
     }
 
     /// Begins it on its own: it goes on when the browser is closed. Gives its number, or nothing when there is too much to do.
     fn begin(&self, panel: &Panel, command: Command, peer: &Peer) -> Option<String> {
         let text = command.text();
-        if let Some(id) = self.shared.works.same(self.user, &command) {
+        if let Some(id) = self.shared.jobs.same(self.user, &command) {
             return Some(id);
         }
         let id = crate::auth::tokens::random_text().ok()?;
         let (expected, members) = concerned(self.shown, panel);
         let about = panel.form.text(panel.action.about);
         let begun_s = sys::clock::now_s();
-        let work = Work::new(id.clone(), panel.action, about, &text, begun_s, &expected, &members);
-        self.shared.works.begin(self.user, work, &command, panel, self.view)?;
+        let job = Job::new(id.clone(), panel.action, about, &text, begun_s, &expected, &members);
+        self.shared.jobs.begin(self.user, job, &command, panel, self.view)?;
         let (shared, user, panel) = (self.shared.clone(), self.user.clone(), panel.clone());
         let (number, address) = (id.clone(), peer.address);
         tokio::spawn(async move {
             let ending = match log_in(&shared, &user, &panel).await {
-                Ok(()) => jobs::run(&user, &command, LIMIT, |line| shared.works.hear(&number, line)).await,
+                Ok(()) => jobs::run(&user, &command, LIMIT, |line| shared.jobs.hear(&number, line)).await,
                 Err(text) => Err(text),
             };
             shared.watchdogs.forget();
             let result = if ending.is_ok() { "done" } else { "failed" };
             shared.log.info(&format!("'{}' from {address}: {text}: {result}", user.name));
-            shared.works.end(&number, ending.map(|text| short(&text)).map_err(|text| short(&text)));
+            shared.jobs.end(&number, ending.map(|text| short(&text)).map_err(|text| short(&text)));
         });
         Some(id)
     }
@@ -307,14 +307,14 @@ async fn log_in(shared: &AppState, user: &User, panel: &Panel) -> Result<(), Str
 }
 
 /// The nodes to which something is done, and all nodes of the cluster.
-fn concerned(shown: &Shown, panel: &Panel) -> (Vec<String>, Vec<String>) {
+fn concerned(shown: &Observed, panel: &Panel) -> (Vec<String>, Vec<String>) {
     let members: Vec<String> = match &shown.scene {
-        Scene::Running(running) => {
+        ClusterState::Running(running) => {
             let members = running.snapshot.nodes.iter().filter(|node| node.kind == NodeKind::Member);
             members.map(|node| node.name.clone()).collect()
         }
-        Scene::Stopped(stopped) => stopped.nodes.iter().map(|(name, _)| name.clone()).collect(),
-        Scene::New => Vec::new(),
+        ClusterState::Stopped(stopped) => stopped.nodes.iter().map(|(name, _)| name.clone()).collect(),
+        ClusterState::New => Vec::new(),
     };
     let field = if panel.action.logs_in_to.is_empty() { "node" } else { panel.action.logs_in_to };
     let is_for_all = panel.action.words.split(' ').any(|word| word == "--all");
@@ -326,13 +326,13 @@ fn concerned(shown: &Shown, panel: &Panel) -> (Vec<String>, Vec<String>) {
 pub async fn result(
     shared: &Arc<AppState>,
     user: &User,
-    shown: &Shown,
+    shown: &Observed,
     headers: &HeaderMap,
     ended: Ended,
 ) -> Response {
     match ended.ending {
         Ok(text) => {
-            tell(shared, headers, Told { is_good: true, command: ended.command, text });
+            tell(shared, headers, Flash { is_good: true, command: ended.command, text });
             Redirect::to(&next(ended.view, &ended.panel).address()).into_response()
         }
         Err(text) => {

@@ -8,7 +8,7 @@ use axum::response::{IntoResponse, Redirect, Response};
 use axum::routing::{get, post};
 use axum::{Json, Router};
 use serde_json::{Value, json};
-use web::{Form, Told};
+use web::{Flash, Form};
 
 use crate::auth::access::Access;
 use crate::auth::user::User;
@@ -80,11 +80,11 @@ where
     let (what, done) = act(shared.clone(), user.clone(), form).await;
     let result = done.as_ref().map_or_else(String::as_str, |()| "done");
     shared.log.info(&format!("'{}' from {}: {what}: {result}", user.name, peer.address));
-    shared.neighbours.forget();
+    shared.other_clusters.forget();
     match done {
         _ if is_page => {
             let text = done.as_ref().err().cloned().unwrap_or_default();
-            tell(&shared, &headers, Told { is_good: done.is_ok(), command: what, text });
+            tell(&shared, &headers, Flash { is_good: done.is_ok(), command: what, text });
             Redirect::to(&web::View::Clusters.address()).into_response()
         }
         Ok(()) => StatusCode::OK.into_response(),

@@ -13,7 +13,7 @@ use crate::auth::{access, permissions};
 use crate::http::identity::SESSION_COOKIE;
 use crate::http::request::cookie;
 use crate::state::AppState;
-use crate::ui::live_state::{Seen, Shown};
+use crate::ui::live_state::{Latest, Observed};
 use crate::ui::{jobs, live_state};
 
 /// A state that was confirmed within this time is shown without another look at the cluster.
@@ -43,14 +43,14 @@ pub fn viewer(shared: &AppState, user: &User, headers: &HeaderMap, here: &str) -
             Arc::default()
         },
         watchdogs: shared.watchdogs.known(),
-        neighbours: shared.neighbours.known(),
-        works: shared.works.of(user, jobs::QUICK),
+        other_clusters: shared.other_clusters.known(),
+        jobs: shared.jobs.of(user, jobs::QUICK),
     }
 }
 
 /// The cluster as this user may see it now.
-pub async fn shown(shared: &AppState, user: &User) -> Arc<Shown> {
-    let seen: Seen = shared.state.borrow().clone();
+pub async fn shown(shared: &AppState, user: &User) -> Arc<Observed> {
+    let seen: Latest = shared.state.borrow().clone();
     let is_fresh =
         shared.state.receiver_count() > 0 && seen.at.elapsed() < FRESH && !seen.shown.here.is_empty();
     if is_fresh && !seen.shown.is_restricted(&user.name) {
@@ -60,7 +60,7 @@ pub async fn shown(shared: &AppState, user: &User) -> Arc<Shown> {
 }
 
 /// Reads the cluster on a thread that may wait; as the user, if access rules hold for them.
-pub async fn read(fallback: Arc<Shown>, user: &User) -> Arc<Shown> {
+pub async fn read(fallback: Arc<Observed>, user: &User) -> Arc<Observed> {
     let name = user.name.clone();
     let read = tokio::task::spawn_blocking(move || {
         let all = live_state::read("");
@@ -70,9 +70,9 @@ pub async fn read(fallback: Arc<Shown>, user: &User) -> Arc<Shown> {
 }
 
 /// Keeps what came of an action for the next page of this session.
-pub fn tell(shared: &AppState, headers: &HeaderMap, told: web::Told) {
+pub fn tell(shared: &AppState, headers: &HeaderMap, flash: web::Flash) {
     if let Some(secret) = cookie(headers, SESSION_COOKIE) {
-        shared.sessions.tell(secret, told);
+        shared.sessions.tell(secret, flash);
     }
 }
 

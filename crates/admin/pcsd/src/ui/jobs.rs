@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 use tokio::io::{AsyncBufReadExt, AsyncRead, AsyncReadExt, BufReader};
 use tokio::sync::{mpsc, watch};
 use web::actions::Command;
-use web::{Panel, View, Work};
+use web::{Job, Panel, View};
 
 use crate::auth::user::User;
 use crate::worker::command;
@@ -16,7 +16,7 @@ use crate::worker::command;
 /// Works at once. More are more than people do.
 const AT_ONCE_MAX: usize = 32;
 /// Works that are remembered, at work or ended.
-const WORKS_MAX: usize = 100;
+const JOBS_MAX: usize = 100;
 /// How long the result of an ended one is kept.
 const MEMORY: Duration = Duration::from_secs(30 * 60);
 /// Bytes that are read of what a command says.
@@ -29,7 +29,7 @@ pub type Ending = Result<String, String>;
 
 struct Kept {
     owner: String,
-    work: Work,
+    job: Job,
     /// What is run, as long as it is: with passwords, which its text does not have.
     order: Command,
     /// The form with which it was begun, without its password.
@@ -51,13 +51,13 @@ pub struct Ended {
 }
 
 #[derive(Default)]
-pub struct Works {
+pub struct Jobs {
     table: Mutex<Vec<Kept>>,
     /// Grows with every change.
     version: AtomicU64,
 }
 
-impl Works {
+impl Jobs {
     fn table(&self) -> MutexGuard<'_, Vec<Kept>> {
         // What is in it is whole after each statement.
         self.table.lock().unwrap_or_else(PoisonError::into_inner)
@@ -72,13 +72,13 @@ impl Works {
     }
 
     /// Remembers a work. Nothing when too many are going on.
-    pub fn begin(&self, owner: &User, work: Work, order: &Command, panel: &Panel, view: &View) -> Option<()> {
+    pub fn begin(&self, owner: &User, job: Job, order: &Command, panel: &Panel, view: &View) -> Option<()> {
         let mut table = self.table();
         table.retain(|kept| kept.ended.is_none_or(|at| at.elapsed() < MEMORY));
         if table.iter().filter(|kept| kept.ended.is_none()).count() >= AT_ONCE_MAX {
             return None;
         }
-        if table.len() >= WORKS_MAX
+        if table.len() >= JOBS_MAX
             && let Some(oldest) = table.iter().position(|kept| kept.ended.is_some())
         {
             table.remove(oldest);
@@ -89,7 +89,7 @@ impl Works {
         let ending = watch::Sender::new(None);
         table.push(Kept {
             owner,
-            work,
+            job,
             order,
             panel,
             view,
@@ -107,19 +107,19 @@ impl Works {
     pub fn same(&self, owner: &User, order: &Command) -> Option<String> {
         let table = self.table();
         let is_same = |kept: &&Kept| kept.ended.is_none() && kept.owner == owner.name && kept.order == *order;
-        table.iter().find(is_same).map(|kept| kept.work.id.clone())
+        table.iter().find(is_same).map(|kept| kept.job.id.clone())
     }
 
     pub fn hear(&self, id: &str, line: &str) {
-        if let Some(kept) = self.table().iter_mut().find(|kept| kept.work.id == id) {
-            kept.work.hear(line);
+        if let Some(kept) = self.table().iter_mut().find(|kept| kept.job.id == id) {
+            kept.job.hear(line);
         }
         self.changed();
     }
 
     pub fn end(&self, id: &str, ending: Ending) {
-        if let Some(kept) = self.table().iter_mut().find(|kept| kept.work.id == id) {
-            kept.work.has_ended = true;
+        if let Some(kept) = self.table().iter_mut().find(|kept| kept.job.id == id) {
+            kept.job.has_ended = true;
             kept.order = Command::default();
             kept.ended = Some(Instant::now());
             kept.ending.send_replace(Some(ending));
@@ -129,7 +129,7 @@ impl Works {
 
     /// Waits for the end, but not for long.
     pub async fn wait(&self, id: &str, limit: Duration) {
-        let ending = self.table().iter().find(|kept| kept.work.id == id).map(|kept| kept.ending.subscribe());
+        let ending = self.table().iter().find(|kept| kept.job.id == id).map(|kept| kept.ending.subscribe());
         if let Some(mut ending) = ending {
             let _ = tokio::time::timeout(limit, ending.wait_for(Option::is_some)).await;
         }
@@ -138,13 +138,13 @@ impl Works {
     /// What came of a work, for who began it; from then on its result counts as seen. Nothing while it goes on.
     pub fn ended(&self, owner: &User, id: &str) -> Option<Ended> {
         let mut table = self.table();
-        let kept = table.iter_mut().find(|kept| kept.work.id == id && kept.owner == owner.name)?;
+        let kept = table.iter_mut().find(|kept| kept.job.id == id && kept.owner == owner.name)?;
         let ending = kept.ending.borrow().clone()?;
         kept.is_seen = true;
         let ended = Ended {
             panel: kept.panel.clone(),
             view: kept.view.clone(),
-            command: kept.work.command.clone(),
+            command: kept.job.command.clone(),
             ending,
         };
         drop(table);
@@ -153,12 +153,12 @@ impl Works {
     }
 
     /// What this user has begun so long ago and has not seen the end of.
-    pub fn of(&self, owner: &User, age: Duration) -> Arc<[Work]> {
+    pub fn of(&self, owner: &User, age: Duration) -> Arc<[Job]> {
         let table = self.table();
         let open = table
             .iter()
             .filter(|kept| !kept.is_seen && kept.owner == owner.name && kept.begun.elapsed() >= age);
-        open.map(|kept| kept.work.clone()).collect()
+        open.map(|kept| kept.job.clone()).collect()
     }
 }
 
@@ -185,7 +185,7 @@ pub async fn run(
     let (sender, mut receiver) = mpsc::channel(LINES_ON_THE_WAY);
     let reading = read_both(child.stdout.take(), child.stderr.take(), sender);
     let (mut output, mut errors) = (Vec::new(), Vec::new());
-    let work = async {
+    let job = async {
         let listen = async {
             while let Some((is_error, line)) = receiver.recv().await {
                 hear(&line);
@@ -195,7 +195,7 @@ pub async fn run(
         tokio::join!(reading, listen);
         child.wait().await
     };
-    let is_success = match tokio::time::timeout(limit, work).await {
+    let is_success = match tokio::time::timeout(limit, job).await {
         Ok(status) => status.is_ok_and(|status| status.success()),
         Err(_) => return Err(format!("pcs did not end within {} s", limit.as_secs())),
     };
@@ -231,11 +231,11 @@ mod tests {
         Command { words: vec!["x".into()], ..Command::default() }
     }
 
-    fn begun(works: &Works, owner: &User, id: &str) -> Option<()> {
+    fn begun(jobs: &Jobs, owner: &User, id: &str) -> Option<()> {
         let action = find("start-all").unwrap();
-        let work = Work::new(id.into(), action, "", "pcs x", 0, &[], &[]);
+        let job = Job::new(id.into(), action, "", "pcs x", 0, &[], &[]);
         let panel = Panel::new(action, Form::parse("password=hush"), None);
-        works.begin(owner, work, &order(), &panel, &View::Nodes)
+        jobs.begin(owner, job, &order(), &panel, &View::Nodes)
     }
 
     fn user(name: &str) -> User {
@@ -244,36 +244,36 @@ mod tests {
 
     #[tokio::test]
     async fn who_began_it_sees_the_end_and_nobody_else() {
-        let (works, ana, eva) = (Works::default(), user("ana"), user("eva"));
-        begun(&works, &ana, "1").unwrap();
-        assert_eq!(works.same(&ana, &order()).as_deref(), Some("1"));
-        assert!(works.same(&eva, &order()).is_none() && works.of(&eva, Duration::ZERO).is_empty());
-        let before = works.version();
-        works.hear("1", "a line");
-        assert!(works.version() > before);
-        assert!(works.ended(&ana, "1").is_none(), "it goes on");
-        works.end("1", Err("no".into()));
-        works.wait("1", Duration::from_secs(600)).await;
-        assert_eq!(works.of(&ana, Duration::ZERO).len(), 1, "not seen yet");
-        assert!(works.ended(&eva, "1").is_none());
-        let ended = works.ended(&ana, "1").unwrap();
+        let (jobs, ana, eva) = (Jobs::default(), user("ana"), user("eva"));
+        begun(&jobs, &ana, "1").unwrap();
+        assert_eq!(jobs.same(&ana, &order()).as_deref(), Some("1"));
+        assert!(jobs.same(&eva, &order()).is_none() && jobs.of(&eva, Duration::ZERO).is_empty());
+        let before = jobs.version();
+        jobs.hear("1", "a line");
+        assert!(jobs.version() > before);
+        assert!(jobs.ended(&ana, "1").is_none(), "it goes on");
+        jobs.end("1", Err("no".into()));
+        jobs.wait("1", Duration::from_secs(600)).await;
+        assert_eq!(jobs.of(&ana, Duration::ZERO).len(), 1, "not seen yet");
+        assert!(jobs.ended(&eva, "1").is_none());
+        let ended = jobs.ended(&ana, "1").unwrap();
         assert_eq!((ended.ending, ended.view), (Err("no".into()), View::Nodes));
         assert!(!ended.panel.form.has("password"), "nobody needs it any more");
-        assert!(works.of(&ana, Duration::ZERO).is_empty() && works.same(&ana, &order()).is_none());
-        assert!(works.ended(&ana, "1").is_some(), "a reload shows it again");
+        assert!(jobs.of(&ana, Duration::ZERO).is_empty() && jobs.same(&ana, &order()).is_none());
+        assert!(jobs.ended(&ana, "1").is_some(), "a reload shows it again");
     }
 
     #[test]
     fn there_is_a_limit() {
-        let (works, ana) = (Works::default(), user("ana"));
-        let count = (0..200).filter(|id| begun(&works, &ana, &id.to_string()).is_some()).count();
+        let (jobs, ana) = (Jobs::default(), user("ana"));
+        let count = (0..200).filter(|id| begun(&jobs, &ana, &id.to_string()).is_some()).count();
         assert_eq!(count, AT_ONCE_MAX);
         for id in 0..200 {
-            works.end(&id.to_string(), Ok(String::new()));
-            let _ = begun(&works, &ana, &format!("new {id}"));
-            works.end(&format!("new {id}"), Ok(String::new()));
+            jobs.end(&id.to_string(), Ok(String::new()));
+            let _ = begun(&jobs, &ana, &format!("new {id}"));
+            jobs.end(&format!("new {id}"), Ok(String::new()));
         }
-        assert!(works.table().len() <= WORKS_MAX);
+        assert!(jobs.table().len() <= JOBS_MAX);
     }
 
     #[test]

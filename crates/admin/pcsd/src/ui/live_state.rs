@@ -12,7 +12,7 @@ use pacemaker_client::{Cib, Error};
 use snapshot::live::Facts;
 use snapshot::{Snapshot, live};
 use tokio::sync::watch;
-use web::{Language, Rights, Running, Scene, Stopped, View, Viewer};
+use web::{ClusterState, Language, Rights, Running, Stopped, View, Viewer};
 use xml::Document;
 
 use crate::auth::access::SUPERUSER;
@@ -31,8 +31,8 @@ const PAUSE: Duration = Duration::from_millis(500);
 const VIEWS_MAX: usize = 200;
 
 /// What was read at one time, and the views that were made of it.
-pub struct Shown {
-    pub scene: Scene,
+pub struct Observed {
+    pub scene: ClusterState,
     /// Name of this node.
     pub here: String,
     views: Mutex<HashMap<Key, Arc<str>>>,
@@ -43,21 +43,21 @@ type Key = (View, String, Language, Rights);
 
 /// The newest state, and when the cluster last confirmed it.
 #[derive(Clone)]
-pub struct Seen {
-    pub shown: Arc<Shown>,
+pub struct Latest {
+    pub shown: Arc<Observed>,
     pub at: Instant,
 }
 
-impl Seen {
+impl Latest {
     /// Before anything was read.
-    pub fn nothing() -> Seen {
-        Seen { shown: Arc::new(Shown::new(Scene::New, String::new())), at: Instant::now() }
+    pub fn nothing() -> Latest {
+        Latest { shown: Arc::new(Observed::new(ClusterState::New, String::new())), at: Instant::now() }
     }
 }
 
-impl Shown {
-    fn new(scene: Scene, here: String) -> Shown {
-        Shown { scene, here, views: Mutex::default() }
+impl Observed {
+    fn new(scene: ClusterState, here: String) -> Observed {
+        Observed { scene, here, views: Mutex::default() }
     }
 
     /// A view, made once for all who see the same.
@@ -75,24 +75,24 @@ impl Shown {
 
     /// Whether this user may see only a part of it.
     pub fn is_restricted(&self, user: &str) -> bool {
-        matches!(&self.scene, Scene::Running(running) if running.snapshot.access.is_enabled && user != SUPERUSER)
+        matches!(&self.scene, ClusterState::Running(running) if running.snapshot.access.is_enabled && user != SUPERUSER)
     }
 }
 
-fn shown(cib: Document, facts: Facts) -> Shown {
+fn shown(cib: Document, facts: Facts) -> Observed {
     let cib = Arc::new(cib);
     match Snapshot::new(&cib, &facts.outside()) {
-        Ok(snapshot) => Shown::new(Scene::Running(Arc::new(Running { snapshot, cib })), facts.here),
+        Ok(snapshot) => Observed::new(ClusterState::Running(Arc::new(Running { snapshot, cib })), facts.here),
         Err(error) => stopped(Some(facts), error.to_string(), false),
     }
 }
 
-fn stopped(facts: Option<Facts>, reason: String, is_hidden: bool) -> Shown {
+fn stopped(facts: Option<Facts>, reason: String, is_hidden: bool) -> Observed {
     match facts {
         Some(Facts { cluster_name, nodes, here, .. }) => {
-            Shown::new(Scene::Stopped(Stopped { cluster_name, nodes, reason, is_hidden }), here)
+            Observed::new(ClusterState::Stopped(Stopped { cluster_name, nodes, reason, is_hidden }), here)
         }
-        None => Shown::new(Scene::New, live::host_name()),
+        None => Observed::new(ClusterState::New, live::host_name()),
     }
 }
 
@@ -102,14 +102,14 @@ fn reason(error: &Error) -> String {
 }
 
 /// Reads everything once, as this user may see it; all of it without a user.
-pub fn read(user: &str) -> Shown {
+pub fn read(user: &str) -> Observed {
     match live::connect(CLIENT, user) {
         Ok(overview) => match live::facts(Some(&overview)) {
             Some(mut facts) => {
                 facts.starts_at_boot = starts_at_boot();
                 // The story tells of all, whatever the rules let this user see.
                 if !user.is_empty() && user != SUPERUSER {
-                    facts.story.clear();
+                    facts.log_entries.clear();
                 }
                 shown(overview.cib, facts)
             }
@@ -151,7 +151,7 @@ fn version(cib: &Document) -> Vec<String> {
 ///
 /// # Errors
 /// When there can be no thread.
-pub fn watch(state: watch::Sender<Seen>) -> std::io::Result<Thread> {
+pub fn watch(state: watch::Sender<Latest>) -> std::io::Result<Thread> {
     let thread = thread::Builder::new().name("scene".into()).spawn(move || {
         loop {
             if state.receiver_count() == 0 {
@@ -168,10 +168,10 @@ pub fn watch(state: watch::Sender<Seen>) -> std::io::Result<Thread> {
     Ok(thread.thread().clone())
 }
 
-fn publish(state: &watch::Sender<Seen>, shown: Arc<Shown>) {
+fn publish(state: &watch::Sender<Latest>, shown: Arc<Observed>) {
     let is_same = match (&state.borrow().shown.scene, &shown.scene) {
-        (Scene::Stopped(old), Scene::Stopped(new)) => old == new,
-        (Scene::New, Scene::New) => true,
+        (ClusterState::Stopped(old), ClusterState::Stopped(new)) => old == new,
+        (ClusterState::New, ClusterState::New) => true,
         _ => false,
     };
     state.send_modify(|seen| {
@@ -183,7 +183,7 @@ fn publish(state: &watch::Sender<Seen>, shown: Arc<Shown>) {
 }
 
 /// Until the cluster goes away, or nobody looks any more.
-fn follow(state: &watch::Sender<Seen>) -> Result<(), Error> {
+fn follow(state: &watch::Sender<Latest>) -> Result<(), Error> {
     let mut overview = live::connect(CLIENT, "")?;
     if let Cib::Live(live) = &mut overview.source {
         live.watch()?;
@@ -219,7 +219,7 @@ mod tests {
 
     #[test]
     fn a_view_is_made_once_for_all_who_see_the_same() {
-        let shown = Shown::new(Scene::New, "n1".into());
+        let shown = Observed::new(ClusterState::New, "n1".into());
         let make = |text: &str, write| {
             let viewer = Viewer {
                 user: "ana".into(),
@@ -231,8 +231,8 @@ mod tests {
                 zone: cib_model::iso8601::Zone::default(),
                 permits: Arc::default(),
                 watchdogs: Arc::default(),
-                neighbours: Arc::default(),
-                works: Arc::default(),
+                other_clusters: Arc::default(),
+                jobs: Arc::default(),
             };
             shown.view(&View::Overview, &viewer, || text.to_string()).to_string()
         };

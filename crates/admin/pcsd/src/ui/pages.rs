@@ -21,11 +21,11 @@ use crate::auth::access::Access;
 use crate::auth::user::User;
 use crate::http::connections::Peer;
 use crate::http::identity::{SESSION_COOKIE, log_in, refuse, user_of, watcher};
-use crate::http::request::{cookie, is_from_elsewhere, login_form};
+use crate::http::request::{cookie, is_cross_site, login_form};
 use crate::remote::status;
 use crate::state::{App, AppState};
 use crate::ui::context::{FRESH, LANGUAGE_COOKIE, language, read, shown, viewer};
-use crate::ui::live_state::{Seen, Shown};
+use crate::ui::live_state::{Latest, Observed};
 use crate::ui::{actions, permits};
 use crate::web_ui::assets;
 
@@ -86,8 +86,8 @@ async fn look(
         return ([(header::SET_COOKIE, cookie)], Redirect::to(&view.address())).into_response();
     }
     let shown = shown(&shared, &user).await;
-    if let View::Work(id) = &view
-        && let Some(ended) = shared.works.ended(&user, id)
+    if let View::Job(id) = &view
+        && let Some(ended) = shared.jobs.ended(&user, id)
     {
         return actions::result(&shared, &user, &shown, &headers, ended).await;
     }
@@ -102,15 +102,15 @@ async fn look(
         }
         None => None,
     };
-    let told = cookie(&headers, SESSION_COOKIE).and_then(|secret| shared.sessions.news(secret));
+    let flash = cookie(&headers, SESSION_COOKIE).and_then(|secret| shared.sessions.news(secret));
     let sheet = panel.as_ref().map(Sheet::Action).or(draft.as_ref().map(Sheet::Permit));
-    Html(web::document(&shown.scene, &view, &viewer, sheet, told.as_ref())).into_response()
+    Html(web::document(&shown.scene, &view, &viewer, sheet, flash.as_ref())).into_response()
 }
 
 /// Asks for what this node does not know by itself and the view shows.
 async fn look_further(shared: &AppState, user: &User, view: &View) {
     match view {
-        View::Clusters => shared.neighbours.look(&shared.directory).await,
+        View::Clusters => shared.other_clusters.look(&shared.directory).await,
         View::Daemons | View::Watchdogs => shared.watchdogs.look(&shared.directory, user).await,
         _ => {}
     }
@@ -125,7 +125,7 @@ type Refusal = (StatusCode, &'static str, &'static str);
 
 /// Opens a session for who sends name and password; gives its cookie.
 async fn enter(shared: &AppState, peer: &Peer, request: Request) -> Result<String, Refusal> {
-    if is_from_elsewhere(request.headers()) {
+    if is_cross_site(request.headers()) {
         return Err((
             refuse(shared, peer, StatusCode::FORBIDDEN),
             "This log-in came from a page of another site. Log in here:",
@@ -178,7 +178,7 @@ async fn post_login_of_script(
 }
 
 fn close(shared: &AppState, headers: &HeaderMap) {
-    if let Some(secret) = cookie(headers, SESSION_COOKIE).filter(|_| !is_from_elsewhere(headers)) {
+    if let Some(secret) = cookie(headers, SESSION_COOKIE).filter(|_| !is_cross_site(headers)) {
         shared.sessions.close(secret);
     }
 }
@@ -235,7 +235,12 @@ async fn live(
 }
 
 /// One state in the form that the listener wants.
-async fn message(shared: &AppState, headers: &HeaderMap, seen: &Seen, view: Option<&View>) -> Option<String> {
+async fn message(
+    shared: &AppState,
+    headers: &HeaderMap,
+    seen: &Latest,
+    view: Option<&View>,
+) -> Option<String> {
     let user = watcher(shared, headers).await?;
     let Some(view) = view else { return Some(status::cluster(&user).await.to_string()) };
     let shown = if seen.shown.is_restricted(&user.name) {
@@ -245,7 +250,7 @@ async fn message(shared: &AppState, headers: &HeaderMap, seen: &Seen, view: Opti
     };
     let viewer = viewer(shared, &user, headers, &shown.here);
     let make = || web::live(&shown.scene, view, &viewer);
-    let is_own = view.is_of_more() || !viewer.works.is_empty();
+    let is_own = view.is_of_more() || !viewer.jobs.is_empty();
     let markup = if is_own { make().into() } else { shown.view(view, &viewer, make) };
     // The protocol knows it as an end of line; markup does not need it.
     Some(markup.replace('\r', " "))
@@ -253,23 +258,23 @@ async fn message(shared: &AppState, headers: &HeaderMap, seen: &Seen, view: Opti
 
 /// What changes, and a beat with its age in between, until the session ends.
 fn stream(shared: Arc<AppState>, headers: HeaderMap, view: Option<View>) -> Response {
-    let told = async_stream::stream! {
+    let flash = async_stream::stream! {
         let mut receiver = shared.state.subscribe();
         shared.watcher.unpark();
-        let (mut last, mut last_text) = (None::<Arc<Shown>>, String::new());
+        let (mut last, mut last_text) = (None::<Arc<Observed>>, String::new());
         let (mut checked, mut looked, mut beaten) = (Instant::now(), Instant::now(), None::<Instant>);
-        let mut works = shared.works.version();
+        let mut jobs = shared.jobs.version();
         let mut asking = tokio::task::JoinSet::new();
         let opened = Instant::now();
         loop {
-            let seen: Seen = receiver.borrow_and_update().clone();
+            let seen: Latest = receiver.borrow_and_update().clone();
             // While nobody looked nothing was followed: what was seen before that is no news for a page that has just been made.
             let is_waking = seen.at.elapsed() >= FRESH && opened.elapsed() < FRESH;
             let mut is_news = last.as_ref().is_none_or(|last| !Arc::ptr_eq(last, &seen.shown));
-            let version = shared.works.version();
+            let version = shared.jobs.version();
             // What takes a while says for how long, with each look.
-            if version != works || matches!(view, Some(View::Work(_))) {
-                (is_news, works) = (true, version);
+            if version != jobs || matches!(view, Some(View::Job(_))) {
+                (is_news, jobs) = (true, version);
             }
             // Beside the beats: another node that is silent must not make this one look dead.
             if asking.try_join_next().is_some() {
@@ -307,5 +312,5 @@ fn stream(shared: Arc<AppState>, headers: HeaderMap, view: Option<View>) -> Resp
             }
         }
     };
-    Sse::new(told).into_response()
+    Sse::new(flash).into_response()
 }

@@ -10,7 +10,7 @@ use axum::response::{Html, IntoResponse, Redirect, Response};
 use serde_json::{Map, Value, json};
 use web::actions::Right;
 use web::permits::DraftStage;
-use web::{Draft, Form, Permit, Sheet, Told, View, Viewer};
+use web::{Draft, Flash, Form, Permit, Sheet, View, Viewer};
 
 use crate::auth::permissions::Refusal;
 use crate::auth::user::User;
@@ -76,7 +76,7 @@ pub async fn act(State(shared): App, Extension(peer): Extension<Peer>, request: 
         shared.log.info(&format!("'{}' from {}: permissions of {text}: {result}", user.name, peer.address));
         match done {
             Ok(()) => {
-                tell(&shared, &headers, Told { is_good: true, command: text, text: String::new() });
+                tell(&shared, &headers, Flash { is_good: true, command: text, text: String::new() });
                 // Who has given up seeing this list sees the rest.
                 return Redirect::to(&View::Permissions.address()).into_response();
             }
@@ -100,7 +100,7 @@ fn look(shared: &AppState, user: &User, viewer: &Viewer, permit: &Permit) -> Dra
 
 async fn set(shared: &Arc<AppState>, user: &User, viewer: &Viewer, permit: &Permit) -> Result<(), String> {
     let form = HashMap::from([("json_data".to_string(), request(viewer, permit))]);
-    let place = calls::Place { directory: &shared.directory, user, greeting: &shared.greeting };
+    let place = calls::Place { directory: &shared.directory, user, tls: &shared.tls };
     // The call leaves it to the caller to know who may make it.
     if !access::is_allowed(&shared.directory, user, access::Access::Grant) {
         return Err("Permission denied".into());

@@ -18,7 +18,7 @@ use crate::auth::user::User;
 use crate::http::answer::Answer;
 use crate::http::connections::Peer;
 use crate::http::identity::{body, script_user};
-use crate::peers::forward::{Question, Reply, ask_node, introduction, knock};
+use crate::peers::forward::{Outgoing, Reply, ask_node, check_auth, introduction};
 use crate::peers::{clusters, overview};
 use crate::state::{App, AppState};
 
@@ -35,7 +35,7 @@ const SLOW_CALLS: [&str; 6] = [
     "api/v1/resource-move-autoclean/v1",
 ];
 /// Time for a node to show that it is there.
-const KNOCK: Duration = Duration::from_secs(3);
+const CHECK_AUTH_TIMEOUT: Duration = Duration::from_secs(3);
 /// Levels of a field's name that are told apart: no form has more.
 const LEVELS_MAX: usize = 4;
 /// An answer after which the next node is asked, beside those that are errors of the node.
@@ -70,7 +70,7 @@ async fn call(
     let call = call.trim_matches('/');
     let is_change = method == Method::POST;
     let asked = Asked { shared: &shared, user: &user, cluster: &cluster, nodes };
-    let question = Question { method, path: String::new(), content_type: kind, body };
+    let question = Outgoing { method, path: String::new(), content_type: kind, body };
     let answer = asked.answer(call, query.as_deref().unwrap_or_default(), question).await;
     if is_change || answer.code != 200 {
         let from = peer.address;
@@ -90,7 +90,7 @@ struct Asked<'a> {
 
 impl Asked<'_> {
     /// Most calls are those that nodes make to each other, under the same names; some have another form here.
-    async fn answer(&self, call: &str, query: &str, question: Question) -> Answer {
+    async fn answer(&self, call: &str, query: &str, question: Outgoing) -> Answer {
         let fields = Form::parse(&String::from_utf8_lossy(&question.body));
         let is_change = question.method == Method::POST;
         match call {
@@ -101,11 +101,11 @@ impl Asked<'_> {
                 let query = form_urlencoded::Serializer::new(String::new())
                     .append_pair(name, agent.text("agent"))
                     .finish();
-                self.first(self.user, &Question::get(format!("remote/{call}?{query}"))).await
+                self.first(self.user, &Outgoing::get(format!("remote/{call}?{query}"))).await
             }
             "permissions_save" if is_change => {
                 let data = nested(&fields).to_string();
-                self.first(self.user, &Question::form("remote/set_permissions", &[("json_data", &data)]))
+                self.first(self.user, &Outgoing::form("remote/set_permissions", &[("json_data", &data)]))
                     .await
             }
             "fix_auth_of_cluster" if is_change => {
@@ -130,7 +130,7 @@ impl Asked<'_> {
             _ => match path(call) {
                 Some(path) => {
                     let mark = if query.is_empty() { "" } else { "?" };
-                    self.first(self.user, &Question { path: format!("{path}{mark}{query}"), ..question })
+                    self.first(self.user, &Outgoing { path: format!("{path}{mark}{query}"), ..question })
                         .await
                 }
                 None => Answer { code: 404, text: r#"{"error":"unknown command"}"#.into() },
@@ -139,12 +139,12 @@ impl Asked<'_> {
     }
 
     /// The answer of the first node that can give one.
-    async fn first(&self, user: &User, question: &Question) -> Answer {
+    async fn first(&self, user: &User, question: &Outgoing) -> Answer {
         let limit = if SLOW_CALLS.contains(&question.path.as_str()) { LONG } else { LIMIT };
-        let mut last = Reply::LockedOut;
+        let mut last = Reply::NotAuthorized;
         for node in self.in_turn().await {
             let reply = ask_node(&self.shared.directory, node, user, question, limit).await;
-            if let Reply::Silence(reason) = &reply {
+            if let Reply::Unreachable(reason) = &reply {
                 self.shared.log.info(&format!("No answer of {node} to {}: {reason}", question.path));
             }
             match reply {
@@ -164,7 +164,8 @@ impl Asked<'_> {
     async fn in_turn(&self) -> Vec<&String> {
         let mut nodes: Vec<&String> = self.nodes.iter().collect();
         for at in 0..nodes.len() {
-            let replies = knock(&self.shared.directory, &self.nodes[at..=at], self.user, KNOCK).await;
+            let replies =
+                check_auth(&self.shared.directory, &self.nodes[at..=at], self.user, CHECK_AUTH_TIMEOUT).await;
             if matches!(replies.as_slice(), [(_, Reply::Answer(_))]) {
                 nodes.rotate_left(at);
                 break;

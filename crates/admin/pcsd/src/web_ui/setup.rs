@@ -19,7 +19,7 @@ use crate::http::answer::Answer;
 use crate::http::connections::Peer;
 use crate::http::identity::{body, script_user};
 use crate::node::local;
-use crate::peers::forward::{Question, Reply, ask_node, knock};
+use crate::peers::forward::{Outgoing, Reply, ask_node, check_auth};
 use crate::peers::{clusters, forward};
 use crate::state::{App, AppState};
 use crate::worker::client;
@@ -71,10 +71,10 @@ async fn check(
     let nodes = list(query.as_deref().unwrap_or_default(), "node_list[]");
     let word = |reply| match reply {
         Reply::Answer(Answer { code: 200, .. }) => "Online",
-        Reply::Silence(_) => "Offline",
+        Reply::Unreachable(_) => "Offline",
         _ => "Unable to authenticate",
     };
-    let replies = knock(&shared.directory, &nodes, &user, LIMIT).await;
+    let replies = check_auth(&shared.directory, &nodes, &user, LIMIT).await;
     let found = replies.into_iter().map(|(node, reply)| (node, word(reply).into())).collect();
     Json(Value::Object(found)).into_response()
 }
@@ -148,7 +148,7 @@ async fn ask_host(
     shared: &AppState,
     user: &User,
     name: &str,
-    question: &Question,
+    question: &Outgoing,
     limit: Duration,
 ) -> Answer {
     ask_node(&shared.directory, name, user, question, limit).await.into_answer()
@@ -172,7 +172,7 @@ async fn set_up(State(shared): App, Extension(peer): Extension<Peer>, request: R
     };
     let form = Form::parse(&text);
     let data = form.text("setup_data").to_string();
-    let question = Question::post("api/v1/cluster-setup/v1", "application/json", data);
+    let question = Outgoing::post("api/v1/cluster-setup/v1", "application/json", data);
     let answer = ask_host(&shared, &user, form.text("target_node"), &question, SETUP).await;
     let (from, node) = (peer.address, form.text("target_node"));
     shared.log.info(&format!("'{}' from {from}: a new cluster made by {node}: {}", user.name, answer.code));

@@ -10,10 +10,10 @@ use scheduler::Cluster;
 use serde_json::{Value, json};
 use xml::Document;
 
-use super::rehearsal::Rehearsal;
-use super::{Kind, Outlook, Supposed, Trial, node_named, text};
+use super::pcs_command::PcsSimulation;
+use super::{Error, Kind, LiveQuorum, Outlook, Scenario, Trial, keeps_quorum, node_named, text};
 use crate::Live;
-use crate::question::{self, Failure};
+use crate::query::{self, Failure};
 use crate::why::Reason;
 
 const HELP: &str = "\
@@ -36,20 +36,19 @@ Examples:
 ";
 
 /// Carries out a command of pcs on a copy of a CIB.
-pub type Pcs<'a> = &'a dyn Fn(&Document, &[String]) -> Result<Document, String>;
+pub type Pcs<'a> = &'a dyn Fn(&Document, &[String]) -> Result<Document, Error>;
 
-/// What else of the program this one needs.
+/// The parts of the product that this command needs.
 pub struct Programs<'a> {
     /// The configuration of the running cluster.
     pub live: Live<'a>,
-    /// Whether the others have quorum when the nodes with these ids are lost; nothing when the engine does not answer.
-    pub keeps_quorum: &'a dyn Fn(&[u32]) -> Option<bool>,
+    pub keeps_quorum: LiveQuorum<'a>,
     pub pcs: Pcs<'a>,
 }
 
 #[derive(Default)]
 struct Args {
-    supposed: Supposed,
+    scenario: Scenario,
     standby: Vec<String>,
     commands: Vec<Vec<String>>,
     file: Option<PathBuf>,
@@ -57,9 +56,9 @@ struct Args {
     help: bool,
 }
 
-/// Runs `relevo what-if` with these words; returns the exit status.
+/// Runs `relevo what-if` with these arguments and returns the exit status.
 pub fn main(words: Vec<OsString>, programs: &Programs<'_>) -> i32 {
-    question::print("relevo what-if", parse(words).and_then(|args| run(args, programs)))
+    query::print("relevo what-if", parse(words).and_then(|args| run(args, programs)))
 }
 
 fn parse(words: Vec<OsString>) -> Result<Args, Failure> {
@@ -83,10 +82,10 @@ fn parse(words: Vec<OsString>) -> Result<Args, Failure> {
         let word = parser.value().and_then(ValueExt::string).map_err(usage)?;
         match option.as_str() {
             "xml-file" => args.file = Some(word.into()),
-            "node-down" => args.supposed.lost.push(word),
-            "fail" => args.supposed.failed.push(word),
+            "node-down" => args.scenario.lost.push(word),
+            "fail" => args.scenario.failed.push(word),
             "standby" => args.standby.push(word),
-            "output-as" => args.json = question::is_json(&word)?,
+            "output-as" => args.json = query::is_json(&word)?,
             _ => return Err(usage(Arg::Long(&option).unexpected())),
         }
     }
@@ -103,8 +102,8 @@ fn parse(words: Vec<OsString>) -> Result<Args, Failure> {
     }
     let is_empty = args.commands.is_empty()
         && args.standby.is_empty()
-        && args.supposed.lost.is_empty()
-        && args.supposed.failed.is_empty();
+        && args.scenario.lost.is_empty()
+        && args.scenario.failed.is_empty();
     if is_empty && !args.help {
         let text = "say what happens: --node-down NODE, --fail RESOURCE, --standby NODE or -- pcs COMMAND… \
                     (relevo what-if --help)";
@@ -117,50 +116,30 @@ fn run(mut args: Args, programs: &Programs<'_>) -> Result<String, Failure> {
     if args.help {
         return Ok(HELP.to_string());
     }
-    let wrong = |text: String| Failure(ExitCode::DATAERR, text);
+    let wrong = |error: Error| Failure(ExitCode::DATAERR, error.to_string());
     let (now_s, zone) = (sys::clock::now_s(), Zone::Local(sys::clock::utc_offset_s));
-    let cib = question::load(args.file.as_deref(), programs.live)?;
+    let cib = query::load(args.file.as_deref(), programs.live)?;
     let trial = Trial::new(cib, now_s, zone).map_err(wrong)?;
     let as_it_is = trial.cluster();
     for name in args.standby.iter().rev() {
         let node = node_named(&as_it_is, name).map_err(wrong)?;
         args.commands.insert(0, ["node", "standby", node].map(str::to_string).to_vec());
     }
-    let engine = args.file.is_none().then_some(programs);
-    let keeps_quorum = &|cluster: &Cluster, lost: &[String]| keeps_quorum(cluster, lost, engine);
-    let mut rehearsal = Rehearsal { pcs: programs.pcs, keeps_quorum, trial, lost: Vec::new() };
+    let live = args.file.is_none().then_some(programs.keeps_quorum);
+    let keeps_quorum = &|cluster: &Cluster, lost: &[String]| keeps_quorum(cluster, lost, live);
+    let mut simulation = PcsSimulation { pcs: programs.pcs, keeps_quorum, trial, lost: Vec::new() };
     for command in &args.commands {
-        rehearsal.play(command).map_err(wrong)?;
+        simulation.play(command).map_err(wrong)?;
     }
-    args.supposed.lost.extend(rehearsal.lost);
-    scheduler::check_input(rehearsal.trial.cib()).map_err(|error| wrong(error.to_string()))?;
-    let cluster = rehearsal.trial.cluster();
-    for name in &mut args.supposed.lost {
-        *name = node_named(&cluster, name).map_err(wrong)?.to_string();
-    }
-    args.supposed.keeps_quorum = keeps_quorum(&cluster, &args.supposed.lost);
-    let outlook = rehearsal.trial.finish(args.supposed).map_err(wrong)?;
+    args.scenario.lost.extend(simulation.lost);
+    let outlook = simulation.trial.finish_with_loss(args.scenario, live).map_err(wrong)?;
     let shown =
         |words: &[String]| words.iter().map(|word| base::shown_argument(word)).collect::<Vec<_>>().join(" ");
     let commands: Vec<String> = args.commands.iter().map(|words| format!("pcs {}", shown(words))).collect();
     Ok(if args.json { json_of(&outlook) } else { text::answer(&commands, &outlook) })
 }
 
-/// The engine of this cluster knows the votes. Of a file only the nodes can be counted, each with one vote.
-fn keeps_quorum(cluster: &Cluster, lost: &[String], engine: Option<&Programs<'_>>) -> bool {
-    let full = || cluster.nodes.iter().filter(|node| !node.is_remote);
-    let is_lost = |name: &str| lost.iter().any(|lost| lost.eq_ignore_ascii_case(name));
-    if let Some(programs) = engine {
-        let ids = full().filter(|node| is_lost(&node.name)).filter_map(|node| node.id.parse().ok());
-        if let Some(answer) = (programs.keeps_quorum)(&ids.collect::<Vec<u32>>()) {
-            return answer;
-        }
-    }
-    let (all, left) = (full().count(), full().filter(|node| node.online && !is_lost(&node.name)).count());
-    left * 2 > all || (all == 2 && left == 1)
-}
-
-fn json_of(Outlook { supposed, found, protection, left_running }: &Outlook) -> String {
+fn json_of(Outlook { scenario, found, protection, left_running }: &Outlook) -> String {
     let changes = found.changes.iter().map(|change| {
         json!({
             "resource": change.resource,
@@ -172,9 +151,9 @@ fn json_of(Outlook { supposed, found, protection, left_running }: &Outlook) -> S
         })
     });
     let answer = json!({
-        "nodes_lost": supposed.lost,
-        "resources_failed": supposed.failed,
-        "quorum": supposed.lost.is_empty() || supposed.keeps_quorum,
+        "nodes_lost": scenario.lost,
+        "resources_failed": scenario.failed,
+        "quorum": scenario.lost.is_empty() || scenario.keeps_quorum,
         "fenced": found.fenced,
         "protection": protection.as_ref().map(ToString::to_string),
         "changes": changes.collect::<Vec<Value>>(),

@@ -1,7 +1,7 @@
-//! `relevo failover-time`: how long services can be away when a node is lost, part by part, and how long they were.
+//! `relevo failover-time`: the worst-case downtime after the loss of a node, step by step, and the recorded outages.
 //!
-//! The scheduler decides what would be done. The longest way through its graph to the last service that runs again, with each
-//! action at its time-out, is the worst case; what the engine and a tie of two nodes may take comes before it.
+//! The worst case is the critical path through the scheduler's transition graph to the last recovered service, with each
+//! action taking its full timeout. Failure detection and the fencing delay of a two-node cluster come before it.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::OsString;
@@ -10,6 +10,7 @@ use std::sync::Arc;
 
 use base::ExitCode;
 use cib_model::iso8601::Zone;
+use cib_model::nvset::{self, NvPair};
 use corosync_client::Detection;
 use event_log::seconds;
 use lexopt::{Arg, Parser, ValueExt};
@@ -18,9 +19,11 @@ use serde_json::json;
 use xml::{Document, Element};
 
 use super::text::list;
-use super::{Places, Supposed, at_rest, detection, injections, node_named, places};
+use super::{
+    Error, LiveQuorum, Places, Scenario, at_rest, detection, injections, keeps_quorum, node_named, places,
+};
 use crate::Live;
-use crate::question::{self, Failure};
+use crate::query::{self, Failure};
 use crate::sim::{Request, run_shared};
 
 const HELP: &str = "\
@@ -35,32 +38,31 @@ Usage: relevo failover-time [options] [NODE…]
 The worst case is that every action takes as long as its time-out allows. A shorter one: pcs resource update web op start
 timeout=20s
 ";
-/// What nodes take to notice a loss where the engine does not say it: Corosync's defaults, in ms.
-const NOTICING_MS: u64 = 3_000 + 3_600;
+/// The failure detection time with Corosync's defaults, in ms. Used if Corosync does not report its own.
+const DETECTION_MS: u64 = 3_000 + 3_600;
 /// How long the remaining nodes may take to form a new ring once they agree, in ms.
 const FORMING_MS: u64 = 100;
 /// `stonith-timeout` when it is not set, in ms.
 const FENCING_MS: u64 = 60_000;
-/// Without a configured delay, so long the one of two nodes waits at most that must not fence first, in ms.
-const TIE_MS: u64 = 10_000;
+/// The longest delay, in ms, with which one of two nodes avoids a fence race if no delay is configured.
+const RACE_DELAY_MS: u64 = 10_000;
 
-/// An outage on record.
+/// An outage from the event log.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Outage {
     pub node: String,
     /// When the node was lost, as text.
     pub at: String,
-    /// What was away for longest.
+    /// The resource that was down longest.
     pub resource: String,
     pub away_ms: u64,
 }
 
-/// What the command has to know beside the configuration.
+/// What the command needs besides the CIB.
 pub struct Facts<'a> {
     pub live: Live<'a>,
-    /// Whether the others have quorum when the nodes with these ids are lost; nothing when the engine does not answer.
-    pub keeps_quorum: &'a dyn Fn(&[u32]) -> Option<bool>,
-    /// The timeouts in force; nothing when Corosync does not answer.
+    pub keeps_quorum: LiveQuorum<'a>,
+    /// The timeouts in force; `None` if Corosync does not answer.
     pub detection: &'a dyn Fn() -> Option<Detection>,
     pub outages: &'a dyn Fn() -> Vec<Outage>,
 }
@@ -70,7 +72,7 @@ pub struct Facts<'a> {
 struct Case {
     node: String,
     has_quorum: bool,
-    /// Services that run elsewhere then, and those that do not.
+    /// The services that fail over, and those that do not.
     back: Vec<String>,
     away: Vec<String>,
     parts: Vec<Part>,
@@ -83,7 +85,7 @@ struct Part {
 }
 
 impl Case {
-    /// In whole seconds if it is long: "at most" must stay true.
+    /// Long times are rounded up to whole seconds, so that "at most" stays true.
     fn total_ms(&self) -> u64 {
         let total_ms: u64 = self.parts.iter().map(|part| part.limit_ms).sum();
         if total_ms < 10_000 { total_ms } else { total_ms.next_multiple_of(1_000) }
@@ -98,9 +100,9 @@ struct Args {
     help: bool,
 }
 
-/// Runs `relevo failover-time` with these words; returns the exit status.
+/// Runs `relevo failover-time` with these arguments and returns the exit status.
 pub fn main(words: Vec<OsString>, facts: &Facts<'_>) -> i32 {
-    question::print("relevo failover-time", parse(words).and_then(|args| run(&args, facts)))
+    query::print("relevo failover-time", parse(words).and_then(|args| run(&args, facts)))
 }
 
 fn parse(words: Vec<OsString>) -> Result<Args, Failure> {
@@ -116,7 +118,7 @@ fn parse(words: Vec<OsString>) -> Result<Args, Failure> {
             }
             Arg::Long("output-as") => {
                 let format = parser.value().and_then(ValueExt::string).map_err(usage)?;
-                args.json = question::is_json(&format)?;
+                args.json = query::is_json(&format)?;
             }
             Arg::Value(node) => args.nodes.push(node.string().map_err(usage)?),
             other => return Err(usage(other.unexpected())),
@@ -129,19 +131,19 @@ fn run(args: &Args, facts: &Facts<'_>) -> Result<String, Failure> {
     if args.help {
         return Ok(HELP.to_string());
     }
-    let wrong = |text: String| Failure(ExitCode::DATAERR, text);
+    let wrong = |error: Error| Failure(ExitCode::DATAERR, error.to_string());
     let (now_s, zone) = (sys::clock::now_s(), Zone::Local(sys::clock::utc_offset_s));
-    let cib = question::load(args.file.as_deref(), facts.live)?;
+    let cib = query::load(args.file.as_deref(), facts.live)?;
     let cib = Arc::new(at_rest(cib, now_s, zone).map_err(wrong)?);
     let cluster = Cluster::unpack_shared(cib.clone(), &Options { now_s, zone, ..Options::default() });
-    let nodes: Result<Vec<String>, String> = match args.nodes.as_slice() {
+    let nodes: Result<Vec<String>, Error> = match args.nodes.as_slice() {
         [] => Ok(cluster.nodes.iter().filter(|node| node.online).map(|node| node.name.to_string()).collect()),
         named => named.iter().map(|name| node_named(&cluster, name).map(str::to_string)).collect(),
     };
     let is_live = args.file.is_none();
     let timeouts = is_live.then(|| (facts.detection)()).flatten();
-    let noticing_ms =
-        timeouts.as_ref().map_or(NOTICING_MS, |now| now.token_ms + now.consensus_ms + FORMING_MS);
+    let detection_ms =
+        timeouts.as_ref().map_or(DETECTION_MS, |now| now.token_ms + now.consensus_ms + FORMING_MS);
     let before = places(&cluster);
     let all = services(&cluster, &before);
     let mut cases = Vec::new();
@@ -149,14 +151,15 @@ fn run(args: &Args, facts: &Facts<'_>) -> Result<String, Failure> {
         if all.iter().all(|service| service.node != node) {
             continue;
         }
-        let has_quorum = keeps_quorum(&cluster, &node, facts, is_live);
+        let has_quorum =
+            keeps_quorum(&cluster, std::slice::from_ref(&node), is_live.then_some(facts.keeps_quorum));
         let mut case = Case { node: node.clone(), has_quorum, ..Case::default() };
-        case.parts.push(Part { text: "until the others notice".into(), limit_ms: noticing_ms });
-        let supposed = Supposed { lost: vec![node], keeps_quorum: has_quorum, failed: Vec::new() };
-        let injections = injections(&cluster, &supposed).map_err(wrong)?;
+        case.parts.push(Part { text: "until the others notice".into(), limit_ms: detection_ms });
+        let scenario = Scenario { lost: vec![node], keeps_quorum: has_quorum, failed: Vec::new() };
+        let injections = injections(&cluster, &scenario).map_err(wrong)?;
         let request =
             Request { injections, zone, process: true, simulate: false, ..Request::full(now_s, None) };
-        let run = run_shared(cib.clone(), &request).map_err(|error| wrong(error.to_string()))?;
+        let run = run_shared(cib.clone(), &request).map_err(|error| wrong(error.into()))?;
         if let Some((decided, graph)) = run.decided {
             let wait_ms = wait_ms(&cib, cluster.nodes.iter().filter(|node| !node.is_remote).count());
             follow(&decided.graph_xml(&graph), &all, wait_ms, &mut case);
@@ -175,8 +178,8 @@ fn is_device(cluster: &Cluster, id: &str) -> bool {
     cluster.find_rsc(id).is_some_and(|rsc| cluster.rscs[rsc].meta.get("class") == Some("stonith"))
 }
 
-/// Resources that run on one node only or are promoted, with that node and the operation that brings them back. Fence devices
-/// are no services.
+/// The resources that run on one node only or are promoted, with that node and the operation that recovers them. Fence
+/// devices are excluded.
 fn services<'a>(cluster: &Cluster, places: &'a Places) -> Vec<Service<'a>> {
     let mut found = Vec::new();
     for (id, on) in places.iter().filter(|(id, _)| !is_device(cluster, id)) {
@@ -197,16 +200,6 @@ struct Service<'a> {
     back_by: &'static str,
 }
 
-fn keeps_quorum(cluster: &Cluster, lost: &str, facts: &Facts<'_>, is_live: bool) -> bool {
-    let full = || cluster.nodes.iter().filter(|node| !node.is_remote);
-    let id = full().find(|node| &*node.name == lost).and_then(|node| node.id.parse().ok());
-    if let Some(answer) = id.filter(|_| is_live).and_then(|id| (facts.keeps_quorum)(&[id])) {
-        return answer;
-    }
-    let (all, left) = (full().count(), full().filter(|node| node.online && &*node.name != lost).count());
-    left * 2 > all || (all == 2 && left == 1)
-}
-
 /// An action of a graph.
 struct Step<'a> {
     action: Element<'a>,
@@ -214,24 +207,22 @@ struct Step<'a> {
     after: Vec<&'a str>,
 }
 
-/// How long nodes wait before they fence: as configured, or so that two do not fence each other.
+/// The delay before fencing: as configured, or else the one that avoids a fence race between two nodes.
 fn wait_ms(cib: &Document, nodes: usize) -> u64 {
     let longest = |names: &[&str]| {
-        let is_meant = |pair: &Element<'_>| {
-            pair.name() == "nvpair" && pair.attr("name").is_some_and(|name| names.contains(&name))
-        };
-        let values = cib.root_element().descendants().filter(is_meant).filter_map(|pair| pair.attr("value"));
+        let pairs = nvset::pairs_below(cib.root_element()).filter_map(NvPair::entry);
+        let values = pairs.filter(|(name, _)| names.contains(name)).map(|(_, value)| value);
         // `5s`, or `nodo1:5s;nodo2:10s`.
         let times = values.flat_map(|text| text.split([';', ',', ' ']));
         times.filter_map(|time| base::configured_interval_ms(time.rsplit(':').next()?)).max().unwrap_or(0)
     };
     match longest(&["pcmk_delay_base", "pcmk_delay_max"]) + longest(&["priority-fencing-delay"]) {
-        0 if nodes == 2 => TIE_MS,
+        0 if nodes == 2 => RACE_DELAY_MS,
         configured_ms => configured_ms,
     }
 }
 
-/// The longest way to the last service that comes back: of the lost node, or of another one where it has to restart.
+/// Finds the critical path to the last recovered service. That includes services that must restart on other nodes.
 fn follow(graph: &Document, all: &[Service<'_>], wait_ms: u64, case: &mut Case) {
     let root = graph.root_element();
     let timeout = ["fencing-timeout", "stonith-timeout"].iter().find_map(|name| root.attr(name));
@@ -277,7 +268,7 @@ fn step(synapse: Element<'_>, fencing_ms: u64) -> Option<(&str, Step<'_>)> {
     let number = |name: &str| meta(name).and_then(|text| text.parse::<u64>().ok());
     let is_repeated = number("CRM_meta_interval").is_some_and(|interval| interval > 0);
     let limit_ms = match (action.name(), action.attr("operation")) {
-        // Nothing waits for what is repeated.
+        // Nothing waits for a recurring operation.
         ("rsc_op", _) if !is_repeated => number("CRM_meta_timeout").unwrap_or(0),
         ("crm_event", Some("stonith")) => fencing_ms,
         _ => 0,
@@ -287,7 +278,7 @@ fn step(synapse: Element<'_>, fencing_ms: u64) -> Option<(&str, Step<'_>)> {
     Some((action.attr("id")?, Step { action, limit_ms, after }))
 }
 
-/// When an action has ended at the latest, in ms. A graph may be deep, so what has to come before is kept in a list.
+/// The latest completion time of an action, in ms. It uses an explicit stack because a graph may be deep.
 fn end_ms<'a>(steps: &BTreeMap<&'a str, Step<'a>>, id: &'a str, known: &mut BTreeMap<&'a str, u64>) -> u64 {
     let mut open = vec![id];
     while let Some(id) = open.last().copied() {
@@ -318,7 +309,7 @@ fn words(action: Element<'_>) -> String {
     }
 }
 
-/// What has to be known beside the cases.
+/// The state of the cluster as a whole.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum State {
     NoQuorum,
@@ -407,7 +398,7 @@ fn json_of(cases: &[Case], outages: &[Outage], timeouts: Option<&Detection>) -> 
 mod tests {
     use super::*;
 
-    /// Two services one after the other beside a third one: the longer way counts, and monitors do not.
+    /// Two ordered services and an independent one: the longer path counts, and monitors do not.
     #[test]
     fn the_longest_way_to_the_last_service_is_told_part_by_part() {
         let start = |id: &str, resource: &str, timeout_ms: u32, after: &str| {
@@ -430,7 +421,7 @@ mod tests {
             start("3", "web", 40_000, "2"),
             start("4", "db", 50_000, "1") + &start("6", "old", 90_000, "1"),
         );
-        // web has to restart on its node; old starts, but nobody promotes it.
+        // web must restart on its node; old starts, but is not promoted.
         let ran =
             [("vip", "n1", "start"), ("web", "n2", "start"), ("db", "n1", "start"), ("old", "n1", "promote")]
                 .map(|(id, node, back_by)| Service { id, node, back_by });
@@ -467,7 +458,7 @@ mod tests {
     #[test]
     fn two_nodes_wait_unless_a_delay_is_configured() {
         let cib = |pairs: &str| Document::parse(&format!("<cib>{pairs}</cib>")).unwrap();
-        assert_eq!((wait_ms(&cib(""), 2), wait_ms(&cib(""), 3)), (TIE_MS, 0));
+        assert_eq!((wait_ms(&cib(""), 2), wait_ms(&cib(""), 3)), (RACE_DELAY_MS, 0));
         let base = "<nvpair name='pcmk_delay_base' value='n1:3s;n2:15s'/>";
         let priority = "<nvpair name='priority-fencing-delay' value='5s'/>";
         assert_eq!(wait_ms(&cib(&format!("{base}{priority}")), 2), 20_000);

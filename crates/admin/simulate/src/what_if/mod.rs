@@ -1,12 +1,14 @@
 //! `relevo what-if`: what the cluster would do if a node were lost, a resource failed or a setting were changed.
 //!
-//! The scheduler decides and its actions are played on a copy, again and again until there is nothing left to do. What is
-//! told is the difference between the first state and the last one.
+//! Transitions are scheduled and executed on a copy of the CIB until none is left. The result is the difference between the
+//! first state and the last.
 
 mod command;
 pub mod detection;
+mod error;
 pub mod failover;
-mod rehearsal;
+mod pcs_command;
+mod quorum;
 mod text;
 mod trial;
 
@@ -16,6 +18,8 @@ use std::sync::Arc;
 use cib_model::iso8601::Zone;
 use cib_model::text::{interval_ms, op_key};
 pub use command::{Programs, main};
+pub use error::Error;
+pub use quorum::{LiveQuorum, keeps_quorum, live_quorum};
 use scheduler::{Cluster, NoQuorum, Options, Role, RscIx, Variant, rf, schedule};
 pub use text::list;
 pub use trial::{Outlook, Trial};
@@ -25,13 +29,13 @@ use crate::inject::Injections;
 use crate::sim::{Request, run_shared};
 use crate::why::{Reason, obstacle, startable};
 
-/// Transitions that are played at most: a configuration that never comes to rest is told as such.
+/// The most transitions that are simulated. A configuration that needs more is reported as never settling.
 const TRANSITIONS_MAX: usize = 20;
 
-/// What is supposed to happen.
+/// The events to simulate.
 #[derive(Debug, Clone, Default)]
-pub struct Supposed {
-    /// Nodes that lose their power.
+pub struct Scenario {
+    /// Nodes that lose power.
     pub lost: Vec<String>,
     /// Whether the other nodes have quorum then.
     pub keeps_quorum: bool,
@@ -41,13 +45,13 @@ pub struct Supposed {
 
 /// What the cluster would do.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Foreseen {
-    /// Nodes that are fenced before anything of theirs starts elsewhere.
+pub struct Prediction {
+    /// Nodes that must be fenced before their resources are recovered.
     pub fenced: Vec<String>,
     pub changes: Vec<Change>,
-    /// Nothing is left to do in the end.
+    /// Whether the cluster reaches a stable state.
     pub is_settled: bool,
-    /// Nodes whose loss is supposed, and which are away as it is.
+    /// Nodes whose loss was to be simulated, but which are offline already.
     pub away: Vec<String>,
 }
 
@@ -67,7 +71,7 @@ pub enum Kind {
     Start,
     Stop,
     Move,
-    /// Stopped and started again where it is.
+    /// Stopped and started again on the same node.
     Restart,
     Promote,
     Demote,
@@ -78,30 +82,28 @@ pub enum Kind {
 /// Where each resource is active, and in which role.
 type Places = BTreeMap<String, BTreeMap<String, Role>>;
 
-/// The state in which the cluster comes to rest by itself: what is under way already is no consequence of anything that
-/// is supposed.
+/// The state in which the cluster settles by itself. Pending actions are not a consequence of the simulated events.
 ///
 /// # Errors
-/// When the input is no CIB.
-pub fn at_rest(cib: Document, now_s: i64, zone: Zone) -> Result<Document, String> {
+/// If the input is not a CIB.
+pub fn at_rest(cib: Document, now_s: i64, zone: Zone) -> Result<Document, Error> {
     let played = play(Arc::new(cib), Injections::default(), now_s, zone)?;
     Ok(Arc::unwrap_or_clone(played.state))
 }
 
-/// Plays what is supposed, from a state that differs from `before` by what was changed in the configuration.
-/// `now_s` is the time in seconds since 1970 UTC.
+/// Simulates the events on `cib`, which is `before` with any configuration changes applied. `now_s` is the Unix time.
 ///
 /// # Errors
-/// When the input is no CIB, or when a node or a resource is not there.
-pub fn foresee(
+/// If the input is not a CIB, or a node or resource does not exist.
+pub fn predict(
     before: &Document,
     cib: Document,
-    supposed: &Supposed,
+    scenario: &Scenario,
     now_s: i64,
     zone: Zone,
-) -> Result<Foreseen, String> {
+) -> Result<Prediction, Error> {
     let options = Options { now_s, zone, ..Options::default() };
-    scheduler::check_input(before).map_err(|error| error.to_string())?;
+    scheduler::check_input(before)?;
     let cluster = Cluster::unpack(before, &options);
     let mut places_before = places(&cluster);
     let is_away = |name: &String| {
@@ -112,21 +114,22 @@ pub fn foresee(
             .find(|known| *known.name == *node && !known.online)
             .map(|known| known.name.to_string())
     };
-    let away: Vec<String> = supposed.lost.iter().filter_map(is_away).collect();
+    let away: Vec<String> = scenario.lost.iter().filter_map(is_away).collect();
     places_before.values_mut().for_each(|on| on.retain(|node, _| !away.contains(node)));
-    scheduler::check_input(&cib).map_err(|error| error.to_string())?;
+    scheduler::check_input(&cib)?;
     let cib = Arc::new(cib);
-    let injections = injections(&Cluster::unpack_shared(cib.clone(), &options), supposed)?;
+    let injections = injections(&Cluster::unpack_shared(cib.clone(), &options), scenario)?;
     let played = play(cib, injections, now_s, zone)?;
-    let decision =
-        schedule(&played.state, &Options { trail: true, ..options }).map_err(|error| error.to_string())?;
+    let decision = schedule(&played.state, &Options { trail: true, ..options })?;
     let mut places_after = places(&decision.cluster);
-    // What was on a lost node is nowhere, also when nobody may fence that node.
-    let is_lost = |name: &str| supposed.lost.iter().any(|lost| node_named(&cluster, lost) == Ok(name));
+    // Resources on a lost node are down, even if that node cannot be fenced.
+    let is_lost = |name: &str| {
+        scenario.lost.iter().any(|lost| node_named(&cluster, lost).is_ok_and(|node| node == name))
+    };
     places_after.values_mut().for_each(|on| on.retain(|node, _| !is_lost(node)));
-    withdraw(&decision.cluster, &mut places_after);
+    stop_without_quorum(&decision.cluster, &mut places_after);
     let mut found =
-        Foreseen { fenced: played.fenced, changes: Vec::new(), is_settled: played.is_settled, away };
+        Prediction { fenced: played.fenced, changes: Vec::new(), is_settled: played.is_settled, away };
     let resources: BTreeSet<&String> = places_before.keys().chain(places_after.keys()).collect();
     let none = BTreeMap::new();
     for resource in resources {
@@ -149,8 +152,8 @@ pub fn foresee(
     Ok(found)
 }
 
-/// Nodes without quorum stop what needs it by themselves, also where a graph would wait for a lost one.
-fn withdraw(decided: &Cluster, places: &mut Places) {
+/// A partition without quorum stops its resources by itself, even where the transition would wait for a lost node.
+fn stop_without_quorum(decided: &Cluster, places: &mut Places) {
     if decided.config.quorate || matches!(decided.config.no_quorum, NoQuorum::Freeze | NoQuorum::Ignore) {
         return;
     }
@@ -163,7 +166,7 @@ fn withdraw(decided: &Cluster, places: &mut Places) {
     }
 }
 
-/// What came of the transitions that were played.
+/// The result of the simulated transitions.
 struct Played {
     state: Arc<Document>,
     fenced: Vec<String>,
@@ -171,21 +174,21 @@ struct Played {
     is_settled: bool,
 }
 
-fn play(cib: Arc<Document>, injections: Injections, now_s: i64, zone: Zone) -> Result<Played, String> {
+fn play(cib: Arc<Document>, injections: Injections, now_s: i64, zone: Zone) -> Result<Played, Error> {
     let mut request = Request { injections, zone, ..Request::full(now_s, None) };
     let mut played = Played { state: cib, fenced: Vec::new(), restarted: Restarts::new(), is_settled: false };
     let mut was_incomplete = false;
     for _ in 0..TRANSITIONS_MAX {
-        let run = run_shared(played.state.clone(), &request).map_err(|error| error.to_string())?;
-        // What was asked for and could not be done, such as a result for a resource that nobody knows.
+        let run = run_shared(played.state.clone(), &request)?;
+        // An injection failed, for example a result for an unknown resource.
         if let Some(error) = run.errors.first().filter(|_| request.injections.any() && run.complete) {
-            return Err(error.clone());
+            return Err(Error::Injection(error.clone()));
         }
         request.injections = Injections::default();
         let (Some((cluster, _)), Some(output)) = (run.decided, run.output) else { break };
         let did = note_actions(&cluster, &mut played.fenced, &mut played.restarted);
         played.state = output;
-        // What waits for a node that nobody may fence goes on waiting.
+        // Actions that wait for a node which cannot be fenced will wait forever.
         let is_stuck = !run.complete && std::mem::replace(&mut was_incomplete, true);
         if !did || is_stuck {
             played.is_settled = true;
@@ -195,52 +198,51 @@ fn play(cib: Arc<Document>, injections: Injections, now_s: i64, zone: Zone) -> R
     Ok(played)
 }
 
-fn injections(cluster: &Cluster, supposed: &Supposed) -> Result<Injections, String> {
-    let lost: Result<Vec<String>, String> =
-        supposed.lost.iter().map(|name| node_named(cluster, name).map(str::to_string)).collect();
-    let quorum = (!supposed.lost.is_empty()).then(|| u8::from(supposed.keeps_quorum).to_string());
-    let failures: Result<Vec<String>, String> =
-        supposed.failed.iter().map(|resource| failure(cluster, resource)).collect();
+fn injections(cluster: &Cluster, scenario: &Scenario) -> Result<Injections, Error> {
+    let lost: Result<Vec<String>, Error> =
+        scenario.lost.iter().map(|name| node_named(cluster, name).map(str::to_string)).collect();
+    let quorum = (!scenario.lost.is_empty()).then(|| u8::from(scenario.keeps_quorum).to_string());
+    let failures: Result<Vec<String>, Error> =
+        scenario.failed.iter().map(|resource| failure(cluster, resource)).collect();
     Ok(Injections { quorum, node_fail: lost?, op_inject: failures?, ..Injections::default() })
 }
 
-/// The name of a node as the cluster knows it: in any case, and without its domain.
-pub(crate) fn node_named<'a>(cluster: &'a Cluster, name: &str) -> Result<&'a str, String> {
+/// The cluster's name for a node. Case is ignored, and the domain may be omitted.
+///
+/// # Errors
+/// If there is no such node.
+pub fn node_named<'a>(cluster: &'a Cluster, name: &str) -> Result<&'a str, Error> {
     let names = || cluster.nodes.iter().map(|node| &*node.name);
     let host = |known: &str| known.split_once('.').is_some_and(|(host, _)| host.eq_ignore_ascii_case(name));
     let mut hosts = names().filter(|known| host(known));
     let exact = names().find(|known| known.eq_ignore_ascii_case(name));
-    exact.or_else(|| hosts.next().filter(|_| hosts.next().is_none())).ok_or_else(|| {
-        let near = base::nearest(name, names());
-        let hint = near.map(|near| format!(" (did you mean '{near}'?)")).unwrap_or_default();
-        format!("there is no node '{name}'{hint}")
+    exact.or_else(|| hosts.next().filter(|_| hosts.next().is_none())).ok_or_else(|| Error::UnknownNode {
+        name: name.into(),
+        near: base::nearest(name, names()).map(str::to_string),
     })
 }
 
-fn resource_named(cluster: &Cluster, name: &str) -> Result<RscIx, String> {
+fn resource_named(cluster: &Cluster, name: &str) -> Result<RscIx, Error> {
     cluster.find_rsc(name).ok_or_else(|| {
         let near = base::nearest(name, cluster.rscs.iter().map(|rsc| &*rsc.id));
-        let hint = near.map(|near| format!(" (did you mean '{near}'?)")).unwrap_or_default();
-        format!("there is no resource '{name}'{hint}")
+        Error::UnknownResource { id: name.into(), near: near.map(str::to_string) }
     })
 }
 
-/// The failed monitor of a resource where it runs, as `crm_simulate --op-inject` takes it.
-fn failure(cluster: &Cluster, name: &str) -> Result<String, String> {
+/// A failed monitor of the resource on its current node, in the syntax of `crm_simulate --op-inject`.
+fn failure(cluster: &Cluster, name: &str) -> Result<String, Error> {
     let rsc = resource_named(cluster, name)?;
     let mut parts = Vec::new();
     primitives(cluster, rsc, &mut parts);
     let active = parts.iter().find(|part| !cluster.rscs[**part].active_nodes.is_empty());
-    let Some(part) = active else { return Err(format!("{name} does not run, so it cannot fail")) };
+    let Some(part) = active else { return Err(Error::NotRunning { id: name.into() }) };
     let part = &cluster.rscs[*part];
     if cluster.rscs[rsc].variant == Variant::Group && parts.len() > 1 {
-        let members: Vec<&str> = parts.iter().map(|part| &*cluster.rscs[*part].id).collect();
-        return Err(format!("{name} is a group: say which of its members fails ({})", members.join(", ")));
+        let members = parts.iter().map(|part| cluster.rscs[*part].id.to_string()).collect();
+        return Err(Error::IsGroup { id: name.into(), members });
     }
     if !part.is(rf::MANAGED) {
-        return Err(format!(
-            "{name} is not managed, so the cluster would leave it as it is. Next: relevo why {name}"
-        ));
+        return Err(Error::Unmanaged { id: name.into() });
     }
     let operations = cluster.doc.element(part.xml).children_named("operations");
     let monitors = operations
@@ -248,11 +250,7 @@ fn failure(cluster: &Cluster, name: &str) -> Result<String, String> {
         .filter(|op| op.attr("name") == Some("monitor") && op.attr("enabled") != Some("false"));
     let interval = monitors.map(|op| interval_ms(op.attr("interval"))).find(|interval| *interval > 0);
     let Some(interval) = interval else {
-        return Err(format!(
-            "{name} has no monitor, so the cluster would not notice that it fails. Next: pcs resource op add {} monitor \
-             interval=10s",
-            part.xml_id
-        ));
+        return Err(Error::NoMonitor { id: name.into(), primitive: part.xml_id.to_string() });
     };
     let node = part.active_nodes.first().map(|node| cluster.node_name(*node)).unwrap_or_default();
     let id = part.history_id.as_ref().unwrap_or(&part.id);
@@ -279,10 +277,10 @@ fn places(cluster: &Cluster) -> Places {
     found
 }
 
-/// What is started again where it was.
+/// The nodes on which each resource is restarted.
 type Restarts = BTreeMap<String, BTreeSet<String>>;
 
-/// Takes down who is fenced and what is started again. False when there was nothing to do.
+/// Records the fenced nodes and restarted resources. Returns false if the transition is empty.
 fn note_actions(cluster: &Cluster, fenced: &mut Vec<String>, restarted: &mut Restarts) -> bool {
     let mut any = false;
     for record in crate::summary::summary(cluster) {

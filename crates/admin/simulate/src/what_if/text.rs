@@ -1,4 +1,4 @@
-//! What was foreseen, in sentences.
+//! The result of a simulation as text.
 
 use std::fmt;
 
@@ -13,7 +13,7 @@ pub fn list(names: &[impl AsRef<str>]) -> String {
     }
 }
 
-/// One change as a sentence without its end, such as `web moves from nodo1 to nodo2`.
+/// One sentence without a full stop, such as `web moves from nodo1 to nodo2`.
 impl fmt::Display for Change {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let (id, from, to) = (&self.resource, list(&self.from), list(&self.to));
@@ -32,28 +32,28 @@ impl fmt::Display for Change {
 
 /// The whole answer.
 pub(super) fn answer(commands: &[String], outlook: &Outlook) -> String {
-    let supposed = &outlook.supposed;
+    let scenario = &outlook.scenario;
     let mut conditions: Vec<String> = commands.iter().map(|command| format!("after \"{command}\"")).collect();
-    if !supposed.lost.is_empty() {
-        let verb = if supposed.lost.len() == 1 { "is" } else { "are" };
-        conditions.push(format!("when {} {verb} lost", list(&supposed.lost)));
+    if !scenario.lost.is_empty() {
+        let verb = if scenario.lost.len() == 1 { "is" } else { "are" };
+        conditions.push(format!("when {} {verb} lost", list(&scenario.lost)));
     }
-    if !supposed.failed.is_empty() {
-        let verb = if supposed.failed.len() == 1 { "fails" } else { "fail" };
-        conditions.push(format!("when {} {verb}", list(&supposed.failed)));
+    if !scenario.failed.is_empty() {
+        let verb = if scenario.failed.len() == 1 { "fails" } else { "fail" };
+        conditions.push(format!("when {} {verb}", list(&scenario.failed)));
     }
     let lines: String = lines(outlook).iter().map(|line| format!("  {line}\n")).collect();
     format!("What would happen {}:\n{lines}Nothing was changed.\n", conditions.join(", and "))
 }
 
-pub(super) fn lines(Outlook { supposed, found, protection, left_running }: &Outlook) -> Vec<String> {
+pub(super) fn lines(Outlook { scenario, found, protection, left_running }: &Outlook) -> Vec<String> {
     let mut out = Vec::new();
     let mut line = |text: String| out.push(text);
     if !found.away.is_empty() {
         let verb = if found.away.len() == 1 { "is" } else { "are" };
         line(format!("{} {verb} away already.", list(&found.away)));
     }
-    if !supposed.lost.is_empty() && !supposed.keeps_quorum {
+    if !scenario.lost.is_empty() && !scenario.keeps_quorum {
         line("The nodes that are left have no quorum.".to_string());
     }
     if !found.fenced.is_empty() {

@@ -1,53 +1,56 @@
-//! A copy of a cluster on which things are tried, one after the other. `relevo what-if` and the dry runs of pcs work on one.
+//! A copy of the cluster to which changes are applied one after another. `relevo what-if`, `pcs --dry-run` and the web UI's
+//! previews use it.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use cib_model::iso8601::Zone;
+use cib_model::nvset::{self, SetKind};
 use scheduler::{Cluster, Options, Variant, rf};
 use xml::Document;
 
 use super::{
-    Foreseen, Injections, Kind, Places, Restarts, Supposed, at_rest, change, foresee, places, play, text,
+    Error, Injections, Kind, LiveQuorum, Places, Prediction, Restarts, Scenario, at_rest, change,
+    keeps_quorum, node_named, places, play, predict, primitives, resource_named, text,
 };
 
 #[derive(Debug)]
 pub struct Trial {
-    /// The state in which the cluster comes to rest when nothing is tried.
+    /// The state in which the cluster settles without any change.
     before: Document,
     places_before: Places,
     state: Document,
     options: Options,
-    /// What has stopped on the way: the last state does not show it.
+    /// Resources that stopped along the way, which the final state does not show.
     interrupted: Restarts,
     fenced: Vec<String>,
     left_running: Vec<(String, String)>,
 }
 
-/// What came of a trial.
+/// The result of a trial.
 #[derive(Debug)]
 pub struct Outlook {
-    pub supposed: Supposed,
-    pub found: Foreseen,
-    /// What is wrong with the fencing, where that matters.
+    pub scenario: Scenario,
+    pub found: Prediction,
+    /// A fencing problem, if it is relevant.
     pub protection: Option<status::Protection>,
-    /// Resources that are not managed, with the nodes that leave without stopping them.
+    /// Unmanaged resources, with the nodes that leave without stopping them.
     pub left_running: Vec<(String, String)>,
 }
 
 impl Outlook {
-    /// All of it in sentences.
+    /// The result as sentences.
     pub fn lines(&self) -> Vec<String> {
         text::lines(self)
     }
 }
 
 impl Trial {
-    /// `now_s` is the time in seconds since 1970 UTC.
+    /// `now_s` is the Unix time.
     ///
     /// # Errors
-    /// Here and below: when the document is no CIB.
-    pub fn new(cib: Document, now_s: i64, zone: Zone) -> Result<Trial, String> {
+    /// If the document is not a CIB. The same applies to the other methods.
+    pub fn new(cib: Document, now_s: i64, zone: Zone) -> Result<Trial, Error> {
         let before = at_rest(cib, now_s, zone)?;
         let options = Options { now_s, zone, ..Options::default() };
         let places_before = places(&Cluster::unpack(&before, &options));
@@ -71,16 +74,16 @@ impl Trial {
         Cluster::unpack(&self.state, &self.options)
     }
 
-    /// Goes on with a changed CIB.
+    /// Continues with a changed CIB.
     pub fn replace(&mut self, cib: Document) {
         self.state = cib;
     }
 
-    /// Lets things happen, and the cluster do all that follows from them. Tells whether anything has stopped by that.
+    /// Injects the events and runs all resulting transitions. Returns whether any resource stopped.
     ///
     /// # Errors
-    /// Also when what is to happen names something that is not there.
-    pub fn settle(&mut self, injections: Injections) -> Result<bool, String> {
+    /// Also if an event names something that does not exist.
+    pub fn settle(&mut self, injections: Injections) -> Result<bool, Error> {
         let was = places(&self.cluster());
         let played = play(Arc::new(self.state.clone()), injections, self.options.now_s, self.options.zone)?;
         self.state = Arc::unwrap_or_clone(played.state);
@@ -99,19 +102,19 @@ impl Trial {
         Ok(has_stopped)
     }
 
-    /// Nodes hand over what they run, and then they go.
+    /// Shuts these nodes down cleanly: their resources move away first.
     ///
     /// # Errors
     /// As [`Trial::settle`].
-    pub fn leave(&mut self, nodes: Vec<String>, has_quorum: bool) -> Result<(), String> {
+    pub fn leave(&mut self, nodes: Vec<String>, has_quorum: bool) -> Result<(), Error> {
         let states = self.state.root_element().child("status").into_iter().flat_map(|all| all.children());
         let leaving = states.filter(|state| nodes.iter().any(|node| state.attr("uname") == Some(node)));
         for state in leaving.map(|state| state.id()).collect::<Vec<_>>() {
-            // They take it with them when they go.
+            // A transient attribute disappears when the node leaves.
             let own = self.state.child(state, "transient_attributes");
             let own = own.unwrap_or_else(|| self.state.append(state, "transient_attributes"));
-            let set = self.state.append_with(own, "instance_attributes", &[("id", "leaving")]);
-            self.state.append_with(set, "nvpair", &[("id", "leaves"), ("name", "standby"), ("value", "on")]);
+            let set = self.state.append_with(own, SetKind::Instance.element(), &[("id", "leaving")]);
+            nvset::append_pair(&mut self.state, set, "leaves", "standby", "on");
         }
         self.settle(Injections::default())?;
         let cluster = self.cluster();
@@ -125,11 +128,11 @@ impl Trial {
         self.settle(Injections { quorum, node_down: nodes, ..Injections::default() }).map(drop)
     }
 
-    /// Nodes join. Only their engines know their votes: where there is no quorum yet, each has one.
+    /// Brings these nodes up. Their votes are unknown, so each counts as one if there is no quorum yet.
     ///
     /// # Errors
     /// As [`Trial::settle`].
-    pub fn join(&mut self, nodes: Vec<String>) -> Result<(), String> {
+    pub fn join(&mut self, nodes: Vec<String>) -> Result<(), Error> {
         let cluster = self.cluster();
         let full = || cluster.nodes.iter().filter(|node| !node.is_remote);
         let there =
@@ -138,9 +141,9 @@ impl Trial {
         self.settle(Injections { quorum, node_up: nodes, ..Injections::default() }).map(drop)
     }
 
-    /// Takes away the failures of primitives on nodes, where `is_meant` says so of the two. What runs well is found running
-    /// again, all else stopped.
-    pub fn forgive(&mut self, is_meant: impl Fn(&str, &str) -> bool) {
+    /// Clears the failures of the (primitive, node) pairs that `is_meant` selects. Healthy resources are then found running,
+    /// and all others stopped.
+    pub fn clear_failures(&mut self, is_meant: impl Fn(&str, &str) -> bool) {
         let cluster = self.cluster();
         let sound =
             cluster.rscs.iter().filter(|rsc| rsc.variant == Variant::Primitive && !rsc.is(rf::FAILED));
@@ -165,18 +168,84 @@ impl Trial {
         forgotten.into_iter().for_each(|element| self.state.remove(element));
     }
 
-    /// Plays what is supposed on top of it all, and compares the end with the beginning.
+    /// Cleans up a resource together with its group or clone, or all resources.
     ///
     /// # Errors
-    /// Also when a node or a resource is not there.
-    pub fn finish(self, supposed: Supposed) -> Result<Outlook, String> {
-        scheduler::check_input(&self.state).map_err(|error| error.to_string())?;
+    /// If the resource does not exist.
+    pub fn clean_up(&mut self, id: Option<&str>) -> Result<(), Error> {
+        let cluster = self.cluster();
+        let mut parts = Vec::new();
+        if let Some(id) = id {
+            primitives(&cluster, cluster.top_of(resource_named(&cluster, id)?, false), &mut parts);
+        }
+        self.clear_failures(|own, _| {
+            id.is_none() || parts.iter().any(|part| *cluster.rscs[*part].xml_id == *own)
+        });
+        Ok(())
+    }
+
+    /// Continues with `moved`, which has a new move constraint, lets the resource move, and removes that constraint again.
+    /// The resource may then move back.
+    ///
+    /// # Errors
+    /// As [`Trial::settle`].
+    pub fn move_temporarily(&mut self, moved: Document) -> Result<(), Error> {
+        let constraints = |cib: &Document| -> Vec<_> {
+            let all = cib.root_element().path(&["configuration", "constraints"]).into_iter();
+            all.flat_map(|all| all.children()).map(|one| (one.id(), cib.node_to_text(one.id()))).collect()
+        };
+        let known: BTreeSet<String> = constraints(&self.state).into_iter().map(|(_, text)| text).collect();
+        self.state = moved;
+        self.settle(Injections::default())?;
+        for (id, text) in constraints(&self.state) {
+            if !known.contains(&text) {
+                self.state.remove(id);
+            }
+        }
+        Ok(())
+    }
+
+    /// Continues with `disabled`, in which the resource is disabled, as the first half of a restart.
+    ///
+    /// # Errors
+    /// Also if nothing stops.
+    pub fn stop_for_restart(&mut self, id: &str, disabled: Document) -> Result<(), Error> {
+        self.state = disabled;
+        self.settle(Injections::default())?
+            .then_some(())
+            .ok_or_else(|| Error::NotRestartable { id: id.into() })
+    }
+
+    /// Like [`Trial::finish`], but first resolves the names of the lost nodes and works out whether quorum is kept.
+    ///
+    /// # Errors
+    /// As [`Trial::finish`].
+    pub fn finish_with_loss(
+        self,
+        mut scenario: Scenario,
+        live: Option<LiveQuorum<'_>>,
+    ) -> Result<Outlook, Error> {
+        scheduler::check_input(&self.state)?;
+        let cluster = self.cluster();
+        for name in &mut scenario.lost {
+            *name = node_named(&cluster, name)?.to_string();
+        }
+        scenario.keeps_quorum = keeps_quorum(&cluster, &scenario.lost, live);
+        self.finish(scenario)
+    }
+
+    /// Simulates the given events last, and compares the final state with the initial one.
+    ///
+    /// # Errors
+    /// Also if a node or resource does not exist.
+    pub fn finish(self, scenario: Scenario) -> Result<Outlook, Error> {
+        scheduler::check_input(&self.state)?;
         let lacking = |cluster: &Cluster| status::protection(cluster).filter(|found| found.remedy.is_some());
         let was_lacking = lacking(&Cluster::unpack(&self.before, &self.options));
-        // What is wrong with the fencing matters when a node is lost, and when a command has made it wrong.
+        // A fencing problem is relevant if a node is lost, or if the change has introduced it.
         let protection = lacking(&self.cluster())
-            .filter(|lacks| !supposed.lost.is_empty() || was_lacking.as_ref() != Some(lacks));
-        let mut found = foresee(&self.before, self.state, &supposed, self.options.now_s, self.options.zone)?;
+            .filter(|lacks| !scenario.lost.is_empty() || was_lacking.as_ref() != Some(lacks));
+        let mut found = predict(&self.before, self.state, &scenario, self.options.now_s, self.options.zone)?;
         found.fenced.splice(0..0, self.fenced);
         for (resource, mut nodes) in self.interrupted {
             let told = || found.changes.iter().filter(|change| change.resource == resource);
@@ -195,6 +264,6 @@ impl Trial {
         }
         let is_left = |resource: &String| self.left_running.iter().any(|(left, _)| left == resource);
         found.changes.retain(|change| !(change.kind == Kind::Stop && is_left(&change.resource)));
-        Ok(Outlook { supposed, found, protection, left_running: self.left_running })
+        Ok(Outlook { scenario, found, protection, left_running: self.left_running })
     }
 }

@@ -1,4 +1,4 @@
-//! Causes in words.
+//! Turns the causes in the scheduler's score trail into reasons.
 
 use cib_model::rules;
 use cib_model::rules::RuleInput;
@@ -41,7 +41,8 @@ pub(super) fn is_built_in(cause: &str) -> bool {
     built_in(cause).is_some()
 }
 
-/// That members of a group follow each other explains nothing, nor that an instance finds the places of a clone taken.
+/// Whether a cause is worth showing. Implicit colocations are not, and neither is a node being taken by another clone
+/// instance.
 pub(super) fn explains(cause: &str) -> bool {
     !cause.starts_with('#') && !is_taken(cause)
 }
@@ -51,10 +52,10 @@ pub(super) fn is_taken(cause: &str) -> bool {
     matches!(built_in(cause), Some(ReasonKind::CloneMaxReached | ReasonKind::NoRoomForInstance))
 }
 
-/// What the agent said when it failed on the node of a step.
+/// The exit reason of the resource's last failure on the node of a step.
 fn exit_reason_of(cluster: &Cluster, step: &Trace, failure: Failure) -> Option<String> {
     let (id, node) = (&cluster.rscs[step.rsc].id, &cluster.nodes[step.node].name);
-    // What would be the same everywhere was tried on one node only.
+    // A fatal error bans all nodes, but occurred on only one.
     let is_anywhere = failure == Failure::Fatal;
     let mut failures = cluster.failed.iter().rev().filter(|failed| failed.rsc == *id);
     let failed = failures.find(|failed| is_anywhere || failed.node == *node)?;
@@ -79,7 +80,7 @@ pub(super) fn of_step(cluster: &Cluster, step: &Trace) -> Reason {
         };
         return Reason::new(cause, kind, remedy);
     }
-    // Several may share an id: members of a group, and those of a set.
+    // Colocations within a group or a resource set share an id.
     let alike = || cluster.colocations.iter().filter(|c| &*c.id == cause);
     if let Some(c) = alike().find(|c| c.dependent == step.rsc).or(alike().next()) {
         return of_colocation(cluster, c, step.rsc);
@@ -95,7 +96,7 @@ pub fn is_left_over(id: &str) -> bool {
     ["cli-prefer-", "cli-ban-", "cli-standby-"].iter().any(|prefix| id.starts_with(prefix))
 }
 
-/// Why a location applies to `rsc` on `node`. It goes by the id of its constraint or of its rule.
+/// Why a location constraint applies to `rsc` on `node`. `cause` is the id of the constraint or of its rule.
 pub(super) fn of_location(cluster: &Cluster, cause: &str, rsc: RscIx, node: NodeIx) -> Reason {
     let doc = &cluster.doc;
     let found = doc.root_element().child("configuration").and_then(|all| doc.find_id(all.id(), cause));
@@ -123,7 +124,7 @@ fn attribute_fact(cluster: &Cluster, node: NodeIx, name: &str, effect: FactEffec
     Fact { name: name.into(), value, node: cluster.node_name(node).to_string(), effect }
 }
 
-/// The node attributes because of which a rule holds on a node, and the one that gives its score.
+/// The node attributes that satisfy a rule on a node, and the one that gives its score.
 fn rule_facts(cluster: &Cluster, rule: NodeId, rsc: RscIx, node: NodeIx) -> Vec<Fact> {
     let input = RuleInput {
         node_attrs: Some(&cluster.nodes[node].attrs),

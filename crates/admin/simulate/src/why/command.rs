@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 
 use super::{Answer, Reason, explain, explain_all, ids, obstacle_now, text};
 use crate::Live;
-use crate::question::{self, Failure};
+use crate::query::{self, Failure};
 
 const HELP: &str = "\
 relevo why - why resources run where they run, or do not run
@@ -34,9 +34,9 @@ struct Args {
     help: bool,
 }
 
-/// Runs `relevo why` with these words; returns the exit status.
+/// Runs `relevo why` with these arguments and returns the exit status.
 pub fn main(words: Vec<OsString>, live: Live<'_>) -> i32 {
-    question::print("relevo why", parse(words).and_then(|args| run(&args, live)))
+    query::print("relevo why", parse(words).and_then(|args| run(&args, live)))
 }
 
 fn parse(words: Vec<OsString>) -> Result<Args, Failure> {
@@ -51,7 +51,7 @@ fn parse(words: Vec<OsString>) -> Result<Args, Failure> {
             }
             Arg::Long("output-as") => {
                 let format = parser.value().and_then(ValueExt::string).map_err(usage)?;
-                args.json = question::is_json(&format)?;
+                args.json = query::is_json(&format)?;
             }
             Arg::Value(word) if args.resource.is_none() => {
                 args.resource = Some(word.to_string_lossy().into_owned());
@@ -62,13 +62,13 @@ fn parse(words: Vec<OsString>) -> Result<Args, Failure> {
     Ok(args)
 }
 
-const UNLED: &str = "No node leads the cluster yet, so all count as offline, also those that were started. Next: pcs status\n";
+const NO_DC: &str = "No node leads the cluster yet, so all count as offline, also those that were started. Next: pcs status\n";
 
 fn run(args: &Args, live: Live<'_>) -> Result<String, Failure> {
     if args.help {
         return Ok(HELP.to_string());
     }
-    let cib = question::load(args.file.as_deref(), live)?;
+    let cib = query::load(args.file.as_deref(), live)?;
     let options = Options {
         now_s: sys::clock::now_s(),
         zone: Zone::Local(sys::clock::utc_offset_s),
@@ -77,8 +77,8 @@ fn run(args: &Args, live: Live<'_>) -> Result<String, Failure> {
         ..Options::default()
     };
     let decision = schedule(&cib, &options).map_err(|error| Failure(ExitCode::DATAERR, error.to_string()))?;
-    let is_unled = args.file.is_none() && cib.attr(cib.root(), "dc-uuid").is_none();
-    let note = if is_unled && decision.cluster.nodes.iter().all(|node| !node.online) { UNLED } else { "" };
+    let has_no_dc = args.file.is_none() && cib.attr(cib.root(), "dc-uuid").is_none();
+    let note = if has_no_dc && decision.cluster.nodes.iter().all(|node| !node.online) { NO_DC } else { "" };
     match &args.resource {
         Some(id) => {
             let answers = explain(&decision, id).ok_or_else(|| unknown(&decision, id))?;
@@ -128,7 +128,7 @@ fn short(decision: &Decision, answers: &[Answer]) -> String {
     out + &displaced(decision, None)
 }
 
-/// The lines of what is not where it is preferred: of all, or of what this resource belongs to.
+/// One line for each displaced resource, or only for the one that contains `id`.
 fn displaced(decision: &Decision, id: Option<&str>) -> String {
     let cluster = &decision.cluster;
     let top = id.and_then(|id| cluster.find_rsc(id)).map(|rsc| &cluster.rscs[cluster.top_of(rsc, true)].id);

@@ -1,4 +1,4 @@
-//! Resources that run, or are promoted, on other nodes than those that their location constraints prefer, and stay there.
+//! Finds resources that stay on, or stay promoted on, another node than their location constraints prefer.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -48,37 +48,37 @@ impl fmt::Display for Displaced {
     }
 }
 
-/// What the constraints give to each node.
-type Wishes = BTreeMap<NodeIx, i64>;
+/// The sum of the positive location scores for each node.
+type Preferences = BTreeMap<NodeIx, i64>;
 
-/// The same for running at all, and for the promoted role. What is wished for the first counts for the second too.
+/// The preferences for running and for the promoted role. The former also count towards the latter.
 #[derive(Default)]
 struct ByRole {
-    started: Wishes,
-    promoted: Wishes,
+    started: Preferences,
+    promoted: Preferences,
 }
 
-/// All of them, with one line each.
+/// All displaced resources.
 pub fn displaced(decision: &Decision) -> impl Iterator<Item = Displaced> {
     let cluster = &decision.cluster;
     let promotable = cluster.top.iter().filter(|top| cluster.rscs[**top].is(rf::PROMOTABLE));
     let mut all: BTreeMap<RscIx, ByRole> = promotable.map(|top| (*top, ByRole::default())).collect();
     for location in cluster.locations.iter().filter(|location| !causes::is_built_in(&location.id)) {
         for (node, slot) in location.nodes.iter().filter(|(_, slot)| slot.score > 0) {
-            let wishes = all.entry(cluster.top_of(location.rsc, true)).or_default();
-            *wishes.promoted.entry(*node).or_default() += i64::from(slot.score);
+            let preferences = all.entry(cluster.top_of(location.rsc, true)).or_default();
+            *preferences.promoted.entry(*node).or_default() += i64::from(slot.score);
             if location.role_filter != Role::Promoted {
-                *wishes.started.entry(*node).or_default() += i64::from(slot.score);
+                *preferences.started.entry(*node).or_default() += i64::from(slot.score);
             }
         }
     }
-    all.into_iter().filter_map(|(top, wishes)| one(cluster, top, &wishes))
+    all.into_iter().filter_map(|(top, preferences)| one(cluster, top, &preferences))
 }
 
-/// An instance of a clone, or all of anything else, and the node on which it runs and stays.
+/// A clone instance or an uncloned resource, and the node on which it runs and stays.
 pub(super) type Placed = (RscIx, NodeIx);
 
-/// Nothing while one of them is on its way.
+/// `None` while any instance is starting or moving.
 fn placed(cluster: &Cluster, top: RscIx) -> Option<Vec<Placed>> {
     let instances = match cluster.rscs[top].variant {
         Variant::Primitive | Variant::Group => vec![top],
@@ -98,16 +98,16 @@ fn placed(cluster: &Cluster, top: RscIx) -> Option<Vec<Placed>> {
     Some(found).filter(|found| !found.is_empty())
 }
 
-/// The node that is wished for most among those without it, and the one with it that is wished for least, if that is less.
-fn passed_over(wishes: &Wishes, having: &[Placed]) -> Option<(NodeIx, Placed)> {
-    let of = |node: &NodeIx| wishes.get(node).copied().unwrap_or(0);
-    let without = wishes.keys().filter(|node| having.iter().all(|(_, own)| own != *node));
+/// The most preferred node without the resource and the least preferred node with it, if the former has the higher score.
+fn passed_over(preferences: &Preferences, having: &[Placed]) -> Option<(NodeIx, Placed)> {
+    let of = |node: &NodeIx| preferences.get(node).copied().unwrap_or(0);
+    let without = preferences.keys().filter(|node| having.iter().all(|(_, own)| own != *node));
     let best = without.max_by_key(|node| of(node))?;
     let worst = having.iter().min_by_key(|(_, node)| of(node))?;
     (of(best) > of(&worst.1)).then_some((*best, *worst))
 }
 
-fn one(cluster: &Cluster, top: RscIx, wishes: &ByRole) -> Option<Displaced> {
+fn one(cluster: &Cluster, top: RscIx, preferences: &ByRole) -> Option<Displaced> {
     let running = placed(cluster, top)?;
     let name = |node: NodeIx| cluster.node_name(node).to_string();
     let names = |all: &[Placed]| all.iter().map(|(_, node)| name(*node)).collect();
@@ -123,27 +123,27 @@ fn one(cluster: &Cluster, top: RscIx, wishes: &ByRole) -> Option<Displaced> {
     let has_roles =
         cluster.rscs[top].is(rf::PROMOTABLE) && running.iter().filter(is_promoted(false)).eq(&promoted);
     let (displacement, why) = if has_roles && promoted.is_empty() {
-        let best = running.iter().rev().max_by_key(|(_, node)| wishes.promoted.get(node))?;
+        let best = running.iter().rev().max_by_key(|(_, node)| preferences.promoted.get(node))?;
         (Displacement::NotPromoted { best: name(best.1) }, promotion::cause(cluster, *best, None))
-    } else if let Some((best, here)) = passed_over(&wishes.promoted, &promoted).filter(|_| has_roles) {
+    } else if let Some((best, here)) = passed_over(&preferences.promoted, &promoted).filter(|_| has_roles) {
         let why = match running.iter().find(|(_, node)| *node == best) {
             Some(there) => promotion::cause(cluster, *there, Some(here)),
             None => not_running(best, here.1),
         };
         (Displacement::Promoted { nodes: names(&promoted), preferred: name(best) }, why)
     } else {
-        let (best, (_, here)) = passed_over(&wishes.started, &running)?;
+        let (best, (_, here)) = passed_over(&preferences.started, &running)?;
         (Displacement::Running { nodes: names(&running), preferred: name(best) }, not_running(best, here))
     };
     let resource = cluster.rscs[top].id.to_string();
-    let why = why.map(|reason| of_follower(cluster, top, &reason).unwrap_or(reason));
+    let why = why.map(|reason| of_dependent(cluster, top, &reason).unwrap_or(reason));
     let (reason, remedy) = why.map_or((ReasonKind::OtherScores, None), |why| (why.kind, why.remedy));
     let remedy = remedy.unwrap_or_else(|| Remedy::ExplainResource(resource.clone()));
     Some(Displaced { resource, displacement, reason, remedy })
 }
 
-/// Where a colocation holds the resource that another one goes with, the cause is whatever holds that other one.
-fn of_follower(cluster: &Cluster, top: RscIx, reason: &Reason) -> Option<Reason> {
+/// If a colocation holds its primary in place, the cause is whatever holds the dependent.
+fn of_dependent(cluster: &Cluster, top: RscIx, reason: &Reason) -> Option<Reason> {
     let alike = || cluster.colocations.iter().filter(|one| *one.id == *reason.cause && one.score > 0);
     if alike().any(|one| cluster.top_of(one.dependent, true) == top) {
         return None;
@@ -153,7 +153,7 @@ fn of_follower(cluster: &Cluster, top: RscIx, reason: &Reason) -> Option<Reason>
     Some(Reason::new(&reason.cause, kind, Some(Remedy::ExplainResource(follower.to_string()))))
 }
 
-/// What is wrong with the preferred node, or else what weighs most against it or for the other one.
+/// Why the preferred node is unusable, or else the largest score against it or for the current node.
 fn cause(answers: &[Answer], here: &str, best: &str) -> Option<Reason> {
     let places = || answers.iter().flat_map(|answer| &answer.nodes);
     if let Some(place) = places().find(|place| place.node == best && place.unusable.is_some()) {

@@ -1,6 +1,6 @@
 //! `relevo why`: why a resource runs where it runs, or does not run, and what would change that.
 //!
-//! The answer is read off the scheduler's own trail and actions; nothing is decided a second time.
+//! The answer is read from the scheduler's score trail and actions. No placement logic is duplicated here.
 
 mod causes;
 mod command;
@@ -9,6 +9,7 @@ mod promotion;
 pub mod reason;
 mod text;
 
+use cib_model::nvset::{self, SetKind};
 use scheduler::{Action, Cluster, Decision, NoQuorum, NodeIx, Role, RscIx, Variant, af, nf, rf, slot};
 
 pub use causes::is_left_over;
@@ -26,15 +27,15 @@ pub struct Answer {
     /// Nodes on which it is active now.
     pub active_on: Vec<String>,
     pub role: &'static str,
-    /// Where the scheduler wants it, and in which role.
+    /// The node and role that the scheduler has assigned.
     pub wanted_on: Option<String>,
     pub wanted_role: &'static str,
-    /// What holds for the resource as a whole.
+    /// Reasons that apply on all nodes.
     pub reasons: Vec<Reason>,
     pub nodes: Vec<Place>,
 }
 
-/// One node, as this resource sees it.
+/// One node, and the resource's scores on it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Place {
     pub node: String,
@@ -68,7 +69,7 @@ impl Place {
     }
 }
 
-/// Answers for a resource: one for each primitive in it. Nothing if there is no such resource.
+/// One answer for each primitive in the resource; `None` if it does not exist.
 pub fn explain(decision: &Decision, id: &str) -> Option<Vec<Answer>> {
     let cluster = &decision.cluster;
     let rsc = cluster.find_rsc(id)?;
@@ -87,8 +88,8 @@ pub fn explain_all(decision: &Decision) -> Vec<Answer> {
     primitives.into_iter().map(|rsc| answer(cluster, rsc)).collect()
 }
 
-/// What keeps a resource from running anywhere: what holds for all of it, or else what bans it from a node that others
-/// can use, or else what is wrong with the nodes.
+/// Why a resource cannot run anywhere: a reason that applies on all nodes, or else a ban from a usable node, or else the
+/// state of the nodes.
 pub fn obstacle(decision: &Decision, id: &str) -> Option<Reason> {
     let answer = idle(decision, id)?;
     let ban = ban(&answer);
@@ -100,7 +101,7 @@ pub fn obstacle(decision: &Decision, id: &str) -> Option<Reason> {
     answer.reasons.into_iter().next().or(ban).or(unusable)
 }
 
-/// What is wrong with the nodes when none can be used; the command is for the first of them.
+/// Why no node is usable. The remedy is that of the first node.
 fn unusable_all(places: &[Place]) -> Option<Reason> {
     let all: Vec<_> =
         places.iter().filter_map(|place| Some((place.node.clone(), place.condition()?))).collect();
@@ -112,12 +113,12 @@ fn unusable_all(places: &[Place]) -> Option<Reason> {
     })
 }
 
-/// The same for a cluster as it is now. Where a resource may run is for the user to say: if the node that is left to it is
-/// away, that is the reason, not the constraint.
+/// Like [`obstacle`], for the current state. If the constraints leave only an unusable node, that node is the reason: the
+/// constraints are the user's intent.
 pub fn obstacle_now(decision: &Decision, id: &str) -> Option<Reason> {
     let answer = idle(decision, id)?;
     let ban = ban(&answer).filter(|_| answer.reasons.is_empty());
-    // The instance of a clone that belongs on a node which cannot be used.
+    // A clone instance whose only free node is unusable.
     if ban.as_ref().is_some_and(|ban| causes::is_taken(&ban.cause))
         && let Some(place) = answer.nodes.iter().find(|place| place.unusable.is_some())
     {
@@ -141,7 +142,7 @@ fn idle(decision: &Decision, id: &str) -> Option<Answer> {
     explain(decision, id)?.into_iter().find(|answer| answer.wanted_on.is_none())
 }
 
-/// What bans a resource from a node that others can use.
+/// Why a resource is banned from a usable node.
 fn ban<'a>(answer: &'a Answer) -> Option<Reason> {
     let usable = answer.nodes.iter().filter(|place| place.unusable.is_none());
     let last_ban = |place: &'a Place, is_cause: fn(&str) -> bool| {
@@ -150,7 +151,7 @@ fn ban<'a>(answer: &'a Answer) -> Option<Reason> {
     // An instance of a clone finds the other nodes taken; what matters is why the remaining one is not available.
     let specific = usable.clone().filter_map(|place| last_ban(place, |cause| !causes::is_taken(cause)));
     let mut bans = specific.chain(usable.filter_map(|place| last_ban(place, |_| true)));
-    // Any score below zero keeps it off a node.
+    // Any negative score keeps it off a node.
     let shunned = answer
         .nodes
         .iter()
@@ -170,12 +171,12 @@ fn ban<'a>(answer: &'a Answer) -> Option<Reason> {
     Some(reason)
 }
 
-/// Whether a ban is a rule that somebody made to last.
+/// Whether a ban is a permanent constraint that a user configured.
 fn is_wanted(cluster: &Cluster, ban: &Reason) -> bool {
     !is_left_over(&ban.cause) && cluster.locations.iter().any(|location| *location.id == *ban.cause)
 }
 
-/// Ids that may be asked for.
+/// The ids of all resources.
 pub fn ids(decision: &Decision) -> Vec<String> {
     let cluster = &decision.cluster;
     cluster.rscs.iter().map(|r| r.id.to_string()).collect()
@@ -193,9 +194,10 @@ fn collect(cluster: &Cluster, rsc: RscIx, out: &mut Vec<RscIx>) {
     if r.variant == Variant::Primitive {
         out.push(rsc);
     }
-    // The scheduler makes up an instance for a node on which a clone was only looked for.
-    let is_made_up = |child: RscIx| cluster.rscs[child].is(rf::REMOVED) && !cluster.is_active(child, false);
-    for child in r.children.iter().filter(|child| !is_made_up(**child)) {
+    // The scheduler creates an instance for a node on which the clone was only probed.
+    let is_placeholder =
+        |child: RscIx| cluster.rscs[child].is(rf::REMOVED) && !cluster.is_active(child, false);
+    for child in r.children.iter().filter(|child| !is_placeholder(**child)) {
         collect(cluster, *child, out);
     }
 }
@@ -261,7 +263,7 @@ fn unusable(cluster: &Cluster, node: NodeIx) -> Option<Reason> {
     Some(Reason::new(cause, ReasonKind::Node(condition), remedy))
 }
 
-/// What holds for the resource as a whole, the weightiest first.
+/// The reasons that apply on all nodes, the most important first.
 fn reasons(cluster: &Cluster, rsc: RscIx) -> Vec<Reason> {
     let r = &cluster.rscs[rsc];
     let mut found = Vec::new();
@@ -293,12 +295,11 @@ fn reasons(cluster: &Cluster, rsc: RscIx) -> Vec<Reason> {
     found
 }
 
-/// Who has the setting that keeps a resource stopped: itself, or something around it.
+/// The id of the resource whose `target-role` disables this one: itself or an ancestor.
 fn disabled(cluster: &Cluster, rsc: RscIx) -> String {
     let doc = &cluster.doc;
     let is_set = |id: &xml::NodeId| {
-        let sets = doc.element(*id).children_named("meta_attributes");
-        sets.flat_map(|set| set.children_named("nvpair")).any(|pair| pair.attr("name") == Some("target-role"))
+        nvset::own_pairs(doc.element(*id), SetKind::Meta).any(|pair| pair.is_named("target-role"))
     };
     let around = std::iter::successors(Some(cluster.rscs[rsc].xml), |id| doc.parent(*id));
     let found = around.take_while(|id| doc.name(*id) != "resources").find(is_set);
@@ -315,7 +316,7 @@ fn unmanaged(cluster: &Cluster, rsc: RscIx) -> Reason {
     Reason::new("is-managed", ReasonKind::Unmanaged, Some(Remedy::ManageResource(id.to_string())))
 }
 
-/// The start (or promotion) that is wanted, if it is. One that cannot run stays marked as optional.
+/// The required start or promotion, if there is one. An unrunnable action stays marked as optional.
 fn wanted<'a>(cluster: &'a Cluster, rsc: RscIx, task: &str) -> Option<&'a Action> {
     let r = &cluster.rscs[rsc];
     let actions = r.actions.iter().map(|ix| &cluster.actions[*ix]);
@@ -327,7 +328,7 @@ pub(crate) fn startable(cluster: &Cluster, rsc: RscIx) -> bool {
     wanted(cluster, rsc, "start").is_none_or(|start| start.is(af::RUNNABLE))
 }
 
-/// Actions that are wanted but cannot run now.
+/// Required actions that are unrunnable.
 fn blocked_actions(cluster: &Cluster, rsc: RscIx) -> Vec<Reason> {
     let mut found = Vec::new();
     for task in ["start", "promote"] {

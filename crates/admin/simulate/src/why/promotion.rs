@@ -1,5 +1,5 @@
-//! Why an instance of a clone is not the promoted one. Most of what counts for that leaves no trail: the scheduler adds it up
-//! for the instance and not for a node.
+//! Why a clone instance is not promoted. Most promotion scores are not in the score trail, because the scheduler sums them
+//! per instance rather than per node.
 
 use scheduler::{Cluster, Role, at};
 
@@ -7,7 +7,7 @@ use super::displacement::Placed;
 use super::{Reason, ReasonKind, causes, collect, reasons};
 use status::Remedy;
 
-/// What forbids the promotion of an instance, or else what weighs most against it or for the promoted `rival`.
+/// What forbids the promotion of an instance, or else the largest score against it or for the promoted `rival`.
 pub(super) fn cause(cluster: &Cluster, own: Placed, rival: Option<Placed>) -> Option<Reason> {
     let mut members = Vec::new();
     collect(cluster, own.0, &mut members);
@@ -32,7 +32,7 @@ fn score(cluster: &Cluster, (instance, node): Placed) -> Option<i64> {
     members.iter().filter_map(of).reduce(|sum, score| sum + score)
 }
 
-/// How much the agent speaks against an instance. It knows which copy of the data is the newest.
+/// The weight of the agent's promotion scores against an instance. The agent knows which copy of the data is newest.
 fn of_agent(cluster: &Cluster, own: Placed, rival: Option<Placed>) -> (i64, Reason) {
     // Without a score the scheduler counts -1.
     let counted = |score: Option<i64>| score.unwrap_or(-1);
@@ -77,7 +77,7 @@ fn weights(cluster: &Cluster, (instance, node): Placed) -> Vec<(i64, Reason)> {
         };
         found.push((i64::from(weight), causes::of_colocation(cluster, colocation, clone)));
     }
-    // Tickets, constraints without a role, and what goes with the promoted instance and wants to be somewhere.
+    // Tickets, constraints without a role, and the preferences of resources colocated with the promoted instance.
     let steps = cluster.trail.iter().filter(|step| step.rsc == clone && step.node == node);
     for step in steps.filter(|step| &*step.cause != "promotion score" && causes::explains(&step.cause)) {
         let gain = i64::from(step.to.unwrap_or(0)) - i64::from(step.from.unwrap_or(0));

@@ -21,7 +21,7 @@ fn score(value: Option<i32>) -> String {
     }
 }
 
-/// The node that was lost with the resource, if that has to wait until it is fenced.
+/// The unclean node on which the resource was active, if it has to be fenced first.
 fn awaited(answer: &Answer) -> Option<&Place> {
     let [node] = answer.active_on.as_slice() else { return None };
     let is_unclean = |place: &&Place| place.condition() == Some(NodeCondition::Unclean);
@@ -80,7 +80,7 @@ pub(super) fn answer(answer: &Answer) -> String {
     out
 }
 
-/// Why the best of several nodes with the same score is the best.
+/// A note on how the scheduler breaks a tie, if there is one.
 fn tie(answer: &Answer) -> &'static str {
     let best = answer.nodes.iter().find(|place| place.chosen);
     let same = |place: &&Place| {
@@ -105,12 +105,12 @@ fn node(out: &mut String, place: &Place) {
     }
 }
 
-/// Commands that would take away what keeps the resource from running, or from running elsewhere.
+/// The remedies for whatever keeps the resource from running, or from running elsewhere.
 pub(super) fn fixes(answer: &Answer) -> Vec<Remedy> {
     let mut all: Vec<&Reason> = answer.reasons.iter().collect();
     for place in answer.nodes.iter().filter(|place| !place.chosen) {
         all.extend(&place.unusable);
-        // What goes together keeps itself off a node that cannot be used: that constraint is not the cause.
+        // Colocated resources ban each other from an unusable node, so there the colocation is not the cause.
         let is_own = |step: &&Step| {
             place.unusable.is_none()
                 || !matches!(
@@ -134,7 +134,7 @@ pub(super) fn fixes(answer: &Answer) -> Vec<Remedy> {
 mod tests {
     use super::*;
 
-    /// `web` was on n1, which is lost; `db`, which goes with it, keeps it off there.
+    /// `web` was on n1, which is unclean; the colocated `db` bans it from there.
     #[test]
     fn what_waits_for_a_fencing_says_so() {
         let colocation = Colocation {

@@ -3,7 +3,7 @@ use crate::fencing::FenceHistory;
 use scheduler::Options;
 use xml::Document;
 
-/// Two nodes; the second one is lost if it has no state.
+/// Two nodes. `status` supplies the state of the second.
 fn cluster(options: &str, resources: &str, rest: &str, status: &str) -> Cluster {
     let text = format!(
         "<cib crm_feature_set='3.16.1' have-quorum='1' dc-uuid='1'><configuration><crm_config>\
@@ -229,7 +229,7 @@ fn a_device_without_a_plug_of_the_nodes_name_is_not_for_it() {
             "n2 cannot be fenced: a has the plugs 1, 2, and none is called 7. Next: pcs stonith update a \
                  pcmk_host_map=\"n2:PLUG;n1:1\"",
         ),
-        // It was corrected since.
+        // The map has been corrected since the device was started.
         ("n1:1;n2:2", "no plug for n2 (7) among 1, 2", "each node can be fenced by a."),
     ] {
         let parameters = [("pcmk_host_map", map)];

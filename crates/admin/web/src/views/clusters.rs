@@ -5,7 +5,7 @@ use maud::{Markup, html};
 use crate::components::pill;
 use crate::language::say;
 use crate::phrases::Tone;
-use crate::{Language, Neighbour, Viewer, components};
+use crate::{Language, OtherCluster, Viewer, components};
 
 pub(crate) fn render(viewer: &Viewer) -> Markup {
     let l = viewer.language;
@@ -17,12 +17,12 @@ pub(crate) fn render(viewer: &Viewer) -> Markup {
                 "Todos los nodos de este clúster muestran la misma lista. A los otros se les pregunta cada pocos segundos cómo están.",
             ))
         }
-        div.columns { @for cluster in &*viewer.neighbours { (one(viewer, cluster)) } }
+        div.columns { @for cluster in &*viewer.other_clusters { (one(viewer, cluster)) } }
         @if viewer.rights.full { (add(l)) }
     }
 }
 
-fn one(viewer: &Viewer, cluster: &Neighbour) -> Markup {
+fn one(viewer: &Viewer, cluster: &OtherCluster) -> Markup {
     let l = viewer.language;
     let (all, down) = (cluster.services, cluster.down);
     html! {

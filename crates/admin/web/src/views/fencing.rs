@@ -1,9 +1,9 @@
 //! How the cluster is protected against running things twice.
 
 use maud::{Markup, html};
-use snapshot::{Event, Snapshot, What};
+use snapshot::{Event, EventKind, Snapshot};
 
-use crate::components::{act, act_named, link, places, remedy, state_of, story};
+use crate::components::{act, act_named, event_list, link, places, remedy, state_of};
 use crate::translate::Translate;
 use crate::{View, Viewer};
 
@@ -12,7 +12,7 @@ pub(super) fn render(snapshot: &Snapshot, view: &View, viewer: &Viewer) -> Marku
     let devices: Vec<_> =
         snapshot.primitives().into_iter().map(|(one, _)| one).filter(|one| one.is_fence_device).collect();
     let events: Vec<&Event> =
-        snapshot.events.iter().filter(|event| matches!(event.what, What::Fencing { .. })).collect();
+        snapshot.events.iter().filter(|event| matches!(event.what, EventKind::Fencing { .. })).collect();
     let is_off = snapshot.is_fencing_off;
     let (switch, value) = ("stonith-enabled", if is_off { "true" } else { "false" });
     html! {
@@ -60,6 +60,6 @@ pub(super) fn render(snapshot: &Snapshot, view: &View, viewer: &Viewer) -> Marku
             div.acts { (act(viewer, view, "level-add", &[])) }
         }
         p { (link(&View::Watchdogs, l.say("Nodes that end themselves: watchdogs (SBD)", "Nodos que se apagan solos: watchdogs (SBD)"))) }
-        section.panel { h2 { (l.say("History", "Historial")) } (story(viewer, &events)) }
+        section.panel { h2 { (l.say("History", "Historial")) } (event_list(viewer, &events)) }
     }
 }

@@ -4,7 +4,7 @@ use maud::{Markup, html};
 use snapshot::{Node, NodeKind, NodeState, Resource, Snapshot};
 
 use super::missing;
-use crate::components::{act, link, pairs, pill, state_of, story};
+use crate::components::{act, event_list, link, pairs, pill, state_of};
 use crate::phrases;
 use crate::{View, Viewer};
 
@@ -93,6 +93,6 @@ pub(super) fn one(snapshot: &Snapshot, name: &str, view: &View, viewer: &Viewer)
                 (pairs(l.say("Capacity", "Capacidad"), &node.utilization))
             }
         }
-        section.panel { h2 { (l.say("History", "Historial")) } (story(viewer, &events)) }
+        section.panel { h2 { (l.say("History", "Historial")) } (event_list(viewer, &events)) }
     }
 }

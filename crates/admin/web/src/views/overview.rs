@@ -3,7 +3,7 @@
 use maud::{Markup, html};
 use snapshot::{Node, NodeState, Resource, Snapshot};
 
-use crate::components::{act, act_named, link, pill, remedy, state_of, story, warning};
+use crate::components::{act, act_named, event_list, link, pill, remedy, state_of, warning};
 use crate::language::say;
 use crate::phrases::{self, Tone, resource_state};
 use crate::translate::Translate;
@@ -63,8 +63,8 @@ pub(super) fn render(snapshot: &Snapshot, view: &View, viewer: &Viewer) -> Marku
             }
             section.panel {
                 h2 { (l.say("Story", "Historia")) }
-                (story(viewer, &events))
-                @if snapshot.events.len() > EVENTS { p { (link(&View::Story, l.say("All of it", "Toda"))) } }
+                (event_list(viewer, &events))
+                @if snapshot.events.len() > EVENTS { p { (link(&View::Events, l.say("All of it", "Toda"))) } }
             }
         }
     }

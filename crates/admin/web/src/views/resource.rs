@@ -5,10 +5,10 @@ use std::sync::Arc;
 use maud::{Markup, html};
 use scheduler::{Options, schedule_shared};
 use simulate::why::{self, Answer};
-use snapshot::{Collection, Event, Resource, Snapshot, What};
+use snapshot::{Collection, Event, EventKind, Resource, Snapshot};
 
 use super::missing;
-use crate::components::{act, link, pairs, places, remedy, state_of, story, time};
+use crate::components::{act, event_list, link, pairs, places, remedy, state_of, time};
 use crate::phrases;
 use crate::translate::Translate;
 use crate::{Language, Running, View, Viewer};
@@ -118,7 +118,7 @@ pub(super) fn one(running: &Running, id: &str, view: &View, viewer: &Viewer) -> 
                 }
             }
         }
-        section.panel { h2 { (l.say("History", "Historial")) } (story(viewer, &events)) }
+        section.panel { h2 { (l.say("History", "Historial")) } (event_list(viewer, &events)) }
     }
 }
 
@@ -136,7 +136,8 @@ fn events<'a>(snapshot: &'a Snapshot, resource: &Resource) -> Vec<&'a Event> {
         let plain = name.split(':').next().unwrap_or_default();
         resource.id == plain || contains(resource, plain)
     };
-    let fits = |event: &&Event| matches!(&event.what, What::Operation { resource, .. } if is_own(resource));
+    let fits =
+        |event: &&Event| matches!(&event.what, EventKind::Operation { resource, .. } if is_own(resource));
     snapshot.events.iter().filter(fits).collect()
 }
 
@@ -145,7 +146,7 @@ fn since(viewer: &Viewer, resource: &Resource, events: &[&Event]) -> Markup {
     let is_start = |event: &&&Event| {
         event.node == place.node
             && event.failure.is_none()
-            && matches!(&event.what, What::Operation { operation, .. } if operation == "start" || operation == "migrate_from")
+            && matches!(&event.what, EventKind::Operation { operation, .. } if operation == "start" || operation == "migrate_from")
     };
     let l = viewer.language;
     html! {

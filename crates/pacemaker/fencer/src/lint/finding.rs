@@ -1,22 +1,22 @@
-//! A mistake, and the command that takes it away, in the words of the shell that somebody uses.
+//! A misconfiguration, and the command that fixes it in the syntax of pcs or crm.
 
 use crate::device::HOST_CHECKS;
 
-/// Command lines that have words of their own for the same thing.
+/// The command line in whose syntax a fix is shown.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Shell {
     Pcs,
     Crm,
 }
 
-/// What to do about a mistake.
+/// The next step for a finding.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Fix {
-    /// The value is as one types it, with quotes where it needs them.
+    /// `value` is quoted for the shell where necessary.
     Set { device: String, option: String, value: String },
-    /// The target is as `pcs stonith level` has it.
+    /// `target` is in the syntax of `pcs stonith level`.
     RemoveLevel { index: String, target: String },
-    /// To see what an agent knows.
+    /// Shows the agent's options and actions.
     Describe { agent: String },
 }
 
@@ -36,7 +36,7 @@ impl Fix {
             (Fix::RemoveLevel { index, target }, Shell::Pcs) => {
                 format!("pcs stonith level remove {index} target {target}")
             }
-            // It has all levels as one object.
+            // crm has a single object for all levels.
             (Fix::RemoveLevel { .. }, Shell::Crm) => "crm configure edit".into(),
             (Fix::Describe { agent }, Shell::Pcs) => format!("pcs stonith describe {agent} --full"),
             (Fix::Describe { agent }, Shell::Crm) => format!("crm ra info stonith:{agent}"),

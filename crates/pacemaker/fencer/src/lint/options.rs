@@ -1,6 +1,6 @@
-//! Mistakes in what fence devices and levels are for, and in the fencer's options: the node that is meant could not be fenced,
-//! and nobody would notice before it is lost.
+//! Checks the targets of fence devices and levels, and the `pcmk_*` options.
 
+use cib_model::nvset::{self, NvPair, SetKind};
 use xml::{Document, Element};
 
 use super::{Finding, Fix, LevelProblem, Problem, check_targets};
@@ -8,28 +8,28 @@ use crate::device::HOST_CHECKS;
 use crate::parameters::{host_map, host_pairs, hosts, seconds, with_semicolons};
 use crate::topology::Topology;
 
-/// What an agent says that it knows.
+/// The options and actions in an agent's metadata.
 #[derive(Debug, Clone, Default)]
 pub struct AgentWords {
     pub options: Vec<String>,
     pub actions: Vec<String>,
 }
 
-/// Mistakes that a change of the configuration brings. `nodes` gives the names of all that a configuration has; before the
-/// cluster's first start there are none to compare with. `agent` asks a fence agent.
+/// The findings that a configuration change introduces. `nodes` lists the nodes of a CIB, and is empty before the cluster's
+/// first start. `agent` fetches a fence agent's metadata.
 pub fn new_mistakes(
     before: &Document,
     after: &Document,
     nodes: impl Fn(&Document) -> Vec<String>,
     agent: impl Fn(&str) -> Option<AgentWords>,
 ) -> Vec<Finding> {
-    let old = mistakes(before, &nodes(before));
-    let new = mistakes(after, &nodes(after)).into_iter().filter(|mistake| !old.contains(mistake));
-    new.chain(strange_words(before, after, agent)).collect()
+    let old = findings(before, &nodes(before));
+    let new = findings(after, &nodes(after)).into_iter().filter(|finding| !old.contains(finding));
+    new.chain(unknown_agent_values(before, after, agent)).collect()
 }
 
-/// What is wrong with the options that the fencer reads, and with its levels.
-fn mistakes(cib: &Document, nodes: &[String]) -> Vec<Finding> {
+/// All findings that do not need an agent's metadata.
+fn findings(cib: &Document, nodes: &[String]) -> Vec<Finding> {
     let of_devices = devices(cib).flat_map(|device| of_device(device, nodes));
     check_targets(devices(cib)).into_iter().chain(of_devices).chain(of_levels(cib, nodes)).collect()
 }
@@ -40,20 +40,19 @@ fn devices(cib: &Document) -> impl Iterator<Item = Element<'_>> {
     all.filter(|element| element.name() == "primitive" && element.attr("class") == Some("stonith"))
 }
 
-fn options(device: Element<'_>) -> impl Iterator<Item = (&str, &str)> {
-    let sets = device.children_named("instance_attributes");
-    let pairs = sets.flat_map(|set| set.children_named("nvpair"));
-    let pairs = pairs.filter_map(|pair| Some((pair.attr("name")?, pair.attr("value")?)));
-    pairs.filter(|(_, value)| !value.is_empty())
+/// The parameters of a device that have a value.
+pub(super) fn options(device: Element<'_>) -> impl Iterator<Item = (&str, &str)> {
+    nvset::own_pairs(device, SetKind::Instance)
+        .filter_map(NvPair::entry)
+        .filter(|(_, value)| !value.is_empty())
 }
 
 fn nearest<'a>(word: &str, known: impl IntoIterator<Item = &'a str>) -> Option<String> {
     base::nearest(word, known).map(str::to_string)
 }
 
-/// Words for a device's agent that were not there before, and that it does not know: it would refuse them when a node is
-/// lost.
-fn strange_words(
+/// New option and action names that the device's agent does not know, and would reject during fencing.
+fn unknown_agent_values(
     before: &Document,
     after: &Document,
     agent: impl Fn(&str) -> Option<AgentWords>,
@@ -70,7 +69,7 @@ fn strange_words(
         let old = devices(before).find(|old| old.attr("id") == Some(id)).map(words).unwrap_or_default();
         let new: Vec<(&str, &str)> = words(device).into_iter().filter(|pair| !old.contains(pair)).collect();
         let kind = device.attr("type").unwrap_or_default();
-        // Only then is it worth to run the agent.
+        // Run the agent only if there is something to check.
         let Some(known) = (!new.is_empty()).then(|| agent(kind)).flatten() else { continue };
         for (name, value) in new {
             let is_option = name == "pcmk_host_argument";
@@ -90,7 +89,7 @@ fn strange_words(
     found
 }
 
-/// Levels for nobody, or of nothing: the node that is meant is fenced by any device, or by none.
+/// Finds levels that match no node or name no device. The intended node would be fenced by any device, or by none.
 fn of_levels(cib: &Document, nodes: &[String]) -> Vec<Finding> {
     let topology = cib.root_element().path(&["configuration", "fencing-topology"]);
     let levels = topology.into_iter().flat_map(|all| all.children_named("fencing-level"));
@@ -106,7 +105,7 @@ fn of_level(level: Element<'_>, nodes: &[String], devices: &[&str]) -> Vec<Findi
         // The attribute may be given to a node later.
         (None, None) => return Vec::new(),
     };
-    let mistake = |problem| Finding {
+    let finding = |problem| Finding {
         problem: Problem::Level { index: index.into(), target: whom.into(), problem },
         fix: Fix::RemoveLevel { index: index.into(), target: target.clone() },
     };
@@ -114,14 +113,14 @@ fn of_level(level: Element<'_>, nodes: &[String], devices: &[&str]) -> Vec<Findi
     let mut own = Topology::default();
     let is_read = own.add(level).is_ok();
     if level.attr("target").is_none() && !is_read {
-        found.push(mistake(LevelProblem::InvalidPattern));
+        found.push(finding(LevelProblem::InvalidPattern));
     } else if is_read && !nodes.is_empty() && nodes.iter().all(|node| own.of(node, |_, _| false).is_none()) {
-        found.push(mistake(LevelProblem::NoTarget { nodes: nodes.to_vec() }));
+        found.push(finding(LevelProblem::NoTarget { nodes: nodes.to_vec() }));
     }
     let named = level.attr("devices").unwrap_or_default().split(',').map(str::trim);
-    let is_strange = |name: &&str| !name.is_empty() && !devices.contains(name) && *name != crate::WATCHDOG;
-    found.extend(named.filter(is_strange).map(|name| {
-        mistake(LevelProblem::UnknownDevice {
+    let is_unknown = |name: &&str| !name.is_empty() && !devices.contains(name) && *name != crate::WATCHDOG;
+    found.extend(named.filter(is_unknown).map(|name| {
+        finding(LevelProblem::UnknownDevice {
             device: name.into(),
             near: nearest(name, devices.iter().copied()),
         })
@@ -149,7 +148,7 @@ fn of_device(device: Element<'_>, known: &[String]) -> Vec<Finding> {
         ("pcmk_host_list", listed),
         ("pcmk_delay_base", delayed),
     ] {
-        found.extend(strangers(id, option, value(option).unwrap_or_default(), &names, known));
+        found.extend(unknown_nodes(id, option, value(option).unwrap_or_default(), &names, known));
     }
     if let Some(check) = value("pcmk_host_check") {
         if !HOST_CHECKS.iter().any(|word| word.eq_ignore_ascii_case(check)) {
@@ -171,7 +170,7 @@ fn of_device(device: Element<'_>, known: &[String]) -> Vec<Finding> {
     found
 }
 
-/// Of a node with two plugs the last one counts; mostly another node is meant by one of them.
+/// If a node is mapped twice, the last port counts. Usually one entry was meant for another node.
 fn named_twice(id: &str, map: &str) -> Vec<Finding> {
     let mut seen: Vec<(String, String)> = Vec::new();
     let mut found = Vec::new();
@@ -193,13 +192,13 @@ fn named_twice(id: &str, map: &str) -> Vec<Finding> {
     found
 }
 
-/// Names in an option that no node has, each with the option as it was probably meant.
-fn strangers(id: &str, option: &str, value: &str, names: &[String], known: &[String]) -> Vec<Finding> {
+/// Names in an option that are not nodes, each with the probable correction.
+fn unknown_nodes(id: &str, option: &str, value: &str, names: &[String], known: &[String]) -> Vec<Finding> {
     let is_named = |node: &&String| names.iter().any(|name| name.eq_ignore_ascii_case(node));
-    // Who is named already was not meant by another name.
+    // A node that the option names already is not a candidate.
     let mut free: Vec<&String> = known.iter().filter(|node| !is_named(node)).collect();
-    let is_strange = |name: &&String| !known.iter().any(|node| node.eq_ignore_ascii_case(name));
-    let wrong = names.iter().filter(|_| !known.is_empty()).filter(is_strange);
+    let is_unknown = |name: &&String| !known.iter().any(|node| node.eq_ignore_ascii_case(name));
+    let wrong = names.iter().filter(|_| !known.is_empty()).filter(is_unknown);
     let wrong: Vec<(&String, Option<&str>)> = wrong
         .map(|name| {
             let meant = base::nearest(name, free.iter().map(|node| node.as_str()));
@@ -211,7 +210,7 @@ fn strangers(id: &str, option: &str, value: &str, names: &[String], known: &[Str
         true => (Vec::new(), format!("\"{}\"", renamed(option, value, &wrong))),
         false => (known.to_vec(), "…".to_string()),
     };
-    let mistake = |(name, meant): &(&String, Option<&str>)| {
+    let finding = |(name, meant): &(&String, Option<&str>)| {
         let [device, name] = [id, name].map(str::to_string);
         let (near, nodes) = (meant.map(str::to_string), nodes.clone());
         Finding {
@@ -219,10 +218,10 @@ fn strangers(id: &str, option: &str, value: &str, names: &[String], known: &[Str
             fix: Fix::set(id, option, &right),
         }
     };
-    wrong.iter().map(mistake).collect()
+    wrong.iter().map(finding).collect()
 }
 
-/// A list or a map with other names of nodes. The rest stays as it was written, plugs among it.
+/// A host list or map with these node names replaced. Everything else, including ports, is unchanged.
 fn renamed(option: &str, value: &str, names: &[(&String, Option<&str>)]) -> String {
     let is_mark = |c: char| ";,:= \t\n".contains(c);
     let (mut text, mut is_plug) = (String::new(), false);
@@ -231,14 +230,14 @@ fn renamed(option: &str, value: &str, names: &[(&String, Option<&str>)]) -> Stri
         let node = names.iter().find(|(wrong, _)| !is_plug && wrong.eq_ignore_ascii_case(name));
         text.push_str(node.and_then(|(_, node)| *node).unwrap_or(name));
         text.push_str(part.get(name.len()..).unwrap_or_default());
-        // Several plugs of one node have commas between them.
+        // The ports of one node are separated by commas.
         is_plug =
             option != "pcmk_host_list" && (part.ends_with([':', '=']) || is_plug && part.ends_with(','));
     }
     text
 }
 
-/// A time or a number that cannot be read: the default would count, and nobody would know.
+/// Finds an invalid duration or number, for which the fencer would silently use the default.
 fn number(id: &str, name: &str, value: &str) -> Option<Finding> {
     let own = name.strip_prefix("pcmk_")?;
     let is_time = |text: &str| seconds(text).is_some();
@@ -284,10 +283,10 @@ mod tests {
 
     fn texts(cib: &Document) -> Vec<String> {
         let nodes = ["nodo1.example.com", "nodo2.example.com"].map(str::to_string);
-        mistakes(cib, &nodes).iter().map(|mistake| mistake.told(Shell::Pcs)).collect()
+        findings(cib, &nodes).iter().map(|finding| finding.told(Shell::Pcs)).collect()
     }
 
-    fn said(options: &[(&str, &str)]) -> Vec<String> {
+    fn lines(options: &[(&str, &str)]) -> Vec<String> {
         texts(&cib(&device(options), ""))
     }
 
@@ -297,9 +296,9 @@ mod tests {
             ("pcmk_host_map", "nodo1.example.com:1;NODO2.example.com:2"),
             ("pcmk_host_list", "nodo1.example.com"),
         ];
-        assert_eq!(said(&fine), Vec::<String>::new());
+        assert_eq!(lines(&fine), Vec::<String>::new());
         assert_eq!(
-            said(&[("pcmk_host_map", "nodo1.exmaple.com:1 nodo2=nodo2"), ("pcmk_host_list", "nodo3")]),
+            lines(&[("pcmk_host_map", "nodo1.exmaple.com:1 nodo2=nodo2"), ("pcmk_host_list", "nodo3")]),
             [
                 "pcmk_host_map of 'f' names 'nodo1.exmaple.com', which is no node of this cluster (did you mean \
                  'nodo1.example.com'?); to correct it: pcs stonith update f pcmk_host_map=\"nodo1.example.com:1 \
@@ -310,19 +309,19 @@ mod tests {
                  'nodo2.example.com'; to correct it: pcs stonith update f pcmk_host_list=…",
             ]
         );
-        // Nobody is switched off in the place of another one.
-        let text = said(&[("pcmk_host_map", "nodo1.example.com:1;nodo9.example.com:2")]).join("");
+        // The correction must not give one node the port of another.
+        let text = lines(&[("pcmk_host_map", "nodo1.example.com:1;nodo9.example.com:2")]).join("");
         assert!(text.ends_with("pcmk_host_map=\"nodo1.example.com:1;nodo2.example.com:2\""), "{text}");
-        assert!(said(&[("pcmk_host_map", "nodo1.example.com")])[0].contains("is not NODE:PLUG"));
-        let text = said(&[("pcmk_host_map", "nodo1.example.com:1,nodo2.example.com:2")]).join("");
+        assert!(lines(&[("pcmk_host_map", "nodo1.example.com")])[0].contains("is not NODE:PLUG"));
+        let text = lines(&[("pcmk_host_map", "nodo1.example.com:1,nodo2.example.com:2")]).join("");
         assert!(text.ends_with("pcmk_host_map=\"nodo1.example.com:1;nodo2.example.com:2\""), "{text}");
     }
 
     #[test]
     fn plugs_and_delays_of_the_wrong_node() {
         let one = |options: &[(&str, &str)], words: &str| {
-            let said = said(options);
-            assert!(said.len() == 1 && said[0].contains(words), "{said:?}");
+            let lines = lines(options);
+            assert!(lines.len() == 1 && lines[0].contains(words), "{lines:?}");
         };
         one(
             &[("pcmk_host_map", "nodo1.example.com:1;nodo1.example.com:2")],
@@ -387,15 +386,20 @@ mod tests {
             let words = |words: &[&str]| words.iter().map(|word| word.to_string()).collect();
             Some(AgentWords { options: words(&["port"]), actions: words(&["reboot", "list"]) })
         };
-        let said: Vec<String> =
-            strange_words(&before, &after, agent).iter().map(|mistake| mistake.told(Shell::Pcs)).collect();
-        assert_eq!(said.len(), 2, "{said:?}");
+        let lines: Vec<String> = unknown_agent_values(&before, &after, agent)
+            .iter()
+            .map(|finding| finding.told(Shell::Pcs))
+            .collect();
+        assert_eq!(lines.len(), 2, "{lines:?}");
         assert!(
-            said[0].contains("'rebot', which is no action of fence_x (did you mean 'reboot'?)"),
-            "{said:?}"
+            lines[0].contains("'rebot', which is no action of fence_x (did you mean 'reboot'?)"),
+            "{lines:?}"
         );
-        assert!(said[1].contains("'prot', which is no option of fence_x (did you mean 'port'?)"), "{said:?}");
-        assert!(strange_words(&after, &after, agent).is_empty());
+        assert!(
+            lines[1].contains("'prot', which is no option of fence_x (did you mean 'port'?)"),
+            "{lines:?}"
+        );
+        assert!(unknown_agent_values(&after, &after, agent).is_empty());
     }
 
     #[test]
@@ -411,12 +415,12 @@ mod tests {
             ),
             ("pcmk_reboot_retries", "often", "3"),
         ] {
-            let text = said(&[(name, wrong)]).join("\n");
+            let text = lines(&[(name, wrong)]).join("\n");
             assert!(
                 text.starts_with(&format!("{name} of 'f'")) && text.contains("pcs stonith update f"),
                 "{text}"
             );
-            assert_eq!(said(&[(name, right)]), Vec::<String>::new());
+            assert_eq!(lines(&[(name, right)]), Vec::<String>::new());
         }
     }
 }

@@ -1,14 +1,14 @@
-//! Mistakes with which a fence device says "yes" and the wrong host is off, or none: they can be seen in the configuration,
-//! and are found at the first lost node otherwise, when it is too late.
+//! Finds configurations in which a fence device reports success although the wrong host, or none, is powered off.
 
 use std::collections::BTreeMap;
 
 use xml::Element;
 
+use super::options::options;
 use super::{Finding, Fix, Problem};
 use crate::parameters::{Parameters, harmless_word, host_pairs, hosts};
 
-/// Agents that talk to the mainboard of one host: whatever node they are asked for, it is that one that they switch off.
+/// Agents that control the management controller of one host. They power off that host whichever node is the target.
 const SINGLE_HOST_AGENTS: [&str; 20] = [
     "fence_alom",
     "fence_amt",
@@ -36,38 +36,34 @@ pub(crate) fn is_single_host_agent(agent: &str) -> bool {
     SINGLE_HOST_AGENTS.contains(&agent)
 }
 
-struct Known<'a> {
+struct Device<'a> {
     id: &'a str,
     agent: &'a str,
     parameters: Parameters,
-    /// Nodes and their plugs, in the order in which they are written.
+    /// The nodes and their ports, in the order written.
     map: Vec<(String, String)>,
-    /// Nodes that it is for, in small letters.
+    /// Its targets, in lower case.
     nodes: Vec<String>,
 }
 
-impl<'a> Known<'a> {
-    fn read(device: Element<'a>) -> Option<Known<'a>> {
-        let sets = device.children_named("instance_attributes");
-        let pairs = sets.flat_map(|set| set.children_named("nvpair"));
-        let parameters: Parameters = pairs
-            .filter_map(|pair| Some((pair.attr("name")?.into(), pair.attr("value")?.into())))
-            .filter(|(_, value): &(String, String)| !value.is_empty())
-            .collect();
+impl<'a> Device<'a> {
+    fn read(device: Element<'a>) -> Option<Device<'a>> {
+        let parameters: Parameters =
+            options(device).map(|(name, value)| (name.into(), value.into())).collect();
         let map = parameters.get("pcmk_host_map").map(|map| host_pairs(map).0).unwrap_or_default();
         let listed = parameters.get("pcmk_host_list").map(|list| hosts(list)).unwrap_or_default();
         let mut nodes: Vec<String> =
             map.iter().map(|(node, _)| node).chain(&listed).map(|node| node.to_ascii_lowercase()).collect();
         nodes.sort();
         nodes.dedup();
-        Some(Known { id: device.attr("id")?, agent: device.attr("type")?, parameters, map, nodes })
+        Some(Device { id: device.attr("id")?, agent: device.attr("type")?, parameters, map, nodes })
     }
 
     fn value(&self, names: &[&str]) -> Option<&str> {
         names.iter().find_map(|name| self.parameters.get(*name)).map(String::as_str)
     }
 
-    /// What tells the host that it switches off from others, if it is always the same one.
+    /// The parameters that identify the controlled host, if the device always controls the same one.
     fn host(&self) -> Option<[Option<&str>; 4]> {
         let takes_plugs = self.value(&["port_as_ip"]).is_some() || !self.map.is_empty();
         let address = self.value(&["ip", "ipaddr"]);
@@ -77,13 +73,13 @@ impl<'a> Known<'a> {
     }
 }
 
-/// All mistakes of this kind in the fence devices of a cluster, given as `<primitive>`.
+/// Checks these fence devices, given as `<primitive>` elements.
 pub fn check_targets<'a>(devices: impl Iterator<Item = Element<'a>>) -> Vec<Finding> {
-    let all: Vec<Known<'_>> = devices.filter_map(Known::read).collect();
+    let all: Vec<Device<'_>> = devices.filter_map(Device::read).collect();
     let mut found: Vec<Finding> = all.iter().flat_map(own).collect();
     for (place, device) in all.iter().enumerate() {
         let Some(host) = device.host() else { continue };
-        let is_other = |other: &&Known<'_>| {
+        let is_other = |other: &&Device<'_>| {
             other.host() == Some(host) && !other.nodes.is_empty() && other.nodes != device.nodes
         };
         let earlier = all.iter().take(place).find(is_other);
@@ -102,8 +98,8 @@ pub fn check_targets<'a>(devices: impl Iterator<Item = Element<'a>>) -> Vec<Find
     found
 }
 
-/// What is wrong with a device by itself.
-fn own(device: &Known<'_>) -> Vec<Finding> {
+/// The findings that concern a single device.
+fn own(device: &Device<'_>) -> Vec<Finding> {
     let (id, mut found) = (device.id, Vec::new());
     for action in ["off", "reboot"] {
         if let Some(word) = harmless_word(&device.parameters, action) {
@@ -165,7 +161,7 @@ mod tests {
             format!("<primitive id='{id}' type='{agent}'><instance_attributes id='{id}-i'>{pairs}</instance_attributes></primitive>")
         });
         let doc = xml::Document::parse(&format!("<r>{}</r>", primitives.collect::<String>())).unwrap();
-        check_targets(doc.root_element().children()).iter().map(|trap| trap.told(Shell::Pcs)).collect()
+        check_targets(doc.root_element().children()).iter().map(|finding| finding.told(Shell::Pcs)).collect()
     }
 
     #[test]
@@ -207,7 +203,7 @@ mod tests {
                 "ip=s pcmk_host_map=n1:1;n2:2 pcmk_reboot_action=off pcmk_monitor_action=metadata",
             )],
             &[("a", IPMI, "ip=i1 pcmk_host_list=n1"), ("b", IPMI, "ip=i2 pcmk_host_list=n2")],
-            // Two ways to the same host, simulated ones behind one address, and plugs that are addresses.
+            // Two paths to the same host, simulated controllers behind one address, and ports that are addresses.
             &[("a", IPMI, "ip=i1 pcmk_host_list=n1"), ("b", IPMI, "ip=i1 lanplus=1 pcmk_host_list=N1")],
             &[
                 ("a", IPMI, "ip=i1 ipport=1 pcmk_host_list=n1"),

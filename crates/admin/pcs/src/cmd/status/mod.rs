@@ -119,22 +119,22 @@ pub const COMMANDS: &[Command] = &[
     },
 ];
 
-/// Version of the document that programs read.
+/// The version of upstream's XML API that the output follows.
 const API: &str = "2.25";
 
-/// A display, described by what differs from the plain one.
+/// The default display options with these changes.
 fn shown(change: impl FnOnce(&mut Show)) -> Show {
     let mut show = Show::default();
     change(&mut show);
     show
 }
 
-/// State and configuration; from a file with `-f`.
+/// The CIB and Pacemaker's state; with `-f`, the CIB of that file.
 fn overview(context: &Context<'_>) -> Result<Overview, Error> {
     pacemaker_client::overview("pcs", &context.store.place())
 }
 
-/// What goes wrong when no state can be had.
+/// The error for a cluster whose state is unavailable.
 fn unavailable(error: &Error) -> Failure {
     match error {
         Error::NotConnected => Failure::error(
@@ -164,8 +164,8 @@ fn full(context: &mut Context<'_>, words: &[String]) -> Outcome {
     if !words.is_empty() {
         return Err(Failure::USAGE);
     }
-    // systemctl stops answering at a service that is not installed. So SBD comes last, and pacemaker_remote is asked
-    // about only where it is installed.
+    // systemctl stops at the first service that is not installed. So SBD comes last, and pacemaker_remote is included only
+    // if it is installed.
     let mut names = vec!["corosync", "pacemaker", "pacemaker_remote", "pcsd", "sbd"];
     names.retain(|name| *name == "sbd" || sys::service::has_unit(name));
     let daemons = context.store.is_live().then(|| ["is-active", "is-enabled"].map(|what| ask(what, &names)));
@@ -200,13 +200,13 @@ fn full(context: &mut Context<'_>, words: &[String]) -> Outcome {
         warnings.extend(notices.iter().map(ToString::to_string));
     }
     let items = status::sections(&mut cluster, &show, &sections, &Outside { fencing, ..Outside::default() });
-    // The list of bans has needed them already.
+    // The section of bans has unpacked them already.
     if !sections.bans {
         cluster.unpack_constraints();
     }
     warnings.extend(warnings::errors(&overview.cib, &cluster));
     if let Some(daemons) = &daemons {
-        // The services of the cluster stand first.
+        // Corosync and Pacemaker are the first two.
         let is_started = daemons.iter().take(2).all(|(_, is_enabled)| *is_enabled);
         warnings.extend(warnings::of_running_cluster(context, &overview.cib, is_started, &notices));
     }
@@ -238,7 +238,7 @@ fn full(context: &mut Context<'_>, words: &[String]) -> Outcome {
     Ok(())
 }
 
-/// A ticket with all that is recorded of it.
+/// A ticket with all of its attributes.
 fn ticket_line(cluster: &Cluster, ticket: &scheduler::Ticket) -> String {
     let detail = |name: &str, value: &str| match (name, value.parse()) {
         ("last-granted" | "expires", Ok(at_s)) => {
@@ -257,7 +257,7 @@ fn ticket_line(cluster: &Cluster, ticket: &scheduler::Ticket) -> String {
     format!("  {}\t{state}{}{details}", ticket.id, if ticket.standby { " [standby]" } else { "" })
 }
 
-/// Lines about these resources, or about all, without the title of the list, which is for longer displays.
+/// The lines for these resources, or for all, without the title of the list.
 fn resource_lines(overview: &Overview, ids: Vec<String>, node: Option<&str>, hide: bool) -> Vec<String> {
     let show = shown(|show| {
         show.inactive = !hide;
@@ -273,7 +273,7 @@ fn resource_lines(overview: &Overview, ids: Vec<String>, node: Option<&str>, hid
 }
 
 fn shown_resources(context: &mut Context<'_>, words: &[String], stonith: bool) -> Outcome {
-    // The first word that is no option names a resource.
+    // The first argument that is not an option names a resource.
     let at = words.iter().position(|word| !word.contains('='));
     let id = at.and_then(|at| words.get(at));
     let rest: Vec<&String> =
@@ -294,7 +294,7 @@ fn shown_resources(context: &mut Context<'_>, words: &[String], stonith: bool) -
     let hide = context.options.has("--hide-inactive");
     let wanted = id.map(|id| named(&overview, id)).transpose()?.unwrap_or_default();
     let mut lines = resource_lines(&overview, wanted, node, hide);
-    // Nothing of this kind is one thing, nothing at all another.
+    // Distinguish "none of this kind" from "no resources at all".
     let is_all_hidden = lines.is_empty() && (hide || node.is_some());
     lines.retain(|line| id.is_some() || line.contains("stonith:") == stonith);
     if !lines.is_empty() {
@@ -368,7 +368,8 @@ fn cluster(context: &mut Context<'_>, words: &[String]) -> Outcome {
     Ok(())
 }
 
-/// `PCSD Status:` with a line per node, after an empty one. A file has no daemons, and a remote node does not know them.
+/// An empty line, `PCSD Status:` and one line per node. Omitted for a CIB file, and on a remote node, which does not know
+/// the nodes.
 fn daemon_lines(context: &mut Context<'_>) -> Result<Vec<String>, Failure> {
     let Some(mut names) = members(context).ok().filter(|_| context.store.is_live()) else {
         return Ok(Vec::new());
@@ -460,9 +461,9 @@ fn by_state<'a>(nodes: impl Iterator<Item = &'a scheduler::Node>) -> Vec<String>
     titles.into_iter().zip(groups).map(line).collect()
 }
 
-/// Configured nodes by whether the engine has them in its ring.
+/// The configured nodes, by whether they are Corosync members.
 fn engine_nodes(context: &mut Context<'_>) -> Result<Vec<String>, Failure> {
-    // `--corosync_conf` stays allowed: it only tells which nodes there are.
+    // `--corosync_conf` is allowed because it only supplies the node list.
     if context.options.has("-f") {
         return Err(Failure::unsupported(&["-f"], None));
     }
@@ -518,7 +519,7 @@ fn show_quorum_tool(
     let output = admin::program::output(std::process::Command::new("corosync-quorumtool").arg(option))
         .map_err(|e| Failure::Error(failure(&format!("corosync-quorumtool: {e}"))))?;
     let text = String::from_utf8_lossy(&output.stdout).into_owned();
-    // The tool leaves with 2 when there is no quorum: that is an answer too.
+    // The tool exits with 2 if there is no quorum, which is a valid result.
     if !matches!(output.status.code(), Some(0 | 2)) {
         let why = String::from_utf8_lossy(&output.stderr).trim().to_string();
         return Err(Failure::Error(failure(&format!("{why}{}", text.trim()))));
@@ -550,7 +551,7 @@ fn as_xml(context: &mut Context<'_>, _: &[String]) -> Outcome {
     Ok(())
 }
 
-/// The state as `crm_mon` gives it to programs.
+/// The state in the XML format of `crm_mon`.
 pub(super) fn state_document(context: &Context<'_>) -> Result<xml::Document, Failure> {
     let overview = overview(context).map_err(|e| unavailable(&e))?;
     let mut doc = xml::Document::new("pacemaker-result");

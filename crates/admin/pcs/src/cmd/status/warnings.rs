@@ -1,4 +1,4 @@
-//! The warnings of `pcs status`: what an administrator should put right.
+//! The WARNINGS section of `pcs status`.
 
 use std::collections::BTreeSet;
 
@@ -7,6 +7,7 @@ use admin::report::quoted_list;
 use base::is_true;
 use cib_model::find;
 use cib_model::iso8601::Zone;
+use cib_model::nvset::{self, NvPair, SetKind};
 use pacemaker_client::LostChanges;
 use scheduler::{Cluster, Level};
 use simulate::why::ReasonKind;
@@ -18,10 +19,10 @@ use crate::cmd::qdevice::member;
 use crate::cmd::{constraint, property, quorum};
 use crate::context::Context;
 
-/// Fence agents that know no other method than `cycle`.
+/// Fence agents whose only method is `cycle`.
 const ALWAYS_CYCLING: &[&str] = &["fence_sbd", "fence_heuristics_ping"];
 
-/// What the configuration alone shows.
+/// The warnings that follow from the configuration alone.
 pub(super) fn of_configuration(cib: &Document, has_sbd: bool) -> Vec<String> {
     let mut found = of_devices(cib, has_sbd);
     let moved = constraint::moved_resources(cib);
@@ -48,12 +49,12 @@ fn of_devices(cib: &Document, has_sbd: bool) -> Vec<String> {
     if enabled && devices.is_empty() && !has_sbd {
         found.push("No stonith devices and stonith-enabled is not false".to_string());
     }
-    // Each set counts: a rule may choose another one on each node.
+    // Check all sets, because a rule may select a different one on each node.
     let with = |name: &str, is_bad: &dyn Fn(&str, &str) -> bool| {
         let is_so = |device: &&Element<'_>| {
-            let pairs = device.children_named("instance_attributes").flat_map(Element::children);
-            let mut values =
-                pairs.filter(|pair| pair.attr("name") == Some(name)).filter_map(|pair| pair.attr("value"));
+            let mut values = nvset::own_pairs(**device, SetKind::Instance)
+                .filter(|pair| pair.is_named(name))
+                .filter_map(NvPair::value);
             values.any(|value| is_bad(device.attr("type").unwrap_or_default(), value))
         };
         let ids: Vec<&str> = devices.iter().filter(is_so).filter_map(|device| device.attr("id")).collect();
@@ -74,9 +75,9 @@ fn of_devices(cib: &Document, has_sbd: bool) -> Vec<String> {
     found
 }
 
-/// What the cluster has found wrong while it read resources and constraints, each once.
+/// The scheduler's errors about resources and constraints, without duplicates.
 pub(super) fn errors(cib: &Document, cluster: &Cluster) -> Vec<String> {
-    // Access rules hide parts from some users, with the version. What is left of it cannot be judged.
+    // A CIB that ACLs have filtered has no version, and cannot be validated.
     if cib.root_element().attr("epoch").is_none() {
         return Vec::new();
     }
@@ -87,12 +88,13 @@ pub(super) fn errors(cib: &Document, cluster: &Cluster) -> Vec<String> {
     let mut seen = BTreeSet::new();
     let all =
         cluster.messages.iter().filter(|message| message.level == Level::Error).map(|message| &message.text);
-    // That fence devices are missing has a line of its own.
+    // Missing fence devices have a warning of their own.
     let others = all.filter(|text| !text.starts_with("Resource start-up disabled") && seen.insert(*text));
     others.map(|text| format!("error: {text}")).collect()
 }
 
-/// What only a running cluster shows, beyond what is `said` already. `is_started`: it starts with this node.
+/// The warnings about a running cluster that `notices` do not cover. `is_started` tells whether the cluster starts at boot
+/// on this node.
 pub(super) fn of_running_cluster(
     context: &mut Context<'_>,
     cib: &Document,
@@ -106,8 +108,7 @@ pub(super) fn of_running_cluster(
     found
 }
 
-/// Why resources that should run do not, with the command that would change it, those with one cause together; then what
-/// will go wrong when the next node fails.
+/// Why resources are stopped, grouped by cause, each with a remedy; then the risks of the next node failure.
 fn advice(
     cib: &Document,
     votes: Option<snapshot::Votes>,
@@ -166,7 +167,7 @@ fn lost_changes(lost: &LostChanges) -> String {
     )
 }
 
-/// A quorum device that does not vote for this node is missed when the next node is.
+/// Warns if the quorum device does not vote for this node, which would cost quorum at the next node failure.
 fn silent_device(context: &Context<'_>) -> Option<String> {
     let conf = quorum::read(context).ok()?;
     member::device(&conf)?;

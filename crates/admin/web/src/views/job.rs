@@ -8,33 +8,33 @@ use crate::{View, Viewer};
 
 pub(crate) fn render(id: &str, viewer: &Viewer) -> Markup {
     let l = viewer.language;
-    let Some(work) = viewer.works.iter().find(|work| work.id == id) else {
+    let Some(job) = viewer.jobs.iter().find(|job| job.id == id) else {
         return html! {
             h1 { (l.say("Nothing of this kind is under way", "No hay nada así en curso")) }
-            p { (link(&View::Story, l.say("What happened last", "Lo último que pasó"))) }
+            p { (link(&View::Events, l.say("What happened last", "Lo último que pasó"))) }
         };
     };
-    let address = View::Work(work.id.clone()).address();
+    let address = View::Job(job.id.clone()).address();
     html! {
         div.title {
-            h1 { (work.title(l)) }
-            @if !work.has_ended { (pill(Tone::Busy, &format!("{} {}", l.say("under way", "en curso"), work.since(l, viewer.now_s)))) }
+            h1 { (job.title(l)) }
+            @if !job.has_ended { (pill(Tone::Busy, &format!("{} {}", l.say("under way", "en curso"), job.since(l, viewer.now_s)))) }
         }
-        p { code { (work.command) } }
+        p { code { (job.command) } }
         section.panel {
             // Only what is new is read out: a node at a time.
             ul.rows aria-live="polite" aria-atomic="false" aria-label=(l.say("How far it is", "Cómo va")) {
-                @for step in work.steps() {
+                @for step in job.steps() {
                     @let (tone, text) = step.state(l);
                     li { strong { (step.name) } (pill(tone, &text)) }
                 }
-                @if work.steps().next().is_none() { li { (work.lines().last().map_or(l.say("It has begun.", "Ha empezado."), String::as_str)) } }
+                @if job.steps().next().is_none() { li { (job.lines().last().map_or(l.say("It has begun.", "Ha empezado."), String::as_str)) } }
             }
-            @if !work.lines().is_empty() {
-                details { summary { (l.say("What it says", "Qué dice")) } pre { (work.lines().join("\n")) } }
+            @if !job.lines().is_empty() {
+                details { summary { (l.say("What it says", "Qué dice")) } pre { (job.lines().join("\n")) } }
             }
         }
-        @if work.has_ended {
+        @if job.has_ended {
             // The script goes there by itself.
             p { a.a.p data-go="" href=(address) { (l.say("See what came of it", "Ver el resultado")) } }
         } @else {
@@ -51,12 +51,12 @@ pub(crate) fn render(id: &str, viewer: &Viewer) -> Markup {
 pub(crate) fn notices(viewer: &Viewer) -> Markup {
     let l = viewer.language;
     html! {
-        @for work in &*viewer.works {
-            @let (tone, text) = if work.has_ended { ("quiet", l.say("Ended", "Terminado")) } else { ("busy", l.say("Under way", "En curso")) };
+        @for job in &*viewer.jobs {
+            @let (tone, text) = if job.has_ended { ("quiet", l.say("Ended", "Terminado")) } else { ("busy", l.say("Under way", "En curso")) };
             div class={ "notice " (tone) } {
-                p { strong { (text) ": " } (work.title(l)) }
-                a.a href=(View::Work(work.id.clone()).address()) {
-                    (if work.has_ended { l.say("See what came of it", "Ver el resultado") } else { l.say("See how far it is", "Ver cómo va") })
+                p { strong { (text) ": " } (job.title(l)) }
+                a.a href=(View::Job(job.id.clone()).address()) {
+                    (if job.has_ended { l.say("See what came of it", "Ver el resultado") } else { l.say("See how far it is", "Ver cómo va") })
                 }
             }
         }

@@ -1,5 +1,4 @@
-//! What the commands that ask the scheduler share: the CIB that they ask about, the format of the answer, and how they
-//! fail.
+//! Input, output format and error handling that `relevo why`, `what-if` and `failover-time` share.
 
 use std::io::Write;
 use std::path::Path;

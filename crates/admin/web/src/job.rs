@@ -11,7 +11,7 @@ const LINES_MAX: usize = 1_000;
 const LINE_MAX: usize = 400;
 
 #[derive(Debug, Clone)]
-pub struct Work {
+pub struct Job {
     pub id: String,
     pub action: &'static Action,
     /// What it is done to; empty for the whole cluster.
@@ -77,7 +77,7 @@ impl Step {
     }
 }
 
-impl Work {
+impl Job {
     /// `expected`: nodes to which it is done; `others`: nodes that may have to do with it.
     pub fn new(
         id: String,
@@ -87,7 +87,7 @@ impl Work {
         begun_s: i64,
         expected: &[String],
         others: &[String],
-    ) -> Work {
+    ) -> Job {
         let mut nodes: Vec<Step> = Vec::new();
         for (name, is_expected) in
             expected.iter().map(|name| (name, true)).chain(others.iter().map(|name| (name, false)))
@@ -96,7 +96,7 @@ impl Work {
                 nodes.push(Step { name: name.clone(), text: String::new(), is_expected });
             }
         }
-        Work {
+        Job {
             id,
             action,
             about: about.to_string(),
@@ -163,8 +163,8 @@ mod tests {
         all.iter().map(|name| name.to_string()).collect()
     }
 
-    fn states(work: &Work, l: Language) -> Vec<(String, Tone, String)> {
-        work.steps()
+    fn states(job: &Job, l: Language) -> Vec<(String, Tone, String)> {
+        job.steps()
             .map(|step| {
                 let (tone, text) = step.state(l);
                 (step.name.clone(), tone, text)
@@ -175,31 +175,31 @@ mod tests {
     #[test]
     fn each_node_is_as_far_as_its_last_line_says() {
         let action = find("start-all").unwrap();
-        let mut work = Work::new("1".into(), action, "", "x", 0, &names(&["a", "b"]), &names(&["a", "c"]));
-        assert_eq!(states(&work, Language::English).len(), 2, "who has nothing to do with it is not there");
+        let mut job = Job::new("1".into(), action, "", "x", 0, &names(&["a", "b"]), &names(&["a", "c"]));
+        assert_eq!(states(&job, Language::English).len(), 2, "who has nothing to do with it is not there");
         for line in ["a: Starting Cluster...", "Waiting for node(s) to start...", "a: Started", "z: nobody"] {
-            work.hear(line);
+            job.hear(line);
         }
-        work.hear("Error: b: Unable to connect to b (No route to host)");
-        work.hear("c: Corosync configuration reloaded");
-        let told = states(&work, Language::Spanish);
-        assert_eq!(told[0], ("a".into(), Tone::Good, "en marcha".into()));
-        assert_eq!(told[1], ("b".into(), Tone::Bad, "Unable to connect to b (No route to host)".into()));
-        assert_eq!(told[2].0, "c");
-        assert_eq!(work.lines().len(), 6);
-        work.hear("Starting cluster on hosts: 'b', 'c'...");
-        let told = states(&work, Language::English);
-        assert_eq!([&told[0].2, &told[1].2], ["runs", "starts"]);
+        job.hear("Error: b: Unable to connect to b (No route to host)");
+        job.hear("c: Corosync configuration reloaded");
+        let flash = states(&job, Language::Spanish);
+        assert_eq!(flash[0], ("a".into(), Tone::Good, "en marcha".into()));
+        assert_eq!(flash[1], ("b".into(), Tone::Bad, "Unable to connect to b (No route to host)".into()));
+        assert_eq!(flash[2].0, "c");
+        assert_eq!(job.lines().len(), 6);
+        job.hear("Starting cluster on hosts: 'b', 'c'...");
+        let flash = states(&job, Language::English);
+        assert_eq!([&flash[0].2, &flash[1].2], ["runs", "starts"]);
     }
 
     #[test]
     fn what_a_command_says_without_end_is_not_kept() {
-        let mut work = Work::new("1".into(), find("destroy").unwrap(), "", "x", 0, &names(&["é"]), &[]);
+        let mut job = Job::new("1".into(), find("destroy").unwrap(), "", "x", 0, &names(&["é"]), &[]);
         for _ in 0..LINES_MAX + 5 {
-            work.hear(&format!("é: {}", "é".repeat(LINE_MAX * 2)));
+            job.hear(&format!("é: {}", "é".repeat(LINE_MAX * 2)));
         }
-        assert_eq!(work.lines().len(), LINES_MAX);
-        assert!(work.lines().iter().all(|line| line.chars().count() <= LINE_MAX));
-        assert_eq!(states(&work, Language::English)[0].1, Tone::Busy);
+        assert_eq!(job.lines().len(), LINES_MAX);
+        assert!(job.lines().iter().all(|line| line.chars().count() <= LINE_MAX));
+        assert_eq!(states(&job, Language::English)[0].1, Tone::Busy);
     }
 }

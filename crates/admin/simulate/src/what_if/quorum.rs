@@ -1,0 +1,35 @@
+//! Whether the remaining nodes keep quorum when others are lost.
+
+use std::time::Duration;
+
+use scheduler::Cluster;
+
+/// Whether quorum is kept when the nodes with these ids are lost; `None` if Corosync does not answer.
+pub type LiveQuorum<'a> = &'a dyn Fn(&[u32]) -> Option<bool>;
+
+/// The [`LiveQuorum`] of the local Corosync.
+pub fn live_quorum(lost: &[u32]) -> Option<bool> {
+    let mut votes = corosync_client::VoteQuorum::open().ok()?;
+    votes.set_retry(Duration::ZERO);
+    let here = votes.info(0).ok()?;
+    let mut left = here.total_votes;
+    for node in lost {
+        let node = votes.info(*node).ok()?;
+        let is_member = node.state == corosync_client::NodeState::Member;
+        left = left.saturating_sub(if is_member { node.votes } else { 0 });
+    }
+    Some(left >= here.quorum)
+}
+
+/// Asks Corosync if possible. Otherwise, as for a CIB file, each node counts as one vote.
+pub fn keeps_quorum(cluster: &Cluster, lost: &[String], live: Option<LiveQuorum<'_>>) -> bool {
+    let members = || cluster.nodes.iter().filter(|node| !node.is_remote);
+    let is_lost = |name: &str| lost.iter().any(|lost| lost.eq_ignore_ascii_case(name));
+    let ids: Vec<u32> =
+        members().filter(|node| is_lost(&node.name)).filter_map(|node| node.id.parse().ok()).collect();
+    live.and_then(|live| live(&ids)).unwrap_or_else(|| {
+        let (all, left) =
+            (members().count(), members().filter(|node| node.online && !is_lost(&node.name)).count());
+        left * 2 > all || (all == 2 && left == 1)
+    })
+}
