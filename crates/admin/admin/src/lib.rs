@@ -35,6 +35,7 @@ pub mod quorum;
 pub mod remote;
 pub mod remote_node;
 pub mod report;
+pub mod resource;
 pub mod rule;
 pub mod sbd;
 pub mod service;

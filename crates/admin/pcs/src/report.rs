@@ -169,7 +169,8 @@ impl Sink for Kept {
 pub fn report_text(report: &Report) -> String {
     match report.open_flag() {
         None => report.to_string(),
-        Some(ForceFlag::Force) => format!("{report}, use --force to override"),
+        Some(ForceFlag::Force) => crate::cmd::resource::force_before_details(report)
+            .unwrap_or_else(|| format!("{report}, use --force to override")),
         Some(ForceFlag::SkipOffline) => format!("{report}, use --skip-offline to override"),
         Some(ForceFlag::Confirm) => format!("{report}, use --yes to override"),
     }

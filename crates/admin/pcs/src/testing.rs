@@ -42,6 +42,14 @@ pub(crate) fn run_on(store: &mut dyn Store, paths: Paths, line: &str) -> (Outcom
     (outcome, sink.0)
 }
 
+/// The texts of a failure's reports; for other failures, their debug form.
+pub(crate) fn failure_text(failure: &Failure) -> String {
+    match failure {
+        Failure::Issues(reports) => reports.iter().map(|report| format!("{report}\n")).collect(),
+        other => format!("{other:?}"),
+    }
+}
+
 struct Shared(Document);
 
 impl Store for Shared {

@@ -4,8 +4,7 @@ use std::collections::HashMap;
 
 use xml::{Document, Element, NodeId};
 
-/// Elements that are resources.
-const RESOURCE_NAMES: &[&str] = &["primitive", "group", "clone", "master", "bundle"];
+use crate::resource::{AgentName, Kind};
 
 /// The first child of this name, made when missing.
 pub fn child_or_new(doc: &mut Document, parent: NodeId, name: &str) -> NodeId {
@@ -33,7 +32,7 @@ pub fn constraints(doc: &mut Document) -> NodeId {
 }
 
 pub fn is_resource(name: &str) -> bool {
-    RESOURCE_NAMES.contains(&name)
+    Kind::of(name).is_some()
 }
 
 /// All resources at every depth, in document order.
@@ -108,12 +107,7 @@ pub fn wrapper(doc: &Document, node: NodeId) -> Option<NodeId> {
 
 /// `ocf:heartbeat:IPaddr2`, `systemd:httpd`.
 pub fn agent_name(element: Element<'_>) -> String {
-    let class = element.attr("class").unwrap_or_default();
-    let kind = element.attr("type").unwrap_or_default();
-    match element.attr("provider") {
-        Some(provider) => format!("{class}:{provider}:{kind}"),
-        None => format!("{class}:{kind}"),
-    }
+    AgentName::of(element).to_string()
 }
 
 /// Fence devices.

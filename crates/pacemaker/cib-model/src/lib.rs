@@ -11,6 +11,7 @@ pub mod nodes;
 pub mod nvset;
 mod pairs;
 pub mod removal;
+pub mod resource;
 pub mod role;
 pub mod rules;
 pub mod state;

@@ -2,7 +2,7 @@
 
 use xml::{Document, Element};
 
-use super::AgentName;
+use super::{AgentError, AgentName};
 
 /// What an agent says about itself.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -61,11 +61,11 @@ impl Metadata {
     ///
     /// # Errors
     /// A short cause when the text is no metadata.
-    pub fn parse(name: &AgentName, text: &str) -> Result<Metadata, String> {
-        let doc = Document::parse(text).map_err(|error| error.to_string())?;
+    pub fn parse(name: &AgentName, text: &str) -> Result<Metadata, AgentError> {
+        let doc = Document::parse(text).map_err(|error| AgentError::NotXml(error.to_string()))?;
         let root = doc.root_element();
         if root.name() != "resource-agent" {
-            return Err("No data available".into());
+            return Err(AgentError::NotMetadata);
         }
         let ocf_1_1 = root.child("version").is_some_and(|v| v.text().trim() == "1.1");
         let mut parameters: Vec<Parameter> = root
@@ -173,6 +173,10 @@ impl Metadata {
             parameters: Vec::new(),
             actions,
         }
+    }
+
+    pub fn has_action(&self, name: &str) -> bool {
+        self.actions.iter().any(|action| action.name == name)
     }
 
     pub fn parameter(&self, name: &str) -> Option<&Parameter> {

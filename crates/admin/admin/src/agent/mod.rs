@@ -10,82 +10,69 @@ use std::process::Command;
 
 use agents::installed::{self, Installed};
 use base::nearest;
+pub use cib_model::resource::AgentName;
 pub use metadata::{Action, Metadata, OLD_FENCE_PARAMETERS, Parameter};
-use process::Heard;
-pub use validate::{check_operation, default_interval, instance_attributes, operations};
+use process::Capture;
+pub use process::Verdict;
+pub use validate::{
+    ValidationReport, add_default_operations, check_operation, check_operations, default_interval,
+    instance_attributes,
+};
 
-use crate::AgentDirs;
+use crate::{AgentDirs, Env, Report, reports};
 
-impl AgentName {
-    /// The agent of a resource.
-    pub fn of(resource: xml::Element<'_>) -> AgentName {
-        AgentName {
-            class: resource.attr("class").unwrap_or_default().into(),
-            provider: resource.attr("provider").map(str::to_string),
-            kind: resource.attr("type").unwrap_or_default().into(),
-        }
+reports! {
+    pub enum AgentReport {
+        InvalidName { name: String } = InvalidResourceAgentName(
+            "Invalid resource agent name '{name}'. Use standard:provider:type when standard is 'ocf' or standard:type \
+             otherwise. List of standards and providers can be obtained by using commands 'pcs resource standards' and \
+             'pcs resource providers'."
+        ),
+        InvalidFenceAgentName { name: String } = InvalidStonithAgentName(
+            "Invalid stonith agent name '{name}'. Agent name cannot contain the ':' character, do not use the 'stonith:' \
+             prefix. List of agents can be obtained by using command 'pcs stonith list'."
+        ),
+        NotFound { agent: String } = AgentNameGuessFoundNone("Unable to find agent '{agent}', try specifying its full name"),
+        Ambiguous { agent: String, possible_agents: Vec<String> } = AgentNameGuessFoundMoreThanOne(
+            "Multiple agents match '{agent}', please specify full name: {}",
+            either(possible_agents)
+        ),
+        Guessed { entered_name: String, guessed_name: String } =
+            AgentNameGuessed("Assumed agent name '{guessed_name}' (deduced from '{entered_name}')"),
+        NoMetadata { agent: String, reason: String } =
+            UnableToGetAgentMetadata("Agent '{agent}' is not installed or does not provide valid metadata: {reason}"),
     }
 }
 
-/// Class, provider (OCF only), and type of an agent.
-#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-pub struct AgentName {
-    pub class: String,
-    pub provider: Option<String>,
-    pub kind: String,
-}
-
-impl std::fmt::Display for AgentName {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        match &self.provider {
-            Some(provider) => write!(f, "{}:{provider}:{}", self.class, self.kind),
-            None => write!(f, "{}:{}", self.class, self.kind),
-        }
-    }
-}
-
-/// Why there is no agent to work with.
-#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+/// Why an agent could not be run, or what it printed is not metadata.
+#[derive(Debug, thiserror::Error)]
 pub enum AgentError {
-    #[error(
-        "Invalid resource agent name '{0}'. Use standard:provider:type when standard is 'ocf' or \
-         standard:type otherwise. List of standards and providers can be obtained by using commands \
-         'pcs resource standards' and 'pcs resource providers'."
-    )]
-    Name(String),
-    #[error("Unable to find agent '{0}', try specifying its full name")]
-    Unknown(String, Option<String>),
-    #[error("Multiple agents match '{name}', please specify full name: {list}", list = either(.agents))]
-    Ambiguous { name: String, agents: Vec<String> },
-    #[error(
-        "Agent '{name}' is not installed or does not provide valid metadata: crm_resource: Metadata \
-         query for {name} failed: {cause}, Error performing operation: No such object"
-    )]
-    Missing { name: String, cause: String, near: Option<String>, next: String },
+    #[error("No such device or address")]
+    NotInstalled,
+    #[error(transparent)]
+    Io(#[from] std::io::Error),
+    #[error("it did not answer within {} s", .0.as_secs())]
+    Timeout(std::time::Duration),
+    #[error("Invalid argument")]
+    NotUtf8,
+    #[error("{0}")]
+    NotXml(String),
+    #[error("No data available")]
+    NotMetadata,
+    /// The last line of the agent's messages, which usually names what it lacks.
+    #[error("it prints no metadata but '{0}'")]
+    Complaint(String),
 }
 
-impl AgentError {
-    /// The name that was probably meant.
-    pub fn near(&self) -> Option<&str> {
-        match self {
-            AgentError::Unknown(_, near) | AgentError::Missing { near, .. } => near.as_deref(),
-            _ => None,
-        }
+/// Reports the full name that was found for a bare type.
+pub fn report_guess(env: &mut Env<'_>, entered: &str, name: &AgentName) {
+    if !entered.contains(':') {
+        env.info(AgentReport::Guessed { entered_name: entered.into(), guessed_name: name.to_string() });
     }
+}
 
-    /// The command that helps.
-    pub fn next(&self) -> Option<&str> {
-        match self {
-            AgentError::Missing { next, .. } => Some(next),
-            AgentError::Unknown(..) => Some("pcs resource list"),
-            _ => None,
-        }
-    }
-
-    /// `--force` accepts an agent without metadata.
-    pub fn forceable(&self) -> bool {
-        matches!(self, AgentError::Missing { .. })
-    }
+fn invalid_name(name: &str) -> Report {
+    Report::new(AgentReport::InvalidName { name: name.into() })
 }
 
 fn either(names: &[String]) -> String {
@@ -114,7 +101,7 @@ impl Library {
     ///
     /// # Errors
     /// For a name that is malformed, unknown, or fits several agents.
-    pub fn resolve(&self, name: &str) -> Result<AgentName, AgentError> {
+    pub fn resolve(&self, name: &str) -> Result<AgentName, Report> {
         if name.contains(':') {
             return split(name);
         }
@@ -123,8 +110,9 @@ impl Library {
         match matching.as_slice() {
             [one] => Ok((*one).clone()),
             [] => {
-                let near = nearest(name, all.iter().map(|a| a.kind.as_str())).map(str::to_string);
-                Err(AgentError::Unknown(name.to_string(), near))
+                let report =
+                    Report::new(AgentReport::NotFound { agent: name.into() }).try_next("pcs resource list");
+                Err(report.meant(name, all.iter().map(|agent| agent.kind.as_str())))
             }
             many => {
                 let mut agents: Vec<String> = many.iter().map(ToString::to_string).collect();
@@ -135,7 +123,7 @@ impl Library {
                     agents.extend(same.map(|kind| format!("{class}:{kind}")));
                 }
                 agents.sort();
-                Err(AgentError::Ambiguous { name: name.to_string(), agents })
+                Err(Report::new(AgentReport::Ambiguous { agent: name.into(), possible_agents: agents }))
             }
         }
     }
@@ -144,51 +132,45 @@ impl Library {
     ///
     /// # Errors
     /// When the agent is not there, fails, hangs, or prints something else.
-    pub fn metadata(&self, name: &AgentName) -> Result<Metadata, AgentError> {
-        let missing = |cause: &str| AgentError::Missing {
-            name: name.to_string(),
-            cause: cause.to_string(),
-            near: self.near(name).filter(|near| *near != name.to_string() && *near != name.kind),
-            next: self.next(name),
+    pub fn metadata(&self, name: &AgentName) -> Result<Metadata, Report> {
+        let found = match name.class.as_str() {
+            "ocf" => self.ocf_metadata(name),
+            "stonith" => self.fence_metadata(name),
+            "systemd" | "service" | "lsb" if self.service_exists(&name.class, &name.kind) => {
+                Ok(Metadata::of_service(name))
+            }
+            "systemd" | "service" | "lsb" => Err(AgentError::NotInstalled),
+            _ => return Err(invalid_name(&name.to_string())),
         };
-        let text = match name.class.as_str() {
-            "ocf" => {
-                let agent = self.ocf_agent(name).ok_or_else(|| missing("No such device or address"))?;
-                describe(&agent).map_err(|cause| missing(&cause))?
-            }
-            "stonith" => {
-                let path =
-                    self.fence_agent(&name.kind).ok_or_else(|| missing("No such device or address"))?;
-                let describe = |heard| {
-                    let mut command = Command::new(&path);
-                    process::run(command.args(["-o", "metadata"]), String::new(), heard)
-                };
-                let text = describe(Heard::Output).map_err(|cause| missing(&cause))?.text;
-                return Metadata::parse(name, &text).map_err(|cause| {
-                    // An agent that lacks something says so among its messages, at the end.
-                    let said = describe(Heard::Both).map(|output| output.text).unwrap_or_default();
-                    let last = said.lines().map(str::trim).rfind(|line| !line.is_empty());
-                    missing(&last.map_or(cause, |last| format!("it prints no metadata but '{last}'")))
-                });
-            }
-            "systemd" | "service" | "lsb" => {
-                return if self.service_exists(&name.class, &name.kind) {
-                    Ok(Metadata::of_service(name))
-                } else {
-                    Err(missing("No such device or address"))
-                };
-            }
-            _ => return Err(AgentError::Name(name.to_string())),
-        };
-        Metadata::parse(name, &text).map_err(|cause| missing(&cause))
+        found.map_err(|cause| {
+            let reason =
+                format!("crm_resource: Metadata query for {name} failed: {cause}, Error performing operation: No such object");
+            let near = self.near(name).filter(|near| *near != name.to_string() && *near != name.kind);
+            Report { near, ..Report::forceable(AgentReport::NoMetadata { agent: name.to_string(), reason }).try_next(self.next(name)) }
+        })
     }
 
-    /// Text of the metadata as the agent prints it.
-    ///
-    /// # Errors
-    /// As [`Library::metadata`].
-    pub fn raw_metadata(&self, name: &AgentName) -> Option<String> {
-        describe(&self.ocf_agent(name)?).ok()
+    fn ocf_metadata(&self, name: &AgentName) -> Result<Metadata, AgentError> {
+        let text = match self.ocf_agent(name).ok_or(AgentError::NotInstalled)? {
+            Installed::Packaged(path) => {
+                let mut command = Command::new(&path);
+                command.arg("meta-data").env("OCF_ROOT", process::ocf_root(&path));
+                process::run(&mut command, String::new(), Capture::Stdout)?.text
+            }
+            Installed::Own(agent) => (agent.metadata)(),
+        };
+        Metadata::parse(name, &text)
+    }
+
+    fn fence_metadata(&self, name: &AgentName) -> Result<Metadata, AgentError> {
+        let path = self.fence_agent(&name.kind).ok_or(AgentError::NotInstalled)?;
+        let run =
+            |capture| process::run(Command::new(&path).args(["-o", "metadata"]), String::new(), capture);
+        Metadata::parse(name, &run(Capture::Stdout)?.text).map_err(|cause| {
+            let messages = run(Capture::Both).map(|output| output.text).unwrap_or_default();
+            let last = messages.lines().map(str::trim).rfind(|line| !line.is_empty());
+            last.map_or(cause, |last| AgentError::Complaint(last.into()))
+        })
     }
 
     /// How to see why an agent describes itself badly, or how to get one that is not there.
@@ -255,6 +237,18 @@ impl Library {
         let mut all: Vec<AgentName> = installed::all(&self.dirs.ocf).into_iter().map(named).collect();
         all.sort_by_key(|a| a.to_string().to_lowercase());
         all
+    }
+
+    /// All agents for ordinary resources: the OCF agents, then the services.
+    pub fn resource_agents(&self) -> Vec<AgentName> {
+        let services = ["lsb", "service", "systemd"].into_iter().flat_map(|class| {
+            self.services(class).into_iter().map(move |kind| AgentName {
+                class: class.into(),
+                provider: None,
+                kind,
+            })
+        });
+        self.ocf_agents().into_iter().chain(services).collect()
     }
 
     /// Fence agents (`fence_*` programs), sorted.
@@ -331,18 +325,8 @@ impl Library {
     }
 }
 
-/// What an OCF agent says of itself.
-fn describe(agent: &Installed) -> Result<String, String> {
-    match agent {
-        Installed::Packaged(path) => {
-            run(Command::new(path).arg("meta-data").env("OCF_ROOT", process::ocf_root(path)))
-        }
-        Installed::Own(agent) => Ok((agent.metadata)()),
-    }
-}
-
 /// `class:type` or `ocf:provider:type`.
-fn split(name: &str) -> Result<AgentName, AgentError> {
+fn split(name: &str) -> Result<AgentName, Report> {
     let parts: Vec<&str> = name.split(':').collect();
     let known = |class: &str| STANDARDS.contains(&class) || class == "nagios" || class == "upstart";
     match parts.as_slice() {
@@ -353,17 +337,12 @@ fn split(name: &str) -> Result<AgentName, AgentError> {
             let kind = kind.join(":");
             // A unit may have an instance: systemd:name@part.
             if kind.is_empty() || (kind.contains(':') && *class != "systemd") {
-                return Err(AgentError::Name(name.to_string()));
+                return Err(invalid_name(name));
             }
             Ok(AgentName { class: (*class).into(), provider: None, kind })
         }
-        _ => Err(AgentError::Name(name.to_string())),
+        _ => Err(invalid_name(name)),
     }
-}
-
-/// Runs an agent for its metadata.
-fn run(command: &mut Command) -> Result<String, String> {
-    process::run(command, String::new(), Heard::Output).map(|output| output.text)
 }
 
 #[cfg(test)]

@@ -9,12 +9,12 @@ use std::time::Duration;
 use agents::installed::{self, Installed};
 use agents::{Agent, Outcome, Parameters};
 
-use super::{AgentName, Library};
+use super::{AgentError, AgentName, Library};
 
 /// Longest output accepted from an agent, in bytes.
 const OUTPUT_LIMIT: usize = 1 << 20;
-/// Longest time an agent may take, in milliseconds.
-const TIMEOUT_MS: u64 = 30_000;
+/// Longest time an agent may take.
+const TIMEOUT: Duration = Duration::from_secs(30);
 /// How agents mark the line that matters.
 const REASON: &str = "ocf-exit-reason:";
 
@@ -26,22 +26,21 @@ pub(super) struct Output {
 
 /// What is listened to.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Heard {
-    Output,
-    Messages,
+pub(super) enum Capture {
+    Stdout,
+    Stderr,
     Both,
 }
 
 /// Runs a program: limited in time and size.
-pub(super) fn run(command: &mut Command, input: String, heard: Heard) -> Result<Output, String> {
-    let text = |error: std::io::Error| error.to_string();
-    let (reader, writer) = std::io::pipe().map_err(text)?;
-    let (output, messages): (Stdio, Stdio) = match heard {
-        Heard::Output => (writer.into(), Stdio::null()),
-        Heard::Messages => (Stdio::null(), writer.into()),
-        Heard::Both => (writer.try_clone().map_err(text)?.into(), writer.into()),
+pub(super) fn run(command: &mut Command, input: String, capture: Capture) -> Result<Output, AgentError> {
+    let (reader, writer) = std::io::pipe()?;
+    let (output, messages): (Stdio, Stdio) = match capture {
+        Capture::Stdout => (writer.into(), Stdio::null()),
+        Capture::Stderr => (Stdio::null(), writer.into()),
+        Capture::Both => (writer.try_clone()?.into(), writer.into()),
     };
-    let mut child = command.stdin(Stdio::piped()).stdout(output).stderr(messages).spawn().map_err(text)?;
+    let mut child = command.stdin(Stdio::piped()).stdout(output).stderr(messages).spawn()?;
     // This process's end of the pipe is closed: its output ends with the program.
     command.stdout(Stdio::null()).stderr(Stdio::null());
     if let Some(mut stdin) = child.stdin.take() {
@@ -55,12 +54,12 @@ pub(super) fn run(command: &mut Command, input: String, heard: Heard) -> Result<
         // The receiver may have given up already.
         let _ = sender.send(result);
     });
-    let bytes = match receiver.recv_timeout(Duration::from_millis(TIMEOUT_MS)) {
-        Ok(result) => result.map_err(text)?,
+    let bytes = match receiver.recv_timeout(TIMEOUT) {
+        Ok(result) => result?,
         Err(_) => {
             let _ = child.kill();
             let _ = child.wait();
-            return Err(format!("it did not answer within {} s", TIMEOUT_MS / 1000));
+            return Err(AgentError::Timeout(TIMEOUT));
         }
     };
     // An agent that floods is not read further; it must not block the exit either.
@@ -68,7 +67,7 @@ pub(super) fn run(command: &mut Command, input: String, heard: Heard) -> Result<
         let _ = child.kill();
     }
     let success = child.wait().is_ok_and(|status| status.success());
-    let text = String::from_utf8(bytes).map_err(|_| "Invalid argument".to_string())?;
+    let text = String::from_utf8(bytes).map_err(|_| AgentError::NotUtf8)?;
     Ok(Output { text, success })
 }
 
@@ -77,41 +76,43 @@ pub(super) fn ocf_root(path: &Path) -> PathBuf {
     path.ancestors().nth(3).unwrap_or(Path::new("/usr/lib/ocf")).to_path_buf()
 }
 
-/// How an agent that says nothing finds its options.
-type Verdict = Result<String, String>;
+/// The result of an agent's `validate-all` action.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Verdict {
+    pub passed: bool,
+    /// The agent's messages, without empty lines.
+    pub output: String,
+}
+
+impl Verdict {
+    const PASSED: Verdict = Verdict { passed: true, output: String::new() };
+
+    fn failed(output: String) -> Verdict {
+        Verdict { passed: false, output }
+    }
+}
 
 impl Library {
-    /// Asks the agent whether it can work with these options; gives what it has to remark all the same.
-    ///
-    /// # Errors
-    /// What the agent has against them.
+    /// Asks the agent whether it accepts these options. An agent that is not installed accepts any.
     pub fn validate(&self, name: &AgentName, resource: &str, options: &BTreeMap<String, String>) -> Verdict {
         let (mut command, input) = match name.class.as_str() {
             "ocf" => match self.ocf_agent(name) {
                 Some(Installed::Own(agent)) => return own(agent, &parameters(name, resource, options)),
-                Some(_) if self.stand_in_agrees(name, resource, options) => return Ok(String::new()),
+                Some(_) if self.stand_in_agrees(name, resource, options) => return Verdict::PASSED,
                 Some(agent @ Installed::Packaged(_)) => (ocf(&agent, name, resource, options), String::new()),
-                None => return Ok(String::new()),
+                None => return Verdict::PASSED,
             },
             "stonith" => {
-                let Some(path) = self.fence_agent(&name.kind) else { return Ok(String::new()) };
+                let Some(path) = self.fence_agent(&name.kind) else { return Verdict::PASSED };
                 // What is for the fencer does not reach the agent when it is used, either.
                 let own = options.iter().filter(|(option, _)| !option.starts_with("pcmk_"));
                 let given: String = own.map(|(option, value)| format!("{option}={value}\n")).collect();
                 (Command::new(path), format!("{given}action=validate-all\n"))
             }
             // Services have no options.
-            _ => return Ok(String::new()),
+            _ => return Verdict::PASSED,
         };
-        let Output { text, success } = run(&mut command, input.clone(), Heard::Messages)?;
-        let text = lines(&text);
-        if success {
-            return Ok(text);
-        }
-        // Some fence agents complain in their output.
-        let spoken =
-            if text.is_empty() { run(&mut command, input, Heard::Output)?.text } else { String::new() };
-        Err(if text.is_empty() { lines(&spoken) } else { text })
+        run_validation(&mut command, input).unwrap_or_else(|error| Verdict::failed(error.to_string()))
     }
 
     /// Whether the manager will run an agent of ours in the place of the packaged one, and ours finds nothing to say. Where
@@ -121,8 +122,18 @@ impl Library {
         let parameters = parameters(name, resource, options);
         let ours =
             ours.filter(|agent| !installed::prefers_packaged() && (agent.is_instant)("start", &parameters));
-        ours.is_some_and(|agent| own(agent, &parameters).is_ok_and(|said| said.is_empty()))
+        ours.is_some_and(|agent| own(agent, &parameters) == Verdict::PASSED)
     }
+}
+
+fn run_validation(command: &mut Command, input: String) -> Result<Verdict, AgentError> {
+    let Output { text, success } = run(command, input.clone(), Capture::Stderr)?;
+    let mut output = lines(&text);
+    if !success && output.is_empty() {
+        // Some fence agents print their errors to standard output.
+        output = lines(&run(command, input, Capture::Stdout)?.text);
+    }
+    Ok(Verdict { passed: success, output })
 }
 
 /// Without empty lines, and without blanks around the others.
@@ -157,11 +168,11 @@ fn parameters(name: &AgentName, resource: &str, options: &BTreeMap<String, Strin
 /// Ours need no process.
 fn own(agent: &Agent, parameters: &Parameters) -> Verdict {
     if let Some(reason) = (agent.foreign)(parameters) {
-        return Err(format!("{REASON}{reason}"));
+        return Verdict::failed(format!("{REASON}{reason}"));
     }
     let Outcome { exit, reason } = (agent.run)("validate-all", parameters);
     let text = if reason.is_empty() { reason } else { format!("{REASON}{reason}") };
-    if exit == base::OcfExit::OK { Ok(text) } else { Err(text) }
+    Verdict { passed: exit == base::OcfExit::OK, output: text }
 }
 
 #[cfg(test)]
@@ -173,7 +184,7 @@ mod tests {
 
     #[test]
     fn the_packaged_agent_is_asked_only_when_ours_does_not_agree() {
-        let top = std::env::temp_dir().join(format!("relevo-opinion-{}", std::process::id()));
+        let top = std::env::temp_dir().join(format!("relevo-validation-{}", std::process::id()));
         let script = top.join("heartbeat/IPaddr2");
         std::fs::create_dir_all(top.join("heartbeat")).unwrap();
         std::fs::write(&script, "#!/bin/sh\necho packaged >&2; exit 6\n").unwrap();
@@ -185,9 +196,9 @@ mod tests {
             let options = options.into_iter().map(|(name, value)| (name.into(), value.into())).collect();
             library.validate(&library.resolve("ocf:heartbeat:IPaddr2").unwrap(), "A", &options)
         };
-        assert_eq!(ask("arp_count", "3"), Ok(String::new()));
+        assert_eq!(ask("arp_count", "3"), Verdict::PASSED);
         for (name, value) in [("ip", "192.0.2.999"), ("nic", "nothing0"), ("lvs_support", "true")] {
-            assert_eq!(ask(name, value), Err("packaged".into()), "{name}");
+            assert_eq!(ask(name, value), Verdict::failed("packaged".into()), "{name}");
         }
         std::fs::remove_dir_all(top).unwrap();
     }

@@ -2,14 +2,60 @@
 
 use std::collections::BTreeMap;
 
-use cib_model::{Pairs, find, nvset, role};
+use cib_model::resource::{Kind, Resource};
+use cib_model::{Pairs, role};
 use xml::Document;
 
 use super::metadata::OLD_FENCE_PARAMETERS;
 use super::{Action, Metadata};
-use crate::report::common::invalid_options;
-use crate::report::{Report, quoted_list};
+use crate::report::common::{self, Common, invalid_options};
+use crate::report::{quoted_list, strings};
 use crate::values::seconds;
+use crate::{Env, Report, Reports, Severity, reports};
+
+reports! {
+    pub enum ValidationReport {
+        EmptyValue { option_name: String } = InvalidOptionValue("{option_name} cannot be empty"),
+        AlternativeMissing { option_type: &'static str, option_name: String, deprecated_names: Vec<String> } =
+            RequiredOptionOfAlternativesIsMissing(
+                "{option_type} option '{option_name}'{} has to be specified",
+                String::from_iter(deprecated_names.iter().map(|name| format!(" or '{name}' (deprecated)")))
+            ),
+        NotUnique { instance_attr_name: String, instance_attr_value: String, agent_name: String, resource_id_list: Vec<String> } =
+            ResourceInstanceAttrValueNotUnique(
+                "Value '{instance_attr_value}' of option '{instance_attr_name}' is not unique across '{agent_name}' \
+                 resources. Following resources are configured with the same value of the instance attribute: {}",
+                quoted_list(resource_id_list)
+            ),
+        GroupNotUnique {
+            group_name: String,
+            instance_attrs_map: BTreeMap<String, String>,
+            agent_name: String,
+            resource_id_list: Vec<String>,
+        } = ResourceInstanceAttrGroupValueNotUnique(
+            "Value {} of options {} (group '{group_name}') is not unique across '{agent_name}' resources. Following \
+             resources are configured with the same values of the instance attributes: {}",
+            Vec::from_iter(instance_attrs_map.values().map(|value| format!("'{value}'"))).join(", "),
+            Vec::from_iter(instance_attrs_map.keys().map(|name| format!("'{name}'"))).join(", "),
+            quoted_list(resource_id_list)
+        ),
+        /// `allowed_values` is empty if the agent's actions are unknown.
+        UnknownAction { option_name: &'static str, option_value: String, allowed_values: String } = InvalidOptionValue(
+            "'{option_value}' is not a valid {option_name} value{}{allowed_values}",
+            if allowed_values.is_empty() { "" } else { ", use " }
+        ),
+        IntervalAdapted { operation_name: String, original_interval: String, adapted_interval: String } =
+            ResourceOperationIntervalAdapted(
+                "changing a {operation_name} operation interval from {original_interval} to {adapted_interval} to make the \
+                 operation unique"
+            ),
+        /// Each entry is an action and its equal intervals, as they were written.
+        DuplicateIntervals { duplications: Vec<(String, Vec<String>)> } = ResourceOperationIntervalDuplication(
+            "multiple specification of the same operation with the same interval:{}",
+            String::from_iter(duplications.iter().map(|(name, all)| format!("\n{name} with intervals {}", all.join(", "))))
+        ),
+    }
+}
 
 /// Attributes of `<op>` that a user may give; OCF_CHECK_LEVEL goes into a set inside it.
 const OPERATION_ATTRIBUTES: &[&str] = &[
@@ -43,24 +89,26 @@ pub fn instance_attributes(
     resource: Option<(&str, &BTreeMap<String, String>)>,
     doc: &Document,
 ) -> Vec<Report> {
-    let mut issues = Vec::new();
+    let mut reports = Vec::new();
     if resource.is_none() {
         for (name, _) in given.iter().filter(|(_, value)| value.is_empty()) {
-            issues.push(Report::new(format!("{name} cannot be empty")));
+            reports.push(Report::new(ValidationReport::EmptyValue { option_name: name.into() }));
         }
     }
     let kind = if metadata.name.class == "stonith" { "stonith" } else { "resource" };
     // The manager tells a fence device itself what to do; another word there would override it for every call.
     let is_overriding = kind == "stonith" && given.value("action").is_some_and(|action| !action.is_empty());
-    let overriding = is_overriding
-        .then(|| Report::forceable(deprecation(kind, "action", &["pcmk_off_action", "pcmk_reboot_action"])));
+    let overriding = is_overriding.then(|| {
+        let report = common::deprecated_option("action", &["pcmk_off_action", "pcmk_reboot_action"], kind);
+        Report { severity: Severity::Error, ..report.forceable_if(true) }
+    });
     if !metadata.exists {
-        issues.extend(overriding);
-        return issues;
+        reports.extend(overriding);
+        return reports;
     }
     let current = resource.map(|(_, current)| current);
-    unknown_names(metadata, given, current, kind, &mut issues);
-    old_names(metadata, given, kind, &mut issues);
+    unknown_names(metadata, given, current, kind, &mut reports);
+    old_names(metadata, given, kind, &mut reports);
     let mut after: BTreeMap<String, String> = current.cloned().unwrap_or_default();
     for (name, value) in given.iter() {
         if value.is_empty() {
@@ -69,10 +117,10 @@ pub fn instance_attributes(
             after.insert(name.to_string(), value.to_string());
         }
     }
-    missing_names(metadata, given, &after, resource.is_some(), kind, &mut issues);
-    issues.extend(overriding);
-    not_unique(metadata, given, resource.map(|(id, _)| id), doc, &mut issues);
-    issues
+    missing_names(metadata, given, &after, resource.is_some(), kind, &mut reports);
+    reports.extend(overriding);
+    not_unique(metadata, given, resource.map(|(id, _)| id), doc, &mut reports);
+    reports
 }
 
 fn unknown_names(
@@ -80,7 +128,7 @@ fn unknown_names(
     given: &Pairs,
     current: Option<&BTreeMap<String, String>>,
     kind: &str,
-    issues: &mut Vec<Report>,
+    reports: &mut Vec<Report>,
 ) {
     let unknown: Vec<&str> = given
         .iter()
@@ -89,27 +137,16 @@ fn unknown_names(
         .collect();
     let is_of_today = |name: &&str| kind != "stonith" || !OLD_FENCE_PARAMETERS.contains(name);
     let allowed = metadata.parameters.iter().map(|p| p.name.as_str()).filter(is_of_today);
-    issues.extend(invalid_options(&unknown, allowed, kind));
+    reports.extend(invalid_options(&unknown, allowed, kind));
 }
 
 /// Parameters of old still work; who gives one is told the name of today.
-fn old_names(metadata: &Metadata, given: &Pairs, kind: &str, issues: &mut Vec<Report>) {
+fn old_names(metadata: &Metadata, given: &Pairs, kind: &str, reports: &mut Vec<Report>) {
     let is_given = |name: &str| given.value(name).is_some_and(|value| !value.is_empty());
     let old = metadata.parameters.iter().filter(|p| p.deprecated && is_given(&p.name));
     for parameter in old.filter(|p| kind != "stonith" || p.name != "action") {
-        issues.push(Report::warning(deprecation(kind, &parameter.name, &parameter.deprecated_by)));
+        reports.push(common::deprecated_option(&parameter.name, &parameter.deprecated_by, kind));
     }
-}
-
-fn deprecation(kind: &str, name: &str, successors: &[impl AsRef<str>]) -> String {
-    let instead = match successors {
-        [] => String::new(),
-        _ => format!(", use {} instead", quoted_list(successors)),
-    };
-    format!(
-        "{kind} option '{name}' is deprecated and might be removed in a future release, therefore it should not be \
-         used{instead}"
-    )
 }
 
 fn missing_names(
@@ -117,11 +154,10 @@ fn missing_names(
     given: &Pairs,
     after: &BTreeMap<String, String>,
     update: bool,
-    kind: &str,
-    issues: &mut Vec<Report>,
+    kind: &'static str,
+    reports: &mut Vec<Report>,
 ) {
     let mut missing: Vec<&str> = Vec::new();
-    let mut either: Vec<String> = Vec::new();
     for parameter in metadata.parameters.iter().filter(|p| p.required && !p.deprecated) {
         // A parameter of old may stand in for its successor.
         let predecessors: Vec<&str> = metadata
@@ -140,18 +176,15 @@ fn missing_names(
         if predecessors.is_empty() {
             missing.push(&parameter.name);
         } else {
-            let old: Vec<String> = predecessors.iter().map(|old| format!("'{old}' (deprecated)")).collect();
-            either.push(format!("'{}' or {}", parameter.name, old.join(" or ")));
+            let (option_name, deprecated_names) = (parameter.name.clone(), strings(predecessors));
+            reports.push(Report::forceable(ValidationReport::AlternativeMissing {
+                option_type: kind,
+                option_name,
+                deprecated_names,
+            }));
         }
     }
-    let either = either.into_iter().map(|names| format!("{kind} option {names} has to be specified"));
-    issues.extend(either.map(Report::forceable));
-    let list = quoted_list(&missing);
-    match missing.len() {
-        0 => {}
-        1 => issues.push(Report::forceable(format!("required {kind} option {list} is missing"))),
-        _ => issues.push(Report::forceable(format!("required {kind} options {list} are missing"))),
-    }
+    reports.extend(common::required_options(&missing, kind).map(|report| report.forceable_if(true)));
 }
 
 fn not_unique(
@@ -159,7 +192,7 @@ fn not_unique(
     given: &Pairs,
     own: Option<&str>,
     doc: &Document,
-    issues: &mut Vec<Report>,
+    reports: &mut Vec<Report>,
 ) {
     let mut groups: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
     for parameter in &metadata.parameters {
@@ -167,106 +200,100 @@ fn not_unique(
             groups.entry(group).or_default().push(&parameter.name);
         }
     }
-    let agent = metadata.name.to_string();
     for (group, names) in groups {
-        let values: Vec<&str> = names.iter().map(|n| given.value(n).unwrap_or("")).collect();
-        if values.iter().all(|v| v.is_empty()) {
+        let values: Vec<(&str, &str)> =
+            names.iter().map(|name| (*name, given.value(name).unwrap_or(""))).collect();
+        if values.iter().all(|(_, value)| value.is_empty()) {
             continue;
         }
-        let same: Vec<&str> = find::all(doc)
-            .into_iter()
-            .filter(|r| r.name() == "primitive" && find::agent_name(*r) == agent && r.attr("id") != own)
-            .filter(|r| {
-                names.iter().zip(&values).all(|(name, value)| {
-                    nvset::value(*r, "instance_attributes", name).unwrap_or("") == *value
-                })
-            })
-            .filter_map(|r| r.attr("id"))
-            .collect();
-        if same.is_empty() {
-            continue;
-        }
-        issues.push(Report::forceable(not_unique_text(group, &names, &values, &agent, &same)));
+        let is_duplicate = |other: &Resource<'_>| {
+            other.is(Kind::Primitive)
+                && Some(other.id()) != own
+                && other.agent() == metadata.name
+                && values.iter().all(|(name, value)| other.parameter(name).unwrap_or("") == *value)
+        };
+        let mut resource_id_list = strings(Resource::all(doc).filter(is_duplicate).map(Resource::id));
+        resource_id_list.sort();
+        let agent_name = metadata.name.to_string();
+        reports.push(Report::forceable(match *values.as_slice() {
+            _ if resource_id_list.is_empty() => continue,
+            [(name, value)] => ValidationReport::NotUnique {
+                instance_attr_name: name.into(),
+                instance_attr_value: value.into(),
+                agent_name,
+                resource_id_list,
+            },
+            _ => ValidationReport::GroupNotUnique {
+                group_name: group.into(),
+                instance_attrs_map: values
+                    .into_iter()
+                    .map(|(name, value)| (name.into(), value.into()))
+                    .collect(),
+                agent_name,
+                resource_id_list,
+            },
+        }));
     }
 }
 
-fn not_unique_text(group: &str, names: &[&str], values: &[&str], agent: &str, same: &[&str]) -> String {
-    let list = quoted_list(same);
-    if let ([name], [value]) = (names, values) {
-        return format!(
-            "Value '{value}' of option '{name}' is not unique across '{agent}' resources. Following \
-             resources are configured with the same value of the instance attribute: {list}"
-        );
-    }
-    let mut pairs: Vec<(&&str, &&str)> = names.iter().zip(values).collect();
-    pairs.sort();
-    let join = |items: Vec<&str>| items.iter().map(|i| format!("'{i}'")).collect::<Vec<_>>().join(", ");
-    let names = join(pairs.iter().map(|(n, _)| **n).collect());
-    let values = join(pairs.iter().map(|(_, v)| **v).collect());
-    format!(
-        "Value {values} of options {names} (group '{group}') is not unique across '{agent}' resources. \
-         Following resources are configured with the same values of the instance attributes: {list}"
-    )
-}
-
-/// Checks operations that the user gave, normalises them, and adds the agent's defaults for those
-/// that were not given. Warnings are returned beside the issues.
-pub fn operations(
+/// Validates the operations of a new resource. Returns them in their canonical spelling, each with an interval.
+pub fn check_operations(
     metadata: &Metadata,
     given: &[Pairs],
-    use_defaults: bool,
     new_roles: bool,
-    issues: &mut Vec<Report>,
-    warnings: &mut Vec<String>,
+    reports: &mut Reports,
 ) -> Vec<Pairs> {
-    let mut all = Vec::new();
-    for operation in given {
-        let mut operation = operation.clone();
-        check_operation(metadata, &mut operation, issues);
-        if let Some(found) = operation.value("role").map(|r| role::for_cib(r, new_roles).to_string()) {
-            operation.set("role", &found);
+    let mut all = given.to_vec();
+    for operation in &mut all {
+        check_operation(metadata, operation, reports);
+        if let Some(role) = operation.value("role").map(|role| role::for_cib(role, new_roles).to_string()) {
+            operation.set("role", &role);
         }
         operation.0.retain(|(_, value)| !value.is_empty());
-        all.push(operation);
-    }
-    same_intervals(&all, issues);
-    for operation in &mut all {
         if !operation.has("interval") {
-            let name = operation.value("name").unwrap_or_default().to_string();
-            operation.set("interval", default_interval(&name));
+            operation.set("interval", default_interval(operation.value("name").unwrap_or_default()));
         }
     }
-    let mut used: Vec<(String, u64)> = Vec::new();
-    for action in metadata.default_operations(!use_defaults) {
-        if given.iter().any(|o| o.value("name") == Some(action.name.as_str())) {
-            continue;
-        }
-        all.push(from_action(&action, new_roles, &mut used, warnings));
-    }
+    reports.extend(duplicate_intervals(&all));
     all
 }
 
-fn from_action(
-    action: &Action,
+/// Adds the operations that the agent recommends, for the actions that `operations` does not have.
+pub fn add_default_operations(
+    env: &mut Env<'_>,
+    metadata: &Metadata,
+    operations: &mut Vec<Pairs>,
+    monitors_only: bool,
     new_roles: bool,
-    used: &mut Vec<(String, u64)>,
-    warnings: &mut Vec<String>,
+) {
+    let mut defaults = metadata.default_operations(monitors_only);
+    defaults.retain(|action| !operations.iter().any(|given| given.value("name") == Some(&action.name)));
+    let mut used = Vec::new();
+    operations.extend(defaults.iter().map(|action| from_action(env, action, new_roles, &mut used)));
+}
+
+/// `used` has the action and the interval in seconds of the operations so far; each such pair must be unique.
+fn from_action<'a>(
+    env: &mut Env<'_>,
+    action: &'a Action,
+    new_roles: bool,
+    used: &mut Vec<(&'a str, u64)>,
 ) -> Pairs {
     let name = action.name.as_str();
     let written = action.interval.as_deref().unwrap_or(default_interval(name));
     let mut interval = written.to_string();
-    if let Some(mut s) = seconds(written) {
-        let taken = |s: u64, used: &[(String, u64)]| used.iter().any(|(n, u)| n == name && *u == s);
-        if taken(s, used) {
-            while taken(s, used) {
-                s += 1;
-            }
-            interval = s.to_string();
-            warnings.push(format!(
-                "changing a {name} operation interval from {written} to {interval} to make the operation unique"
-            ));
+    if let Some(original) = seconds(written) {
+        let free =
+            (original..u64::MAX).find(|candidate| !used.contains(&(name, *candidate))).unwrap_or(original);
+        if free != original {
+            interval = free.to_string();
+            env.warn(ValidationReport::IntervalAdapted {
+                operation_name: name.into(),
+                original_interval: written.into(),
+                adapted_interval: interval.clone(),
+            });
         }
-        used.push((name.to_string(), s));
+        used.push((name, free));
     }
     let mut operation = Pairs::default();
     operation.set("name", name);
@@ -286,91 +313,78 @@ fn from_action(
     operation
 }
 
-/// Checks one operation, `name` and options, and brings its values to the usual spelling.
-pub fn check_operation(metadata: &Metadata, operation: &mut Pairs, issues: &mut Vec<Report>) {
+/// Validates one operation, including its `name`, and converts its values to their canonical spelling.
+pub fn check_operation(metadata: &Metadata, operation: &mut Pairs, reports: &mut Reports) {
+    const KIND: &str = "resource operation";
     let unknown: Vec<&str> =
         operation.iter().map(|(n, _)| n).filter(|n| !OPERATION_ATTRIBUTES.contains(n)).collect();
-    if let Some(mut issue) =
-        invalid_options(&unknown, OPERATION_ATTRIBUTES.iter().copied(), "resource operation")
-    {
-        issue.forceable = false;
-        issues.push(issue);
+    reports.extend(
+        invalid_options(&unknown, OPERATION_ATTRIBUTES.iter().copied(), KIND).map(|r| r.forceable_if(false)),
+    );
+    let name = operation.value("name").unwrap_or_default();
+    if !metadata.has_action(name) {
+        let names = metadata.actions.iter().map(|action| action.name.as_str());
+        let (option_value, allowed_values) = (name.into(), quoted_list(names.clone()));
+        let kind =
+            ValidationReport::UnknownAction { option_name: "operation name", option_value, allowed_values };
+        reports.push(Report::forceable(kind).meant(name, names));
     }
-    let name = operation.value("name").unwrap_or_default().to_string();
-    if !metadata.actions.iter().any(|a| a.name == name) {
-        let names: Vec<&str> = metadata.actions.iter().map(|a| a.name.as_str()).collect();
-        let others = if names.is_empty() { String::new() } else { format!(", use {}", quoted_list(&names)) };
-        let text = format!("'{name}' is not a valid operation name value{others}");
-        issues.push(Report::forceable(text).meant(&name, names));
-    }
-    if let Some(given) = operation.value("role").map(str::to_string) {
-        let normal = role::capitalize(&given);
-        if role::ALL.contains(&normal.as_str()) {
-            operation.set("role", &normal);
-        } else {
-            issues.push(Report::new(format!(
-                "'{given}' is not a valid role value, use 'Promoted', 'Started', 'Stopped', 'Unpromoted'"
-            )));
+    if let Some(given) = operation.value("role") {
+        match role::capitalize(given) {
+            role if role::ALL.contains(&role.as_str()) => operation.set("role", &role),
+            _ => reports.push(common::invalid_value(
+                "role",
+                given,
+                "'Promoted', 'Started', 'Stopped', 'Unpromoted'",
+            )),
         }
     }
-    one_of(operation, "on-fail", ON_FAIL, issues);
-    one_of(operation, "record-pending", BOOLEANS, issues);
-    one_of(operation, "enabled", BOOLEANS, issues);
-    if operation.has("interval-origin") && operation.has("start-delay") {
-        issues.push(Report::new(
-            "Only one of resource operation options 'interval-origin' and 'start-delay' can be used",
-        ));
+    reports.extend(one_of(operation, "on-fail", ON_FAIL));
+    reports.extend(one_of(operation, "record-pending", BOOLEANS));
+    reports.extend(one_of(operation, "enabled", BOOLEANS));
+    let exclusive = ["interval-origin", "start-delay"];
+    if exclusive.iter().all(|option| operation.has(option)) {
+        reports.push(Report::new(Common::MutuallyExclusiveOptions {
+            option_names: strings(exclusive),
+            option_type: KIND.into(),
+        }));
     }
-    if let Some(id) = operation.value("id") {
-        issues.extend(cib_model::id::faults("operation id", id).into_iter().map(Report::new));
-    }
+    reports.extend(operation.value("id").into_iter().flat_map(|id| common::invalid_id("operation id", id)));
     for option in ["interval", "timeout"] {
-        if let Some(wrong) = operation.value(option).filter(|value| seconds(value).is_none()) {
-            issues.push(Report::new(format!(
-                "'{wrong}' is not a valid {option} value, use time interval (e.g. 1, 2s, 3m, 4h, ...)"
-            )));
-        }
+        let invalid = operation.value(option).filter(|value| seconds(value).is_none());
+        reports
+            .extend(invalid.map(|value| {
+                common::invalid_value(option, value, "time interval (e.g. 1, 2s, 3m, 4h, ...)")
+            }));
     }
 }
 
 const BOOLEANS: &[&str] = &["0", "1", "false", "true"];
 
-fn one_of(operation: &mut Pairs, option: &str, allowed: &[&str], issues: &mut Vec<Report>) {
-    let Some(given) = operation.value(option).map(str::to_string) else { return };
-    let normal = given.to_lowercase();
-    if allowed.contains(&normal.as_str()) {
-        operation.set(option, &normal);
-    } else {
-        let kind = if allowed == BOOLEANS { "a boolean value: " } else { "" };
-        issues.push(Report::new(format!(
-            "'{given}' is not a valid {option} value, use {kind}{}",
-            quoted_list(allowed)
-        )));
+fn one_of(operation: &mut Pairs, option: &str, allowed: &[&str]) -> Option<Report> {
+    let given = operation.value(option)?;
+    let lower = given.to_lowercase();
+    if allowed.contains(&lower.as_str()) {
+        operation.set(option, &lower);
+        return None;
     }
+    let kind = if allowed == BOOLEANS { "a boolean value: " } else { "" };
+    Some(common::invalid_value(option, given, &format!("{kind}{}", quoted_list(allowed))))
 }
 
-fn same_intervals(all: &[Pairs], issues: &mut Vec<Report>) {
-    /// Name and interval in seconds.
-    type When<'a> = (&'a str, Option<u64>);
-    let mut by_time: Vec<(When<'_>, Vec<&str>)> = Vec::new();
+fn duplicate_intervals(all: &[Pairs]) -> Option<Report> {
+    let mut duplications: Vec<(String, Vec<String>)> = Vec::new();
     for operation in all {
-        let name = operation.value("name").unwrap_or_default();
-        let interval = operation.value("interval").unwrap_or(default_interval(name));
-        let key = (name, seconds(interval));
-        match by_time.iter_mut().find(|(known, _)| *known == key) {
-            Some((_, same)) => same.push(interval),
-            None => by_time.push((key, vec![interval])),
+        let [name, interval] = ["name", "interval"].map(|key| operation.value(key).unwrap_or_default());
+        let is_equal = |other: &String| seconds(other) == seconds(interval);
+        match duplications
+            .iter_mut()
+            .find(|(known, intervals)| known == name && intervals.iter().any(is_equal))
+        {
+            Some((_, intervals)) => intervals.push(interval.into()),
+            None => duplications.push((name.into(), vec![interval.into()])),
         }
     }
-    let lines: Vec<String> = by_time
-        .iter()
-        .filter(|(_, intervals)| intervals.len() > 1)
-        .map(|((name, _), intervals)| format!("{name} with intervals {}", intervals.join(", ")))
-        .collect();
-    if !lines.is_empty() {
-        issues.push(Report::new(format!(
-            "multiple specification of the same operation with the same interval:\n{}",
-            lines.join("\n")
-        )));
-    }
+    duplications.retain(|(_, intervals)| intervals.len() > 1);
+    (!duplications.is_empty()).then(|| Report::new(ValidationReport::DuplicateIntervals { duplications }))
 }

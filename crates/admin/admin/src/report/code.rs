@@ -298,6 +298,7 @@ pub enum Code {
     UseCommandNodeAddRemote,
     UseCommandNodeRemoveGuest,
     UseCommandNodeRemoveRemote,
+    UseCommandRemoveAndAddGuestNode,
     UsingDefaultAddressForHost,
     UsingDefaultWatchdog,
     WaitForIdleNotLiveCluster,

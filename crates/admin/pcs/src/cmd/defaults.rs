@@ -214,8 +214,8 @@ fn doubt(section: &str, is_about_agents: bool, pairs: &Pairs) -> Option<Report> 
     }
     let unchecked =
         || Some("Meta attributes of bundle / clone / group / resource are not validated".to_string());
-    let unknown = || super::meta_names::unknown("Resource / stonith", pairs.iter());
-    (if is_about_agents { unknown() } else { unchecked() }).map(Report::warning)
+    let unknown = || admin::resource::unknown_meta(admin::resource::MetaScope::Defaults, pairs);
+    if is_about_agents { unknown() } else { unchecked().map(Report::warning) }
 }
 
 fn warn_of_names(context: &mut Context<'_>, section: &str, rule: Option<Element<'_>>, pairs: &Pairs) {

@@ -1,10 +1,9 @@
 //! Resources and fence devices: commands for the one refuse the other, and something must be left that can fence.
 
-use admin::{Report, Reports};
-use cib_model::{find, nvset};
-use xml::{Document, Element, NodeId};
+use cib_model::find;
+use cib_model::resource::Resource;
 
-use super::{puppet, sbd};
+use super::puppet;
 use crate::context::Context;
 use crate::report::{Failure, Outcome};
 
@@ -21,8 +20,8 @@ pub(super) fn devices_only(context: &mut Context<'_>, ids: &[String], instead: &
 fn refuse(context: &mut Context<'_>, ids: &[String], devices: bool, what: &str, instead: &str) -> Outcome {
     let doc = context.load()?;
     let is_wrong = |id: &String| {
-        let meant = find::resource_or_tagged(&doc, id).unwrap_or_default();
-        meant.into_iter().any(|node| find::is_stonith(doc.element(node)) == devices)
+        let meant = Resource::find_or_tagged(&doc, id).unwrap_or_default();
+        meant.into_iter().any(|resource| resource.is_fence_device() == devices)
     };
     if !ids.iter().any(is_wrong) {
         return Ok(());
@@ -40,41 +39,10 @@ fn refuse(context: &mut Context<'_>, ids: &[String], devices: bool, what: &str, 
     Err(Failure::Error(format!("This command does not accept {what}.{hint}")))
 }
 
-/// Agents that decide or wait, and isolate nobody by themselves.
-const HELPERS: &[&str] = &["fence_heuristics_ping", "fence_kdump", "fence_sbd", "fence_watchdog"];
-
-fn can_fence(element: &Element<'_>) -> bool {
-    find::is_stonith(*element)
-        && !HELPERS.contains(&element.attr("type").unwrap_or_default())
-        && !nvset::value(*element, "meta_attributes", "target-role")
-            .is_some_and(|role| role.eq_ignore_ascii_case("stopped"))
-}
-
-/// The complaint when the last device that can fence is among these resources, and no SBD does it instead.
-pub(super) fn fencing_left(context: &mut Context<'_>, doc: &Document, going: &[NodeId]) -> Option<Report> {
-    let is_last = going.iter().any(|node| can_fence(&doc.element(*node)))
-        && find::all(doc).into_iter().filter(can_fence).all(|device| going.contains(&device.id()));
-    // A copy of the configuration has no nodes to ask.
-    (is_last && !(context.store.is_live() && sbd::is_active(context))).then(nobody_fences)
-}
-
-/// The same when SBD is about to go, and there is no device.
-pub(super) fn fencing_left_without_sbd(doc: &Document) -> Reports {
-    let has_device = find::all(doc).iter().any(can_fence);
-    Reports((!has_device).then(nobody_fences).into_iter().collect())
-}
-
-fn nobody_fences() -> Report {
-    Report::forceable(
-        "Requested action leaves the cluster with no enabled means to fence nodes, resulting in the cluster not being able to \
-         recover from certain failure conditions",
-    )
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::testing::{cib, dummy, run};
+    use crate::testing::{cib, dummy, failure_text, run};
 
     #[test]
     fn the_last_device_stays_unless_forced() {
@@ -84,7 +52,7 @@ mod tests {
         assert!(run(&doc, "stonith disable K").is_ok());
         for line in ["stonith disable F", "stonith disable T", "resource disable T", "stonith delete F"] {
             assert!(
-                format!("{:?}", run(&doc, line).unwrap_err()).contains("no enabled means to fence"),
+                failure_text(&run(&doc, line).unwrap_err()).contains("no enabled means to fence"),
                 "{line}"
             );
         }

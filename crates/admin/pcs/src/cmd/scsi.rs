@@ -16,7 +16,6 @@ use xml::{Document, Element, NodeId};
 
 use super::cluster::setup::remote_text;
 use super::host::{fleet, load, timeout};
-use super::resource::{Standing, missing};
 use crate::context::Context;
 use crate::report::{Failure, Message, Outcome};
 use crate::router::Command;
@@ -110,7 +109,9 @@ fn update(context: &mut Context<'_>, words: &[String]) -> Outcome {
     let before = context.load()?;
     let mut after = before.clone();
     let device = find::resource(&before, id).filter(|node| before.name(*node) == "primitive");
-    let Some(device) = device else { return Err(Failure::issue(missing(&before, id, "resource"))) };
+    let Some(device) = device else {
+        return Err(Failure::issue(admin::resource::missing(&before, id, "resource")));
+    };
     let (old, call) = present_disks(before.element(device), id)?;
     let mut issues = Reports::default();
     let new = wanted.apply(&old, id, &mut issues);
@@ -154,7 +155,7 @@ fn replace(
     id: &str,
     disks: &BTreeSet<String>,
 ) -> Result<Changed, Failure> {
-    let place = match Vec::from_iter(Standing::of(doc).working(id).started).as_slice() {
+    let place = match Vec::from_iter(admin::resource::State::of(doc).working(id).started).as_slice() {
         [one] => one.clone(),
         [] => {
             let text = "is not running on any node, please use command 'pcs stonith update' instead";

@@ -2,18 +2,17 @@
 
 use admin::agent::{AgentName, Library};
 use admin::export::commands;
-use admin::report::quoted_list;
-use admin::{Report, Reports};
-use cib_model::find;
+use admin::report::{plural, quoted_list};
+use cib_model::resource::Resource;
 
-use super::kinds::{devices_only, fencing_left};
-use super::resource::{self, NewPrimitive, remove_all};
+use super::kinds::devices_only;
+use super::resource;
 use super::{level_config, operation};
 use crate::context::Context;
 use crate::format::Format;
 use crate::report::{Failure, Outcome};
 use crate::router::Command;
-use crate::words::{self, groups, joined};
+use crate::words;
 
 pub const COMMANDS: &[Command] = &[
     Command {
@@ -157,31 +156,26 @@ fn delete(context: &mut Context<'_>, words: &[String]) -> Outcome {
     }
     words::unique(words)?;
     let doc = context.load()?;
-    let (found, missing): (Vec<&String>, Vec<&String>) =
-        words.iter().partition(|id| find::resource(&doc, id).is_some());
-    let plural = |count: usize| if count == 1 { "" } else { "s" };
+    let missing: Vec<&String> = words.iter().filter(|id| Resource::find(&doc, id).is_none()).collect();
     if let Some(first) = missing.first() {
-        let (noun, absent) = (format!("resource{}", plural(missing.len())), resource::does_not_exist(first));
+        // Ansible modules recognise an absent device by the second line, which is that of pcs 0.11.
         return Err(Failure::usage(format!(
-            "Unable to find stonith {noun}: {}\n{absent}",
-            quoted_list(missing)
+            "Unable to find stonith resource{}: {}\nError: Resource '{first}' does not exist.",
+            plural(missing.len()),
+            quoted_list(&missing)
         )));
     }
-    let is_device =
-        |id: &str| find::resource(&doc, id).is_some_and(|node| find::is_stonith(doc.element(node)));
-    let others: Vec<&String> = found.into_iter().filter(|id| !is_device(id)).collect();
+    let others: Vec<&String> =
+        words.iter().filter(|id| !Resource::find(&doc, id).is_some_and(Resource::is_fence_device)).collect();
     if !others.is_empty() {
-        let noun = format!("resource{}", plural(others.len()));
-        let list = quoted_list(others);
         return Err(Failure::usage(format!(
-            "This command cannot remove {noun}: {list}. Use 'pcs resource remove' instead."
+            "This command cannot remove resource{}: {}. Use 'pcs resource remove' instead.",
+            plural(others.len()),
+            quoted_list(&others)
         )));
     }
-    let going: Vec<_> = words.iter().filter_map(|id| find::resource(&doc, id)).collect();
-    let mut issues = Reports(fencing_left(context, &doc, &going).into_iter().collect());
-    issues.0.extend(resource::unchecked_if_refused(context, &doc, words, &issues.0));
-    context.settle(issues)?;
-    remove_all(context, words, "stonith resource")
+    let request = resource::delete_request(context, words);
+    Ok(admin::resource::delete(&mut context.env(), &request)?)
 }
 
 fn config(context: &mut Context<'_>, words: &[String]) -> Outcome {
@@ -240,7 +234,7 @@ fn list(context: &mut Context<'_>, words: &[String]) -> Outcome {
 
 fn describe(context: &mut Context<'_>, words: &[String]) -> Outcome {
     match words {
-        [name] => resource::show::describe_agent(context, &full_name(name)),
+        [name] => resource::agents::describe_agent(context, &full_name(name)),
         _ => Err(Failure::USAGE),
     }
 }
@@ -251,31 +245,9 @@ fn full_name(agent: &str) -> String {
 
 fn create(context: &mut Context<'_>, words: &[String]) -> Outcome {
     let [stonith_id, agent, rest @ ..] = words else { return Err(Failure::USAGE) };
-    if agent.trim_start_matches("stonith:").contains(':') {
-        return Err(Failure::issue(Report::new(format!(
-            "Invalid stonith agent name '{agent}'. Agent name cannot contain the ':' character, do not use the \
-             'stonith:' prefix. List of agents can be obtained by using command 'pcs stonith list'."
-        ))));
-    }
-    let (options, groups) = groups(rest, &["op", "meta"]);
-    let mut new = NewPrimitive {
-        id: stonith_id.clone(),
-        agent: full_name(agent),
-        options: words::pairs(&options)?,
-        meta: words::pairs(&joined(&groups, "meta"))?,
-        operations: resource::operations(&groups)?,
-        disabled: context.options.has("--disabled"),
-        default_operations: !context.options.has("--no-default-ops"),
-        noun: "stonith",
-    };
-    resource::change_and_wait(context, std::slice::from_ref(stonith_id), |context, doc| {
-        let metadata = resource::metadata(context, &new.agent)?;
-        if metadata.unfences {
-            // The cluster lets a node start only after such a device has let it in.
-            new.meta.set("provides", "unfencing");
-        }
-        resource::add_primitive(context, doc, &new, &metadata).map(|_| ())
-    })
+    let device = resource::new_primitive(context, stonith_id, agent, rest)?;
+    let wait = resource::deprecated_wait(context)?;
+    Ok(admin::resource::create_fence_device(&mut context.env(), &device, wait)?)
 }
 
 #[cfg(test)]

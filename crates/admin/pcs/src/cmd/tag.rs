@@ -9,7 +9,6 @@ use cib_model::find::{constraints, section};
 use cib_model::id;
 use xml::{Document, Element, NodeId};
 
-use super::resource::{ANY, existing_or};
 use crate::context::Context;
 use crate::format::Format;
 use crate::report::{Failure, Outcome};
@@ -135,7 +134,10 @@ fn not_unique(ids: &[&str], verb: &str) -> Option<Report> {
 
 /// The complaints about ids that are no resources.
 fn not_resources(doc: &Document, ids: &[&str]) -> Vec<Report> {
-    ids.iter().filter_map(|id| existing_or(doc, id, ANY)).collect()
+    ids.iter()
+        .filter(|id| cib_model::find::resource(doc, id).is_none())
+        .map(|id| admin::resource::missing(doc, id, admin::resource::ANY))
+        .collect()
 }
 
 /// The complaints about ids that cannot be added to a tag that is there.

@@ -241,7 +241,7 @@ fn stop(session: &mut Session<'_>, params: Value) -> Answer {
         None => vec![id.clone()],
     };
     let ids: BTreeSet<String> = wanted.resource_or_tag_ids.iter().flat_map(parts).collect();
-    let standing = resource::Standing::of(&doc);
+    let standing = admin::resource::State::of(&doc);
     let is_forced = wanted.force_flags.iter().any(|flag| flag == FORCE);
     if let Some(id) = ids.iter().find(|id| !is_forced && !standing.is_managed(id)) {
         (session.tell)(Report { force_code: Some(FORCE), ..Report::error(format!("'{id}' is unmanaged")) });
@@ -345,13 +345,13 @@ struct Secrets {
 
 fn secrets(session: &mut Session<'_>, params: Value) -> Answer {
     let wanted: Secrets = read(session, params)?;
-    let doc = load(session)?;
-    let mut found = Vec::new();
-    for (id, name) in wanted.queries {
-        match admin::model::secrets::value(&doc, &id, &name) {
-            Some(value) => found.push(json!({"resource_id": id, "name": name, "value": value})),
-            None => return Err(session.refuse(format!("Unable to get secret '{name}' for resource '{id}'"))),
-        }
-    }
+    let (mut store, mut reports) = (session.store(), Vec::new());
+    let values = admin::resource::secrets::values(
+        &mut admin::Env::new(&session.paths, &mut *store, &mut reports),
+        &wanted.queries,
+    );
+    let values = values.map_err(|error| session.refuse(error.to_string()))?;
+    let one = |((id, name), value): (&(String, String), String)| json!({"resource_id": id, "name": name, "value": value});
+    let found: Vec<Value> = wanted.queries.iter().zip(values).map(one).collect();
     Ok(json!({ "resource_secrets": found }))
 }

@@ -261,8 +261,12 @@ fn meta_attributes_are_described() {
     assert!(resources.contains(&"target-role".into()) && !resources.contains(&"provides".into()));
     assert_eq!(devices.len(), resources.len() + 1);
     // What is warned of as unknown is not described, and the other way round.
-    let warning =
-        crate::cmd::meta_names::unknown("Resource / stonith", [("nonsense", "1")].into_iter()).unwrap();
+    let warning = admin::resource::unknown_meta(
+        admin::resource::MetaScope::Defaults,
+        &crate::words::pairs(&["nonsense=1"]).unwrap(),
+    )
+    .unwrap()
+    .to_string();
     assert!(
         devices.iter().all(|name| warning.contains(&format!("'{}'", name.as_str().unwrap()))),
         "{warning}"

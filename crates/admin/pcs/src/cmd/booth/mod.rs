@@ -7,13 +7,14 @@ use std::path::{Path, PathBuf};
 use admin::booth::config::{Booth, GLOBAL_OPTIONS as GLOBAL, TICKET_OPTIONS as OF_TICKET};
 use admin::check::{Check, Force};
 use admin::report::quoted_list;
+use admin::resource::{DeleteReport, NewPrimitive, add_primitive, load_agent, stop_and_remove};
 use admin::{Report, Reports, files};
 use cib_model::find::resources;
 use cib_model::{Pairs, find, id, nvset};
 use xml::{Document, Element};
 
 use super::cluster::services;
-use super::resource::{NewPrimitive, add_primitive, metadata, remove_all};
+use super::resource::delete_request;
 use crate::context::Context;
 use crate::report::{Failure, Outcome};
 use crate::router::Command;
@@ -361,13 +362,11 @@ fn create(context: &mut Context<'_>, words: &[String]) -> Outcome {
             let new = NewPrimitive {
                 id: id::unique(doc, &id::sanitize(&format!("booth-{}-{what}", place.name))),
                 agent: agent.into(),
-                options,
-                default_operations: true,
-                noun: "resource",
+                parameters: options,
                 ..NewPrimitive::default()
             };
-            let found = metadata(context, agent)?;
-            let primitive = add_primitive(context, doc, &new, &found)?;
+            let found = load_agent(&mut context.env(), agent)?;
+            let primitive = add_primitive(&mut context.env(), doc, &new, &found)?;
             doc.move_to(primitive, group, None);
         }
         Ok(())
@@ -383,7 +382,7 @@ fn remove(context: &mut Context<'_>, _: &[String]) -> Outcome {
     let sites = sites_of(&doc, &place.config);
     let found = number_of_sites(&place, sites.len());
     if sites.is_empty() && !context.store.is_live() {
-        context.warn(super::resource::NOT_STOPPED);
+        context.env().warn(DeleteReport::StopSkipped);
     }
     context.settle(found)?;
     let mut ids: Vec<String> = Vec::new();
@@ -397,7 +396,8 @@ fn remove(context: &mut Context<'_>, _: &[String]) -> Outcome {
         let address = beside.iter().find(|r| r.attr("type") == Some("IPaddr2")).filter(|_| beside.len() == 2);
         ids.extend(address.into_iter().chain([&site]).filter_map(|r| r.attr("id").map(str::to_string)));
     }
-    remove_all(context, &ids, "resource")
+    let request = delete_request(context, &ids);
+    Ok(stop_and_remove(&mut context.env(), &request)?)
 }
 
 #[cfg(test)]

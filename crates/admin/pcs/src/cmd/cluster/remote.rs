@@ -2,6 +2,11 @@
 
 use admin::check::{Check, Force};
 use admin::report::quoted_list;
+use admin::resource::guest::{address_in_use, guest_conflicts, name_in_use};
+use admin::resource::removal::{self, Removed};
+use admin::resource::{
+    DeleteReport, Expected, add_primitive, load_agent, missing, stop_and_remove, wait_for_state,
+};
 use admin::values::seconds;
 use admin::{Report, Reports};
 use cib_model::nodes::{Remote, remotes};
@@ -10,16 +15,11 @@ use xml::{Document, Element};
 
 use super::members::crm_node_remove;
 use super::remote_host;
-use crate::cmd::gone::{self, Gone};
 use crate::cmd::host::{load, warn_if_missing};
-use crate::cmd::resource::{
-    NOT_STOPPED, NewPrimitive, add_primitive, change_and_wait, delete, metadata, missing, not_checked,
-    operations, remove_all,
-};
+use crate::cmd::resource::{delete_request, deprecated_wait, new_primitive};
 use crate::context::Context;
 use crate::report::{Failure, Outcome};
 use crate::words;
-use crate::words::{groups, joined};
 
 const GUEST_OPTIONS: &[&str] = &["remote-addr", "remote-connect-timeout", "remote-port"];
 /// Why things are left out.
@@ -85,49 +85,15 @@ fn left_in_manager(context: &mut Context<'_>, names: &[String]) {
     ));
 }
 
-/// Names and addresses that a new guest may not have.
-pub(crate) fn guest_conflicts(doc: &Document, name: &str, address: Option<&str>, issues: &mut Reports) {
-    let known = remotes(doc);
-    let is_address = |wanted: &str| known.iter().any(|node| node.address == wanted);
-    let is_taken = id::exists(doc, name)
-        || known.iter().any(|node| node.name == name)
-        || address.is_none() && is_address(name);
-    if is_taken {
-        issues.push(Report::new(name_in_use(name)));
-    }
-    if let Some(address) = address.filter(|address| is_address(address)) {
-        issues.push(Report::new(address_in_use(address)));
-    }
-}
-
-/// What a node that is connected by hand shares with a full member of the running cluster: a guest's name, or an address.
-pub(crate) fn member_conflicts(
-    context: &Context<'_>,
-    guest: Option<&str>,
-    address: Option<&str>,
-) -> Vec<Report> {
-    if !context.store.is_live() || guest.or(address).is_none() {
-        return Vec::new();
-    }
-    let members = remote_host::taken(context).unwrap_or_default();
-    let is_taken = |word: &&str| members.iter().any(|known| known == word);
-    let texts = guest
-        .filter(is_taken)
-        .map(name_in_use)
-        .into_iter()
-        .chain(address.filter(is_taken).map(address_in_use));
-    texts.map(Report::new).collect()
-}
-
-fn name_in_use(name: &str) -> String {
-    format!(
-        "Cannot set name of the guest node to '{name}' because that ID already exists in the cluster configuration."
-    )
-}
-
-/// The complaint about an address that another node has.
-pub(crate) fn address_in_use(address: &str) -> String {
-    format!("Node address '{address}' is already used by existing nodes; please, use other address")
+/// Changes the CIB, and with `--wait` waits until the resource is in its configured state.
+fn change_and_wait(
+    context: &mut Context<'_>,
+    ids: &[String],
+    change: impl FnMut(&mut Context<'_>, &mut Document) -> Outcome,
+) -> Outcome {
+    let wait = deprecated_wait(context)?;
+    context.change(change)?;
+    Ok(wait_for_state(&mut context.env(), ids, wait, Expected::AsConfigured)?)
 }
 
 pub(super) fn add_guest(context: &mut Context<'_>, words: &[String]) -> Outcome {
@@ -148,10 +114,10 @@ pub(super) fn add_guest(context: &mut Context<'_>, words: &[String]) -> Outcome 
         }
         guest_conflicts(doc, name, Some(&address), &mut issues);
         if members.contains(name) && !id::exists(doc, name) {
-            issues.push(Report::new(name_in_use(name)));
+            issues.push(name_in_use(name));
         }
         if members.contains(&address) {
-            issues.push(Report::new(address_in_use(&address)));
+            issues.push(address_in_use(&address));
         }
         let node = find::resource(doc, resource).filter(|node| doc.name(*node) == "primitive");
         match node {
@@ -180,25 +146,15 @@ pub(super) fn add_remote(context: &mut Context<'_>, words: &[String]) -> Outcome
     let is_address = |word: &&String| !word.contains('=') && !matches!(word.as_str(), "op" | "meta");
     let given = rest.first().filter(is_address).map(String::as_str);
     let rest = if given.is_some() { rest.get(1..).unwrap_or_default() } else { rest };
-    let (options, found) = groups(rest, &["op", "meta"]);
-    let new = NewPrimitive {
-        id: name.clone(),
-        agent: "ocf:pacemaker:remote".into(),
-        options: words::pairs(&options)?,
-        meta: words::pairs(&joined(&found, "meta"))?,
-        operations: operations(&found)?,
-        default_operations: !context.options.has("--no-default-ops"),
-        noun: "resource",
-        ..NewPrimitive::default()
-    };
+    let new = new_primitive(context, name, "ocf:pacemaker:remote", rest)?;
     let members = taken(context)?;
     let address = address(context, name, given)?;
     change_and_wait(context, std::slice::from_ref(name), |context, doc| {
-        let mut agent = metadata(context, &new.agent)?;
+        let mut agent = load_agent(&mut context.env(), &new.agent)?;
         // The address has its own place on the command line.
         agent.parameters.retain(|parameter| parameter.name != "server");
         let mut issues = Reports::default();
-        if new.options.has("server") {
+        if new.parameters.has("server") {
             let allowed = agent.parameters.iter().map(|parameter| parameter.name.as_str());
             let issue = admin::report::common::invalid_options(&["server"], allowed, "resource");
             issues.0.extend(issue.map(|issue| Report { forceable: false, near: None, ..issue }));
@@ -218,8 +174,8 @@ pub(super) fn add_remote(context: &mut Context<'_>, words: &[String]) -> Outcome
             return Err(Failure::issue(taken(name)));
         }
         id::validate("resource name", name).map_err(|text| Failure::issue(Report::new(text)))?;
-        let primitive = add_primitive(context, doc, &new, &agent)?;
-        let mut options = new.options.clone();
+        let primitive = add_primitive(&mut context.env(), doc, &new, &agent)?;
+        let mut options = new.parameters.clone();
         options.set("server", &address);
         if let Some(set) = doc.child(primitive, "instance_attributes") {
             doc.remove(set);
@@ -314,14 +270,15 @@ pub(super) fn remove_remote(context: &mut Context<'_>, words: &[String]) -> Outc
         let names = names(&found);
         let ids: Vec<String> = found.into_iter().map(|node| node.resource).collect();
         remote_host::release(context, &names)?;
-        remove_all(context, &ids, "resource")?;
+        let request = delete_request(context, &ids);
+        stop_and_remove(&mut context.env(), &request)?;
         return forget(context, &names);
     }
-    context.warn(NOT_STOPPED);
+    context.env().warn(DeleteReport::StopSkipped);
     let names = context.change(|context, doc| {
         let found = wanted(context, doc, word, "remote", is_remote)?;
         let ids: Vec<String> = found.iter().map(|node| node.resource.clone()).collect();
-        context.warn(not_checked(&ids));
+        context.env().warn(DeleteReport::CheckSkipped { resource_id_list: ids.clone() });
         let names = names(&found);
         left_to_undo(context, &quoted_list(&names));
         let plural = if ids.len() == 1 { "" } else { "s" };
@@ -329,10 +286,10 @@ pub(super) fn remove_remote(context: &mut Context<'_>, words: &[String]) -> Outc
         let before = doc.clone();
         for id in &ids {
             if let Some(node) = find::resource(doc, id) {
-                delete(doc, node);
+                cib_model::removal::remove(doc, &[node]);
             }
         }
-        gone::tell(context, &Gone::between(&before, doc), &ids);
+        removal::report(&mut context.env(), &Removed::between(&before, doc), &ids);
         Ok(names)
     })?;
     left_in_manager(context, &names);

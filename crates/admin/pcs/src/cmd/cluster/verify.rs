@@ -2,7 +2,7 @@
 
 use std::process::Command;
 
-use admin::model::bundles;
+use admin::resource::bundle;
 use admin::{Report, Reports, program};
 use xml::Document;
 
@@ -30,7 +30,7 @@ pub(super) fn verify(context: &mut Context<'_>, words: &[String]) -> Outcome {
     let complaint = complaint(context, &doc)?;
     issues.0.extend(complaint.map(|text| Report::new(format!("invalid cib:\n{text}"))));
     issues.0.extend(levels::faults(&doc).0);
-    issues.0.extend(bundles::unsupported_bundles(&doc).map(Report::new));
+    issues.0.extend(bundle::all_unsupported(&doc).map(Report::new));
     context.settle(issues)
 }
 

@@ -19,7 +19,6 @@ use cib_model::find::resource_ids;
 use cib_model::{find, id, removal};
 use xml::{Document, Element, NodeId};
 
-use crate::cmd::gone::{self, Gone};
 use crate::context::Context;
 use crate::report::{Failure, Outcome};
 use crate::router::Command;
@@ -274,7 +273,11 @@ fn remove(context: &mut Context<'_>, ids: &[String]) -> Outcome {
         let before = doc.clone();
         let nodes: Vec<NodeId> = ids.iter().filter_map(|id| constraint_or_rule(doc, id)).collect();
         removal::remove(doc, &nodes);
-        gone::tell(context, &Gone::between(&before, doc), ids);
+        admin::resource::removal::report(
+            &mut context.env(),
+            &admin::resource::removal::Removed::between(&before, doc),
+            ids,
+        );
         Ok(())
     })
 }
@@ -325,7 +328,7 @@ fn check_resources<'a>(doc: &Document, ids: impl Iterator<Item = &'a str>, issue
         match find::resource(doc, id) {
             Some(found) => issues.0.extend(inner(doc, found).map(Report::forceable)),
             None if id::exists(doc, id) => {
-                issues.push(Report::new(id::absent(doc, super::resource::ANY, id)));
+                issues.push(Report::new(id::absent(doc, admin::resource::ANY, id)));
             }
             None => {
                 let known = resource_ids(doc);

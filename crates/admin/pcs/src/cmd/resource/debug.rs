@@ -2,8 +2,8 @@
 
 use std::process::Command;
 
-use admin::Report;
-use cib_model::find;
+use admin::resource;
+use cib_model::resource::{Kind, Resource};
 
 use crate::context::Context;
 use crate::report::{Failure, Outcome};
@@ -49,28 +49,22 @@ pub(super) fn run(context: &mut Context<'_>, words: &[String]) -> Outcome {
     }
 }
 
-/// Only a resource that an agent manages has operations.
-fn check(context: &mut Context<'_>, resource: &str, word: &str) -> Outcome {
+/// Only a primitive has an agent that could be run.
+fn check(context: &mut Context<'_>, id: &str, word: &str) -> Outcome {
     let doc = context.load()?;
-    let Some(node) = find::resource(&doc, resource) else {
-        let missing = super::missing(&doc, resource, "");
-        let near = missing.near.map(|near| format!("\nHint: did you mean '{near}'?")).unwrap_or_default();
-        return Err(Failure::Error(format!(
-            "unable to find a resource/clone/group/bundle: {resource}{near}"
-        )));
+    let Some(resource) = Resource::find(&doc, id) else {
+        let hint = crate::report::report_hint(&resource::missing(&doc, id, ""));
+        return Err(Failure::hinted(format!("unable to find a resource/clone/group/bundle: {id}"), hint));
     };
-    if find::is_stonith(doc.element(node)) {
-        return Err(Failure::issue(Report::new("This command does not accept stonith resource.")));
+    if resource.is_fence_device() {
+        return Err(Failure::issue(resource::fence_device_not_accepted(None)));
     }
-    let inside: Vec<&str> =
-        find::primitives_in(&doc, node).into_iter().filter_map(|inner| doc.attr(inner, "id")).collect();
-    let inside = inside.join(",");
-    let text = match doc.name(node) {
-        "primitive" => return Ok(()),
-        "group" => format!("unable to {word} a group, try one of the group's resource(s) ({inside})"),
-        "bundle" if inside.is_empty() => format!("unable to {word} a bundle"),
-        "bundle" => format!("unable to {word} a bundle, try the bundle's resource: {inside}"),
-        _ => format!("unable to {word} a clone, try the clone's resource: {inside}"),
-    };
-    Err(Failure::Error(text))
+    let inside = Vec::from_iter(resource.primitives().map(Resource::id)).join(",");
+    Err(Failure::Error(match resource.kind() {
+        Kind::Primitive => return Ok(()),
+        Kind::Group => format!("unable to {word} a group, try one of the group's resource(s) ({inside})"),
+        Kind::Bundle if inside.is_empty() => format!("unable to {word} a bundle"),
+        Kind::Bundle => format!("unable to {word} a bundle, try the bundle's resource: {inside}"),
+        Kind::Clone => format!("unable to {word} a clone, try the clone's resource: {inside}"),
+    }))
 }

@@ -2,8 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use cib_model::nvset;
-use xml::Document;
+use admin::resource::{self, FailCount, OperationFilter};
 
 use super::history;
 use crate::context::Context;
@@ -13,34 +12,18 @@ use crate::report::Outcome;
 type Key = (String, String, Option<(String, u64)>);
 
 pub(super) fn show(context: &mut Context<'_>, words: &[String]) -> Outcome {
-    let request = history::Request::parse(words, &["node", "operation", "interval"])?;
-    let interval_ms = request.interval_ms()?;
-    let doc = context.load()?;
-    let is_full = context.options.has("--full");
-    let fits = |wanted: &Option<String>, found: &str| wanted.as_ref().is_none_or(|wanted| wanted == found);
+    let (selection, filter) = history::parse(context, words, &["node", "operation", "interval"])?;
+    let (id, node) = (selection.id.as_deref(), selection.node.as_deref());
+    let title = |what: &str, resource: Option<&str>| title(what, resource, node, &filter);
     let mut counts: BTreeMap<Key, i64> = BTreeMap::new();
-    for (node, name, value) in attributes(&doc) {
-        let Some((resource, operation, ms)) = counter(name) else { continue };
-        let is_meant = fits(&request.resource, resource)
-            && fits(&request.node, node)
-            && fits(&request.operation, operation)
-            && interval_ms.is_none_or(|wanted| wanted == ms);
-        if !is_meant {
-            continue;
-        }
-        let infinity = i64::from(base::INFINITY);
-        let count = match value {
-            // The time of a failure counts nothing, and still tells of one.
-            _ if name.starts_with(LAST_FAILURE) => 0,
-            value if value.eq_ignore_ascii_case("INFINITY") => infinity,
-            value => value.parse().unwrap_or(1),
-        };
-        let detail = is_full.then(|| (operation.to_string(), ms));
-        let sum = counts.entry((resource.into(), node.into(), detail)).or_default();
-        *sum = sum.saturating_add(count).min(infinity);
+    for found in resource::fail_counts(&mut context.env(), id, node, &filter)? {
+        let FailCount { resource, node, operation, interval_ms, count } = found;
+        let detail = context.options.has("--full").then_some((operation, interval_ms));
+        let sum = counts.entry((resource, node, detail)).or_default();
+        *sum = sum.saturating_add(count).min(base::INFINITY.into());
     }
     if counts.is_empty() {
-        context.output(title("No failcounts", request.resource.as_deref(), &request));
+        context.output(title("No failcounts", id));
         return Ok(());
     }
     let mut lines = Vec::new();
@@ -48,7 +31,7 @@ pub(super) fn show(context: &mut Context<'_>, words: &[String]) -> Outcome {
     for ((resource, node, detail), count) in counts {
         let shown = if count >= i64::from(base::INFINITY) { "INFINITY".into() } else { count.to_string() };
         if resource != last_resource {
-            lines.push(title("Failcounts", Some(&resource), &request));
+            lines.push(title("Failcounts", Some(&resource)));
             last_node.clear();
         }
         match detail {
@@ -67,37 +50,16 @@ pub(super) fn show(context: &mut Context<'_>, words: &[String]) -> Outcome {
 }
 
 /// `Failcounts for operation 'monitor' of resource 'A' on node 'n1'`.
-fn title(what: &str, resource: Option<&str>, request: &history::Request) -> String {
+fn title(what: &str, resource: Option<&str>, node: Option<&str>, filter: &OperationFilter) -> String {
     let mut text = what.to_string();
-    if let Some(operation) = &request.operation {
+    if let Some(operation) = &filter.name {
         text.push_str(&format!(" for operation '{operation}'"));
-        text.extend(request.interval.iter().map(|interval| format!(" with interval '{interval}'")));
+        text.extend(filter.interval.iter().map(|interval| format!(" with interval '{interval}'")));
     }
-    let link = if request.operation.is_some() { "of" } else { "for" };
+    let link = if filter.name.is_some() { "of" } else { "for" };
     text.extend(resource.iter().map(|resource| format!(" {link} resource '{resource}'")));
-    text.extend(request.node.iter().map(|node| format!(" on node '{node}'")));
+    text.extend(node.iter().map(|node| format!(" on node '{node}'")));
     text
-}
-
-/// Node, name and value of all transient attributes.
-fn attributes(doc: &Document) -> impl Iterator<Item = (&str, &str, &str)> {
-    let states = doc.root_element().child("status").into_iter().flat_map(|s| s.children_named("node_state"));
-    states.flat_map(|state| {
-        let node = state.attr("uname").unwrap_or_default();
-        let sets = state.child("transient_attributes").into_iter().flat_map(|all| all.children());
-        sets.flat_map(nvset::in_order).map(move |(name, value)| (node, name, value))
-    })
-}
-
-const LAST_FAILURE: &str = "last-failure-";
-
-/// Resource, operation and interval of `fail-count-RESOURCE#OPERATION_INTERVAL`. Instances of a clone count together.
-fn counter(name: &str) -> Option<(&str, &str, u64)> {
-    let rest = name.strip_prefix("fail-count-").or(name.strip_prefix(LAST_FAILURE))?;
-    let (resource, rest) = rest.split_once('#').unwrap_or((rest, ""));
-    let resource = resource.split_once(':').map_or(resource, |(resource, _)| resource);
-    let (operation, interval) = rest.rsplit_once('_').unwrap_or((rest, "0"));
-    Some((resource, operation, interval.parse().ok()?))
 }
 
 #[cfg(test)]

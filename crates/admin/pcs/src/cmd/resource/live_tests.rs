@@ -10,7 +10,7 @@ use simulate::inject::Injections;
 use simulate::sim::{self, Request};
 use xml::Document;
 
-use crate::testing::{dummy, run_on};
+use crate::testing::{dummy, failure_text, run_on};
 
 /// More transitions than any of these clusters needs to come to rest.
 const TRANSITIONS: usize = 4;
@@ -66,7 +66,10 @@ impl Played {
         self.rests.clear();
         let paths = Paths { corosync_conf: self.corosync_conf.clone(), ..Paths::default() };
         let (outcome, said) = run_on(self, paths, line);
-        (outcome.is_ok(), format!("{said:?} {outcome:?}"))
+        (
+            outcome.is_ok(),
+            format!("{said:?} {}", outcome.as_ref().err().map(failure_text).unwrap_or_default()),
+        )
     }
 
     #[track_caller]

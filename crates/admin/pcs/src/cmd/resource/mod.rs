@@ -1,42 +1,36 @@
 //! `pcs resource`: resources and what holds them together.
 
+pub mod agents;
 mod bundle;
 mod clone;
 pub mod config;
 mod create;
-mod create_words;
+mod create_args;
 mod debug;
+mod enable;
 mod failcount;
-mod forecast;
 mod group;
 mod history;
 #[cfg(test)]
 mod live_tests;
 mod meta;
 mod moving;
-mod opinion;
 mod relations;
 mod relocate;
 mod remove;
 mod restart;
-mod safe;
-pub mod show;
-mod standing;
 mod update;
 
-use admin::{Report, Reports, Wait};
-use base::is_true;
-use cib_model::find::resource_ids;
-use cib_model::{Pairs, find, nvset};
-pub(crate) use create::{NewPrimitive, add_primitive, metadata};
-pub(crate) use create_words::operations;
+use admin::resource::{self, Expected, OperationReport, SelfValidationReport};
+use admin::store::MemoryStore;
+use admin::{Env, Report, Wait};
+pub(crate) use create::new_primitive;
+pub(crate) use enable::{disable, enable, manage, unmanage};
 pub(crate) use history::{cleanup, refresh};
-pub(crate) use meta::{disable, enable, manage, meta, unmanage};
-pub(crate) use remove::{NOT_STOPPED, delete, does_not_exist, not_checked, remove_all, unchecked_if_refused};
+pub(crate) use meta::meta;
+pub(crate) use remove::delete_request;
 pub(crate) use restart::restart;
-pub(crate) use standing::Standing;
 pub(crate) use update::update as update_resource;
-use xml::{Document, NodeId};
 
 use super::kinds::resources_only;
 use crate::context::Context;
@@ -44,9 +38,6 @@ use crate::report::{Failure, Outcome};
 use crate::router::Command;
 
 const DEBUG: &[&str] = &["--force", "--full"];
-
-/// Operations that users notice.
-const OPERATIONS: &[&str] = &["start", "stop", "promote", "demote", "migrate_from", "migrate_to"];
 
 pub const COMMANDS: &[Command] = &[
     Command {
@@ -69,35 +60,35 @@ pub const COMMANDS: &[Command] = &[
         synopsis: "[filter] [--nodesc]",
         about: "Show the resource agents that are installed, or those whose name contains the filter.",
         options: &["--nodesc"],
-        run: show::list,
+        run: agents::list,
     },
     Command {
         path: "resource describe",
         synopsis: "[<standard>:[<provider>:]]<type> [--full]",
         about: "Show the options of a resource agent.",
         options: &["--full"],
-        run: show::describe,
+        run: agents::describe,
     },
     Command {
         path: "resource standards",
         synopsis: "",
         about: "Show the standards of resource agents.",
         options: &[],
-        run: show::standards,
+        run: agents::standards,
     },
     Command {
         path: "resource providers",
         synopsis: "",
         about: "Show the providers of OCF resource agents.",
         options: &[],
-        run: show::providers,
+        run: agents::providers,
     },
     Command {
         path: "resource agents",
         synopsis: "[standard[:provider]]",
         about: "Show resource agents by standard and provider.",
         options: &[],
-        run: show::agents,
+        run: agents::agents,
     },
     Command {
         path: "resource create",
@@ -263,7 +254,7 @@ pub const COMMANDS: &[Command] = &[
         options: &["-f", "--wait"],
         run: |c, w| {
             resources_only(c, w, "pcs stonith enable")?;
-            meta::enable(c, w)
+            enable::enable(c, w)
         },
     },
     Command {
@@ -274,7 +265,7 @@ pub const COMMANDS: &[Command] = &[
         options: &["--brief", "--force", "--no-strict", "--safe", "--simulate", "--wait", "-f"],
         run: |c, w| {
             resources_only(c, w, "pcs stonith disable")?;
-            safe::disable(c, w)
+            enable::disable_with_options(c, w)
         },
     },
     Command {
@@ -284,7 +275,7 @@ pub const COMMANDS: &[Command] = &[
         options: &["--brief", "--force", "--no-strict", "--simulate", "--wait"],
         run: |c, w| {
             resources_only(c, w, "pcs stonith disable")?;
-            safe::safe_disable(c, w)
+            enable::safe_disable(c, w)
         },
     },
     Command {
@@ -329,7 +320,7 @@ pub const COMMANDS: &[Command] = &[
         options: &["-f", "--monitor"],
         run: |c, w| {
             resources_only(c, w, "")?;
-            meta::manage(c, w)
+            enable::manage(c, w)
         },
     },
     Command {
@@ -340,7 +331,7 @@ pub const COMMANDS: &[Command] = &[
         options: &["-f", "--monitor"],
         run: |c, w| {
             resources_only(c, w, "")?;
-            meta::unmanage(c, w)
+            enable::unmanage(c, w)
         },
     },
     Command {
@@ -429,214 +420,57 @@ pub const COMMANDS: &[Command] = &[
     },
 ];
 
-/// The complaint about a resource that does not exist.
-pub(crate) fn missing(doc: &Document, id: &str, what: &str) -> Report {
-    let ids = resource_ids(doc);
-    Report::new(cib_model::id::absent(doc, what, id)).meant(id, ids.iter().map(String::as_str))
-}
+const WAIT_IS_DEPRECATED: &str = "Using '--wait' is deprecated. Instead, use the 'pcs status wait' command to wait for the \
+    cluster to settle into stable state. Use the 'pcs status query resource' commands to verify that the resource is in \
+    the expected state after the wait.";
 
-/// The same, or nothing when there is such a resource.
-pub(crate) fn existing_or(doc: &Document, id: &str, what: &str) -> Option<Report> {
-    cib_model::find::resource(doc, id).is_none().then(|| missing(doc, id, what))
-}
-
-/// What messages call any kind of resource.
-pub(crate) const ANY: &str = "bundle / clone / group / resource";
-pub(crate) const ANY_OR_TAG: &str = "bundle / clone / group / resource / tag";
-
-/// Said of commands that wait for the cluster by themselves.
-pub(super) const WAIT: &str = "Using '--wait' is deprecated. Instead, use the 'pcs status wait' command to wait for the \
-     cluster to settle into stable state. Use the 'pcs status query resource' commands to verify that the resource is in \
-     the expected state after the wait.";
-
-/// Reads `--wait`, which is on its way out.
-fn wait_limit(context: &mut Context<'_>) -> Result<Wait, Failure> {
+/// Reads the deprecated option `--wait`.
+pub(crate) fn deprecated_wait(context: &mut Context<'_>) -> Result<Wait, Failure> {
     if context.options.wait().is_some() {
-        context.deprecated(WAIT);
+        context.deprecated(WAIT_IS_DEPRECATED);
     }
     context.wait_limit()
 }
 
-/// What has to hold of resources after `--wait`, or else the command fails.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Expected {
-    Working,
-    Stopped,
-    /// The one or the other, as the options of each say.
-    AsConfigured,
-    /// It is only said where they are.
-    Nothing,
+/// Runs an operation and then waits, for the commands that report their own errors before those about `--wait`.
+fn change_then_wait(
+    context: &mut Context<'_>,
+    ids: &[String],
+    operation: impl FnOnce(&mut Env<'_>) -> Result<(), admin::Error>,
+) -> Outcome {
+    if context.wait_limit().is_ok() {
+        operation(&mut context.env())?;
+    } else {
+        // The command is going to fail, so the operation runs on a copy.
+        let mut copy = MemoryStore(context.load()?);
+        operation(&mut Env { store: &mut copy, ..context.env() })?;
+    }
+    let wait = deprecated_wait(context)?;
+    Ok(resource::wait_for_state(&mut context.env(), ids, wait, Expected::Any)?)
 }
 
-/// Changes the configuration, then waits when asked.
-fn change_and_expect(
+/// Upstream's older commands omit the closing line after validation errors, except after the errors that `closes` selects.
+pub(super) fn without_closing_line(
     context: &mut Context<'_>,
-    resources: &[String],
-    expected: Expected,
-    change: impl FnMut(&mut Context<'_>, &mut Document) -> Outcome,
+    result: Result<(), admin::Error>,
+    closes: impl Fn(&Report) -> bool,
 ) -> Outcome {
-    let wait = wait_limit(context)?;
-    context.change(change)?;
-    wait_and_tell(context, resources, wait, expected)
+    match result {
+        Err(admin::Error::Invalid(reports)) if !reports.iter().any(closes) => {
+            Err(context.env().fail(reports).into())
+        }
+        other => Ok(other?),
+    }
 }
 
-/// The same for what is being made: it has to run, or to stand still if that is what its options say.
-pub(crate) fn change_and_wait(
-    context: &mut Context<'_>,
-    resources: &[String],
-    change: impl FnMut(&mut Context<'_>, &mut Document) -> Outcome,
-) -> Outcome {
-    change_and_expect(context, resources, Expected::AsConfigured, change)
-}
-
-/// The same for changes that are not meant to start or stop anything.
-fn change_and_show(
-    context: &mut Context<'_>,
-    resources: &[String],
-    change: impl FnMut(&mut Context<'_>, &mut Document) -> Outcome,
-) -> Outcome {
-    change_and_expect(context, resources, Expected::Nothing, change)
-}
-
-/// The same for the options of one resource. If it is no longer the guest node that it was, the manager forgets that node.
-fn change_options(
-    context: &mut Context<'_>,
-    resource: &String,
-    mut change: impl FnMut(&mut Context<'_>, &mut Document) -> Outcome,
-) -> Outcome {
-    let guest = |doc: &Document| {
-        let element = doc.element(find::resource(doc, resource)?);
-        nvset::value(element, "meta_attributes", "remote-node").map(str::to_string)
+/// The text of a forceable report in which upstream mentions `--force` before the details, and not at the end.
+pub(crate) fn force_before_details(report: &Report) -> Option<String> {
+    let mention = match (report.kind(), report.kind()) {
+        (Some(SelfValidationReport::Output { .. }), _) => " (use --force to override)",
+        (_, Some(OperationReport::SameAction { .. })) => ", use --force to override",
+        _ => return None,
     };
-    let wait = wait_limit(context)?;
-    let gone = context.change(|context, doc| {
-        let before = guest(doc);
-        change(context, doc)?;
-        Ok(before.filter(|name| guest(doc).as_ref() != Some(name)))
-    })?;
-    if let Some(name) = gone.filter(|_| context.store.is_live()) {
-        super::cluster::remote::forget(context, &[name])?;
-    }
-    wait_and_tell(context, std::slice::from_ref(resource), wait, Expected::Nothing)
-}
-
-/// The same where a change that cannot be made is refused before `--wait` is looked at.
-fn change_then_show(
-    context: &mut Context<'_>,
-    resources: &[String],
-    mut change: impl FnMut(&mut Context<'_>, &mut Document) -> Outcome,
-) -> Outcome {
-    let wait = context.change(|context, doc| {
-        change(context, doc)?;
-        wait_limit(context)
-    })?;
-    wait_and_tell(context, resources, wait, Expected::Nothing)
-}
-
-/// Waits, and says where the resources are then.
-fn wait_and_tell(context: &mut Context<'_>, resources: &[String], wait: Wait, expected: Expected) -> Outcome {
-    if wait == Wait::No {
-        return Ok(());
-    }
-    context.settle_wait(wait)?;
-    let doc = context.load()?;
-    let standing = Standing::of(&doc);
-    let mut issues = Reports::default();
-    for resource in resources.iter().flat_map(|id| members_of_tag(&doc, id)) {
-        let is_to_stop = match expected {
-            Expected::Working => false,
-            Expected::Stopped => true,
-            Expected::AsConfigured | Expected::Nothing => is_disabled(&doc, &resource),
-        };
-        let roles = if is_to_stop { standing.active(&resource) } else { standing.working(&resource) };
-        if roles.is_empty()
-            && !is_to_stop
-            && let Some(reason) = why_not(&doc, &standing, &resource)
-        {
-            context.info(format!("Hint: {reason}"));
-        }
-        if expected == Expected::Nothing || roles.is_empty() == is_to_stop {
-            context.info(roles.text(&resource));
-        } else {
-            issues.push(Report::new(roles.text(&resource)));
-        }
-    }
-    context.settle(issues)
-}
-
-/// Why a resource does not work; of a group or a clone, why the first primitive in it does not.
-fn why_not(doc: &Document, standing: &Standing, resource: &str) -> Option<String> {
-    let parts = find::primitives_in(doc, find::resource(doc, resource)?);
-    let mut ids = parts.into_iter().filter_map(|part| doc.attr(part, "id"));
-    let part = ids.find(|id| standing.working(id).is_empty()).unwrap_or(resource);
-    let failure = cib_model::state::failure(doc, part).map(|reason| format!("it failed: {reason}"));
-    let reason = failure.or_else(|| obstacle(doc, part))?;
-    Some(if part == resource { reason } else { format!("{part}: {reason}") })
-}
-
-/// What keeps a resource from running, and the command that would change it.
-fn obstacle(doc: &Document, resource: &str) -> Option<String> {
-    let zone = cib_model::iso8601::Zone::Local(sys::clock::utc_offset_s);
-    let options = scheduler::Options { now_s: sys::clock::now_s(), zone, trail: true, ..Default::default() };
-    let decision = scheduler::schedule(doc, &options).ok()?;
-    let reason = simulate::why::obstacle_now(&decision, resource)?;
-    let next = reason.remedy.as_ref().map(|fix| format!("; next: {fix}")).unwrap_or_default();
-    Some(format!("{reason}{next}"))
-}
-
-/// The resources that an id stands for: itself, or what has the tag.
-fn members_of_tag(doc: &Document, id: &str) -> Vec<String> {
-    let tags = doc.root_element().path(&["configuration", "tags"]);
-    let tag = tags.and_then(|tags| tags.children().find(|tag| tag.attr("id") == Some(id)));
-    match tag {
-        Some(tag) => tag.children().filter_map(|member| member.attr("id").map(str::to_string)).collect(),
-        None => vec![id.to_string()],
-    }
-}
-
-/// Whether the configuration says that the resource, or the clone around it, is to stand still. A group is another matter:
-/// who starts a member of one that stands still wants to hear that it does not run.
-fn is_disabled(doc: &Document, id: &str) -> bool {
-    let mut at = find::resource(doc, id).map(|node| doc.element(node));
-    while let Some(element) = at.filter(|element| find::is_resource(element.name())) {
-        let role = nvset::value(element, "meta_attributes", "target-role");
-        let is_zero =
-            |name| nvset::value(element, "meta_attributes", name).is_some_and(|most| most.parse() == Ok(0));
-        let has_no_instances =
-            element.name() == "clone" && (is_zero("clone-max") || is_zero("clone-node-max"));
-        if has_no_instances || role.is_some_and(|role| role.eq_ignore_ascii_case("stopped")) {
-            return true;
-        }
-        at = element.parent().filter(|around| around.name() != "group");
-    }
-    false
-}
-
-/// Whether the clone lets instances be promoted.
-pub(super) fn is_promotable(doc: &Document, clone: NodeId) -> bool {
-    doc.name(clone) == "master"
-        || (doc.name(clone) == "clone"
-            && nvset::value(doc.element(clone), "meta_attributes", "promotable").is_some_and(is_true))
-}
-
-/// A meta attribute alone makes no guest node, nor removes one: the command for that prepares the node as well.
-///
-/// # Errors
-/// The command to use instead, unless forced.
-fn guest_by_hand(context: &mut Context<'_>, doc: &Document, node: NodeId, meta: &Pairs) -> Outcome {
-    let Some(given) = meta.value("remote-node").filter(|_| doc.name(node) == "primitive") else {
-        return Ok(());
-    };
-    let current = nvset::value(doc.element(node), "meta_attributes", "remote-node");
-    if current == Some(given) {
-        return Ok(());
-    }
-    let (doing, command) =
-        if given.is_empty() { ("removing", "remove-guest") } else { ("creating", "add-guest") };
-    let mut issues = Reports::default();
-    issues.push(Report::forceable(format!(
-        "this command is not sufficient for {doing} a guest node, use 'pcs cluster node {command}'"
-    )));
-    super::cluster::remote::guest_conflicts(doc, given, meta.value("remote-addr"), &mut issues);
-    context.settle(issues)
+    let text = report.to_string();
+    let (summary, details) = text.split_at(text.find('\n').unwrap_or(text.len()));
+    Some(format!("{}{mention}:{details}", summary.trim_end_matches(':')))
 }

@@ -7,9 +7,9 @@ use admin::agent::AgentName;
 use cib_model::find;
 use xml::{Document, Element, NodeId};
 
-use super::missing;
 use crate::context::Context;
 use crate::report::{Failure, Outcome};
+use admin::resource::missing;
 
 /// A resource, or what binds resources together.
 #[derive(Debug, Clone)]

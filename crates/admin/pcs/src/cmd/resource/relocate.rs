@@ -1,145 +1,29 @@
-//! `pcs resource relocate`: resources go where they would be if nothing held them where they are.
+//! `pcs resource relocate`.
 
-use std::collections::HashSet;
-use std::sync::Arc;
+use admin::resource::relocate;
 
-use admin::Wait;
-use cib_model::find::constraints;
-use cib_model::{find, id, role};
-use xml::{Document, NodeId};
-
-use super::forecast::{self, Forecast};
+use crate::cmd::kinds::resources_only;
 use crate::context::Context;
-use crate::report::{Failure, Message, Outcome};
-
-/// How the ids of constraints begin that are there only meanwhile.
-const PREFIX: &str = "pcs-relocate-";
-
-/// Resource for a constraint, node, and whether it is about the promoted role.
-type Move = (String, String, bool);
-
-/// The ids of the resources that nothing is to hold in their places; all of them if none is named.
-fn loose(doc: &Document, wanted: &[String]) -> Result<HashSet<String>, Failure> {
-    if wanted.is_empty() {
-        let top = doc.root_element().path(&["configuration", "resources"]);
-        let outermost = top.into_iter().flat_map(xml::Element::children);
-        return Ok(outermost.filter_map(|resource| resource.attr("id")).map(str::to_string).collect());
-    }
-    match wanted.iter().find(|id| find::resource(doc, id).is_none()) {
-        Some(id) => Err(Failure::Error(format!("unable to find a resource/clone/group: {id}"))),
-        None => Ok(wanted.iter().cloned().collect()),
-    }
-}
-
-fn plan(doc: &Arc<Document>, wanted: &[String]) -> Result<Vec<Move>, Failure> {
-    let forecast = Forecast::without_stickiness(Arc::clone(doc), loose(doc, wanted)?)?;
-    let by_id = find::by_id(doc);
-    let named = wanted.iter().filter_map(|id| by_id.get(id.as_str()).copied());
-    let chosen: HashSet<NodeId> =
-        named.flat_map(|node| find::primitives_in(doc, node).into_iter().chain([node])).collect();
-    let (mut moves, mut seen, mut promoted) = (Vec::new(), HashSet::new(), HashSet::new());
-    for action in forecast.actions() {
-        let is_promotion = match action.operation {
-            "start" | "migrate_from" => false,
-            "promote" => true,
-            _ => continue,
-        };
-        let name = action.resource.split(':').next().unwrap_or_default();
-        let Some(resource) = by_id.get(name).copied() else { continue };
-        // A clone or bundle has a place of its own, a member of a group as well.
-        let outer = find::wrapper(doc, resource).unwrap_or(resource);
-        let is_wanted = wanted.is_empty() || chosen.contains(&outer) || chosen.contains(&resource);
-        let id = doc.attr(outer, "id").unwrap_or(name);
-        if is_wanted && seen.insert((id, action.node, is_promotion)) {
-            moves.push((id.to_string(), action.node.to_string(), is_promotion));
-            promoted.extend(is_promotion.then_some(id));
-        }
-    }
-    // Who is promoted somewhere is started there as well.
-    moves.retain(|(id, _, is_promotion)| *is_promotion || !promoted.contains(id.as_str()));
-    Ok(moves)
-}
+use crate::report::Outcome;
 
 pub(super) fn show(context: &mut Context<'_>, _: &[String]) -> Outcome {
-    let doc = context.load()?;
-    let all = loose(&doc, &[])?;
-    context.output(forecast::summary(doc, all)?);
+    let summary = relocate::summary(&mut context.env())?;
+    context.output(summary);
     Ok(())
-}
-
-fn put(context: &mut Context<'_>, doc: &mut Document, moves: &[Move]) {
-    let top = constraints(doc);
-    let new_names = role::new_names(doc);
-    let mut ids = id::Supply::default();
-    for (resource, node, is_promotion) in moves {
-        let role = if *is_promotion { " role=Promoted" } else { "" };
-        context.info(format!("Creating location constraint: {resource} prefers {node}=INFINITY{role}"));
-        let new = ids.unique(doc, &format!("{PREFIX}{resource}"));
-        let attributes = [("id", new.as_str()), ("rsc", resource), ("score", "INFINITY"), ("node", node)];
-        let constraint = doc.append_with(top, "rsc_location", &attributes);
-        if *is_promotion {
-            doc.set_attr(constraint, "role", role::for_cib("Promoted", new_names));
-        }
-    }
-}
-
-/// Takes the constraints away again that hold resources in their new places.
-fn remove(context: &mut Context<'_>, doc: &mut Document) {
-    let top = doc.root_element().path(&["configuration", "constraints"]);
-    let own = top.into_iter().flat_map(|top| top.children_named("rsc_location"));
-    let own = own.filter(|one| one.attr("id").is_some_and(|id| id.starts_with(PREFIX)));
-    let own: Vec<(NodeId, String)> =
-        own.map(|one| (one.id(), one.attr("id").unwrap_or_default().to_string())).collect();
-    for (node, id) in own {
-        context.info(format!("Removing constraint {id}"));
-        doc.remove(node);
-    }
 }
 
 pub(super) fn dry_run(context: &mut Context<'_>, words: &[String]) -> Outcome {
-    crate::cmd::kinds::resources_only(context, words, "")?;
-    let doc = Arc::new(context.load()?);
-    let moves = plan(&doc, words)?;
-    if moves.is_empty() {
-        return Ok(());
-    }
-    let mut doc = Arc::unwrap_or_clone(doc);
-    put(context, &mut doc, &moves);
-    context.info("\nWaiting for resources to move...\n");
-    remove(context, &mut doc);
-    Ok(())
+    resources_only(context, words, "")?;
+    Ok(relocate::dry_run(&mut context.env(), words)?)
 }
 
 pub(super) fn run(context: &mut Context<'_>, words: &[String]) -> Outcome {
-    crate::cmd::kinds::resources_only(context, words, "")?;
-    context.need_live()?;
-    let before = Arc::new(context.load()?);
-    let moves = plan(&before, words)?;
-    if moves.is_empty() {
-        return Ok(());
-    }
-    let mut moved = Document::clone(&before);
-    put(context, &mut moved, &moves);
-    context.save(&before, &moved)?;
-    context.info("\nWaiting for resources to move...\n");
-    let waited = context.store.wait_idle(None);
-    // Whatever came of it, the constraints do not stay.
-    context.change(|context, doc| {
-        remove(context, doc);
-        Ok(())
-    })?;
-    waited.map_err(|error| {
-        context.message(Message::Error(error.to_string()));
-        Failure::Exit(1)
-    })
+    resources_only(context, words, "")?;
+    Ok(relocate::run(&mut context.env(), words)?)
 }
 
 pub(super) fn clear(context: &mut Context<'_>, _: &[String]) -> Outcome {
-    debug_assert_eq!(context.wait_limit(), Ok(Wait::No));
-    context.change(|context, doc| {
-        remove(context, doc);
-        Ok(())
-    })
+    Ok(relocate::clear(&mut context.env())?)
 }
 
 #[cfg(test)]

@@ -19,13 +19,13 @@ use super::cluster::push::{self, Nameless, Skip};
 use super::cluster::setup::remote_text;
 use super::cluster::spread::spread;
 use super::host::{call_all, timeout};
-use super::kinds::fencing_left_without_sbd;
 use super::qdevice::member::device;
 use super::quorum;
 use crate::context::Context;
 use crate::report::{Failure, Outcome};
 use crate::router::Command;
 use crate::words::pairs;
+use admin::resource::fencing_left_without_sbd;
 
 const ENABLE: &[&str] = &["--force", "--no-watchdog-validation", "--skip-offline"];
 
@@ -492,12 +492,6 @@ fn states(context: &mut Context<'_>) -> Result<Vec<(String, Value)>, Failure> {
         states.push((name.to_string(), told));
     })?;
     Ok(states)
-}
-
-/// Whether SBD runs on some node, and will after its next boot too.
-pub(super) fn is_active(context: &mut Context<'_>) -> bool {
-    let is_on = |(_, told): &(String, Value)| told["enabled"] == true && told["running"] == true;
-    states(context).is_ok_and(|states| states.iter().any(is_on))
 }
 
 fn status(context: &mut Context<'_>, _: &[String]) -> Outcome {

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use admin::model::bundles;
 use admin::report::quoted_list;
+use admin::resource::bundle;
 use base::is_true;
 use cib_model::find;
 use cib_model::iso8601::Zone;
@@ -37,7 +37,7 @@ pub(super) fn of_configuration(cib: &Document, has_sbd: bool) -> Vec<String> {
                 .to_string(),
         );
     }
-    found.extend(bundles::unsupported_bundles(cib));
+    found.extend(bundle::all_unsupported(cib).map(|warning| warning.to_string()));
     found
 }
 

@@ -1,17 +1,18 @@
 //! `pcs resource config` and `pcs stonith config`: resources with all their options, as text, as JSON, and as commands.
 
 mod cmd;
-mod json;
 mod parts;
 mod text;
 
 use std::collections::BTreeSet;
 
-use admin::model::bundles;
 use admin::report::quoted_list;
+use admin::resource::config::{Configured, with_promotable};
+use admin::resource::{bundle, secrets};
 use base::nearest;
 use cib_model::find;
-use xml::{Document, Element};
+use cib_model::resource::{Kind, Resource};
+use xml::Document;
 
 use crate::context::Context;
 use crate::format::Format;
@@ -27,9 +28,7 @@ pub fn shown(context: &mut Context<'_>) -> Result<Document, Failure> {
         if Format::of(context)? != Format::Text {
             return Err(Failure::usage("using '--show-secrets' is supported only with --output-format=text"));
         }
-        for (resource, name) in admin::model::secrets::reveal(&mut doc) {
-            context.warn(format!("Unable to get secret '{name}' for resource '{resource}'"));
-        }
+        secrets::reveal(&mut doc).into_iter().for_each(|missing| context.env().warn(missing));
     }
     Ok(doc)
 }
@@ -44,62 +43,36 @@ pub(super) fn config(context: &mut Context<'_>, words: &[String]) -> Outcome {
     Ok(())
 }
 
-/// What `<master>` says by its name is shown as a clone says it: by an option, which has no id.
-fn with_promotable(doc: &Document) -> Document {
-    let mut shown = doc.clone();
-    for master in find::all(doc).into_iter().filter(|resource| resource.name() == "master").map(Element::id) {
-        let set = shown.child(master, "meta_attributes");
-        let set = set.unwrap_or_else(|| shown.append_with(master, "meta_attributes", &[("id", "")]));
-        shown.append_with(set, "nvpair", &[("id", ""), ("name", "promotable"), ("value", "true")]);
-    }
-    shown
-}
-
 /// Resources by kind.
 struct Chosen<'a> {
-    primitives: Vec<Element<'a>>,
-    groups: Vec<Element<'a>>,
-    clones: Vec<Element<'a>>,
-    bundles: Vec<Element<'a>>,
+    primitives: Vec<Resource<'a>>,
+    groups: Vec<Resource<'a>>,
+    clones: Vec<Resource<'a>>,
+    bundles: Vec<Resource<'a>>,
     /// Only these are listed by themselves; all that are in nothing else when it is empty.
     named: Vec<&'a str>,
     /// Fence devices, wherever they are.
     are_devices: bool,
 }
 
-fn id(element: Element<'_>) -> &str {
-    element.attr("id").unwrap_or_default()
-}
-
-fn is_inner(element: Element<'_>) -> bool {
-    element.parent().is_some_and(|parent| find::is_resource(parent.name()))
-}
-
-/// The resource that a clone or a bundle holds, or the resources of a group.
-fn members(element: Element<'_>) -> impl Iterator<Item = Element<'_>> {
-    element.children().filter(|inner| find::is_resource(inner.name()))
-}
-
 impl<'a> Chosen<'a> {
-    fn all(doc: &'a Document, stonith: bool) -> Chosen<'a> {
-        let all = find::all(doc);
-        let of = |names: &[&str]| -> Vec<Element<'a>> {
-            all.iter().copied().filter(|e| names.contains(&e.name()) && !stonith).collect()
-        };
-        let is_shown = |e: &Element<'a>| {
-            e.name() == "primitive" && (find::is_stonith(*e) == stonith || (!stonith && is_inner(*e)))
-        };
+    fn all(doc: &'a Document, devices: bool) -> Chosen<'a> {
+        let is_shown =
+            |one: &Resource<'a>| one.is_fence_device() == devices || (!devices && one.parent().is_some());
+        let of = |kind| Vec::from_iter(Resource::all(doc).filter(|one| one.is(kind)).filter(is_shown));
+        let mut clones = of(Kind::Clone);
+        clones.sort_by_key(|clone| clone.is_legacy_master());
         Chosen {
-            primitives: all.iter().copied().filter(is_shown).collect(),
-            groups: of(&["group"]),
-            clones: [of(&["clone"]), of(&["master"])].concat(),
-            bundles: of(&["bundle"]),
+            primitives: of(Kind::Primitive),
+            groups: of(Kind::Group),
+            clones,
+            bundles: of(Kind::Bundle),
             named: Vec::new(),
-            are_devices: stonith,
+            are_devices: devices,
         }
     }
 
-    fn lists(&mut self) -> [&mut Vec<Element<'a>>; 4] {
+    fn lists(&mut self) -> [&mut Vec<Resource<'a>>; 4] {
         [&mut self.primitives, &mut self.groups, &mut self.clones, &mut self.bundles]
     }
 
@@ -109,27 +82,27 @@ impl<'a> Chosen<'a> {
         let mut kept = BTreeSet::new();
         for word in words {
             let found =
-                self.lists().into_iter().flat_map(|list| list.iter()).copied().find(|e| id(*e) == word);
+                self.lists().into_iter().flat_map(|list| list.iter()).copied().find(|e| e.id() == word);
             match found {
                 Some(found) => {
                     self.named.push(word);
-                    kept.extend(found.descendants().filter(|e| find::is_resource(e.name())).map(id));
+                    kept.extend(found.subtree().map(Resource::id));
                 }
                 None => missing.push(word.as_str()),
             }
         }
         for list in self.lists() {
-            list.retain(|element| kept.contains(id(*element)));
-            list.sort_by_key(|element| id(*element));
+            list.retain(|resource| kept.contains(resource.id()));
+            list.sort_by_key(|resource| resource.id());
         }
         missing
     }
 
-    fn is_listed(&self, element: Element<'_>) -> bool {
+    fn is_listed(&self, resource: Resource<'_>) -> bool {
         if self.named.is_empty() {
-            self.are_devices || !is_inner(element)
+            self.are_devices || resource.parent().is_none()
         } else {
-            self.named.contains(&id(element))
+            self.named.contains(&resource.id())
         }
     }
 }
@@ -153,7 +126,7 @@ pub fn show(
         for missing in chosen.keep(words) {
             context.warn(format!("Unable to find {what} '{missing}'"));
             if let Some(near) = nearest(missing, ids.iter().map(String::as_str)) {
-                context.info(format!("Hint: did you mean '{near}'?"));
+                context.hint(format!("did you mean '{near}'?"));
             }
         }
         if chosen.named.is_empty() {
@@ -164,15 +137,17 @@ pub fn show(
         chosen
             .bundles
             .iter()
-            .filter_map(|bundle| bundles::unsupported(*bundle))
-            .for_each(|text| context.warn(text));
+            .filter_map(|bundle| bundle::unsupported(bundle.element()))
+            .for_each(|warning| context.env().warn(warning));
     }
     if format != Format::Json {
         name_further_sets(context, &mut chosen);
     }
     Ok(match format {
         Format::Text => text::lines(&chosen).join("\n"),
-        Format::Json => json::all(&chosen).to_string(),
+        Format::Json => admin::export::json_line(&Configured::from_iter(
+            chosen.lists().into_iter().flat_map(|list| list.iter().copied()),
+        )),
         Format::Cmd => cmd::all(context, &chosen),
     })
 }
@@ -187,12 +162,12 @@ const SETS: [(&str, &str); 3] = [
 /// Text and commands have the first set of each kind only; the others count in the cluster all the same.
 fn name_further_sets(context: &mut Context<'_>, chosen: &mut Chosen<'_>) {
     let resources = chosen.lists().into_iter().flat_map(|list| list.iter());
-    let sets = resources
-        .flat_map(|resource| SETS.iter().flat_map(|(kind, _)| resource.children_named(kind).skip(1)));
+    let sets = resources.flat_map(|resource| {
+        SETS.iter().flat_map(|(kind, _)| resource.element().children_named(kind).skip(1))
+    });
     let ids: Vec<&str> = sets.filter_map(|set| set.attr("id")).collect();
     if !ids.is_empty() {
-        context
-            .info(format!("Hint: try: --output-format=json, which also has the sets {}", quoted_list(ids)));
+        context.hint(format!("try: --output-format=json, which also has the sets {}", quoted_list(ids)));
     }
 }
 

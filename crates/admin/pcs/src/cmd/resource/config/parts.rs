@@ -1,13 +1,11 @@
 //! The options of operations and bundles in the order in which all formats show them.
 
 use base::is_true;
-use cib_model::role;
+use cib_model::resource::Operation;
 use xml::Element;
 
 /// Name and value.
 pub(super) type Pairs = Vec<(&'static str, String)>;
-
-const CHECK_LEVEL: &str = "OCF_CHECK_LEVEL";
 
 fn switch(value: &str) -> String {
     if is_true(value) { "1" } else { "0" }.to_string()
@@ -18,7 +16,8 @@ fn given(element: Element<'_>, names: &[&'static str]) -> Pairs {
 }
 
 /// Options of an operation; its id is among them.
-pub(super) fn operation(op: Element<'_>) -> Pairs {
+pub(super) fn operation(operation: Operation<'_>) -> Pairs {
+    let op = operation.element();
     let mut pairs = vec![("interval", op.attr("interval").unwrap_or_default().to_string())];
     pairs.extend(given(op, &["id"]));
     // One excludes the other.
@@ -26,12 +25,9 @@ pub(super) fn operation(op: Element<'_>) -> Pairs {
     pairs.extend(if start.is_empty() { given(op, &["interval-origin"]) } else { start });
     pairs.extend(given(op, &["timeout"]));
     pairs.extend(given(op, &["enabled", "record-pending"]).into_iter().map(|(n, v)| (n, switch(&v))));
-    pairs.extend(op.attr("role").map(|role| ("role", role::primary(role).to_string())));
+    pairs.extend(operation.role().map(|role| ("role", role.to_string())));
     pairs.extend(given(op, &["on-fail"]));
-    let options = op.children_named("instance_attributes").flat_map(|set| set.children_named("nvpair"));
-    let level =
-        options.filter(|pair| pair.attr("name") == Some(CHECK_LEVEL)).find_map(|pair| pair.attr("value"));
-    pairs.extend(level.map(|level| (CHECK_LEVEL, level.to_string())));
+    pairs.extend(operation.check_level().map(|level| ("OCF_CHECK_LEVEL", level.to_string())));
     pairs
 }
 
@@ -51,16 +47,8 @@ pub(super) fn network(bundle: Element<'_>) -> Pairs {
     pairs
 }
 
-pub(super) fn port_maps(bundle: Element<'_>) -> impl Iterator<Item = Element<'_>> {
-    bundle.child("network").into_iter().flat_map(|network| network.children_named("port-mapping"))
-}
-
 pub(super) fn port_map(map: Element<'_>) -> Pairs {
     given(map, &["port", "internal-port", "range"])
-}
-
-pub(super) fn storage_maps(bundle: Element<'_>) -> impl Iterator<Item = Element<'_>> {
-    bundle.child("storage").into_iter().flat_map(|storage| storage.children_named("storage-mapping"))
 }
 
 pub(super) fn storage_map(map: Element<'_>) -> Pairs {

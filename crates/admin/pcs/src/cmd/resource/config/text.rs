@@ -1,13 +1,15 @@
 //! Resources for people.
 
 use admin::export::sets;
-use admin::model::secrets::hidden;
+use admin::resource::config::{port_mappings, storage_mappings};
+use admin::resource::secrets::hidden;
 use admin::rule;
 use admin::rule::Dates;
+use cib_model::resource::{AgentName, Kind, Operation, Resource};
 use cib_model::{find, nvset, role};
 use xml::Element;
 
-use super::{Chosen, id, members, parts};
+use super::{Chosen, parts};
 
 pub(super) fn lines(chosen: &Chosen<'_>) -> Vec<String> {
     let lists = [&chosen.primitives, &chosen.groups, &chosen.clones, &chosen.bundles];
@@ -16,37 +18,30 @@ pub(super) fn lines(chosen: &Chosen<'_>) -> Vec<String> {
 }
 
 /// One resource with what is in it.
-pub fn resource_lines(element: Element<'_>) -> Vec<String> {
-    let (title, sets) = match element.name() {
-        "primitive" => {
-            let text = |name: &str| element.attr(name).unwrap_or_default();
-            let provider = element.attr("provider").map(|p| format!(" provider={p}")).unwrap_or_default();
-            let title = format!(
-                "Resource: {} (class={}{provider} type={})",
-                id(element),
-                text("class"),
-                text("type")
-            );
-            (title, set_lines(element))
+fn resource_lines(resource: Resource<'_>) -> Vec<String> {
+    let (id, element) = (resource.id(), resource.element());
+    let mut inner = Vec::from_iter(element.attr("description").map(|text| format!("Description: {text}")));
+    let mut operations = Vec::new();
+    let title = match resource.kind() {
+        Kind::Primitive => {
+            operations.extend(resource.operations().flat_map(operation_lines));
+            let AgentName { class, provider, kind } = resource.agent();
+            let provider = provider.map(|provider| format!(" provider={provider}")).unwrap_or_default();
+            format!("Resource: {id} (class={class}{provider} type={kind})")
         }
-        "group" => (format!("Group: {}", id(element)), set_lines(element)),
-        "bundle" => {
-            let mut lines = bundle_lines(element);
-            lines.extend(set_lines(element));
-            (format!("Bundle: {}", id(element)), lines)
+        Kind::Group => format!("Group: {id}"),
+        Kind::Clone => format!("Clone: {id}"),
+        Kind::Bundle => {
+            inner.extend(bundle_lines(element));
+            format!("Bundle: {id}")
         }
-        _ => (format!("Clone: {}", id(element)), set_lines(element)),
     };
-    let mut inner: Vec<String> =
-        element.attr("description").map(|text| format!("Description: {text}")).into_iter().collect();
-    inner.extend(sets);
-    let operations = element.child("operations").into_iter().flat_map(|list| list.children_named("op"));
-    let operations: Vec<String> = operations.flat_map(operation_lines).collect();
+    inner.extend(set_lines(element));
     if !operations.is_empty() {
         inner.push("Operations:".to_string());
         inner.extend(indent(operations));
     }
-    inner.extend(members(element).flat_map(resource_lines));
+    inner.extend(resource.children().flat_map(resource_lines));
     [title].into_iter().chain(indent(inner)).collect()
 }
 
@@ -58,18 +53,19 @@ fn shown(pairs: &parts::Pairs) -> String {
     pairs.iter().map(|(name, value)| sets::show(name, value)).collect::<Vec<_>>().join(" ")
 }
 
-fn operation_lines(operation: Element<'_>) -> [String; 2] {
+fn operation_lines(operation: Operation<'_>) -> [String; 2] {
     let mut pairs = parts::operation(operation);
     pairs.retain(|(name, _)| *name != "id");
-    let name = operation.attr("name").unwrap_or_default();
-    [format!("{name}: {}", id(operation)), format!("  {}", shown(&pairs))]
+    [format!("{}: {}", operation.name(), operation.id()), format!("  {}", shown(&pairs))]
 }
 
 /// The first set of each kind that a resource has: options, meta attributes, utilization.
 fn set_lines(element: Element<'_>) -> Vec<String> {
     let mut lines = Vec::new();
     for (kind, title) in super::SETS {
-        let Some(set) = element.child(kind).filter(|set| set.child("nvpair").is_some()) else { continue };
+        let Some(set) = element.child(kind).filter(|set| nvset::pairs_below(*set).next().is_some()) else {
+            continue;
+        };
         let (secrets, plain): (Vec<_>, Vec<_>) = nvset::pairs(set)
             .into_iter()
             .partition(|(_, value)| kind == "instance_attributes" && hidden(value).is_some());
@@ -98,15 +94,15 @@ fn bundle_lines(bundle: Element<'_>) -> Vec<String> {
     if !network.is_empty() {
         lines.push(format!("Network: {}", shown(&network)));
     }
-    let ports: Vec<String> = parts::port_maps(bundle)
-        .map(|map| format!("{} ({})", shown(&parts::port_map(map)), id(map)))
+    let ports: Vec<String> = port_mappings(bundle)
+        .map(|map| format!("{} ({})", shown(&parts::port_map(map)), map.attr("id").unwrap_or_default()))
         .collect();
     if !ports.is_empty() {
         lines.push("Port Mapping:".to_string());
         lines.extend(indent(ports));
     }
-    let storage: Vec<String> = parts::storage_maps(bundle)
-        .map(|map| format!("{} ({})", shown(&parts::storage_map(map)), id(map)))
+    let storage: Vec<String> = storage_mappings(bundle)
+        .map(|map| format!("{} ({})", shown(&parts::storage_map(map)), map.attr("id").unwrap_or_default()))
         .collect();
     if !storage.is_empty() {
         lines.push("Storage Mapping:".to_string());

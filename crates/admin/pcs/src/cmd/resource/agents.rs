@@ -29,7 +29,7 @@ pub(super) fn agents(context: &mut Context<'_>, words: &[String]) -> Outcome {
         _ => return Err(Failure::USAGE),
     };
     let mut all: Vec<String> = match standard {
-        None => all_agents(&library).into_iter().map(|n| n.kind).collect(),
+        None => library.resource_agents().into_iter().map(|n| n.kind).collect(),
         Some("stonith") => library.fence_agents(),
         Some(class @ ("systemd" | "lsb" | "service")) => library.services(class),
         Some(ocf) => {
@@ -52,15 +52,6 @@ pub(super) fn agents(context: &mut Context<'_>, words: &[String]) -> Outcome {
     Ok(())
 }
 
-fn all_agents(library: &Library) -> Vec<AgentName> {
-    let mut all = library.ocf_agents();
-    for class in ["lsb", "service", "systemd"] {
-        let named = |kind| AgentName { class: class.into(), provider: None, kind };
-        all.extend(library.services(class).into_iter().map(named));
-    }
-    all
-}
-
 pub(super) fn list(context: &mut Context<'_>, words: &[String]) -> Outcome {
     if words.len() > 1 {
         return Err(Failure::USAGE);
@@ -68,7 +59,7 @@ pub(super) fn list(context: &mut Context<'_>, words: &[String]) -> Outcome {
     let filter = words.first().map(|w| w.to_lowercase()).unwrap_or_default();
     let library = Library::new(&context.paths.agents);
     let mut lines: Vec<String> = Vec::new();
-    for name in all_agents(&library) {
+    for name in library.resource_agents() {
         let text = name.to_string();
         if !text.to_lowercase().contains(&filter) {
             continue;
@@ -132,15 +123,12 @@ fn parameter_lines(parameter: &Parameter) -> Vec<String> {
 /// When there is no such agent.
 pub fn describe_agent(context: &mut Context<'_>, name: &str) -> Outcome {
     let library = Library::new(&context.paths.agents);
-    let found = library.resolve(name);
-    if let (Ok(found), false) = (&found, name.contains(':')) {
-        context.info(format!("Assumed agent name '{found}' (deduced from '{name}')"));
-    }
+    let found =
+        library.resolve(name).inspect(|found| admin::agent::report_guess(&mut context.env(), name, found));
     let metadata = match found.and_then(|found| library.metadata(&found)) {
         Ok(metadata) => metadata,
-        Err(error) => {
-            let near = error.near().map(str::to_string);
-            let failure = Failure::issue(Report { near, ..Report::new(error.to_string()) });
+        Err(report) => {
+            let failure = Failure::issue(Report { forceable: false, next: None, ..report });
             // A guess that failed is not worth a closing line.
             return if name.contains(':') { Err(failure) } else { context.plainly(Err(failure)) };
         }

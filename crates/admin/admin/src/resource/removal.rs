@@ -5,7 +5,34 @@ use std::collections::{BTreeMap, BTreeSet, HashSet};
 use cib_model::{find, removal};
 use xml::{Document, Element};
 
-use crate::context::Context;
+use crate::report::plural;
+use crate::{Env, reports};
+
+/// Ids of elements, by the kind of element.
+pub type IdsByKind = BTreeMap<&'static str, BTreeSet<String>>;
+
+/// A removed element that other elements referred to.
+#[derive(Debug, Clone, PartialEq, Eq, serde::Serialize)]
+pub struct References {
+    pub kind: &'static str,
+    pub from: IdsByKind,
+}
+
+reports! {
+    pub enum RemovalReport {
+        Dependants { elements: IdsByKind } = CibRemoveDependantElements(
+            "Removing dependant element{}:{}",
+            plural(elements.values().map(BTreeSet::len).sum()),
+            list(elements, "  ")
+        ),
+        References { references: BTreeMap<String, References> } = CibRemoveReferences(
+            "Removing references:{}",
+            String::from_iter(references.iter().map(|(id, References { kind, from })| {
+                format!("\n  {kind} '{id}' from:{}", list(from, "    "))
+            }))
+        ),
+    }
+}
 
 /// What messages call the elements that people know.
 fn kind(element: Element<'_>) -> Option<&'static str> {
@@ -40,10 +67,10 @@ fn named(place: Element<'_>) -> impl Iterator<Item = &str> {
     place.children().filter_map(|member| member.attr("id")).chain(removal::devices(place))
 }
 
-fn list(found: &BTreeMap<&str, BTreeSet<&str>>, indent: &str) -> String {
-    let line = |(kind, ids): (&&str, &BTreeSet<&str>)| {
+fn list(found: &IdsByKind, indent: &str) -> String {
+    let line = |(kind, ids): (&&str, &BTreeSet<String>)| {
         let ids: Vec<String> = ids.iter().map(|id| format!("'{id}'")).collect();
-        format!("\n{indent}{kind}{}: {}", if ids.len() == 1 { "" } else { "s" }, ids.join(", "))
+        format!("\n{indent}{kind}{}: {}", plural(ids.len()), ids.join(", "))
     };
     let mut lines: Vec<String> = found.iter().map(line).collect();
     lines.sort();
@@ -51,60 +78,51 @@ fn list(found: &BTreeMap<&str, BTreeSet<&str>>, indent: &str) -> String {
 }
 
 /// What is in one configuration and not in the next one.
-pub(super) struct Gone<'a> {
+#[derive(Debug)]
+pub struct Removed<'a> {
     gone: BTreeMap<&'a str, Element<'a>>,
     /// What is in both, as it was.
     stayed: Vec<(&'a str, Element<'a>)>,
 }
 
-impl<'a> Gone<'a> {
-    pub(super) fn between(before: &'a Document, after: &'a Document) -> Self {
+impl<'a> Removed<'a> {
+    pub fn between(before: &'a Document, after: &'a Document) -> Self {
         let left: HashSet<&str> = known(after).map(|(id, _)| id).collect();
         let (stayed, gone): (Vec<_>, Vec<_>) = known(before).partition(|(id, _)| left.contains(id));
-        Gone { gone: gone.into_iter().collect(), stayed }
+        Removed { gone: gone.into_iter().collect(), stayed }
     }
 
     /// Ids of the resources among it that can run on: fence devices leave nothing behind.
-    pub(super) fn resources(&self) -> Vec<String> {
+    pub fn resources(&self) -> Vec<String> {
         let runs = |element: Element<'_>| find::is_resource(element.name()) && !find::is_stonith(element);
         self.gone.iter().filter(|(_, element)| runs(**element)).map(|(id, _)| id.to_string()).collect()
     }
 }
 
 /// Says what went besides the elements of these ids, and from where they were taken.
-pub(super) fn tell(context: &mut Context<'_>, went: &Gone<'_>, asked: &[String]) {
+pub fn report(env: &mut Env<'_>, removed: &Removed<'_>, asked: &[String]) {
     let is_asked = |id: &str| asked.iter().any(|word| word == id);
     // A constraint is not known without its sets and rules.
     let belongs = |element: Element<'_>| match element.name() {
         "resource_set" => element.parent().and_then(|constraint| constraint.attr("id")).is_some_and(is_asked),
         name => name == "rule",
     };
-    let mut dependants: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
-    for (id, element) in went.gone.iter().filter(|(id, element)| !is_asked(id) && !belongs(**element)) {
-        dependants.entry(kind(*element).unwrap_or_default()).or_default().insert(id);
+    let mut dependants = IdsByKind::new();
+    for (id, element) in removed.gone.iter().filter(|(id, element)| !is_asked(id) && !belongs(**element)) {
+        dependants.entry(kind(*element).unwrap_or_default()).or_default().insert(id.to_string());
     }
-    let count: usize = dependants.values().map(BTreeSet::len).sum();
-    if count > 0 {
-        let plural = if count == 1 { "" } else { "s" };
-        context.info(format!("Removing dependant element{plural}:{}", list(&dependants, "  ")));
+    if !dependants.is_empty() {
+        env.info(RemovalReport::Dependants { elements: dependants });
     }
-    let mut places: BTreeMap<&str, BTreeMap<&str, BTreeSet<&str>>> = BTreeMap::new();
-    for (place_id, place) in &went.stayed {
-        for id in named(*place).filter(|id| went.gone.contains_key(id)) {
-            places
-                .entry(id)
-                .or_default()
-                .entry(kind(*place).unwrap_or_default())
-                .or_default()
-                .insert(place_id);
+    let mut references = BTreeMap::new();
+    for (referrer_id, referrer) in &removed.stayed {
+        for (id, element) in named(*referrer).filter_map(|id| removed.gone.get_key_value(id)) {
+            let new = || References { kind: kind(*element).unwrap_or_default(), from: IdsByKind::new() };
+            let from = &mut references.entry(id.to_string()).or_insert_with(new).from;
+            from.entry(kind(*referrer).unwrap_or_default()).or_default().insert(referrer_id.to_string());
         }
     }
-    let mut references = String::new();
-    for (id, from) in places {
-        let kind = went.gone.get(id).and_then(|element| kind(*element)).unwrap_or_default();
-        references.push_str(&format!("\n  {kind} '{id}' from:{}", list(&from, "    ")));
-    }
     if !references.is_empty() {
-        context.info(format!("Removing references:{references}"));
+        env.info(RemovalReport::References { references });
     }
 }

@@ -8,20 +8,32 @@ use scheduler::{AgentCall, Decision};
 use simulate::{record, sim};
 use xml::Document;
 
-use crate::report::Failure;
+use crate::{Error, reports};
+
+reports! {
+    pub enum ForecastReport {
+        Failed { reason: String } = Other("cannot simulate it: {reason}"),
+        NoResult = Other("the move could not be tried beforehand"),
+    }
+}
 
 pub(super) struct Forecast(Decision);
 
 impl Forecast {
-    pub fn of(cib: &Document) -> Result<Forecast, Failure> {
+    pub fn of(cib: &Document) -> Result<Forecast, Error> {
         Forecast::without_stickiness(Arc::new(cib.clone()), HashSet::new())
     }
 
     /// If nothing held the resources with these ids where they are.
-    pub fn without_stickiness(cib: Arc<Document>, loose: HashSet<String>) -> Result<Forecast, Failure> {
+    pub fn without_stickiness(cib: Arc<Document>, loose: HashSet<String>) -> Result<Forecast, Error> {
         let (options, _) = sim::options(&cib, &request());
         let decision = scheduler::schedule_shared(cib, &scheduler::Options { loose, ..options });
         decision.map(Forecast).map_err(|error| failed(&error))
+    }
+
+    /// The actions that start, stop, promote, demote or migrate a resource.
+    pub fn state_changes(&self) -> impl Iterator<Item = AgentCall<'_>> {
+        self.actions().filter(|action| super::state::STATE_CHANGES.contains(&action.operation))
     }
 
     /// The actions on resources.
@@ -31,16 +43,23 @@ impl Forecast {
 }
 
 /// What crm_simulate says of it: the state, and what would be done if nothing held these resources where they are.
-pub(super) fn summary(cib: Document, loose: HashSet<String>) -> Result<String, Failure> {
+pub(super) fn summary(cib: Document, loose: HashSet<String>) -> Result<String, Error> {
     text(cib, &sim::Request { loose, ..request() })
 }
 
 /// The state and what would be done, with each step and the state after the last one.
-pub(super) fn simulation(cib: &Document) -> Result<String, Failure> {
+pub(super) fn simulation(cib: &Document) -> Result<String, Error> {
     text(cib.clone(), &sim::Request { simulate: true, ..request() })
 }
 
-fn text(cib: Document, request: &sim::Request) -> Result<String, Failure> {
+/// The CIB after the cluster has run the pending transition.
+pub(super) fn settled(cib: &Document) -> Result<Document, Error> {
+    let run = sim::run(cib, &sim::Request { simulate: true, sanitized: true, quiet: true, ..request() });
+    let output = run.ok().and_then(|run| run.output);
+    output.map(Arc::unwrap_or_clone).ok_or_else(|| Error::failed(ForecastReport::NoResult))
+}
+
+fn text(cib: Document, request: &sim::Request) -> Result<String, Error> {
     let run = sim::run_shared(Arc::new(cib), request).map_err(|error| failed(&error))?;
     Ok(status::tree::text(&record::text(&run.parts)).trim_end().to_string())
 }
@@ -50,6 +69,6 @@ fn request() -> sim::Request {
     sim::Request { now_s: sys::clock::now_s(), zone, process: true, ..sim::Request::default() }
 }
 
-fn failed(error: &scheduler::Error) -> Failure {
-    Failure::Error(format!("cannot simulate it: {error}"))
+fn failed(error: &scheduler::Error) -> Error {
+    Error::failed(ForecastReport::Failed { reason: error.to_string() })
 }

@@ -2,8 +2,18 @@
 
 use std::path::Path;
 
-use cib_model::{find, nvset};
+use cib_model::find;
+use cib_model::resource::Resource;
 use xml::{Document, NodeId};
+
+use crate::{Env, Error, reports};
+
+reports! {
+    pub enum SecretReport {
+        Unavailable { resource_id: String, secret_name: String } =
+            CibResourceSecretUnableToGet("Unable to get secret '{secret_name}' for resource '{resource_id}'"),
+    }
+}
 
 const DIRECTORY: &str = "/var/lib/pacemaker/lrm/secrets";
 /// What stands in the configuration instead.
@@ -20,20 +30,33 @@ pub fn hidden(value: &str) -> Option<Option<&str>> {
 }
 
 /// The value of an option of a resource, if the configuration says that it is a secret. Nothing else names a file.
-pub fn value(doc: &Document, resource: &str, name: &str) -> Option<String> {
-    let owner = doc.element(find::resource(doc, resource)?);
+fn value(doc: &Document, resource: &str, name: &str) -> Option<String> {
+    let owner = Resource::find(doc, resource)?;
     let is_name = |text: &str| !text.is_empty() && !text.contains('/') && !text.starts_with('.');
-    if nvset::value(owner, "instance_attributes", name) != Some(MARK) || !is_name(resource) || !is_name(name)
-    {
+    if owner.parameter(name) != Some(MARK) || !is_name(resource) || !is_name(name) {
         return None;
     }
     let text = std::fs::read_to_string(Path::new(DIRECTORY).join(resource).join(name)).ok()?;
     Some(text.trim_end_matches('\n').to_string())
 }
 
+/// The values of secret parameters, each named by its resource and its name.
+///
+/// # Errors
+/// If a parameter is not a secret, or this node does not have its value.
+pub fn values(env: &mut Env<'_>, queries: &[(String, String)]) -> Result<Vec<String>, Error> {
+    let doc = env.load()?;
+    let one = |(resource, name): &(String, String)| {
+        let unavailable =
+            || SecretReport::Unavailable { resource_id: resource.clone(), secret_name: name.clone() };
+        value(&doc, resource, name).ok_or_else(|| Error::failed(unavailable()))
+    };
+    queries.iter().map(one).collect()
+}
+
 /// Puts the values into a configuration that is to be shown. Gives resource and name of the options whose values this node
 /// does not have.
-pub fn reveal(doc: &mut Document) -> Vec<(String, String)> {
+pub fn reveal(doc: &mut Document) -> Vec<SecretReport> {
     let marked: Vec<(NodeId, String, String)> = find::all(doc)
         .into_iter()
         .flat_map(|resource| {
@@ -50,7 +73,7 @@ pub fn reveal(doc: &mut Document) -> Vec<(String, String)> {
     for (pair, resource, name) in marked {
         match value(doc, &resource, &name) {
             Some(value) => doc.set_attr(pair, "value", &format!("{MARK}{REVEALED}{value}")),
-            None => missing.push((resource, name)),
+            None => missing.push(SecretReport::Unavailable { resource_id: resource, secret_name: name }),
         }
     }
     missing
@@ -68,6 +91,9 @@ mod tests {
         let text = "<cib><configuration><resources><primitive id='A'><instance_attributes id='i'><nvpair id='p' \
                     name='password' value='lrm://'/></instance_attributes></primitive></resources></configuration></cib>";
         let mut doc = Document::parse(text).unwrap();
-        assert_eq!(reveal(&mut doc), [("A".to_string(), "password".to_string())], "the others are shown");
+        assert_eq!(
+            reveal(&mut doc),
+            [SecretReport::Unavailable { resource_id: "A".into(), secret_name: "password".into() }]
+        );
     }
 }

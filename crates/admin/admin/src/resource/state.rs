@@ -2,20 +2,42 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
-use admin::report::quoted_list;
 use cib_model::text::Str;
 use scheduler::{Cluster, NodeIx, Role, RscIx, Variant, rf};
 use xml::Document;
 
-pub(crate) struct Standing {
+use crate::report::quoted_list;
+use crate::reports;
+
+/// The actions that change where, or in which role, a resource runs.
+pub(super) const STATE_CHANGES: &[&str] =
+    &["start", "stop", "promote", "demote", "migrate_from", "migrate_to"];
+
+reports! {
+    pub enum StateReport {
+        NotRunning { resource_id: String } = ResourceDoesNotRun("resource '{resource_id}' is not running on any node"),
+        Running { resource_id: String, roles_with_nodes: Roles } =
+            ResourceRunningOnNodes("resource '{resource_id}' is {}", roles_with_nodes.text()),
+    }
+}
+
+/// Options for unpacking a CIB at the present time.
+pub(super) fn scheduler_options() -> scheduler::Options {
+    let zone = cib_model::iso8601::Zone::Local(sys::clock::utc_offset_s);
+    scheduler::Options { now_s: sys::clock::now_s(), zone, ..Default::default() }
+}
+
+#[derive(Debug)]
+pub struct State {
     cluster: Cluster,
     /// What has an id in the configuration: in a clone, each instance of it.
     by_id: HashMap<Str, Vec<RscIx>>,
 }
 
 /// The nodes on which a resource is, by its role there.
-#[derive(Debug, Default, PartialEq, Eq)]
-pub(crate) struct Roles {
+#[derive(Debug, Clone, Default, PartialEq, Eq, serde::Serialize)]
+#[serde(rename_all = "PascalCase")]
+pub struct Roles {
     pub promoted: BTreeSet<String>,
     /// Of a resource that has no roles.
     pub started: BTreeSet<String>,
@@ -36,21 +58,23 @@ impl Roles {
         *self == Roles::default()
     }
 
-    /// `resource 'A' is running on node 'n1'`; `… is promoted on node 'n1'; unpromoted on node 'n2'`.
-    pub fn text(&self, resource: &str) -> String {
+    pub fn report(&self, resource: &str) -> StateReport {
+        let resource_id = resource.to_string();
         if self.is_empty() {
-            return format!("resource '{resource}' is not running on any node");
+            return StateReport::NotRunning { resource_id };
         }
+        StateReport::Running { resource_id, roles_with_nodes: self.clone() }
+    }
+
+    /// For example `promoted on node 'n1'; unpromoted on node 'n2'`.
+    fn text(&self) -> String {
         let part = |(what, nodes): (&str, &BTreeSet<String>)| {
             let noun = if nodes.len() == 1 { "node" } else { "nodes" };
             (!nodes.is_empty()).then(|| format!("{what} on {noun} {}", quoted_list(nodes)))
         };
         let all =
             [("promoted", &self.promoted), ("running", &self.started), ("unpromoted", &self.unpromoted)];
-        format!(
-            "resource '{resource}' is {}",
-            all.into_iter().filter_map(part).collect::<Vec<_>>().join("; ")
-        )
+        all.into_iter().filter_map(part).collect::<Vec<_>>().join("; ")
     }
 }
 
@@ -62,11 +86,9 @@ pub(super) struct Instance<'a> {
     pub is_managed: bool,
 }
 
-impl Standing {
-    pub fn of(doc: &Document) -> Standing {
-        let zone = cib_model::iso8601::Zone::Local(sys::clock::utc_offset_s);
-        let options = scheduler::Options { now_s: sys::clock::now_s(), zone, ..Default::default() };
-        let mut cluster = Cluster::unpack(doc, &options);
+impl State {
+    pub fn of(doc: &Document) -> State {
+        let mut cluster = Cluster::unpack(doc, &scheduler_options());
         // Of all constraints only these have a say in it: the loss of a ticket may freeze a resource.
         if doc.root_element().path(&["configuration", "constraints", "rsc_ticket"]).is_some() {
             cluster.unpack_constraints();
@@ -75,7 +97,21 @@ impl Standing {
         for rsc in cluster.rscs.indices() {
             by_id.entry(cluster.rscs[rsc].xml_id.clone()).or_default().push(rsc);
         }
-        Standing { cluster, by_id }
+        State { cluster, by_id }
+    }
+
+    /// The configured spelling of a node's name. Includes remote, guest and bundle nodes.
+    pub fn node_name(&self, name: &str) -> Option<&str> {
+        self.cluster.find_node(name).map(|node| self.cluster.node_name(node))
+    }
+
+    /// For the name of a clone instance, such as `A:1`: the id of the cloned resource, and the nodes where it is active.
+    pub(super) fn clone_instance(&self, name: &str) -> Option<(&str, Vec<&str>)> {
+        let instance = &self.cluster.rscs[self.cluster.find_rsc(name)?];
+        Some((
+            &instance.xml_id,
+            instance.active_nodes.iter().map(|node| self.cluster.node_name(*node)).collect(),
+        ))
     }
 
     fn named(&self, id: &str) -> &[RscIx] {
@@ -138,7 +174,7 @@ impl Standing {
         let is_sound = |(rsc, _): &(RscIx, NodeIx)| {
             let resource = &self.cluster.rscs[*rsc];
             let is_changing =
-                resource.pending_action.as_deref().is_some_and(|name| super::OPERATIONS.contains(&name));
+                resource.pending_action.as_deref().is_some_and(|name| STATE_CHANGES.contains(&name));
             !resource.is(rf::FAILED) && !is_changing
         };
         self.roles(self.places(self.primitives(self.named(id), true)).filter(is_sound))
@@ -179,7 +215,7 @@ impl Standing {
     }
 
     /// In how many places each primitive of the configuration is.
-    pub(super) fn census(&self) -> BTreeMap<String, usize> {
+    pub(super) fn instance_counts(&self) -> BTreeMap<String, usize> {
         let configured: Vec<RscIx> =
             self.cluster.top.iter().copied().filter(|rsc| !self.cluster.rscs[*rsc].is(rf::REMOVED)).collect();
         let mut counts = BTreeMap::new();

@@ -1,8 +1,9 @@
-//! The words of `pcs resource create`: what belongs to the resource, and what to the clone, group or bundle around it.
+//! The words of `pcs resource create`: what belongs to the resource, and what to the clone, group or bundle parent it.
 //!
 //! Today `op` and `meta` behind `clone`, `promotable` or `bundle` still describe the resource itself, with a warning.
 //! `--future` chooses the grammar in which they describe what they stand behind.
 
+use admin::resource::{Adjacent, NewPrimitive, Place};
 use cib_model::Pairs;
 
 use crate::context::Context;
@@ -13,37 +14,12 @@ use crate::words::{joined, split};
 /// What is said behind one keyword, in the order of the line.
 type Parts<'a> = Vec<(&'a str, Vec<&'a str>)>;
 
-/// Where the new primitive goes.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) enum Place {
-    Top,
-    Clone {
-        id: Option<String>,
-        meta: Pairs,
-    },
-    Bundle(String),
-    Group {
-        id: String,
-        /// The member beside which it goes, and whether before it.
-        beside: Option<(String, bool)>,
-    },
-}
-
-/// What follows the agent's name.
-#[derive(Debug)]
-pub(super) struct Described {
-    pub options: Pairs,
-    pub meta: Pairs,
-    pub operations: Vec<Pairs>,
-    pub place: Place,
-}
-
 /// A clone as it is described: its id, and its meta attributes.
 type Clone = (Option<String>, Pairs);
 
-/// What was asked for around the resource; at most one of these makes sense.
+/// What was asked for parent the resource; at most one of these makes sense.
 #[derive(Default)]
-struct Around<'a> {
+struct Parent<'a> {
     clone: Option<Clone>,
     promotable: Option<Clone>,
     bundle: Option<&'a str>,
@@ -57,18 +33,18 @@ const CLONES: [&str; 2] = ["clone", "promotable"];
 /// Options that are words with `--future`.
 const PLACES: [&str; 3] = ["--group", "--before", "--after"];
 
-pub(super) fn read(context: &mut Context<'_>, words: &[String]) -> Result<Described, Failure> {
+pub(super) fn parse(context: &mut Context<'_>, words: &[String]) -> Result<(NewPrimitive, Place), Failure> {
     let words: Vec<&str> = words.iter().map(String::as_str).collect();
     let given = PLACES.map(|name| context.options.value(name).map(str::to_string));
     if !context.options.has("--future") {
-        return read_today(context, &words, given.each_ref().map(Option::as_deref));
+        return parse_current(context, &words, given.each_ref().map(Option::as_deref));
     }
     let unknown: Vec<&str> =
         PLACES.into_iter().zip(&given).filter(|(_, value)| value.is_some()).map(|(name, _)| name).collect();
     if !unknown.is_empty() {
         return Err(Failure::unsupported(&unknown, None));
     }
-    read_future(&words)
+    parse_future(&words)
 }
 
 fn has(parts: &Parts<'_>, keyword: &str) -> bool {
@@ -79,22 +55,22 @@ fn future(context: &mut Context<'_>, what: &str) {
     context.deprecated(format!("{what} Specify --future to switch to the future behavior."));
 }
 
-fn read_today(
+fn parse_current(
     context: &mut Context<'_>,
     words: &[&str],
     [group, before, after]: [Option<&str>; 3],
-) -> Result<Described, Failure> {
+) -> Result<(NewPrimitive, Place), Failure> {
     let (own, outer) = split(words, &["clone", "promotable", "bundle"]);
     let (options, mut inner) = split(&own, INNER);
-    let mut around = Around::default();
+    let mut parent = Parent::default();
     if group.is_some() {
-        around = Around {
+        parent = Parent {
             group,
             before: before.filter(|id| !id.is_empty()),
             after: after.filter(|id| !id.is_empty()),
-            ..around
+            ..parent
         };
-        let given = [("group", around.group), ("before", around.before), ("after", around.after)];
+        let given = [("group", parent.group), ("before", parent.before), ("after", parent.after)];
         for (name, _) in given.into_iter().filter(|(_, value)| value.is_some()) {
             future(
                 context,
@@ -138,7 +114,7 @@ fn read_today(
         }
         inner.extend(parts);
         let clone = Some((id, words::pairs(&own)?));
-        if keyword == "clone" { around.clone = clone } else { around.promotable = clone }
+        if keyword == "clone" { parent.clone = clone } else { parent.promotable = clone }
     }
     if has(&outer, "bundle") {
         let (own, parts) = split(&joined(&outer, "bundle"), INNER);
@@ -157,18 +133,18 @@ fn read_today(
             );
         }
         inner.extend(parts);
-        around.bundle = Some(only_bundle(&own)?);
+        parent.bundle = Some(only_bundle(&own)?);
     }
-    describe(&options, &inner, around, "--")
+    describe(&options, &inner, parent, "--")
 }
 
-fn read_future(words: &[&str]) -> Result<Described, Failure> {
+fn parse_future(words: &[&str]) -> Result<(NewPrimitive, Place), Failure> {
     let (own, outer) = split(words, &["clone", "promotable", "bundle", "group"]);
     words::each_once(&outer)?;
     let (options, inner) = split(&own, INNER);
     // What is wrong with the resource itself is said first.
-    describe(&options, &inner, Around::default(), "")?;
-    let mut around = Around::default();
+    describe(&options, &inner, Parent::default(), "")?;
+    let mut parent = Parent::default();
     if has(&outer, "group") {
         let (group, parts) = split(&joined(&outer, "group"), &["before", "after", "op", "meta"]);
         if has(&parts, "meta") {
@@ -186,7 +162,7 @@ fn read_future(words: &[&str]) -> Result<Described, Failure> {
             _ => Err(Failure::usage(format!("You have to specify exactly one resource after '{keyword}'"))),
         };
         let after = beside("after")?;
-        around = Around { group: Some(group), after, before: beside("before")?, ..around };
+        parent = Parent { group: Some(group), after, before: beside("before")?, ..parent };
     }
     for keyword in CLONES.into_iter().filter(|keyword| has(&outer, keyword)) {
         let (mut own, parts) = split(&joined(&outer, keyword), INNER);
@@ -202,7 +178,7 @@ fn read_future(words: &[&str]) -> Result<Described, Failure> {
             return Err(Failure::usage(text));
         }
         let clone = Some((id, words::pairs(&joined(&parts, "meta"))?));
-        if keyword == "clone" { around.clone = clone } else { around.promotable = clone }
+        if keyword == "clone" { parent.clone = clone } else { parent.promotable = clone }
     }
     if has(&outer, "bundle") {
         let (own, parts) = split(&joined(&outer, "bundle"), INNER);
@@ -212,9 +188,9 @@ fn read_future(words: &[&str]) -> Result<Described, Failure> {
                 return Err(Failure::usage(text));
             }
         }
-        around.bundle = Some(only_bundle(&own)?);
+        parent.bundle = Some(only_bundle(&own)?);
     }
-    describe(&options, &inner, around, "")
+    describe(&options, &inner, parent, "")
 }
 
 /// The first word behind `clone`, if it is no option.
@@ -233,19 +209,24 @@ fn only_bundle<'a>(words: &[&'a str]) -> Result<&'a str, Failure> {
 fn describe(
     options: &[&str],
     inner: &Parts<'_>,
-    around: Around<'_>,
+    parent: Parent<'_>,
     dashes: &str,
-) -> Result<Described, Failure> {
-    Ok(Described {
-        options: words::pairs(options)?,
-        meta: words::pairs(&joined(inner, "meta"))?,
-        operations: operations(inner)?,
-        place: choose(around, dashes)?,
+) -> Result<(NewPrimitive, Place), Failure> {
+    Ok((primitive(options, inner)?, choose(parent, dashes)?))
+}
+
+/// A primitive with only its parameters, meta attributes and operations filled in.
+pub(super) fn primitive(parameters: &[&str], groups: &Parts<'_>) -> Result<NewPrimitive, Failure> {
+    Ok(NewPrimitive {
+        parameters: words::pairs(parameters)?,
+        meta: words::pairs(&joined(groups, "meta"))?,
+        operations: operations(groups)?,
+        ..NewPrimitive::default()
     })
 }
 
-fn choose(around: Around<'_>, dashes: &str) -> Result<Place, Failure> {
-    let Around { clone, promotable, bundle, group, before, after } = around;
+fn choose(parent: Parent<'_>, dashes: &str) -> Result<Place, Failure> {
+    let Parent { clone, promotable, bundle, group, before, after } = parent;
     let bundle = bundle.filter(|id| !id.is_empty());
     let given = [clone.is_some(), promotable.is_some(), bundle.is_some(), group.is_some()];
     if given.into_iter().filter(|is_given| *is_given).count() > 1 {
@@ -254,15 +235,15 @@ fn choose(around: Around<'_>, dashes: &str) -> Result<Place, Failure> {
     }
     if let Some(group) = group {
         let (before, after) = (before.filter(|id| !id.is_empty()), after.filter(|id| !id.is_empty()));
-        let beside = match (before, after) {
+        let adjacent = match (before, after) {
             (Some(_), Some(_)) if dashes.is_empty() => {
                 return Err(Failure::usage("you cannot specify both 'before' and 'after'"));
             }
             (Some(_), Some(_)) => return Err(Failure::usage("you cannot specify both --before and --after")),
-            (Some(before), None) => Some((before.to_string(), true)),
-            (None, after) => after.map(|after| (after.to_string(), false)),
+            (Some(before), None) => Some(Adjacent::Before(before.into())),
+            (None, after) => after.map(|after| Adjacent::After(after.into())),
         };
-        return Ok(Place::Group { id: group.to_string(), beside });
+        return Ok(Place::Group { id: group.to_string(), adjacent });
     }
     if let Some((id, mut meta)) = promotable {
         if meta.has("promotable") {
@@ -282,7 +263,7 @@ fn choose(around: Around<'_>, dashes: &str) -> Result<Place, Failure> {
 ///
 /// # Errors
 /// When a name or the options are missing.
-pub(crate) fn operations(groups: &[(&str, Vec<&str>)]) -> Result<Vec<Pairs>, Failure> {
+fn operations(groups: &[(&str, Vec<&str>)]) -> Result<Vec<Pairs>, Failure> {
     let incomplete =
         || Failure::usage("When using 'op' you must specify an operation name and at least one option");
     let mut all: Vec<Vec<String>> = Vec::new();

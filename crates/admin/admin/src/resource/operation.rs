@@ -1,0 +1,220 @@
+//! Adding and removing the operations of a primitive.
+
+use cib_model::resource::{Kind, Operation, Resource};
+use cib_model::{Pairs, find, id, nvset, role};
+use xml::{Document, NodeId};
+
+use super::ResourceReport;
+use crate::agent::{self, Library, Metadata, default_interval};
+use crate::model::schema;
+use crate::values::seconds;
+use crate::{Env, Error, Report, Reports, Severity, report::common, reports};
+
+reports! {
+    pub enum OperationReport {
+        InvalidAction { action: String } = Other("{action} does not appear to be a valid operation action"),
+        NameAsOption = Other(
+            "Specifying an operation name with 'name=<value>' syntax is deprecated and might be removed in a future release. \
+             Use the operation name as the first argument instead."
+        ),
+        IdInUse { id: String } = Other("id '{id}' is already in use, please specify another one"),
+        SameInterval { resource_id: String, action: String, interval_s: u64, existing: Vec<String> } = Other(
+            "operation {action} with interval {interval_s}s already specified for {resource_id}:\n{}",
+            existing.join("\n")
+        ),
+        SameAction { resource_id: String, action: String, existing: Vec<String> } =
+            Other("operation {action} already specified for {resource_id}:\n{}", existing.join("\n")),
+        IdNotFound { id: String } = Other("unable to find operation id: {id}"),
+        NoMatch { action: String, options: Vec<(String, String)> } = Other(
+            "Unable to find operation matching: {action}{}",
+            String::from_iter(options.iter().map(|(name, value)| format!(" {name}={value}")))
+        ),
+    }
+}
+
+#[derive(Debug, Clone, Default)]
+pub struct NewOperation {
+    /// For example `monitor`.
+    pub action: String,
+    pub options: Pairs,
+}
+
+impl NewOperation {
+    pub(super) fn check_action(&self) -> Result<(), Error> {
+        if self.action.contains('=') {
+            return Err(Error::failed(OperationReport::InvalidAction { action: self.action.clone() }));
+        }
+        Ok(())
+    }
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Mode {
+    /// Append the operation. A second operation for the same purpose must be forced.
+    Add,
+    /// Insert it where the replaced operation was.
+    Replace { before: Option<NodeId> },
+}
+
+fn find_primitive<'a>(doc: &'a Document, id: &str) -> Result<Resource<'a>, Error> {
+    let found = Resource::find(doc, id).filter(|found| found.is(Kind::Primitive));
+    found.ok_or_else(|| Error::failed(ResourceReport::NotFound { id: id.into() }))
+}
+
+/// # Errors
+/// If there is no such primitive, an option is invalid, or the primitive already has such an operation.
+pub fn add_operation(env: &mut Env<'_>, resource: &str, new: &NewOperation) -> Result<(), Error> {
+    env.change(|env, doc| {
+        let primitive = find_primitive(doc, resource)?;
+        let (node, agent) = (primitive.node(), primitive.agent());
+        let metadata = Library::new(&env.paths.agents).metadata(&agent).unwrap_or_else(|report| {
+            env.report(Report { severity: Severity::Warning, ..report });
+            Metadata::unknown(&agent)
+        });
+        new.check_action()?;
+        insert(env, doc, node, &metadata, new, Mode::Add)
+    })
+}
+
+pub(super) fn insert(
+    env: &mut Env<'_>,
+    doc: &mut Document,
+    primitive: NodeId,
+    metadata: &Metadata,
+    new: &NewOperation,
+    mode: Mode,
+) -> Result<(), Error> {
+    let (resource, action) = (doc.attr(primitive, "id").unwrap_or_default().to_string(), &new.action);
+    if new.options.value("on-fail") == Some("demote") {
+        schema::require(env, doc, schema::DEMOTE, schema::UPGRADED_OLD)?;
+    }
+    let mut options = normalized(env, metadata, new)?;
+    // A `name` option overrides the action, except in the id.
+    let name = options.take("name").unwrap_or_default();
+    let interval = options.value("interval").unwrap_or(default_interval(action)).to_string();
+    options.set("interval", &interval);
+    check_duplicates(env, find_primitive(doc, &resource)?, &name, &options, mode)?;
+    let op_id = match options.take("id") {
+        Some(id) if id::exists(doc, &id) => return Err(Error::failed(OperationReport::IdInUse { id })),
+        Some(id) => common::invalid_id("operation id", &id)
+            .into_iter()
+            .next()
+            .map_or(Ok(id), Err)
+            .map_err(Error::Failed)?,
+        None => id::unique(doc, &format!("{resource}-{action}-interval-{interval}")),
+    };
+    let level = options.take("OCF_CHECK_LEVEL");
+    let new_roles = role::new_names(doc);
+    let list = find::child_or_new(doc, primitive, "operations");
+    let element = doc.append_with(list, "op", &[("id", &op_id), ("name", &name)]);
+    for (name, value) in options.sorted() {
+        doc.set_attr(element, name, if name == "role" { role::for_cib(value, new_roles) } else { value });
+    }
+    if let Some(level) = level {
+        let set_id = id::unique(doc, &format!("params-{op_id}"));
+        let set = nvset::append_with_id(doc, element, "instance_attributes", &set_id, &[]);
+        let pair_id = id::unique(doc, &format!("{op_id}-OCF_CHECK_LEVEL-{level}"));
+        doc.append_with(set, "nvpair", &[("name", "OCF_CHECK_LEVEL"), ("value", &level), ("id", &pair_id)]);
+    }
+    if let Mode::Replace { before: before @ Some(_) } = mode {
+        doc.move_to(element, list, before);
+    }
+    Ok(())
+}
+
+/// Validates the options, and returns them in their canonical spelling, including `name`.
+fn normalized(env: &mut Env<'_>, metadata: &Metadata, new: &NewOperation) -> Result<Pairs, Error> {
+    let mut options = new.options.clone();
+    if options.has("name") {
+        env.report(Report::deprecation(OperationReport::NameAsOption));
+    } else {
+        options.set("name", &new.action);
+    }
+    let mut reports = Reports::default();
+    agent::check_operation(metadata, &mut options, &mut reports);
+    // The agent may be installed only on other nodes, so its actions are unknown here.
+    reports.0.retain(|report| metadata.exists || !report.forceable);
+    env.settle(reports).map(|()| options)
+}
+
+/// An action can have only one operation per interval. Monitors serve different purposes if their role or depth differs.
+fn check_duplicates(
+    env: &Env<'_>,
+    primitive: Resource<'_>,
+    action: &str,
+    options: &Pairs,
+    mode: Mode,
+) -> Result<(), Error> {
+    let same_action = || primitive.operations().filter(|operation| operation.name() == action);
+    let (resource_id, interval) = (primitive.id().to_string(), options.value("interval").and_then(seconds));
+    let existing: Vec<String> = same_action()
+        .filter(|operation| seconds(operation.interval().unwrap_or("0")) == interval)
+        .map(text)
+        .collect();
+    if !existing.is_empty() {
+        let (action, interval_s) = (action.into(), interval.unwrap_or(0));
+        return Err(Error::failed(OperationReport::SameInterval {
+            resource_id,
+            action,
+            interval_s,
+            existing,
+        }));
+    }
+    let purpose = (options.value("role").map(role::primary), options.value("OCF_CHECK_LEVEL"));
+    let same_purpose =
+        same_action().filter(|old| !old.is_monitor() || (old.role(), old.check_level()) == purpose);
+    let existing: Vec<String> = same_purpose.map(text).collect();
+    if mode != Mode::Add || existing.is_empty() {
+        return Ok(());
+    }
+    let report =
+        Report::forceable(OperationReport::SameAction { resource_id, action: action.into(), existing });
+    env.refuse(report)
+}
+
+/// For example `monitor interval=60s (A-monitor-interval-60s)`.
+fn text(operation: Operation<'_>) -> String {
+    let mut options: Vec<String> =
+        operation.properties().iter().map(|(name, value)| format!(" {name}={value}")).collect();
+    options.sort();
+    options.extend(operation.check_level().map(|level| format!(" OCF_CHECK_LEVEL={level}")));
+    format!("{}{} ({})", operation.name(), options.concat(), operation.id())
+}
+
+/// # Errors
+/// If no resource has an operation with this id.
+pub fn remove_operation_by_id(env: &mut Env<'_>, id: &str) -> Result<(), Error> {
+    env.change(|_, doc| {
+        let found = Resource::all(doc).flat_map(Resource::operations).find(|operation| operation.id() == id);
+        let node = found.ok_or_else(|| Error::failed(OperationReport::IdNotFound { id: id.into() }))?.node();
+        doc.remove(node);
+        Ok(())
+    })
+}
+
+/// Removes the operation that has exactly these options; without options, all operations for the action.
+///
+/// # Errors
+/// If there is no such primitive or operation.
+pub fn remove_operations(
+    env: &mut Env<'_>,
+    resource: &str,
+    action: &str,
+    options: &Pairs,
+) -> Result<(), Error> {
+    env.change(|_, doc| {
+        let wanted = options.sorted();
+        let matches =
+            |op: &Operation<'_>| op.name() == action && (wanted.is_empty() || op.properties() == wanted);
+        let matching = find_primitive(doc, resource)?.operations().filter(matches).map(Operation::node);
+        let going: Vec<NodeId> = matching.take(if wanted.is_empty() { usize::MAX } else { 1 }).collect();
+        if going.is_empty() {
+            return Err(Error::failed(OperationReport::NoMatch {
+                action: action.into(),
+                options: options.0.clone(),
+            }));
+        }
+        going.into_iter().for_each(|operation| doc.remove(operation));
+        Ok(())
+    })
+}
