@@ -39,6 +39,7 @@ pub mod resource;
 pub mod rule;
 pub mod sbd;
 pub mod service;
+pub mod status;
 #[allow(clippy::disallowed_methods, reason = "a dry run has a copy in its place")]
 pub mod store;
 pub mod values;

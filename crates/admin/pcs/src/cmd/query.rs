@@ -3,7 +3,6 @@
 use admin::report::quoted_list;
 use xml::{Document, Element};
 
-use super::status::state_document;
 use crate::context::Context;
 use crate::report::{Failure, Outcome};
 use crate::router::Command;
@@ -106,7 +105,7 @@ fn query(context: &mut Context<'_>, words: &[String]) -> Outcome {
         return Err(Failure::USAGE);
     }
     let wanted = Wanted::parse(question, rest)?;
-    let state = state_document(context)?;
+    let state = admin::status::xml(&context.env())?;
     let all = entries(&state);
     let (id, instance) = split(word);
     let own = all.iter().find(|e| e.id == id && (instance.is_none() || e.instance == instance));

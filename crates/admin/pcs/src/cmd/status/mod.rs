@@ -1,18 +1,14 @@
 //! `pcs status`: the state of the cluster.
 
-mod warnings;
-
-use admin::remote::{Body, Host};
+use admin::cluster::conf;
+use admin::host::{self, PcsdStatus};
+use admin::status::{CorosyncNodes, FullStatus, overview, unpack};
 use admin::{Report, Wait};
 use base::nearest;
 use cib_model::find;
-use cib_model::iso8601::Zone;
 use pacemaker_client::{Error, Overview};
-use scheduler::{Cluster, Options};
 use status::{Outside, Sections, Show, tree};
 
-use super::cluster::services::{ask, members};
-use super::host::{call_all, load, timeout};
 use crate::context::Context;
 use crate::report::{Failure, Outcome};
 use crate::router::Command;
@@ -119,9 +115,6 @@ pub const COMMANDS: &[Command] = &[
     },
 ];
 
-/// The version of upstream's XML API that the output follows.
-const API: &str = "2.25";
-
 /// The default display options with these changes.
 fn shown(change: impl FnOnce(&mut Show)) -> Show {
     let mut show = Show::default();
@@ -129,132 +122,18 @@ fn shown(change: impl FnOnce(&mut Show)) -> Show {
     show
 }
 
-/// The CIB and Pacemaker's state; with `-f`, the CIB of that file.
-fn overview(context: &Context<'_>) -> Result<Overview, Error> {
-    pacemaker_client::overview("pcs", &context.store.place())
-}
-
-/// The error for a cluster whose state is unavailable.
-fn unavailable(error: &Error) -> Failure {
-    match error {
-        Error::NotConnected => Failure::error(
-            "error running crm_mon, is pacemaker running?\n  error: Could not connect to launcher: Connection \
-             refused\n  crm_mon: Connection to cluster failed: Connection refused",
-        ),
-        other => Failure::Error(format!("error running crm_mon, is pacemaker running?\n  {other}")),
-    }
-}
-
-fn unpack(overview: &Overview) -> Cluster {
-    let zone = Zone::Local(sys::clock::utc_offset_s);
-    let options = Options { now_s: sys::clock::now_s(), zone, ..Options::default() };
-    Cluster::unpack(&overview.cib, &options)
-}
-
-/// `Status of pacemakerd: …`.
-fn manager_line(overview: &Overview) -> String {
-    let Some(manager) = &overview.manager else { return String::new() };
-    let seen = jiff::Timestamp::from_second(manager.last_good_s)
-        .map(|t| t.strftime("%Y-%m-%d %H:%M:%SZ").to_string())
-        .unwrap_or_default();
-    format!("Status of pacemakerd: '{}' (last updated {seen})\n", manager.state_text())
-}
-
 fn full(context: &mut Context<'_>, words: &[String]) -> Outcome {
     if !words.is_empty() {
         return Err(Failure::USAGE);
     }
-    // systemctl stops at the first service that is not installed. So SBD comes last, and pacemaker_remote is included only
-    // if it is installed.
-    let mut names = vec!["corosync", "pacemaker", "pacemaker_remote", "pcsd", "sbd"];
-    names.retain(|name| *name == "sbd" || sys::service::has_unit(name));
-    let daemons = context.store.is_live().then(|| ["is-active", "is-enabled"].map(|what| ask(what, &names)));
-    let overview = overview(context).map_err(|e| unavailable(&e))?;
-    let detail = context.options.has("--full");
-    let show = shown(|show| {
-        show.inactive = !context.options.has("--hide-inactive");
-        show.node_ids = detail;
-        show.clone_detail = detail;
-        show.implicit = detail;
-        show.failed_detail = detail;
-        show.description = detail;
-        show.feature_set = detail;
-        show.pending = true;
-    });
-    let mut sections = Sections::MON;
-    if detail {
-        sections = Sections { operations: false, options: false, tickets: false, ..Sections::ALL };
-    }
-    let mut lines = vec![format!("Cluster name: {}", super::config::cluster_name(context, &overview.cib))];
-    let daemons = daemons.map(|[active, enabled]| {
-        active.which("active").into_iter().zip(enabled.which("enabled")).collect::<Vec<_>>()
-    });
-    let has_sbd = daemons.as_ref().and_then(|all| all.last()).is_some_and(|(is_active, _)| *is_active);
-    let mut cluster = unpack(&overview);
-    let fencing = status::fencing::known(overview.fence_history("pcs"));
-    let mut warnings = warnings::of_configuration(&overview.cib, has_sbd);
-    let mut notices = Vec::new();
-    if overview.manager.is_some() {
-        warnings.extend(status::unserved(&overview.cib).iter().map(ToString::to_string));
-        notices = status::notices(&cluster, || fencing.clone());
-        warnings.extend(notices.iter().map(ToString::to_string));
-    }
-    let items = status::sections(&mut cluster, &show, &sections, &Outside { fencing, ..Outside::default() });
-    // The section of bans has unpacked them already.
-    if !sections.bans {
-        cluster.unpack_constraints();
-    }
-    warnings.extend(warnings::errors(&overview.cib, &cluster));
-    if let Some(daemons) = &daemons {
-        // Corosync and Pacemaker are the first two.
-        let is_started = daemons.iter().take(2).all(|(_, is_enabled)| *is_enabled);
-        warnings.extend(warnings::of_running_cluster(context, &overview.cib, is_started, &notices));
-    }
-    if !warnings.is_empty() {
-        lines.push(String::new());
-        lines.push("WARNINGS:".into());
-        lines.extend(warnings);
-        lines.push(String::new());
-    }
-    lines.push(format!("{}{}", manager_line(&overview), tree::text(&items).trim_end()));
-    if detail {
-        lines.extend([String::new(), "Tickets:".into()]);
-        lines.extend(cluster.tickets.iter().map(|ticket| ticket_line(&cluster, ticket)));
-        lines.extend(daemon_lines(context)?);
-    }
-    if let Some(daemons) = daemons {
-        lines.push(String::new());
-        lines.push("Daemon Status:".into());
-        for (name, (is_active, is_enabled)) in names.iter().zip(daemons) {
-            if matches!(*name, "pacemaker_remote" | "sbd") && !is_active && !is_enabled {
-                continue;
-            }
-            let active = if is_active { "active" } else { "inactive" };
-            let enabled = if is_enabled { "enabled" } else { "disabled" };
-            lines.push(format!("  {name}: {active}/{enabled}"));
-        }
-    }
-    context.lines(&lines);
-    Ok(())
-}
-
-/// A ticket with all of its attributes.
-fn ticket_line(cluster: &Cluster, ticket: &scheduler::Ticket) -> String {
-    let detail = |name: &str, value: &str| match (name, value.parse()) {
-        ("last-granted" | "expires", Ok(at_s)) => {
-            format!("{name}={}", status::time_text(at_s, cluster.opts.zone))
-        }
-        _ => format!("{name}={value}"),
+    let request = FullStatus {
+        verbose: context.options.has("--full"),
+        hide_inactive: context.options.has("--hide-inactive"),
+        has_own_corosync_conf: context.options.has("--corosync_conf"),
     };
-    let details: Vec<String> = ticket
-        .state
-        .iter()
-        .filter(|(name, _)| &***name != "id")
-        .map(|(name, value)| detail(name, value))
-        .collect();
-    let details = if details.is_empty() { String::new() } else { format!("\t({})", details.join(", ")) };
-    let state = if ticket.granted { "granted" } else { "revoked" };
-    format!("  {}\t{state}{}{details}", ticket.id, if ticket.standby { " [standby]" } else { "" })
+    let text = admin::status::full(&mut context.env(), request)?;
+    context.output(text);
+    Ok(())
 }
 
 /// The lines for these resources, or for all, without the title of the list.
@@ -284,7 +163,7 @@ fn shown_resources(context: &mut Context<'_>, words: &[String], stonith: bool) -
     if node == Some("") {
         return Err(Failure::error("missing value of 'node' option"));
     }
-    let overview = overview(context).map_err(|error| match error {
+    let overview = pacemaker_client::overview("pcs", &context.store.place()).map_err(|error| match error {
         Error::NotConnected => Failure::error(
             "unable to get cluster status from crm_mon\nerror: Could not connect to launcher: Connection refused\n\
              crm_mon: Connection to cluster failed: Connection refused\n",
@@ -349,62 +228,16 @@ fn cluster(context: &mut Context<'_>, words: &[String]) -> Outcome {
     if !words.is_empty() {
         return Err(Failure::USAGE);
     }
-    let overview =
-        overview(context).map_err(|_| Failure::error("cluster is not currently running on this node"))?;
-    let show = Show::default();
-    let sections = Sections {
-        resources: false,
-        failures: false,
-        fence_failed: false,
-        fence_pending: false,
-        ..Sections::MON
-    };
-    let items = status::sections(&mut unpack(&overview), &show, &sections, &Outside::default());
-    let text = format!("{}{}", manager_line(&overview), tree::text(&items));
-    let mut lines = vec!["Cluster Status:".to_string()];
-    lines.extend(text.lines().filter(|l| !l.is_empty()).map(|l| format!(" {l}")));
-    lines.extend(daemon_lines(context)?);
+    let lines = admin::status::summary(&mut context.env())?;
     context.lines(&lines);
     Ok(())
 }
 
-/// An empty line, `PCSD Status:` and one line per node. Omitted for a CIB file, and on a remote node, which does not know
-/// the nodes.
-fn daemon_lines(context: &mut Context<'_>) -> Result<Vec<String>, Failure> {
-    let Some(mut names) = members(context).ok().filter(|_| context.store.is_live()) else {
-        return Ok(Vec::new());
-    };
-    names.sort();
-    let mut lines = vec![String::new(), "PCSD Status:".to_string()];
-    lines.extend(reachability(context, &names)?.into_iter().map(|line| format!("  {line}")));
-    Ok(lines)
-}
-
-fn reachability(context: &mut Context<'_>, names: &[String]) -> Result<Vec<String>, Failure> {
-    let known = load(context)?;
-    let hosts: Vec<Host> = names.iter().map(|name| known.find(name)).collect();
-    let limit = timeout(context);
-    let path = "remote/check_auth?check_auth_only=1";
-    let replies = call_all(context, &hosts, path, &Body::None, limit, |_, _, _| {})?;
-    Ok(replies
-        .into_iter()
-        .map(|(name, reply)| {
-            let state = match reply {
-                Err(admin::remote::ReplyError::Unreachable { .. }) => "Offline",
-                Err(admin::remote::ReplyError::Unauthorized(_)) => "Unable to authenticate",
-                _ => "Online",
-            };
-            format!("{name}: {state}")
-        })
-        .collect())
-}
-
 fn pcsd(context: &mut Context<'_>, words: &[String]) -> Outcome {
-    let names = if words.is_empty() { members(context)? } else { words.to_vec() };
-    let lines = reachability(context, &names)?;
-    let offline = lines.iter().any(|l| !l.ends_with(": Online"));
-    let lines: Vec<String> = lines.into_iter().map(|l| format!("  {l}")).collect();
-    context.lines(&lines);
+    let names = if words.is_empty() { conf::members(&context.paths)? } else { words.to_vec() };
+    let states = host::pcsd_status(&mut context.env(), &names)?;
+    context.lines(&admin::status::pcsd_lines(&states));
+    let offline = states.values().any(|state| *state != PcsdStatus::Online);
     if offline { Err(Failure::Exit(2)) } else { Ok(()) }
 }
 
@@ -418,7 +251,7 @@ fn node_list(context: &mut Context<'_>, words: &[String]) -> Outcome {
             return Ok(());
         }
         [which] if which == "corosync" || which == "both" => {
-            let lines = engine_nodes(context)?;
+            let lines = corosync_nodes(context)?;
             context.lines(&lines);
             if which == "corosync" {
                 return Ok(());
@@ -426,7 +259,7 @@ fn node_list(context: &mut Context<'_>, words: &[String]) -> Outcome {
         }
         _ => return Err(Failure::USAGE),
     }
-    let overview = overview(context).map_err(|e| unavailable(&e))?;
+    let overview = overview(&context.env())?;
     let cluster = unpack(&overview);
     let mut lines = Vec::new();
     for (title, is_remote) in [("Pacemaker Nodes:", false), ("Pacemaker Remote Nodes:", true)] {
@@ -462,67 +295,48 @@ fn by_state<'a>(nodes: impl Iterator<Item = &'a scheduler::Node>) -> Vec<String>
 }
 
 /// The configured nodes, by whether they are Corosync members.
-fn engine_nodes(context: &mut Context<'_>) -> Result<Vec<String>, Failure> {
+fn corosync_nodes(context: &mut Context<'_>) -> Result<Vec<String>, Failure> {
     // `--corosync_conf` is allowed because it only supplies the node list.
     if context.options.has("-f") {
         return Err(Failure::unsupported(&["-f"], None));
     }
     context.need_live()?;
-    let output = admin::program::output(&mut std::process::Command::new("corosync-cmapctl"));
-    let text = output.map(|output| String::from_utf8_lossy(&output.stdout).into_owned()).unwrap_or_default();
-    let all = members(context)?;
-    let members = members_of(&text);
-    let (mut online, mut offline): (Vec<String>, Vec<String>) =
-        all.into_iter().partition(|name| members.contains(&name.as_str()));
-    online.sort();
-    offline.sort();
+    let CorosyncNodes { online, offline } = admin::status::corosync_nodes(&context.paths)?;
     let line = |title: &str, names: &[String]| {
         format!(" {title}:{}", names.iter().map(|name| format!(" {name}")).collect::<String>())
     };
     Ok(vec!["Corosync Nodes:".into(), line("Online", &online), line("Offline", &offline)])
 }
 
-/// Names of the nodes that have joined, from the engine's keys.
-fn members_of(keys: &str) -> Vec<&str> {
-    let pairs = keys.lines().filter_map(|line| {
-        let (key, rest) = line.split_once(" (")?;
-        Some((key, rest.split_once(" = ")?.1))
-    });
-    let pairs: Vec<(&str, &str)> = pairs.collect();
-    let value = |key: &str| pairs.iter().find(|(known, _)| *known == key).map(|(_, value)| *value);
-    let named = pairs.iter().filter_map(|(key, name)| {
-        let place = key.strip_prefix("nodelist.node.")?.strip_suffix(".name")?;
-        let id = value(&format!("nodelist.node.{place}.nodeid"))?;
-        (value(&format!("runtime.members.{id}.status")) == Some("joined")).then_some(*name)
-    });
-    named.collect()
-}
-
 fn votes(context: &mut Context<'_>, words: &[String]) -> Outcome {
-    show_quorum_tool(context, words, "-p", |why| format!("Unable to get quorum status: {why}"))
+    show_quorum_tool(context, words, "-p", |why| {
+        Failure::Error(format!("Unable to get quorum status: {why}"))
+    })
 }
 
 fn ring(context: &mut Context<'_>, words: &[String]) -> Outcome {
-    show_quorum_tool(context, words, "-l", |why| format!("corosync not running\nHint: it failed with: {why}"))
+    show_quorum_tool(context, words, "-l", |why| {
+        Failure::hinted("corosync not running", Some(format!("it failed with: {why}")))
+    })
 }
 
 fn show_quorum_tool(
     context: &mut Context<'_>,
     words: &[String],
     option: &str,
-    failure: fn(&str) -> String,
+    failure: fn(&str) -> Failure,
 ) -> Outcome {
     if !words.is_empty() {
         return Err(Failure::USAGE);
     }
     context.need_live()?;
     let output = admin::program::output(std::process::Command::new("corosync-quorumtool").arg(option))
-        .map_err(|e| Failure::Error(failure(&format!("corosync-quorumtool: {e}"))))?;
+        .map_err(|e| failure(&format!("corosync-quorumtool: {e}")))?;
     let text = String::from_utf8_lossy(&output.stdout).into_owned();
     // The tool exits with 2 if there is no quorum, which is a valid result.
     if !matches!(output.status.code(), Some(0 | 2)) {
         let why = String::from_utf8_lossy(&output.stderr).trim().to_string();
-        return Err(Failure::Error(failure(&format!("{why}{}", text.trim()))));
+        return Err(failure(&format!("{why}{}", text.trim())));
     }
     context.output(text.trim_end());
     Ok(())
@@ -546,29 +360,9 @@ fn wait(context: &mut Context<'_>, words: &[String]) -> Outcome {
 }
 
 fn as_xml(context: &mut Context<'_>, _: &[String]) -> Outcome {
-    let doc = state_document(context)?;
+    let doc = admin::status::xml(&context.env())?;
     context.output(doc.to_pretty().trim_end());
     Ok(())
-}
-
-/// The state in the XML format of `crm_mon`.
-pub(super) fn state_document(context: &Context<'_>) -> Result<xml::Document, Failure> {
-    let overview = overview(context).map_err(|e| unavailable(&e))?;
-    let mut doc = xml::Document::new("pacemaker-result");
-    let root = doc.root();
-    doc.set_attr(root, "api-version", API);
-    doc.set_attr(root, "request", "crm_mon --one-shot --inactive --output-as xml");
-    let show = shown(|show| {
-        show.inactive = true;
-        show.timing = true;
-        show.pending = true;
-    });
-    let sections = Sections { bans: false, ..Sections::ALL };
-    let outside =
-        Outside { fencing: status::fencing::known(overview.fence_history("pcs")), ..Outside::default() };
-    status::xml::xml(&mut doc, root, &mut unpack(&overview), &show, &sections, &outside);
-    doc.append_with(root, "status", &[("code", "0"), ("message", "OK")]);
-    Ok(doc)
 }
 
 #[cfg(test)]
@@ -579,14 +373,6 @@ mod tests {
     use super::*;
     use crate::report::{Kept, Message};
     use crate::testing::cib;
-
-    #[test]
-    fn members_are_read_from_the_engines_keys() {
-        let keys = "nodelist.node.0.name (str) = n1\nnodelist.node.0.nodeid (u32) = 4\nnodelist.node.1.name (str) = n2\n\
-            nodelist.node.1.nodeid (u32) = 5\nnodelist.node.2.name (str) = n3\nnodelist.node.2.nodeid (u32) = 6\n\
-            runtime.members.4.status (str) = joined\nruntime.members.5.status (str) = left\n";
-        assert_eq!(members_of(keys), ["n1"]);
-    }
 
     /// What a command prints about a file with these nodes and this status.
     fn printed(nodes: &str, status: &str, line: &str) -> String {

@@ -2,8 +2,6 @@
 
 use std::collections::BTreeSet;
 
-use admin::report::quoted_list;
-use admin::resource::bundle;
 use base::is_true;
 use cib_model::find;
 use cib_model::iso8601::Zone;
@@ -15,9 +13,12 @@ use status::protection::{Gap, Verdict};
 use status::{Notice, Remedy};
 use xml::{Document, Element};
 
-use crate::cmd::qdevice::member;
-use crate::cmd::{constraint, property, quorum};
-use crate::context::Context;
+use super::property;
+use crate::Env;
+use crate::cluster::conf;
+use crate::report::quoted_list;
+use crate::resource::bundle;
+use crate::rule::{Dates, Effect};
 
 /// Fence agents whose only method is `cycle`.
 const ALWAYS_CYCLING: &[&str] = &["fence_sbd", "fence_heuristics_ping"];
@@ -25,7 +26,7 @@ const ALWAYS_CYCLING: &[&str] = &["fence_sbd", "fence_heuristics_ping"];
 /// The warnings that follow from the configuration alone.
 pub(super) fn of_configuration(cib: &Document, has_sbd: bool) -> Vec<String> {
     let mut found = of_devices(cib, has_sbd);
-    let moved = constraint::moved_resources(cib);
+    let moved = moved_resources(cib);
     if !moved.is_empty() {
         found.push(format!(
             "Following resources have been moved and their move constraints are still in place: {}",
@@ -41,9 +42,26 @@ pub(super) fn of_configuration(cib: &Document, has_sbd: bool) -> Vec<String> {
     found
 }
 
+fn moved_resources(cib: &Document) -> BTreeSet<&str> {
+    let is_expired = |constraint: &Element<'_>| {
+        constraint.child("rule").is_some()
+            && constraint.children_named("rule").all(|rule| Dates::Judged.effect(rule) == Effect::Expired)
+    };
+    let all = cib
+        .root_element()
+        .path(&["configuration", "constraints"])
+        .into_iter()
+        .flat_map(|all| all.children_named("rsc_location"));
+    let manual = all.filter(|constraint| constraint.attr("id").is_some_and(|id| id.starts_with("cli-")));
+    manual
+        .filter(|constraint| !is_expired(constraint))
+        .filter_map(|constraint| constraint.attr("rsc"))
+        .collect()
+}
+
 fn of_devices(cib: &Document, has_sbd: bool) -> Vec<String> {
     let mut found = Vec::new();
-    let switch = |name| property::value(cib, name);
+    let switch = |name| property(cib, name);
     let enabled = switch("fencing-enabled").or(switch("stonith-enabled")).is_none_or(is_true);
     let devices: Vec<_> = find::all(cib).into_iter().filter(|r| find::is_stonith(*r)).collect();
     if enabled && devices.is_empty() && !has_sbd {
@@ -96,14 +114,14 @@ pub(super) fn errors(cib: &Document, cluster: &Cluster) -> Vec<String> {
 /// The warnings about a running cluster that `notices` do not cover. `is_started` tells whether the cluster starts at boot
 /// on this node.
 pub(super) fn of_running_cluster(
-    context: &mut Context<'_>,
+    env: &mut Env<'_>,
     cib: &Document,
     is_started: bool,
     notices: &[Notice],
 ) -> Vec<String> {
-    let stays_off = if is_started { None } else { context.local_node().ok() };
+    let stays_off = if is_started { None } else { env.local_node().ok() };
     let mut found = advice(cib, snapshot::live::votes(), stays_off, notices);
-    found.extend(silent_device(context));
+    found.extend(silent_device(env));
     found.extend(pacemaker_client::lost_changes().iter().map(lost_changes));
     found
 }
@@ -168,9 +186,8 @@ fn lost_changes(lost: &LostChanges) -> String {
 }
 
 /// Warns if the quorum device does not vote for this node, which would cost quorum at the next node failure.
-fn silent_device(context: &Context<'_>) -> Option<String> {
-    let conf = quorum::read(context).ok()?;
-    member::device(&conf)?;
+fn silent_device(env: &Env<'_>) -> Option<String> {
+    conf::read(env.paths).ok()?.quorum_device()?;
     let votes = corosync_client::VoteQuorum::open().ok()?.info(0).ok()?;
     (votes.flags & corosync_client::info_flags::DEVICE_CAST_VOTE == 0)
         .then(|| "The quorum device does not vote for this node. Next: pcs quorum device status".to_string())
@@ -179,7 +196,17 @@ fn silent_device(context: &Context<'_>) -> Option<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::testing::{cib, dummy};
+
+    fn cib(resources: &str) -> Document {
+        let text = format!(
+            "<cib><configuration><resources>{resources}</resources><constraints/></configuration></cib>"
+        );
+        Document::parse(&text).unwrap()
+    }
+
+    fn dummy(id: &str) -> String {
+        format!("<primitive id='{id}' class='ocf' provider='pacemaker' type='Dummy'/>")
+    }
 
     #[test]
     fn moves_are_named_until_they_expire() {
