@@ -3,10 +3,6 @@
 #![no_main]
 
 mod documents;
-// This file alone: the crate around it would bring forty more to build.
-#[allow(dead_code, reason = "only what reads is fuzzed")]
-#[path = "../../crates/pacemaker/pacemakerd/src/frame.rs"]
-mod frame;
 mod input;
 mod links;
 mod messages;

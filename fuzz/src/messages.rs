@@ -1,7 +1,6 @@
 //! Files and frames that the daemons read.
 
 use crate::documents::text;
-use crate::frame;
 
 /// `corosync.conf`.
 pub fn conf(data: &[u8]) {
@@ -16,12 +15,11 @@ pub fn conf(data: &[u8]) {
 pub fn frames(data: &[u8]) {
     let _ = qb::RequestHeader::decode(data);
     let _ = qb::ResponseHeader::decode(data);
-    let _ = frame::PeerMessage::decode(data);
-    if let Ok(message) = frame::ClientMessage::decode(data) {
-        let again = frame::ClientMessage::decode(&message.encode(usize::MAX));
+    let _ = pacemaker_wire::PeerMessage::decode(data);
+    if let Ok(message) = pacemaker_wire::ClientMessage::decode(data) {
+        let again = pacemaker_wire::ClientMessage::decode(&message.encode(usize::MAX));
         assert_eq!(again.as_ref(), Ok(&message));
     }
-    let _ = pacemaker_client::Frame::decode(data);
 }
 
 /// Operations, as other nodes' managers send them.
@@ -69,7 +67,7 @@ pub fn fencer(data: &[u8]) {
 
 /// A recording of a manager, played to its end.
 pub fn recording(data: &[u8]) {
-    use pacemaker_core::OwnAgents;
+    use executor::OwnAgents;
     use pacemaker_core::recording::Replay;
     let Ok(text) = std::str::from_utf8(data) else { return };
     let agents = OwnAgents { is_instant: |_| false, metadata: |_| None };

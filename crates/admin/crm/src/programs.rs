@@ -248,7 +248,8 @@ impl Shell {
         let doc = self.load()?.1;
         find(&doc, id)?;
         let cluster = unpack(&doc);
-        let is_managed = cluster.find_rsc(id).is_some_and(|rsc| cluster.rscs[rsc].is(scheduler::rf::MANAGED));
+        let is_managed =
+            cluster.find_rsc(id).is_some_and(|rsc| cluster.rscs[rsc].is(scheduler::ResourceFlags::MANAGED));
         if is_managed && !self.force && !matches!(action.as_str(), "monitor" | "validate-all") {
             return Err(format!("{id} is not in maintenance mode: 'crm maintenance on {id}' comes first"));
         }

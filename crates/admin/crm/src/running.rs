@@ -2,7 +2,7 @@
 
 use std::collections::HashSet;
 
-use scheduler::rf;
+use scheduler::ResourceFlags;
 use xml::Document;
 
 use crate::actions::unpack;
@@ -28,7 +28,7 @@ fn running(cib: &Document, ids: &[&str]) -> Vec<String> {
     let resources = cluster
         .rscs
         .indices()
-        .filter(|rsc| cluster.rscs[*rsc].is(rf::MANAGED) && cluster.is_active(*rsc, false));
+        .filter(|rsc| cluster.rscs[*rsc].is(ResourceFlags::MANAGED) && cluster.is_active(*rsc, false));
     let active: HashSet<&str> = resources.map(|rsc| &*cluster.rscs[rsc].xml_id).collect();
     ids.iter().filter(|id| active.contains(**id)).map(ToString::to_string).collect()
 }

@@ -4,7 +4,7 @@ use std::fmt::Write;
 
 use base::Score;
 use cib_model::text::Str;
-use scheduler::{ActIx, Cluster, Line, af, ar};
+use scheduler::{ActIx, ActionFlags, Cluster, Line, OrderFlags};
 
 use crate::record::Record;
 
@@ -82,13 +82,13 @@ pub fn dot(cluster: &Cluster, all: bool, verbose: bool) -> String {
     let mut shown = vec![false; cluster.actions.len()];
     for ix in cluster.actions.indices().rev() {
         let a = &cluster.actions[ix];
-        let font = if a.is(af::PSEUDO) { "orange" } else { "black" };
-        let unmanaged = a.rsc.is_some_and(|r| !cluster.rscs[r].is(scheduler::rf::MANAGED));
-        let (style, color, font, hidden) = if a.is(af::ADDED_TO_GRAPH) {
+        let font = if a.is(ActionFlags::PSEUDO) { "orange" } else { "black" };
+        let unmanaged = a.rsc.is_some_and(|r| !cluster.rscs[r].is(scheduler::ResourceFlags::MANAGED));
+        let (style, color, font, hidden) = if a.is(ActionFlags::ADDED_TO_GRAPH) {
             ("bold", "green", font, false)
         } else if unmanaged {
             ("dashed", "red", "purple", true)
-        } else if a.is(af::OPTIONAL) {
+        } else if a.is(ActionFlags::OPTIONAL) {
             ("dashed", "blue", font, true)
         } else {
             ("dashed", "red", font, false)
@@ -107,9 +107,12 @@ pub fn dot(cluster: &Cluster, all: bool, verbose: bool) -> String {
             let (mut style, mut optional) = ("dashed", true);
             if input.graphed() {
                 (style, optional) = ("bold", false);
-            } else if input.flags == ar::NONE {
+            } else if input.flags == OrderFlags::empty() {
                 continue;
-            } else if is_shown(input.action) && is_shown(ix) && input.flags != ar::IF_ON_SAME_NODE_OR_TARGET {
+            } else if is_shown(input.action)
+                && is_shown(ix)
+                && input.flags != OrderFlags::IF_ON_SAME_NODE_OR_TARGET
+            {
                 optional = false;
             }
             if all || !optional {

@@ -1,7 +1,8 @@
 //! The transition summary: what is going to happen to nodes and resources, and why.
 
+use base::Task;
 use cib_model::text::op_key;
-use scheduler::{ActIx, Action, Cluster, NodeIx, Role, RscIx, Variant, af, rf};
+use scheduler::{ActIx, Action, ActionFlags, Cluster, NodeIx, ResourceFlags, Role, RscIx, Variant};
 
 use crate::record::Record;
 
@@ -45,12 +46,12 @@ pub fn summary(cluster: &Cluster) -> Vec<Record> {
 
 fn node_line(cluster: &Cluster, action: ActIx) -> Option<Record> {
     let a = &cluster.actions[action];
-    if a.rsc.is_some() || a.is(af::OPTIONAL) {
+    if a.rsc.is_some() || a.is(ActionFlags::OPTIONAL) {
         return None;
     }
-    let task = match &*a.task {
-        "do_shutdown" => "Shutdown".to_string(),
-        "stonith" => format!("Fence ({})", a.meta.get("stonith_action").unwrap_or("(null)")),
+    let task = match &a.task {
+        Task::Shutdown => "Shutdown".to_string(),
+        Task::Fence => format!("Fence ({})", a.meta.get("stonith_action").unwrap_or("(null)")),
         _ => return None,
     };
     let node = a.node?;
@@ -59,8 +60,8 @@ fn node_line(cluster: &Cluster, action: ActIx) -> Option<Record> {
         None => cluster.node_name(node).to_string(),
     };
     // As in upstream, an action without a reason is not listed.
-    let reason = a.reason()?;
-    let attrs = [("task", task.as_str()), ("node", &name), ("reason", reason)];
+    let reason = a.reason()?.to_string();
+    let attrs = [("task", task.as_str()), ("node", &name), ("reason", &reason)];
     Some(Record::new("node_action", format!("{task} {name} '{reason}'"), &attrs))
 }
 
@@ -92,13 +93,13 @@ impl Changes<'_> {
             return;
         }
         let from = self.cluster.current_node(rsc).filter(|_| !r.active_nodes.is_empty());
-        if from.is_none() && r.is(rf::REMOVED) {
+        if from.is_none() && r.is(ResourceFlags::REMOVED) {
             return;
         }
         // A stopped resource that is active somewhere counts as started.
         let role = if from.is_some() && r.role == Role::Stopped { Role::Started } else { r.role };
         let to = r.assigned;
-        if r.is(rf::MANAGED) && (from.is_some() || to.is_some()) {
+        if r.is(ResourceFlags::MANAGED) && (from.is_some() || to.is_some()) {
             self.primitive(Move { rsc, from, to }, role);
         }
     }
@@ -116,9 +117,9 @@ impl Changes<'_> {
         let r = &self.cluster.rscs[at.rsc];
         let moving = at.from.is_some() && at.to.is_some() && at.from != at.to;
         let start = self.find(at.rsc, at.to, "start").cloned();
-        let runnable = start.as_ref().is_some_and(|s| s.is(af::RUNNABLE));
+        let runnable = start.as_ref().is_some_and(|s| s.is(ActionFlags::RUNNABLE));
         let mut stop = self.find(at.rsc, at.from.filter(|_| runnable), "stop");
-        if stop.is_none() && r.is(rf::STOP_UNEXPECTED) {
+        if stop.is_none() && r.is(ResourceFlags::STOP_UNEXPECTED) {
             stop = self.find(at.rsc, None, "stop");
         }
         let stop = stop.cloned();
@@ -131,19 +132,19 @@ impl Changes<'_> {
 
     fn same_role(&mut self, at: Move, moving: bool, start: Option<&Action>, stop: Option<&Action>) {
         let r = &self.cluster.rscs[at.rsc];
-        let failed = r.is(rf::FAILED);
-        let migrates =
-            at.from.is_some() && self.find(at.rsc, at.to, "migrate_from").is_some_and(|m| m.is(af::RUNNABLE));
+        let failed = r.is(ResourceFlags::FAILED);
+        let migrates = at.from.is_some()
+            && self.find(at.rsc, at.to, "migrate_from").is_some_and(|m| m.is(ActionFlags::RUNNABLE));
         if migrates {
             return self.add("Migrate", at, start, None);
         }
-        if r.is(rf::RELOAD) {
+        if r.is(ResourceFlags::RELOAD) {
             return self.add("Reload", at, start, None);
         }
-        let Some(start) = start.filter(|s| !s.is(af::OPTIONAL)) else {
+        let Some(start) = start.filter(|s| !s.is(ActionFlags::OPTIONAL)) else {
             return self.promoted_again(at);
         };
-        if !start.is(af::RUNNABLE) {
+        if !start.is(ActionFlags::RUNNABLE) {
             let reason = stop.filter(|s| s.reason().is_some()).unwrap_or(start);
             self.add("Stop", Move { to: None, ..at }, stop, Some(reason));
         } else if moving {
@@ -156,8 +157,8 @@ impl Changes<'_> {
     }
 
     fn promoted_again(&mut self, at: Move) {
-        let promote = self.find(at.rsc, at.to, "promote").filter(|a| !a.is(af::OPTIONAL)).cloned();
-        let demote = self.find(at.rsc, at.to, "demote").filter(|a| !a.is(af::OPTIONAL)).cloned();
+        let promote = self.find(at.rsc, at.to, "promote").filter(|a| !a.is(ActionFlags::OPTIONAL)).cloned();
+        let demote = self.find(at.rsc, at.to, "demote").filter(|a| !a.is(ActionFlags::OPTIONAL)).cloned();
         if promote.is_some() && demote.is_some() {
             self.add("Re-promote", at, promote.as_ref(), demote.as_ref());
         }
@@ -172,16 +173,16 @@ impl Changes<'_> {
         stop: Option<&Action>,
     ) {
         let r = &self.cluster.rscs[at.rsc];
-        let blocked = start.is_some_and(|s| !s.is(af::RUNNABLE));
+        let blocked = start.is_some_and(|s| !s.is(ActionFlags::RUNNABLE));
         if stop.is_some() && (r.next_role == Role::Stopped || blocked) {
             self.stops(at.rsc, start);
-        } else if stop.is_some() && r.is(rf::FAILED | rf::STOP_IF_FAILED) {
+        } else if stop.is_some() && r.is(ResourceFlags::FAILED | ResourceFlags::STOP_IF_FAILED) {
             self.add("Recover", at, stop, start);
         } else if moving {
             self.add("Move", at, stop, None);
-        } else if r.is(rf::RELOAD) {
+        } else if r.is(ResourceFlags::RELOAD) {
             self.add("Reload", at, start, None);
-        } else if stop.is_some_and(|s| !s.is(af::OPTIONAL)) {
+        } else if stop.is_some_and(|s| !s.is(ActionFlags::OPTIONAL)) {
             self.add("Restart", at, start, None);
         } else if role == Role::Promoted {
             let demote = self.find(at.rsc, at.to, "demote").cloned();
@@ -204,7 +205,7 @@ impl Changes<'_> {
 
     fn add(&mut self, what: &'static str, at: Move, action: Option<&Action>, source: Option<&Action>) {
         let Some(action) = action else { return };
-        let runnable = action.is(af::RUNNABLE);
+        let runnable = action.is(ActionFlags::RUNNABLE);
         let reason = match (source.unwrap_or(action).reason(), runnable) {
             (Some(reason), false) => format!("due to {reason} (blocked)"),
             (Some(reason), true) => format!("due to {reason}"),

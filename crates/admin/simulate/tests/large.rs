@@ -53,7 +53,7 @@ fn decide(doc: &Document) -> (usize, u64) {
     let request = Request { process: true, quiet: true, now_s: 1_785_000_000, ..Request::default() };
     let run = sim::run(doc, &request).expect("a CIB");
     let (cluster, graph) = run.decided.expect("a decision");
-    let starts = graph.actions.iter().filter(|a| cluster.actions[**a].task == "start").count();
+    let starts = graph.actions.iter().filter(|a| cluster.actions[**a].task == base::Task::Start).count();
     (starts, cluster.walked)
 }
 

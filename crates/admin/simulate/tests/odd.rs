@@ -41,7 +41,7 @@ fn starts(text: &str) -> String {
     let (cluster, graph) = run.decided.unwrap_or_else(|| panic!("no decision"));
     let actions = graph.actions.iter().map(|action| &cluster.actions[*action]);
     let mut out: Vec<String> = actions
-        .filter(|action| action.task == "start")
+        .filter(|action| action.task == base::Task::Start)
         .filter_map(|action| {
             Some(format!("{}@{}", cluster.rscs[action.rsc?].id, cluster.node_name(action.node?)))
         })
@@ -65,7 +65,11 @@ fn a_node_is_fenced_for_a_number_that_fits() {
         let doc = Document::parse(&text).unwrap_or_else(|e| panic!("{e}"));
         let run = sim::run(&doc, &Request::full(1_785_000_000, None)).unwrap_or_else(|e| panic!("{e}"));
         let (cluster, _) = run.decided.unwrap_or_else(|| panic!("no decision"));
-        assert_eq!(cluster.actions.iter().any(|action| action.task == "stonith"), expected, "{value}");
+        assert_eq!(
+            cluster.actions.iter().any(|action| action.task == base::Task::Fence),
+            expected,
+            "{value}"
+        );
     }
 }
 

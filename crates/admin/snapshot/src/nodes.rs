@@ -1,7 +1,7 @@
 //! The nodes, their states and their Corosync links.
 
 use cib_model::nvset::SetKind;
-use scheduler::{Cluster, NodeIx, nf};
+use scheduler::{Cluster, NodeFlags, NodeIx};
 use serde::Serialize;
 
 use crate::{Host, pairs};
@@ -79,8 +79,8 @@ fn state(cluster: &Cluster, node: NodeIx, is_here: bool) -> NodeState {
         () if n.pending => NodeState::Pending,
         () if !n.online => NodeState::Offline,
         () if n.shutdown => NodeState::Leaving,
-        () if n.is(nf::FAIL_STANDBY) => NodeState::StandbyOnFail,
-        () if n.is(nf::STANDBY) => NodeState::Standby,
+        () if n.is(NodeFlags::FAIL_STANDBY) => NodeState::StandbyOnFail,
+        () if n.is(NodeFlags::STANDBY) => NodeState::Standby,
         () if n.maintenance => NodeState::Maintenance,
         () => NodeState::Online,
     }
@@ -106,7 +106,7 @@ pub(crate) fn all(cluster: &Cluster, hosts: &[Host]) -> Vec<Node> {
                 _ => NodeKind::Member,
             },
             state: state(cluster, node, is_seen && host.is_some_and(|host| host.links.is_empty())),
-            is_standby: n.is(nf::STANDBY),
+            is_standby: n.is(NodeFlags::STANDBY),
             is_maintenance: n.maintenance,
             addresses: host.map(|host| host.addresses.clone()).unwrap_or_default(),
             votes: host.and_then(|host| host.votes),

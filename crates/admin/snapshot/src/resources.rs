@@ -4,7 +4,7 @@ use std::collections::HashMap;
 
 use cib_model::nvset::SetKind;
 use cib_model::text::parse_int;
-use scheduler::{Cluster, Decision, Role, RscIx, at, rf};
+use scheduler::{Cluster, Decision, PlaceFlags, ResourceFlags, Role, RscIx};
 use serde::{Serialize, Serializer};
 use simulate::why::Reason;
 use xml::Element;
@@ -132,7 +132,7 @@ pub(crate) fn all(cluster: &Cluster) -> Vec<Resource> {
         configured.filter_map(|element| resource(cluster, &instances, element)).collect();
     let removed = cluster.top.iter().filter(|rsc| {
         let r = &cluster.rscs[**rsc];
-        r.is(rf::REMOVED) && r.role > Role::Stopped
+        r.is(ResourceFlags::REMOVED) && r.role > Role::Stopped
     });
     found.extend(removed.map(|rsc| primitive(cluster, &[*rsc], cluster.doc.element(cluster.rscs[*rsc].xml))));
     found
@@ -144,7 +144,9 @@ fn resource(cluster: &Cluster, instances: &Instances<'_>, element: Element<'_>) 
     let collection = match element.name() {
         "primitive" => return Some(primitive(cluster, own, element)),
         "group" => Collection::Group,
-        "clone" if own.iter().any(|rsc| cluster.rscs[*rsc].is(rf::PROMOTABLE)) => Collection::Promotable,
+        "clone" if own.iter().any(|rsc| cluster.rscs[*rsc].is(ResourceFlags::PROMOTABLE)) => {
+            Collection::Promotable
+        }
         "clone" => Collection::Clone,
         "master" => Collection::Promotable,
         "bundle" => Collection::Bundle,
@@ -162,7 +164,7 @@ fn resource(cluster: &Cluster, instances: &Instances<'_>, element: Element<'_>) 
         state: worst.unwrap_or(if is_disabled { State::Disabled } else { State::Stopped }),
         places,
         is_disabled,
-        is_managed: own.iter().all(|rsc| cluster.rscs[*rsc].is(rf::MANAGED)),
+        is_managed: own.iter().all(|rsc| cluster.rscs[*rsc].is(ResourceFlags::MANAGED)),
         members,
         ..bare(element)
     })
@@ -207,23 +209,23 @@ fn bare(element: Element<'_>) -> Resource {
 fn primitive(cluster: &Cluster, own: &[RscIx], element: Element<'_>) -> Resource {
     let mut places: Vec<Place> = Vec::new();
     for rsc in own {
-        let is_promotable = cluster.rscs[cluster.top_of(*rsc, false)].is(rf::PROMOTABLE);
+        let is_promotable = cluster.rscs[cluster.top_of(*rsc, false)].is(ResourceFlags::PROMOTABLE);
         let role = match cluster.rscs[*rsc].role {
             Role::Promoted => "Promoted",
             Role::Started | Role::Unpromoted if is_promotable => "Unpromoted",
             _ => "Started",
         };
-        let nodes = cluster.places(*rsc, at::CURRENT);
+        let nodes = cluster.places(*rsc, PlaceFlags::CURRENT);
         places.extend(nodes.iter().map(|node| Place { node: cluster.node_name(*node).to_string(), role }));
     }
     places.sort();
     places.dedup();
-    let any = |flag: u64| own.iter().any(|rsc| cluster.rscs[*rsc].is(flag));
+    let any = |flag: ResourceFlags| own.iter().any(|rsc| cluster.rscs[*rsc].is(flag));
     let is_disabled = own.iter().any(|rsc| cluster.is_disabled(*rsc)) && !own.is_empty();
     let pending = own.iter().find_map(|rsc| cluster.rscs[*rsc].pending_action.as_deref());
     let state = match pending {
-        _ if any(rf::BLOCKED) => State::Blocked,
-        _ if any(rf::FAILED) => State::Failed,
+        _ if any(ResourceFlags::BLOCKED) => State::Blocked,
+        _ if any(ResourceFlags::FAILED) => State::Failed,
         Some("start") => State::Starting,
         Some("stop") => State::Stopping,
         Some("promote") => State::Promoting,
@@ -238,8 +240,8 @@ fn primitive(cluster: &Cluster, own: &[RscIx], element: Element<'_>) -> Resource
         state,
         places,
         is_disabled,
-        is_managed: own.iter().all(|rsc| cluster.rscs[*rsc].is(rf::MANAGED)),
-        is_removed: any(rf::REMOVED),
+        is_managed: own.iter().all(|rsc| cluster.rscs[*rsc].is(ResourceFlags::MANAGED)),
+        is_removed: any(ResourceFlags::REMOVED),
         failures: failures(cluster, own),
         ..bare
     }

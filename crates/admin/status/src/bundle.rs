@@ -2,15 +2,15 @@
 
 use crate::tree::Item;
 use crate::{Show, resources};
-use scheduler::{Cluster, Replica, RscIx, rf};
+use scheduler::{Cluster, Replica, ResourceFlags, RscIx};
 
 fn title(cluster: &Cluster, rsc: RscIx, show: &Show) -> String {
     let r = &cluster.rscs[rsc];
     let (total, image) =
         r.bundle.as_ref().map_or((0, ""), |b| (b.replicas_total, b.image.as_deref().unwrap_or("(null)")));
     let set = if total > 1 { " set" } else { "" };
-    let unique = if r.is(rf::UNIQUE) { " (unique)" } else { "" };
-    let unmanaged = match (r.is(rf::MAINTENANCE), r.is(rf::MANAGED)) {
+    let unique = if r.is(ResourceFlags::UNIQUE) { " (unique)" } else { "" };
+    let unmanaged = match (r.is(ResourceFlags::MAINTENANCE), r.is(ResourceFlags::MANAGED)) {
         (true, _) => " (maintenance)",
         (_, false) => " (unmanaged)",
         _ => "",

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use scheduler::{Cluster, NodeIx, Role, RscIx, at, rf};
+use scheduler::{Cluster, NodeIx, PlaceFlags, ResourceFlags, Role, RscIx};
 
 use crate::tree::Item;
 use crate::{Show, nodes, resources};
@@ -16,10 +16,10 @@ pub fn child_id(cluster: &Cluster, rsc: RscIx) -> String {
 fn title(cluster: &Cluster, rsc: RscIx, show: &Show) -> String {
     let r = &cluster.rscs[rsc];
     let mut words = Vec::new();
-    if r.is(rf::PROMOTABLE) {
+    if r.is(ResourceFlags::PROMOTABLE) {
         words.push("promotable".to_string());
     }
-    if r.is(rf::UNIQUE) {
+    if r.is(ResourceFlags::UNIQUE) {
         words.push("unique".to_string());
     }
     words.extend(resources::state_words(cluster, rsc));
@@ -47,27 +47,27 @@ enum Place {
 fn place(cluster: &Cluster, rsc: RscIx, child: RscIx, show: &Show) -> Place {
     let (r, c) = (&cluster.rscs[rsc], &cluster.rscs[child]);
     let some = cluster.is_active(child, false);
-    if r.is(rf::UNIQUE) {
-        let shown = some || !r.is(rf::REMOVED) || show.clone_detail;
+    if r.is(ResourceFlags::UNIQUE) {
+        let shown = some || !r.is(ResourceFlags::REMOVED) || show.clone_detail;
         return if shown { Place::Full } else { Place::Hidden };
     }
     if show.pending && c.pending_action.as_deref().is_some_and(|a| a != "probe") {
         return Place::Full;
     }
     if !some {
-        return match (show.clone_detail, c.is(rf::REMOVED), show.inactive) {
+        return match (show.clone_detail, c.is(ResourceFlags::REMOVED), show.inactive) {
             (true, _, _) => Place::Full,
             (_, false, true) => Place::Stopped,
             _ => Place::Hidden,
         };
     }
-    let odd = cluster.flag_recursive(child, rf::REMOVED, true)
-        || !cluster.flag_recursive(child, rf::MANAGED, false)
-        || cluster.flag_recursive(child, rf::FAILED, true);
+    let odd = cluster.flag_recursive(child, ResourceFlags::REMOVED, true)
+        || !cluster.flag_recursive(child, ResourceFlags::MANAGED, false)
+        || cluster.flag_recursive(child, ResourceFlags::FAILED, true);
     if show.clone_detail || odd || !cluster.is_active(child, true) {
         return Place::Full;
     }
-    match cluster.place(child, at::CURRENT) {
+    match cluster.place(child, PlaceFlags::CURRENT) {
         Some(node) if !cluster.nodes[node].online && cluster.nodes[node].unclean => Place::Full,
         Some(node) if cluster.role_of(child, true) > Role::Unpromoted => Place::Promoted(node),
         Some(node) => Place::Started(node),
@@ -99,7 +99,7 @@ fn stopped(cluster: &Cluster, rsc: RscIx, show: &Show) -> BTreeMap<String, Vec<N
 }
 
 fn unpromoted_title(cluster: &Cluster, rsc: RscIx) -> &'static str {
-    match (cluster.rscs[rsc].is(rf::PROMOTABLE), Role::parse(configured_role(cluster, rsc))) {
+    match (cluster.rscs[rsc].is(ResourceFlags::PROMOTABLE), Role::parse(configured_role(cluster, rsc))) {
         (false, _) => "Started",
         (_, Role::Unpromoted) => "Unpromoted (target-role)",
         _ => "Unpromoted",
@@ -156,7 +156,7 @@ fn stopped_items(
 ) -> Vec<Item> {
     let r = &cluster.rscs[rsc];
     let max = r.clone.as_ref().map_or(0, |c| c.max);
-    if !r.is(rf::UNIQUE) && max > active as i32 {
+    if !r.is(ResourceFlags::UNIQUE) && max > active as i32 {
         let line = |(state, nodes): (String, Vec<NodeIx>)| {
             Item::line(format!("{state}: [ {} ]", nodes::sorted_names(cluster, &nodes).join(" ")))
         };

@@ -1,7 +1,7 @@
 //! The node list.
 
 use cib_model::text::numeric_cmp;
-use scheduler::{Cluster, NodeIx, nf};
+use scheduler::{Cluster, NodeFlags, NodeIx};
 
 use crate::tree::Item;
 use crate::{Show, resources};
@@ -65,10 +65,10 @@ pub fn state(cluster: &Cluster, node: NodeIx) -> &'static str {
         _ if n.unclean && n.pending => "UNCLEAN (pending)",
         _ if n.unclean => "UNCLEAN (offline)",
         _ if n.pending => "pending",
-        (true, _) if n.is(nf::FAIL_STANDBY) => "standby (on-fail)",
-        (false, _) if n.is(nf::STANDBY) => "OFFLINE (standby)",
-        (true, true) if n.is(nf::STANDBY) => "standby",
-        (true, false) if n.is(nf::STANDBY) => "standby (with active resources)",
+        (true, _) if n.is(NodeFlags::FAIL_STANDBY) => "standby (on-fail)",
+        (false, _) if n.is(NodeFlags::STANDBY) => "OFFLINE (standby)",
+        (true, true) if n.is(NodeFlags::STANDBY) => "standby",
+        (true, false) if n.is(NodeFlags::STANDBY) => "standby (with active resources)",
         (true, _) if n.maintenance => "maintenance",
         (false, _) if n.maintenance => "OFFLINE (maintenance)",
         (true, _) => "online",
@@ -79,15 +79,16 @@ pub fn state(cluster: &Cluster, node: NodeIx) -> &'static str {
 /// A node's feature set, if it should be shown.
 pub fn feature_set(cluster: &Cluster, node: NodeIx) -> Option<&str> {
     let n = &cluster.nodes[node];
-    (n.online && n.is(nf::EXPECTED_UP) && !n.is_remote).then(|| n.attr("#feature-set").unwrap_or("<3.15.1"))
+    (n.online && n.is(NodeFlags::EXPECTED_UP) && !n.is_remote)
+        .then(|| n.attr("#feature-set").unwrap_or("<3.15.1"))
 }
 
 fn is_special(cluster: &Cluster, node: NodeIx, show: &Show) -> bool {
     let n = &cluster.nodes[node];
     n.unclean
         || n.pending
-        || (n.is(nf::FAIL_STANDBY) && n.online)
-        || n.is(nf::STANDBY)
+        || (n.is(NodeFlags::FAIL_STANDBY) && n.online)
+        || n.is(NodeFlags::STANDBY)
         || n.maintenance
         || show.by_node
         || show.feature_set

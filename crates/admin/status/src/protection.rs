@@ -10,7 +10,7 @@ mod verdict;
 use cib_model::nvset::{self, NvPair, SetKind};
 use fencer::Unlisted;
 use fencer::lint::{self, Fix};
-use scheduler::{Cluster, NodeIx, Resource, Role, rf};
+use scheduler::{Cluster, NodeIx, Resource, ResourceFlags, Role};
 pub use verdict::{Gap, Means, Notice, PendingFencing, Progress, Protection, Verdict};
 use xml::Element;
 
@@ -71,8 +71,9 @@ fn parameter<'a>(resource: Element<'a>, wanted: &str) -> Option<&'a str> {
 
 fn configured(cluster: &Cluster) -> impl Iterator<Item = &Resource> {
     // A removed device may still have an operation history.
-    let is_device =
-        |rsc: &&Resource| rsc.is(rf::FENCE_DEVICE) && !rsc.is(rf::REMOVED) && rsc.children.is_empty();
+    let is_device = |rsc: &&Resource| {
+        rsc.is(ResourceFlags::FENCE_DEVICE) && !rsc.is(ResourceFlags::REMOVED) && rsc.children.is_empty()
+    };
     cluster.rscs.iter().filter(is_device)
 }
 

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use base::ExitCode;
 use cib_model::text::{numeric_cmp, parse_int, parse_op_key};
-use scheduler::{Cluster, NodeIx, Role, RscIx, Variant, rf};
+use scheduler::{Cluster, NodeIx, ResourceFlags, Role, RscIx, Variant};
 use xml::NodeId;
 
 use crate::tree::Item;
@@ -44,7 +44,7 @@ pub(crate) fn names_self(cluster: &Cluster, rsc: RscIx, show: &Show) -> bool {
 
 /// Whether a resource is active, but on none of the selected nodes.
 pub(crate) fn elsewhere(cluster: &Cluster, rsc: RscIx, show: &Show) -> bool {
-    let places = cluster.places(rsc, scheduler::at::CURRENT);
+    let places = cluster.places(rsc, scheduler::PlaceFlags::CURRENT);
     !show.only_nodes.is_empty()
         && cluster.is_active(rsc, false)
         && !places.iter().any(|n| show.node(cluster.node_name(*n)))
@@ -82,7 +82,9 @@ pub fn agent(cluster: &Cluster, rsc: RscIx) -> String {
 /// Current role, as shown.
 pub(crate) fn shown_role(cluster: &Cluster, rsc: RscIx) -> Role {
     match cluster.rscs[rsc].role {
-        Role::Started if cluster.rscs[cluster.top_of(rsc, false)].is(rf::PROMOTABLE) => Role::Unpromoted,
+        Role::Started if cluster.rscs[cluster.top_of(rsc, false)].is(ResourceFlags::PROMOTABLE) => {
+            Role::Unpromoted
+        }
         role => role,
     }
 }
@@ -125,11 +127,11 @@ pub(crate) fn exit_text(cluster: &Cluster, op: NodeId) -> &'static str {
 fn role_text(cluster: &Cluster, rsc: RscIx, show: &Show) -> String {
     let r = &cluster.rscs[rsc];
     let mut out = String::new();
-    if r.is(rf::REMOVED) {
+    if r.is(ResourceFlags::REMOVED) {
         out += " ORPHANED";
     }
     let role = shown_role(cluster, rsc);
-    if r.is(rf::FAILED) {
+    if r.is(ResourceFlags::FAILED) {
         out += " FAILED";
         if role > Role::Unpromoted {
             out += &format!(" {}", role.text());
@@ -156,19 +158,19 @@ fn flags(cluster: &Cluster, rsc: RscIx, node: Option<NodeIx>, show: &Show) -> Ve
     let target = r.meta.get("target-role");
     match Role::parse(target) {
         Role::Stopped => add("disabled"),
-        Role::Unpromoted if cluster.rscs[cluster.top_of(rsc, false)].is(rf::PROMOTABLE) => {
+        Role::Unpromoted if cluster.rscs[cluster.top_of(rsc, false)].is(ResourceFlags::PROMOTABLE) => {
             add(&format!("target-role:{}", target.unwrap_or("")));
         }
         _ => {}
     }
-    if r.is(rf::BLOCKED) {
+    if r.is(ResourceFlags::BLOCKED) {
         add("blocked");
-    } else if r.is(rf::MAINTENANCE) {
+    } else if r.is(ResourceFlags::MAINTENANCE) {
         add("maintenance");
-    } else if !r.is(rf::MANAGED) {
+    } else if !r.is(ResourceFlags::MANAGED) {
         add("unmanaged");
     }
-    if r.is(rf::IGNORE_FAILURE) {
+    if r.is(ResourceFlags::IGNORE_FAILURE) {
         add("failure ignored");
     }
     out
@@ -255,9 +257,9 @@ pub(crate) fn state_words(cluster: &Cluster, rsc: RscIx) -> Vec<String> {
     if cluster.is_disabled(rsc) {
         out.push("disabled".to_string());
     }
-    if cluster.rscs[rsc].is(rf::MAINTENANCE) {
+    if cluster.rscs[rsc].is(ResourceFlags::MAINTENANCE) {
         out.push("maintenance".to_string());
-    } else if !cluster.rscs[rsc].is(rf::MANAGED) {
+    } else if !cluster.rscs[rsc].is(ResourceFlags::MANAGED) {
         out.push("unmanaged".to_string());
     }
     out
@@ -285,7 +287,7 @@ pub(crate) fn brief(cluster: &Cluster, rscs: &[RscIx], show: &Show) -> Vec<Item>
         *totals.entry(agent.clone()).or_default() += 1;
         for node in &cluster.rscs[rsc].active_nodes {
             let n = &cluster.nodes[*node];
-            if n.unclean || n.online || !cluster.rscs[rsc].is(rf::MANAGED) {
+            if n.unclean || n.online || !cluster.rscs[rsc].is(ResourceFlags::MANAGED) {
                 *active.entry((agent.clone(), n.name.to_string())).or_default() += 1;
             }
         }
@@ -308,7 +310,7 @@ pub(crate) fn brief(cluster: &Cluster, rscs: &[RscIx], show: &Show) -> Vec<Item>
 
 fn is_listed(cluster: &Cluster, rsc: RscIx, show: &Show) -> bool {
     let (all, some) = (cluster.is_active(rsc, true), cluster.is_active(rsc, false));
-    if cluster.rscs[rsc].is(rf::REMOVED) && !all {
+    if cluster.rscs[rsc].is(ResourceFlags::REMOVED) && !all {
         return false;
     }
     if show.by_node {

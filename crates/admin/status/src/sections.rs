@@ -3,7 +3,7 @@
 use base::ExitCode;
 use cib_model::nvset::{self, SetKind};
 use cib_model::text::{parse_int, parse_op_key, parse_uint, readable_interval};
-use scheduler::{Cluster, NoQuorum, NodeIx, Role, RscIx, Variant, rf};
+use scheduler::{Cluster, NoQuorum, NodeIx, ResourceFlags, Role, RscIx, Variant};
 use xml::NodeId;
 
 use crate::tree::Item;
@@ -55,10 +55,10 @@ fn count(cluster: &Cluster, rsc: RscIx, total: &mut (usize, usize, usize)) {
         data.replicas.iter().flat_map(crate::bundle::parts).for_each(|p| count(cluster, p, total));
     } else if !r.children.is_empty() {
         r.children.iter().for_each(|c| count(cluster, *c, total));
-    } else if !r.is(rf::REMOVED) || r.role > Role::Stopped {
+    } else if !r.is(ResourceFlags::REMOVED) || r.role > Role::Stopped {
         total.0 += 1;
         total.1 += usize::from(cluster.is_disabled(rsc));
-        total.2 += usize::from(r.is(rf::BLOCKED));
+        total.2 += usize::from(r.is(ResourceFlags::BLOCKED));
     }
 }
 

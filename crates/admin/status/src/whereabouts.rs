@@ -1,6 +1,6 @@
 //! The nodes on which a resource is active, for move and ban.
 
-use scheduler::{Cluster, NodeIx, Role, RscIx, at};
+use scheduler::{Cluster, NodeIx, PlaceFlags, Role, RscIx};
 
 /// Nodes on which a resource is active, sorted by name; a clone may be on many.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -46,7 +46,7 @@ impl Whereabouts {
 pub fn instances(cluster: &Cluster, rsc: RscIx) -> Vec<(RscIx, NodeIx)> {
     let children = &cluster.rscs[rsc].children;
     if children.is_empty() {
-        return cluster.places(rsc, at::CURRENT).into_iter().map(|node| (rsc, node)).collect();
+        return cluster.places(rsc, PlaceFlags::CURRENT).into_iter().map(|node| (rsc, node)).collect();
     }
     children.iter().flat_map(|child| instances(cluster, *child)).collect()
 }

@@ -2,7 +2,7 @@
 
 use base::ExitCode;
 use cib_model::text::{parse_int, parse_uint};
-use scheduler::{Cluster, NoQuorum, NodeIx, Resource, RscIx, Variant, nf, rf};
+use scheduler::{Cluster, NoQuorum, NodeFlags, NodeIx, Resource, ResourceFlags, RscIx, Variant};
 use xml::{Document, NodeId};
 
 use crate::sections::{self, RscHistory};
@@ -179,8 +179,8 @@ impl Out<'_> {
         };
         let at = self.add(parent, "node", &[("name", &n.name), ("id", &n.id), ("online", flag(n.online))]);
         let flags = [
-            ("standby", n.is(nf::STANDBY)),
-            ("standby_onfail", n.is(nf::FAIL_STANDBY)),
+            ("standby", n.is(NodeFlags::STANDBY)),
+            ("standby_onfail", n.is(NodeFlags::FAIL_STANDBY)),
             ("maintenance", n.maintenance),
             ("pending", n.pending),
             ("unclean", n.unclean),
@@ -192,7 +192,7 @@ impl Out<'_> {
         self.set(at, "feature_set", nodes::feature_set(cluster, node));
         for (name, value) in [
             ("shutdown", n.shutdown),
-            ("expected_up", n.is(nf::EXPECTED_UP)),
+            ("expected_up", n.is(NodeFlags::EXPECTED_UP)),
             ("is_dc", cluster.dc == Some(node)),
         ] {
             self.set(at, name, Some(flag(value)));
@@ -217,7 +217,7 @@ impl Out<'_> {
         let at = self.doc.append(parent, "resources");
         for rsc in cluster.top.iter().copied() {
             let (all, some) = (cluster.is_active(rsc, true), cluster.is_active(rsc, false));
-            let hidden = (cluster.rscs[rsc].is(rf::REMOVED) && !all)
+            let hidden = (cluster.rscs[rsc].is(ResourceFlags::REMOVED) && !all)
                 || (self.show.by_node && all)
                 || (!self.show.by_node && !some && !self.show.inactive)
                 || resources::elsewhere(cluster, rsc, self.show);
@@ -239,7 +239,7 @@ impl Out<'_> {
         }
     }
 
-    fn flags(&mut self, at: NodeId, r: &Resource, names: &[(&str, u64)]) {
+    fn flags(&mut self, at: NodeId, r: &Resource, names: &[(&str, ResourceFlags)]) {
         for (name, bit) in names {
             self.set(at, name, Some(flag(r.is(*bit))));
         }
@@ -255,13 +255,13 @@ impl Out<'_> {
         self.set(at, "target_role", r.meta.get("target-role"));
         self.set(at, "active", Some(flag(cluster.is_active(rsc, true))));
         let bits = [
-            ("orphaned", rf::REMOVED),
-            ("removed", rf::REMOVED),
-            ("blocked", rf::BLOCKED),
-            ("maintenance", rf::MAINTENANCE),
-            ("managed", rf::MANAGED),
-            ("failed", rf::FAILED),
-            ("failure_ignored", rf::IGNORE_FAILURE),
+            ("orphaned", ResourceFlags::REMOVED),
+            ("removed", ResourceFlags::REMOVED),
+            ("blocked", ResourceFlags::BLOCKED),
+            ("maintenance", ResourceFlags::MAINTENANCE),
+            ("managed", ResourceFlags::MANAGED),
+            ("failed", ResourceFlags::FAILED),
+            ("failure_ignored", ResourceFlags::IGNORE_FAILURE),
         ];
         self.flags(at, r, &bits);
         self.set(at, "nodes_running_on", Some(&r.active_nodes.len().to_string()));
@@ -283,7 +283,11 @@ impl Out<'_> {
         // As in upstream, members before the first shown one are not counted.
         let count = r.children.iter().skip_while(|c| *c != first).count().to_string();
         let at = self.add(parent, "group", &[("id", &r.id), ("number_resources", &count)]);
-        self.flags(at, r, &[("maintenance", rf::MAINTENANCE), ("managed", rf::MANAGED)]);
+        self.flags(
+            at,
+            r,
+            &[("maintenance", ResourceFlags::MAINTENANCE), ("managed", ResourceFlags::MANAGED)],
+        );
         self.set(at, "disabled", Some(flag(cluster.is_disabled(rsc))));
         self.set(at, "description", resources::description(cluster, rsc, self.show));
         members.into_iter().for_each(|c| self.resource(at, c));
@@ -303,14 +307,18 @@ impl Out<'_> {
         }
         let at = self.add(parent, "clone", &[("id", &r.id)]);
         let bits = [
-            ("multi_state", rf::PROMOTABLE),
-            ("unique", rf::UNIQUE),
-            ("maintenance", rf::MAINTENANCE),
-            ("managed", rf::MANAGED),
+            ("multi_state", ResourceFlags::PROMOTABLE),
+            ("unique", ResourceFlags::UNIQUE),
+            ("maintenance", ResourceFlags::MAINTENANCE),
+            ("managed", ResourceFlags::MANAGED),
         ];
         self.flags(at, r, &bits);
         self.set(at, "disabled", Some(flag(cluster.is_disabled(rsc))));
-        self.flags(at, r, &[("failed", rf::FAILED), ("failure_ignored", rf::IGNORE_FAILURE)]);
+        self.flags(
+            at,
+            r,
+            &[("failed", ResourceFlags::FAILED), ("failure_ignored", ResourceFlags::IGNORE_FAILURE)],
+        );
         self.set(at, "target_role", clone::configured_role(cluster, rsc));
         self.set(at, "description", resources::description(cluster, rsc, self.show));
         let all = Show { only_rscs: Vec::new(), ..self.show.clone() };
@@ -333,10 +341,10 @@ impl Out<'_> {
         let at = self.add(parent, "bundle", &[("id", &r.id), ("type", data.agent)]);
         self.set(at, "image", data.image.as_deref());
         let bits = [
-            ("unique", rf::UNIQUE),
-            ("maintenance", rf::MAINTENANCE),
-            ("managed", rf::MANAGED),
-            ("failed", rf::FAILED),
+            ("unique", ResourceFlags::UNIQUE),
+            ("maintenance", ResourceFlags::MAINTENANCE),
+            ("managed", ResourceFlags::MANAGED),
+            ("failed", ResourceFlags::FAILED),
         ];
         self.flags(at, r, &bits);
         self.set(at, "description", resources::description(cluster, rsc, self.show));

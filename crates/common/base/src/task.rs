@@ -85,6 +85,12 @@ impl From<Task> for String {
     }
 }
 
+impl AsRef<str> for Task {
+    fn as_ref(&self) -> &str {
+        self.as_str()
+    }
+}
+
 impl fmt::Display for Task {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.pad(self.as_str())

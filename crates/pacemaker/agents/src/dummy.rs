@@ -3,7 +3,7 @@
 
 use std::path::{Path, PathBuf};
 
-use base::OcfExit;
+use base::{OcfExit, Task};
 
 use crate::environment::{CHECK_LEVEL, Described, metadata};
 use crate::{Agent, Outcome, Parameters};
@@ -65,20 +65,22 @@ pub(crate) fn remember(file: &Path, text: &str) -> Result<(), Outcome> {
     written.map_err(|error| Outcome::because(OcfExit::UNKNOWN_ERROR, format!("{}: {error}", file.display())))
 }
 
-fn run(action: &str, parameters: &Parameters) -> Outcome {
+fn run(action: &Task, parameters: &Parameters) -> Outcome {
     let file = state_file("Dummy", parameters);
     let is_pacemakers = parameters.provider == "pacemaker";
     match action {
-        "start" | "migrate_from" => start(&file),
-        "reload-agent" if is_pacemakers => start(&file),
-        "stop" | "migrate_to" => {
+        Task::Start | Task::MigrateFrom => start(&file),
+        Task::ReloadAgent if is_pacemakers => start(&file),
+        Task::Stop | Task::MigrateTo => {
             // What cannot be removed is seen by the next monitor, as with the packaged agents.
             let _ = std::fs::remove_file(&file);
             Outcome::of(OcfExit::OK)
         }
-        "monitor" => monitor(&file, is_pacemakers || parameters.number("CRM_meta_interval", 0) == Some(0)),
-        "reload" => Outcome::of(OcfExit::OK),
-        "validate-all" => validate(&file, is_pacemakers),
+        Task::Monitor => {
+            monitor(&file, is_pacemakers || parameters.number("CRM_meta_interval", 0) == Some(0))
+        }
+        Task::Reload => Outcome::of(OcfExit::OK),
+        Task::ValidateAll => validate(&file, is_pacemakers),
         other => Outcome::because(OcfExit::UNIMPLEMENTED, format!("no action '{other}'")),
     }
 }
@@ -154,13 +156,13 @@ mod tests {
     fn start_monitor_stop() {
         let file = std::env::temp_dir().join(format!("relevo-dummy-{}", std::process::id()));
         let parameters = Parameters::new("d", [("state".to_string(), file.display().to_string())]);
-        assert_eq!(run("monitor", &parameters).exit, OcfExit::NOT_RUNNING);
-        assert_eq!(run("start", &parameters).exit, OcfExit::OK);
-        assert_eq!(run("monitor", &parameters).exit, OcfExit::OK);
-        assert_eq!(run("stop", &parameters).exit, OcfExit::OK);
-        assert_eq!(run("stop", &parameters).exit, OcfExit::OK);
-        assert_eq!(run("monitor", &parameters).exit, OcfExit::NOT_RUNNING);
-        assert_eq!(run("dance", &parameters).exit, OcfExit::UNIMPLEMENTED);
+        assert_eq!(run(&Task::Monitor, &parameters).exit, OcfExit::NOT_RUNNING);
+        assert_eq!(run(&Task::Start, &parameters).exit, OcfExit::OK);
+        assert_eq!(run(&Task::Monitor, &parameters).exit, OcfExit::OK);
+        assert_eq!(run(&Task::Stop, &parameters).exit, OcfExit::OK);
+        assert_eq!(run(&Task::Stop, &parameters).exit, OcfExit::OK);
+        assert_eq!(run(&Task::Monitor, &parameters).exit, OcfExit::NOT_RUNNING);
+        assert_eq!(run(&"dance".into(), &parameters).exit, OcfExit::UNIMPLEMENTED);
     }
 
     /// A live migration ends it here and begins it there.
@@ -168,10 +170,10 @@ mod tests {
     fn a_migration_moves_it() {
         let file = std::env::temp_dir().join(format!("relevo-dummy-moved-{}", std::process::id()));
         let parameters = Parameters::new("d", [("state".to_string(), file.display().to_string())]);
-        assert_eq!(run("migrate_from", &parameters).exit, OcfExit::OK);
-        assert_eq!(run("monitor", &parameters).exit, OcfExit::OK);
-        assert_eq!(run("migrate_to", &parameters).exit, OcfExit::OK);
-        assert_eq!(run("monitor", &parameters).exit, OcfExit::NOT_RUNNING);
+        assert_eq!(run(&Task::MigrateFrom, &parameters).exit, OcfExit::OK);
+        assert_eq!(run(&Task::Monitor, &parameters).exit, OcfExit::OK);
+        assert_eq!(run(&Task::MigrateTo, &parameters).exit, OcfExit::OK);
+        assert_eq!(run(&Task::Monitor, &parameters).exit, OcfExit::NOT_RUNNING);
     }
 
     #[test]

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::ffi::OsString;
 use std::fmt::Write as _;
 
-use base::OcfExit;
+use base::{OcfExit, Task};
 
 use crate::{Agent, Outcome};
 
@@ -78,12 +78,12 @@ pub fn run_as_program(agent: &Agent, arguments: &[OsString]) -> i32 {
         sys::outln!("usage: {} start|stop|monitor|status|validate-all|meta-data", agent.name);
         return if action.is_empty() { OcfExit::UNIMPLEMENTED.0 } else { 0 };
     }
-    let parameters = Parameters::from_environment();
+    let (action, parameters) = (&Task::from(action), Parameters::from_environment());
     let Outcome { exit, reason } = match ((agent.foreign)(&parameters), action) {
         (None, _) => (agent.run)(action, &parameters),
         // What could not be started is not running.
-        (Some(_), "stop") => Outcome::of(OcfExit::OK),
-        (Some(_), "monitor" | "status") => Outcome::of(OcfExit::NOT_RUNNING),
+        (Some(_), Task::Stop) => Outcome::of(OcfExit::OK),
+        (Some(_), Task::Monitor | Task::Status) => Outcome::of(OcfExit::NOT_RUNNING),
         (Some(reason), _) => Outcome::because(OcfExit::NOT_CONFIGURED, reason),
     };
     if !reason.is_empty() {

@@ -13,6 +13,7 @@ mod systemd;
 
 use std::ffi::OsString;
 
+use base::Task;
 pub use environment::{Parameters, run_as_program};
 
 /// How an action ended.
@@ -41,20 +42,20 @@ pub struct Agent {
     /// Providers under which it stands in for the packaged agent of the same name.
     pub providers: &'static [&'static str],
     pub metadata: fn() -> String,
-    pub run: fn(&str, &Parameters) -> Outcome,
+    pub run: fn(&Task, &Parameters) -> Outcome,
     /// Why these parameters are left to the packaged agent, if they are.
     pub foreign: fn(&Parameters) -> Option<String>,
     /// Whether the resource is certainly stopped, even with parameters that are left to the packaged agent.
     pub is_stopped: fn(&Parameters) -> bool,
     /// Whether an action never waits for anything: the executor may call it without a process.
-    pub is_instant: fn(&str, &Parameters) -> bool,
+    pub is_instant: fn(&Task, &Parameters) -> bool,
 }
 
 impl Agent {
     /// Whether this agent runs the action instead of the packaged one. Packaged agents validate their parameters even for
     /// a stop, and a failed stop gets the node fenced, so a resource that is not running is always stopped here.
-    pub fn handles(&self, action: &str, parameters: &Parameters) -> bool {
-        (self.foreign)(parameters).is_none() || action == "stop" && (self.is_stopped)(parameters)
+    pub fn handles(&self, action: &Task, parameters: &Parameters) -> bool {
+        (self.foreign)(parameters).is_none() || *action == Task::Stop && (self.is_stopped)(parameters)
     }
 }
 
@@ -86,7 +87,7 @@ fn dummy_of_caller() -> &'static Agent {
 /// As a program the agent ends before its announcements do; a copy of it sends the rest.
 fn ipaddr2_program(arguments: &[OsString]) -> i32 {
     let status = run_as_program(&ipaddr2::AGENT, arguments);
-    let started = arguments.first().is_some_and(|action| action == "start") && status == 0;
+    let started = arguments.first().is_some_and(|action| action == Task::Start.as_str()) && status == 0;
     if started && let Ok(own) = std::env::current_exe() {
         // Without it the neighbours learn a little later.
         let _ = std::process::Command::new(own)

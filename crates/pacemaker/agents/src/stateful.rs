@@ -3,7 +3,7 @@
 use std::path::Path;
 use std::time::Duration;
 
-use base::OcfExit;
+use base::{OcfExit, Task};
 
 use crate::dummy::{remember, state_file};
 use crate::environment::{Described, metadata};
@@ -27,16 +27,16 @@ const UNPROMOTED: &str = "Unpromoted";
 const PROMOTED_SCORE: &str = "10";
 const UNPROMOTED_SCORE: &str = "5";
 
-fn run(action: &str, parameters: &Parameters) -> Outcome {
+fn run(action: &Task, parameters: &Parameters) -> Outcome {
     let file = state_file("Stateful", parameters);
     let state = std::fs::read_to_string(&file).ok();
     let state = state.as_deref().map(str::trim);
     match (action, state) {
-        ("start", Some(PROMOTED)) => Outcome::of(OcfExit::RUNNING_PROMOTED),
-        ("promote" | "demote", None) => Outcome::of(OcfExit::NOT_RUNNING),
-        ("start" | "demote", _) => take_role(&file, parameters, UNPROMOTED),
-        ("promote", _) => take_role(&file, parameters, PROMOTED),
-        ("stop", _) => {
+        (Task::Start, Some(PROMOTED)) => Outcome::of(OcfExit::RUNNING_PROMOTED),
+        (Task::Promote | Task::Demote, None) => Outcome::of(OcfExit::NOT_RUNNING),
+        (Task::Start | Task::Demote, _) => take_role(&file, parameters, UNPROMOTED),
+        (Task::Promote, _) => take_role(&file, parameters, PROMOTED),
+        (Task::Stop, _) => {
             tell_score(parameters, &["-D"]);
             if state == Some(PROMOTED) {
                 return Outcome::of(OcfExit::RUNNING_PROMOTED);
@@ -45,13 +45,13 @@ fn run(action: &str, parameters: &Parameters) -> Outcome {
             let _ = std::fs::remove_file(&file);
             Outcome::of(OcfExit::OK)
         }
-        ("monitor", _) => monitor(parameters, state),
-        ("notify", _) => {
+        (Task::Monitor, _) => monitor(parameters, state),
+        (Task::Notify, _) => {
             let delay = parameters.number("notify_delay", 0).unwrap_or(0);
             std::thread::sleep(Duration::from_secs(delay));
             Outcome::of(OcfExit::OK)
         }
-        ("validate-all" | "reload-agent", _) => Outcome::of(OcfExit::OK),
+        (Task::ValidateAll | Task::ReloadAgent, _) => Outcome::of(OcfExit::OK),
         (other, _) => Outcome::because(OcfExit::UNIMPLEMENTED, format!("no action '{other}'")),
     }
 }

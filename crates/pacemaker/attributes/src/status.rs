@@ -22,7 +22,7 @@ impl Status {
         let set_id = definition.set.as_deref().map_or_else(|| format!("status-{node_id}"), sanitize);
         let set = self.child(transient, definition.set_type.element(), &set_id);
         let id = format!("{set_id}-{}", sanitize(name));
-        let pair = self.0.append_with(set, "nvpair", &[("id", &id), ("name", name)]);
+        let pair = self.0.append_with(set, cib_model::nvset::NvPair::ELEMENT, &[("id", &id), ("name", name)]);
         match value {
             Some(value) => self.0.set_attr(pair, "value", value),
             None => self.0.set_attr(pair, "__delete__", "true"),

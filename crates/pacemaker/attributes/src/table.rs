@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use base::Score;
+use cib_model::nvset::SetKind;
 
 use crate::MAX_ATTRIBUTES;
 use crate::status::Status;
@@ -18,8 +19,8 @@ pub enum SetType {
 impl SetType {
     pub fn element(self) -> &'static str {
         match self {
-            SetType::Instance => "instance_attributes",
-            SetType::Utilization => "utilization",
+            SetType::Instance => SetKind::Instance.element(),
+            SetType::Utilization => SetKind::Utilization.element(),
         }
     }
 }

@@ -6,7 +6,7 @@ use std::fmt::{self, Write};
 use std::hash::{Hash, Hasher};
 use std::ops::Deref;
 
-use base::{leading_int, scheduler_interval_ms};
+use base::{Task, leading_int, scheduler_interval_ms};
 use smol_str::{SmolStr, SmolStrBuilder};
 
 /// A string that is cheap to copy: a literal, a short text in place, or a longer one that is shared by
@@ -35,6 +35,12 @@ impl Deref for Str {
 impl From<&str> for Str {
     fn from(text: &str) -> Str {
         Str(text.into())
+    }
+}
+
+impl From<&Task> for Str {
+    fn from(task: &Task) -> Str {
+        task.as_str().into()
     }
 }
 
@@ -330,10 +336,10 @@ fn version_parts(text: &str) -> impl Iterator<Item = i64> {
 }
 
 /// `RSC_TASK_INTERVAL`: the name of an operation.
-pub fn op_key(rsc: &str, task: &str, interval_ms: u32) -> Str {
+pub fn op_key(rsc: &str, task: impl AsRef<str>, interval_ms: u32) -> Str {
     // A large cluster makes a million of these, and formatting takes longer than the rest.
     let mut key = SmolStrBuilder::new();
-    for part in [rsc, "_", task] {
+    for part in [rsc, "_", task.as_ref()] {
         key.push_str(part);
     }
     match interval_ms {

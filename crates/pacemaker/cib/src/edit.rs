@@ -2,11 +2,13 @@
 
 use std::collections::HashMap;
 
+use cib_model::nvset::{NvPair, NvSet, SetKind};
 use xml::{Document, Element, NodeId, XPath, patch};
 
-/// Elements that are only settings: where two clients add the same one, one is enough.
-const SETTINGS: [&str; 5] =
-    ["nvpair", "cluster_property_set", "instance_attributes", "meta_attributes", "utilization"];
+/// Whether an element is a pair or a set of pairs. If two clients add the same one, one copy is enough.
+fn is_setting(name: &str) -> bool {
+    name == NvPair::ELEMENT || SetKind::from_element(name).is_some()
+}
 
 /// An element whose id stands for another one beside it as well. An update with both would merge them into one without a word,
 /// here as in Pacemaker 2.1 and 3.0: two devices become one with the address of the second. The same thing said twice is none,
@@ -17,7 +19,7 @@ pub fn with_a_twin(input: Element<'_>) -> Option<Element<'_>> {
         parent.children().find(|child| {
             let Some(id) = child.attr("id") else { return false };
             let Some(twin) = seen.insert((child.name(), id), *child) else { return false };
-            let is_set = SETTINGS.contains(&child.name()) && child.name() != "nvpair";
+            let is_set = NvSet::of(*child).is_some();
             !is_set && !child.document().is_same(child.id(), twin.document(), twin.id())
         })
     })
@@ -48,14 +50,14 @@ pub fn as_update(before: &Document, after: &Document) -> Option<Document> {
     }
     match change.attr("operation")? {
         "create" => {
-            let content = change.children().next().filter(|content| SETTINGS.contains(&content.name()))?;
+            let content = change.children().next().filter(|content| is_setting(content.name()))?;
             let position: usize = change.attr("position")?.parse().ok()?;
             if position < before.child_elements(place).len() {
                 return None;
             }
             update.import(root, content.document(), content.id());
         }
-        "modify" if before.name(place) == "nvpair" => {
+        "modify" if before.name(place) == NvPair::ELEMENT => {
             for (name, value) in changed_attributes(change) {
                 update.set_attr(root, name, value?);
             }

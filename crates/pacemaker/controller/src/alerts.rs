@@ -1,6 +1,7 @@
 //! Alerts: which programs are called for an event, and what they are told (`<alerts>` of the configuration).
 
-use cib_model::nvset::SetKind;
+use base::Task;
+use cib_model::nvset::{NvSet, SetKind, sets};
 use cib_model::rules::{RuleInput, unpack_table};
 use cib_model::text::Table;
 use xml::{Document, Element};
@@ -93,7 +94,7 @@ impl Alert {
     fn with_options_of(mut self, element: Element<'_>, input: &RuleInput<'_>) -> Option<Alert> {
         let mut options = Table::default();
         unpack_table(element.document(), Some(element.id()), SetKind::Meta, input, &mut None, &mut options);
-        if options.get("enabled").is_some_and(|enabled| !crate::core::is_true(enabled)) {
+        if options.get("enabled").is_some_and(|enabled| !base::is_true(enabled)) {
             return None;
         }
         let timeout = options.get("timeout").and_then(base::configured_interval_ms).filter(|ms| *ms > 0);
@@ -101,12 +102,10 @@ impl Alert {
         if let Some(format) = options.get("timestamp-format") {
             self.timestamp_format = format.to_string();
         }
-        let pairs =
-            element.child("instance_attributes").into_iter().flat_map(|set| set.children_named("nvpair"));
-        for pair in pairs {
-            let Some(name) = pair.attr("name") else { continue };
+        for pair in sets(element, SetKind::Instance).take(1).flat_map(NvSet::pairs) {
+            let Some(name) = pair.name() else { continue };
             self.variables.retain(|(known, _)| known != name);
-            self.variables.push((name.to_string(), pair.attr("value").unwrap_or("").to_string()));
+            self.variables.push((name.to_string(), pair.value().unwrap_or("").to_string()));
         }
         let selected: Vec<Element<'_>> =
             element.child("select").into_iter().flat_map(|select| select.children()).collect();
@@ -231,14 +230,14 @@ impl Event {
 
     /// The end of an operation on a resource. `None` for a probe that found what was expected.
     pub fn operation(node: &str, record: &crate::history::Record) -> Option<Event> {
-        if record.operation == "monitor" && record.interval_ms == 0 && record.rc == record.target_rc {
+        if record.operation == Task::Monitor && record.interval_ms == 0 && record.rc == record.target_rc {
             return None;
         }
-        let description = record.status.text().unwrap_or_else(|| base::OcfExit(record.rc).text());
+        let description = record.description();
         let facts = [
             ("node", node),
             ("rsc", &record.resource),
-            ("task", &record.operation),
+            ("task", record.operation.as_str()),
             ("interval", &record.interval_ms.to_string()),
             ("target_rc", &record.target_rc.to_string()),
             ("status", &record.status.code().to_string()),

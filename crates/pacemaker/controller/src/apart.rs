@@ -8,17 +8,18 @@
 
 use std::collections::BTreeSet;
 
+use base::{OpStatus, Task};
+use cib_model::nvset::{NvPair, SetKind, append_pair, pairs_below};
 use xml::{Document, Element};
 
 use crate::core::{Controller, Env, OFFER_WAIT_MS, Output, Role};
+use crate::history::{status_of, task_of};
 use crate::last_tries::LastTries;
 use crate::peers::Join;
 use crate::transition::{Action, Graph, Kind, Purpose};
 
 /// Marks the announcement of a controller that stood still. Real Pacemaker takes it for an ordinary one.
 pub(crate) const STOOD_STILL: &str = "relevo-stood-still";
-/// `op-status` of an operation that has begun.
-const PENDING: i64 = -1;
 /// Options under which the scheduler stops everything on a node that it takes for the only one.
 const STOP_ALL: [(&str, &str); 5] = [
     ("stop-all-resources", "true"),
@@ -159,9 +160,8 @@ fn with_everything_stopped(mut view: Document, node: u32) -> Document {
     show_only(&mut view, &[node]);
     // A shutdown request or a fail count could keep a stop from being tried. Maintenance mode still holds.
     let states = view.root_element().child("status").into_iter().flat_map(Element::children);
-    let pairs = states.filter_map(|state| state.child("transient_attributes")).flat_map(Element::descendants);
-    let is_dropped = |pair: &Element<'_>| pair.name() == "nvpair" && pair.attr("name") != Some("maintenance");
-    let dropped: Vec<_> = pairs.filter(is_dropped).map(|pair| pair.id()).collect();
+    let pairs = states.filter_map(|state| state.child("transient_attributes")).flat_map(pairs_below);
+    let dropped: Vec<_> = pairs.filter(|pair| !pair.is_named("maintenance")).map(NvPair::node).collect();
     dropped.into_iter().for_each(|pair| view.remove(pair));
     view
 }
@@ -171,18 +171,15 @@ pub(crate) fn set_options(view: &mut Document, values: &[(&str, &str)]) {
     let root = view.root();
     let config = view.child(root, "configuration").and_then(|config| view.child(config, "crm_config"));
     let Some(config) = config else { return };
-    let is_replaced = |pair: &Element<'_>| {
-        pair.name() == "nvpair" && values.iter().any(|(name, _)| pair.attr("name") == Some(name))
-    };
-    let replaced: Vec<_> =
-        view.element(config).descendants().filter(is_replaced).map(|pair| pair.id()).collect();
+    let is_replaced = |pair: &NvPair<'_>| values.iter().any(|(name, _)| pair.is_named(name));
+    let replaced: Vec<_> = pairs_below(view.element(config)).filter(is_replaced).map(NvPair::node).collect();
     for pair in replaced {
         view.remove(pair);
     }
-    let set = view.append_with(config, "cluster_property_set", &[("id", "relevo-apart")]);
+    let set = view.append_with(config, SetKind::ClusterProperties.element(), &[("id", "relevo-apart")]);
     for (name, value) in values {
         let id = format!("relevo-apart-{name}");
-        view.append_with(set, "nvpair", &[("id", &id), ("name", name), ("value", value)]);
+        append_pair(view, set, &id, name, value);
     }
 }
 
@@ -241,30 +238,30 @@ fn number(op: &Element<'_>, name: &str) -> Option<i64> {
 
 /// The youngest operation of a resource; one that has not ended has no number yet.
 fn youngest(resource: Element<'_>) -> Option<Element<'_>> {
-    let age = |op: &Element<'_>| match number(op, "op-status") {
-        Some(PENDING) => i64::MAX,
+    let age = |op: &Element<'_>| match status_of(*op) {
+        Some(OpStatus::Pending) => i64::MAX,
         _ => number(op, "call-id").unwrap_or(0),
     };
     // A recurring monitor can be pending for its whole `start-delay`, and says nothing until then.
     let is_waiting =
-        |op: &Element<'_>| number(op, "op-status") == Some(PENDING) && number(op, "interval") > Some(0);
+        |op: &Element<'_>| status_of(*op) == Some(OpStatus::Pending) && number(op, "interval") > Some(0);
     resource.children_named("lrm_rsc_op").filter(|op| !is_waiting(op)).max_by_key(age)
 }
 
 /// Whether the last that was done with a resource is a stop that failed.
 pub(crate) fn has_not_stopped(resource: Element<'_>) -> bool {
     youngest(resource).is_some_and(|last| {
-        let has_ended = number(&last, "op-status") != Some(PENDING);
-        last.attr("operation") == Some("stop") && has_ended && number(&last, "rc-code") != Some(0)
+        let has_ended = status_of(last) != Some(OpStatus::Pending);
+        task_of(last) == Some(Task::Stop) && has_ended && number(&last, "rc-code") != Some(0)
     })
 }
 
 /// The youngest operation tells.
 pub(crate) fn activity(resource: Element<'_>) -> Option<Activity> {
     let last = youngest(resource)?;
-    match (last.attr("operation")?, number(&last, "rc-code")?) {
-        ("stop" | "migrate_to", _) | ("monitor", 5 | 7) => None,
-        ("promote", _) | ("monitor", 8 | 9 | 191) => Some(Activity::Promoted),
+    match (task_of(last)?, number(&last, "rc-code")?) {
+        (Task::Stop | Task::MigrateTo, _) | (Task::Monitor, 5 | 7) => None,
+        (Task::Promote, _) | (Task::Monitor, 8 | 9 | 191) => Some(Activity::Promoted),
         _ => Some(Activity::Started),
     }
 }

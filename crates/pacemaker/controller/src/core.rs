@@ -773,7 +773,3 @@ fn may_go(cib: &Document, id: u32) -> bool {
     let mut states = status.into_iter().flat_map(|status| status.children_named("node_state"));
     states.any(|state| state.attr("id") == Some(&id) && state.attr("expected") == Some("down"))
 }
-
-pub(crate) fn is_true(text: &str) -> bool {
-    matches!(text.to_ascii_lowercase().as_str(), "true" | "yes" | "on" | "1" | "y")
-}

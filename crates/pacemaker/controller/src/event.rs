@@ -2,6 +2,8 @@
 
 use std::collections::HashSet;
 
+use base::{OpStatus, Task};
+use cib_model::nvset::{NvPair, pairs_below};
 use xml::{Document, Element};
 
 use crate::locks::{LIFTED, LOCK};
@@ -36,11 +38,11 @@ impl TransitionKey {
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub struct OperationResult {
     pub resource: String,
-    pub operation: String,
+    pub operation: Task,
     pub interval_ms: u64,
     pub node: String,
     pub key: Option<TransitionKey>,
-    pub status: i32,
+    pub status: OpStatus,
     pub rc: i32,
     /// It has been told before, and comes again with a node's history or with another copy of the CIB.
     pub is_retold: bool,
@@ -52,11 +54,11 @@ impl OperationResult {
         let number = |name: &str| op.attr(name).and_then(|text| text.parse::<i64>().ok());
         Some(OperationResult {
             resource: resource.to_string(),
-            operation: op.attr("operation")?.to_string(),
+            operation: op.attr("operation")?.into(),
             interval_ms: number("interval").unwrap_or(0).max(0) as u64,
             node: node.to_string(),
             key: op.attr("transition-key").and_then(TransitionKey::parse),
-            status: i32::try_from(number("op-status")?).ok()?,
+            status: OpStatus::parse(op.attr("op-status")?)?,
             rc: i32::try_from(number("rc-code")?).ok()?,
             is_retold: op.attr("crm-debug-origin") == Some(RETOLD),
         })
@@ -198,7 +200,7 @@ fn created(content: Element<'_>, path: &str, node_id: Option<&str>, cib: &Docume
             "ticket_state" => {
                 found.reason.get_or_insert_with(|| "ticket change".into());
             }
-            "nvpair" => {
+            NvPair::ELEMENT => {
                 let name = element.attr("name").unwrap_or("").to_string();
                 found.attributes.push((node_id.or(content.attr("id")).unwrap_or("").to_string(), name));
                 found.reason.get_or_insert_with(|| attribute_reason(element, path, "create"));
@@ -210,9 +212,9 @@ fn created(content: Element<'_>, path: &str, node_id: Option<&str>, cib: &Docume
 
 /// Names the attribute that aborts a transition, as in `status-2-pingd doing create pingd=1000`.
 fn attribute_reason(change: Element<'_>, path: &str, operation: &str) -> String {
-    let what = match change.descendants().find(|element| element.name() == "nvpair") {
+    let what = match pairs_below(change).next() {
         Some(pair) => {
-            let [id, name, value] = ["id", "name", "value"].map(|name| pair.attr(name).unwrap_or(""));
+            let [id, name, value] = [pair.id(), pair.name(), pair.value()].map(Option::unwrap_or_default);
             format!("{id} doing {operation} {name}={value}")
         }
         None => format!("{} doing {operation}", quoted_after(path, "nvpair[@id='").unwrap_or(path)),
@@ -221,9 +223,8 @@ fn attribute_reason(change: Element<'_>, path: &str, operation: &str) -> String 
 }
 
 fn attribute_change(change: Element<'_>, path: &str, node_id: &str, found: &mut Digest) {
-    let pairs = change.descendants().filter(|element| element.name() == "nvpair");
-    for pair in pairs {
-        found.attributes.push((node_id.to_string(), pair.attr("name").unwrap_or("").to_string()));
+    for pair in pairs_below(change) {
+        found.attributes.push((node_id.to_string(), pair.name().unwrap_or("").to_string()));
     }
     if let Some(id) = quoted_after(path, "nvpair[@id='") {
         let prefix = format!("status-{node_id}-");

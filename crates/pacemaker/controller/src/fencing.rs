@@ -4,6 +4,7 @@
 
 use std::collections::BTreeMap;
 
+use base::Task;
 use cib::{Operation, options};
 use cib_model::ClusterOptions;
 use xml::{Document, Element};
@@ -67,7 +68,7 @@ impl Controller {
         }
         // The number alone could mean an action of a later transition.
         let is_meant = |graph: &&mut Graph| {
-            graph.action(action).is_some_and(|asked| asked.operation == "stonith" && asked.node == node)
+            graph.action(action).is_some_and(|asked| asked.operation == Task::Fence && asked.node == node)
         };
         let meant = self.graphs.iter_mut().find(is_meant);
         let is_ours = meant.is_some();

@@ -7,22 +7,22 @@
 use std::cell::OnceCell;
 use std::collections::{BTreeSet, HashMap, HashSet};
 
-use scheduler::{Cluster, rf};
+use base::{OpStatus, Task, is_true};
+use cib_model::nvset::NvPair;
+use scheduler::{Cluster, ResourceFlags};
 use xml::{Document, Element};
 
 use crate::apart::{instance_of, runs_once};
-use crate::core::{Controller, Env, is_true};
+use crate::core::{Controller, Env};
 use crate::event::{OperationResult, TransitionKey};
 use crate::fencing::has_fencing;
+use crate::history::{status_of, task_of};
 use crate::peers::Join;
 use crate::quorum::fences_without_quorum;
 use crate::transition::{Action, Graph, Kind};
 
 /// Pause before the next decision after an order was refused, in ms: it may be the same again.
 const PAUSE_MS: u64 = 2_000;
-
-/// `op-status` of what has begun.
-const PENDING: i64 = -1;
 
 /// On which nodes the resources that a transition starts are known to run.
 #[derive(Debug, Default)]
@@ -36,18 +36,21 @@ pub(crate) struct Holders {
 }
 
 /// Whether a result says that its resource runs on its node; `None` if it leaves that open.
-fn tells(operation: &str, status: i64, rc: i64) -> Option<bool> {
+fn tells(operation: &Task, status: OpStatus, rc: i64) -> Option<bool> {
     match (operation, rc) {
-        _ if status != 0 => None,
-        ("stop" | "migrate_to", 0) | ("monitor", 7) => Some(false),
-        ("start" | "monitor" | "promote" | "demote" | "migrate_from", 0 | 8 | 190 | 191) => Some(true),
+        _ if status != OpStatus::Done => None,
+        (Task::Stop | Task::MigrateTo, 0) | (&Task::Monitor, 7) => Some(false),
+        (
+            Task::Start | Task::Monitor | Task::Promote | Task::Demote | Task::MigrateFrom,
+            0 | 8 | 190 | 191,
+        ) => Some(true),
         _ => None,
     }
 }
 
 impl Holders {
-    fn tells(&self, operation: &str, status: i64, rc: i64) -> Option<bool> {
-        let has_ended = operation == "stop" && status != PENDING;
+    fn tells(&self, operation: &Task, status: OpStatus, rc: i64) -> Option<bool> {
+        let has_ended = *operation == Task::Stop && status != OpStatus::Pending;
         if self.ignores_failures && has_ended { Some(false) } else { tells(operation, status, rc) }
     }
 
@@ -85,7 +88,7 @@ impl Holders {
 
     /// A result has come.
     pub fn note(&mut self, result: &OperationResult) {
-        let told = self.tells(&result.operation, result.status.into(), result.rc.into());
+        let told = self.tells(&result.operation, result.status, result.rc.into());
         let Some(nodes) = self.nodes.get_mut(instance_of(&result.resource)) else { return };
         let Some(runs) = told else { return };
         if runs {
@@ -107,7 +110,7 @@ impl Holders {
     fn runs(&self, resource: Element<'_>) -> bool {
         let number = |op: Element<'_>, name: &str| op.attr(name).and_then(|text| text.parse::<i64>().ok());
         let told = resource.children().filter_map(|op| {
-            let told = self.tells(op.attr("operation")?, number(op, "op-status")?, number(op, "rc-code")?)?;
+            let told = self.tells(&task_of(op)?, status_of(op)?, number(op, "rc-code")?)?;
             Some((number(op, "call-id").unwrap_or(0), !told))
         });
         told.max().is_some_and(|(_, is_stopped)| !is_stopped)
@@ -117,7 +120,7 @@ impl Holders {
     fn waits_for_fencing(&self, env: &Env<'_>, resource: &str) -> bool {
         let impatient = || {
             let cluster = Cluster::unpack(env.cib, &env.scheduler_options());
-            let found = cluster.rscs.iter().filter(|known| !known.is(rf::NEEDS_FENCING));
+            let found = cluster.rscs.iter().filter(|known| !known.is(ResourceFlags::NEEDS_FENCING));
             found.map(|known| known.xml_id.to_string()).collect()
         };
         has_fencing(&env.options()) && !self.impatient.get_or_init(impatient).contains(instance_of(resource))
@@ -137,7 +140,7 @@ fn against_start(
     is_there: impl Fn(&str) -> Option<bool>,
 ) -> Option<String> {
     let (cib, resource, node) = (env.cib, action.resource()?, &action.node);
-    let is_start = matches!(action.operation.as_str(), "start" | "migrate_from");
+    let is_start = matches!(action.operation, Task::Start | Task::MigrateFrom);
     if action.kind != Kind::Resource || !is_start || !runs_once(cib, resource, false) {
         return None;
     }
@@ -177,12 +180,12 @@ fn is_to_blame(cib: &Document, node: &str) -> bool {
     let has_failed = |op: &Element<'_>| {
         let number = |name: &str| op.attr(name).and_then(|text| text.parse::<i32>().ok());
         let target = op.attr("transition-key").and_then(TransitionKey::parse).map_or(0, |key| key.target_rc);
-        match number("op-status") {
-            Some(0) => number("rc-code") != Some(target),
-            status => status.is_some_and(|status| status > 1),
+        match status_of(*op) {
+            Some(OpStatus::Done) => number("rc-code") != Some(target),
+            status => status.is_some_and(OpStatus::is_error),
         }
     };
-    let is_asked = |pair: &Element<'_>| pair.name() == "nvpair" && pair.attr("name") == Some("terminate");
+    let is_asked = |pair: &Element<'_>| NvPair::of(*pair).is_some_and(|pair| pair.is_named("terminate"));
     state
         .iter()
         .flat_map(|state| state.descendants())
@@ -201,7 +204,7 @@ impl Controller {
                  cluster stop {node}, then pcs cluster start {node}"
             ));
         }
-        if operation == "stonith" {
+        if *operation == Task::Fence {
             return self.against_fencing(env, graph, action);
         }
         let is_there = |node: &str| self.peers.by_name(node).map(|peer| peer.is_running);
@@ -286,7 +289,7 @@ mod tests {
                 let is_on = how.and_then(|meta| meta.attr("CRM_meta_stonith_action")) == Some("on");
                 let (operation, node) = (action.operation.clone(), action.node.clone());
                 let (resource, rc) = (action.resource().unwrap_or_default().to_string(), action.target_rc);
-                if operation == "stonith" && !is_on {
+                if operation == Task::Fence && !is_on {
                     if (is_quorate || !fences_without_quorum(&env.options()))
                         && is_well(&node)
                         && !is_to_blame(cib, &node)
@@ -295,7 +298,7 @@ mod tests {
                     }
                     graph.holders.forget(&node);
                 }
-                let (key, interval_ms, status) = (None, 0, 0);
+                let (key, interval_ms, status) = (None, 0, OpStatus::Done);
                 graph.holders.note(&OperationResult {
                     resource,
                     operation,

@@ -2,49 +2,21 @@
 
 use std::collections::BTreeMap;
 
+use base::{OpStatus, Task};
 use executor::Operation;
-use xml::Document;
+use xml::{Document, Element};
 
 /// `rc-code` of an operation that has no result yet.
 const RC_UNKNOWN: i32 = 193;
 
-/// Status of an operation (`op-status`).
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum OpStatus {
-    Pending,
-    Done,
-    Cancelled,
-    TimedOut,
-    Error,
-    NotInstalled,
-    Invalid,
+/// The status of an `<lrm_rsc_op>`.
+pub fn status_of(op: Element<'_>) -> Option<OpStatus> {
+    op.attr("op-status").and_then(OpStatus::parse)
 }
 
-impl OpStatus {
-    pub fn code(self) -> i32 {
-        match self {
-            OpStatus::Pending => -1,
-            OpStatus::Done => 0,
-            OpStatus::Cancelled => 1,
-            OpStatus::TimedOut => 2,
-            OpStatus::Error => 4,
-            OpStatus::NotInstalled => 7,
-            OpStatus::Invalid => 11,
-        }
-    }
-
-    /// What the reference calls it; nothing for an end that the agent's exit status tells about.
-    pub fn text(self) -> Option<&'static str> {
-        Some(match self {
-            OpStatus::Pending => "Pending",
-            OpStatus::Done => return None,
-            OpStatus::Cancelled => "Cancelled",
-            OpStatus::TimedOut => "Timed out",
-            OpStatus::Error => "Error",
-            OpStatus::NotInstalled => "Not installed",
-            OpStatus::Invalid => "Cannot execute now",
-        })
-    }
+/// The task of an `<lrm_rsc_op>` or of an action in a transition graph.
+pub fn task_of(op: Element<'_>) -> Option<Task> {
+    op.attr("operation").map(Task::from)
 }
 
 /// An operation with its result, or one that has been started.
@@ -53,7 +25,7 @@ pub struct Record {
     pub resource: String,
     /// class, provider, type
     pub agent: (String, Option<String>, String),
-    pub operation: String,
+    pub operation: Task,
     pub interval_ms: u64,
     pub transition_key: String,
     pub call_id: i32,
@@ -95,6 +67,11 @@ pub fn operation_key(resource: &str, operation: &str, interval_ms: u64) -> Strin
 }
 
 impl Record {
+    /// How the operation ended, in Pacemaker's words.
+    pub fn description(&self) -> &'static str {
+        if self.status == OpStatus::Done { base::OcfExit(self.rc).text() } else { self.status.text() }
+    }
+
     /// The record of an operation that has no result yet.
     pub fn pending(operation: &Operation, digests: Digests, wall_s: i64) -> Record {
         let agent = operation.agent.clone();
@@ -105,7 +82,7 @@ impl Record {
         Record {
             resource: operation.resource.clone(),
             agent: (agent.class, agent.provider, agent.kind),
-            operation: operation.name.clone(),
+            operation: operation.task.clone(),
             interval_ms: operation.interval_ms,
             transition_key: operation.transition_key.clone(),
             call_id: -1,
@@ -135,15 +112,15 @@ impl Record {
     /// have their own, as the scheduler looks at them on both nodes.
     fn ids(&self) -> Vec<String> {
         let last = || operation_key(&self.resource, "last", 0);
-        if self.operation.starts_with("migrate_") {
-            return vec![operation_key(&self.resource, &self.operation, 0)];
+        if matches!(self.operation, Task::MigrateTo | Task::MigrateFrom) {
+            return vec![operation_key(&self.resource, self.operation.as_str(), 0)];
         }
         if self.is_failure() {
             let failure = operation_key(&self.resource, "last_failure", 0);
             return if self.interval_ms == 0 { vec![failure, last()] } else { vec![failure] };
         }
         if self.interval_ms > 0 {
-            return vec![operation_key(&self.resource, &self.operation, self.interval_ms)];
+            return vec![operation_key(&self.resource, self.operation.as_str(), self.interval_ms)];
         }
         vec![last()]
     }
@@ -270,7 +247,7 @@ mod tests {
         let recurring = Record { interval_ms: 10_000, target_rc: 0, rc: 0, ..record() };
         assert_eq!(ids(&recurring), ["vip_monitor_10000"]);
         assert_eq!(ids(&Record { rc: 7, ..recurring.clone() }), ["vip_last_failure_0"]);
-        assert_eq!(ids(&Record { status: OpStatus::TimedOut, ..recurring }), ["vip_last_failure_0"]);
+        assert_eq!(ids(&Record { status: OpStatus::Timeout, ..recurring }), ["vip_last_failure_0"]);
     }
 
     /// As Debian's Pacemaker 2.1.5 wrote it after a reload.

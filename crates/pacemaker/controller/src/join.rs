@@ -2,13 +2,15 @@
 
 use std::collections::BTreeSet;
 
+use base::is_true;
 use cib::{Operation, options};
 use cib_model::FIRST_SET;
+use cib_model::nvset::{NvPair, NvSet, SetKind, append_pair, own_pairs};
 use xml::{Document, Element};
 
 use crate::apart::STOOD_STILL;
 use crate::claims::can_read;
-use crate::core::{Controller, Env, FINALIZATION_TIMEOUT_MS, JOIN_TIMEOUT_MS, Output, Role, is_true};
+use crate::core::{Controller, Env, FINALIZATION_TIMEOUT_MS, JOIN_TIMEOUT_MS, Output, Role};
 use crate::message::{Route, body};
 use crate::peers::{Join, Peer};
 use crate::pending;
@@ -140,18 +142,17 @@ impl Controller {
         ];
         for (name, value) in facts.iter().filter(|(_, value)| !value.is_empty()) {
             let old = fact_pair(env.cib, name);
-            if old.and_then(|pair| pair.attr("value")) == Some(value) {
+            if old.and_then(NvPair::value) == Some(value) {
                 continue;
             }
             // A second pair of this name would not count, so the one that is there is changed.
-            let set_id = old.and_then(|pair| pair.parent()?.attr("id")).unwrap_or(FIRST_SET);
-            let id = old
-                .and_then(|pair| pair.attr("id"))
-                .map_or_else(|| format!("{FIRST_SET}-{name}"), str::to_string);
+            let set_id = old.and_then(|pair| pair.set()?.id()).unwrap_or(FIRST_SET);
+            let id = old.and_then(NvPair::id).map_or_else(|| format!("{FIRST_SET}-{name}"), str::to_string);
             let known = section.find_id(root, set_id);
-            let set =
-                known.unwrap_or_else(|| section.append_with(root, "cluster_property_set", &[("id", set_id)]));
-            section.append_with(set, "nvpair", &[("id", &id), ("name", name), ("value", value)]);
+            let set = known.unwrap_or_else(|| {
+                section.append_with(root, SetKind::ClusterProperties.element(), &[("id", set_id)])
+            });
+            append_pair(&mut section, set, &id, name, value);
         }
         if section.first_child(root).is_some() {
             self.change_cib(Operation::Modify, Some("crm_config"), options::CAN_CREATE, Some(section));
@@ -485,15 +486,14 @@ fn feature_set_of(cib: &Document) -> &str {
 }
 
 /// Where one of the options stands that the DC writes: in the set that outranks the others, or else in any.
-fn fact_pair<'a>(cib: &'a Document, name: &str) -> Option<Element<'a>> {
-    let sets = cib.root_element().path(&["configuration", "crm_config"])?.children();
-    let pairs =
-        sets.flat_map(|set| set.children_named("nvpair")).filter(|pair| pair.attr("name") == Some(name));
-    pairs.min_by_key(|pair| pair.parent().and_then(|set| set.attr("id")) != Some(FIRST_SET))
+fn fact_pair<'a>(cib: &'a Document, name: &str) -> Option<NvPair<'a>> {
+    let options = cib.root_element().path(&["configuration", "crm_config"])?;
+    let pairs = own_pairs(options, SetKind::ClusterProperties).filter(|pair| pair.is_named(name));
+    pairs.min_by_key(|pair| pair.set().and_then(NvSet::id) != Some(FIRST_SET))
 }
 
 fn fact<'a>(cib: &'a Document, name: &str) -> Option<&'a str> {
-    fact_pair(cib, name)?.attr("value")
+    fact_pair(cib, name)?.value()
 }
 
 fn newer<'a>(one: &'a str, other: &'a str) -> &'a str {

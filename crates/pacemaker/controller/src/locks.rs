@@ -5,12 +5,12 @@
 
 use std::collections::BTreeMap;
 
-use base::OcfExit;
+use base::{OcfExit, OpStatus};
 use cib::{Operation, options};
 use xml::{Document, Element};
 
 use crate::core::{Controller, Env};
-use crate::history::{OpStatus, Record};
+use crate::history::Record;
 
 /// Name of the cluster option, and of the attribute in orders and histories.
 pub(crate) const LOCK: &str = "shutdown-lock";

@@ -82,7 +82,7 @@ fn is_new(root: Element<'_>) -> bool {
 }
 
 fn is_true(text: Option<&str>) -> bool {
-    text.is_some_and(|text| matches!(text.to_ascii_lowercase().as_str(), "true" | "yes" | "on" | "1" | "y"))
+    text.is_some_and(base::is_true)
 }
 
 /// Names between blanks: the scheduler looks for " NAME ".

@@ -73,7 +73,7 @@ impl Controller {
             }
             Kind::Controller => {
                 let order = element.document().extract(element.id());
-                self.start_controller_action(env, id, &operation, &node, order.root_element())
+                self.start_controller_action(env, id, operation.as_str(), &node, order.root_element())
             }
         };
         if is_over && let Some(graph) = self.graph_mut(transition) {

@@ -1,18 +1,14 @@
 //! Results of operations: which action of a transition they end, and failures that count.
 
-use base::OcfExit;
+use base::{OcfExit, OpStatus, Task};
 use executor::Operation;
 use xml::{Document, Element};
 
 use crate::core::{Controller, Env, Output, Role};
 use crate::event::{Digest, OperationResult, Removal};
-use crate::history::{Digests, OpStatus, Record};
+use crate::history::{Digests, Record};
 use crate::transition::{Graph, Purpose};
 
-/// `op-status` of an operation that has begun.
-const PENDING: i32 = -1;
-/// `op-status` of an order that its node could not even try.
-const INVALID: i32 = 11;
 /// Ends the id of a resource's last failure in the history.
 const LAST_FAILURE: &str = "_last_failure_0";
 /// How long scheduling waits for the second half of a cleanup, in ms.
@@ -26,13 +22,13 @@ impl Controller {
         }
         self.graphs.iter_mut().for_each(|graph| graph.holders.note(result));
         let Some(key) = &result.key else {
-            if result.status != PENDING {
+            if result.status != OpStatus::Pending {
                 self.request_decision("a result without a transition key");
             }
             return;
         };
         let ours = key.uuid == self.config.uuid;
-        if result.status == PENDING {
+        if result.status == OpStatus::Pending {
             let meant = self.graphs.iter_mut().find(|graph| ours && graph.id == key.transition);
             return meant.into_iter().for_each(|graph| graph.hear(&result.node, env.now_ms));
         }
@@ -40,12 +36,12 @@ impl Controller {
         if meant.is_some_and(|graph| graph.has_removed(key.action)) {
             return;
         }
-        if result.operation == "delete" {
+        if result.operation == Task::Delete {
             // What follows in the transition relies on the deleted history: the resource has to be probed first.
             self.request_decision("resource history removal");
         }
         let is_as_expected = OcfExit(result.rc).effective() == OcfExit(key.target_rc);
-        let is_bad = result.status > 1 || (result.status == 0 && !is_as_expected);
+        let is_bad = result.status.is_error() || (result.status == OpStatus::Done && !is_as_expected);
         let is_ignored = |graph: &Graph| ours && graph.id == key.transition && graph.may_fail(key.action);
         let failed = is_bad && !self.graphs.iter().any(is_ignored);
         let matched = self.graphs.iter_mut().any(|graph| {
@@ -71,10 +67,10 @@ impl Controller {
             self.request_decision(&format!("{what} failed on {}", result.node));
             let meant = self.graphs.iter_mut().find(|graph| matched && ours && graph.id == key.transition);
             meant
-                .filter(|_| result.status != INVALID)
+                .filter(|_| result.status != OpStatus::Invalid)
                 .into_iter()
                 .for_each(|graph| graph.keep_promises(key.action));
-        } else if !matched && result.status == 0 {
+        } else if !matched && result.status == OpStatus::Done {
             self.request_decision("a result that this transition does not know");
         }
     }
@@ -119,7 +115,7 @@ impl Controller {
                 let Some((action, order)) = graph.action(id).zip(graph.element(id)) else { continue };
                 lost.push(format!(
                     "{} on {}",
-                    order.attr("operation_key").unwrap_or(&action.operation),
+                    order.attr("operation_key").unwrap_or(action.operation.as_str()),
                     action.node
                 ));
                 if graph.purpose == Purpose::Goal && action.is_recorded() {
@@ -140,7 +136,7 @@ impl Controller {
     /// Writes the time of a failure, and unless it is ignored raises the fail count.
     fn note_failure(&mut self, env: &Env<'_>, result: &OperationResult, is_counted: bool) {
         let fatal = env.options().is_on("start-failure-is-fatal");
-        let infinite = (result.operation == "start" && fatal) || result.operation == "stop";
+        let infinite = (result.operation == Task::Start && fatal) || result.operation == Task::Stop;
         let count = is_counted.then(|| if infinite { "INFINITY" } else { "value++" }.to_string());
         let suffix = format!("{}#{}_{}", result.resource, result.operation, result.interval_ms);
         for (name, value) in [("fail-count", count), ("last-failure", Some(env.wall_s.to_string()))] {
@@ -179,7 +175,7 @@ fn timed_out(env: &Env<'_>, order: Element<'_>, transition_key: String, target_r
     let (node, node_id) = (order.attr("on_node")?, order.attr("on_node_uuid")?);
     let operation = Operation { transition_key, target_rc, ..Operation::read(order).ok()? };
     let record = Record {
-        status: OpStatus::TimedOut,
+        status: OpStatus::Timeout,
         rc: 1,
         exit_reason: format!("Controller on {node} did not return result in time"),
         ..Record::pending(&operation, Digests::of(&operation.parameters, operation.interval_ms), env.wall_s)
@@ -198,10 +194,10 @@ fn timed_out(env: &Env<'_>, order: Element<'_>, transition_key: String, target_r
 /// Whether a result that was not expected is held against its node. A probe, a live migration, a reload or a notification
 /// that fails is not: the stop and start that follow show how the resource is.
 fn counts(result: &OperationResult, target_rc: i32) -> bool {
-    let is_own_work =
-        matches!(result.operation.as_str(), "start" | "stop" | "promote" | "demote" | "asyncmon");
+    let is_own_work = matches!(result.operation, Task::Start | Task::Stop | Task::Promote | Task::Demote)
+        || result.operation.as_str() == "asyncmon";
     (is_own_work || result.interval_ms > 0)
         && !result.is_retold
         && target_rc != -1
-        && result.status != INVALID
+        && result.status != OpStatus::Invalid
 }

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashSet};
 
+use base::Task;
 use xml::{Document, Element, NodeId};
 
 use crate::apart::instance_of;
@@ -32,7 +33,7 @@ pub(crate) struct Action {
     pub kind: Kind,
     element: NodeId,
     resource: Option<String>,
-    pub operation: String,
+    pub operation: Task,
     pub node: String,
     pub target_rc: i32,
     /// The operation's timeout plus its `start-delay`.
@@ -43,7 +44,7 @@ pub(crate) struct Action {
     /// It counts towards the job limit of its node.
     pub is_job: bool,
     /// For a notification, the operation that it announces.
-    announces: Option<Box<str>>,
+    announces: Option<Task>,
     /// Carried out even if the transition is stopped: who was told that something begins is told how it ended.
     is_promised: bool,
     /// `on-fail=ignore`: the transition goes on whatever its result is.
@@ -59,7 +60,7 @@ pub(crate) struct Action {
 
 impl Action {
     fn is_probe(&self) -> bool {
-        self.kind == Kind::Resource && self.operation == "monitor" && self.interval_ms == 0
+        self.kind == Kind::Resource && self.operation == Task::Monitor && self.interval_ms == 0
     }
 
     /// A monitor that is repeated changes nothing, so the next decision need not wait for its first result.
@@ -71,23 +72,23 @@ impl Action {
     pub fn gives_up(&self) -> bool {
         match self.kind {
             Kind::Pseudo => true,
-            Kind::Resource => matches!(self.subject(), "stop" | "demote"),
+            Kind::Resource => matches!(self.subject(), Task::Stop | Task::Demote),
             Kind::Controller => false,
         }
     }
 
     /// The operation that this action performs or, for a notification, announces.
-    pub fn subject(&self) -> &str {
-        self.announces.as_deref().unwrap_or(&self.operation)
+    pub fn subject(&self) -> &Task {
+        self.announces.as_ref().unwrap_or(&self.operation)
     }
 
     /// Whether its result is kept in the resource history.
     pub fn is_recorded(&self) -> bool {
-        self.kind == Kind::Resource && !self.removes_history() && self.operation != "notify"
+        self.kind == Kind::Resource && !self.removes_history() && self.operation != Task::Notify
     }
 
     fn removes_history(&self) -> bool {
-        self.kind == Kind::Resource && matches!(self.operation.as_str(), "cancel" | "delete")
+        self.kind == Kind::Resource && matches!(self.operation, Task::Cancel | Task::Delete)
     }
 
     pub fn resource(&self) -> Option<&str> {
@@ -110,8 +111,9 @@ impl Action {
         let meta = element.child("attributes");
         let value = |name: &str| meta.and_then(|meta| meta.attr(name));
         let ms = |name: &str| value(name).and_then(|text| text.parse::<u64>().ok()).unwrap_or(0);
-        let is_notification = kind == Kind::Resource && element.attr("operation") == Some("notify");
-        let migrates = matches!(element.attr("operation"), Some("migrate_to" | "migrate_from"));
+        let operation = crate::history::task_of(element)?;
+        let is_notification = kind == Kind::Resource && operation == Task::Notify;
+        let migrates = matches!(operation, Task::MigrateTo | Task::MigrateFrom);
         let ends = || {
             ["CRM_meta_migrate_source", "CRM_meta_migrate_target"].map(|end| value(end).unwrap_or("").into())
         };
@@ -120,14 +122,14 @@ impl Action {
             kind,
             element: element.id(),
             resource: element.child("primitive").and_then(|rsc| rsc.attr("id")).map(str::to_string),
-            operation: element.attr("operation")?.to_string(),
+            operation,
             node: element.attr("on_node").unwrap_or("").to_string(),
             target_rc: value("CRM_meta_op_target_rc").and_then(|text| text.parse().ok()).unwrap_or(0),
             timeout_ms: ms("CRM_meta_timeout").saturating_add(ms("CRM_meta_start_delay")),
             interval_ms: ms("CRM_meta_interval"),
             migration: (migrates && kind == Kind::Resource).then(|| Box::new(ends())),
             is_job: kind == Kind::Resource,
-            announces: value("CRM_meta_notify_operation").filter(|_| is_notification).map(Box::from),
+            announces: value("CRM_meta_notify_operation").filter(|_| is_notification).map(Task::from),
             is_promised: false,
             may_fail: value("CRM_meta_on_fail").is_some_and(|how| how.eq_ignore_ascii_case("ignore")),
             place,
@@ -151,7 +153,7 @@ pub(crate) enum Purpose {
 }
 
 /// Node, resource, operation and interval of a monitor that is repeated.
-type RecurringName = (String, String, String, u64);
+type RecurringName = (String, String, Task, u64);
 
 /// A transition on its way. The end of an action costs as much as what waits for it, however large the graph is.
 #[derive(Debug)]
@@ -207,7 +209,7 @@ impl Graph {
             let is_new = |action: &Action| !actions.contains_key(&action.id) && is_wanted(action);
             let Some(mut action) = action.filter(is_new) else { continue };
             // The priority of a resource counts here too, and promises nothing.
-            let is_tale = action.kind == Kind::Pseudo || action.operation == "notify";
+            let is_tale = action.kind == Kind::Pseudo || action.operation == Task::Notify;
             let priority = synapse.attr("priority").and_then(|text| text.parse::<i32>().ok());
             action.is_promised = is_tale && priority.is_some_and(|priority| priority >= base::INFINITY);
             let triggers = synapse.child("inputs").into_iter().flat_map(|inputs| inputs.children());
@@ -271,7 +273,7 @@ impl Graph {
 
     /// Whether the transition fences a node.
     pub fn fences(&self) -> bool {
-        let fencings = self.actions.values().filter(|action| action.operation == "stonith");
+        let fencings = self.actions.values().filter(|action| action.operation == Task::Fence);
         let mut orders = fencings.filter_map(|action| self.text.element(action.element).child("attributes"));
         orders.any(|meta| meta.attr("CRM_meta_stonith_action") != Some("on"))
     }
@@ -315,7 +317,7 @@ impl Graph {
             let at_ms = now_ms.saturating_add(action.timeout_ms).saturating_add(self.cluster_delay_ms);
             action.fired = true;
             // The end of a fencing is always told, however long its devices take.
-            let has_deadline = action.operation != "stonith";
+            let has_deadline = action.operation != Task::Fence;
             action.deadline_ms = has_deadline.then_some(at_ms);
             busy += usize::from(action.kind != Kind::Pseudo);
             self.awaited += usize::from(!action.is_recurring());
@@ -340,7 +342,7 @@ impl Graph {
 
     /// Resources that are to be started somewhere.
     pub fn starts(&self) -> HashSet<&str> {
-        let is_start = |action: &&Action| matches!(action.operation.as_str(), "start" | "migrate_from");
+        let is_start = |action: &&Action| matches!(action.operation, Task::Start | Task::MigrateFrom);
         self.actions.values().filter(is_start).filter_map(Action::resource).map(instance_of).collect()
     }
 
@@ -510,7 +512,7 @@ impl Graph {
 /// scheduler orders a shutdown after the stops that it knows of, and a probe means that it does not know.
 fn shut_down_after_probes(actions: &BTreeMap<i32, Action>, inputs: &mut [(i32, BTreeSet<i32>)]) {
     for (id, inputs) in inputs {
-        let Some(shutdown) = actions.get(id).filter(|action| action.operation == "do_shutdown") else {
+        let Some(shutdown) = actions.get(id).filter(|action| action.operation == Task::Shutdown) else {
             continue;
         };
         let probes = actions.values().filter(|action| action.is_probe() && action.node == shutdown.node);

@@ -8,6 +8,7 @@
 //! A node that stood still while the others went on has had no quorum either, and hears of that when it is among them
 //! again. It stops at once what they can have started, and does not wait until their DC has time for it.
 
+use base::{OpStatus, Task};
 use cib_model::ClusterOptions;
 use xml::{Document, Element};
 
@@ -99,7 +100,7 @@ impl Controller {
         if !self.quorate || self.withdrawal.is_after_pause {
             // The others have quorum: what may run here and there goes on.
             let is_shared = |action: &Action| {
-                let is_demoted = action.subject() == "demote";
+                let is_demoted = *action.subject() == Task::Demote;
                 self.quorate && action.resource().is_some_and(|id| !runs_once(env.cib, id, is_demoted))
             };
             let is_wanted = |action: &Action| action.gives_up() && !is_shared(action);
@@ -138,8 +139,8 @@ impl Controller {
     pub(crate) fn confirm_withdrawal(&mut self, result: &OperationResult) {
         let Some(key) = result.key.as_ref().filter(|key| key.uuid == self.config.uuid) else { return };
         let graph = self.graphs.iter_mut().find(|graph| graph.id == key.transition);
-        if let Some(graph) = graph.filter(|_| result.status != -1) {
-            graph.confirm(key.action, result.status != 0 || result.rc != key.target_rc);
+        if let Some(graph) = graph.filter(|_| result.status != OpStatus::Pending) {
+            graph.confirm(key.action, result.status != OpStatus::Done || result.rc != key.target_rc);
         }
     }
 

@@ -4,6 +4,8 @@
 
 use std::collections::{BTreeMap, HashMap, VecDeque};
 
+use base::Task;
+
 use crate::operation::{Finish, FinishStatus, Operation, Report};
 use crate::timetable::Timetable;
 
@@ -242,10 +244,10 @@ impl Executor {
         &mut self,
         wall_s: i64,
         resource: &str,
-        name: &str,
+        task: &Task,
         interval_ms: u64,
     ) -> Option<(i32, Operation)> {
-        let fits = |op: &Operation| op.name == name && op.interval_ms == interval_ms;
+        let fits = |op: &Operation| op.task == *task && op.interval_ms == interval_ms;
         let known = self.resources.get(resource)?;
         let found = known.recurring.iter().find(|recurring| fits(&recurring.operation));
         let found = found.map(|recurring| (recurring.call_id, recurring.operation.clone()));
@@ -495,7 +497,7 @@ fn cancelled(operation: Operation, call_id: i32, wall_s: i64) -> Report {
 }
 
 fn same(left: &Operation, right: &Operation) -> bool {
-    left.name == right.name && left.interval_ms == right.interval_ms
+    left.task == right.task && left.interval_ms == right.interval_ms
 }
 
 #[cfg(test)]

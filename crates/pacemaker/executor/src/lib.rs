@@ -5,9 +5,11 @@
 //! [`Executor::handle_timeout`]; then empty [`Executor::poll_output`] and ask
 //! [`Executor::poll_timeout`] for the next deadline.
 
+mod agent;
 mod core;
 mod operation;
 mod timetable;
 
+pub use agent::{OwnAgents, Stamp};
 pub use core::{Executor, Kill, Output};
 pub use operation::{Agent, BadOperation, Finish, FinishStatus, Operation, Report, is_meta};

@@ -1,5 +1,6 @@
 //! What is to be done, and how it ended.
 
+use base::Task;
 use serde::{Deserialize, Serialize};
 use xml::Element;
 
@@ -19,8 +20,7 @@ pub struct Agent {
 pub struct Operation {
     pub resource: String,
     pub agent: Agent,
-    /// `start`, `stop`, `monitor`, `promote`, `demote`, `notify`, `migrate_to` …
-    pub name: String,
+    pub task: Task,
     pub interval_ms: u64,
     pub timeout_ms: u64,
     pub start_delay_ms: u64,
@@ -58,7 +58,7 @@ impl Operation {
                 provider: primitive.attr("provider").map(str::to_string),
                 kind: primitive.attr("type").ok_or(BadOperation("agent type"))?.to_string(),
             },
-            name: op.attr("operation").ok_or(BadOperation("name"))?.to_string(),
+            task: op.attr("operation").ok_or(BadOperation("name"))?.into(),
             interval_ms: number("CRM_meta_interval").unwrap_or(0),
             timeout_ms: number("CRM_meta_timeout").filter(|ms| *ms > 0).unwrap_or(DEFAULT_TIMEOUT_MS),
             start_delay_ms: number("CRM_meta_start_delay").unwrap_or(0),
@@ -71,16 +71,15 @@ impl Operation {
 
     /// Whether the history says that it has begun, unless the configuration wants no such entry (`record-pending`).
     pub fn is_recorded_at_start(&self) -> bool {
-        let is_kept = !matches!(self.name.as_str(), "notify" | "meta-data");
-        let is_true =
-            |text: &str| ["true", "yes", "on", "1", "y"].contains(&text.to_ascii_lowercase().as_str());
-        let refuses = |(name, value): &(String, String)| name == "CRM_meta_record_pending" && !is_true(value);
+        let is_kept = !matches!(self.task, Task::Notify | Task::MetaData);
+        let refuses =
+            |(name, value): &(String, String)| name == "CRM_meta_record_pending" && !base::is_true(value);
         is_kept && !self.parameters.iter().any(refuses)
     }
 
     /// Whether it changes the resource, and does not only look at it or tell it something.
     pub fn is_change(&self) -> bool {
-        !matches!(self.name.as_str(), "monitor" | "notify" | "meta-data" | "validate-all")
+        !matches!(self.task, Task::Monitor | Task::Notify | Task::MetaData | Task::ValidateAll)
     }
 }
 
@@ -140,8 +139,9 @@ pub struct Report {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use xml::Document;
+
+    use super::*;
 
     #[test]
     fn parameters_with_odd_names_arrive() {

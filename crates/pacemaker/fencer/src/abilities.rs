@@ -42,8 +42,7 @@ impl Abilities {
         let named = |kind: &'static str, name: &str| {
             root.descendants().any(|e| e.name() == kind && e.attr("name") == Some(name))
         };
-        let is_true =
-            |text: Option<&str>| text.is_some_and(|text| matches!(text, "1" | "true" | "yes" | "on" | "y"));
+        let is_true = |text: Option<&str>| text.is_some_and(base::is_true);
         let actions = || root.descendants().filter(|e| e.name() == "action");
         let unfences = actions().any(|action| {
             action.attr("name") == Some("on")

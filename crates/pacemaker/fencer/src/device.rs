@@ -89,6 +89,10 @@ pub struct Device {
     pub queue: VecDeque<u64>,
 }
 
+/// The name of a parameter whose value the agent would read as further options.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct UnsafeParameter(pub String);
+
 impl Device {
     pub fn new(given: Registration) -> (Device, Vec<BadMapping>) {
         let get = |name: &str| given.parameters.get(name).map(String::as_str);
@@ -242,7 +246,11 @@ impl Device {
     ///
     /// # Errors
     /// The name of a parameter whose value would be read as further options.
-    pub fn input(&self, action: &str, target: Option<&str>) -> Result<Vec<(String, String)>, String> {
+    pub fn input(
+        &self,
+        action: &str,
+        target: Option<&str>,
+    ) -> Result<Vec<(String, String)>, UnsafeParameter> {
         let own = &self.given.parameters;
         let word = own.get(&format!("pcmk_{action}_action")).map_or(action, String::as_str);
         let mut input = BTreeMap::from([("action".to_string(), word.to_string())]);
@@ -259,7 +267,7 @@ impl Device {
             }
         }
         match input.iter().find(|(name, value)| name.contains(['\n', '=']) || value.contains('\n')) {
-            Some((name, _)) => Err(name.clone()),
+            Some((name, _)) => Err(UnsafeParameter(name.clone())),
             None => Ok(input.into_iter().collect()),
         }
     }
@@ -301,7 +309,7 @@ mod tests {
             "action=off nodename=n1 port=n1"
         );
         let d = device("passwd='a&#10;action=status'", Abilities::default());
-        assert_eq!(d.input("off", Some("n1")), Err("passwd".into()));
+        assert_eq!(d.input("off", Some("n1")), Err(UnsafeParameter("passwd".into())));
     }
 
     #[test]

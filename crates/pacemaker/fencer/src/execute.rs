@@ -308,7 +308,7 @@ impl Fencer {
                 self.outputs.extend(notice.map(|text| Output::Log(Level::Notice, text)));
                 self.try_agent(now, key);
             }
-            Err(name) => {
+            Err(crate::device::UnsafeParameter(name)) => {
                 let reason = format!(
                     "parameter '{name}' of {id} holds a line break: pcs stonith update {id} {name}=…"
                 );

@@ -3,10 +3,10 @@
 use std::os::fd::BorrowedFd;
 use std::time::{Duration, Instant};
 
+use pacemaker_wire::{ClientMessage, FLAG_CLIENT_RESPONSE, FrameError};
 use xml::Document;
 
 use crate::error::Error;
-use crate::frame::{Frame, FrameError, WANT_RESPONSE};
 
 /// Message size asked for, in bytes: what Pacemaker's clients ask for at least.
 const MESSAGE_BYTES: usize = 128 * 1024;
@@ -24,6 +24,9 @@ impl std::fmt::Debug for Connection {
         f.debug_struct("Connection").field("next_id", &self.next_id).finish_non_exhaustive()
     }
 }
+
+/// Longer requests are compressed to fit Pacemaker's default IPC buffer.
+const MAX_PLAIN_BYTES: usize = 128 * 1024;
 
 impl From<FrameError> for Error {
     fn from(error: FrameError) -> Self {
@@ -47,10 +50,10 @@ impl Connection {
     /// When the daemon goes away, does not answer in time, or answers no XML.
     pub fn request(&mut self, message: &Document, timeout: Duration) -> Result<Document, Error> {
         let deadline = Instant::now() + timeout;
-        let id = self.send(message, WANT_RESPONSE, deadline)?;
+        let id = self.send(message, FLAG_CLIENT_RESPONSE, deadline)?;
         loop {
             let left = deadline.saturating_duration_since(Instant::now());
-            let frame = Frame::decode(&self.client.receive(left)?)?;
+            let frame = ClientMessage::decode(&self.client.receive(left)?)?;
             // An answer that comes after its time was given up is passed over.
             if frame.id == id {
                 return parse(&frame.text);
@@ -72,7 +75,7 @@ impl Connection {
     /// When the daemon goes away or sends no XML.
     pub fn event(&mut self, timeout: Duration) -> Result<Option<Document>, Error> {
         match self.client.recv_event(timeout)? {
-            Some(bytes) => Ok(Some(parse(&Frame::decode(&bytes)?.text)?)),
+            Some(bytes) => Ok(Some(parse(&ClientMessage::decode(&bytes)?.text)?)),
             None => Ok(None),
         }
     }
@@ -84,7 +87,8 @@ impl Connection {
 
     fn send(&mut self, message: &Document, flags: u32, deadline: Instant) -> Result<i32, Error> {
         self.next_id = self.next_id.checked_add(1).unwrap_or(1);
-        let bytes = Frame { id: self.next_id, flags, text: message.to_text() }.encode();
+        let bytes =
+            ClientMessage { id: self.next_id, flags, text: message.to_text() }.encode(MAX_PLAIN_BYTES);
         loop {
             match self.client.send(&bytes) {
                 Ok(()) => return Ok(self.next_id),

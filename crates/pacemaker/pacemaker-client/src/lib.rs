@@ -11,7 +11,6 @@ mod controller;
 mod error;
 mod fencing;
 mod file;
-mod frame;
 mod history;
 mod launcher;
 mod overview;
@@ -29,7 +28,6 @@ pub use controller::{ClusterNode, Controller, DcInfo, NodeInfo, ResourceRef};
 pub use error::Error;
 pub use fencing::{FenceError, FenceFailure, FenceOrder, Fencer, HistoryOf, LevelTarget};
 pub use file::{FileCib, read_document, write_document};
-pub use frame::{Frame, FrameError};
 pub use history::{
     FailedOperation, History, forget, forget_counts, forget_failures, histories, online_nodes,
 };

@@ -1,6 +1,7 @@
 //! Messages between controllers and requests of clients to the controller.
 
 use cib::{Operation as CibOperation, options};
+use cib_model::nvset::{NvPair, SetKind, append_pair, pairs_below};
 use controller::message::{body, response, response_as};
 use controller::{Env, OperationResult};
 use xml::{Document, Element};
@@ -271,16 +272,14 @@ impl Manager {
         let id = self.identity.id.to_string();
         let known =
             self.cib.root_element().path(&["configuration", "nodes"]).and_then(|nodes| nodes.find_id(&id));
-        let pair =
-            known.into_iter().flat_map(|node| node.descendants()).find(|e| e.attr("name") == Some(name));
+        let pair = known.into_iter().flat_map(pairs_below).find(|pair| pair.is_named(name));
         if pair.is_none() && value.is_none() {
             return;
         }
-        let ids = pair
-            .and_then(|pair| Some((pair.parent()?.attr("id")?.to_string(), pair.attr("id")?.to_string())));
+        let ids = pair.and_then(|pair| Some((pair.set()?.id()?.to_string(), pair.id()?.to_string())));
         let (set, pair) = ids.unwrap_or_else(|| (format!("nodes-{id}"), format!("nodes-{id}-{name}")));
         let Some(value) = value else {
-            let mut gone = Document::new("nvpair");
+            let mut gone = Document::new(NvPair::ELEMENT);
             let root = gone.root();
             gone.set_attr(root, "id", &pair);
             return self.write_cib(CibOperation::Delete, "nodes", options::QUORUM_OVERRIDE, Some(&gone));
@@ -288,8 +287,8 @@ impl Manager {
         let mut nodes = Document::new("nodes");
         let root = nodes.root();
         let node = nodes.append_with(root, "node", &[("id", &id), ("uname", &self.identity.name)]);
-        let set = nodes.append_with(node, "instance_attributes", &[("id", &set)]);
-        nodes.append_with(set, "nvpair", &[("id", &pair), ("name", name), ("value", value)]);
+        let set = nodes.append_with(node, SetKind::Instance.element(), &[("id", &set)]);
+        append_pair(&mut nodes, set, &pair, name, value);
         let bits = options::CAN_CREATE | options::QUORUM_OVERRIDE;
         self.write_cib(CibOperation::Modify, "nodes", bits, Some(&nodes));
     }

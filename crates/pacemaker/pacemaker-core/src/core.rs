@@ -7,7 +7,7 @@ use attributes::Attributes;
 use cib_model::iso8601::Zone;
 use controller::{Age, Controller, Env};
 use event_log::Event;
-use executor::{Agent, Executor, Finish, Operation};
+use executor::{Executor, Finish, OwnAgents};
 use serde::{Deserialize, Serialize};
 use xml::Document;
 
@@ -51,15 +51,6 @@ pub struct Identity {
     pub name: String,
     pub cluster_name: String,
     pub nodes: Vec<(u32, String)>,
-}
-
-/// Agents that are part of the program, as far as the manager has to know them.
-#[derive(Debug, Clone, Copy)]
-pub struct OwnAgents {
-    /// Whether an operation ends at once, without a process.
-    pub is_instant: fn(&Operation) -> bool,
-    /// What the agent in the program that stands for this one says of itself.
-    pub metadata: fn(&Agent) -> Option<String>,
 }
 
 /// Facts that do not change while the manager runs.

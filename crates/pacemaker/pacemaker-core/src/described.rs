@@ -3,21 +3,15 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
+use base::Task;
 use controller::history::Digests;
 use controller::metadata::Metadata;
-use executor::{Agent, Operation, Report};
+use executor::{Agent, Operation, OwnAgents, Report, Stamp};
 
-use crate::core::OwnAgents;
-
-/// The action with which an agent describes itself.
-pub const META_DATA: &str = "meta-data";
 /// How long an agent may think about what it is, in ms: the reference's limit.
 const TIMEOUT_MS: u64 = 30_000;
 /// Operations that may wait for metadata; more are run without.
 const MAX_WAITING: usize = 10_000;
-
-/// Tells an agent's file from the one that an upgrade puts in its place: its inode, time and size.
-pub type Stamp = (u64, i64, u64);
 
 #[derive(Debug)]
 struct Known {
@@ -82,7 +76,7 @@ impl Described {
             return Admission::Wait;
         }
         // Only starts look at the file: then the others have what the start had.
-        if operation.name != "start" && self.known.contains_key(&key) {
+        if operation.task != Task::Start && self.known.contains_key(&key) {
             return Admission::Run(operation);
         }
         let agent = operation.agent.clone();
@@ -99,7 +93,7 @@ impl Described {
         let question = Operation {
             resource: format!("{}:{}:{}", agent.class, key.0, key.1),
             agent: agent.clone(),
-            name: META_DATA.into(),
+            task: "meta-data".into(),
             interval_ms: 0,
             timeout_ms: TIMEOUT_MS,
             start_delay_ms: 0,
@@ -142,9 +136,9 @@ impl Described {
     /// Names a reload as the agent does: the DC asks for `reload-agent`, which many agents do not know, or an old one
     /// for `reload`.
     pub fn name_reload(&self, operation: &mut Operation) {
-        if matches!(operation.name.as_str(), "reload" | "reload-agent") {
+        if matches!(operation.task, Task::Reload | Task::ReloadAgent) {
             let action = self.metadata_of(operation).map_or("reload-agent", Metadata::reload_action);
-            operation.name = action.into();
+            operation.task = action.into();
         }
     }
 
@@ -163,13 +157,14 @@ fn key(agent: &Agent) -> (String, String) {
 
 /// Agents without parameters and operations after which nothing runs need none.
 fn needs_metadata(operation: &Operation) -> bool {
-    operation.agent.class == "ocf" && operation.name != "stop" && operation.name != META_DATA
+    operation.agent.class == "ocf" && operation.task != Task::Stop && operation.task != Task::MetaData
 }
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use executor::{Finish, FinishStatus};
+
+    use super::*;
 
     fn order(resource: &str, name: &str) -> Operation {
         let order = xml::Document::parse(&format!(
@@ -209,19 +204,19 @@ mod tests {
             queue_ms: 0,
         };
         let free = described.answered(&report);
-        let free: Vec<(&str, &str)> = free.iter().map(|o| (o.resource.as_str(), o.name.as_str())).collect();
+        let free: Vec<(&str, &str)> = free.iter().map(|o| (o.resource.as_str(), o.task.as_str())).collect();
         assert_eq!(free, [("a", "start"), ("a", "stop"), ("b", "monitor")]);
         assert_eq!(told(described.admit(order("a", "monitor"))), "run");
         assert_eq!(told(described.admit(order("a", "start"))), "look");
         let next = described.looked(&agent, file);
-        assert_eq!(next.iter().map(|o| o.name.as_str()).collect::<Vec<_>>(), ["start"], "the same file");
+        assert_eq!(next.iter().map(|o| o.task.as_str()).collect::<Vec<_>>(), ["start"], "the same file");
         assert_eq!(told(described.admit(order("a", "start"))), "look");
-        assert_eq!(described.looked(&agent, Some((9, 2, 3)))[0].name, META_DATA, "an upgrade");
+        assert_eq!(described.looked(&agent, Some((9, 2, 3)))[0].task, Task::MetaData, "an upgrade");
         assert!(described.digests(&order("a", "start")).secure.is_some());
         assert!(described.digests(&order("a", "stop")).secure.is_none());
 
         let mut reload = order("a", "reload");
         described.name_reload(&mut reload);
-        assert_eq!(reload.name, "reload-agent", "asked for by an old DC");
+        assert_eq!(reload.task, Task::ReloadAgent, "asked for by an old DC");
     }
 }

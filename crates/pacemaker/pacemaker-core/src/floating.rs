@@ -18,7 +18,7 @@ impl Floating {
         }
         let ip = operation.parameters.iter().find(|(name, _)| name == "ip");
         let Some(ip) = ip.and_then(|(_, text)| text.trim().parse::<IpAddr>().ok()) else { return };
-        match (operation.name.as_str(), rc) {
+        match (operation.task.as_str(), rc) {
             ("start" | "monitor", 0) => {
                 self.0.insert(ip, operation.resource.clone());
             }

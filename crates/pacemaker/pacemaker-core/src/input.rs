@@ -5,13 +5,12 @@ use std::net::IpAddr;
 
 use cib::Kept;
 use controller::Tie;
-use executor::{Agent, Finish};
+use executor::{Agent, Finish, Stamp};
 use serde::{Deserialize, Serialize};
 use xml::Document;
 
 use crate::clients::{Request, Service};
 use crate::core::{Manager, Now};
-use crate::described::Stamp;
 use crate::output::{Group, Members};
 use crate::recording::format::{KeptOnDisk, text};
 

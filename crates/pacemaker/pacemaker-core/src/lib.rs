@@ -36,8 +36,7 @@ mod strays;
 
 pub use alone::ENGINE_WAIT_MS;
 pub use clients::{Answer, Client, Clients, DAEMON_USER, Request, Service};
-pub use core::{Config, Identity, Manager, Now, OwnAgents};
-pub use described::{META_DATA, Stamp};
+pub use core::{Config, Identity, Manager, Now};
 pub use input::Input;
 pub use output::{Group, Level, Line, Members, Output};
 pub use pacemakerd::{HandshakeEnd, SbdHandshake};

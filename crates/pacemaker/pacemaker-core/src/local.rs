@@ -1,15 +1,15 @@
 //! The local executor's side: operations in, agents, results into history and CIB.
 
-use base::OcfExit;
+use base::{OcfExit, OpStatus, Task};
 use cib::{Operation as CibOperation, options};
 use controller::alerts::Event;
-use controller::history::{OpStatus, Record};
+use controller::history::{Record, status_of};
 use controller::{Env, TransitionKey};
-use executor::{Agent, Finish, FinishStatus, Kill, Operation, Output as Wish, Report};
+use executor::{Agent, Finish, FinishStatus, Kill, Operation, Output as Wish, Report, Stamp};
 use xml::{Document, Element, NodeId};
 
 use crate::core::{Manager, Now, env};
-use crate::described::{Admission, META_DATA, Stamp};
+use crate::described::Admission;
 use crate::output::Output;
 use crate::started::Source;
 use crate::strays::is_configured;
@@ -18,8 +18,6 @@ use crate::strays::is_configured;
 const POSTPONED_MS: u64 = 300_000;
 /// Stands for the DC's UUID in the transition key of a result that no transition asked for.
 const NO_DC: &str = "xxxxxxxx-xxxx-xxxx-xxxx-xxxxxxxxxxxx";
-/// `op-status` of what has begun.
-const PENDING: &str = "-1";
 
 impl Manager {
     /// An operation that the DC asks for.
@@ -68,11 +66,11 @@ impl Manager {
     fn execute(&mut self, mut operation: Operation) {
         self.described.name_reload(&mut operation);
         operation.is_instant = self.config.agents.is_some_and(|agents| (agents.is_instant)(&operation));
-        if matches!(operation.name.as_str(), "start" | "migrate_from") {
+        if matches!(operation.task, Task::Start | Task::MigrateFrom) {
             self.remember_start(&operation, Source::Start);
         }
-        if operation.name != META_DATA {
-            let what = readable(&operation.name, operation.interval_ms);
+        if operation.task != Task::MetaData {
+            let what = readable(operation.task.as_str(), operation.interval_ms);
             let text = format!(
                 "Requesting local execution of {what} operation for {} on {}",
                 operation.resource, self.identity.name
@@ -113,7 +111,7 @@ impl Manager {
         let Some(resource) = op.child("primitive").and_then(|p| p.attr("id")) else { return };
         let name = meta("CRM_meta_operation").unwrap_or("monitor");
         let interval_ms = meta("CRM_meta_interval").and_then(|text| text.parse().ok()).unwrap_or(0);
-        let known = self.executor.cancel(self.now.wall_s, resource, name, interval_ms);
+        let known = self.executor.cancel(self.now.wall_s, resource, &name.into(), interval_ms);
         self.remove_entry(resource, &controller::history::operation_key(resource, name, interval_ms));
         let call_id = known.map_or(-1, |(call_id, _)| call_id);
         self.tell_dc(&Record { call_id, ..self.acknowledgement(op, name, interval_ms) });
@@ -206,7 +204,7 @@ impl Manager {
 
     /// A result: into our history and the CIB, or straight to the DC.
     fn record(&mut self, report: &Report) {
-        if report.operation.name == META_DATA {
+        if report.operation.task == Task::MetaData {
             for operation in self.described.answered(report) {
                 self.execute(operation);
             }
@@ -231,7 +229,7 @@ impl Manager {
             let rc = (record.status == OpStatus::Done).then_some(OcfExit(record.rc).effective());
             self.note_running(&report.operation, rc);
         }
-        if report.cancelled || record.operation == "notify" {
+        if report.cancelled || record.operation == Task::Notify {
             if record.status != OpStatus::Pending {
                 self.forget_beginning(&record);
                 let record = self.without_failed_notification(record);
@@ -248,7 +246,7 @@ impl Manager {
     /// A notification that has failed is only logged. If the DC heard of it, it would decide the same again and again, and the
     /// stop or promotion that the notification announces would never come.
     fn without_failed_notification(&mut self, record: Record) -> Record {
-        if record.operation != "notify" || !record.is_failure() {
+        if record.operation != Task::Notify || !record.is_failure() {
             return record;
         }
         self.log_result(&record);
@@ -257,9 +255,13 @@ impl Manager {
 
     /// What was given up before its first result must not look as if it were still running.
     fn forget_beginning(&mut self, record: &Record) {
-        let key = controller::history::operation_key(&record.resource, &record.operation, record.interval_ms);
+        let key = controller::history::operation_key(
+            &record.resource,
+            record.operation.as_str(),
+            record.interval_ms,
+        );
         let entry = self.history.entry(&record.resource, &key);
-        if entry.is_some_and(|entry| entry.attr("op-status") == Some(PENDING)) {
+        if entry.is_some_and(|entry| status_of(entry) == Some(OpStatus::Pending)) {
             self.remove_entry(&record.resource, &key);
         }
     }
@@ -275,7 +277,7 @@ impl Manager {
             if record.exit_reason.is_empty() { String::new() } else { format!(" ({})", record.exit_reason) };
         let text = format!(
             "Result of {} operation for {} on {}: {}{reason} in {} ms",
-            readable(&record.operation, record.interval_ms),
+            readable(record.operation.as_str(), record.interval_ms),
             record.resource,
             self.identity.name,
             base::OcfExit(record.rc).text(),
@@ -358,7 +360,7 @@ impl Manager {
 }
 
 pub(crate) fn is_probe(operation: &Operation) -> bool {
-    operation.name == "monitor" && operation.interval_ms == 0
+    operation.task == Task::Monitor && operation.interval_ms == 0
 }
 
 /// An operation as people call it.
@@ -378,7 +380,7 @@ fn without_agent_call(op: Element<'_>, name: &str, interval_ms: u64) -> Operatio
             provider: attr("provider"),
             kind: attr("type").unwrap_or_default(),
         },
-        name: name.to_string(),
+        task: name.into(),
         interval_ms,
         timeout_ms: 0,
         start_delay_ms: 0,
@@ -394,7 +396,7 @@ fn outcome(report: &Report, finish: &Finish) -> (OpStatus, i32, String) {
         let Operation { agent, timeout_ms, .. } = &report.operation;
         let kind = if agent.class == "stonith" { "Fence" } else { "Resource" };
         let timeout = cib_model::text::readable_interval(u32::try_from(*timeout_ms).unwrap_or(u32::MAX));
-        return (OpStatus::TimedOut, 1, format!("{kind} agent did not complete within {timeout}"));
+        return (OpStatus::Timeout, 1, format!("{kind} agent did not complete within {timeout}"));
     }
     let status = match finish.status {
         _ if report.cancelled => OpStatus::Cancelled,

@@ -7,7 +7,9 @@
 
 use std::collections::{BTreeSet, HashMap};
 
+use base::OpStatus;
 use cib::{Operation, options};
+use controller::history::status_of;
 use xml::{Document, Element, NodeId};
 
 use crate::core::{Manager, Now};
@@ -80,7 +82,7 @@ impl Results {
         }
         for op in entry.children() {
             self.operations += 1;
-            if op.attr("op-status") != Some("-1") {
+            if status_of(op) != Some(OpStatus::Pending) {
                 self.ended.extend(place_of(op));
             }
         }

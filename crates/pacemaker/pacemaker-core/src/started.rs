@@ -6,10 +6,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use base::OcfExit;
+use base::{OcfExit, Task};
+use cib_model::nvset::{NvPair, SetKind, own_pairs};
 use executor::{Agent, Operation, is_meta};
 use serde::{Deserialize, Serialize};
-use xml::{Document, Element};
+use xml::Document;
 
 use crate::core::Manager;
 use crate::local::is_probe;
@@ -78,7 +79,7 @@ impl Started {
 
     /// Gives the recorded agent and parameters to a stop, and to the probe of an orphan, which has no others.
     pub fn apply(&self, cib: &Document, operation: &mut Operation) {
-        let is_stop = operation.name == "stop";
+        let is_stop = operation.task == Task::Stop;
         if !is_stop && !is_probe(operation) {
             return;
         }
@@ -89,7 +90,7 @@ impl Started {
         // would leave the old address behind, and removing it cannot fail on a stale value.
         let is_trusted = !self.probed.contains(&operation.resource) || start.agent.kind == "IPaddr2";
         if (is_stop && is_trusted) || !is_configured(cib, &operation.resource) {
-            start.replace_in(operation, &of_operation(cib, &operation.resource, &operation.name));
+            start.replace_in(operation, &of_operation(cib, &operation.resource, operation.task.as_str()));
         } else if is_stop {
             operation.agent = start.agent.clone();
         }
@@ -113,7 +114,7 @@ impl Manager {
     /// Updates the record after an operation. `rc` is `None` if the agent gave no result.
     pub(crate) fn note_running(&mut self, operation: &Operation, rc: Option<OcfExit>) {
         let resource = &operation.resource;
-        match (operation.name.as_str(), rc) {
+        match (operation.task.as_str(), rc) {
             ("stop", Some(OcfExit::OK)) => self.forget_start(resource),
             ("start" | "migrate_from" | "reload" | "reload-agent", Some(OcfExit::OK)) => {
                 self.remember_start(operation, Source::Start);
@@ -162,13 +163,8 @@ fn of_operation(cib: &Document, resource: &str, operation: &str) -> BTreeSet<Str
     let operations =
         [primitive, template].into_iter().flatten().filter_map(|holder| holder.child("operations"));
     let fitting = operations.flat_map(|all| all.children()).filter(|op| op.attr("name") == Some(operation));
-    let pairs =
-        fitting.flat_map(|op| op.children_named("instance_attributes")).flat_map(Element::descendants);
-    pairs
-        .filter(|pair| pair.name() == "nvpair")
-        .filter_map(|pair| pair.attr("name"))
-        .map(str::to_string)
-        .collect()
+    let pairs = fitting.flat_map(|op| own_pairs(op, SetKind::Instance));
+    pairs.filter_map(NvPair::name).map(str::to_string).collect()
 }
 
 #[cfg(test)]

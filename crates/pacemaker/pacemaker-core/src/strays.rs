@@ -72,7 +72,7 @@ impl Manager {
         self.order(Operation {
             resource: resource.to_string(),
             agent: start.agent.clone(),
-            name: "monitor".into(),
+            task: "monitor".into(),
             interval_ms: 0,
             timeout_ms: TIMEOUT_MS,
             start_delay_ms: 0,

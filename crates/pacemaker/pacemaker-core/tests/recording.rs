@@ -7,11 +7,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use cib_model::iso8601::Zone;
 use controller::Age;
-use executor::{Agent, Finish, FinishStatus};
+use executor::{Agent, Finish, FinishStatus, OwnAgents};
 use pacemaker_core::recording::{Ending, Origin, Problem, Recorder, Replay, Step};
-use pacemaker_core::{
-    Config, Group, Identity, Input, Manager, Now, Output, OwnAgents, Request, Service, Start,
-};
+use pacemaker_core::{Config, Group, Identity, Input, Manager, Now, Output, Request, Service, Start};
 use xml::Document;
 
 const NO_AGENTS: OwnAgents = OwnAgents { is_instant: |_| false, metadata: |_| None };

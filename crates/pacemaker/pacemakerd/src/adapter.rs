@@ -23,9 +23,9 @@ pub struct Answer {
 ///
 /// # Errors
 /// Why there is no decision.
-pub fn schedule(cib: Arc<Document>, now_s: i64) -> Result<Answer, String> {
+pub fn schedule(cib: Arc<Document>, now_s: i64) -> Result<Answer, scheduler::Error> {
     let options = Options { now_s, zone: Zone::Local(sys::clock::utc_offset_s), ..Options::default() };
-    let decision = scheduler::schedule_shared(cib, &options).map_err(|error| error.to_string())?;
+    let decision = scheduler::schedule_shared(cib, &options)?;
     let recheck_ms =
         decision.recheck_by().map(|at| u64::try_from(at - now_s).unwrap_or(0).saturating_mul(1000));
     let has =

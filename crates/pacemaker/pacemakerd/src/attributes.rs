@@ -36,7 +36,7 @@ pub fn save(file: &Path, engine: &str, attributes: Option<Document>) -> io::Resu
     };
     let Some(mut attributes) = attributes else { return remove() };
     attributes.set_attr(attributes.root(), ENGINE, engine);
-    crate::starts::write(file, &attributes.to_text()).or_else(|error| remove().and(Err(error)))
+    runner::state_file::write(file, &attributes.to_text()).or_else(|error| remove().and(Err(error)))
 }
 
 #[cfg(test)]

@@ -5,11 +5,9 @@ use std::collections::VecDeque;
 use std::os::fd::BorrowedFd;
 use std::time::Duration;
 
-use corosync_client::Error;
-use corosync_client::{Cpg, CpgEvent, Guarantee, Losses};
+use corosync_client::{Cpg, CpgEvent, Error, Guarantee, Losses};
 use pacemaker_core::{Group, Members};
-
-use crate::frame::PeerMessage;
+use pacemaker_wire::PeerMessage;
 
 /// Messages that may wait for one group while the engine is busy.
 const MAX_QUEUED: usize = 10_000;
@@ -150,8 +148,9 @@ fn report(event: CpgEvent) -> Option<BusEvent> {
 #[cfg(test)]
 #[allow(clippy::unwrap_used, reason = "a test says what it expects by panicking")]
 mod tests {
-    use super::*;
     use corosync_client::RingId;
+
+    use super::*;
 
     #[test]
     fn what_follows_a_change_of_the_ring_is_not_left_behind() {

@@ -88,7 +88,7 @@ pub fn of_output(output: &Output) -> Told {
             (of_group(*group), format!("To {to}: {} bytes", text.len()))
         }
         Output::Run { call_id, operation } => {
-            let (resource, name) = (&operation.resource, &operation.name);
+            let (resource, name) = (&operation.resource, &operation.task);
             let (interval_ms, timeout_ms) = (operation.interval_ms, operation.timeout_ms);
             let text =
                 format!("Call {call_id}: {resource}_{name}_{interval_ms}, which may take {timeout_ms} ms");

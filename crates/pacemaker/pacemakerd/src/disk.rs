@@ -46,6 +46,17 @@ pub enum Loaded {
     Unusable(String),
 }
 
+/// Why a stored CIB cannot be used.
+#[derive(Debug, thiserror::Error)]
+enum ReadError {
+    #[error("{0}: {1}")]
+    Io(PathBuf, std::io::Error),
+    #[error("{0}: not a CIB, or damaged")]
+    Damaged(PathBuf),
+    #[error("{0}: its signature does not fit")]
+    Signature(PathBuf),
+}
+
 impl Store {
     pub fn new(directory: impl Into<PathBuf>, owner: Option<(u32, u32)>) -> Self {
         Store { directory: directory.into(), owner, base: None }
@@ -83,11 +94,11 @@ impl Store {
         let numbers = self.history_numbers();
         for number in &numbers {
             if let Ok(state) = self.read(&format!("cib-{number}.raw")) {
-                return Loaded::History(State { base, ..state }, reason);
+                return Loaded::History(State { base, ..state }, reason.to_string());
             }
         }
         let is_new = !self.path("cib.xml").exists() && numbers.is_empty();
-        if is_new { Loaded::Nothing } else { Loaded::Unusable(reason) }
+        if is_new { Loaded::Nothing } else { Loaded::Unusable(reason.to_string()) }
     }
 
     /// The earlier states: when each was written, and its number.
@@ -234,15 +245,15 @@ impl Store {
         }
     }
 
-    fn read(&self, name: &str) -> Result<State, String> {
+    fn read(&self, name: &str) -> Result<State, ReadError> {
         let path = self.path(name);
-        let bytes = fs::read(&path).map_err(|error| format!("{}: {error}", path.display()))?;
+        let bytes = fs::read(&path).map_err(|error| ReadError::Io(path.clone(), error))?;
         let read = cib::from_file(&bytes);
-        let (cib, standing) = read.map_err(|_| format!("{}: not a CIB, or damaged", path.display()))?;
+        let (cib, standing) = read.map_err(|_| ReadError::Damaged(path.clone()))?;
         // A missing signature is accepted, as the reference does: somebody put the file there.
         let signature = fs::read_to_string(self.path(&format!("{name}.sig")));
         if standing.is_none() && signature.is_ok_and(|signature| !cib.has_digest_on_disk(signature.trim())) {
-            return Err(format!("{}: its signature does not fit", path.display()));
+            return Err(ReadError::Signature(path));
         }
         Ok(State { cib, standing: standing.unwrap_or_default(), base: None })
     }

@@ -3,11 +3,10 @@
 use std::collections::BTreeMap;
 
 use pacemaker_core::{Answer, DAEMON_USER, Input, Request, Service};
+use pacemaker_wire::{ClientMessage, FLAG_CLIENT_RESPONSE, FLAG_SERVER_EVENT};
 use qb::{ConnId, Server, ServerEvent, ServerOptions};
 use sys::accounts;
 use xml::Document;
-
-use crate::frame::{ClientMessage, FLAG_CLIENT_RESPONSE, FLAG_SERVER_EVENT};
 
 /// Bytes of the largest message that every client can send and take.
 const MAX_MESSAGE_BYTES: usize = 8 << 20;

@@ -4,10 +4,10 @@ use std::path::Path;
 
 use executor::{Finish, Operation};
 use pacemaker_core::{Group, Input, Level, Output, Start};
+use runner::Ended;
+use runner::command::stamp;
 
-use crate::command::stamp;
 use crate::daemon::{Daemon, EXIT_FAULT};
-use crate::runner::Ended;
 use crate::settings::{EMERGENCY_KEYS, end_host, is_on_host};
 use crate::{attributes, sbd, starts, turns};
 

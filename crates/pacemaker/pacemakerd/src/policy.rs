@@ -81,7 +81,7 @@ fn decide(question: Question, inputs: &mut Inputs) -> Decision {
     };
     let (graph, recheck_ms, series, most) = match outcome {
         Ok(Ok(Answer { graph, recheck_ms, series, most })) => (Ok(graph), recheck_ms, series, most),
-        Ok(Err(reason)) => refused(reason),
+        Ok(Err(error)) => refused(error.to_string()),
         Err(_) => refused("the scheduler failed on this configuration".into()),
     };
     let input = inputs.keep(&cib, now_s, series, most);

@@ -146,8 +146,7 @@ fn private_in(text: &str) -> BTreeSet<String> {
         let quote = rest.chars().next().filter(|c| matches!(c, '"' | '\''))?;
         Some(rest.get(1..)?.split_once(quote)?.0.to_string())
     };
-    let private =
-        tags.filter(|tag| value(tag, "private").is_some_and(|text| matches!(&*text, "1" | "true" | "yes")));
+    let private = tags.filter(|tag| value(tag, "private").is_some_and(|text| base::is_true(&text)));
     private.filter_map(|tag| value(tag, "name")).collect()
 }
 

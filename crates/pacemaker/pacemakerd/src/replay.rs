@@ -8,8 +8,7 @@ use jiff::Timestamp;
 use jiff::tz::{Offset, TimeZone};
 use pacemaker_core::Now;
 use pacemaker_core::recording::{Difference, Ending, Replay, Step};
-
-use crate::runner::own_agents;
+use runner::own_agents;
 
 const EXIT_USAGE: i32 = 64;
 const EXIT_DATA: i32 = 65;

@@ -4,6 +4,7 @@ use std::fs::{self, read_to_string};
 use std::path::Path;
 use std::time::Duration;
 
+use base::is_true;
 use pacemaker_core::{HandshakeEnd, Input, Manager, SbdHandshake, Service};
 use sys::env_file::assignments;
 use sys::poll::{Interest, Poller};
@@ -12,7 +13,7 @@ use sys::signal::SignalFd;
 use crate::daemon::{StartError, now};
 use crate::endpoints::Endpoints;
 use crate::log::Log;
-use crate::settings::{is_false, is_true};
+use crate::settings::is_false;
 
 const PID_FILE: &str = "/run/sbd.pid";
 /// Debian's place and Red Hat's.
@@ -68,7 +69,7 @@ pub(crate) fn await_start(signals: &SignalFd) -> Result<HandshakeEnd, StartError
     sys::errln!("pacemakerd: Waiting for startup-trigger from SBD, as {SYNC} asks");
     let end = serve(SbdHandshake::at_start(), endpoints, Some(signals))?;
     if end == HandshakeEnd::Done
-        && let Err(error) = crate::starts::write(Path::new(WATCHER_FILE), &pid)
+        && let Err(error) = runner::state_file::write(Path::new(WATCHER_FILE), &pid)
     {
         sys::errln!("pacemakerd: cannot write {WATCHER_FILE}: {error}");
     }

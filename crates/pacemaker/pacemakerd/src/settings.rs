@@ -4,6 +4,7 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
+use base::is_true;
 use sys::env_file::assignments;
 
 /// Debian's place and Red Hat's; the first one that names a setting holds.
@@ -154,10 +155,6 @@ impl Settings {
         );
         known
     }
-}
-
-pub(crate) fn is_true(text: &str) -> bool {
-    matches!(text.to_ascii_lowercase().as_str(), "true" | "yes" | "on" | "1" | "y")
 }
 
 pub(crate) fn is_false(text: &str) -> bool {

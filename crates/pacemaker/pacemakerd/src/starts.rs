@@ -2,13 +2,12 @@
 //! outlives the resources, and only root reads them, as there are passwords among the parameters.
 
 use std::collections::BTreeMap;
-use std::fs::{self, DirBuilder, OpenOptions};
-use std::io::{self, Write};
-use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
-use std::path::{Path, PathBuf};
+use std::path::Path;
+use std::{fs, io};
 
 use executor::Agent;
 use pacemaker_core::Start;
+use runner::state_file::{file_of, write};
 use xml::Document;
 
 pub const DIRECTORY: &str = "/run/relevo/started";
@@ -31,31 +30,10 @@ pub fn keep(directory: &Path, resource: &str, start: &Start) -> io::Result<()> {
     write(&file_of(directory, resource), &written(resource, start))
 }
 
-/// Writes a file whole or not at all.
-pub fn write(file: &Path, text: &str) -> io::Result<()> {
-    let directory = file.parent().unwrap_or(Path::new("/"));
-    let new = directory.join(".new");
-    let open = || OpenOptions::new().write(true).create(true).truncate(true).mode(0o600).open(&new);
-    let mut opened = match open() {
-        Err(error) if error.kind() == io::ErrorKind::NotFound => {
-            DirBuilder::new().recursive(true).mode(0o700).create(directory)?;
-            open()?
-        }
-        other => other?,
-    };
-    opened.write_all(text.as_bytes())?;
-    fs::rename(&new, file)
-}
-
 /// The resource does not run any more.
 pub fn forget(directory: &Path, resource: &str) {
     // If it stays: the next manager finds the resource stopped, and forgets it then.
     let _ = fs::remove_file(file_of(directory, resource));
-}
-
-fn file_of(directory: &Path, resource: &str) -> PathBuf {
-    // Ids have no slash; what came from elsewhere stays in the directory all the same.
-    directory.join(format!("{}.xml", resource.replace('/', "%2f")))
 }
 
 fn written(resource: &str, start: &Start) -> String {
@@ -94,8 +72,9 @@ fn read(text: &str) -> Option<(String, Start)> {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use std::os::unix::fs::PermissionsExt;
+
+    use super::*;
 
     #[test]
     fn the_next_manager_finds_what_a_resource_was_started_with() {

@@ -45,7 +45,7 @@ pub fn keep(file: &Path, turns: Option<Tie>) -> io::Result<()> {
     for (name, value) in [("version", FORMAT), ("since", &since), ("first", &first), ("waits", &waits)] {
         doc.set_attr(root, name, value);
     }
-    crate::starts::write(file, &doc.to_text())
+    runner::state_file::write(file, &doc.to_text())
 }
 
 #[cfg(test)]

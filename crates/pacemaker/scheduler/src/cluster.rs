@@ -110,6 +110,11 @@ pub struct Message {
     pub text: String,
 }
 
+/// The text of the error that fencing is enabled without a device.
+pub const NO_FENCE_DEVICES_MESSAGE: &str = "Resource start-up disabled since no fencing resources have been defined. Either configure \
+     some or disable fencing with the fencing-enabled option. NOTE: Clusters with shared data need \
+     fencing to ensure data integrity.";
+
 /// One line of the scores or utilization output, in the order in which it came up.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Line {
@@ -154,7 +159,7 @@ pub struct Cluster {
     pub trail: Vec<Step>,
     pub(crate) singletons: FastMap<Str, ActIx>,
     /// Orderings of actions that have many: flags by first and then.
-    pub(crate) related: FastMap<(ActIx, ActIx), u32>,
+    pub(crate) related: FastMap<(ActIx, ActIx), OrderFlags>,
     pub(crate) by_id: FastMap<Str, RscIx>,
     /// Resources that the history has, or once had, under another name.
     pub(crate) by_history: FastMap<Str, Vec<RscIx>>,
@@ -330,7 +335,7 @@ impl Cluster {
     /// Whether resources may be placed on a node at all.
     pub fn node_up(&self, node: NodeIx) -> bool {
         let n = &self.nodes[node];
-        n.online && !n.shutdown && !n.unclean && !n.is(nf::STANDBY) && !n.maintenance
+        n.online && !n.shutdown && !n.unclean && !n.is(NodeFlags::STANDBY) && !n.maintenance
     }
 
     /// As [`Cluster::node_up`], and the score is not negative.
@@ -343,11 +348,21 @@ impl Cluster {
     }
 
     /// A node attribute; for guest nodes with target "host", that of the host.
-    pub fn node_attr(&self, node: NodeIx, name: &str, target: Option<&str>, place: u32) -> Option<Str> {
+    pub fn node_attr(
+        &self,
+        node: NodeIx,
+        name: &str,
+        target: Option<&str>,
+        place: PlaceFlags,
+    ) -> Option<Str> {
         let host = match (self.guest_launcher(node), target) {
             (Some(launcher), Some(t)) if t.eq_ignore_ascii_case("host") => {
                 let launcher = &self.rscs[launcher];
-                if place == at::ASSIGNED { launcher.assigned? } else { *launcher.active_nodes.first()? }
+                if place == PlaceFlags::ASSIGNED {
+                    launcher.assigned?
+                } else {
+                    *launcher.active_nodes.first()?
+                }
             }
             _ => node,
         };
@@ -425,10 +440,10 @@ impl Cluster {
     }
 
     pub fn is_anonymous_clone(&self, rsc: RscIx) -> bool {
-        self.is_clone(rsc) && !self.rscs[rsc].is(rf::UNIQUE)
+        self.is_clone(rsc) && !self.rscs[rsc].is(ResourceFlags::UNIQUE)
     }
 
-    pub(crate) fn set_flags_recursive(&mut self, rsc: RscIx, flags: u64) {
+    pub(crate) fn set_flags_recursive(&mut self, rsc: RscIx, flags: ResourceFlags) {
         self.rscs[rsc].flags |= flags;
         for child in self.rscs[rsc].children.clone() {
             self.set_flags_recursive(child, flags);
@@ -436,7 +451,7 @@ impl Cluster {
     }
 
     /// Whether a flag is set here or below (`any`), or here and everywhere below.
-    pub fn flag_recursive(&self, rsc: RscIx, flag: u64, any: bool) -> bool {
+    pub fn flag_recursive(&self, rsc: RscIx, flag: ResourceFlags, any: bool) -> bool {
         if self.rscs[rsc].is(flag) == any {
             return any;
         }
@@ -455,13 +470,13 @@ impl Cluster {
     /// The name under which a resource is shown: without instance number unless globally unique.
     pub fn printable_id(&self, rsc: RscIx) -> &Str {
         let r = &self.rscs[rsc];
-        if r.is(rf::UNIQUE) { &r.id } else { &r.xml_id }
+        if r.is(ResourceFlags::UNIQUE) { &r.id } else { &r.xml_id }
     }
 
     pub fn is_disabled(&self, rsc: RscIx) -> bool {
         match Role::parse(self.rscs[rsc].meta.get("target-role")) {
             Role::Stopped => true,
-            Role::Unpromoted => self.rscs[self.top_of(rsc, false)].is(rf::PROMOTABLE),
+            Role::Unpromoted => self.rscs[self.top_of(rsc, false)].is(ResourceFlags::PROMOTABLE),
             _ => false,
         }
     }
@@ -469,7 +484,7 @@ impl Cluster {
     /// Target role, where it restricts the resource.
     pub(crate) fn target_role(&mut self, rsc: RscIx) -> Option<Role> {
         // Asked for every history entry.
-        if !self.rscs[rsc].is(rf::TARGET_ROLE) {
+        if !self.rscs[rsc].is(ResourceFlags::TARGET_ROLE) {
             return None;
         }
         let value = self.rscs[rsc].meta.get_str("target-role")?;
@@ -483,7 +498,7 @@ impl Cluster {
             return None;
         }
         if role > Role::Started {
-            if !self.rscs[self.top_of(rsc, false)].is(rf::PROMOTABLE) {
+            if !self.rscs[self.top_of(rsc, false)].is(ResourceFlags::PROMOTABLE) {
                 self.error(format!(
                     "Ignoring 'target-role' for {id} because '{value}' only makes sense for promotable clones"
                 ));
@@ -535,7 +550,7 @@ impl Cluster {
         if !self.config.have_remote_nodes {
             return None;
         }
-        self.rscs[rsc].launched.iter().copied().find(|r| self.rscs[*r].is(rf::REMOTE_CONNECTION))
+        self.rscs[rsc].launched.iter().copied().find(|r| self.rscs[*r].is(ResourceFlags::REMOTE_CONNECTION))
     }
 
     /// Guest nodes that run on a node.
@@ -545,7 +560,9 @@ impl Cluster {
         }
         let running = self.nodes[host].running.iter();
         running
-            .filter(|r| self.rscs[**r].is(rf::REMOTE_CONNECTION) && self.rscs[**r].launcher.is_some())
+            .filter(|r| {
+                self.rscs[**r].is(ResourceFlags::REMOTE_CONNECTION) && self.rscs[**r].launcher.is_some()
+            })
             .filter_map(|r| self.find_node(&self.rscs[*r].id))
             .collect()
     }

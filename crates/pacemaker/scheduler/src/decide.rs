@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use base::Task;
 use cib_model::text::{Str, op_key};
 use xml::Document;
 
@@ -114,7 +115,7 @@ impl Cluster {
     }
 
     fn clear_removed(&mut self, rsc: RscIx) {
-        if !self.rscs[rsc].is(rf::REMOVED) {
+        if !self.rscs[rsc].is(ResourceFlags::REMOVED) {
             return;
         }
         for node in self.node_order.clone() {
@@ -122,13 +123,18 @@ impl Cluster {
                 continue;
             }
             let clear = self.clear_failcount(rsc, node);
-            let stop = op_key(&self.rscs[rsc].id, "stop", 0);
-            self.new_ordering((Some(rsc), None, Some(clear)), (Some(rsc), Some(stop), None), ar::ORDERED);
+            let stop = op_key(&self.rscs[rsc].id, &Task::Stop, 0);
+            self.new_ordering(
+                (Some(rsc), None, Some(clear)),
+                (Some(rsc), Some(stop), None),
+                OrderFlags::ORDERED,
+            );
         }
     }
 
     fn any_managed(&self, rsc: RscIx) -> bool {
-        self.rscs[rsc].is(rf::MANAGED) || self.rscs[rsc].children.iter().any(|c| self.any_managed(*c))
+        self.rscs[rsc].is(ResourceFlags::MANAGED)
+            || self.rscs[rsc].children.iter().any(|c| self.any_managed(*c))
     }
 
     fn schedule_fencing_and_shutdowns(&mut self) {
@@ -138,7 +144,8 @@ impl Cluster {
         for node in self.node_order.clone() {
             let is_dc = self.dc == Some(node);
             if self.is_guest(node) {
-                if self.nodes[node].is(nf::REMOTE_RESET) && have_managed && self.can_fence(Some(node)) {
+                if self.nodes[node].is(NodeFlags::REMOTE_RESET) && have_managed && self.can_fence(Some(node))
+                {
                     self.fence_guest(node);
                 }
                 continue;
@@ -152,7 +159,7 @@ impl Cluster {
                     dc_down = Some(action);
                 } else {
                     if let Some(last) = fencing.last().filter(|_| !self.config.concurrent_fencing) {
-                        self.order_actions(*last, action, ar::ORDERED);
+                        self.order_actions(*last, action, OrderFlags::ORDERED);
                     }
                     fencing.push(action);
                 }
@@ -172,17 +179,17 @@ impl Cluster {
             }
         }
         let Some(dc_down) = dc_down else { return };
-        if self.actions[dc_down].task == "do_shutdown" {
+        if self.actions[dc_down].task == Task::Shutdown {
             for shutdown in shutdowns.into_iter().rev() {
-                self.order_actions(shutdown, dc_down, ar::ORDERED);
+                self.order_actions(shutdown, dc_down, OrderFlags::ORDERED);
             }
         }
         if self.config.concurrent_fencing {
             for fence in fencing.into_iter().rev() {
-                self.order_actions(fence, dc_down, ar::ORDERED);
+                self.order_actions(fence, dc_down, OrderFlags::ORDERED);
             }
         } else if let Some(last) = fencing.last() {
-            self.order_actions(*last, dc_down, ar::ORDERED);
+            self.order_actions(*last, dc_down, OrderFlags::ORDERED);
         }
     }
 
@@ -191,11 +198,11 @@ impl Cluster {
         let a = &self.actions[action];
         let host = match a.node {
             Some(node) => Some(self.nodes[node].name.clone()),
-            None if !a.is(af::PSEUDO) => Some(Str::lit("<none>")),
+            None if !a.is(ActionFlags::PSEUDO) => Some(Str::lit("<none>")),
             None => None,
         };
         // An operation may be configured under the name "cancel": then it cancels nothing, but looks like it.
-        let (prefix, task) = match a.task == "cancel" {
+        let (prefix, task) = match a.task == Task::Cancel {
             true => ("Cancel ", a.cancel_task.as_ref().unwrap_or(&a.task)),
             false => ("", &a.task),
         };
@@ -205,8 +212,8 @@ impl Cluster {
         };
         if let Some(history) = a.rsc.and_then(|r| self.rscs[r].history_id.as_ref()) {
             let get = |name: &str| a.meta.get(name).unwrap_or("(null)");
-            let key = match &*a.task {
-                "notify" | "notified" => {
+            let key = match &a.task {
+                Task::Notify | Task::Notified => {
                     cib_model::text::notify_key(history, get("notify_key_type"), get("notify_key_operation"))
                 }
                 _ => op_key(history, task, cib_model::text::parse_uint(a.meta.get("interval"))),
@@ -214,12 +221,12 @@ impl Cluster {
             return with_host(&key);
         }
         match &host {
-            _ if a.task == "stonith" => {
+            _ if a.task == Task::Fence => {
                 let op = a.meta.get("stonith_action").unwrap_or("");
                 format!("{prefix}stonith '{op}' {}", host.unwrap_or_default())
             }
             Some(_) if a.rsc.is_some() => with_host(&a.key),
-            Some(_) => with_host(&a.task),
+            Some(_) => with_host(a.task.as_str()),
             None => a.key.to_string(),
         }
     }

@@ -45,7 +45,7 @@ impl Cluster {
             }
             return;
         }
-        let Some(agent) = r.agent.clone().filter(|_| r.is(rf::FENCE_DEVICE)) else { return };
+        let Some(agent) = r.agent.clone().filter(|_| r.is(ResourceFlags::FENCE_DEVICE)) else { return };
         let unfences = r.meta.get("provides").is_some_and(|text| text.eq_ignore_ascii_case("unfencing"));
         let id = r.xml_id.to_string();
         let parameters = self.params(rsc, Some(node));

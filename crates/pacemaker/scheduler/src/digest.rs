@@ -3,6 +3,7 @@
 use std::cmp::Ordering;
 use std::collections::BTreeMap;
 
+use base::Task;
 use cib_model::fast_hash::FastMap;
 use cib_model::nvset::SetKind;
 use cib_model::rules::{RuleInput, unpack_table};
@@ -131,7 +132,7 @@ impl Cluster {
     pub(crate) fn needs_remote_name(&mut self, rsc: RscIx) -> bool {
         // Asked of every resource: its parameters may have a say in when to decide again.
         let params = self.params(rsc, None);
-        self.rscs[rsc].is(rf::REMOTE_CONNECTION)
+        self.rscs[rsc].is(ResourceFlags::REMOTE_CONNECTION)
             && params.get("addr").is_some_and(|a| a.eq_ignore_ascii_case("#uname"))
     }
 
@@ -148,7 +149,7 @@ impl Cluster {
     fn calculate_digest(
         &mut self,
         rsc: RscIx,
-        task: &str,
+        task: &Task,
         interval: u32,
         node: NodeIx,
         op: Option<NodeId>,
@@ -194,7 +195,7 @@ impl Cluster {
     ) -> Digests {
         let doc = self.doc.clone();
         let of_op = |name: &str| op.and_then(|op| doc.attr(op, name));
-        let task = of_op("operation").unwrap_or("start");
+        let task = &Task::from(of_op("operation").unwrap_or("start"));
         let mut all: BTreeMap<Str, Str> =
             given.iter().map(|(name, value)| (name.as_str().into(), value.as_str().into())).collect();
         self.add_parameters(rsc, task, parse_uint(of_op("interval")), node, &mut all);
@@ -215,7 +216,7 @@ impl Cluster {
     fn add_parameters(
         &mut self,
         rsc: RscIx,
-        task: &str,
+        task: &Task,
         interval: u32,
         node: NodeIx,
         all: &mut BTreeMap<Str, Str>,
@@ -267,7 +268,7 @@ impl Cluster {
         }
         let mut secure: BTreeMap<Str, Str> = params.iter().map(|(k, v)| (k.clone(), v.clone())).collect();
         secure.retain(|name, _| !is_secret(name));
-        if self.rscs[rsc].is(rf::FENCE_DEVICE) {
+        if self.rscs[rsc].is(ResourceFlags::FENCE_DEVICE) {
             secure.retain(|name, _| !is_fence_param(name));
         }
         filter_params(&mut secure);
@@ -280,7 +281,7 @@ impl Cluster {
         &mut self,
         key: &Str,
         rsc: RscIx,
-        task: &str,
+        task: &Task,
         interval: u32,
         node: NodeIx,
         op: Option<NodeId>,
@@ -300,7 +301,7 @@ impl Cluster {
 
     pub(crate) fn full_digest(&mut self, rsc: RscIx, op: NodeId, node: NodeIx) -> Digest {
         let doc = self.doc.clone();
-        let task = doc.attr(op, "operation").unwrap_or("");
+        let task = &Task::from(doc.attr(op, "operation").unwrap_or(""));
         let interval = parse_uint(doc.attr(op, "interval"));
         let key = op_key(&self.rscs[rsc].id, task, interval);
         let mut digest = self.digest(&key, rsc, task, interval, node, Some(op));
@@ -332,9 +333,9 @@ impl Cluster {
     /// Compares the parameters of a fence device with those that a node was unfenced with.
     pub(crate) fn fencing_digest(&mut self, rsc: RscIx, agent: &str, node: NodeIx) -> Digest {
         let id = self.rscs[rsc].id.clone();
-        let mut digest = self.digest(&op_key(&id, FENCE_TASK, 0), rsc, FENCE_TASK, 0, node, None);
+        let mut digest = self.digest(&op_key(&id, FENCE_TASK, 0), rsc, &FENCE_TASK.into(), 0, node, None);
         let summary = |digest: &str| format!("{id}:{agent}:{digest}");
-        let recorded = |name: &str| self.node_attr(node, name, None, at::CURRENT);
+        let recorded = |name: &str| self.node_attr(node, name, None, PlaceFlags::CURRENT);
         let all = recorded("#digests-all");
         let secure = recorded("#digests-secure");
         let contains =
@@ -375,8 +376,10 @@ impl Cluster {
             .collect::<Vec<_>>()
             .into_iter()
             .map(|op| {
-                let (task, interval) =
-                    (doc.attr(op, "operation").unwrap_or(""), parse_uint(doc.attr(op, "interval")));
+                let (task, interval) = (
+                    &Task::from(doc.attr(op, "operation").unwrap_or("")),
+                    parse_uint(doc.attr(op, "interval")),
+                );
                 let digest = self.calculate_digest(rsc, task, interval, node, Some(op));
                 (doc.attr(op, "id").unwrap_or("").to_string(), digest)
             })
@@ -386,7 +389,7 @@ impl Cluster {
     /// The same for what a node was unfenced with.
     pub fn unfencing_digest(&mut self, device: &str, node: &str) -> Option<Digest> {
         let (rsc, node) = self.find_rsc(device).zip(self.node_named(node))?;
-        Some(self.calculate_digest(rsc, FENCE_TASK, 0, node, None))
+        Some(self.calculate_digest(rsc, &FENCE_TASK.into(), 0, node, None))
     }
 
     fn node_named(&self, name: &str) -> Option<NodeIx> {

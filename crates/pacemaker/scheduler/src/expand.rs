@@ -5,7 +5,7 @@
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 
-use base::parse_bool;
+use base::{Task, parse_bool};
 use cib_model::text::{Str, min_int};
 use xml::{Document, NodeId};
 
@@ -129,11 +129,19 @@ fn merge_templates(out: &mut Expanded, resources: NodeId, scratch: NodeId) {
                 out.merged.insert(user, merged);
             }
             Err(message) => {
-                out.messages.push(message);
+                out.messages.push(message.to_string());
                 out.invalid.insert(user);
             }
         }
     }
+}
+
+#[derive(Debug, thiserror::Error)]
+enum TemplateError {
+    #[error("The resource object '{0}' should not reference itself")]
+    SelfReference(String),
+    #[error("No template named '{0}'")]
+    Missing(String),
 }
 
 fn merge_template(
@@ -141,18 +149,18 @@ fn merge_template(
     resources: NodeId,
     scratch: NodeId,
     user: NodeId,
-) -> Result<NodeId, String> {
+) -> Result<NodeId, TemplateError> {
     let name = doc.attr(user, "template").unwrap_or("").to_string();
     let id = doc.attr(user, "id").unwrap_or("").to_string();
     if name == id {
-        return Err(format!("The resource object '{id}' should not reference itself"));
+        return Err(TemplateError::SelfReference(id));
     }
     let template = doc
         .element(resources)
         .children()
         .find(|c| c.name() == "template" && c.attr("id") == Some(&name))
         .map(|c| c.id())
-        .ok_or_else(|| format!("No template named '{name}'"))?;
+        .ok_or_else(|| TemplateError::Missing(name.clone()))?;
     let merged = doc.duplicate(scratch, template);
     let element = doc.name(user).to_string();
     doc.rename(merged, &element);
@@ -241,12 +249,12 @@ fn operation(
     doc: &mut Document,
     parent: NodeId,
     prefix: &str,
-    task: &str,
+    task: &Task,
     interval: &str,
     timeout: Option<&str>,
 ) {
     let id = format!("{prefix}-{task}-{interval}");
-    let op = doc.append_with(parent, "op", &[("id", &id), ("interval", interval), ("name", task)]);
+    let op = doc.append_with(parent, "op", &[("id", &id), ("interval", interval), ("name", task.as_str())]);
     if let Some(timeout) = timeout {
         doc.set_attr(op, "timeout", timeout);
     }
@@ -280,9 +288,9 @@ fn create_connection(doc: &mut Document, parent: NodeId, spec: &Connection<'_>) 
         }
     }
     let ops = doc.append(rsc, "operations");
-    operation(doc, ops, spec.name, "monitor", "30s", Some("30s"));
+    operation(doc, ops, spec.name, &Task::Monitor, "30s", Some("30s"));
     if let Some(timeout) = spec.start_timeout {
-        operation(doc, ops, spec.name, "start", "0", Some(timeout));
+        operation(doc, ops, spec.name, &Task::Start, "0", Some(timeout));
     }
     rsc
 }
@@ -601,7 +609,7 @@ fn ip_resource(
     }
     pair(doc, attrs, "cidr_netmask", config.host_netmask.as_deref().unwrap_or("32"));
     let ops = doc.append(rsc, "operations");
-    operation(doc, ops, &id, "monitor", "60s", None);
+    operation(doc, ops, &id, &Task::Monitor, "60s", None);
     rsc
 }
 
@@ -633,7 +641,7 @@ fn container_resource(
     }
     pair(doc, attrs, "monitor_cmd", "/bin/true");
     let ops = doc.append(rsc, "operations");
-    operation(doc, ops, &id, "monitor", "60s", None);
+    operation(doc, ops, &id, &Task::Monitor, "60s", None);
     rsc
 }
 
@@ -683,7 +691,7 @@ fn run_options(config: &BundleConfig, offset: usize, ip: Option<&str>) -> (Strin
 mod tests {
     use xml::Document;
 
-    use crate::model::rf;
+    use crate::model::ResourceFlags;
     use crate::{Cluster, Options};
 
     #[test]
@@ -693,6 +701,11 @@ mod tests {
             </configuration><status/></cib>";
         let doc = Document::parse(text).unwrap_or_else(|e| panic!("{e}"));
         let cluster = Cluster::unpack(&doc, &Options::default());
-        assert!(cluster.top.iter().any(|r| cluster.is_clone(*r) && cluster.rscs[*r].is(rf::PROMOTABLE)));
+        assert!(
+            cluster
+                .top
+                .iter()
+                .any(|r| cluster.is_clone(*r) && cluster.rscs[*r].is(ResourceFlags::PROMOTABLE))
+        );
     }
 }

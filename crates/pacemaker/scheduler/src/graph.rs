@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use base::Task;
 use cib_model::text::{Str, meta_name, notify_key, op_key, parse_uint};
 use xml::{Document, NodeId};
 
@@ -43,10 +44,10 @@ fn is_attribute_name(name: &str) -> bool {
 
 /// The element that stands for an action in the transition's XML.
 fn element_of(action: &Action) -> &'static str {
-    match &*action.task {
-        "stonith" if action.is(af::PSEUDO) => "pseudo_event",
-        "stonith" | "do_shutdown" | "clear_failcount" | "lrm_delete" => "crm_event",
-        _ if action.is(af::PSEUDO) => "pseudo_event",
+    match &action.task {
+        Task::Fence if action.is(ActionFlags::PSEUDO) => "pseudo_event",
+        Task::Fence | Task::Shutdown | Task::ClearFailcount | Task::LrmDelete => "crm_event",
+        _ if action.is(ActionFlags::PSEUDO) => "pseudo_event",
         _ => "rsc_op",
     }
 }
@@ -54,8 +55,8 @@ fn element_of(action: &Action) -> &'static str {
 /// The id by which the transition names a resource, and that of its instance where that is another.
 fn ids_of(resource: &Resource) -> (&Str, Option<&Str>) {
     match &resource.history_id {
-        Some(history) if resource.is(rf::REMOVED) => (history, Some(&resource.id)),
-        history if !resource.is(rf::UNIQUE) => (
+        Some(history) if resource.is(ResourceFlags::REMOVED) => (history, Some(&resource.id)),
+        history if !resource.is(ResourceFlags::UNIQUE) => (
             &resource.xml_id,
             Some(history.as_ref().filter(|h| **h != resource.xml_id).unwrap_or(&resource.id)),
         ),
@@ -78,19 +79,21 @@ const TRANSITION_ID: &str = "1";
 impl Cluster {
     fn in_graph(&mut self, action: ActIx) -> bool {
         let a = &self.actions[action];
-        if !a.is(af::RUNNABLE) || (a.is(af::OPTIONAL) && !a.is(af::ALWAYS_IN_GRAPH)) {
+        if !a.is(ActionFlags::RUNNABLE)
+            || (a.is(ActionFlags::OPTIONAL) && !a.is(ActionFlags::ALWAYS_IN_GRAPH))
+        {
             return false;
         }
-        let unmanaged = a.rsc.is_some_and(|r| !self.rscs[r].is(rf::MANAGED));
-        if unmanaged && a.task != "monitor" && a.meta.get("interval").is_none_or(|i| i == "0") {
+        let unmanaged = a.rsc.is_some_and(|r| !self.rscs[r].is(ResourceFlags::MANAGED));
+        if unmanaged && a.task != Task::Monitor && a.meta.get("interval").is_none_or(|i| i == "0") {
             return false;
         }
-        if a.is(af::PSEUDO) || a.task == "stonith" || a.task == "do_shutdown" {
+        if a.is(ActionFlags::PSEUDO) || a.task == Task::Fence || a.task == Task::Shutdown {
             return true;
         }
         let Some(node) = a.node else { return false };
         let n = &self.nodes[node];
-        if a.is(af::ON_DC) || (self.is_guest(node) && !n.is(nf::REMOTE_RESET)) {
+        if a.is(ActionFlags::ON_DC) || (self.is_guest(node) && !n.is(NodeFlags::REMOTE_RESET)) {
             return true;
         }
         n.online && !n.unclean
@@ -104,41 +107,48 @@ impl Cluster {
         }
         let (a, i) = (&self.actions[action], &self.actions[input.action]);
         let flags = input.flags;
-        const PASSIVE: u32 = ar::THEN_IMPLIES_FIRST_GRAPHED | ar::FIRST_IMPLIES_THEN_GRAPHED | ar::ORDERED;
-        let runnable = i.is(af::RUNNABLE);
+        const PASSIVE: OrderFlags = OrderFlags::THEN_IMPLIES_FIRST_GRAPHED
+            .union(OrderFlags::FIRST_IMPLIES_THEN_GRAPHED)
+            .union(OrderFlags::ORDERED);
+        let runnable = i.is(ActionFlags::RUNNABLE);
         let mut drop_it = false;
         let mut keep = true;
-        if flags == ar::NONE
-            || (!runnable && flags & !PASSIVE == 0)
-            || (!runnable && flags & (ar::MIN_RUNNABLE | ar::UNMIGRATABLE_THEN_BLOCKS) != 0)
-            || (flags & ar::IF_FIRST_UNMIGRATABLE != 0 && i.is(af::MIGRATABLE))
-            || (flags == ar::ORDERED && i.is(af::MIGRATABLE) && i.key.ends_with("_stop_0"))
+        if flags == OrderFlags::empty()
+            || (!runnable && PASSIVE.contains(flags))
+            || (!runnable
+                && flags.intersects(OrderFlags::MIN_RUNNABLE | OrderFlags::UNMIGRATABLE_THEN_BLOCKS))
+            || (flags.contains(OrderFlags::IF_FIRST_UNMIGRATABLE) && i.is(ActionFlags::MIGRATABLE))
+            || (flags == OrderFlags::ORDERED && i.is(ActionFlags::MIGRATABLE) && i.key.ends_with("_stop_0"))
         {
             keep = false;
-        } else if flags == ar::IF_ON_SAME_NODE_OR_TARGET {
-            let rsc = a.rsc.filter(|_| a.task == "migrate_to");
+        } else if flags == OrderFlags::IF_ON_SAME_NODE_OR_TARGET {
+            let rsc = a.rsc.filter(|_| a.task == Task::MigrateTo);
             let target = match rsc {
                 Some(rsc) => self.rscs[rsc].assigned,
                 None => a.node,
             };
             let same = i.node.is_some() && i.node == target;
-            drop_it = !same || (rsc.is_none() && i.is(af::OPTIONAL));
-        } else if flags == ar::IF_REQUIRED_ON_SAME_NODE {
+            drop_it = !same || (rsc.is_none() && i.is(ActionFlags::OPTIONAL));
+        } else if flags == OrderFlags::IF_REQUIRED_ON_SAME_NODE {
             let elsewhere = i.node.is_some() && a.node.is_some() && i.node != a.node;
-            drop_it = elsewhere || i.is(af::OPTIONAL);
+            drop_it = elsewhere || i.is(ActionFlags::OPTIONAL);
         } else if i.rsc.is_some()
             && i.rsc != a.rsc
-            && i.rsc.is_some_and(|r| self.rscs[r].is(rf::FAILED) && !self.rscs[r].is(rf::MANAGED))
+            && i.rsc.is_some_and(|r| {
+                self.rscs[r].is(ResourceFlags::FAILED) && !self.rscs[r].is(ResourceFlags::MANAGED)
+            })
             && i.key.ends_with("_stop_0")
             && a.rsc.is_some_and(|r| self.is_clone(r))
         {
             keep = false;
-        } else if i.is(af::OPTIONAL) && !i.any(af::ALWAYS_IN_GRAPH | af::ADDED_TO_GRAPH) {
+        } else if i.is(ActionFlags::OPTIONAL)
+            && !i.any(ActionFlags::ALWAYS_IN_GRAPH | ActionFlags::ADDED_TO_GRAPH)
+        {
             keep = self.in_graph(input.action);
         }
         if drop_it {
             if let Some(input) = self.actions[action].before.get_mut(at) {
-                input.flags = ar::NONE;
+                input.flags = OrderFlags::empty();
             }
             return false;
         }
@@ -150,7 +160,7 @@ impl Cluster {
         let mut marked = Vec::new();
         let found = self.leads_back(action, action, at, &mut marked);
         for action in marked {
-            self.actions[action].flags &= !af::DETECT_LOOP;
+            self.actions[action].flags.remove(ActionFlags::DETECT_LOOP);
         }
         found
     }
@@ -158,13 +168,13 @@ impl Cluster {
     /// Looks at each action once: what did not lead back before does not do so by another way.
     fn leads_back(&mut self, init: ActIx, action: ActIx, at: usize, marked: &mut Vec<ActIx>) -> bool {
         let Some(input) = self.actions[action].before.get(at).copied() else { return false };
-        if self.actions[input.action].is(af::DETECT_LOOP) || !self.input_in_graph(action, at) {
+        if self.actions[input.action].is(ActionFlags::DETECT_LOOP) || !self.input_in_graph(action, at) {
             return false;
         }
         if input.action == init {
             return true;
         }
-        self.actions[input.action].flags |= af::DETECT_LOOP;
+        self.actions[input.action].flags |= ActionFlags::DETECT_LOOP;
         marked.push(input.action);
         let inputs = self.actions[input.action].before.len();
         (0..inputs).rev().any(|next| self.leads_back(init, input.action, next, marked))
@@ -180,7 +190,7 @@ impl Cluster {
         before.sort_by_key(|r| r.action);
         before.dedup_by(|next, last| {
             let same = next.action == last.action;
-            last.flags |= if same { next.flags } else { 0 };
+            last.flags |= if same { next.flags } else { OrderFlags::empty() };
             same
         });
         before.reverse();
@@ -188,19 +198,19 @@ impl Cluster {
     }
 
     fn add_to_graph(&mut self, action: ActIx, graph: &mut Graph) {
-        if !self.actions[action].is(af::INPUTS_DEDUPLICATED) {
+        if !self.actions[action].is(ActionFlags::INPUTS_DEDUPLICATED) {
             self.deduplicate_inputs(action);
-            self.actions[action].flags |= af::INPUTS_DEDUPLICATED;
+            self.actions[action].flags |= ActionFlags::INPUTS_DEDUPLICATED;
         }
-        if self.actions[action].is(af::ADDED_TO_GRAPH) || !self.in_graph(action) {
+        if self.actions[action].is(ActionFlags::ADDED_TO_GRAPH) || !self.in_graph(action) {
             return;
         }
-        self.actions[action].flags |= af::ADDED_TO_GRAPH;
+        self.actions[action].flags |= ActionFlags::ADDED_TO_GRAPH;
         for at in (0..self.actions[action].before.len()).rev() {
             if self.input_in_graph(action, at)
                 && let Some(input) = self.actions[action].before.get_mut(at)
             {
-                input.flags |= ar::GRAPHED;
+                input.flags |= OrderFlags::GRAPHED;
             }
         }
         self.prepare_params(action);
@@ -286,7 +296,7 @@ impl Cluster {
         }
         if !self.maintenance_changes().is_empty() {
             let action = self.pseudo_op(Str::lit("maintenance_nodes"));
-            self.actions[action].flags |= af::ALWAYS_IN_GRAPH;
+            self.actions[action].flags |= ActionFlags::ALWAYS_IN_GRAPH;
         }
         for action in self.actions.indices().rev() {
             self.add_to_graph(action, &mut graph);
@@ -296,7 +306,7 @@ impl Cluster {
 
     /// Remote nodes whose recorded maintenance state is not the real one.
     fn maintenance_changes(&self) -> Vec<(Str, bool)> {
-        let differs = |n: &&Node| n.is_remote && n.maintenance != n.is(nf::REMOTE_MAINT);
+        let differs = |n: &&Node| n.is_remote && n.maintenance != n.is(NodeFlags::REMOTE_MAINT);
         let nodes = self.node_order.iter().map(|n| &self.nodes[*n]);
         nodes.filter(differs).map(|n| (n.id.clone(), n.maintenance)).collect()
     }
@@ -316,7 +326,7 @@ impl Cluster {
                 out.add(name.clone(), value);
             }
         }
-        let shown = !self.actions[action].is(af::PSEUDO) || self.actions[action].task == "stonith";
+        let shown = !self.actions[action].is(ActionFlags::PSEUDO) || self.actions[action].task == Task::Fence;
         if let Some(node) = node.filter(|_| shown) {
             let (name, id) = (self.nodes[node].name.clone(), self.nodes[node].id.clone());
             out.attributes.entry(meta_name("on_node")).or_insert(name);
@@ -371,11 +381,11 @@ impl Cluster {
             }
             (Variant::Clone, Some(clone)) => {
                 let text = |on: bool| Str::lit(if on { "true" } else { "false" });
-                set("globally-unique", text(r.is(rf::UNIQUE)));
-                set("notify", text(r.is(rf::NOTIFY)));
+                set("globally-unique", text(r.is(ResourceFlags::UNIQUE)));
+                set("notify", text(r.is(ResourceFlags::NOTIFY)));
                 set("clone-max", clone.max.to_string().into());
                 set("clone-node-max", clone.node_max.to_string().into());
-                if r.is(rf::PROMOTABLE) {
+                if r.is(ResourceFlags::PROMOTABLE) {
                     for name in ["promoted-max", "master-max"] {
                         set(name, clone.promoted_max.to_string().into());
                     }
@@ -394,7 +404,7 @@ impl Cluster {
         actions.filter(|action| element_of(action) == "rsc_op").filter_map(|action| {
             let resource = Some(&self.rscs[action.rsc?]).filter(|r| r.variant == Variant::Primitive)?;
             let node = &self.nodes[action.node?].name;
-            Some(AgentCall { operation: &action.task, resource: ids_of(resource).0, node })
+            Some(AgentCall { operation: action.task.as_str(), resource: ids_of(resource).0, node })
         })
     }
 
@@ -440,13 +450,13 @@ impl Cluster {
     fn action_xml(&self, doc: &mut Document, parent: NodeId, action: ActIx) -> NodeId {
         let a = &self.actions[action];
         let element = element_of(a);
-        let with_node = element != "pseudo_event" || a.task == "stonith";
+        let with_node = element != "pseudo_event" || a.task == Task::Fence;
         let out = doc.append(parent, element);
-        if a.task == "lrm_delete" {
+        if a.task == Task::LrmDelete {
             doc.set_attr(out, "mode", "cib");
         }
         doc.set_attr(out, "id", &self.action_number(action).to_string());
-        doc.set_attr(out, "operation", &a.task);
+        doc.set_attr(out, "operation", a.task.as_str());
         match a.rsc.and_then(|r| self.rscs[r].history_id.as_ref()) {
             Some(history) => {
                 doc.set_attr(out, "operation_key", &self.history_key(a, history));
@@ -470,7 +480,7 @@ impl Cluster {
     }
 
     fn history_key(&self, a: &Action, history: &str) -> Str {
-        if a.task == "notify" {
+        if a.task == Task::Notify {
             let get = |name: &str| a.meta.get(name).unwrap_or("");
             return notify_key(history, get("notify_type"), get("notify_operation"));
         }
@@ -479,7 +489,7 @@ impl Cluster {
 
     fn action_details_xml(&self, doc: &mut Document, element: NodeId, action: ActIx, details: &Details) {
         let a = &self.actions[action];
-        if let Some(rsc) = a.rsc.filter(|_| !a.is(af::PSEUDO)) {
+        if let Some(rsc) = a.rsc.filter(|_| !a.is(ActionFlags::PSEUDO)) {
             self.rsc_details_xml(doc, element, a, rsc);
         }
         let attrs = doc.append(element, "attributes");
@@ -489,10 +499,10 @@ impl Cluster {
         for (name, value) in &details.params {
             doc.append_with(attrs, "param", &[("name", name), ("value", value)]);
         }
-        if a.node.is_some() && (!a.is(af::PSEUDO) || a.task == "stonith") {
+        if a.node.is_some() && (!a.is(ActionFlags::PSEUDO) || a.task == Task::Fence) {
             self.downed_xml(doc, element, action);
         }
-        if a.task == "maintenance_nodes" && a.is(af::PSEUDO) {
+        if a.task == Task::MaintenanceNodes && a.is(ActionFlags::PSEUDO) {
             let holder = doc.append(element, "maintenance");
             for (id, on) in self.maintenance_changes() {
                 let on = if on { "1" } else { "0" };
@@ -505,7 +515,7 @@ impl Cluster {
         let r = &self.rscs[rsc];
         let locks = r.lock_node.is_some()
             && a.node == r.lock_node
-            && !(a.node.is_some_and(|n| self.nodes[n].shutdown) && a.task != "stop");
+            && !(a.node.is_some_and(|n| self.nodes[n].shutdown) && a.task != Task::Stop);
         if locks {
             doc.set_attr(element, "shutdown-lock", &r.lock_time.to_string());
         }
@@ -527,20 +537,22 @@ impl Cluster {
         let a = &self.actions[action];
         let Some(node) = a.node else { return };
         let mut ids = Vec::new();
-        match &*a.task {
-            "do_shutdown" => ids.push(self.nodes[node].id.clone()),
-            "stonith" => {
+        match &a.task {
+            Task::Shutdown => ids.push(self.nodes[node].id.clone()),
+            Task::Fence => {
                 if !matches!(a.meta.get("stonith_action"), Some("off" | "reboot")) {
                     return;
                 }
                 ids.push(self.nodes[node].id.clone());
                 ids.extend(self.guests_on(node).into_iter().map(|g| self.nodes[g].id.clone()));
             }
-            "stop" => {
-                let Some(rsc) = a.rsc.filter(|r| self.rscs[*r].is(rf::REMOTE_CONNECTION)) else { return };
+            Task::Stop => {
+                let Some(rsc) = a.rsc.filter(|r| self.rscs[*r].is(ResourceFlags::REMOTE_CONNECTION)) else {
+                    return;
+                };
                 let migrating = a.before.iter().any(|input| {
                     let i = &self.actions[input.action];
-                    i.task == "migrate_from" && i.rsc.is_some_and(|r| self.rscs[r].id == self.rscs[rsc].id)
+                    i.task == Task::MigrateFrom && i.rsc.is_some_and(|r| self.rscs[r].id == self.rscs[rsc].id)
                 });
                 if migrating {
                     return;

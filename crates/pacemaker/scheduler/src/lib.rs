@@ -34,7 +34,8 @@ mod trail;
 mod unpack;
 
 pub use cluster::{
-    Cluster, Config, FailedOp, Level, Line, Message, NoQuorum, Options, Placement, add_scores,
+    Cluster, Config, FailedOp, Level, Line, Message, NO_FENCE_DEVICES_MESSAGE, NoQuorum, Options, Placement,
+    add_scores,
 };
 pub use decide::{Decision, Error, check_input, schedule, schedule_shared};
 pub use deep::with_deep_stack;

@@ -4,15 +4,18 @@
 //! their end; so what is added during a walk is not seen by that walk, as there.
 
 mod action;
+mod flags;
 
 use std::marker::PhantomData;
 use std::num::NonZeroU32;
 use std::ops::{Deref, Index, IndexMut};
 use std::sync::Arc;
 
-pub use action::{Action, ActionIndex, Edges, Needs, Operation, Related};
+pub use action::{Action, ActionIndex, ActionReason, Edges, Needs, Operation, Related};
+use base::Task;
 use cib_model::fast_hash::FastMap;
 use cib_model::text::{Str, Table};
+pub use flags::{ActionFlags, NodeFlags, OrderFlags, PlaceFlags, ResourceFlags};
 
 macro_rules! index_type {
     ($($(#[$doc:meta])* $name:ident;)*) => {$(
@@ -249,106 +252,6 @@ pub fn row_nodes(row: &Row) -> Vec<NodeIx> {
     nodes
 }
 
-/// Flags of a node.
-pub mod nf {
-    pub const STANDBY: u32 = 1;
-    pub const FAIL_STANDBY: u32 = 1 << 1;
-    pub const SEEN: u32 = 1 << 2;
-    pub const EXPECTED_UP: u32 = 1 << 3;
-    pub const PROBES_ALLOWED: u32 = 1 << 4;
-    pub const REMOTE_RESET: u32 = 1 << 5;
-    pub const REMOTE_FENCED: u32 = 1 << 6;
-    pub const REMOTE_MAINT: u32 = 1 << 7;
-    pub const UNPACKED: u32 = 1 << 8;
-    /// A remote node that no member can connect to, and on which the cluster has never run anything.
-    pub const NEVER_CONNECTED: u32 = 1 << 9;
-}
-
-/// Flags of a resource.
-pub mod rf {
-    pub const REMOVED: u64 = 1;
-    pub const MANAGED: u64 = 1 << 1;
-    pub const BLOCKED: u64 = 1 << 2;
-    pub const REMOVED_LAUNCHED: u64 = 1 << 3;
-    pub const NOTIFY: u64 = 1 << 4;
-    pub const UNIQUE: u64 = 1 << 5;
-    pub const FENCE_DEVICE: u64 = 1 << 6;
-    pub const PROMOTABLE: u64 = 1 << 7;
-    pub const UNASSIGNED: u64 = 1 << 8;
-    pub const ASSIGNING: u64 = 1 << 9;
-    pub const UPDATING_NODES: u64 = 1 << 10;
-    pub const RESTARTING: u64 = 1 << 11;
-    pub const STOP_IF_FAILED: u64 = 1 << 12;
-    pub const RELOAD: u64 = 1 << 13;
-    pub const REMOTE_NESTING_ALLOWED: u64 = 1 << 14;
-    pub const CRITICAL: u64 = 1 << 15;
-    pub const FAILED: u64 = 1 << 16;
-    pub const REMOTE_CONNECTION: u64 = 1 << 18;
-    pub const START_PENDING: u64 = 1 << 19;
-    pub const EXCLUSIVE_PROBES: u64 = 1 << 20;
-    pub const STOP_UNEXPECTED: u64 = 1 << 22;
-    pub const MIGRATABLE: u64 = 1 << 23;
-    pub const IGNORE_FAILURE: u64 = 1 << 24;
-    pub const REPLICA_CONTAINER: u64 = 1 << 25;
-    pub const MAINTENANCE: u64 = 1 << 26;
-    pub const NEEDS_QUORUM: u64 = 1 << 28;
-    pub const NEEDS_FENCING: u64 = 1 << 29;
-    pub const NEEDS_UNFENCING: u64 = 1 << 30;
-    /// There is a target role in its meta-attributes.
-    pub const TARGET_ROLE: u64 = 1 << 31;
-}
-
-/// Flags of an action.
-pub mod af {
-    pub const PSEUDO: u32 = 1;
-    pub const RUNNABLE: u32 = 1 << 1;
-    pub const OPTIONAL: u32 = 1 << 2;
-    pub const ALWAYS_IN_GRAPH: u32 = 1 << 3;
-    pub const ATTRS_EVALUATED: u32 = 1 << 4;
-    pub const MIGRATABLE: u32 = 1 << 7;
-    pub const ADDED_TO_GRAPH: u32 = 1 << 8;
-    pub const MIGRATION_ABORT: u32 = 1 << 11;
-    pub const RESCHEDULE: u32 = 1 << 13;
-    pub const DETECT_LOOP: u32 = 1 << 14;
-    pub const INPUTS_DEDUPLICATED: u32 = 1 << 15;
-    pub const ON_DC: u32 = 1 << 16;
-}
-
-/// Flags of an ordering between two actions.
-pub mod ar {
-    pub const NONE: u32 = 0;
-    pub const ORDERED: u32 = 1;
-    pub const IF_FIRST_UNMIGRATABLE: u32 = 1 << 1;
-    pub const THEN_IMPLIES_FIRST: u32 = 1 << 4;
-    pub const FIRST_IMPLIES_THEN: u32 = 1 << 5;
-    pub const PROMOTED_THEN_IMPLIES_FIRST: u32 = 1 << 6;
-    pub const UNMIGRATABLE_THEN_BLOCKS: u32 = 1 << 7;
-    pub const UNRUNNABLE_FIRST_BLOCKS: u32 = 1 << 8;
-    pub const FIRST_ELSE_THEN: u32 = 1 << 9;
-    pub const FIRST_IMPLIES_SAME_NODE_THEN: u32 = 1 << 10;
-    pub const NESTED_REMOTE_PROBE: u32 = 1 << 11;
-    pub const INTERMEDIATE_STOP: u32 = 1 << 12;
-    pub const SERIALIZE: u32 = 1 << 14;
-    pub const IF_ON_SAME_NODE: u32 = 1 << 15;
-    pub const THEN_IMPLIES_FIRST_GRAPHED: u32 = 1 << 16;
-    pub const FIRST_IMPLIES_THEN_GRAPHED: u32 = 1 << 17;
-    pub const ASYMMETRIC: u32 = 1 << 20;
-    pub const IF_ON_SAME_NODE_OR_TARGET: u32 = 1 << 21;
-    pub const MIN_RUNNABLE: u32 = 1 << 22;
-    pub const IF_REQUIRED_ON_SAME_NODE: u32 = 1 << 23;
-    pub const GUEST_ALLOWED: u32 = 1 << 24;
-    pub const THEN_CANCELS_FIRST: u32 = 1 << 25;
-    /// Not of an ordering: the graph has it as an input.
-    pub const GRAPHED: u32 = 1 << 31;
-}
-
-/// Which of a resource's places is meant.
-pub mod at {
-    pub const ASSIGNED: u32 = 1;
-    pub const CURRENT: u32 = 1 << 1;
-    pub const PENDING: u32 = 1 << 2;
-}
-
 /// A node and what is known about it.
 #[derive(Debug, Clone, Default)]
 pub struct Node {
@@ -356,7 +259,7 @@ pub struct Node {
     pub name: Str,
     /// A Pacemaker Remote node: remote, guest or bundle node.
     pub is_remote: bool,
-    pub flags: u32,
+    pub flags: NodeFlags,
     pub online: bool,
     pub unclean: bool,
     pub shutdown: bool,
@@ -378,8 +281,8 @@ pub struct Node {
 }
 
 impl Node {
-    pub fn is(&self, flag: u32) -> bool {
-        self.flags & flag != 0
+    pub fn is(&self, flag: NodeFlags) -> bool {
+        self.flags.intersects(flag)
     }
 
     pub fn attr(&self, name: &str) -> Option<&str> {
@@ -417,7 +320,7 @@ pub enum MultiplyActive {
 pub struct OpConfig {
     pub xml: xml::NodeId,
     pub id: Option<Str>,
-    pub name: Option<Str>,
+    pub name: Option<Task>,
     pub interval_ms: u32,
     pub enabled: Option<bool>,
     pub role: Option<Str>,
@@ -484,7 +387,7 @@ pub struct Resource {
     pub xml_id: Str,
     pub xml: xml::NodeId,
     pub variant: Variant,
-    pub flags: u64,
+    pub flags: ResourceFlags,
     pub class: Option<Str>,
     pub provider: Option<Str>,
     pub agent: Option<Str>,
@@ -514,7 +417,7 @@ pub struct Resource {
     pub params_static: bool,
     /// Address that replaces `addr=#uname` of a bundle's connection, once known.
     pub addr_override: Option<Str>,
-    pub meta_cache: Vec<(Str, u32, Arc<Table>)>,
+    pub meta_cache: Vec<(Task, u32, Arc<Table>)>,
     pub launcher: Option<RscIx>,
     pub launched: Vec<RscIx>,
     pub multiply_active: MultiplyActive,
@@ -537,12 +440,12 @@ pub struct Resource {
 }
 
 impl Resource {
-    pub fn is(&self, flags: u64) -> bool {
+    pub fn is(&self, flags: ResourceFlags) -> bool {
         self.flags & flags == flags
     }
 
-    pub fn any(&self, flags: u64) -> bool {
-        self.flags & flags != 0
+    pub fn any(&self, flags: ResourceFlags) -> bool {
+        self.flags.intersects(flags)
     }
 
     pub fn probed_on(&self, node: NodeIx) -> bool {
@@ -569,14 +472,14 @@ pub enum Ordering {
     Probes {
         first: ActIx,
         end: ActIx,
-        flags: u32,
+        flags: OrderFlags,
     },
 }
 
 /// Ordering between two ends, each a resource with an operation's name, or an action.
 #[derive(Debug, Clone)]
 pub struct Ends {
-    pub flags: u32,
+    pub flags: OrderFlags,
     pub first_rsc: Option<RscIx>,
     pub first_task: Option<Str>,
     pub first: Option<ActIx>,
@@ -638,9 +541,9 @@ pub struct RscTicket {
 }
 
 /// What is collected for the notifications around one kind of action.
-#[derive(Debug, Clone, Default)]
+#[derive(Debug, Clone)]
 pub struct NotifyData {
-    pub action: Str,
+    pub action: Task,
     pub keys: Vec<(Str, Str)>,
     pub pre: Option<ActIx>,
     pub post: Option<ActIx>,
@@ -655,4 +558,26 @@ pub struct NotifyData {
     pub promoted: Vec<(RscIx, Option<NodeIx>)>,
     pub unpromoted: Vec<(RscIx, Option<NodeIx>)>,
     pub allowed: Vec<NodeIx>,
+}
+
+impl NotifyData {
+    pub(crate) fn new(action: Task) -> NotifyData {
+        NotifyData {
+            action,
+            keys: Vec::new(),
+            active: Vec::new(),
+            inactive: Vec::new(),
+            start: Vec::new(),
+            stop: Vec::new(),
+            demote: Vec::new(),
+            promote: Vec::new(),
+            promoted: Vec::new(),
+            unpromoted: Vec::new(),
+            allowed: Vec::new(),
+            pre: None,
+            post: None,
+            pre_done: None,
+            post_done: None,
+        }
+    }
 }

@@ -1,7 +1,7 @@
 //! What a manager does depends on its inputs alone: each manager of whole clusters does the same once more when its
 //! recording is played.
 
-use pacemaker_core::OwnAgents;
+use executor::OwnAgents;
 use pacemaker_core::recording::{Ending, Replay, Step};
 
 /// How many clusters, unless `RELEVO_SEEDS` says otherwise.

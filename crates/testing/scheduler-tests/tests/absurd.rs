@@ -170,7 +170,8 @@ fn huge_sets_are_decided() {
         });
         let run = sim::run(&doc, &Request::full(1_785_000_000, None)).unwrap_or_else(|e| panic!("{e}"));
         let Some((cluster, graph)) = run.decided else { panic!("no decision") };
-        let starts = graph.actions.iter().filter(|at| cluster.actions[**at].task == "start").count();
+        let starts =
+            graph.actions.iter().filter(|at| cluster.actions[**at].task == base::Task::Start).count();
         assert_eq!(starts, MEMBERS, "{constraint}");
     }
 }

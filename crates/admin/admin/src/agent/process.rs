@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use agents::installed::{self, Installed};
 use agents::{Agent, Outcome, Parameters};
+use base::Task;
 
 use super::{AgentError, AgentName, Library};
 
@@ -120,8 +121,8 @@ impl Library {
     fn stand_in_agrees(&self, name: &AgentName, resource: &str, options: &BTreeMap<String, String>) -> bool {
         let ours = installed::own(&self.dirs.ocf, name.provider.as_deref().unwrap_or_default(), &name.kind);
         let parameters = parameters(name, resource, options);
-        let ours =
-            ours.filter(|agent| !installed::prefers_packaged() && (agent.is_instant)("start", &parameters));
+        let ours = ours
+            .filter(|agent| !installed::prefers_packaged() && (agent.is_instant)(&Task::Start, &parameters));
         ours.is_some_and(|agent| own(agent, &parameters) == Verdict::PASSED)
     }
 }
@@ -170,7 +171,7 @@ fn own(agent: &Agent, parameters: &Parameters) -> Verdict {
     if let Some(reason) = (agent.foreign)(parameters) {
         return Verdict::failed(format!("{REASON}{reason}"));
     }
-    let Outcome { exit, reason } = (agent.run)("validate-all", parameters);
+    let Outcome { exit, reason } = (agent.run)(&Task::ValidateAll, parameters);
     let text = if reason.is_empty() { reason } else { format!("{REASON}{reason}") };
     Verdict { passed: exit == base::OcfExit::OK, output: text }
 }

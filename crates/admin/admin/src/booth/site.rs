@@ -1,11 +1,10 @@
 //! The resources that run booth in a cluster: a group of a virtual IP and the daemon.
 
+use cib_model::find;
 use cib_model::nvset::{self, SetKind};
-use cib_model::{Pairs, find, id};
 use xml::{Document, Element};
 
-use super::{CONFIG_FILE, Instance};
-use crate::files::FileReport;
+use super::Instance;
 use crate::{Env, Error, Report, Reports, reports};
 
 reports! {

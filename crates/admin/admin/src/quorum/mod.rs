@@ -6,7 +6,6 @@ pub mod state;
 use cib_model::Pairs;
 use corosync_conf::Section;
 
-use self::state::QuorumState;
 use crate::check::{Check, Force};
 use crate::cluster::OptionReport;
 use crate::cluster::conf::{self, Apply};

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use cib_model::text::Str;
-use scheduler::{Cluster, NodeIx, Role, RscIx, Variant, rf};
+use scheduler::{Cluster, NodeIx, ResourceFlags, Role, RscIx, Variant};
 use xml::Document;
 
 use crate::report::quoted_list;
@@ -149,7 +149,7 @@ impl State {
         for (rsc, node) in places {
             let nodes = match self.cluster.rscs[rsc].role {
                 Role::Promoted => &mut roles.promoted,
-                _ if self.cluster.rscs[self.cluster.top_of(rsc, false)].is(rf::PROMOTABLE) => {
+                _ if self.cluster.rscs[self.cluster.top_of(rsc, false)].is(ResourceFlags::PROMOTABLE) => {
                     &mut roles.unpromoted
                 }
                 _ => &mut roles.started,
@@ -175,7 +175,7 @@ impl State {
             let resource = &self.cluster.rscs[*rsc];
             let is_changing =
                 resource.pending_action.as_deref().is_some_and(|name| STATE_CHANGES.contains(&name));
-            !resource.is(rf::FAILED) && !is_changing
+            !resource.is(ResourceFlags::FAILED) && !is_changing
         };
         self.roles(self.places(self.primitives(self.named(id), true)).filter(is_sound))
     }
@@ -185,14 +185,18 @@ impl State {
     pub fn is_managed(&self, id: &str) -> bool {
         let is_around = |rsc: &RscIx| {
             let top = &self.cluster.rscs[self.cluster.top_of(*rsc, true)];
-            !matches!(top.variant, Variant::Clone | Variant::Bundle) || top.is(rf::MANAGED)
+            !matches!(top.variant, Variant::Clone | Variant::Bundle) || top.is(ResourceFlags::MANAGED)
         };
         // Instances that a clone has had once and no longer may have count while they run.
         let counts = |rsc: &RscIx| {
-            !self.cluster.rscs[*rsc].is(rf::REMOVED) || !self.cluster.rscs[*rsc].active_nodes.is_empty()
+            !self.cluster.rscs[*rsc].is(ResourceFlags::REMOVED)
+                || !self.cluster.rscs[*rsc].active_nodes.is_empty()
         };
         let parts = self.primitives(self.named(id), false);
-        parts.into_iter().filter(counts).all(|rsc| self.cluster.rscs[rsc].is(rf::MANAGED) && is_around(&rsc))
+        parts
+            .into_iter()
+            .filter(counts)
+            .all(|rsc| self.cluster.rscs[rsc].is(ResourceFlags::MANAGED) && is_around(&rsc))
     }
 
     fn instances_in(&self, resources: &[RscIx]) -> Vec<Instance<'_>> {
@@ -201,7 +205,7 @@ impl State {
             Instance {
                 id: &resource.xml_id,
                 node: self.cluster.node_name(node),
-                is_managed: resource.is(rf::MANAGED),
+                is_managed: resource.is(ResourceFlags::MANAGED),
             }
         };
         self.places(self.primitives(resources, false)).map(instance).collect()
@@ -216,8 +220,13 @@ impl State {
 
     /// In how many places each primitive of the configuration is.
     pub(super) fn instance_counts(&self) -> BTreeMap<String, usize> {
-        let configured: Vec<RscIx> =
-            self.cluster.top.iter().copied().filter(|rsc| !self.cluster.rscs[*rsc].is(rf::REMOVED)).collect();
+        let configured: Vec<RscIx> = self
+            .cluster
+            .top
+            .iter()
+            .copied()
+            .filter(|rsc| !self.cluster.rscs[*rsc].is(ResourceFlags::REMOVED))
+            .collect();
         let mut counts = BTreeMap::new();
         for instance in self.instances_in(&configured) {
             *counts.entry(instance.id.to_string()).or_default() += 1;

@@ -17,7 +17,7 @@ use crate::remote::{self, Body, Host, Outcome, Remedy, RemoteReport, RequestRepo
 use crate::report::common::node_not_found;
 use crate::report::quoted_list;
 use crate::service::{Action, ServiceReport};
-use crate::{Env, Error, Paths, Report, Reports, Severity, reports};
+use crate::{Env, Error, Paths, Report, Reports, reports};
 
 /// The options that a user may set.
 const OPTIONS: &[&str] = &["SBD_DELAY_START", "SBD_STARTMODE", "SBD_TIMEOUT_ACTION", "SBD_WATCHDOG_TIMEOUT"];

@@ -107,7 +107,7 @@ pub(super) fn errors(cib: &Document, cluster: &Cluster) -> Vec<String> {
     let all =
         cluster.messages.iter().filter(|message| message.level == Level::Error).map(|message| &message.text);
     // Missing fence devices have a warning of their own.
-    let others = all.filter(|text| !text.starts_with("Resource start-up disabled") && seen.insert(*text));
+    let others = all.filter(|text| *text != scheduler::NO_FENCE_DEVICES_MESSAGE && seen.insert(*text));
     others.map(|text| format!("error: {text}")).collect()
 }
 

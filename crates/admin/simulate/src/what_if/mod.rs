@@ -20,7 +20,7 @@ use cib_model::text::{interval_ms, op_key};
 pub use command::{Programs, main};
 pub use error::Error;
 pub use quorum::{LiveQuorum, keeps_quorum, live_quorum};
-use scheduler::{Cluster, NoQuorum, Options, Role, RscIx, Variant, rf, schedule};
+use scheduler::{Cluster, NoQuorum, Options, ResourceFlags, Role, RscIx, Variant, schedule};
 pub use text::list;
 pub use trial::{Outlook, Trial};
 use xml::Document;
@@ -160,7 +160,8 @@ fn stop_without_quorum(decided: &Cluster, places: &mut Places) {
     for index in decided.rscs.indices() {
         let rsc = &decided.rscs[index];
         let may_run = rsc.assigned.is_some() && startable(decided, index);
-        if let Some(on) = places.get_mut(&*rsc.xml_id).filter(|_| rsc.is(rf::MANAGED) && !may_run) {
+        if let Some(on) = places.get_mut(&*rsc.xml_id).filter(|_| rsc.is(ResourceFlags::MANAGED) && !may_run)
+        {
             on.retain(|name, _| rsc.active_nodes.iter().all(|node| decided.node_name(*node) != name));
         }
     }
@@ -241,7 +242,7 @@ fn failure(cluster: &Cluster, name: &str) -> Result<String, Error> {
         let members = parts.iter().map(|part| cluster.rscs[*part].id.to_string()).collect();
         return Err(Error::IsGroup { id: name.into(), members });
     }
-    if !part.is(rf::MANAGED) {
+    if !part.is(ResourceFlags::MANAGED) {
         return Err(Error::Unmanaged { id: name.into() });
     }
     let operations = cluster.doc.element(part.xml).children_named("operations");

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use cib_model::iso8601::Zone;
 use cib_model::nvset::{self, SetKind};
-use scheduler::{Cluster, Options, Variant, rf};
+use scheduler::{Cluster, Options, ResourceFlags, Variant};
 use xml::Document;
 
 use super::{
@@ -118,7 +118,10 @@ impl Trial {
         }
         self.settle(Injections::default())?;
         let cluster = self.cluster();
-        for rsc in cluster.rscs.iter().filter(|rsc| rsc.variant == Variant::Primitive && !rsc.is(rf::MANAGED))
+        for rsc in cluster
+            .rscs
+            .iter()
+            .filter(|rsc| rsc.variant == Variant::Primitive && !rsc.is(ResourceFlags::MANAGED))
         {
             let on = rsc.active_nodes.iter().map(|node| cluster.node_name(*node).to_string());
             self.left_running
@@ -145,8 +148,10 @@ impl Trial {
     /// and all others stopped.
     pub fn clear_failures(&mut self, is_meant: impl Fn(&str, &str) -> bool) {
         let cluster = self.cluster();
-        let sound =
-            cluster.rscs.iter().filter(|rsc| rsc.variant == Variant::Primitive && !rsc.is(rf::FAILED));
+        let sound = cluster
+            .rscs
+            .iter()
+            .filter(|rsc| rsc.variant == Variant::Primitive && !rsc.is(ResourceFlags::FAILED));
         let running: BTreeSet<(&str, &str)> = sound
             .flat_map(|rsc| rsc.active_nodes.iter().map(|node| (&*rsc.xml_id, cluster.node_name(*node))))
             .collect();

@@ -1,8 +1,9 @@
 //! Turns the causes in the scheduler's score trail into reasons.
 
+use base::Task;
 use cib_model::rules;
 use cib_model::rules::RuleInput;
-use scheduler::{Cluster, Colocation, NodeIx, Role, RscIx, Step as Trace, at};
+use scheduler::{ActionReason, Cluster, Colocation, NodeIx, PlaceFlags, Role, RscIx, Step as Trace};
 use status::Remedy;
 use xml::{Element, NodeId};
 
@@ -175,7 +176,7 @@ pub(super) fn of_colocation(cluster: &Cluster, c: &Colocation, rsc: RscIx) -> Re
     };
     let mut ancestors = std::iter::successors(Some(rsc), |rsc| cluster.rscs[*rsc].parent);
     let follows = c.score > 0 && ancestors.any(|rsc| rsc == c.dependent);
-    let missing = if follows && cluster.places(c.primary, at::ASSIGNED).is_empty() {
+    let missing = if follows && cluster.places(c.primary, PlaceFlags::ASSIGNED).is_empty() {
         Some(MissingPrimary::Stopped)
     } else if follows
         && c.primary_role == Role::Promoted
@@ -193,19 +194,26 @@ pub(super) fn of_colocation(cluster: &Cluster, c: &Colocation, rsc: RscIx) -> Re
     Reason::new(&c.id, ReasonKind::Colocation(colocation), remedy)
 }
 
-/// Why a required action is unrunnable. `why` is the action's reason, as in upstream's transition summary.
-pub(super) fn of_blocked(cluster: &Cluster, task: &str, why: &str) -> Reason {
-    if matches!(why, "no quorum" | "quorum freeze") {
-        let kind = ReasonKind::NoQuorum { freeze: why == "quorum freeze" };
-        return Reason::new(why, kind, Some(Remedy::ShowMissingNodes));
-    }
-    let Some(action) = why.strip_prefix("unrunnable ") else {
-        return Reason::new(why, ReasonKind::Unrunnable { task: task.into(), reason: why.into() }, None);
+/// Why a required action is unrunnable.
+pub(super) fn of_blocked(task: &Task, why: &ActionReason) -> Reason {
+    let (kind, remedy) = match why {
+        ActionReason::NoQuorum | ActionReason::QuorumFreeze => (
+            ReasonKind::NoQuorum { freeze: *why == ActionReason::QuorumFreeze },
+            Some(Remedy::ShowMissingNodes),
+        ),
+        ActionReason::Unrunnable { resource: Some(resource), task: first } => {
+            let kind = match first {
+                Task::Start => ReasonKind::OrderedAfter { resource: resource.to_string() },
+                _ => ReasonKind::WaitsFor { action: format!("{resource} {first}") },
+            };
+            (kind, Some(Remedy::ExplainResource(resource.to_string())))
+        }
+        ActionReason::Unrunnable { resource: None, task } => {
+            (ReasonKind::WaitsFor { action: task.to_string() }, None)
+        }
+        ActionReason::Other(text) => {
+            (ReasonKind::Unrunnable { task: task.to_string(), reason: text.to_string() }, None)
+        }
     };
-    let kind = match action.strip_suffix(" start") {
-        Some(resource) => ReasonKind::OrderedAfter { resource: resource.into() },
-        None => ReasonKind::WaitsFor { action: action.into() },
-    };
-    let resource = action.split_whitespace().next().filter(|id| cluster.find_rsc(id).is_some());
-    Reason::new(why, kind, resource.map(|id| Remedy::ExplainResource(id.into())))
+    Reason::new(&why.to_string(), kind, remedy)
 }

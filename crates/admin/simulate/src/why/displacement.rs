@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
-use scheduler::{Cluster, Decision, NodeIx, Role, RscIx, Variant, rf};
+use scheduler::{Cluster, Decision, NodeIx, ResourceFlags, Role, RscIx, Variant};
 
 use status::Remedy;
 
@@ -61,7 +61,7 @@ struct ByRole {
 /// All displaced resources.
 pub fn displaced(decision: &Decision) -> impl Iterator<Item = Displaced> {
     let cluster = &decision.cluster;
-    let promotable = cluster.top.iter().filter(|top| cluster.rscs[**top].is(rf::PROMOTABLE));
+    let promotable = cluster.top.iter().filter(|top| cluster.rscs[**top].is(ResourceFlags::PROMOTABLE));
     let mut all: BTreeMap<RscIx, ByRole> = promotable.map(|top| (*top, ByRole::default())).collect();
     for location in cluster.locations.iter().filter(|location| !causes::is_built_in(&location.id)) {
         for (node, slot) in location.nodes.iter().filter(|(_, slot)| slot.score > 0) {
@@ -120,8 +120,8 @@ fn one(cluster: &Cluster, top: RscIx, preferences: &ByRole) -> Option<Displaced>
     let is_promoted =
         |current| move |(instance, _): &&Placed| cluster.role_of(*instance, current) == Role::Promoted;
     let promoted: Vec<Placed> = running.iter().filter(is_promoted(true)).copied().collect();
-    let has_roles =
-        cluster.rscs[top].is(rf::PROMOTABLE) && running.iter().filter(is_promoted(false)).eq(&promoted);
+    let has_roles = cluster.rscs[top].is(ResourceFlags::PROMOTABLE)
+        && running.iter().filter(is_promoted(false)).eq(&promoted);
     let (displacement, why) = if has_roles && promoted.is_empty() {
         let best = running.iter().rev().max_by_key(|(_, node)| preferences.promoted.get(node))?;
         (Displacement::NotPromoted { best: name(best.1) }, promotion::cause(cluster, *best, None))

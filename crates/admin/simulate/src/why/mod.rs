@@ -9,13 +9,16 @@ mod promotion;
 pub mod reason;
 mod text;
 
-use cib_model::nvset::{self, SetKind};
-use scheduler::{Action, Cluster, Decision, NoQuorum, NodeIx, Role, RscIx, Variant, af, nf, rf, slot};
-
+use base::Task;
 pub use causes::is_left_over;
+use cib_model::nvset::{self, SetKind};
 pub use command::main;
 pub use displacement::{Displaced, Displacement, displaced};
 pub use reason::{NodeCondition, Reason, ReasonKind};
+use scheduler::{
+    Action, ActionFlags, ActionReason, Cluster, Decision, NoQuorum, NodeFlags, NodeIx, ResourceFlags, Role,
+    RscIx, Variant, slot,
+};
 use status::Remedy;
 
 /// Why one primitive is where it is.
@@ -96,7 +99,7 @@ pub fn obstacle(decision: &Decision, id: &str) -> Option<Reason> {
     let config = &decision.cluster.config;
     let unusable = match config.quorate || config.no_quorum == NoQuorum::Ignore {
         true => unusable_all(&answer.nodes),
-        false => Some(causes::of_blocked(&decision.cluster, "start", "no quorum")),
+        false => Some(causes::of_blocked(&Task::Start, &ActionReason::NoQuorum)),
     };
     answer.reasons.into_iter().next().or(ban).or(unusable)
 }
@@ -196,7 +199,7 @@ fn collect(cluster: &Cluster, rsc: RscIx, out: &mut Vec<RscIx>) {
     }
     // The scheduler creates an instance for a node on which the clone was only probed.
     let is_placeholder =
-        |child: RscIx| cluster.rscs[child].is(rf::REMOVED) && !cluster.is_active(child, false);
+        |child: RscIx| cluster.rscs[child].is(ResourceFlags::REMOVED) && !cluster.is_active(child, false);
     for child in r.children.iter().filter(|child| !is_placeholder(**child)) {
         collect(cluster, *child, out);
     }
@@ -253,9 +256,9 @@ fn unusable(cluster: &Cluster, node: NodeIx) -> Option<Reason> {
         ("shutdown", NodeCondition::ShuttingDown, None)
     } else if !n.online {
         ("offline", NodeCondition::Offline, Some(Remedy::StartNode(name)))
-    } else if n.is(nf::FAIL_STANDBY) {
+    } else if n.is(NodeFlags::FAIL_STANDBY) {
         ("fail-standby", NodeCondition::StandbyOnFail, None)
-    } else if n.is(nf::STANDBY) {
+    } else if n.is(NodeFlags::STANDBY) {
         ("standby", NodeCondition::Standby, Some(Remedy::EndStandby(name)))
     } else {
         ("maintenance", NodeCondition::Maintenance, Some(Remedy::EndMaintenance(name)))
@@ -267,7 +270,7 @@ fn unusable(cluster: &Cluster, node: NodeIx) -> Option<Reason> {
 fn reasons(cluster: &Cluster, rsc: RscIx) -> Vec<Reason> {
     let r = &cluster.rscs[rsc];
     let mut found = Vec::new();
-    if r.is(rf::REMOVED) {
+    if r.is(ResourceFlags::REMOVED) {
         found.push(Reason::new("removed", ReasonKind::Removed, None));
     }
     if cluster.config.stop_all {
@@ -276,7 +279,7 @@ fn reasons(cluster: &Cluster, rsc: RscIx) -> Vec<Reason> {
     }
     if cluster.config.fencing_enabled && !cluster.config.have_fencing {
         found.push(Reason::new("no-fencing", ReasonKind::NoFenceDevices, Some(Remedy::CreateFenceDevice)));
-    } else if !r.is(rf::MANAGED) {
+    } else if !r.is(ResourceFlags::MANAGED) {
         found.push(unmanaged(cluster, rsc));
     }
     if cluster.is_disabled(rsc) {
@@ -287,7 +290,7 @@ fn reasons(cluster: &Cluster, rsc: RscIx) -> Vec<Reason> {
             found.push(Reason::new("target-role", ReasonKind::TargetUnpromoted, Some(remedy)));
         }
     }
-    if r.is(rf::BLOCKED) {
+    if r.is(ResourceFlags::BLOCKED) {
         let remedy = Remedy::CleanUpResource(r.xml_id.to_string());
         found.push(Reason::new("blocked", ReasonKind::Blocked, Some(remedy)));
     }
@@ -317,27 +320,29 @@ fn unmanaged(cluster: &Cluster, rsc: RscIx) -> Reason {
 }
 
 /// The required start or promotion, if there is one. An unrunnable action stays marked as optional.
-fn wanted<'a>(cluster: &'a Cluster, rsc: RscIx, task: &str) -> Option<&'a Action> {
+fn wanted<'a>(cluster: &'a Cluster, rsc: RscIx, task: &Task) -> Option<&'a Action> {
     let r = &cluster.rscs[rsc];
     let actions = r.actions.iter().map(|ix| &cluster.actions[*ix]);
-    let due = |a: &Action| !a.is(af::OPTIONAL) || !a.is(af::RUNNABLE);
-    actions.into_iter().find(|a| a.task == task && a.node.is_some() && a.node == r.assigned && due(a))
+    let due = |a: &Action| !a.is(ActionFlags::OPTIONAL) || !a.is(ActionFlags::RUNNABLE);
+    actions.into_iter().find(|a| a.task == *task && a.node.is_some() && a.node == r.assigned && due(a))
 }
 
 pub(crate) fn startable(cluster: &Cluster, rsc: RscIx) -> bool {
-    wanted(cluster, rsc, "start").is_none_or(|start| start.is(af::RUNNABLE))
+    wanted(cluster, rsc, &Task::Start).is_none_or(|start| start.is(ActionFlags::RUNNABLE))
 }
 
 /// Required actions that are unrunnable.
 fn blocked_actions(cluster: &Cluster, rsc: RscIx) -> Vec<Reason> {
     let mut found = Vec::new();
-    for task in ["start", "promote"] {
-        let Some(action) = wanted(cluster, rsc, task).filter(|a| !a.is(af::RUNNABLE)) else { continue };
-        if task == "promote" && cluster.rscs[rsc].next_role < Role::Promoted {
+    for task in [&Task::Start, &Task::Promote] {
+        let Some(action) = wanted(cluster, rsc, task).filter(|a| !a.is(ActionFlags::RUNNABLE)) else {
+            continue;
+        };
+        if *task == Task::Promote && cluster.rscs[rsc].next_role < Role::Promoted {
             continue;
         }
-        let why = action.reason().map(|r| &**r).unwrap_or("something it needs cannot be done");
-        found.push(causes::of_blocked(cluster, task, why));
+        let why = action.reason().cloned().unwrap_or_else(|| "something it needs cannot be done".into());
+        found.push(causes::of_blocked(task, &why));
     }
     found
 }

@@ -1,7 +1,7 @@
 //! Why a clone instance is not promoted. Most promotion scores are not in the score trail, because the scheduler sums them
 //! per instance rather than per node.
 
-use scheduler::{Cluster, Role, at};
+use scheduler::{Cluster, PlaceFlags, Role};
 
 use super::displacement::Placed;
 use super::{Reason, ReasonKind, causes, collect, reasons};
@@ -26,7 +26,7 @@ fn score(cluster: &Cluster, (instance, node): Placed) -> Option<i64> {
     collect(cluster, instance, &mut members);
     let of = |member: &_| {
         let rsc = &cluster.rscs[*member];
-        let attribute = |id| cluster.node_attr(node, &format!("master-{id}"), None, at::ASSIGNED);
+        let attribute = |id| cluster.node_attr(node, &format!("master-{id}"), None, PlaceFlags::ASSIGNED);
         cluster.parse_score(&attribute(&rsc.id).or_else(|| attribute(&rsc.xml_id))?).map(i64::from)
     };
     members.iter().filter_map(of).reduce(|sum, score| sum + score)
@@ -63,7 +63,7 @@ fn weights(cluster: &Cluster, (instance, node): Placed) -> Vec<(i64, Reason)> {
         let is_there = |rsc: &_| {
             let has_role =
                 colocation.primary_role != Role::Promoted || cluster.role_of(*rsc, false) == Role::Promoted;
-            has_role && cluster.places(*rsc, at::ASSIGNED).contains(&node)
+            has_role && cluster.places(*rsc, PlaceFlags::ASSIGNED).contains(&node)
         };
         let primary = &cluster.rscs[colocation.primary];
         let is_beside = match cluster.is_clone(colocation.primary) {

@@ -12,7 +12,7 @@ use std::sync::Arc;
 
 use base::ExitCode;
 use pacemaker_client::{Error, Overview, Place};
-use scheduler::{Cluster, Level, nf};
+use scheduler::{Cluster, Level, NodeFlags};
 use status::{Outside, Sections, tree};
 
 use crate::options::{Parsed, Tool, Value, opt, start};
@@ -340,7 +340,7 @@ fn simple(cluster: &Cluster) -> String {
     for node in cluster.node_order.iter().map(|node| &cluster.nodes[*node]) {
         if !node.online {
             offline.push(format!("offline node: {}", node.name));
-        } else if node.is(nf::STANDBY) {
+        } else if node.is(NodeFlags::STANDBY) {
             standby += 1;
         } else if node.maintenance {
             maintenance += 1;

@@ -103,7 +103,7 @@ pub(super) fn resource(parsed: &Parsed, command: &str, id: &str) -> Result<(), E
             })?;
         }
     }
-    let configured = Duration::from_millis(cluster.timeout_ms(instance, action(command)));
+    let configured = Duration::from_millis(cluster.timeout_ms(instance, &action(command).into()));
     parameters.retain(|(name, _)| !given.iter().any(|(other, _)| other == name));
     parameters.extend(given.iter().cloned());
     Call {

@@ -1,7 +1,7 @@
 //! Questions about resources.
 
 use base::ExitCode;
-use scheduler::{Cluster, Role, RscIx, Variant, rf};
+use scheduler::{Cluster, ResourceFlags, Role, RscIx, Variant};
 use status::{Outside, Sections, Show, tree};
 use xml::Document;
 
@@ -171,7 +171,7 @@ pub(super) fn locate(parsed: &Parsed, id: &str) -> Result<(), ExitCode> {
     let is_clone = |rsc: RscIx| cluster.rscs[rsc].variant == Variant::Clone;
     let parts = if is_clone(rsc) {
         cluster.rscs[rsc].children.clone()
-    } else if is_clone(top) && &*cluster.rscs[rsc].id != id && !cluster.rscs[rsc].is(rf::UNIQUE) {
+    } else if is_clone(top) && &*cluster.rscs[rsc].id != id && !cluster.rscs[rsc].is(ResourceFlags::UNIQUE) {
         cluster.rscs[top].children.clone()
     } else {
         vec![rsc]

@@ -1,7 +1,7 @@
 //! `crm_resource --why`: whether resources run, and what in the configuration keeps them from it.
 
 use base::ExitCode;
-use scheduler::{Cluster, NodeIx, Role, RscIx, rf};
+use scheduler::{Cluster, NodeIx, ResourceFlags, Role, RscIx};
 use status::instances;
 use xml::{Document, NodeId};
 
@@ -30,8 +30,8 @@ impl Checks {
         let mut nodes = on.map_or_else(|| cluster.nodes.indices().collect(), |node| vec![node]).into_iter();
         Checks {
             remains_stopped: target == Role::Stopped,
-            is_not_promoted: target == Role::Unpromoted && cluster.rscs[top].is(rf::PROMOTABLE),
-            is_unmanaged: !resource.is(rf::MANAGED),
+            is_not_promoted: target == Role::Unpromoted && cluster.rscs[top].is(ResourceFlags::PROMOTABLE),
+            is_unmanaged: !resource.is(ResourceFlags::MANAGED),
             locked_to: resource.lock_node.map(|node| cluster.node_name(node).to_string()),
             is_unhealthy: !cluster.nodes.is_empty() && nodes.all(|node| cluster.is_unhealthy(node)),
         }

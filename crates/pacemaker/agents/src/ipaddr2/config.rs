@@ -41,11 +41,33 @@ pub(super) struct Config {
     pub broadcast: Broadcast,
 }
 
+/// An invalid parameter.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub enum ConfigError {
+    #[error("the parameter ip is missing")]
+    MissingAddress,
+    #[error("{name}={value} is not {expected}")]
+    Invalid { name: String, value: String, expected: &'static str },
+    #[error("{0} exists on every interface: nic must say on which one")]
+    LinkLocal(IpAddr),
+    #[error("preferred_lft={0}: seconds or forever")]
+    Lifetime(String),
+    #[error("the label {0} is longer than {MAX_LABEL} characters")]
+    LongLabel(String),
+    #[error("cidr_netmask={value}: 1 to {most}")]
+    PrefixRange { value: String, most: u8 },
+}
+
+impl ConfigError {
+    fn invalid(name: &str, value: &str, expected: &'static str) -> ConfigError {
+        ConfigError::Invalid { name: name.into(), value: value.into(), expected }
+    }
+}
+
 impl Config {
-    /// A text that names the wrong parameter, when one is.
-    pub fn read(parameters: &Parameters) -> Result<Config, String> {
-        let ip = parameters.text("ip").ok_or("the parameter ip is missing")?;
-        let ip: IpAddr = ip.parse().map_err(|_| format!("ip={ip} is not an address"))?;
+    pub fn read(parameters: &Parameters) -> Result<Config, ConfigError> {
+        let ip = parameters.text("ip").ok_or(ConfigError::MissingAddress)?;
+        let ip: IpAddr = ip.parse().map_err(|_| ConfigError::invalid("ip", ip, "an address"))?;
         // "netmask" is what the parameter was called once.
         let mask = parameters.text("cidr_netmask").or_else(|| parameters.text("netmask"));
         let broadcast = match parameters.text("broadcast") {
@@ -53,13 +75,12 @@ impl Config {
             Some("+") => Broadcast::Last,
             Some("-") => Broadcast::First,
             Some(text) => Broadcast::Given(
-                text.parse().map_err(|_| format!("broadcast={text} is not an IPv4 address"))?,
+                text.parse().map_err(|_| ConfigError::invalid("broadcast", text, "an IPv4 address"))?,
             ),
         };
         let number = |name: &str, default: u64, least: u64| {
             let value = parameters.number(name, default).filter(|value| *value >= least);
-            let text = || format!("{name}={} is not a number", parameters.text(name).unwrap_or(""));
-            value.ok_or_else(text)
+            value.ok_or_else(|| ConfigError::invalid(name, parameters.text(name).unwrap_or(""), "a number"))
         };
         let (nic, label) = match parameters.text("nic").map(|nic| nic.split_once(':').ok_or(nic)) {
             // An older way to give a label; it goes first.
@@ -68,13 +89,11 @@ impl Config {
             None => (None, parameters.text("iflabel")),
         };
         if nic.is_none() && matches!(ip, IpAddr::V6(ip) if ip.is_unicast_link_local()) {
-            return Err(format!("{ip} exists on every interface: nic must say on which one"));
+            return Err(ConfigError::LinkLocal(ip));
         }
         let preferred_s = match parameters.text("preferred_lft") {
             None | Some("forever") => None,
-            Some(text) => {
-                Some(text.parse().map_err(|_| format!("preferred_lft={text}: seconds or forever"))?)
-            }
+            Some(text) => Some(text.parse().map_err(|_| ConfigError::Lifetime(text.into()))?),
         };
         Ok(Config {
             ip,
@@ -105,35 +124,36 @@ impl Config {
     }
 
     /// The label on an interface.
-    pub fn label_on(&self, interface: &str) -> Result<Option<String>, String> {
+    pub fn label_on(&self, interface: &str) -> Result<Option<String>, ConfigError> {
         let Some(label) = &self.label else { return Ok(None) };
         let label = format!("{interface}:{label}");
         if label.len() > MAX_LABEL {
-            return Err(format!("the label {label} is longer than {MAX_LABEL} characters"));
+            return Err(ConfigError::LongLabel(label));
         }
         Ok(Some(label))
     }
 }
 
 /// A prefix length, or a netmask in dotted form.
-fn prefix(text: &str, ip: IpAddr) -> Result<u8, String> {
+fn prefix(text: &str, ip: IpAddr) -> Result<u8, ConfigError> {
     let most = if ip.is_ipv6() { 128 } else { 32 };
     if let Ok(length) = text.parse::<u8>() {
         let fits = (1..=most).contains(&length);
-        return if fits { Ok(length) } else { Err(format!("cidr_netmask={text}: 1 to {most}")) };
+        return if fits { Ok(length) } else { Err(ConfigError::PrefixRange { value: text.into(), most }) };
     }
-    let mask: Ipv4Addr = text.parse().map_err(|_| format!("cidr_netmask={text} is not a prefix length"))?;
+    let mask: Ipv4Addr =
+        text.parse().map_err(|_| ConfigError::invalid("cidr_netmask", text, "a prefix length"))?;
     let bits = mask.to_bits();
     let length = bits.leading_ones();
     let is_mask = length > 0 && bits.checked_shl(length).unwrap_or(0) == 0;
-    if is_mask { Ok(length as u8) } else { Err(format!("cidr_netmask={text} is not a netmask")) }
+    if is_mask { Ok(length as u8) } else { Err(ConfigError::invalid("cidr_netmask", text, "a netmask")) }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    fn config(pairs: &[(&str, &str)]) -> Result<Config, String> {
+    fn config(pairs: &[(&str, &str)]) -> Result<Config, ConfigError> {
         Config::read(&Parameters::new("v", pairs.iter().map(|(k, v)| (k.to_string(), v.to_string()))))
     }
 
@@ -177,10 +197,22 @@ mod tests {
 
     #[test]
     fn wrong_values_name_their_parameter() {
-        assert!(config(&[]).err().unwrap().contains("ip"));
-        assert!(config(&[("ip", "10.0.0.1"), ("arp_count", "many")]).err().unwrap().contains("arp_count"));
-        assert!(config(&[("ip", "10.0.0.1"), ("arp_count", "0")]).err().unwrap().contains("arp_count"));
-        assert!(config(&[("ip", "fe80::9")]).err().unwrap().contains("nic"));
+        assert!(config(&[]).err().unwrap().to_string().contains("ip"));
+        assert!(
+            config(&[("ip", "10.0.0.1"), ("arp_count", "many")])
+                .err()
+                .unwrap()
+                .to_string()
+                .contains("arp_count")
+        );
+        assert!(
+            config(&[("ip", "10.0.0.1"), ("arp_count", "0")])
+                .err()
+                .unwrap()
+                .to_string()
+                .contains("arp_count")
+        );
+        assert!(config(&[("ip", "fe80::9")]).err().unwrap().to_string().contains("nic"));
         assert!(config(&[("ip", "fe80::9"), ("nic", "eth0")]).is_ok());
     }
 }

@@ -11,14 +11,14 @@ mod place;
 use std::net::IpAddr;
 use std::time::{Duration, Instant};
 
-use base::OcfExit;
-use sys::rtnl::{Address, AddressOptions, Link, Rtnl};
-
-use crate::{Agent, Outcome, Parameters};
 pub use announce::announce_in_background;
+use base::{OcfExit, Task};
 use config::Config;
 use place::Place;
 pub use place::contains;
+use sys::rtnl::{Address, AddressOptions, Link, Rtnl};
+
+use crate::{Agent, Outcome, Parameters};
 
 pub const AGENT: Agent = Agent {
     name: "IPaddr2",
@@ -73,7 +73,7 @@ fn foreign(parameters: &Parameters) -> Option<String> {
             "an address on InfiniBand is announced by the agent of the package resource-agents only".into(),
         ),
         Ok(_) => None,
-        Err(reason) => Some(reason),
+        Err(reason) => Some(reason.to_string()),
     }
 }
 
@@ -103,30 +103,32 @@ fn is_stopped(parameters: &Parameters) -> bool {
 }
 
 /// All but a start that has to wait for duplicate address detection.
-fn is_instant(action: &str, parameters: &Parameters) -> bool {
+fn is_instant(action: &Task, parameters: &Parameters) -> bool {
     let is_ipv6 = parameters.text("ip").is_some_and(|ip| ip.contains(':'));
-    action != "start" || !is_ipv6 || parameters.is_true("nodad", false)
+    *action != Task::Start || !is_ipv6 || parameters.is_true("nodad", false)
 }
 
 /// Carries out an action.
-pub fn run(action: &str, parameters: &Parameters) -> Outcome {
+pub fn run(action: &Task, parameters: &Parameters) -> Outcome {
     let config = match Config::read(parameters) {
         Ok(config) => config,
         // What cannot be configured cannot be running either.
-        Err(_) if action == "stop" => return Outcome::of(OcfExit::OK),
-        Err(reason) => return Outcome::because(OcfExit::NOT_CONFIGURED, reason),
+        Err(_) if *action == Task::Stop => return Outcome::of(OcfExit::OK),
+        Err(reason) => return Outcome::because(OcfExit::NOT_CONFIGURED, reason.to_string()),
     };
     let mut kernel = match Rtnl::open() {
         Ok(kernel) => kernel,
         Err(error) => return Outcome::because(OcfExit::UNKNOWN_ERROR, format!("netlink: {error}")),
     };
     let result = match action {
-        "start" => start(&mut kernel, &config),
-        "stop" => stop(&mut kernel, &config),
-        "monitor" | "status" => monitor(&mut kernel, &config, parameters.number("CRM_meta_interval", 0)),
-        "validate-all" => placed(&mut kernel, &config).map(|_| Outcome::of(OcfExit::OK)),
+        Task::Start => start(&mut kernel, &config),
+        Task::Stop => stop(&mut kernel, &config),
+        Task::Monitor | Task::Status => {
+            monitor(&mut kernel, &config, parameters.number("CRM_meta_interval", 0))
+        }
+        Task::ValidateAll => placed(&mut kernel, &config).map(|_| Outcome::of(OcfExit::OK)),
         // Only as a program: the rest of the announcements, after the agent has answered.
-        "announce" => return announce::rest(&mut kernel, &config),
+        Task::Other(name) if &**name == "announce" => return announce::rest(&mut kernel, &config),
         other => return Outcome::because(OcfExit::UNIMPLEMENTED, format!("no action '{other}'")),
     };
     result.unwrap_or_else(|outcome| outcome)
@@ -192,7 +194,7 @@ fn stop(kernel: &mut Rtnl, config: &Config) -> Result<Outcome, Outcome> {
 fn placed(kernel: &mut Rtnl, config: &Config) -> Result<(Place, Option<String>), Outcome> {
     let place = place::find(kernel, config).map_err(|unplaced| unplaced.outcome(true))?;
     let label = config.label_on(&place.link.name);
-    let label = label.map_err(|why| Outcome::because(OcfExit::NOT_CONFIGURED, why))?;
+    let label = label.map_err(|why| Outcome::because(OcfExit::NOT_CONFIGURED, why.to_string()))?;
     Ok((place, label))
 }
 
@@ -254,10 +256,10 @@ mod tests {
 
     #[test]
     fn wrong_parameters_are_refused_and_stop_is_not() {
-        assert_eq!(run("start", &with(&[("ip", "172.31.0.300")])).exit, OcfExit::NOT_CONFIGURED);
-        assert_eq!(run("monitor", &with(&[("ip", "")])).exit, OcfExit::NOT_CONFIGURED);
-        assert_eq!(run("stop", &with(&[("ip", "x")])).exit, OcfExit::OK);
-        assert_eq!(run("monitor", &with(&[("ip", "192.0.2.77")])).exit, OcfExit::NOT_RUNNING);
+        assert_eq!(run(&Task::Start, &with(&[("ip", "172.31.0.300")])).exit, OcfExit::NOT_CONFIGURED);
+        assert_eq!(run(&Task::Monitor, &with(&[("ip", "")])).exit, OcfExit::NOT_CONFIGURED);
+        assert_eq!(run(&Task::Stop, &with(&[("ip", "x")])).exit, OcfExit::OK);
+        assert_eq!(run(&Task::Monitor, &with(&[("ip", "192.0.2.77")])).exit, OcfExit::NOT_RUNNING);
     }
 
     #[test]
@@ -278,18 +280,21 @@ mod tests {
             [("cidr_netmask", "99"), ("lvs_support", "true"), ("arp_count", "many"), ("ip", "999.1.1.1")]
         {
             let parameters = if odd.0 == "ip" { with(&[odd]) } else { with(&[("ip", "192.0.2.77"), odd]) };
-            assert!(AGENT.handles("stop", &parameters) && !AGENT.handles("start", &parameters), "{odd:?}");
-            assert_eq!(run("stop", &parameters).exit, OcfExit::OK);
+            assert!(
+                AGENT.handles(&Task::Stop, &parameters) && !AGENT.handles(&Task::Start, &parameters),
+                "{odd:?}"
+            );
+            assert_eq!(run(&Task::Stop, &parameters).exit, OcfExit::OK);
         }
-        assert!(!AGENT.handles("stop", &with(&[("ip", "127.0.0.1"), ("lvs_support", "true")])));
-        assert!(!AGENT.handles("stop", &with(&[("ip", "192.0.2.77"), ("network_namespace", "blue")])));
+        assert!(!AGENT.handles(&Task::Stop, &with(&[("ip", "127.0.0.1"), ("lvs_support", "true")])));
+        assert!(!AGENT.handles(&Task::Stop, &with(&[("ip", "192.0.2.77"), ("network_namespace", "blue")])));
     }
 
     #[test]
     fn only_duplicate_address_detection_takes_time() {
         let six = ("ip", "fd00::1");
-        assert!(!is_instant("start", &with(&[six])) && is_instant("stop", &with(&[six])));
-        assert!(is_instant("start", &with(&[six, ("nodad", "true")])));
-        assert!(is_instant("start", &with(&[("ip", "10.0.0.1")])));
+        assert!(!is_instant(&Task::Start, &with(&[six])) && is_instant(&Task::Stop, &with(&[six])));
+        assert!(is_instant(&Task::Start, &with(&[six, ("nodad", "true")])));
+        assert!(is_instant(&Task::Start, &with(&[("ip", "10.0.0.1")])));
     }
 }

@@ -4,7 +4,7 @@ use std::future::poll_fn;
 use std::pin::Pin;
 use std::time::Duration;
 
-use base::OcfExit;
+use base::{OcfExit, Task};
 use futures_core::Stream;
 use zbus::{Connection, Message, MessageStream, OwnedObjectPath, OwnedVariant};
 
@@ -33,7 +33,7 @@ const MISSING: [&str; 3] = [
 ];
 
 /// `None` if there is no bus.
-pub(super) fn run(action: &str, unit: &Unit) -> Option<Outcome> {
+pub(super) fn run(action: &Task, unit: &Unit) -> Option<Outcome> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().ok()?;
     runtime.block_on(async {
         let connection = Connection::system().await.ok()?;
@@ -41,19 +41,19 @@ pub(super) fn run(action: &str, unit: &Unit) -> Option<Outcome> {
     })
 }
 
-async fn on_bus(connection: &Connection, action: &str, unit: &Unit) -> Outcome {
+async fn on_bus(connection: &Connection, action: &Task, unit: &Unit) -> Outcome {
     let ended = match action {
-        "monitor" | "status" => monitor(connection, unit).await,
-        "start" => start(connection, unit).await,
-        "stop" => stop(connection, unit).await,
-        "meta-data" => property(connection, unit, "Description").await.map(|text| unit.describe(&text)),
+        Task::Monitor | Task::Status => monitor(connection, unit).await,
+        Task::Start => start(connection, unit).await,
+        Task::Stop => stop(connection, unit).await,
+        Task::MetaData => property(connection, unit, "Description").await.map(|text| unit.describe(&text)),
         other => return Outcome::because(OcfExit::UNIMPLEMENTED, format!("no action '{other}' for units")),
     };
     ended.unwrap_or_else(|error| {
         let kind = if let zbus::Error::MethodError(name, ..) = &error { name.as_str() } else { "" };
         match (MISSING.contains(&kind), action) {
             // What there is not is stopped.
-            (true, "stop") => Outcome::of(OcfExit::OK),
+            (true, &Task::Stop) => Outcome::of(OcfExit::OK),
             (true, _) => Outcome::because(OcfExit::NOT_INSTALLED, format!("there is no unit {}", unit.name)),
             _ if kind == MASKED => masked(unit),
             _ => Outcome::because(OcfExit::UNKNOWN_ERROR, format!("systemd: {error}")),
@@ -170,11 +170,13 @@ async fn waits_for_our_end(connection: &Connection, job: &OwnedObjectPath) -> zb
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use std::collections::BTreeSet;
     use std::os::unix::net::UnixStream;
+
     use zbus::connection::Builder;
     use zbus::{Guid, Variant};
+
+    use super::*;
 
     /// Stands in for systemd: each unit's name says how it behaves.
     async fn systemd(socket: UnixStream) {
@@ -243,30 +245,30 @@ mod tests {
             let (ours, theirs) = UnixStream::pair().unwrap();
             tokio::spawn(systemd(theirs));
             let connection = Builder::unix_stream(ours).p2p().build().await.unwrap();
-            let exit = async |action: &str, name: &str| {
+            let exit = async |action: &Task, name: &str| {
                 let outcome = on_bus(&connection, action, &Unit::new(name, "/nowhere")).await;
                 (outcome.exit, outcome.reason)
             };
-            assert_eq!(exit("monitor", "good").await.0, OcfExit::NOT_RUNNING);
-            assert_eq!(exit("start", "good").await.0, OcfExit::OK);
-            assert_eq!(exit("monitor", "good").await.0, OcfExit::OK);
+            assert_eq!(exit(&Task::Monitor, "good").await.0, OcfExit::NOT_RUNNING);
+            assert_eq!(exit(&Task::Start, "good").await.0, OcfExit::OK);
+            assert_eq!(exit(&Task::Monitor, "good").await.0, OcfExit::OK);
             // A job that fails, and a service that ends as soon as its job is done.
             for name in ["bad", "dead"] {
-                let (status, reason) = exit("start", name).await;
+                let (status, reason) = exit(&Task::Start, name).await;
                 assert!(status == OcfExit::UNKNOWN_ERROR && reason.contains("'failed'"), "{reason}");
             }
-            assert_eq!(exit("start", "none").await.0, OcfExit::NOT_INSTALLED);
-            assert_eq!(exit("stop", "none").await.0, OcfExit::OK);
-            let (status, reason) = exit("start", "veiled").await;
+            assert_eq!(exit(&Task::Start, "none").await.0, OcfExit::NOT_INSTALLED);
+            assert_eq!(exit(&Task::Stop, "none").await.0, OcfExit::OK);
+            let (status, reason) = exit(&Task::Start, "veiled").await;
             assert!(
                 status == OcfExit::UNKNOWN_ERROR && reason.contains("systemctl unmask veiled.service"),
                 "{reason}"
             );
-            assert_eq!(exit("start", "slow").await.0, OcfExit::OK, "it is activating at first");
-            let (status, reason) = exit("start", "put-off").await;
+            assert_eq!(exit(&Task::Start, "slow").await.0, OcfExit::OK, "it is activating at first");
+            let (status, reason) = exit(&Task::Start, "put-off").await;
             assert!(status == OcfExit::UNKNOWN_ERROR && reason.contains("is being stopped"), "{reason}");
-            assert_eq!(exit("stop", "good").await.0, OcfExit::OK);
-            assert_eq!(exit("monitor", "good").await.0, OcfExit::NOT_RUNNING);
+            assert_eq!(exit(&Task::Stop, "good").await.0, OcfExit::OK);
+            assert_eq!(exit(&Task::Monitor, "good").await.0, OcfExit::NOT_RUNNING);
         });
     }
 }

@@ -2,7 +2,7 @@
 
 use std::process::{Command, Output, Stdio};
 
-use base::OcfExit;
+use base::{OcfExit, Task};
 
 use super::{POLL, State, Unit, after_start};
 use crate::Outcome;
@@ -10,24 +10,24 @@ use crate::Outcome;
 /// Exit status of `systemctl` for a unit that there is not.
 const NO_SUCH_UNIT: i32 = 5;
 
-pub(super) fn run(action: &str, unit: &Unit) -> Outcome {
+pub(super) fn run(action: &Task, unit: &Unit) -> Outcome {
     match action {
-        "monitor" | "status" => monitor(unit),
-        "start" => {
+        Task::Monitor | Task::Status => monitor(unit),
+        Task::Start => {
             if unit.take() {
                 reload();
             }
             let ended = told(ask("start", unit), OcfExit::NOT_INSTALLED);
             if ended.exit == OcfExit::OK { after_start(unit, monitor(unit)) } else { ended }
         }
-        "stop" => {
+        Task::Stop => {
             if unit.give_back() {
                 reload();
             }
             // What there is not is stopped.
             told(ask("stop", unit), OcfExit::OK)
         }
-        "meta-data" => {
+        Task::MetaData => {
             let description =
                 Command::new("systemctl").args(["show", "--value", "-p", "Description", &unit.name]).output();
             let text = description.map(|answer| String::from_utf8_lossy(&answer.stdout).trim().to_string());

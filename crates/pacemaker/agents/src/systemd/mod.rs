@@ -11,7 +11,7 @@ use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use base::OcfExit;
+use base::{OcfExit, Task};
 
 use crate::Outcome;
 
@@ -25,7 +25,7 @@ const SUFFIXES: [&str; 5] = [".service", ".socket", ".mount", ".timer", ".path"]
 /// `systemd-unit ACTION UNIT`
 pub(crate) fn main(arguments: &[OsString]) -> i32 {
     let word = |at: usize| arguments.get(at).and_then(|word| word.to_str()).unwrap_or("");
-    let (action, name) = (word(0), word(1));
+    let (action, name) = (&Task::from(word(0)), word(1));
     if name.is_empty() || name.contains('/') {
         sys::errln!("usage: systemd-unit start|stop|monitor|meta-data UNIT");
         return OcfExit::INVALID_PARAM.0;

@@ -1,6 +1,6 @@
 //! Reading the rules of a CIB.
 
-use base::Score;
+use cib_model::nvset::{NvSet, SetKind, ranked};
 use xml::{Document, Element, NodeId, XPath};
 
 use super::User;
@@ -75,21 +75,12 @@ impl Rule {
 /// Whether the cluster option `enable-acl` is on.
 pub fn are_enabled(cib: &Document) -> bool {
     let Some(options) = cib.root_element().path(&["configuration", "crm_config"]) else { return false };
-    let mut sets: Vec<Element<'_>> = options.children_named("cluster_property_set").collect();
-    // As for every cluster option: the usual set counts first, then the highest score, then the later of equal ones.
-    sets.reverse();
-    sets.sort_by_key(|set| {
-        let score = set.attr("score").and_then(|text| text.parse::<Score>().ok()).unwrap_or_default();
-        (set.attr("id") != Some("cib-bootstrap-options"), std::cmp::Reverse(score))
-    });
-    let answer = |set: &Element<'_>| {
-        let pair = set.children_named("nvpair").find(|pair| pair.attr("name") == Some("enable-acl"))?;
-        let value = pair.attr("value")?;
-        let is_on = ["true", "on", "yes", "y", "1"].iter().any(|word| value.eq_ignore_ascii_case(word));
+    let answer = |set: NvSet<'_>| {
+        let is_on = base::is_true(set.resolved_pairs().find(|pair| pair.is_named("enable-acl"))?.value()?);
         // Every node must judge a change alike, so no clock is asked: a set with a rule can only switch the rules on.
-        (is_on || set.child("rule").is_none()).then_some(is_on)
+        (is_on || set.rule().is_none()).then_some(is_on)
     };
-    sets.iter().find_map(answer).unwrap_or(false)
+    ranked(options, SetKind::ClusterProperties).into_iter().find_map(answer).unwrap_or(false)
 }
 
 /// The rules that hold for a user, by name and by group.

@@ -148,7 +148,7 @@ fn a_result_costs_the_same_among_many_actions() {
             interval_ms: 10_000,
             node: "n1".into(),
             key: None,
-            status: 0,
+            status: base::OpStatus::Done,
             rc: 0,
             is_retold: false,
         };

@@ -5,7 +5,7 @@ fn op(name: &str, interval_ms: u64) -> Operation {
     Operation {
         resource: "r".into(),
         agent: Agent { class: "ocf".into(), provider: Some("heartbeat".into()), kind: "Dummy".into() },
-        name: name.into(),
+        task: name.into(),
         interval_ms,
         timeout_ms: 1_000,
         start_delay_ms: 0,
@@ -24,16 +24,16 @@ fn drain(executor: &mut Executor) -> Vec<String> {
     let mut seen = Vec::new();
     while let Some(output) = executor.poll_output() {
         seen.push(match output {
-            Output::Run { operation, .. } => format!("run {}", operation.name),
+            Output::Run { operation, .. } => format!("run {}", operation.task),
             Output::Kill { why: Kill::TooLong, .. } => "kill".into(),
             Output::Kill { why: Kill::Cancelled, .. } => "end".into(),
             Output::Cancelled(report) => format!("retired with {}", report.finish.unwrap().rc),
             Output::Report(report) if report.cancelled => format!("cancelled {}", report.call_id),
             Output::Report(report) => match report.finish {
                 Some(finish) => {
-                    format!("report {} {} {}", report.operation.name, finish.rc, report.timed_out)
+                    format!("report {} {} {}", report.operation.task, finish.rc, report.timed_out)
                 }
-                None => format!("pending {}", report.operation.name),
+                None => format!("pending {}", report.operation.task),
             },
         });
     }
@@ -143,7 +143,7 @@ fn a_cancelled_recurrence_is_silent() {
     executor.finished(1, 0, 1, done(0));
     executor.handle_timeout(101, 0);
     drain(&mut executor);
-    assert!(executor.cancel(0, "r", "monitor", 100).is_some());
+    assert!(executor.cancel(0, "r", &Task::Monitor, 100).is_some());
     executor.finished(102, 0, 1, done(7));
     assert_eq!(drain(&mut executor), ["retired with 0", "end"]);
     assert_eq!(executor.poll_timeout(), None);
@@ -315,7 +315,7 @@ proptest::proptest! {
                     None
                 }
                 6 => {
-                    executor.cancel(0, "r", "monitor", 100);
+                    executor.cancel(0, "r", &Task::Monitor, 100);
                     None
                 }
                 7 if !running.is_empty() => {

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use cib_model::nvset::{NvPair, SetKind, own_pairs};
 use fencer::{Configuration, Parameters, Registration, Settings, WATCHDOG};
 use xml::{Document, Element};
 
@@ -137,9 +138,9 @@ fn relevant(cib: &Document) -> Document {
 fn attributes(cib: &Document) -> BTreeMap<String, Vec<(String, String)>> {
     let nodes = cib.root_element().path(&["configuration", "nodes"]);
     let of = |node: Element<'_>| {
-        let pairs = node.children_named("instance_attributes").flat_map(|set| set.children_named("nvpair"));
-        let pairs =
-            pairs.filter_map(|pair| Some((pair.attr("name")?.to_string(), pair.attr("value")?.to_string())));
+        let pairs = own_pairs(node, SetKind::Instance)
+            .filter_map(NvPair::entry)
+            .map(|(name, value)| (name.to_string(), value.to_string()));
         Some((node.attr("uname")?.to_string(), pairs.collect()))
     };
     nodes.into_iter().flat_map(Element::children).filter_map(of).collect()

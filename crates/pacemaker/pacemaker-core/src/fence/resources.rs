@@ -1,5 +1,6 @@
 //! Fence devices as resources: a started one is monitored by the fencer of its node.
 
+use base::Task;
 use executor::{Finish, FinishStatus, Operation, is_meta};
 use fencer::{Outcome, Status, options};
 use xml::Document;
@@ -25,8 +26,8 @@ impl Manager {
         let id = operation.resource.as_str();
         let timeout_s = i64::try_from(operation.timeout_ms.div_ceil(1000)).unwrap_or(i64::MAX);
         let done = |rc| Finish::new(FinishStatus::Done, rc, "");
-        match operation.name.as_str() {
-            "start" => {
+        match &operation.task {
+            Task::Start => {
                 let device = registration(operation);
                 let call = self.fences.ask(
                     self.now.of_fencer(),
@@ -39,7 +40,7 @@ impl Manager {
                 let then_monitors = Some((id.to_string(), timeout_s));
                 self.fences.operations.insert(call, Running { call_id, then_monitors });
             }
-            "stop" => {
+            Task::Stop => {
                 let mut device = Document::new("st_device_id");
                 let root = device.root();
                 device.set_attr(root, "id", id);
@@ -53,13 +54,13 @@ impl Manager {
                 );
                 self.end_operation(call_id, done(0));
             }
-            "monitor" | "status" if operation.interval_ms == 0 => {
+            Task::Monitor | Task::Status if operation.interval_ms == 0 => {
                 let rc = if self.fences.service.core.is_started(id) { 0 } else { RUNNING_NOT };
                 // A node that lacks the agent fences nobody with it: status tools read that here.
                 let reason = self.fences.service.core.lacks_agent(id).unwrap_or_default().to_string();
                 self.end_operation(call_id, Finish::new(FinishStatus::Done, rc, reason));
             }
-            "monitor" | "status" => self.monitor_device(call_id, id, timeout_s),
+            Task::Monitor | Task::Status => self.monitor_device(call_id, id, timeout_s),
             other => {
                 let reason = format!("fence devices have no operation '{other}'");
                 self.end_operation(call_id, Finish::new(FinishStatus::Done, IMPLEMENTED_NOT, reason));

@@ -5,10 +5,11 @@ use std::collections::BTreeMap;
 use cib::{Epochs, Kept, Standing, State};
 use cib_model::iso8601::Zone;
 use controller::Age;
+use executor::OwnAgents;
 use serde::{Deserialize, Serialize};
 use xml::Document;
 
-use crate::core::{Config, Identity, Now, OwnAgents};
+use crate::core::{Config, Identity, Now};
 use crate::input::Input;
 use crate::started::Start;
 

@@ -3,10 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use cib_model::iso8601::Zone;
+use executor::OwnAgents;
 use scheduler::digest::HIDDEN_DIGEST;
 use xml::Document;
 
-use crate::core::{Identity, Manager, Now, OwnAgents};
+use crate::core::{Identity, Manager, Now};
 use crate::input::Input;
 use crate::output::Output;
 use crate::recording::format::{Beginning, FORMAT, Head, Line, Time};

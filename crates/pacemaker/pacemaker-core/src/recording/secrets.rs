@@ -6,6 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use base::is_password_name;
+use cib_model::nvset::NvPair;
 use xml::{Document, NodeId};
 
 use crate::input::Input;
@@ -98,7 +99,7 @@ impl Secrets {
             .collect();
         for [name, value] in PAIRS {
             // Whoever changes a pair may leave its name out.
-            let id = || document.attr(node, "id").filter(|_| document.name(node) == "nvpair");
+            let id = || document.attr(node, "id").filter(|_| document.name(node) == NvPair::ELEMENT);
             if document.attr(node, name).or_else(id).is_some_and(|name| self.is_parameter(name)) {
                 secret.push(value.to_string());
             }

@@ -173,7 +173,7 @@ pub(crate) fn of_input(input: &Input) -> Option<String> {
 }
 
 fn of_operation(call_id: i32, operation: &Operation, secrets: &mut Secrets) -> String {
-    let Operation { resource, name, interval_ms, agent, .. } = operation;
+    let Operation { resource, task: name, interval_ms, agent, .. } = operation;
     let mut parameters = operation.parameters.clone();
     secrets.hide_parameters(&mut parameters);
     let provider = agent.provider.as_ref().map_or(String::new(), |provider| format!("{provider}:"));

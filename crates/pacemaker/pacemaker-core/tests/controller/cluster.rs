@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
+use base::Task;
 use cib_model::iso8601::Zone;
 use controller::Age;
 use executor::{Finish, FinishStatus, Operation};
@@ -25,7 +26,7 @@ impl Call {
     /// `start`, `probe`, `pre-stop` and so on.
     pub fn label(&self) -> String {
         let meta = |name| self.parameter(name).unwrap_or_default();
-        match (self.operation.name.as_str(), self.operation.interval_ms) {
+        match (self.operation.task.as_str(), self.operation.interval_ms) {
             ("monitor", 0) => "probe".into(),
             ("notify", _) => {
                 format!("{}-{}", meta("CRM_meta_notify_type"), meta("CRM_meta_notify_operation"))
@@ -289,17 +290,17 @@ impl Cluster {
         let (failure, duration_ms) = (self.script)(&call);
         let place = (call.node, call.operation.resource.clone());
         let rc = failure.unwrap_or_else(|| {
-            match call.operation.name.as_str() {
-                "monitor" => return self.states.get(&place).copied().unwrap_or(7),
-                "start" | "demote" => self.states.insert(place, 0),
-                "promote" => self.states.insert(place, 8),
-                "stop" => self.states.remove(&place),
+            match call.operation.task {
+                Task::Monitor => return self.states.get(&place).copied().unwrap_or(7),
+                Task::Start | Task::Demote => self.states.insert(place, 0),
+                Task::Promote => self.states.insert(place, 8),
+                Task::Stop => self.states.remove(&place),
                 _ => None,
             };
             0
         });
         self.ends.insert((self.now_ms + duration_ms, call.node, call_id), rc);
-        if call.operation.name != pacemaker_core::META_DATA {
+        if call.operation.task != Task::MetaData {
             self.calls.push(call);
         }
     }

@@ -5,10 +5,9 @@ use std::io::ErrorKind;
 use std::path::Path;
 
 use fencer::{End, Ended, Run};
+use runner::secrets;
 use sys::child::{Child, ChildExit, Spawn};
 use sys::poll::{Interest, Poller};
-
-use crate::secrets;
 
 /// Where fence agents live.
 const DIRECTORY: &str = "/usr/sbin";
@@ -78,7 +77,7 @@ impl Agents {
         let mut input = order.input.clone();
         if let Some(device) = &order.device {
             secrets::resolve_for(device, &mut input, Path::new(secrets::DIRECTORY))
-                .map_err(End::NoSecrets)?;
+                .map_err(|error| End::NoSecrets(error.to_string()))?;
         }
         let lines: String = input.iter().map(|(name, value)| format!("{name}={value}\n")).collect();
         let mut spawn = Spawn::new(Path::new(DIRECTORY).join(&order.agent)).without_env("NOTIFY_SOCKET");

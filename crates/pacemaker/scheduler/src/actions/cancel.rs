@@ -1,5 +1,6 @@
 //! Cancellation of recurring operations.
 
+use base::Task;
 use cib_model::text::{Str, op_key};
 
 use crate::cluster::Cluster;
@@ -9,15 +10,15 @@ impl Cluster {
     pub(crate) fn cancel_action(
         &mut self,
         rsc: RscIx,
-        task: &str,
+        task: &Task,
         interval: u32,
         node: Option<NodeIx>,
     ) -> ActIx {
         let key = op_key(&self.rscs[rsc].id, task, interval);
-        let cancel = self.custom_action(Some(rsc), key, Str::lit("cancel"), node, false);
+        let cancel = self.custom_action(Some(rsc), key, Task::Cancel, node, false);
         let action = self.actions[cancel].op_mut();
-        action.task = Str::lit("cancel");
-        action.cancel_task = Some(task.into());
+        action.task = Task::Cancel;
+        action.cancel_task = Some(task.clone());
         action.meta.set(Str::lit("operation"), task);
         action.meta.set(Str::lit("interval"), interval.to_string());
         cancel
@@ -27,7 +28,7 @@ impl Cluster {
         &mut self,
         rsc: RscIx,
         call_id: Option<&str>,
-        task: &str,
+        task: &Task,
         interval: u32,
         node: NodeIx,
     ) {
@@ -35,14 +36,18 @@ impl Cluster {
         if let Some(call_id) = call_id {
             self.actions[cancel].op_mut().meta.set(Str::lit("call-id"), call_id);
         }
-        let stop = op_key(&self.rscs[rsc].id, "stop", 0);
-        self.new_ordering((Some(rsc), Some(stop), None), (Some(rsc), None, Some(cancel)), ar::ORDERED);
+        let stop = op_key(&self.rscs[rsc].id, &Task::Stop, 0);
+        self.new_ordering(
+            (Some(rsc), Some(stop), None),
+            (Some(rsc), None, Some(cancel)),
+            OrderFlags::ORDERED,
+        );
     }
 
-    pub(crate) fn reschedule_recurring(&mut self, rsc: RscIx, task: &str, interval: u32, node: NodeIx) {
+    pub(crate) fn reschedule_recurring(&mut self, rsc: RscIx, task: &Task, interval: u32, node: NodeIx) {
         self.trigger_unfencing(Some(rsc), Some(node), "Device parameters changed (reschedule)", None);
         let key = op_key(&self.rscs[rsc].id, task, interval);
-        let op = self.custom_action(Some(rsc), key, task.into(), Some(node), true);
-        self.actions[op].flags |= af::RESCHEDULE;
+        let op = self.custom_action(Some(rsc), key, task.clone(), Some(node), true);
+        self.actions[op].flags |= ActionFlags::RESCHEDULE;
     }
 }

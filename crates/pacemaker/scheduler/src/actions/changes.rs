@@ -1,5 +1,6 @@
 //! Changed definitions: what has to be restarted, reloaded, rescheduled or cleaned up.
 
+use base::Task;
 use cib_model::fast_hash::FastMap;
 use cib_model::text::{Str, op_key, parse_uint};
 use xml::NodeId;
@@ -67,7 +68,7 @@ impl Cluster {
 
     fn check_history(&mut self, entry: NodeId, rsc: RscIx, node: NodeIx, same_agent: bool) {
         let doc = self.doc.clone();
-        if self.rscs[rsc].is(rf::REMOVED) {
+        if self.rscs[rsc].is(ResourceFlags::REMOVED) {
             if !self.is_anonymous_clone(self.top_of(rsc, false)) {
                 self.schedule_cleanup(rsc, node);
             }
@@ -85,16 +86,18 @@ impl Cluster {
         if start < stop {
             return;
         }
-        let maintenance = self.rscs[rsc].is(rf::MAINTENANCE) || self.nodes[node].maintenance;
+        let maintenance = self.rscs[rsc].is(ResourceFlags::MAINTENANCE) || self.nodes[node].maintenance;
         for (at, op) in ops.into_iter().enumerate() {
             if (at as i64) < start {
                 continue;
             }
-            let task = doc.attr(op, "operation").unwrap_or("");
+            let task = &Task::from(doc.attr(op, "operation").unwrap_or(""));
             let interval = parse_uint(doc.attr(op, "interval"));
             if interval > 0 && maintenance {
                 self.schedule_cancel(rsc, doc.attr(op, "call-id"), task, interval, node);
-            } else if interval > 0 || matches!(task, "monitor" | "start" | "promote" | "migrate_from") {
+            } else if interval > 0
+                || matches!(task, Task::Monitor | Task::Start | Task::Promote | Task::MigrateFrom)
+            {
                 if self.needs_remote_name(rsc) {
                     self.param_checks.push(crate::cluster::ParamCheck { op, rsc, node, last_failure: false });
                 } else if self.check_action_config(rsc, node, op)
@@ -133,26 +136,26 @@ impl Cluster {
         }
         if changed && active {
             self.stop_action(rsc, Some(node), false);
-            self.rscs[rsc].flags |= rf::START_PENDING;
+            self.rscs[rsc].flags |= ResourceFlags::START_PENDING;
         }
         changed
     }
 
     fn schedule_cleanup(&mut self, rsc: RscIx, node: NodeIx) {
         let n = &self.nodes[node];
-        if self.rscs[rsc].is(rf::FAILED) || n.unclean || !n.online {
+        if self.rscs[rsc].is(ResourceFlags::FAILED) || n.unclean || !n.online {
             return;
         }
         let id = self.rscs[rsc].id.clone();
-        self.custom_action(Some(rsc), op_key(&id, "delete", 0), Str::lit("delete"), Some(node), false);
-        self.order_rsc_actions(rsc, "stop", rsc, "delete", ar::ORDERED);
-        self.order_rsc_actions(rsc, "delete", rsc, "start", ar::ORDERED);
+        self.custom_action(Some(rsc), op_key(&id, &Task::Delete, 0), Task::Delete, Some(node), false);
+        self.order_rsc_actions(rsc, &Task::Stop, rsc, &Task::Delete, OrderFlags::ORDERED);
+        self.order_rsc_actions(rsc, &Task::Delete, rsc, &Task::Start, OrderFlags::ORDERED);
     }
 
     /// Compares a recorded operation with the configuration and schedules what a change needs.
     fn check_action_config(&mut self, rsc: RscIx, node: NodeIx, op: NodeId) -> bool {
         let doc = self.doc.clone();
-        let task = doc.attr(op, "operation").unwrap_or("");
+        let task = &Task::from(doc.attr(op, "operation").unwrap_or(""));
         let interval = parse_uint(doc.attr(op, "interval"));
         if interval > 0 && self.op_config(rsc, task, interval, false).is_none() {
             if self.config.cancel_removed_actions {
@@ -162,7 +165,7 @@ impl Cluster {
         }
         let digest = self.full_digest(rsc, op, node);
         let task = match task {
-            "monitor" | "migrate_from" | "promote" if interval == 0 => "start",
+            Task::Monitor | Task::MigrateFrom | Task::Promote if interval == 0 => &Task::Start,
             task => task,
         };
         if self.only_secret_changed(op, &digest) {
@@ -201,9 +204,9 @@ impl Cluster {
             && recorded == digest.secure.as_deref()
     }
 
-    fn force_restart(&mut self, rsc: RscIx, task: &str, interval: u32, node: NodeIx) {
+    fn force_restart(&mut self, rsc: RscIx, task: &Task, interval: u32, node: NodeIx) {
         let key = op_key(&self.rscs[rsc].id, task, interval);
-        let required = self.custom_action(Some(rsc), key, task.into(), None, false);
+        let required = self.custom_action(Some(rsc), key, task.clone(), None, false);
         self.set_reason(required, "resource definition change", true);
         self.trigger_unfencing(Some(rsc), Some(node), "Device parameters changed", None);
     }
@@ -216,23 +219,23 @@ impl Cluster {
             return;
         }
         let r = &self.rscs[rsc];
-        if node.is_none() || !r.is(rf::MANAGED) || r.is(rf::FAILED) {
+        if node.is_none() || !r.is(ResourceFlags::MANAGED) || r.is(ResourceFlags::FAILED) {
             return;
         }
-        if r.is(rf::START_PENDING) {
+        if r.is(ResourceFlags::START_PENDING) {
             self.stop_action(rsc, node, false);
             return;
         }
         let id = r.id.clone();
-        self.rscs[rsc].flags |= rf::RELOAD;
-        let key = op_key(&id, "reload-agent", 0);
-        let reload = self.custom_action(Some(rsc), key, Str::lit("reload-agent"), node, false);
+        self.rscs[rsc].flags |= ResourceFlags::RELOAD;
+        let key = op_key(&id, &Task::ReloadAgent, 0);
+        let reload = self.custom_action(Some(rsc), key, Task::ReloadAgent, node, false);
         self.set_reason(reload, "resource definition change", false);
-        for then in ["stop", "demote"] {
+        for then in [Task::Stop, Task::Demote] {
             self.new_ordering(
                 (None, None, Some(reload)),
                 (Some(rsc), Some(op_key(&id, then, 0)), None),
-                ar::ORDERED | ar::THEN_CANCELS_FIRST,
+                OrderFlags::ORDERED | OrderFlags::THEN_CANCELS_FIRST,
             );
         }
     }

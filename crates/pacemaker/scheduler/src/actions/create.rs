@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use base::Task;
 use cib_model::nvset::SetKind;
 use cib_model::rules::{RuleInput, unpack_table};
 use cib_model::text::{Str, Table, op_key, parse_op_key};
@@ -23,7 +24,7 @@ impl Cluster {
         &mut self,
         rsc: Option<RscIx>,
         key: Str,
-        task: Str,
+        task: Task,
         node: Option<NodeIx>,
         optional: bool,
     ) -> ActIx {
@@ -42,7 +43,9 @@ impl Cluster {
     /// Instance attributes of the operation itself; rules may make them depend on the node.
     fn evaluate_attributes(&mut self, action: ActIx) {
         let a = &self.actions[action];
-        let (Some(node), Some(config), false) = (a.node, a.config, a.is(af::ATTRS_EVALUATED)) else { return };
+        let (Some(node), Some(config), false) = (a.node, a.config, a.is(ActionFlags::ATTRS_EVALUATED)) else {
+            return;
+        };
         let doc = self.doc.clone();
         let (mut extra, mut next) = (Table::default(), None);
         if doc.first_child(config).is_some() {
@@ -54,7 +57,7 @@ impl Cluster {
         if !extra.is_empty() || !a.extra.is_empty() {
             a.op_mut().extra = extra;
         }
-        a.flags |= af::ATTRS_EVALUATED;
+        a.flags |= ActionFlags::ATTRS_EVALUATED;
     }
 
     fn existing_action(&mut self, rsc: Option<RscIx>, key: &str, node: Option<NodeIx>) -> Option<ActIx> {
@@ -129,7 +132,7 @@ impl Cluster {
         &mut self,
         rsc: RscIx,
         node: Option<NodeIx>,
-        task: &str,
+        task: &Task,
         exact: bool,
     ) -> Vec<ActIx> {
         let key = op_key(&self.rscs[rsc].id, task, 0);
@@ -137,12 +140,12 @@ impl Cluster {
     }
 
     /// The newest action of a resource with this task.
-    pub(crate) fn first_action(&self, rsc: RscIx, task: &str, node: Option<NodeIx>) -> Option<ActIx> {
+    pub(crate) fn first_action(&self, rsc: RscIx, task: &Task, node: Option<NodeIx>) -> Option<ActIx> {
         let r = &self.rscs[rsc];
-        let list = if task == "monitor" { &r.actions } else { &r.action_index.others };
+        let list = if *task == Task::Monitor { &r.actions } else { &r.action_index.others };
         list.iter().rev().copied().find(|ix| {
             let a = &self.actions[*ix];
-            &*a.task == task && (node.is_none() || a.node == node)
+            &a.task == task && (node.is_none() || a.node == node)
         })
     }
 
@@ -158,22 +161,22 @@ impl Cluster {
         &mut self,
         rsc: Option<RscIx>,
         key: Str,
-        task: Str,
+        task: Task,
         node: Option<NodeIx>,
         optional: bool,
     ) -> ActIx {
-        let mut flags = af::RUNNABLE;
-        if task == "lrm_delete" {
-            flags |= af::ON_DC;
+        let mut flags = ActionFlags::RUNNABLE;
+        if task == Task::LrmDelete {
+            flags |= ActionFlags::ON_DC;
         }
         if optional {
-            flags |= af::OPTIONAL;
+            flags |= ActionFlags::OPTIONAL;
         }
         let op = match rsc {
             Some(rsc) => self.operation(rsc, &key, &task, node),
-            None => Arc::new(Operation { task, key: key.clone(), ..Operation::default() }),
+            None => Arc::new(Operation::new(task, key.clone())),
         };
-        let (probe, stop) = (op.probe, op.task == "stop");
+        let (probe, stop) = (op.probe, op.task == Task::Stop);
         let ix = self.actions.push(Action::new(rsc, node, op, flags));
         match rsc {
             Some(rsc) => {
@@ -194,7 +197,7 @@ impl Cluster {
     }
 
     /// The operation of this name, new if no action has had it yet.
-    fn operation(&mut self, rsc: RscIx, key: &Str, task: &Str, node: Option<NodeIx>) -> Arc<Operation> {
+    fn operation(&mut self, rsc: RscIx, key: &Str, task: &Task, node: Option<NodeIx>) -> Arc<Operation> {
         let known = &self.rscs[rsc].action_index.operations;
         if let Some(op) = known.iter().find(|op| op.key == *key && op.task == *task) {
             return op.clone();
@@ -202,33 +205,31 @@ impl Cluster {
         let interval = parse_op_key(key).map_or(0, |(_, _, interval)| interval);
         let mut config = self.op_config(rsc, task, interval, true).map(|op| op.xml);
         if config.is_none() && key.contains("_notify_") {
-            config = self.op_config(rsc, "notify", 0, true).map(|op| op.xml);
+            config = self.op_config(rsc, &Task::Notify, 0, true).map(|op| op.xml);
         }
         let meta = (*self.action_meta(rsc, node, task, interval, config)).clone();
         let r = &self.rscs[rsc];
         let op = Arc::new(Operation {
-            task: task.clone(),
-            key: key.clone(),
             config,
             needs: self.action_needs(rsc, task),
             meta,
-            probe: *task == "monitor" && is_probe_key(&r.id, key),
-            ..Operation::default()
+            probe: *task == Task::Monitor && is_probe_key(&r.id, key),
+            ..Operation::new(task.clone(), key.clone())
         });
         // The parameters of a fence device, and with them its time-outs, may depend on the node.
-        if !r.is(rf::FENCE_DEVICE) || r.params_static {
+        if !r.is(ResourceFlags::FENCE_DEVICE) || r.params_static {
             self.rscs[rsc].action_index.operations.push(op.clone());
         }
         op
     }
 
-    fn action_needs(&self, rsc: RscIx, task: &str) -> Needs {
+    fn action_needs(&self, rsc: RscIx, task: &Task) -> Needs {
         let r = &self.rscs[rsc];
-        if task != "start" && task != "promote" {
+        if *task != Task::Start && *task != Task::Promote {
             Needs::Nothing
-        } else if r.is(rf::NEEDS_FENCING) {
+        } else if r.is(ResourceFlags::NEEDS_FENCING) {
             Needs::Fencing
-        } else if r.is(rf::NEEDS_QUORUM) {
+        } else if r.is(ResourceFlags::NEEDS_QUORUM) {
             Needs::Quorum
         } else {
             Needs::Nothing
@@ -237,11 +238,11 @@ impl Cluster {
 
     fn update_optional(&mut self, action: ActIx, optional: bool) {
         let a = &self.actions[action];
-        let unmanaged = a.rsc.is_some_and(|r| !self.rscs[r].is(rf::MANAGED));
-        if a.node.is_some() && !a.is(af::PSEUDO) && unmanaged && !a.meta.contains("interval") {
-            self.actions[action].flags |= af::OPTIONAL;
+        let unmanaged = a.rsc.is_some_and(|r| !self.rscs[r].is(ResourceFlags::MANAGED));
+        if a.node.is_some() && !a.is(ActionFlags::PSEUDO) && unmanaged && !a.meta.contains("interval") {
+            self.actions[action].flags |= ActionFlags::OPTIONAL;
         } else if !optional {
-            self.actions[action].flags &= !af::OPTIONAL;
+            self.actions[action].flags.remove(ActionFlags::OPTIONAL);
         }
     }
 
@@ -265,44 +266,44 @@ impl Cluster {
 
     fn update_runnable(&mut self, action: ActIx, rsc: RscIx) {
         let a = &self.actions[action];
-        if a.is(af::PSEUDO) {
+        if a.is(ActionFlags::PSEUDO) {
             return;
         }
         let Some(node) = a.node else {
-            self.actions[action].flags &= !af::RUNNABLE;
+            self.actions[action].flags.remove(ActionFlags::RUNNABLE);
             return;
         };
-        let on_dc = a.is(af::ON_DC);
+        let on_dc = a.is(ActionFlags::ON_DC);
         let n = &self.nodes[node];
-        if !on_dc && !n.online && (!self.is_guest(node) || n.is(nf::REMOTE_RESET)) {
-            let fence = self.rscs[rsc].is(rf::MANAGED) && a.task == "stop" && !n.unclean;
-            self.actions[action].flags &= !af::RUNNABLE;
+        if !on_dc && !n.online && (!self.is_guest(node) || n.is(NodeFlags::REMOTE_RESET)) {
+            let fence = self.rscs[rsc].is(ResourceFlags::MANAGED) && a.task == Task::Stop && !n.unclean;
+            self.actions[action].flags.remove(ActionFlags::RUNNABLE);
             if fence {
                 self.fence_node(node, "stop is unrunnable", false);
             }
         } else if !on_dc && n.pending {
-            self.actions[action].flags &= !af::RUNNABLE;
+            self.actions[action].flags.remove(ActionFlags::RUNNABLE);
         } else if a.needs == Needs::Nothing {
             self.actions[action].set_reason(None);
             if self.is_guest(node) && !self.can_fence(Some(node)) {
-                self.actions[action].flags &= !af::RUNNABLE;
+                self.actions[action].flags.remove(ActionFlags::RUNNABLE);
             } else {
-                self.actions[action].flags |= af::RUNNABLE;
+                self.actions[action].flags |= ActionFlags::RUNNABLE;
             }
         } else {
             match self.effective_quorum_policy(rsc) {
                 NoQuorum::Stop => {
-                    self.actions[action].flags &= !af::RUNNABLE;
-                    self.actions[action].set_reason(Some(Str::lit("no quorum")));
+                    self.actions[action].flags.remove(ActionFlags::RUNNABLE);
+                    self.actions[action].set_reason(Some(ActionReason::NoQuorum));
                 }
                 NoQuorum::Freeze => {
                     let r = &self.rscs[rsc];
                     if !self.is_active(rsc, true) || r.next_role > r.role {
-                        self.actions[action].flags &= !af::RUNNABLE;
-                        self.actions[action].set_reason(Some(Str::lit("quorum freeze")));
+                        self.actions[action].flags.remove(ActionFlags::RUNNABLE);
+                        self.actions[action].set_reason(Some(ActionReason::QuorumFreeze));
                     }
                 }
-                _ => self.actions[action].flags |= af::RUNNABLE,
+                _ => self.actions[action].flags |= ActionFlags::RUNNABLE,
             }
         }
     }
@@ -312,8 +313,8 @@ impl Cluster {
         if let Some(found) = self.singletons.get(&name) {
             return *found;
         }
-        let action = self.custom_action(None, name.clone(), name, None, true);
-        self.actions[action].flags |= af::PSEUDO | af::RUNNABLE;
+        let action = self.custom_action(None, name.clone(), name.as_str().into(), None, true);
+        self.actions[action].flags |= ActionFlags::PSEUDO | ActionFlags::RUNNABLE;
         action
     }
 
@@ -321,48 +322,42 @@ impl Cluster {
     pub(crate) fn rsc_pseudo_action(
         &mut self,
         rsc: RscIx,
-        task: &'static str,
+        task: Task,
         optional: bool,
         runnable: bool,
     ) -> ActIx {
-        let key = op_key(&self.rscs[rsc].id, task, 0);
-        let action = self.custom_action(Some(rsc), key, Str::lit(task), None, optional);
-        self.actions[action].flags |= af::PSEUDO;
+        let key = op_key(&self.rscs[rsc].id, &task, 0);
+        let action = self.custom_action(Some(rsc), key, task, None, optional);
+        self.actions[action].flags |= ActionFlags::PSEUDO;
         if runnable {
-            self.actions[action].flags |= af::RUNNABLE;
+            self.actions[action].flags |= ActionFlags::RUNNABLE;
         }
         action
     }
 
-    fn simple_action(
-        &mut self,
-        rsc: RscIx,
-        task: &'static str,
-        node: Option<NodeIx>,
-        optional: bool,
-    ) -> ActIx {
-        let key = op_key(&self.rscs[rsc].id, task, 0);
-        self.custom_action(Some(rsc), key, Str::lit(task), node, optional)
+    fn simple_action(&mut self, rsc: RscIx, task: Task, node: Option<NodeIx>, optional: bool) -> ActIx {
+        let key = op_key(&self.rscs[rsc].id, &task, 0);
+        self.custom_action(Some(rsc), key, task, node, optional)
     }
 
     pub(crate) fn start_action(&mut self, rsc: RscIx, node: Option<NodeIx>, optional: bool) -> ActIx {
-        self.simple_action(rsc, "start", node, optional)
+        self.simple_action(rsc, Task::Start, node, optional)
     }
 
     pub(crate) fn stop_action(&mut self, rsc: RscIx, node: Option<NodeIx>, optional: bool) -> ActIx {
-        self.simple_action(rsc, "stop", node, optional)
+        self.simple_action(rsc, Task::Stop, node, optional)
     }
 
     pub(crate) fn promote_action(&mut self, rsc: RscIx, node: Option<NodeIx>, optional: bool) -> ActIx {
-        self.simple_action(rsc, "promote", node, optional)
+        self.simple_action(rsc, Task::Promote, node, optional)
     }
 
     pub(crate) fn demote_action(&mut self, rsc: RscIx, node: Option<NodeIx>, optional: bool) -> ActIx {
-        self.simple_action(rsc, "demote", node, optional)
+        self.simple_action(rsc, Task::Demote, node, optional)
     }
 
     /// Sets why an action is done; a reason that is there stays, unless `overwrite`.
-    pub(crate) fn set_reason(&mut self, action: ActIx, reason: impl Into<Str>, overwrite: bool) {
+    pub(crate) fn set_reason(&mut self, action: ActIx, reason: impl Into<ActionReason>, overwrite: bool) {
         let action = &mut self.actions[action];
         if action.reason().is_none() || overwrite {
             action.set_reason(Some(reason.into()));
@@ -370,12 +365,12 @@ impl Cluster {
     }
 
     /// Orders two actions. Tells whether that was new.
-    pub(crate) fn order_actions(&mut self, first: ActIx, then: ActIx, flags: u32) -> bool {
-        if flags == ar::NONE {
+    pub(crate) fn order_actions(&mut self, first: ActIx, then: ActIx, flags: OrderFlags) -> bool {
+        if flags == OrderFlags::empty() {
             return false;
         }
         let known = self.known_ordering(first, then);
-        if known & flags != 0 {
+        if known.intersects(flags) {
             return false;
         }
         self.actions[first].after.push(Related { action: then, flags });
@@ -387,12 +382,12 @@ impl Cluster {
     }
 
     /// Flags of all orderings so far between two actions.
-    fn known_ordering(&self, first: ActIx, then: ActIx) -> u32 {
+    fn known_ordering(&self, first: ActIx, then: ActIx) -> OrderFlags {
         let after = &self.actions[first].after;
         if after.len() > FEW_ORDERINGS {
-            return self.related.get(&(first, then)).copied().unwrap_or(0);
+            return self.related.get(&(first, then)).copied().unwrap_or(OrderFlags::empty());
         }
-        after.iter().filter(|r| r.action == then).fold(0, |known, r| known | r.flags)
+        after.iter().filter(|r| r.action == then).fold(OrderFlags::empty(), |known, r| known | r.flags)
     }
 
     /// Keeps the orderings of an action that has many where they are found at once.
@@ -400,7 +395,7 @@ impl Cluster {
         let after = &self.actions[first].after;
         let new = if after.len() == FEW_ORDERINGS + 1 { 0 } else { after.len() - 1 };
         for related in after.get(new..).unwrap_or_default() {
-            *self.related.entry((first, related.action)).or_insert(0) |= related.flags;
+            *self.related.entry((first, related.action)).or_insert(OrderFlags::empty()) |= related.flags;
         }
     }
 

@@ -1,5 +1,6 @@
 //! Fencing and unfencing of nodes.
 
+use base::Task;
 use cib_model::text::{Str, ms_to_s};
 
 use crate::cluster::{Cluster, Line};
@@ -9,28 +10,30 @@ use crate::model::*;
 impl Cluster {
     /// Wants a node fenced: a guest by restarting what runs it, another by its fence device.
     pub(crate) fn fence_node(&mut self, node: NodeIx, reason: &str, priority_delay: bool) {
-        if self.nodes[node].is(nf::NEVER_CONNECTED) {
+        if self.nodes[node].is(NodeFlags::NEVER_CONNECTED) {
             return;
         }
         let name = self.nodes[node].name.clone();
         if let Some(launcher) = self.guest_launcher(node) {
-            if !self.rscs[launcher].is(rf::FAILED) && self.rscs[launcher].is(rf::MANAGED) {
+            if !self.rscs[launcher].is(ResourceFlags::FAILED)
+                && self.rscs[launcher].is(ResourceFlags::MANAGED)
+            {
                 let id = self.rscs[launcher].id.clone();
                 self.situation(format!(
                     "Guest node {name} will be fenced (by recovering its guest resource {id}): {reason}"
                 ));
-                self.set_node_flag(node, nf::REMOTE_RESET, true);
-                self.rscs[launcher].flags |= rf::FAILED | rf::STOP_IF_FAILED;
+                self.set_node_flag(node, NodeFlags::REMOTE_RESET, true);
+                self.rscs[launcher].flags |= ResourceFlags::FAILED | ResourceFlags::STOP_IF_FAILED;
             }
             return;
         }
         let connection = self.nodes[node].remote.filter(|_| self.nodes[node].is_remote);
-        if let Some(rsc) = connection.filter(|r| self.rscs[*r].is(rf::REMOVED_LAUNCHED)) {
-            self.rscs[rsc].flags |= rf::FAILED | rf::STOP_IF_FAILED;
+        if let Some(rsc) = connection.filter(|r| self.rscs[*r].is(ResourceFlags::REMOVED_LAUNCHED)) {
+            self.rscs[rsc].flags |= ResourceFlags::FAILED | ResourceFlags::STOP_IF_FAILED;
         } else if self.nodes[node].is_remote {
-            let unmanaged = connection.is_some_and(|r| !self.rscs[r].is(rf::MANAGED));
-            if !unmanaged && !self.nodes[node].is(nf::REMOTE_RESET) {
-                self.set_node_flag(node, nf::REMOTE_RESET, true);
+            let unmanaged = connection.is_some_and(|r| !self.rscs[r].is(ResourceFlags::MANAGED));
+            if !unmanaged && !self.nodes[node].is(NodeFlags::REMOTE_RESET) {
+                self.set_node_flag(node, NodeFlags::REMOTE_RESET, true);
                 self.situation(format!("Remote node {name} will be fenced or is unclean: {reason}"));
             }
             self.nodes[node].unclean = true;
@@ -57,7 +60,7 @@ impl Cluster {
         let action = match self.singletons.get(&key).copied() {
             Some(action) => action,
             None => {
-                let action = self.custom_action(None, key, Str::lit("stonith"), Some(node), true);
+                let action = self.custom_action(None, key, Task::Fence, Some(node), true);
                 let (name, id) = (self.nodes[node].name.clone(), self.nodes[node].id.clone());
                 let meta = &mut self.actions[action].op_mut().meta;
                 meta.set(Str::lit("on_node"), name);
@@ -77,7 +80,7 @@ impl Cluster {
             self.actions[action].op_mut().meta.set(Str::lit(delay), seconds.to_string());
         }
         if !optional && self.can_fence(Some(node)) {
-            self.actions[action].flags &= !af::OPTIONAL;
+            self.actions[action].flags.remove(ActionFlags::OPTIONAL);
             if let Some(reason) = reason {
                 self.set_reason(action, reason, false);
             }
@@ -120,9 +123,9 @@ impl Cluster {
             for child in &r.children {
                 self.unfencing_devices(*child, found);
             }
-        } else if r.is(rf::FENCE_DEVICE) {
+        } else if r.is(ResourceFlags::FENCE_DEVICE) {
             let provides = r.meta.get("provides").is_some_and(|p| p.eq_ignore_ascii_case("unfencing"));
-            if r.is(rf::NEEDS_UNFENCING) || provides {
+            if r.is(ResourceFlags::NEEDS_UNFENCING) || provides {
                 found.push(rsc);
             }
         }
@@ -156,14 +159,15 @@ impl Cluster {
         reason: &str,
         dependency: Option<ActIx>,
     ) {
-        if !self.config.enable_unfencing || rsc.is_some_and(|r| !self.rscs[r].is(rf::FENCE_DEVICE)) {
+        if !self.config.enable_unfencing || rsc.is_some_and(|r| !self.rscs[r].is(ResourceFlags::FENCE_DEVICE))
+        {
             return;
         }
         let usable = |n: &Node| n.online && !n.unclean && !n.shutdown;
         if let Some(node) = node.filter(|n| usable(&self.nodes[*n])) {
             let unfence = self.fence_op(node, Some("on"), false, Some(reason), false);
             if let Some(dependency) = dependency {
-                self.order_actions(unfence, dependency, ar::ORDERED);
+                self.order_actions(unfence, dependency, OrderFlags::ORDERED);
             }
         } else if let Some(rsc) = rsc {
             for node in row_nodes(&self.rscs[rsc].allowed) {
@@ -187,7 +191,7 @@ impl Cluster {
             for child in children {
                 self.rsc_vs_fencing(child, fencing);
             }
-        } else if self.rscs[rsc].is(rf::MANAGED)
+        } else if self.rscs[rsc].is(ResourceFlags::MANAGED)
             && let Some(target) = self.actions[fencing].node
         {
             self.start_vs_fencing(rsc, fencing, target);
@@ -207,14 +211,18 @@ impl Cluster {
             match self.actions[action].needs {
                 Needs::Nothing => {}
                 Needs::Fencing => {
-                    self.order_actions(fencing, action, ar::ORDERED);
+                    self.order_actions(fencing, action, OrderFlags::ORDERED);
                 }
                 Needs::Quorum => {
-                    if self.actions[action].task == "start"
+                    if self.actions[action].task == Task::Start
                         && slot(&self.rscs[rsc].allowed, target).is_some()
                         && !self.known_on(rsc, target)
                     {
-                        self.order_actions(fencing, action, ar::ORDERED | ar::UNRUNNABLE_FIRST_BLOCKS);
+                        self.order_actions(
+                            fencing,
+                            action,
+                            OrderFlags::ORDERED | OrderFlags::UNRUNNABLE_FIRST_BLOCKS,
+                        );
                     }
                 }
             }
@@ -223,41 +231,42 @@ impl Cluster {
 
     fn stop_vs_fencing(&mut self, rsc: RscIx, fencing: ActIx, target: NodeIx) {
         let top = self.uber_parent(rsc);
-        let stops = self.rsc_actions(rsc, Some(target), "stop", false);
-        let implied = self.rscs[rsc].is(rf::NEEDS_FENCING) || self.is_guest(target);
+        let stops = self.rsc_actions(rsc, Some(target), &Task::Stop, false);
+        let implied = self.rscs[rsc].is(ResourceFlags::NEEDS_FENCING) || self.is_guest(target);
         let parent_stop =
-            if implied && !stops.is_empty() { self.first_action(top, "stop", None) } else { None };
+            if implied && !stops.is_empty() { self.first_action(top, &Task::Stop, None) } else { None };
         for stop in stops {
-            self.actions[stop].flags |= af::PSEUDO | af::RUNNABLE;
+            self.actions[stop].flags |= ActionFlags::PSEUDO | ActionFlags::RUNNABLE;
             if implied {
                 if !self.is_bundled(rsc) {
-                    self.order_actions(fencing, stop, ar::GUEST_ALLOWED);
+                    self.order_actions(fencing, stop, OrderFlags::GUEST_ALLOWED);
                 }
                 if let Some(parent_stop) = parent_stop {
-                    self.order_actions(fencing, parent_stop, ar::GUEST_ALLOWED);
+                    self.order_actions(fencing, parent_stop, OrderFlags::GUEST_ALLOWED);
                 }
             }
-            if self.rscs[rsc].is(rf::NOTIFY) {
+            if self.rscs[rsc].is(ResourceFlags::NOTIFY) {
                 self.notify_after_fencing(stop, rsc, fencing);
             }
         }
-        for demote in self.rsc_actions(rsc, Some(target), "demote", false) {
+        for demote in self.rsc_actions(rsc, Some(target), &Task::Demote, false) {
             let node = self.actions[demote].node.unwrap_or(target);
             let n = &self.nodes[node];
-            if n.online && !n.unclean && !self.rscs[rsc].is(rf::FAILED) {
+            if n.online && !n.unclean && !self.rscs[rsc].is(ResourceFlags::FAILED) {
                 continue;
             }
-            self.actions[demote].flags |= af::PSEUDO | af::RUNNABLE;
+            self.actions[demote].flags |= ActionFlags::PSEUDO | ActionFlags::RUNNABLE;
             if !self.is_bundled(rsc) && implied {
-                self.order_actions(fencing, demote, ar::GUEST_ALLOWED | ar::ORDERED);
+                self.order_actions(fencing, demote, OrderFlags::GUEST_ALLOWED | OrderFlags::ORDERED);
             }
         }
     }
 
     /// Orders an action after the unfencing that it requires.
-    pub(crate) fn order_vs_unfencing(&mut self, rsc: RscIx, node: NodeIx, action: ActIx, flags: u32) {
+    pub(crate) fn order_vs_unfencing(&mut self, rsc: RscIx, node: NodeIx, action: ActIx, flags: OrderFlags) {
         let r = &self.rscs[rsc];
-        let applies = (r.is(rf::FENCE_DEVICE) && self.config.enable_unfencing) || r.is(rf::NEEDS_UNFENCING);
+        let applies = (r.is(ResourceFlags::FENCE_DEVICE) && self.config.enable_unfencing)
+            || r.is(ResourceFlags::NEEDS_UNFENCING);
         if !applies {
             return;
         }
@@ -273,14 +282,14 @@ impl Cluster {
     /// Shows the restart of a guest as fencing of it, so that it counts as such.
     pub(crate) fn fence_guest(&mut self, node: NodeIx) {
         let launcher = self.guest_launcher(node);
-        let stop = launcher.and_then(|l| self.first_action(l, "stop", None));
-        let restarts = launcher.and_then(|l| self.first_action(l, "start", None)).is_some();
+        let stop = launcher.and_then(|l| self.first_action(l, &Task::Stop, None));
+        let restarts = launcher.and_then(|l| self.first_action(l, &Task::Start, None)).is_some();
         let op = if restarts { "reboot" } else { "off" };
         let fencing = self.fence_op(node, Some(op), false, Some("guest is unclean"), false);
-        self.actions[fencing].flags |= af::PSEUDO | af::RUNNABLE;
-        const IMPLIED: u32 = ar::UNRUNNABLE_FIRST_BLOCKS | ar::FIRST_IMPLIES_THEN;
+        self.actions[fencing].flags |= ActionFlags::PSEUDO | ActionFlags::RUNNABLE;
+        const IMPLIED: OrderFlags = OrderFlags::UNRUNNABLE_FIRST_BLOCKS.union(OrderFlags::FIRST_IMPLIES_THEN);
         match stop {
-            Some(stop) if self.actions[stop].is(af::PSEUDO) => {
+            Some(stop) if self.actions[stop].is(ActionFlags::PSEUDO) => {
                 if let Some(host) = self.actions[stop].node {
                     let parent = self.fence_op(host, None, false, None, false);
                     self.order_actions(parent, fencing, IMPLIED);
@@ -291,8 +300,8 @@ impl Cluster {
             }
             None => {
                 let remote = self.nodes[node].remote;
-                if let Some(stop) = remote.and_then(|r| self.first_action(r, "stop", None)) {
-                    self.order_actions(stop, fencing, ar::ORDERED);
+                if let Some(stop) = remote.and_then(|r| self.first_action(r, &Task::Stop, None)) {
+                    self.order_actions(stop, fencing, OrderFlags::ORDERED);
                 }
             }
         }
@@ -302,17 +311,17 @@ impl Cluster {
     /// Orders stop before unfencing before start, on each node of the list.
     pub(crate) fn order_restart_vs_unfence(&mut self, rsc: RscIx, node: NodeIx) {
         let unfence = self.fence_op(node, Some("on"), true, None, false);
-        let stop = cib_model::text::op_key(&self.rscs[rsc].id, "stop", 0);
-        let start = cib_model::text::op_key(&self.rscs[rsc].id, "start", 0);
+        let stop = cib_model::text::op_key(&self.rscs[rsc].id, &Task::Stop, 0);
+        let start = cib_model::text::op_key(&self.rscs[rsc].id, &Task::Start, 0);
         self.new_ordering(
             (Some(rsc), Some(stop), None),
             (None, None, Some(unfence)),
-            ar::ORDERED | ar::IF_ON_SAME_NODE,
+            OrderFlags::ORDERED | OrderFlags::IF_ON_SAME_NODE,
         );
         self.new_ordering(
             (None, None, Some(unfence)),
             (Some(rsc), Some(start), None),
-            ar::FIRST_IMPLIES_SAME_NODE_THEN | ar::IF_ON_SAME_NODE,
+            OrderFlags::FIRST_IMPLIES_SAME_NODE_THEN | OrderFlags::IF_ON_SAME_NODE,
         );
     }
 }

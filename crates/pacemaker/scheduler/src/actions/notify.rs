@@ -1,5 +1,6 @@
 //! Notifications of clone instances before and after what happens to the others.
 
+use base::Task;
 use cib_model::text::{Str, notify_key};
 
 use crate::cluster::Cluster;
@@ -8,69 +9,71 @@ use crate::model::*;
 type Entries = Vec<(RscIx, Option<NodeIx>)>;
 
 impl Cluster {
-    fn notify_pseudo(&mut self, rsc: RscIx, action: ActIx, task: &'static str, kind: &'static str) -> ActIx {
-        let (of, optional) = (self.actions[action].task.clone(), self.actions[action].is(af::OPTIONAL));
-        let key = notify_key(&self.rscs[rsc].id, kind, &of);
-        let notify = self.custom_action(Some(rsc), key, Str::lit(task), None, optional);
-        self.actions[notify].flags |= af::PSEUDO;
+    fn notify_pseudo(&mut self, rsc: RscIx, action: ActIx, task: Task, kind: &'static str) -> ActIx {
+        let (of, optional) =
+            (self.actions[action].task.clone(), self.actions[action].is(ActionFlags::OPTIONAL));
+        let key = notify_key(&self.rscs[rsc].id, kind, of.as_str());
+        let notify = self.custom_action(Some(rsc), key, task, None, optional);
+        self.actions[notify].flags |= ActionFlags::PSEUDO;
         let meta = &mut self.actions[notify].op_mut().meta;
         meta.set(Str::lit("notify_key_type"), Str::lit(kind));
-        meta.set(Str::lit("notify_key_operation"), of);
+        meta.set(Str::lit("notify_key_operation"), &of);
         notify
     }
 
-    fn set_notify_meta(&mut self, action: ActIx, kind: &'static str, task: &Str) {
+    fn set_notify_meta(&mut self, action: ActIx, kind: &'static str, task: &Task) {
         let meta = &mut self.actions[action].op_mut().meta;
         meta.set(Str::lit("notify_type"), Str::lit(kind));
-        meta.set(Str::lit("notify_operation"), task.clone());
+        meta.set(Str::lit("notify_operation"), task);
     }
 
     /// Pseudo-actions around an action of a collective that wants notifications.
     pub(crate) fn notify_ops(
         &mut self,
         rsc: RscIx,
-        task: &'static str,
+        task: Task,
         action: Option<ActIx>,
         complete: Option<ActIx>,
     ) -> Option<Box<NotifyData>> {
-        if !self.rscs[rsc].is(rf::NOTIFY) {
+        if !self.rscs[rsc].is(ResourceFlags::NOTIFY) {
             return None;
         }
-        let mut data = NotifyData { action: Str::lit(task), ..NotifyData::default() };
+        let mut data = NotifyData::new(task);
         if let Some(action) = action {
-            let pre = self.notify_pseudo(rsc, action, "notify", "pre");
-            let pre_done = self.notify_pseudo(rsc, action, "notified", "confirmed-pre");
+            let pre = self.notify_pseudo(rsc, action, Task::Notify, "pre");
+            let pre_done = self.notify_pseudo(rsc, action, Task::Notified, "confirmed-pre");
             for step in [pre, pre_done] {
-                self.actions[step].flags |= af::RUNNABLE;
+                self.actions[step].flags |= ActionFlags::RUNNABLE;
                 self.set_notify_meta(step, "pre", &data.action);
             }
-            self.order_actions(pre, pre_done, ar::ORDERED);
-            self.order_actions(pre_done, action, ar::ORDERED);
+            self.order_actions(pre, pre_done, OrderFlags::ORDERED);
+            self.order_actions(pre_done, action, OrderFlags::ORDERED);
             (data.pre, data.pre_done) = (Some(pre), Some(pre_done));
         }
         if let Some(complete) = complete {
-            let post = self.notify_pseudo(rsc, complete, "notify", "post");
-            let post_done = self.notify_pseudo(rsc, complete, "notified", "confirmed-post");
-            let runnable = self.actions[complete].is(af::RUNNABLE);
+            let post = self.notify_pseudo(rsc, complete, Task::Notify, "post");
+            let post_done = self.notify_pseudo(rsc, complete, Task::Notified, "confirmed-post");
+            let runnable = self.actions[complete].is(ActionFlags::RUNNABLE);
             for step in [post, post_done] {
                 let a = &mut self.actions[step];
                 a.op_mut().priority = base::INFINITY;
-                a.flags = if runnable { a.flags | af::RUNNABLE } else { a.flags & !af::RUNNABLE };
+                a.flags =
+                    if runnable { a.flags | ActionFlags::RUNNABLE } else { a.flags & !ActionFlags::RUNNABLE };
                 self.set_notify_meta(step, "post", &data.action);
             }
-            self.order_actions(complete, post, ar::FIRST_IMPLIES_THEN);
-            self.order_actions(post, post_done, ar::FIRST_IMPLIES_THEN);
+            self.order_actions(complete, post, OrderFlags::FIRST_IMPLIES_THEN);
+            self.order_actions(post, post_done, OrderFlags::FIRST_IMPLIES_THEN);
             (data.post, data.post_done) = (Some(post), Some(post_done));
         }
         if let (Some(pre_done), Some(post), true) = (data.pre_done, data.post, action.is_some()) {
-            self.order_actions(pre_done, post, ar::ORDERED);
+            self.order_actions(pre_done, post, OrderFlags::ORDERED);
         }
         Some(Box::new(data))
     }
 
     /// Notifications that imply a stop by fencing.
     pub(crate) fn notify_after_fencing(&mut self, stop: ActIx, rsc: RscIx, fencing: ActIx) {
-        let Some(mut data) = self.notify_ops(rsc, "stop", None, Some(fencing)) else { return };
+        let Some(mut data) = self.notify_ops(rsc, Task::Stop, None, Some(fencing)) else { return };
         self.collect_notify(rsc, false, &mut data);
         let node = self.actions[stop].node.map(|n| self.nodes[n].name.clone()).unwrap_or_default();
         data.keys.push((Str::lit("notify_stop_resource"), self.rscs[rsc].id.clone()));
@@ -124,17 +127,17 @@ impl Cluster {
         }
         for action in r.actions.iter().rev() {
             let a = &self.actions[*action];
-            let Some(node) = a.node.filter(|_| !a.is(af::OPTIONAL)) else { continue };
-            let stop_by_fencing = a.task == "stop" && self.nodes[node].unclean;
-            if !stop_by_fencing && !a.is(af::RUNNABLE) {
+            let Some(node) = a.node.filter(|_| !a.is(ActionFlags::OPTIONAL)) else { continue };
+            let stop_by_fencing = a.task == Task::Stop && self.nodes[node].unclean;
+            if !stop_by_fencing && !a.is(ActionFlags::RUNNABLE) {
                 continue;
             }
             let entry = (rsc, Some(node));
-            match &*a.task {
-                "start" => data.start.push(entry),
-                "stop" => data.stop.push(entry),
-                "promote" => data.promote.push(entry),
-                "demote" => data.demote.push(entry),
+            match &a.task {
+                Task::Start => data.start.push(entry),
+                Task::Stop => data.stop.push(entry),
+                Task::Promote => data.promote.push(entry),
+                Task::Demote => data.demote.push(entry),
                 _ => {}
             }
         }
@@ -180,12 +183,12 @@ impl Cluster {
         let add =
             |keys: &mut Vec<(Str, Str)>, name: &'static str, value: Str| keys.push((Str::lit(name), value));
         let (rscs, nodes) = self.entry_names(&data.stop, true);
-        let mut required = *rscs != *" " && data.action == "stop";
+        let mut required = *rscs != *" " && data.action == Task::Stop;
         add(&mut keys, "notify_stop_resource", rscs);
         add(&mut keys, "notify_stop_uname", nodes);
-        required |= !data.start.is_empty() && data.action == "start";
-        required |= !data.demote.is_empty() && data.action == "demote";
-        required |= !data.promote.is_empty() && data.action == "promote";
+        required |= !data.start.is_empty() && data.action == Task::Start;
+        required |= !data.demote.is_empty() && data.action == Task::Demote;
+        required |= !data.promote.is_empty() && data.action == Task::Promote;
         let lists: [(&Entries, &[(&'static str, &'static str)]); 6] = [
             (&data.start, &[("notify_start_resource", "notify_start_uname")]),
             (&data.demote, &[("notify_demote_resource", "notify_demote_uname")]),
@@ -222,7 +225,7 @@ impl Cluster {
         data.keys.extend(keys);
         if required {
             for step in [data.pre, data.pre_done, data.post, data.post_done].into_iter().flatten() {
-                self.actions[step].flags &= !af::OPTIONAL;
+                self.actions[step].flags.remove(ActionFlags::OPTIONAL);
             }
         }
     }
@@ -253,25 +256,27 @@ impl Cluster {
         }
         for action in self.rscs[rsc].actions.clone().into_iter().rev() {
             let a = &self.actions[action];
-            if !a.is(af::OPTIONAL)
+            if !a.is(ActionFlags::OPTIONAL)
                 && a.node.is_some()
-                && matches!(&*a.task, "start" | "stop" | "promote" | "demote")
+                && matches!(&a.task, Task::Start | Task::Stop | Task::Promote | Task::Demote)
             {
                 self.add_notify_keys(action, data);
             }
         }
-        let nothing = match &*data.action {
-            "start" => data.start.is_empty(),
-            "promote" => data.promote.is_empty(),
-            "demote" => data.demote.is_empty(),
+        let nothing = match data.action {
+            Task::Start => data.start.is_empty(),
+            Task::Promote => data.promote.is_empty(),
+            Task::Demote => data.demote.is_empty(),
             _ => false,
         };
         if nothing {
             return;
         }
-        match &*data.action {
-            "stop" | "demote" if self.rscs[rsc].role != Role::Stopped => self.notify_going_down(rsc, data),
-            "start" | "promote" if self.rscs[rsc].next_role != Role::Stopped => {
+        match data.action {
+            Task::Stop | Task::Demote if self.rscs[rsc].role != Role::Stopped => {
+                self.notify_going_down(rsc, data)
+            }
+            Task::Start | Task::Promote if self.rscs[rsc].next_role != Role::Stopped => {
                 self.notify_coming_up(rsc, data)
             }
             _ => {}
@@ -279,30 +284,30 @@ impl Cluster {
     }
 
     fn notify_going_down(&mut self, rsc: RscIx, data: &NotifyData) {
-        let stop = self.first_action(rsc, "stop", None);
+        let stop = self.first_action(rsc, &Task::Stop, None);
         for node in self.rscs[rsc].active_nodes.clone() {
-            let gone = self.nodes[node].unclean || self.nodes[node].is(nf::REMOTE_RESET);
-            if stop.is_some_and(|s| self.actions[s].is(af::PSEUDO)) && gone {
+            let gone = self.nodes[node].unclean || self.nodes[node].is(NodeFlags::REMOTE_RESET);
+            if stop.is_some_and(|s| self.actions[s].is(ActionFlags::PSEUDO)) && gone {
                 continue;
             }
             self.new_notify(rsc, node, data.pre, data.pre_done, data);
-            if data.action == "demote" || stop.is_none_or(|s| self.actions[s].is(af::OPTIONAL)) {
+            if data.action == Task::Demote || stop.is_none_or(|s| self.actions[s].is(ActionFlags::OPTIONAL)) {
                 self.new_post_notify(rsc, node, data);
             }
         }
     }
 
     fn notify_coming_up(&mut self, rsc: RscIx, data: &NotifyData) {
-        let start = self.first_action(rsc, "start", None);
+        let start = self.first_action(rsc, &Task::Start, None);
         if let Some(start) = start {
             let remote = self.actions[start].node.and_then(|n| self.nodes[n].remote);
-            let remote_start = remote.and_then(|r| self.first_action(r, "start", None));
-            if remote_start.is_some_and(|s| !self.actions[s].is(af::RUNNABLE)) {
+            let remote_start = remote.and_then(|r| self.first_action(r, &Task::Start, None));
+            if remote_start.is_some_and(|s| !self.actions[s].is(ActionFlags::RUNNABLE)) {
                 return;
             }
         }
         let Some(node) = self.rscs[rsc].assigned else { return };
-        if data.action != "start" || start.is_none_or(|s| self.actions[s].is(af::OPTIONAL)) {
+        if data.action != Task::Start || start.is_none_or(|s| self.actions[s].is(ActionFlags::OPTIONAL)) {
             self.new_notify(rsc, node, data.pre, data.pre_done, data);
         }
         self.new_post_notify(rsc, node, data);
@@ -317,11 +322,11 @@ impl Cluster {
         data: &NotifyData,
     ) -> Option<ActIx> {
         let (op, done) = (op?, done?);
-        if !self.nodes[node].online || !self.actions[op].is(af::RUNNABLE) {
+        if !self.nodes[node].online || !self.actions[op].is(ActionFlags::RUNNABLE) {
             return None;
         }
         let a = &self.actions[op];
-        let (task, optional, meta) = (a.task.clone(), a.is(af::OPTIONAL), a.meta.clone());
+        let (task, optional, meta) = (a.task.clone(), a.is(ActionFlags::OPTIONAL), a.meta.clone());
         let kind = meta.get("notify_type").unwrap_or("");
         let key = notify_key(&self.rscs[rsc].id, kind, meta.get("notify_operation").unwrap_or(""));
         let notify = self.custom_action(Some(rsc), key, task, Some(node), optional);
@@ -329,8 +334,8 @@ impl Cluster {
             self.actions[notify].op_mut().meta.add(name.clone(), value.clone());
         }
         self.add_notify_keys(notify, data);
-        self.order_actions(op, notify, ar::ORDERED);
-        self.order_actions(notify, done, ar::ORDERED);
+        self.order_actions(op, notify, OrderFlags::ORDERED);
+        self.order_actions(notify, done, OrderFlags::ORDERED);
         Some(notify)
     }
 
@@ -341,8 +346,8 @@ impl Cluster {
         let Some(done) = data.post_done else { return };
         for monitor in self.rscs[rsc].actions.clone().into_iter().rev() {
             let a = &self.actions[monitor];
-            if a.meta.get("interval").is_some_and(|i| i != "0") && a.task != "cancel" {
-                self.order_actions(done, monitor, ar::ORDERED);
+            if a.meta.get("interval").is_some_and(|i| i != "0") && a.task != Task::Cancel {
+                self.order_actions(done, monitor, OrderFlags::ORDERED);
             }
         }
     }

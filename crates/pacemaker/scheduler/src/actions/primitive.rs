@@ -1,5 +1,7 @@
 //! Actions that bring a primitive from the role it has to the role it shall have.
 
+use base::Task;
+
 use crate::cluster::Cluster;
 use crate::model::*;
 
@@ -61,7 +63,7 @@ impl Cluster {
         let (current, all_active, clean_active) = self.active_node(rsc);
         for source in self.rscs[rsc].dangling.clone().into_iter().rev() {
             let stop = self.stop_action(rsc, Some(source), false);
-            self.actions[stop].flags |= af::MIGRATION_ABORT;
+            self.actions[stop].flags |= ActionFlags::MIGRATION_ABORT;
         }
         let r = &self.rscs[rsc];
         let assigned = r.assigned;
@@ -85,7 +87,8 @@ impl Cluster {
             self.rscs[rsc].partial_source = None;
             self.rscs[rsc].partial_target = None;
         } else if !continues {
-            multiply_active = if r.is(rf::NEEDS_FENCING) { all_active > 1 } else { clean_active > 1 };
+            multiply_active =
+                if r.is(ResourceFlags::NEEDS_FENCING) { all_active > 1 } else { clean_active > 1 };
         }
         if multiply_active {
             let text = format!("Resource {} might be active on {all_active} nodes", self.rscs[rsc].id);
@@ -94,31 +97,31 @@ impl Cluster {
                 MultiplyActive::Restart => need_stop = true,
                 MultiplyActive::Unexpected => {
                     need_stop = true;
-                    self.rscs[rsc].flags |= rf::STOP_UNEXPECTED;
+                    self.rscs[rsc].flags |= ResourceFlags::STOP_UNEXPECTED;
                 }
                 _ => {}
             }
         } else {
-            self.rscs[rsc].flags &= !rf::STOP_UNEXPECTED;
+            self.rscs[rsc].flags.remove(ResourceFlags::STOP_UNEXPECTED);
         }
-        if self.rscs[rsc].is(rf::START_PENDING) {
+        if self.rscs[rsc].is(ResourceFlags::START_PENDING) {
             let start = self.start_action(rsc, assigned, true);
-            self.actions[start].flags |= af::ALWAYS_IN_GRAPH;
+            self.actions[start].flags |= ActionFlags::ALWAYS_IN_GRAPH;
         }
         let mut need_promote = false;
         let r = &self.rscs[rsc];
         if moving {
-        } else if r.is(rf::FAILED) {
-            if r.is(rf::STOP_IF_FAILED) {
+        } else if r.is(ResourceFlags::FAILED) {
+            if r.is(ResourceFlags::STOP_IF_FAILED) {
                 need_stop = true;
             } else {
                 need_promote = r.next_role == Role::Promoted;
             }
-        } else if r.is(rf::BLOCKED) {
+        } else if r.is(ResourceFlags::BLOCKED) {
             need_stop = true;
         } else if r.role > Role::Started && current.is_some() && assigned.is_some() {
             let start = self.start_action(rsc, assigned, true);
-            need_stop |= !self.actions[start].is(af::OPTIONAL);
+            need_stop |= !self.actions[start].is(ActionFlags::OPTIONAL);
         }
         self.schedule_restart(rsc, current, need_stop, need_promote);
         self.schedule_transition(rsc);
@@ -140,7 +143,7 @@ impl Cluster {
 
     fn schedule_restart(&mut self, rsc: RscIx, current: Option<NodeIx>, need_stop: bool, need_promote: bool) {
         let mut role = self.rscs[rsc].role;
-        self.rscs[rsc].flags |= rf::RESTARTING;
+        self.rscs[rsc].flags |= ResourceFlags::RESTARTING;
         while role != Role::Stopped {
             let next = next_step(role, Role::Stopped);
             let Some(step) = step_action(role, next) else { break };
@@ -148,7 +151,10 @@ impl Cluster {
             role = next;
         }
         let wanted = self.rscs[rsc].role;
-        while wanted <= self.rscs[rsc].next_role && role != wanted && !self.rscs[rsc].is(rf::BLOCKED) {
+        while wanted <= self.rscs[rsc].next_role
+            && role != wanted
+            && !self.rscs[rsc].is(ResourceFlags::BLOCKED)
+        {
             let next = next_step(role, wanted);
             let required = need_stop || (next == Role::Promoted && need_promote);
             let Some(step) = step_action(role, next) else { break };
@@ -156,7 +162,7 @@ impl Cluster {
             self.make_move(rsc, step, node, !required);
             role = next;
         }
-        self.rscs[rsc].flags &= !rf::RESTARTING;
+        self.rscs[rsc].flags.remove(ResourceFlags::RESTARTING);
     }
 
     fn schedule_transition(&mut self, rsc: RscIx) {
@@ -173,7 +179,7 @@ impl Cluster {
     /// A multiply active resource stays where it is expected, and is stopped elsewhere.
     fn is_expected_on(&self, rsc: RscIx, node: Option<NodeIx>) -> bool {
         let r = &self.rscs[rsc];
-        r.is(rf::STOP_UNEXPECTED | rf::RESTARTING)
+        r.is(ResourceFlags::STOP_UNEXPECTED | ResourceFlags::RESTARTING)
             && r.next_role > Role::Stopped
             && r.assigned.is_some()
             && r.assigned == node
@@ -194,15 +200,15 @@ impl Cluster {
             let stop = self.stop_action(rsc, Some(node), optional);
             if self.rscs[rsc].assigned.is_none() {
                 self.set_reason(stop, "node availability", true);
-            } else if self.rscs[rsc].is(rf::RESTARTING | rf::STOP_UNEXPECTED) {
+            } else if self.rscs[rsc].is(ResourceFlags::RESTARTING | ResourceFlags::STOP_UNEXPECTED) {
                 self.set_reason(stop, "being multiply active", true);
             }
-            if !self.rscs[rsc].is(rf::MANAGED) {
-                self.actions[stop].flags &= !af::RUNNABLE;
+            if !self.rscs[rsc].is(ResourceFlags::MANAGED) {
+                self.actions[stop].flags.remove(ActionFlags::RUNNABLE);
             }
-            if self.rscs[rsc].is(rf::NEEDS_UNFENCING) {
+            if self.rscs[rsc].is(ResourceFlags::NEEDS_UNFENCING) {
                 let unfence = self.fence_op(node, Some("on"), true, None, false);
-                self.order_actions(stop, unfence, ar::THEN_IMPLIES_FIRST);
+                self.order_actions(stop, unfence, OrderFlags::THEN_IMPLIES_FIRST);
                 if !self.is_unfenced(node) {
                     let text = format!(
                         "Stopping {} until {} can be unfenced",
@@ -217,26 +223,26 @@ impl Cluster {
     fn start_rsc(&mut self, rsc: RscIx, node: Option<NodeIx>, optional: bool) {
         let start = self.start_action(rsc, node, true);
         if let Some(node) = node {
-            self.order_vs_unfencing(rsc, node, start, ar::FIRST_IMPLIES_THEN);
+            self.order_vs_unfencing(rsc, node, start, OrderFlags::FIRST_IMPLIES_THEN);
         }
-        if self.actions[start].is(af::RUNNABLE) && !optional {
-            self.actions[start].flags &= !af::OPTIONAL;
+        if self.actions[start].is(ActionFlags::RUNNABLE) && !optional {
+            self.actions[start].flags.remove(ActionFlags::OPTIONAL);
         }
         if self.is_expected_on(rsc, node) {
-            self.actions[start].flags |= af::PSEUDO;
+            self.actions[start].flags |= ActionFlags::PSEUDO;
         }
     }
 
     fn promote_rsc(&mut self, rsc: RscIx, node: Option<NodeIx>, optional: bool) {
-        let starts = self.rsc_actions(rsc, node, "start", true);
-        if starts.iter().all(|s| self.actions[*s].is(af::RUNNABLE)) {
+        let starts = self.rsc_actions(rsc, node, &Task::Start, true);
+        if starts.iter().all(|s| self.actions[*s].is(ActionFlags::RUNNABLE)) {
             let promote = self.promote_action(rsc, node, optional);
             if self.is_expected_on(rsc, node) {
-                self.actions[promote].flags |= af::PSEUDO;
+                self.actions[promote].flags |= ActionFlags::PSEUDO;
             }
         } else {
-            for promote in self.rsc_actions(rsc, node, "promote", true) {
-                self.actions[promote].flags &= !af::RUNNABLE;
+            for promote in self.rsc_actions(rsc, node, &Task::Promote, true) {
+                self.actions[promote].flags.remove(ActionFlags::RUNNABLE);
             }
         }
     }

@@ -2,6 +2,7 @@
 
 use std::cmp::Ordering as Cmp;
 
+use base::Task;
 use cib_model::text::{Str, op_key};
 
 use crate::cluster::Cluster;
@@ -21,7 +22,7 @@ impl Cluster {
                 }
                 continue;
             }
-            if self.nodes[node].unclean || !self.nodes[node].is(nf::PROBES_ALLOWED) {
+            if self.nodes[node].unclean || !self.nodes[node].is(NodeFlags::PROBES_ALLOWED) {
                 continue;
             }
             for rsc in self.top.clone() {
@@ -56,7 +57,7 @@ impl Cluster {
         }
         let r = &self.rscs[rsc];
         if self.nodes[node].is_remote
-            && (r.any(rf::FENCE_DEVICE | rf::REMOTE_CONNECTION)
+            && (r.any(ResourceFlags::FENCE_DEVICE | ResourceFlags::REMOTE_CONNECTION)
                 || (self.is_guest(node) && self.contained_guest(rsc).is_some()))
         {
             return false;
@@ -68,12 +69,16 @@ impl Cluster {
             }
             return any;
         }
-        if (r.launcher.is_some() && !r.is(rf::REMOTE_CONNECTION)) || r.is(rf::REMOVED) || r.probed_on(node) {
+        if (r.launcher.is_some() && !r.is(ResourceFlags::REMOTE_CONNECTION))
+            || r.is(ResourceFlags::REMOVED)
+            || r.probed_on(node)
+        {
             return false;
         }
         let top = self.uber_parent(rsc);
         let allowed = slot(&r.allowed, node).copied();
-        let exclusive = r.is(rf::EXCLUSIVE_PROBES) || self.rscs[top].is(rf::EXCLUSIVE_PROBES);
+        let exclusive =
+            r.is(ResourceFlags::EXCLUSIVE_PROBES) || self.rscs[top].is(ResourceFlags::EXCLUSIVE_PROBES);
         if exclusive && allowed.is_none_or(|a| a.probe != ProbeMode::Exclusive) {
             return false;
         }
@@ -91,24 +96,33 @@ impl Cluster {
 
     /// Whether the guest behind a node stays up, so that something in it can be probed.
     fn guest_probeable(&mut self, node: NodeIx, guest: RscIx, top: RscIx) -> bool {
-        let start = op_key(&self.rscs[top].id, "start", 0);
+        let start = op_key(&self.rscs[top].id, &Task::Start, 0);
         let g = &self.rscs[guest];
         if g.role == Role::Stopped {
             if g.assigned.is_some_and(|n| !g.probed_on(n)) {
-                let probe = op_key(&g.id, "monitor", 0);
+                let probe = op_key(&g.id, &Task::Monitor, 0);
                 self.new_ordering(
                     (Some(guest), Some(probe), None),
                     (Some(top), Some(start), None),
-                    ar::ORDERED,
+                    OrderFlags::ORDERED,
                 );
             }
             return false;
         }
         let n = &self.nodes[node];
         let moves = g.role > Role::Stopped && g.assigned.is_some_and(|n| !g.active_nodes.contains(&n));
-        if n.is(nf::REMOTE_RESET) || n.unclean || g.is(rf::FAILED) || g.next_role == Role::Stopped || moves {
-            let stop = op_key(&g.id, "stop", 0);
-            self.new_ordering((Some(guest), Some(stop), None), (Some(top), Some(start), None), ar::ORDERED);
+        if n.is(NodeFlags::REMOTE_RESET)
+            || n.unclean
+            || g.is(ResourceFlags::FAILED)
+            || g.next_role == Role::Stopped
+            || moves
+        {
+            let stop = op_key(&g.id, &Task::Stop, 0);
+            self.new_ordering(
+                (Some(guest), Some(stop), None),
+                (Some(top), Some(start), None),
+                OrderFlags::ORDERED,
+            );
             return false;
         }
         true
@@ -117,19 +131,19 @@ impl Cluster {
     fn add_probe(&mut self, rsc: RscIx, node: NodeIx, top: RscIx) {
         let r = &self.rscs[rsc];
         let known = r.action_index.operations.iter().find(|op| op.probe).map(|op| op.key.clone());
-        let key = known.unwrap_or_else(|| op_key(&r.id, "monitor", 0));
-        let probe = self.custom_action(Some(rsc), key, Str::lit("monitor"), Some(node), false);
-        self.actions[probe].flags &= !af::OPTIONAL;
-        self.order_vs_unfencing(rsc, node, probe, ar::ORDERED);
+        let key = known.unwrap_or_else(|| op_key(&r.id, &Task::Monitor, 0));
+        let probe = self.custom_action(Some(rsc), key, Task::Monitor, Some(node), false);
+        self.actions[probe].flags.remove(ActionFlags::OPTIONAL);
+        self.order_vs_unfencing(rsc, node, probe, OrderFlags::ORDERED);
         if !self.rscs[rsc].active_nodes.contains(&node) {
             self.expect_result(probe, NOT_RUNNING);
         } else if self.rscs[rsc].role == Role::Promoted {
             self.expect_result(probe, PROMOTED);
         }
         let top = if self.is_clone(top) { top } else { rsc };
-        let mut flags = ar::ORDERED;
-        if !self.actions[probe].is(af::RUNNABLE) && self.rscs[top].active_nodes.is_empty() {
-            flags |= ar::UNRUNNABLE_FIRST_BLOCKS;
+        let mut flags = OrderFlags::ORDERED;
+        if !self.actions[probe].is(ActionFlags::RUNNABLE) && self.rscs[top].active_nodes.is_empty() {
+            flags |= OrderFlags::UNRUNNABLE_FIRST_BLOCKS;
         }
         let next = ActIx::from(usize::from(probe) + 1);
         match self.orderings.last_mut() {
@@ -147,7 +161,7 @@ impl Cluster {
     }
 
     fn probe_clone(&mut self, clone: RscIx, node: NodeIx) -> bool {
-        if self.rscs[clone].is(rf::EXCLUSIVE_PROBES) {
+        if self.rscs[clone].is(ResourceFlags::EXCLUSIVE_PROBES) {
             let allowed = slot(&self.rscs[clone].allowed, node);
             if allowed.is_none_or(|a| a.probe != ProbeMode::Exclusive) {
                 if let Some(cell) = slot_mut(self.row_mut(clone), node) {
@@ -160,7 +174,7 @@ impl Cluster {
         }
         self.sort_children_by_number(clone);
         let children = self.rscs[clone].children.clone();
-        if self.rscs[clone].is(rf::UNIQUE) {
+        if self.rscs[clone].is(ResourceFlags::UNIQUE) {
             let mut any = false;
             for child in children {
                 any |= self.create_probe(child, node);
@@ -168,7 +182,8 @@ impl Cluster {
             return any;
         }
         let probed = children.iter().copied().find(|c| self.probed_anywhere_in(*c, node));
-        let assigned = || children.iter().copied().find(|c| self.place(*c, at::ASSIGNED) == Some(node));
+        let assigned =
+            || children.iter().copied().find(|c| self.place(*c, PlaceFlags::ASSIGNED) == Some(node));
         match probed.or_else(assigned).or(children.first().copied()) {
             Some(child) => self.create_probe(child, node),
             None => false,
@@ -210,7 +225,7 @@ impl Cluster {
             if self.create_probe(replica.container, node) {
                 any = true;
                 // These hold for the probes on all nodes.
-                let key = op_key(&self.rscs[replica.container].id, "monitor", 0);
+                let key = op_key(&self.rscs[replica.container].id, &Task::Monitor, 0);
                 if single && self.find_actions(replica.container, &key, None).len() == 1 {
                     self.order_replicas_after_probe(&replicas, replica.container);
                 }
@@ -218,14 +233,14 @@ impl Cluster {
             if let Some(remote) = replica.remote
                 && self.create_probe(remote, node)
             {
-                let key = op_key(&self.rscs[remote].id, "monitor", 0);
+                let key = op_key(&self.rscs[remote].id, &Task::Monitor, 0);
                 if let Some(probe) = self.first_action_by_key(remote, &key, Some(node)) {
                     any = true;
-                    let start = op_key(&self.rscs[replica.container].id, "start", 0);
+                    let start = op_key(&self.rscs[replica.container].id, &Task::Start, 0);
                     self.new_ordering(
                         (Some(replica.container), Some(start), None),
                         (Some(remote), None, Some(probe)),
-                        ar::NESTED_REMOTE_PROBE,
+                        OrderFlags::NESTED_REMOTE_PROBE,
                     );
                 }
             }
@@ -235,12 +250,12 @@ impl Cluster {
 
     fn order_replicas_after_probe(&mut self, replicas: &[Replica], probed: RscIx) {
         for other in replicas.iter().map(|r| r.container).filter(|c| *c != probed) {
-            let probe = op_key(&self.rscs[probed].id, "monitor", 0);
-            let start = op_key(&self.rscs[other].id, "start", 0);
+            let probe = op_key(&self.rscs[probed].id, &Task::Monitor, 0);
+            let start = op_key(&self.rscs[other].id, &Task::Start, 0);
             self.new_ordering(
                 (Some(probed), Some(probe), None),
                 (Some(other), Some(start), None),
-                ar::ORDERED | ar::IF_ON_SAME_NODE,
+                OrderFlags::ORDERED | OrderFlags::IF_ON_SAME_NODE,
             );
         }
     }
@@ -260,15 +275,15 @@ impl Cluster {
     fn lead_to_restarts(&self) -> Vec<bool> {
         let restarts = |action: &ActIx| {
             let a = &self.actions[*action];
-            let ends = match &*a.task {
-                "start" => "stop",
-                "promote" => "demote",
+            let ends = match &a.task {
+                Task::Start => "stop",
+                Task::Promote => "demote",
                 _ => return false,
             };
             let rsc = a.rsc.filter(|r| self.rscs[*r].variant == Variant::Primitive);
             rsc.is_some_and(|r| {
                 let others = self.rscs[r].action_index.others.iter();
-                others.map(|o| &self.actions[*o]).any(|o| !o.is(af::PSEUDO) && o.key.contains(ends))
+                others.map(|o| &self.actions[*o]).any(|o| !o.is(ActionFlags::PSEUDO) && o.key.contains(ends))
             })
         };
         let mut leads = vec![false; self.actions.len()];
@@ -281,8 +296,8 @@ impl Cluster {
             let chained = self.actions[then].rsc;
             // An ordering without flags may have been switched off on this side only.
             let followed = |input: &&Related| {
-                input.flags == ar::NONE
-                    || input.flags & ar::FIRST_IMPLIES_THEN != 0
+                input.flags == OrderFlags::empty()
+                    || input.flags.contains(OrderFlags::FIRST_IMPLIES_THEN)
                     || (chained.is_some()
                         && self.actions[input.action]
                             .rsc
@@ -300,7 +315,7 @@ impl Cluster {
             }
             return;
         }
-        for probe in self.rsc_actions(rsc, None, "monitor", false) {
+        for probe in self.rsc_actions(rsc, None, &Task::Monitor, false) {
             let mut at = self.actions[probe].after.len();
             while at > 0 {
                 at -= 1;
@@ -309,7 +324,7 @@ impl Cluster {
                 let mut marked = Vec::new();
                 self.restart_orderings_for_probe(probe, then.action, leads, &mut marked);
                 for action in marked {
-                    self.actions[action].flags &= !af::DETECT_LOOP;
+                    self.actions[action].flags.remove(ActionFlags::DETECT_LOOP);
                 }
             }
         }
@@ -319,10 +334,10 @@ impl Cluster {
         let Some(after_rsc) = self.actions[after.action].rsc else { return };
         let Some(probe_rsc) = self.actions[probe].rsc else { return };
         if self.rscs[after_rsc].variant <= Variant::Group
-            || self.actions[probe].is(af::RUNNABLE)
-            || after.flags & ar::UNRUNNABLE_FIRST_BLOCKS != 0
+            || self.actions[probe].is(ActionFlags::RUNNABLE)
+            || after.flags.contains(OrderFlags::UNRUNNABLE_FIRST_BLOCKS)
             || self.top_of(probe_rsc, false) != after_rsc
-            || self.actions[after.action].task != "start"
+            || self.actions[after.action].task != Task::Start
         {
             return;
         }
@@ -331,9 +346,13 @@ impl Cluster {
             let Some(rsc) = self.actions[then.action].rsc else { continue };
             if self.rscs[rsc].active_nodes.is_empty()
                 && self.top_of(rsc, false) == after_rsc
-                && self.actions[then.action].task == "start"
+                && self.actions[then.action].task == Task::Start
             {
-                self.order_actions(probe, then.action, ar::ORDERED | ar::UNRUNNABLE_FIRST_BLOCKS);
+                self.order_actions(
+                    probe,
+                    then.action,
+                    OrderFlags::ORDERED | OrderFlags::UNRUNNABLE_FIRST_BLOCKS,
+                );
             }
         }
     }
@@ -350,25 +369,25 @@ impl Cluster {
         }
         let Some(probe_rsc) = self.actions[probe].rsc else { return };
         if self.rscs[probe_rsc].variant != Variant::Primitive
-            || self.actions[probe].task != "monitor"
-            || self.actions[after].is(af::DETECT_LOOP)
+            || self.actions[probe].task != Task::Monitor
+            || self.actions[after].is(ActionFlags::DETECT_LOOP)
         {
             return;
         }
-        self.actions[after].flags |= af::DETECT_LOOP;
+        self.actions[after].flags |= ActionFlags::DETECT_LOOP;
         marked.push(after);
         let after_rsc = self.actions[after].rsc;
         if let Some(rsc) =
             after_rsc.filter(|r| self.rscs[*r].variant == Variant::Primitive && *r != probe_rsc)
         {
-            let then = match &*self.actions[after].task {
-                "start" => self.rsc_actions(rsc, None, "stop", false),
-                "promote" => self.rsc_actions(rsc, None, "demote", false),
+            let then = match &self.actions[after].task {
+                Task::Start => self.rsc_actions(rsc, None, &Task::Stop, false),
+                Task::Promote => self.rsc_actions(rsc, None, &Task::Demote, false),
                 _ => Vec::new(),
             };
             for then in then {
-                if !self.actions[then].is(af::PSEUDO) {
-                    self.order_actions(probe, then, ar::ORDERED);
+                if !self.actions[then].is(ActionFlags::PSEUDO) {
+                    self.order_actions(probe, then, OrderFlags::ORDERED);
                 }
             }
         }
@@ -380,7 +399,7 @@ impl Cluster {
         };
         for at in (0..self.actions[after].after.len()).rev() {
             let Some(then) = self.actions[after].after.get(at).copied() else { continue };
-            if then.flags & ar::FIRST_IMPLIES_THEN == 0 {
+            if !then.flags.contains(OrderFlags::FIRST_IMPLIES_THEN) {
                 let (Some(rsc), Some(chained)) = (after_rsc, self.actions[then.action].rsc) else { continue };
                 if self.rscs[rsc].variant < Variant::Group
                     || self.rscs[probe_rsc].parent == Some(rsc)
@@ -400,14 +419,14 @@ impl Cluster {
         for ordering in &orderings {
             let Ordering::Ends(order) = ordering else { continue };
             let Some(first_rsc) = order.first_rsc.filter(|r| Some(*r) != order.then_rsc) else { continue };
-            if order.flags == ar::NONE
+            if order.flags == OrderFlags::empty()
                 || (order.first.is_none() && order.first_task.is_none())
                 || (order.then.is_none() && order.then_task.is_none())
             {
                 continue;
             }
             let is_stop = |action: Option<ActIx>, task: &Option<Str>| match action {
-                Some(action) => self.actions[action].task == "stop",
+                Some(action) => self.actions[action].task == Task::Stop,
                 None => task.as_ref().is_some_and(|t| t.ends_with("_stop_0")),
             };
             if !is_stop(order.first, &order.first_task) {
@@ -419,12 +438,14 @@ impl Cluster {
             {
                 continue;
             }
-            let mut flags = ar::ORDERED;
-            flags |= order.flags & (ar::IF_FIRST_UNMIGRATABLE | ar::IF_ON_SAME_NODE);
-            if order.flags == ar::IF_REQUIRED_ON_SAME_NODE || order.flags == ar::IF_ON_SAME_NODE_OR_TARGET {
+            let mut flags = OrderFlags::ORDERED;
+            flags |= order.flags & (OrderFlags::IF_FIRST_UNMIGRATABLE | OrderFlags::IF_ON_SAME_NODE);
+            if order.flags == OrderFlags::IF_REQUIRED_ON_SAME_NODE
+                || order.flags == OrderFlags::IF_ON_SAME_NODE_OR_TARGET
+            {
                 flags = order.flags;
             }
-            let probes = self.rsc_actions(first_rsc, None, "monitor", false);
+            let probes = self.rsc_actions(first_rsc, None, &Task::Monitor, false);
             if probes.is_empty() {
                 continue;
             }
@@ -446,13 +467,13 @@ impl Cluster {
 
     fn probe_needed_before(&self, probe: ActIx, then: ActIx) -> bool {
         let (p, t) = (&self.actions[probe], &self.actions[then]);
-        if t.task == "stonith"
+        if t.task == Task::Fence
             && p.node.is_some()
             && p.node == t.node
             && t.meta.get("stonith_action").is_some_and(|op| op.eq_ignore_ascii_case("on"))
         {
             return false;
         }
-        !(t.task == "do_shutdown" && p.node.is_some() && t.node.is_some() && p.node != t.node)
+        !(t.task == Task::Shutdown && p.node.is_some() && t.node.is_some() && p.node != t.node)
     }
 }

@@ -1,5 +1,6 @@
 //! Recurring operations: monitors of active and of stopped resources.
 
+use base::Task;
 use cib_model::text::{Str, op_key};
 
 use crate::cluster::Cluster;
@@ -7,7 +8,7 @@ use crate::model::*;
 
 /// A configured recurring operation.
 struct Recurring {
-    name: Str,
+    name: Task,
     key: Str,
     role: Role,
     interval_ms: u32,
@@ -17,18 +18,25 @@ struct Recurring {
 const NOT_RUNNING: i32 = 7;
 const PROMOTED: i32 = 8;
 
-const CANNOT_RECUR: [&str; 7] =
-    ["stop", "start", "demote", "promote", "reload-agent", "migrate_to", "migrate_from"];
+const CANNOT_RECUR: [Task; 7] = [
+    Task::Stop,
+    Task::Start,
+    Task::Demote,
+    Task::Promote,
+    Task::ReloadAgent,
+    Task::MigrateTo,
+    Task::MigrateFrom,
+];
 
 impl Cluster {
     pub(crate) fn create_recurring(&mut self, rsc: RscIx) {
-        if self.rscs[rsc].any(rf::BLOCKED | rf::MAINTENANCE) {
+        if self.rscs[rsc].any(ResourceFlags::BLOCKED | ResourceFlags::MAINTENANCE) {
             return;
         }
         let assigned = self.rscs[rsc].assigned;
         let mut start = None;
         if assigned.is_some_and(|n| !self.nodes[n].maintenance)
-            && (self.rscs[rsc].next_role != Role::Stopped || !self.rscs[rsc].is(rf::MANAGED))
+            && (self.rscs[rsc].next_role != Role::Stopped || !self.rscs[rsc].is(ResourceFlags::MANAGED))
         {
             start = Some(self.start_action(rsc, assigned, true));
         }
@@ -45,7 +53,7 @@ impl Cluster {
     fn recurring(&mut self, rsc: RscIx, op: &OpConfig) -> Option<Recurring> {
         let id = op.id.clone().filter(|id| !id.is_empty())?;
         let name = op.name.clone()?;
-        if CANNOT_RECUR.contains(&&*name) {
+        if CANNOT_RECUR.contains(&name) {
             self.error(format!("Ignoring {id} because {name} action cannot be recurring"));
             return None;
         }
@@ -69,11 +77,11 @@ impl Cluster {
     }
 
     fn active_is_optional(&mut self, rsc: RscIx, node: Option<NodeIx>, key: &str, start: ActIx) -> bool {
-        if node.is_none() || self.action_flags(start, None) & af::OPTIONAL == 0 {
+        if node.is_none() || !self.action_flags(start, None).contains(ActionFlags::OPTIONAL) {
             return false;
         }
         let matches = self.find_actions_exact(rsc, key, node);
-        !matches.is_empty() && matches.iter().all(|op| !self.actions[*op].is(af::RESCHEDULE))
+        !matches.is_empty() && matches.iter().all(|op| !self.actions[*op].is(ActionFlags::RESCHEDULE))
     }
 
     fn recurring_active(&mut self, rsc: RscIx, start: ActIx, node: Option<NodeIx>, op: &Recurring) {
@@ -91,16 +99,16 @@ impl Cluster {
             if optional {
                 let cancel = self.cancel_action(rsc, &op.name, op.interval_ms, node);
                 let after = match (role, next_role) {
-                    (Role::Unpromoted | Role::Started, Role::Promoted) => Some("promote"),
-                    (Role::Unpromoted | Role::Started, Role::Stopped) => Some("stop"),
-                    (Role::Promoted, _) => Some("demote"),
+                    (Role::Unpromoted | Role::Started, Role::Promoted) => Some(&Task::Promote),
+                    (Role::Unpromoted | Role::Started, Role::Stopped) => Some(&Task::Stop),
+                    (Role::Promoted, _) => Some(&Task::Demote),
                     _ => None,
                 };
                 if let Some(after) = after {
                     self.new_ordering(
                         (Some(rsc), None, Some(cancel)),
                         (Some(rsc), Some(op_key(&id, after, 0)), None),
-                        ar::UNRUNNABLE_FIRST_BLOCKS,
+                        OrderFlags::UNRUNNABLE_FIRST_BLOCKS,
                     );
                 }
             }
@@ -108,30 +116,30 @@ impl Cluster {
         }
         let monitor = self.custom_action(Some(rsc), op.key.clone(), op.name.clone(), node, optional);
         let usable = node.is_some_and(|n| self.nodes[n].online && !self.nodes[n].unclean);
-        if !self.actions[start].is(af::RUNNABLE) || !usable {
-            self.actions[monitor].flags &= !af::RUNNABLE;
+        if !self.actions[start].is(ActionFlags::RUNNABLE) || !usable {
+            self.actions[monitor].flags.remove(ActionFlags::RUNNABLE);
         }
         if next_role == Role::Promoted {
             self.expect_result(monitor, PROMOTED);
         }
-        if node.is_some() && !self.rscs[rsc].is(rf::MANAGED) {
+        if node.is_some() && !self.rscs[rsc].is(ResourceFlags::MANAGED) {
             return;
         }
-        const IMPLIED: u32 = ar::FIRST_IMPLIES_THEN | ar::UNRUNNABLE_FIRST_BLOCKS;
-        for first in ["start", "reload-agent"] {
+        const IMPLIED: OrderFlags = OrderFlags::FIRST_IMPLIES_THEN.union(OrderFlags::UNRUNNABLE_FIRST_BLOCKS);
+        for first in [&Task::Start, &Task::ReloadAgent] {
             let key = op_key(&id, first, 0);
             self.new_ordering((Some(rsc), Some(key), None), (None, None, Some(monitor)), IMPLIED);
         }
         let first = match (role, next_role) {
-            (_, Role::Promoted) => "promote",
-            (Role::Promoted, _) => "demote",
+            (_, Role::Promoted) => &Task::Promote,
+            (Role::Promoted, _) => &Task::Demote,
             _ => return,
         };
         let key = op_key(&id, first, 0);
         self.new_ordering(
             (Some(rsc), Some(key), None),
             (Some(rsc), None, Some(monitor)),
-            ar::ORDERED | ar::UNRUNNABLE_FIRST_BLOCKS,
+            OrderFlags::ORDERED | OrderFlags::UNRUNNABLE_FIRST_BLOCKS,
         );
     }
 
@@ -141,17 +149,17 @@ impl Cluster {
         }
         let cancel = self.cancel_action(rsc, &op.name, op.interval_ms, Some(node));
         if matches!(self.rscs[rsc].next_role, Role::Started | Role::Unpromoted) {
-            let start = op_key(&self.rscs[rsc].id, "start", 0);
+            let start = op_key(&self.rscs[rsc].id, &Task::Start, 0);
             self.new_ordering(
                 (Some(rsc), None, Some(cancel)),
                 (Some(rsc), Some(start), None),
-                ar::UNRUNNABLE_FIRST_BLOCKS,
+                OrderFlags::UNRUNNABLE_FIRST_BLOCKS,
             );
         }
     }
 
     fn recurring_inactive(&mut self, rsc: RscIx, node: Option<NodeIx>, op: &Recurring) {
-        if op.role != Role::Stopped || !self.rscs[rsc].is(rf::UNIQUE) {
+        if op.role != Role::Stopped || !self.rscs[rsc].is(ResourceFlags::UNIQUE) {
             return;
         }
         for other in self.node_order.clone() {
@@ -163,34 +171,34 @@ impl Cluster {
             let monitor =
                 self.custom_action(Some(rsc), op.key.clone(), op.name.clone(), Some(other), optional);
             self.expect_result(monitor, NOT_RUNNING);
-            if self.rscs[rsc].is(rf::MANAGED) {
-                for probe in self.rsc_actions(rsc, Some(other), "monitor", false) {
-                    self.order_actions(probe, monitor, ar::UNRUNNABLE_FIRST_BLOCKS);
+            if self.rscs[rsc].is(ResourceFlags::MANAGED) {
+                for probe in self.rsc_actions(rsc, Some(other), &Task::Monitor, false) {
+                    self.order_actions(probe, monitor, OrderFlags::UNRUNNABLE_FIRST_BLOCKS);
                 }
             }
             self.order_after_stops(rsc, other, monitor);
             if !self.nodes[other].online || self.nodes[other].unclean {
-                self.actions[monitor].flags &= !af::RUNNABLE;
+                self.actions[monitor].flags.remove(ActionFlags::RUNNABLE);
             }
         }
     }
 
     fn order_after_stops(&mut self, rsc: RscIx, node: NodeIx, action: ActIx) {
-        let managed = self.rscs[rsc].is(rf::MANAGED);
-        for stop in self.rsc_actions(rsc, Some(node), "stop", true) {
+        let managed = self.rscs[rsc].is(ResourceFlags::MANAGED);
+        for stop in self.rsc_actions(rsc, Some(node), &Task::Stop, true) {
             let (optional, runnable) =
-                (self.actions[stop].is(af::OPTIONAL), self.actions[stop].is(af::RUNNABLE));
-            if !optional && !self.actions[action].is(af::OPTIONAL) && !managed {
-                self.actions[action].flags |= af::OPTIONAL;
+                (self.actions[stop].is(ActionFlags::OPTIONAL), self.actions[stop].is(ActionFlags::RUNNABLE));
+            if !optional && !self.actions[action].is(ActionFlags::OPTIONAL) && !managed {
+                self.actions[action].flags |= ActionFlags::OPTIONAL;
             }
             if !runnable {
-                self.actions[action].flags &= !af::RUNNABLE;
+                self.actions[action].flags.remove(ActionFlags::RUNNABLE);
             }
             if managed {
                 self.new_ordering(
                     (Some(rsc), None, Some(stop)),
                     (None, None, Some(action)),
-                    ar::FIRST_IMPLIES_THEN | ar::UNRUNNABLE_FIRST_BLOCKS,
+                    OrderFlags::FIRST_IMPLIES_THEN | OrderFlags::UNRUNNABLE_FIRST_BLOCKS,
                 );
             }
         }

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use base::Task;
 use cib_model::text::{Str, meta_name, op_key};
 
 use crate::cluster::Cluster;
@@ -18,23 +19,23 @@ enum Connection {
 }
 
 impl Cluster {
-    fn start_then(&mut self, first: RscIx, then: ActIx, extra: u32) {
-        let start = op_key(&self.rscs[first].id, "start", 0);
+    fn start_then(&mut self, first: RscIx, then: ActIx, extra: OrderFlags) {
+        let start = op_key(&self.rscs[first].id, &Task::Start, 0);
         let then_rsc = self.actions[then].rsc;
         self.new_ordering(
             (Some(first), Some(start), None),
             (then_rsc, None, Some(then)),
-            ar::GUEST_ALLOWED | ar::UNRUNNABLE_FIRST_BLOCKS | extra,
+            OrderFlags::GUEST_ALLOWED | OrderFlags::UNRUNNABLE_FIRST_BLOCKS | extra,
         );
     }
 
-    fn then_stop(&mut self, first: ActIx, then: RscIx, extra: u32) {
-        let stop = op_key(&self.rscs[then].id, "stop", 0);
+    fn then_stop(&mut self, first: ActIx, then: RscIx, extra: OrderFlags) {
+        let stop = op_key(&self.rscs[then].id, &Task::Stop, 0);
         let first_rsc = self.actions[first].rsc;
         self.new_ordering(
             (first_rsc, None, Some(first)),
             (Some(then), Some(stop), None),
-            ar::GUEST_ALLOWED | extra,
+            OrderFlags::GUEST_ALLOWED | extra,
         );
     }
 
@@ -45,12 +46,12 @@ impl Cluster {
             if host.is_some_and(|h| self.nodes[h].unclean) {
                 return Connection::Failed;
             }
-            if !r.is(rf::FAILED) {
+            if !r.is(ResourceFlags::FAILED) {
                 return Connection::Stopped;
             }
             let reconnects = r.next_role == Role::Stopped
                 && r.remote_reconnect_ms > 0
-                && self.nodes[node].is(nf::REMOTE_FENCED)
+                && self.nodes[node].is(NodeFlags::REMOTE_FENCED)
                 && !self.shutdown_requested(node);
             return if reconnects { Connection::Unknown } else { Connection::Failed };
         }
@@ -75,20 +76,20 @@ impl Cluster {
         for action in self.actions.indices().rev() {
             let a = &self.actions[action];
             let Some(rsc) = a.rsc else { continue };
-            if self.rscs[rsc].is(rf::REMOTE_CONNECTION) && a.task == "clear_failcount" {
-                let start = op_key(&self.rscs[rsc].id, "start", 0);
+            if self.rscs[rsc].is(ResourceFlags::REMOTE_CONNECTION) && a.task == Task::ClearFailcount {
+                let start = op_key(&self.rscs[rsc].id, &Task::Start, 0);
                 self.new_ordering(
                     (Some(rsc), None, Some(action)),
                     (Some(rsc), Some(start), None),
-                    ar::ORDERED,
+                    OrderFlags::ORDERED,
                 );
                 continue;
             }
-            let Some(node) = a.node.filter(|n| self.nodes[*n].is_remote && !a.is(af::PSEUDO)) else {
+            let Some(node) = a.node.filter(|n| self.nodes[*n].is_remote && !a.is(ActionFlags::PSEUDO)) else {
                 continue;
             };
             let Some(remote) = self.nodes[node].remote else { continue };
-            if a.task == "start" {
+            if a.task == Task::Start {
                 self.order_stops_elsewhere(rsc, node, remote);
             }
             if self.rscs[remote].launcher.is_some() {
@@ -102,12 +103,12 @@ impl Cluster {
     fn order_stops_elsewhere(&mut self, rsc: RscIx, node: NodeIx, remote: RscIx) {
         for other in self.rscs[rsc].actions.clone().into_iter().rev() {
             let o = &self.actions[other];
-            if o.node != Some(node) && o.task == "stop" {
-                let start = op_key(&self.rscs[remote].id, "start", 0);
+            if o.node != Some(node) && o.task == Task::Stop {
+                let start = op_key(&self.rscs[remote].id, &Task::Start, 0);
                 self.new_ordering(
                     (Some(remote), Some(start), None),
                     (Some(rsc), None, Some(other)),
-                    ar::ORDERED,
+                    OrderFlags::ORDERED,
                 );
             }
         }
@@ -116,36 +117,40 @@ impl Cluster {
     fn order_remote_action(&mut self, action: ActIx, node: NodeIx, remote: RscIx) {
         let state = self.connection_state(node, remote);
         let task = self.actions[action].task.clone();
-        match &*task {
-            "start" | "promote" => {
-                let extra = if state == Connection::Failed { ar::FIRST_IMPLIES_THEN } else { 0 };
+        match &task {
+            Task::Start | Task::Promote => {
+                let extra = if state == Connection::Failed {
+                    OrderFlags::FIRST_IMPLIES_THEN
+                } else {
+                    OrderFlags::empty()
+                };
                 self.start_then(remote, action, extra);
             }
-            "stop" | "migrate_to" | "migrate_from" => match state {
-                Connection::Alive => self.then_stop(action, remote, ar::THEN_IMPLIES_FIRST),
+            Task::Stop | Task::MigrateTo | Task::MigrateFrom => match state {
+                Connection::Alive => self.then_stop(action, remote, OrderFlags::THEN_IMPLIES_FIRST),
                 Connection::Failed => {
                     self.fence_node(node, "resources are active but connection is unrecoverable", false);
                 }
                 _ if self.rscs[remote].next_role == Role::Stopped => {
-                    self.then_stop(action, remote, ar::THEN_IMPLIES_FIRST);
+                    self.then_stop(action, remote, OrderFlags::THEN_IMPLIES_FIRST);
                 }
-                _ => self.start_then(remote, action, 0),
+                _ => self.start_then(remote, action, OrderFlags::empty()),
             },
-            "demote" => {
+            Task::Demote => {
                 if matches!(state, Connection::Resting | Connection::Unknown) {
-                    self.start_then(remote, action, 0);
+                    self.start_then(remote, action, OrderFlags::empty());
                 }
             }
-            _ if self.is_recurring(action) => self.start_then(remote, action, ar::FIRST_IMPLIES_THEN),
+            _ if self.is_recurring(action) => self.start_then(remote, action, OrderFlags::FIRST_IMPLIES_THEN),
             _ => {
-                if task == "monitor" && state == Connection::Failed {
+                if task == Task::Monitor && state == Connection::Failed {
                     let reason = "resources are in unknown state and connection is unrecoverable";
                     self.fence_node(node, reason, false);
                 }
                 if self.current_node(remote).is_some() && state == Connection::Stopped {
-                    self.then_stop(action, remote, ar::UNRUNNABLE_FIRST_BLOCKS);
+                    self.then_stop(action, remote, OrderFlags::UNRUNNABLE_FIRST_BLOCKS);
                 } else {
-                    self.start_then(remote, action, 0);
+                    self.start_then(remote, action, OrderFlags::empty());
                 }
             }
         }
@@ -153,27 +158,27 @@ impl Cluster {
 
     fn order_guest_action(&mut self, action: ActIx, node: NodeIx, remote: RscIx) {
         let Some(launcher) = self.rscs[remote].launcher else { return };
-        let failed = self.rscs[launcher].is(rf::FAILED);
+        let failed = self.rscs[launcher].is(ResourceFlags::FAILED);
         if failed {
             self.fence_node(node, "container failed", false);
         }
         let task = self.actions[action].task.clone();
-        match &*task {
-            "start" | "promote" => {
-                self.start_then(launcher, action, ar::FIRST_IMPLIES_THEN);
-                self.start_then(remote, action, 0);
+        match &task {
+            Task::Start | Task::Promote => {
+                self.start_then(launcher, action, OrderFlags::FIRST_IMPLIES_THEN);
+                self.start_then(remote, action, OrderFlags::empty());
             }
-            "stop" | "demote" | "migrate_to" | "migrate_from" => {
+            Task::Stop | Task::Demote | Task::MigrateTo | Task::MigrateFrom => {
                 if !failed {
-                    self.then_stop(action, remote, 0);
+                    self.then_stop(action, remote, OrderFlags::empty());
                 }
             }
             _ if self.is_recurring(action) => {
                 if crate::order::is_known_task(&task) {
-                    self.start_then(remote, action, ar::FIRST_IMPLIES_THEN);
+                    self.start_then(remote, action, OrderFlags::FIRST_IMPLIES_THEN);
                 }
             }
-            _ => self.start_then(remote, action, 0),
+            _ => self.start_then(remote, action, OrderFlags::empty()),
         }
     }
 
@@ -187,13 +192,18 @@ impl Cluster {
     /// Cluster node through which an action on a remote node goes.
     pub(crate) fn router_node(&self, action: ActIx) -> Option<NodeIx> {
         let a = &self.actions[action];
-        let node = a.node.filter(|n| self.nodes[*n].is_remote && a.task != "stonith")?;
+        let node = a.node.filter(|n| self.nodes[*n].is_remote && a.task != Task::Fence)?;
         let remote = self.nodes[node].remote?;
         let (began, ended) = (self.current_node(remote), self.rscs[remote].assigned);
         let (Some(began), Some(ended)) = (began, ended) else { return began.or(ended) };
         let partial = self.rscs[remote].launcher.is_none() && self.rscs[remote].partial_target.is_some();
-        let task = if a.task == "notify" { a.meta.get("notify_operation").unwrap_or("") } else { &a.task };
-        let early = ["cancel", "stop", "demote", "migrate_from", "migrate_to"].contains(&task);
+        let task = if a.task == Task::Notify {
+            a.meta.get("notify_operation").unwrap_or("").into()
+        } else {
+            a.task.clone()
+        };
+        let early =
+            [Task::Cancel, Task::Stop, Task::Demote, Task::MigrateFrom, Task::MigrateTo].contains(&task);
         Some(if early && !partial { began } else { ended })
     }
 
@@ -201,13 +211,15 @@ impl Cluster {
     pub(crate) fn add_guest_meta(&self, action: ActIx, attrs: &mut BTreeMap<Str, Str>) {
         let a = &self.actions[action];
         let Some(launcher) = a.node.and_then(|n| self.guest_launcher(n)) else { return };
-        let task = match &*a.task {
-            "notify" | "notified" => a.meta.get("notify_operation").unwrap_or(""),
-            task => task,
+        let task = match &a.task {
+            Task::Notify | Task::Notified => a.meta.get("notify_operation").unwrap_or("").into(),
+            task => task.clone(),
         };
         let host = match task {
-            "stop" | "stopped" | "demote" | "demoted" => self.current_node(launcher),
-            "start" | "running" | "monitor" | "promote" | "promoted" => self.rscs[launcher].assigned,
+            Task::Stop | Task::Stopped | Task::Demote | Task::Demoted => self.current_node(launcher),
+            Task::Start | Task::Running | Task::Monitor | Task::Promote | Task::Promoted => {
+                self.rscs[launcher].assigned
+            }
             _ => None,
         };
         let (Some(host), Some(rsc)) = (host, a.rsc) else { return };

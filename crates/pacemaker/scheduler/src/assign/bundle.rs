@@ -18,7 +18,7 @@ impl Cluster {
         if !self.enter_bundle(bundle) {
             return None;
         }
-        self.rscs[bundle].flags |= rf::ASSIGNING;
+        self.rscs[bundle].flags |= ResourceFlags::ASSIGNING;
         self.show_scores(bundle, "pcmk__bundle_assign");
         let mut containers = self.containers(bundle);
         merge_sort(&mut containers, &mut |a, b| self.compare_instances(a, b));
@@ -37,7 +37,7 @@ impl Cluster {
             }
             self.assign(child, prefer, stop_if_fail);
         }
-        self.rscs[bundle].flags &= !(rf::ASSIGNING | rf::UNASSIGNED);
+        self.rscs[bundle].flags.remove(ResourceFlags::ASSIGNING | ResourceFlags::UNASSIGNED);
         if let Some(data) = &mut self.rscs[bundle].bundle {
             data.nested = data.nested.saturating_sub(1);
         }
@@ -78,16 +78,16 @@ impl Cluster {
             self.set_score(child, node, score, "inside its replica only");
         }
         let Some(parent) = self.rscs[child].parent else { return };
-        self.rscs[parent].flags |= rf::ASSIGNING;
+        self.rscs[parent].flags |= ResourceFlags::ASSIGNING;
         self.assign(child, replica.node, stop_if_fail);
-        self.rscs[parent].flags &= !rf::ASSIGNING;
+        self.rscs[parent].flags.remove(ResourceFlags::ASSIGNING);
     }
 
     fn bundle_host(&self, node: NodeIx) -> Option<NodeIx> {
         if !self.is_bundle_node(node) {
             return Some(node);
         }
-        self.place(self.guest_launcher(node)?, at::ASSIGNED)
+        self.place(self.guest_launcher(node)?, PlaceFlags::ASSIGNED)
     }
 
     fn compatible_container(&self, dependent: RscIx, bundle: RscIx) -> Option<RscIx> {
@@ -95,7 +95,7 @@ impl Cluster {
         let on = |node: NodeIx| {
             containers.iter().copied().find(|c| self.instance_matches(*c, node, Role::Unknown, false, None))
         };
-        let assigned = self.place(dependent, at::ASSIGNED);
+        let assigned = self.place(dependent, PlaceFlags::ASSIGNED);
         if let Some(host) = assigned.and_then(|n| self.bundle_host(n)) {
             return on(host);
         }
@@ -109,7 +109,7 @@ impl Cluster {
         bundle: RscIx,
         colocation: ColocIx,
     ) -> i32 {
-        if self.rscs[bundle].is(rf::UNASSIGNED) {
+        if self.rscs[bundle].is(ResourceFlags::UNASSIGNED) {
             return 0;
         }
         let c = self.colocations[colocation].clone();
@@ -130,8 +130,8 @@ impl Cluster {
                 delta = add_scores(delta, one);
                 continue;
             }
-            let Some(host) = self.place(container, at::ASSIGNED) else { continue };
-            if self.flag_recursive(container, rf::BLOCKED, true) {
+            let Some(host) = self.place(container, PlaceFlags::ASSIGNED) else { continue };
+            if self.flag_recursive(container, ResourceFlags::BLOCKED, true) {
                 continue;
             }
             let promoted = replica.child.is_some_and(|r| self.rscs[r].next_role >= Role::Promoted);

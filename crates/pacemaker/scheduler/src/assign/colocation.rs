@@ -118,7 +118,7 @@ impl Cluster {
             if *member == orig {
                 break;
             }
-            if !self.rscs[*member].is(rf::MANAGED) {
+            if !self.rscs[*member].is(ResourceFlags::MANAGED) {
                 for c in r.this_with.iter().filter(|c| self.colocations[**c].score == base::INFINITY) {
                     self.add_this_with(list, *c);
                 }
@@ -128,21 +128,21 @@ impl Cluster {
     }
 
     fn bundle_colocations_apply(&self, bundle: RscIx, orig: RscIx) -> bool {
-        if orig == bundle || self.rscs[orig].is(rf::REPLICA_CONTAINER) {
+        if orig == bundle || self.rscs[orig].is(ResourceFlags::REPLICA_CONTAINER) {
             return true;
         }
         let Some(child) = self.rscs[bundle].bundle.as_ref().and_then(|b| b.child) else { return false };
-        if !self.rscs[child].is(rf::PROMOTABLE) || self.top_of(orig, false) != child {
+        if !self.rscs[child].is(ResourceFlags::PROMOTABLE) || self.top_of(orig, false) != child {
             return false;
         }
         if orig == child {
             return self.rscs[child].clone.as_ref().is_some_and(|c| c.promotion_constrained);
         }
-        !self.rscs[orig].is(rf::UNASSIGNED)
+        !self.rscs[orig].is(ResourceFlags::UNASSIGNED)
     }
 
     fn role_rsc(&self, rsc: RscIx) -> RscIx {
-        if !self.rscs[rsc].is(rf::REPLICA_CONTAINER) {
+        if !self.rscs[rsc].is(ResourceFlags::REPLICA_CONTAINER) {
             return rsc;
         }
         self.rsc_in_container(rsc).unwrap_or(rsc)
@@ -157,18 +157,18 @@ impl Cluster {
         preview: bool,
     ) -> Affects {
         let c = &self.colocations[colocation];
-        if !preview && self.rscs[primary].is(rf::UNASSIGNED) {
+        if !preview && self.rscs[primary].is(ResourceFlags::UNASSIGNED) {
             return Affects::Nothing;
         }
         let (d, p) = (self.role_rsc(dependent), self.role_rsc(primary));
         let parent = self.rscs[d].parent;
         if c.dependent_role >= Role::Unpromoted
-            && parent.is_some_and(|p| self.rscs[p].is(rf::PROMOTABLE))
-            && !self.rscs[d].is(rf::UNASSIGNED)
+            && parent.is_some_and(|p| self.rscs[p].is(ResourceFlags::PROMOTABLE))
+            && !self.rscs[d].is(ResourceFlags::UNASSIGNED)
         {
             return Affects::Role;
         }
-        if !preview && !self.rscs[dependent].is(rf::UNASSIGNED) {
+        if !preview && !self.rscs[dependent].is(ResourceFlags::UNASSIGNED) {
             return Affects::Nothing;
         }
         let fits = |wanted: Role, rsc: RscIx| wanted == Role::Unknown || wanted == self.rscs[rsc].next_role;
@@ -302,15 +302,15 @@ impl Cluster {
     }
 
     fn colocate_with_clone(&mut self, dependent: RscIx, primary: RscIx, colocation: ColocIx) -> i32 {
-        if self.rscs[primary].is(rf::UNASSIGNED) {
+        if self.rscs[primary].is(ResourceFlags::UNASSIGNED) {
             return 0;
         }
         let (score, primary_role, dependent_role) = {
             let c = &self.colocations[colocation];
             (c.score, c.primary_role, c.dependent_role)
         };
-        if self.rscs[primary].is(rf::PROMOTABLE) && primary_role != Role::Unknown {
-            if self.rscs[dependent].is(rf::UNASSIGNED) {
+        if self.rscs[primary].is(ResourceFlags::PROMOTABLE) && primary_role != Role::Unknown {
+            if self.rscs[dependent].is(ResourceFlags::UNASSIGNED) {
                 self.dependent_with_promotable(primary, dependent, colocation);
                 return 0;
             }
@@ -330,8 +330,8 @@ impl Cluster {
         if score >= base::INFINITY {
             let mut nodes = Vec::new();
             for instance in self.rscs[primary].children.clone().into_iter().rev() {
-                if let Some(node) = self.place(instance, at::ASSIGNED)
-                    && !self.flag_recursive(instance, rf::BLOCKED, true)
+                if let Some(node) = self.place(instance, PlaceFlags::ASSIGNED)
+                    && !self.flag_recursive(instance, ResourceFlags::BLOCKED, true)
                 {
                     nodes.push((node, 0));
                 }

@@ -10,18 +10,18 @@ impl Cluster {
         prefer: Option<NodeIx>,
         stop_if_fail: bool,
     ) -> Option<NodeIx> {
-        if !self.rscs[group].is(rf::UNASSIGNED) {
+        if !self.rscs[group].is(ResourceFlags::UNASSIGNED) {
             return self.rscs[group].assigned;
         }
-        if self.rscs[group].is(rf::ASSIGNING) {
+        if self.rscs[group].is(ResourceFlags::ASSIGNING) {
             return None;
         }
         let members = self.rscs[group].children.clone();
         let Some(first) = members.first().copied() else {
-            self.rscs[group].flags &= !rf::UNASSIGNED;
+            self.rscs[group].flags.remove(ResourceFlags::UNASSIGNED);
             return None;
         };
-        self.rscs[group].flags |= rf::ASSIGNING;
+        self.rscs[group].flags |= ResourceFlags::ASSIGNING;
         self.rscs[group].role = self.rscs[first].role;
         self.show_scores(group, "pcmk__group_assign");
         let mut node = None;
@@ -31,7 +31,7 @@ impl Cluster {
         }
         let next_role = self.rscs[first].next_role;
         self.set_next_role(group, next_role);
-        self.rscs[group].flags &= !(rf::ASSIGNING | rf::UNASSIGNED);
+        self.rscs[group].flags.remove(ResourceFlags::ASSIGNING | ResourceFlags::UNASSIGNED);
         if self.group_colocated(group) { node } else { None }
     }
 
@@ -61,7 +61,7 @@ impl Cluster {
     }
 
     pub(super) fn colocate_with_group(&mut self, dependent: RscIx, group: RscIx, colocation: ColocIx) -> i32 {
-        if self.rscs[group].is(rf::UNASSIGNED) {
+        if self.rscs[group].is(ResourceFlags::UNASSIGNED) {
             return 0;
         }
         let mandatory = self.colocations[colocation].score >= base::INFINITY;

@@ -3,9 +3,10 @@
 use std::cmp::Ordering as Cmp;
 use std::collections::HashMap;
 
+use base::Task;
 use cib_model::text::merge_sort;
 
-use super::scores::{NONNEGATIVE, same_value};
+use super::scores::{PullFlags, same_value};
 use crate::cluster::Cluster;
 use crate::model::*;
 
@@ -16,11 +17,11 @@ impl Cluster {
         prefer: Option<NodeIx>,
         stop_if_fail: bool,
     ) -> Option<NodeIx> {
-        if !self.rscs[clone].is(rf::UNASSIGNED) || self.rscs[clone].is(rf::ASSIGNING) {
+        if !self.rscs[clone].is(ResourceFlags::UNASSIGNED) || self.rscs[clone].is(ResourceFlags::ASSIGNING) {
             return None;
         }
-        self.rscs[clone].flags |= rf::ASSIGNING;
-        if self.rscs[clone].is(rf::PROMOTABLE) {
+        self.rscs[clone].flags |= ResourceFlags::ASSIGNING;
+        if self.rscs[clone].is(ResourceFlags::PROMOTABLE) {
             self.add_promotion_scores(clone);
         }
         for colocation in self.this_with_colocations(clone) {
@@ -35,10 +36,10 @@ impl Cluster {
         let (max, node_max) = self.rscs[clone].clone.as_ref().map_or((0, 1), |c| (c.max, c.node_max));
         let children = self.rscs[clone].children.clone();
         self.assign_instances(clone, &children, max, node_max);
-        if self.rscs[clone].is(rf::PROMOTABLE) {
+        if self.rscs[clone].is(ResourceFlags::PROMOTABLE) {
             self.set_instance_roles(clone);
         }
-        self.rscs[clone].flags &= !(rf::UNASSIGNED | rf::ASSIGNING);
+        self.rscs[clone].flags.remove(ResourceFlags::UNASSIGNED | ResourceFlags::ASSIGNING);
         None
     }
 
@@ -50,7 +51,7 @@ impl Cluster {
 
     fn did_fail(&self, rsc: RscIx) -> bool {
         let r = &self.rscs[rsc];
-        r.is(rf::FAILED) || r.children.iter().any(|c| self.did_fail(*c))
+        r.is(ResourceFlags::FAILED) || r.children.iter().any(|c| self.did_fail(*c))
     }
 
     /// Which instance is to be assigned first: the one that should rather stay where it is.
@@ -101,7 +102,14 @@ impl Cluster {
         for colocation in self.this_with_colocations(rsc) {
             let c = &self.colocations[colocation];
             let (other, factor) = (c.primary, c.score as f32 / base::INFINITY as f32);
-            self.add_colocated_scores(other, Some(rsc), &mut row, Some(colocation), factor, 0);
+            self.add_colocated_scores(
+                other,
+                Some(rsc),
+                &mut row,
+                Some(colocation),
+                factor,
+                PullFlags::empty(),
+            );
         }
         for colocation in self.with_this_colocations(rsc) {
             if !self.has_influence(colocation, Some(rsc)) {
@@ -109,13 +117,20 @@ impl Cluster {
             }
             let c = &self.colocations[colocation];
             let (other, factor) = (c.dependent, c.score as f32 / base::INFINITY as f32);
-            self.add_colocated_scores(other, Some(rsc), &mut row, Some(colocation), factor, NONNEGATIVE);
+            self.add_colocated_scores(
+                other,
+                Some(rsc),
+                &mut row,
+                Some(colocation),
+                factor,
+                PullFlags::NONNEGATIVE,
+            );
         }
         row.and_then(|row| slot(&row, node).map(|s| s.score)).unwrap_or(0)
     }
 
     fn can_run_instance(&self, instance: RscIx, node: NodeIx, max_per_node: i32) -> bool {
-        !self.rscs[instance].is(rf::REMOVED)
+        !self.rscs[instance].is(ResourceFlags::REMOVED)
             && self.node_up(node)
             && self.top_slot(instance, node).is_some_and(|s| s.score >= 0 && s.count < max_per_node)
     }
@@ -144,7 +159,7 @@ impl Cluster {
         prefer: Option<NodeIx>,
         max_per_node: i32,
     ) -> Option<NodeIx> {
-        if self.rscs[instance].is(rf::ASSIGNING) {
+        if self.rscs[instance].is(ResourceFlags::ASSIGNING) {
             return None;
         }
         self.ban_unavailable(instance, max_per_node);
@@ -185,7 +200,7 @@ impl Cluster {
             self.restore_rows(&rows);
             self.forget_steps(before, &rows);
             if chosen.is_none() {
-                self.rscs[instance].flags |= rf::UNASSIGNED;
+                self.rscs[instance].flags |= ResourceFlags::UNASSIGNED;
                 break;
             }
             reserved += 1;
@@ -199,7 +214,7 @@ impl Cluster {
 
     fn preferred_node(&self, instance: RscIx, optimal_per_node: i32) -> Option<NodeIx> {
         let r = &self.rscs[instance];
-        if r.active_nodes.is_empty() || !r.is(rf::UNASSIGNED) || r.is(rf::FAILED) {
+        if r.active_nodes.is_empty() || !r.is(ResourceFlags::UNASSIGNED) || r.is(ResourceFlags::FAILED) {
             return None;
         }
         let node = self.current_node(instance)?;
@@ -231,7 +246,7 @@ impl Cluster {
             if assigned >= max_total {
                 break;
             }
-            if !self.rscs[instance].is(rf::UNASSIGNED) {
+            if !self.rscs[instance].is(ResourceFlags::UNASSIGNED) {
                 continue;
             }
             if let Some(current) = self.preferred_node(instance, optimal)
@@ -241,7 +256,7 @@ impl Cluster {
             }
         }
         for instance in instances.iter().copied() {
-            if !self.rscs[instance].is(rf::UNASSIGNED) {
+            if !self.rscs[instance].is(ResourceFlags::UNASSIGNED) {
                 continue;
             }
             if assigned >= max_total {
@@ -273,10 +288,12 @@ impl Cluster {
         if role != Role::Unknown && role != self.role_of(instance, current) {
             return false;
         }
-        if self.flag_recursive(instance, rf::BLOCKED, true) {
+        if self.flag_recursive(instance, ResourceFlags::BLOCKED, true) {
             return false;
         }
-        let Some(here) = self.place(instance, if current { at::CURRENT } else { at::ASSIGNED }) else {
+        let Some(here) =
+            self.place(instance, if current { PlaceFlags::CURRENT } else { PlaceFlags::ASSIGNED })
+        else {
             return false;
         };
         match attribute {
@@ -299,7 +316,7 @@ impl Cluster {
         attribute: Option<&str>,
     ) -> Option<RscIx> {
         let mut instances = self.instances(rsc);
-        let place = if current { at::CURRENT } else { at::ASSIGNED };
+        let place = if current { PlaceFlags::CURRENT } else { PlaceFlags::ASSIGNED };
         let on = |instances: &[RscIx], node: NodeIx| {
             instances.iter().copied().find(|i| self.instance_matches(*i, node, role, current, attribute))
         };
@@ -322,17 +339,17 @@ impl Cluster {
             self.create_actions(*instance);
             self.check_state(*instance, &mut state);
         }
-        let start = self.rsc_pseudo_action(collective, "start", !state.starting, true);
-        let started = self.rsc_pseudo_action(collective, "running", !state.starting, false);
+        let start = self.rsc_pseudo_action(collective, Task::Start, !state.starting, true);
+        let started = self.rsc_pseudo_action(collective, Task::Running, !state.starting, false);
         self.actions[started].op_mut().priority = base::INFINITY;
         if state.active || state.starting {
-            self.actions[started].flags |= af::RUNNABLE;
+            self.actions[started].flags |= ActionFlags::RUNNABLE;
         }
-        let stop = self.rsc_pseudo_action(collective, "stop", !state.stopping, true);
-        let stopped = self.rsc_pseudo_action(collective, "stopped", !state.stopping, true);
+        let stop = self.rsc_pseudo_action(collective, Task::Stop, !state.stopping, true);
+        let stopped = self.rsc_pseudo_action(collective, Task::Stopped, !state.stopping, true);
         self.actions[stopped].op_mut().priority = base::INFINITY;
         if !state.restarting {
-            self.actions[stop].flags |= af::MIGRATABLE;
+            self.actions[stop].flags |= ActionFlags::MIGRATABLE;
         }
         if !self.is_clone(collective) {
             return;
@@ -342,16 +359,16 @@ impl Cluster {
             .as_ref()
             .map_or((true, true), |c| (c.start_notify.is_some(), c.stop_notify.is_some()));
         if !known.0 {
-            let data = self.notify_ops(collective, "start", Some(start), Some(started));
+            let data = self.notify_ops(collective, Task::Start, Some(start), Some(started));
             self.set_clone_data(collective, |c| c.start_notify = data);
         }
         if !known.1 {
-            let data = self.notify_ops(collective, "stop", Some(stop), Some(stopped));
+            let data = self.notify_ops(collective, Task::Stop, Some(stop), Some(stopped));
             let stop_done = data.as_ref().and_then(|d| d.post_done);
             self.set_clone_data(collective, |c| c.stop_notify = data);
             let start_pre = self.rscs[collective].clone.as_ref().and_then(|c| c.start_notify.as_ref()?.pre);
             if let (Some(stop_done), Some(start_pre)) = (stop_done, start_pre) {
-                self.order_actions(stop_done, start_pre, ar::ORDERED);
+                self.order_actions(stop_done, start_pre, OrderFlags::ORDERED);
             }
         }
     }
@@ -377,9 +394,12 @@ impl Cluster {
             if starting && stopping {
                 break;
             }
-            match &*a.task {
-                "start" => starting |= !a.is(af::OPTIONAL) && a.is(af::RUNNABLE),
-                "stop" => stopping |= !a.is(af::OPTIONAL) && a.any(af::PSEUDO | af::RUNNABLE),
+            match &a.task {
+                Task::Start => starting |= !a.is(ActionFlags::OPTIONAL) && a.is(ActionFlags::RUNNABLE),
+                Task::Stop => {
+                    stopping |=
+                        !a.is(ActionFlags::OPTIONAL) && a.any(ActionFlags::PSEUDO | ActionFlags::RUNNABLE)
+                }
                 _ => {}
             }
         }

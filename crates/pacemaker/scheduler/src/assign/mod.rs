@@ -11,6 +11,8 @@ pub(crate) mod pulls;
 mod scores;
 mod utilization;
 
+use base::Task;
+
 use crate::cluster::{Cluster, Placement};
 use crate::model::*;
 
@@ -23,14 +25,14 @@ impl Cluster {
         self.show_capacities("Original");
         if self.config.have_remote_nodes {
             for rsc in self.top.clone() {
-                if self.rscs[rsc].is(rf::REMOTE_CONNECTION) {
+                if self.rscs[rsc].is(ResourceFlags::REMOTE_CONNECTION) {
                     let target = self.rscs[rsc].partial_target;
                     self.assign(rsc, target, true);
                 }
             }
         }
         for rsc in self.top.clone() {
-            if !self.rscs[rsc].is(rf::REMOTE_CONNECTION) {
+            if !self.rscs[rsc].is(ResourceFlags::REMOTE_CONNECTION) {
                 self.assign(rsc, None, true);
             }
         }
@@ -64,7 +66,7 @@ impl Cluster {
             self.apply_stickiness(rsc);
         }
         let top = self.top.clone();
-        let exclusive = self.rscs.iter().any(|r| r.is(rf::EXCLUSIVE_PROBES));
+        let exclusive = self.rscs.iter().any(|r| r.is(ResourceFlags::EXCLUSIVE_PROBES));
         for node in self.node_order.clone() {
             let failures = !self.failure_attrs(node).is_empty();
             if !failures && !exclusive {
@@ -89,7 +91,7 @@ impl Cluster {
         }
         let r = &self.rscs[rsc];
         let [node] = r.active_nodes.as_slice() else { return };
-        if !r.is(rf::MANAGED) || r.stickiness < 1 {
+        if !r.is(ResourceFlags::MANAGED) || r.stickiness < 1 {
             return;
         }
         if self.config.symmetric || slot(&r.allowed, *node).is_some() {
@@ -106,7 +108,7 @@ impl Cluster {
             }
             return;
         }
-        let key = cib_model::text::op_key(&self.rscs[rsc].id, "clear_failcount", 0);
+        let key = cib_model::text::op_key(&self.rscs[rsc].id, &Task::ClearFailcount, 0);
         if self.find_actions_exact(rsc, &key, Some(node)).is_empty()
             && let Some(failed) = self.threshold_reached(rsc, node)
         {
@@ -117,14 +119,14 @@ impl Cluster {
     /// What is to be banned because a resource failed too often on a node.
     pub(crate) fn threshold_reached(&mut self, rsc: RscIx, node: NodeIx) -> Option<RscIx> {
         let threshold = self.rscs[rsc].migration_threshold;
-        if threshold == 0 || self.rscs[rsc].is(rf::IGNORE_FAILURE) {
+        if threshold == 0 || self.rscs[rsc].is(ResourceFlags::IGNORE_FAILURE) {
             return None;
         }
         let count = self.fail_count(node, rsc, true, true, None).count;
         if count <= 0 || threshold > count {
             return None;
         }
-        let banned = if self.rscs[rsc].is(rf::UNIQUE) { rsc } else { self.uber_parent(rsc) };
+        let banned = if self.rscs[rsc].is(ResourceFlags::UNIQUE) { rsc } else { self.uber_parent(rsc) };
         let text = format!(
             "{} cannot run on {} due to reaching migration threshold (clean up resource to allow again)",
             self.rscs[banned].id, self.nodes[node].name
@@ -135,7 +137,9 @@ impl Cluster {
 
     fn apply_exclusive_discovery(&mut self, rsc: RscIx, node: NodeIx) {
         let top = self.top_of(rsc, false);
-        if !self.rscs[rsc].is(rf::EXCLUSIVE_PROBES) && !self.rscs[top].is(rf::EXCLUSIVE_PROBES) {
+        if !self.rscs[rsc].is(ResourceFlags::EXCLUSIVE_PROBES)
+            && !self.rscs[top].is(ResourceFlags::EXCLUSIVE_PROBES)
+        {
             return;
         }
         for child in self.rscs[rsc].children.clone() {
@@ -160,7 +164,7 @@ impl Cluster {
 
     fn lock_primitive(&mut self, rsc: RscIx) {
         let r = &self.rscs[rsc];
-        if r.any(rf::FENCE_DEVICE | rf::REMOTE_CONNECTION) {
+        if r.any(ResourceFlags::FENCE_DEVICE | ResourceFlags::REMOTE_CONNECTION) {
             return;
         }
         if let Some(lock) = r.lock_node {

@@ -5,6 +5,7 @@ use std::cmp::Ordering as Cmp;
 use cib_model::fast_hash::FastMap;
 use cib_model::text::merge_sort;
 
+use super::scores::PullFlags;
 use crate::cluster::{Cluster, Placement};
 use crate::model::*;
 
@@ -97,7 +98,7 @@ impl Cluster {
 
     fn wanted_row(&mut self, rsc: RscIx) -> Option<Row> {
         let mut row = None;
-        self.add_colocated_scores(rsc, None, &mut row, None, 1.0, super::scores::THIS_WITH);
+        self.add_colocated_scores(rsc, None, &mut row, None, 1.0, PullFlags::THIS_WITH);
         row
     }
 

@@ -1,5 +1,7 @@
 //! Assignment of one primitive.
 
+use base::Task;
+
 use crate::cluster::{Cluster, Line, NoQuorum};
 use crate::model::*;
 
@@ -7,7 +9,7 @@ impl Cluster {
     fn best_node(&mut self, rsc: RscIx, prefer: Option<NodeIx>, stop_if_fail: bool) {
         let most_free = self.ban_insufficient_capacity(rsc);
         let prefer = prefer.or(most_free);
-        if !self.rscs[rsc].is(rf::UNASSIGNED) {
+        if !self.rscs[rsc].is(ResourceFlags::UNASSIGNED) {
             return;
         }
         let row = &self.rscs[rsc].allowed;
@@ -19,8 +21,9 @@ impl Cluster {
         });
         if let (None, Some(best)) = (chosen, best) {
             chosen = Some(best);
-            let unique =
-                self.rscs[rsc].parent.is_some_and(|p| self.is_clone(p) && self.rscs[p].is(rf::UNIQUE));
+            let unique = self.rscs[rsc]
+                .parent
+                .is_some_and(|p| self.is_clone(p) && self.rscs[p].is(ResourceFlags::UNIQUE));
             if !unique && score(best) > 0 && self.node_up(best) {
                 // The running node comes from the history: its own score decides, not the row's.
                 let stays = running.filter(|n| self.nodes[*n].base.score >= 0 && self.node_up(*n));
@@ -37,16 +40,16 @@ impl Cluster {
         prefer: Option<NodeIx>,
         stop_if_fail: bool,
     ) -> Option<NodeIx> {
-        if let Some(parent) = self.rscs[rsc].parent.filter(|p| !self.rscs[*p].is(rf::ASSIGNING)) {
+        if let Some(parent) = self.rscs[rsc].parent.filter(|p| !self.rscs[*p].is(ResourceFlags::ASSIGNING)) {
             self.assign(parent, prefer, stop_if_fail);
         }
-        if !self.rscs[rsc].is(rf::UNASSIGNED) {
+        if !self.rscs[rsc].is(ResourceFlags::UNASSIGNED) {
             return self.rscs[rsc].assigned;
         }
-        if self.rscs[rsc].is(rf::ASSIGNING) {
+        if self.rscs[rsc].is(ResourceFlags::ASSIGNING) {
             return None;
         }
-        self.rscs[rsc].flags |= rf::ASSIGNING;
+        self.rscs[rsc].flags |= ResourceFlags::ASSIGNING;
         let this_with = self.this_with_colocations(rsc);
         let with_this = self.with_this_colocations(rsc);
         for mandatory in [true, false] {
@@ -68,9 +71,9 @@ impl Cluster {
         }
         self.show_scores(rsc, "pcmk__primitive_assign");
         if self.config.fencing_enabled && !self.config.have_fencing {
-            self.rscs[rsc].flags &= !rf::MANAGED;
+            self.rscs[rsc].flags.remove(ResourceFlags::MANAGED);
         }
-        if !self.rscs[rsc].is(rf::MANAGED) {
+        if !self.rscs[rsc].is(ResourceFlags::MANAGED) {
             let role = self.rscs[rsc].role;
             self.set_next_role(rsc, role);
             let current = self.current_node(rsc).map(|n| (n, self.nodes[n].base.score));
@@ -80,8 +83,8 @@ impl Cluster {
         } else {
             self.best_node(rsc, prefer, stop_if_fail);
         }
-        self.rscs[rsc].flags &= !rf::ASSIGNING;
-        if self.rscs[rsc].is(rf::REMOTE_CONNECTION) {
+        self.rscs[rsc].flags.remove(ResourceFlags::ASSIGNING);
+        if self.rscs[rsc].is(ResourceFlags::REMOTE_CONNECTION) {
             self.connection_assigned(rsc);
         }
         self.rscs[rsc].assigned
@@ -92,7 +95,7 @@ impl Cluster {
         let (other, score) = (c.primary, c.score);
         let optional = c.dependent_role >= Role::Promoted || (score < 0 && score > -base::INFINITY);
         let archive = optional.then(|| (*self.rscs[rsc].allowed).clone());
-        if self.rscs[other].is(rf::UNASSIGNED) {
+        if self.rscs[other].is(ResourceFlags::UNASSIGNED) {
             self.assign(other, None, true);
         }
         self.apply_coloc_score(rsc, other, colocation, true);
@@ -105,7 +108,7 @@ impl Cluster {
         let Some(node) = self.find_node(&self.rscs[rsc].id) else { return };
         if self.rscs[rsc].assigned.is_some() && self.rscs[rsc].next_role != Role::Stopped {
             self.nodes[node].online = true;
-            if !self.nodes[node].is(nf::SEEN) {
+            if !self.nodes[node].is(NodeFlags::SEEN) {
                 self.nodes[node].unclean = false;
             }
         } else {
@@ -142,7 +145,7 @@ impl Cluster {
         }
         let changed = self.rscs[rsc].assigned != target;
         self.unassign(rsc);
-        self.rscs[rsc].flags &= !rf::UNASSIGNED;
+        self.rscs[rsc].flags.remove(ResourceFlags::UNASSIGNED);
         let (Some(node), score) = (target, node.map_or(0, |(_, score)| score)) else {
             if stop_if_fail {
                 self.stop_everything(rsc);
@@ -169,13 +172,13 @@ impl Cluster {
         self.set_next_role(rsc, Role::Stopped);
         for action in self.rscs[rsc].actions.clone() {
             let a = &mut self.actions[action];
-            match &*a.task {
-                "stop" => a.flags &= !af::OPTIONAL,
-                "start" => a.flags &= !af::RUNNABLE,
+            match &a.task {
+                Task::Stop => a.flags.remove(ActionFlags::OPTIONAL),
+                Task::Start => a.flags.remove(ActionFlags::RUNNABLE),
                 _ => {
                     let recurs = a.meta.get("interval").is_some_and(|i| i != "0");
                     if recurs && a.meta.get("op_target_rc") != Some("7") {
-                        a.flags &= !af::RUNNABLE;
+                        a.flags.remove(ActionFlags::RUNNABLE);
                     }
                 }
             }
@@ -183,7 +186,7 @@ impl Cluster {
     }
 
     pub(crate) fn unassign(&mut self, rsc: RscIx) {
-        self.rscs[rsc].flags |= rf::UNASSIGNED;
+        self.rscs[rsc].flags |= ResourceFlags::UNASSIGNED;
         let children = self.rscs[rsc].children.clone();
         if !children.is_empty() {
             for child in children {

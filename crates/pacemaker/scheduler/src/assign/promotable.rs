@@ -2,9 +2,10 @@
 
 use std::cmp::Ordering as Cmp;
 
+use base::Task;
 use cib_model::text::{clone_strip, merge_sort};
 
-use super::scores::{ACTIVE, NONNEGATIVE};
+use super::scores::PullFlags;
 use crate::cluster::{Cluster, Line, NoQuorum, add_scores};
 use crate::model::*;
 
@@ -51,7 +52,7 @@ impl Cluster {
         let r = &self.rscs[rsc];
         let name = r.history_id.as_ref().unwrap_or(&r.id);
         let mut value = self.promotion_attr(rsc, node, name);
-        if value.is_none() && !r.is(rf::UNIQUE) {
+        if value.is_none() && !r.is(ResourceFlags::UNIQUE) {
             let base_name = clone_strip(&r.id);
             if base_name != &*r.id {
                 value = self.promotion_attr(rsc, node, base_name);
@@ -62,7 +63,7 @@ impl Cluster {
 
     fn promotion_attr(&self, rsc: RscIx, node: NodeIx, name: &str) -> Option<cib_model::text::Str> {
         let r = &self.rscs[rsc];
-        let place = if r.is(rf::UNASSIGNED) { at::CURRENT } else { at::ASSIGNED };
+        let place = if r.is(ResourceFlags::UNASSIGNED) { PlaceFlags::CURRENT } else { PlaceFlags::ASSIGNED };
         let target = r.meta.get("container-attribute-target");
         self.node_attr(node, &format!("master-{name}"), target, place)
     }
@@ -72,7 +73,7 @@ impl Cluster {
         let allowed = slot(&r.allowed, node).is_some_and(|s| s.score >= 0);
         let id = clone_strip(&r.id);
         let parent = self.top_of(rsc, false);
-        if !r.is(rf::UNIQUE) {
+        if !r.is(ResourceFlags::UNIQUE) {
             let children = &self.rscs[parent].children;
             let active = children.iter().find_map(|c| self.find_in_clone(*c, id, Some(node)));
             if active == Some(rsc) {
@@ -101,7 +102,7 @@ impl Cluster {
     }
 
     fn set_next_unpromoted(&mut self, rsc: RscIx) {
-        let assigned = !self.places(rsc, at::ASSIGNED).is_empty();
+        let assigned = !self.places(rsc, PlaceFlags::ASSIGNED).is_empty();
         self.set_next_role(rsc, if assigned { Role::Unpromoted } else { Role::Stopped });
         for child in self.rscs[rsc].children.clone() {
             self.set_next_unpromoted(child);
@@ -133,12 +134,12 @@ impl Cluster {
         if self.role_of(instance, true) == Role::Started {
             self.set_current_unpromoted(instance);
         }
-        let places = self.places(instance, at::ASSIGNED);
+        let places = self.places(instance, PlaceFlags::ASSIGNED);
         if places.len() > 1 {
             let text = format!("Cannot promote non-colocated child {}", self.rscs[instance].id);
             self.error(text);
         }
-        let Some(chosen) = self.place(instance, at::ASSIGNED) else { return };
+        let Some(chosen) = self.place(instance, PlaceFlags::ASSIGNED) else { return };
         let next_role = self.role_of(instance, false);
         match next_role {
             Role::Started | Role::Unknown => {
@@ -179,11 +180,11 @@ impl Cluster {
         if self.clone_flag(clone, |c| &mut c.promotion_constrained) {
             return;
         }
-        self.rscs[clone].flags |= rf::UPDATING_NODES;
+        self.rscs[clone].flags |= ResourceFlags::UPDATING_NODES;
         for child in self.rscs[clone].children.clone() {
             let promotion = self.rscs[child].promotion_priority;
             if promotion >= 0
-                && let Some(chosen) = self.place(child, at::ASSIGNED)
+                && let Some(chosen) = self.place(child, PlaceFlags::ASSIGNED)
             {
                 self.add_score(clone, chosen, promotion, "promotion score");
             }
@@ -191,14 +192,14 @@ impl Cluster {
         for colocation in self.with_this_colocations(clone) {
             let promoted = self.colocations[colocation].primary_role == Role::Promoted;
             if promoted && self.has_influence(colocation, None) {
-                self.pull(colocation, clone, ACTIVE | NONNEGATIVE);
+                self.pull(colocation, clone, PullFlags::ACTIVE | PullFlags::NONNEGATIVE);
             }
         }
         self.require_promotion_tickets(clone);
         for child in self.rscs[clone].children.clone() {
-            let chosen = self.place(child, at::ASSIGNED);
+            let chosen = self.place(child, PlaceFlags::ASSIGNED);
             let r = &self.rscs[child];
-            let priority = if !r.is(rf::MANAGED) && r.next_role == Role::Promoted {
+            let priority = if !r.is(ResourceFlags::MANAGED) && r.next_role == Role::Promoted {
                 base::INFINITY
             } else if let Some(chosen) = chosen {
                 match slot(&self.rscs[clone].allowed, chosen) {
@@ -213,7 +214,7 @@ impl Cluster {
         let mut children = self.rscs[clone].children.clone();
         merge_sort(&mut children, &mut |a, b| self.compare_promotable(a, b));
         self.rscs[clone].children = children;
-        self.rscs[clone].flags &= !rf::UPDATING_NODES;
+        self.rscs[clone].flags.remove(ResourceFlags::UPDATING_NODES);
     }
 
     fn compare_promotable(&mut self, a: RscIx, b: RscIx) -> Cmp {
@@ -225,7 +226,7 @@ impl Cluster {
     fn set_instance_role(&mut self, instance: RscIx, promoted: &mut i32) {
         let clone = self.top_of(instance, false);
         if self.opts.scores {
-            let chosen = self.place(instance, at::ASSIGNED);
+            let chosen = self.place(instance, PlaceFlags::ASSIGNED);
             self.lines.push(Line::Promotion {
                 rsc: self.rscs[instance].id.clone(),
                 node: chosen.map(|n| self.nodes[n].name.clone()),
@@ -235,7 +236,7 @@ impl Cluster {
         let max = self.rscs[clone].clone.as_ref().map_or(0, |c| c.promoted_max);
         let mut chosen = None;
         if self.rscs[instance].promotion_priority >= 0
-            && (*promoted < max || !self.rscs[clone].is(rf::MANAGED))
+            && (*promoted < max || !self.rscs[clone].is(ResourceFlags::MANAGED))
         {
             chosen = self.node_to_promote_on(instance);
         }
@@ -257,8 +258,8 @@ impl Cluster {
         for child in self.rscs[rsc].children.clone() {
             self.node_to_promote_on(child)?;
         }
-        let node = self.place(rsc, at::ASSIGNED)?;
-        let managed = self.rscs[rsc].is(rf::MANAGED);
+        let node = self.place(rsc, PlaceFlags::ASSIGNED)?;
+        let managed = self.rscs[rsc].is(ResourceFlags::MANAGED);
         if !managed {
             if self.role_of(rsc, true) != Role::Promoted {
                 return None;
@@ -273,7 +274,7 @@ impl Cluster {
     }
 
     fn guest_assigned(&self, node: NodeIx) -> bool {
-        self.guest_launcher(node).is_none_or(|l| self.place(l, at::ASSIGNED).is_some())
+        self.guest_launcher(node).is_none_or(|l| self.place(l, PlaceFlags::ASSIGNED).is_some())
     }
 
     pub(super) fn dependent_with_promotable(
@@ -285,7 +286,7 @@ impl Cluster {
         let c = self.colocations[colocation].clone();
         let mut nodes = Vec::new();
         for instance in self.rscs[primary].children.clone() {
-            let Some(node) = self.place(instance, at::ASSIGNED) else { continue };
+            let Some(node) = self.place(instance, PlaceFlags::ASSIGNED) else { continue };
             if self.role_of(instance, false) != c.primary_role {
                 continue;
             }
@@ -311,7 +312,7 @@ impl Cluster {
     /// Score with which the first part of a resource was assigned.
     fn assigned_score(&self, rsc: RscIx) -> i32 {
         let r = &self.rscs[rsc];
-        match r.children.iter().find(|c| !self.places(**c, at::ASSIGNED).is_empty()) {
+        match r.children.iter().find(|c| !self.places(**c, PlaceFlags::ASSIGNED).is_empty()) {
             Some(child) => self.assigned_score(*child),
             None => r.assigned_score,
         }
@@ -344,18 +345,18 @@ impl Cluster {
             self.create_actions(instance);
             self.check_role_change(instance, &mut promoting, &mut demoting);
         }
-        let promote = self.rsc_pseudo_action(clone, "promote", !promoting, true);
-        let promoted = self.rsc_pseudo_action(clone, "promoted", !promoting, true);
+        let promote = self.rsc_pseudo_action(clone, Task::Promote, !promoting, true);
+        let promoted = self.rsc_pseudo_action(clone, Task::Promoted, !promoting, true);
         self.actions[promoted].op_mut().priority = base::INFINITY;
         if self.rscs[clone].clone.as_ref().is_some_and(|c| c.promote_notify.is_none()) {
-            let data = self.notify_ops(clone, "promote", Some(promote), Some(promoted));
+            let data = self.notify_ops(clone, Task::Promote, Some(promote), Some(promoted));
             self.set_clone_data(clone, |c| c.promote_notify = data);
         }
-        let demote = self.rsc_pseudo_action(clone, "demote", !demoting, true);
-        let demoted = self.rsc_pseudo_action(clone, "demoted", !demoting, true);
+        let demote = self.rsc_pseudo_action(clone, Task::Demote, !demoting, true);
+        let demoted = self.rsc_pseudo_action(clone, Task::Demoted, !demoting, true);
         self.actions[demoted].op_mut().priority = base::INFINITY;
         if self.rscs[clone].clone.as_ref().is_some_and(|c| c.demote_notify.is_none()) {
-            let data = self.notify_ops(clone, "demote", Some(demote), Some(demoted));
+            let data = self.notify_ops(clone, Task::Demote, Some(demote), Some(demoted));
             self.set_clone_data(clone, |c| c.demote_notify = data);
             self.order_notifications(clone);
         }
@@ -381,7 +382,7 @@ impl Cluster {
         ];
         for (done, pre) in pairs {
             if let (Some(done), Some(pre)) = (done, pre) {
-                self.order_actions(done, pre, ar::ORDERED);
+                self.order_actions(done, pre, OrderFlags::ORDERED);
             }
         }
     }
@@ -393,9 +394,9 @@ impl Cluster {
         }
         for action in r.actions.iter().filter(|_| r.children.is_empty()) {
             let a = &self.actions[*action];
-            if !a.is(af::OPTIONAL) {
-                *demoting |= a.task == "demote";
-                *promoting |= a.task == "promote";
+            if !a.is(ActionFlags::OPTIONAL) {
+                *demoting |= a.task == Task::Demote;
+                *promoting |= a.task == Task::Promote;
             }
         }
     }

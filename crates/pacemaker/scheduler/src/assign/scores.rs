@@ -5,12 +5,18 @@ use cib_model::text::Str;
 use crate::cluster::{Cluster, add_scores};
 use crate::model::*;
 
-/// Follow the colocations of the source with others; without it, those of others with the source.
-pub(crate) const THIS_WITH: u32 = 1;
-/// Do not let a node's score drop below zero because of a colocated resource.
-pub(crate) const NONNEGATIVE: u32 = 1 << 1;
-/// Ignore resources that can run nowhere.
-pub(crate) const ACTIVE: u32 = 1 << 2;
+bitflags::bitflags! {
+    /// How the scores of a colocated resource are added.
+    #[derive(Debug, Clone, Copy, PartialEq, Eq)]
+    pub(crate) struct PullFlags: u8 {
+        /// Follow the colocations of the source with others; without it, those of others with the source.
+        const THIS_WITH = 1;
+        /// Do not let a node's score drop below zero because of a colocated resource.
+        const NONNEGATIVE = 1 << 1;
+        /// Ignore resources that can run nowhere.
+        const ACTIVE = 1 << 2;
+    }
+}
 
 /// Work that one decision may spend on walks along colocations, in scores and colocations looked at: the
 /// least and the most. Circles have so many ways through them that walking all would not end; the
@@ -42,14 +48,14 @@ impl Cluster {
         } else {
             self.rscs[rsc].meta.get("container-attribute-target")
         };
-        self.node_attr(node, attr, target, at::ASSIGNED)
+        self.node_attr(node, attr, target, PlaceFlags::ASSIGNED)
     }
 
     pub(crate) fn has_influence(&self, colocation: ColocIx, rsc: Option<RscIx>) -> bool {
         let c = &self.colocations[colocation];
         let r = &self.rscs[rsc.unwrap_or(c.primary)];
-        if self.rscs[c.dependent].is(rf::REMOTE_NESTING_ALLOWED)
-            && !r.is(rf::FAILED)
+        if self.rscs[c.dependent].is(ResourceFlags::REMOTE_NESTING_ALLOWED)
+            && !r.is(ResourceFlags::FAILED)
             && r.active_nodes.len() == 1
         {
             return false;
@@ -159,13 +165,13 @@ impl Cluster {
         nodes: &mut Option<Row>,
         colocation: Option<ColocIx>,
         factor: f32,
-        flags: u32,
+        flags: PullFlags,
     ) {
-        if self.rscs[source].is(rf::UPDATING_NODES) {
+        if self.rscs[source].is(ResourceFlags::UPDATING_NODES) {
             return;
         }
         // So far behind finite scores that nothing is left of them.
-        if factor == 0.0 && nodes.is_some() && flags & NONNEGATIVE == 0 {
+        if factor == 0.0 && nodes.is_some() && !flags.intersects(PullFlags::NONNEGATIVE) {
             return;
         }
         let limit = self.walk_limit();
@@ -179,7 +185,7 @@ impl Cluster {
                 "Too many colocations depend on each other: only direct ones are considered from now on",
             );
         }
-        self.rscs[source].flags |= rf::UPDATING_NODES;
+        self.rscs[source].flags |= ResourceFlags::UPDATING_NODES;
         if self.rscs[source].variant == Variant::Group {
             let members = &self.rscs[source].children;
             let member = if nodes.is_none() { members.last() } else { members.first() };
@@ -189,7 +195,7 @@ impl Cluster {
         } else {
             self.add_scores_of(source, target, nodes, colocation, factor, flags);
         }
-        self.rscs[source].flags &= !rf::UPDATING_NODES;
+        self.rscs[source].flags.remove(ResourceFlags::UPDATING_NODES);
     }
 
     fn add_scores_of(
@@ -199,18 +205,25 @@ impl Cluster {
         nodes: &mut Option<Row>,
         colocation: Option<ColocIx>,
         factor: f32,
-        flags: u32,
+        flags: PullFlags,
     ) {
         let (mut work, target) = match (nodes.as_ref(), target, colocation) {
             (Some(row), Some(target), Some(colocation)) => {
                 let mut work = row.clone();
-                self.add_matching(&mut work, source, target, colocation, factor, flags & NONNEGATIVE != 0);
+                self.add_matching(
+                    &mut work,
+                    source,
+                    target,
+                    colocation,
+                    factor,
+                    flags.intersects(PullFlags::NONNEGATIVE),
+                );
                 (work, target)
             }
             _ => ((*self.rscs[source].allowed).clone(), source),
         };
         if self.any_up(&work) {
-            let this_with = flags & THIS_WITH != 0;
+            let this_with = flags.intersects(PullFlags::THIS_WITH);
             let list = if this_with {
                 self.this_with_colocations(source)
             } else {
@@ -233,14 +246,14 @@ impl Cluster {
                     &mut row,
                     Some(next),
                     other_factor,
-                    flags | ACTIVE,
+                    flags | PullFlags::ACTIVE,
                 );
                 work = row.unwrap_or_default();
             }
-        } else if flags & ACTIVE != 0 {
+        } else if flags.intersects(PullFlags::ACTIVE) {
             return;
         }
-        if flags & NONNEGATIVE != 0 {
+        if flags.intersects(PullFlags::NONNEGATIVE) {
             for cell in work.iter_mut().filter(|c| c.present && c.score == WOULD_BE_NEGATIVE) {
                 cell.score = 1;
             }
@@ -249,9 +262,11 @@ impl Cluster {
     }
 
     /// Whether a colocation is one of the resource's own that is looked at.
-    fn is_direct(&self, colocation: ColocIx, target: Option<RscIx>, flags: u32) -> bool {
+    fn is_direct(&self, colocation: ColocIx, target: Option<RscIx>, flags: PullFlags) -> bool {
         let c = &self.colocations[colocation];
-        target.is_some_and(|t| t == if flags & THIS_WITH != 0 { c.dependent } else { c.primary })
+        target.is_some_and(|t| {
+            t == if flags.intersects(PullFlags::THIS_WITH) { c.dependent } else { c.primary }
+        })
     }
 
     /// Lets the dependent of a colocation pull its primary.
@@ -259,14 +274,18 @@ impl Cluster {
         if !self.has_influence(colocation, None) {
             return;
         }
-        let flags = if self.is_clone(primary) { ACTIVE | NONNEGATIVE } else { ACTIVE };
+        let flags = if self.is_clone(primary) {
+            PullFlags::ACTIVE | PullFlags::NONNEGATIVE
+        } else {
+            PullFlags::ACTIVE
+        };
         self.pull(colocation, primary, flags);
     }
 
-    pub(crate) fn pull(&mut self, colocation: ColocIx, primary: RscIx, flags: u32) {
+    pub(crate) fn pull(&mut self, colocation: ColocIx, primary: RscIx, flags: PullFlags) {
         let c = &self.colocations[colocation];
         let (dependent, factor) = (c.dependent, c.score as f32 / base::INFINITY as f32);
-        let mut row = if flags == ACTIVE { self.pulled(colocation, primary) } else { None };
+        let mut row = if flags == PullFlags::ACTIVE { self.pulled(colocation, primary) } else { None };
         if row.is_none() {
             row = Some((*self.rscs[primary].allowed).clone());
             self.add_colocated_scores(dependent, Some(primary), &mut row, Some(colocation), factor, flags);

@@ -59,7 +59,7 @@ impl Cluster {
 
     fn add_utilization(&self, rsc: RscIx, all: &[RscIx], sum: &mut Table) {
         let r = &self.rscs[rsc];
-        if !r.is(rf::UNASSIGNED) {
+        if !r.is(ResourceFlags::UNASSIGNED) {
             return;
         }
         match r.variant {
@@ -68,7 +68,7 @@ impl Cluster {
                 let in_clone = r.parent.is_some_and(|p| self.is_clone(p));
                 let count = if self.group_colocated(rsc) || in_clone { r.children.len() } else { 1 };
                 for member in r.children.iter().take(count) {
-                    if self.rscs[*member].is(rf::UNASSIGNED) && !all.contains(member) {
+                    if self.rscs[*member].is(ResourceFlags::UNASSIGNED) && !all.contains(member) {
                         self.add_utilization(*member, all, sum);
                     }
                 }

@@ -11,7 +11,7 @@ impl Cluster {
         match r.variant {
             Variant::Primitive => r.active_nodes.iter().any(|n| {
                 let node = &self.nodes[*n];
-                node.unclean || node.online || !r.is(rf::MANAGED)
+                node.unclean || node.online || !r.is(ResourceFlags::MANAGED)
             }),
             Variant::Group => {
                 let active = r.children.iter().filter(|c| self.is_active(**c, all)).count();
@@ -45,7 +45,7 @@ impl Cluster {
     }
 
     /// Nodes where a resource is, is going to be, or is being changed ([`at`]).
-    pub fn places(&self, rsc: RscIx, place: u32) -> Vec<NodeIx> {
+    pub fn places(&self, rsc: RscIx, place: PlaceFlags) -> Vec<NodeIx> {
         let r = &self.rscs[rsc];
         let mut out: Vec<NodeIx> = Vec::new();
         if !r.children.is_empty() {
@@ -58,23 +58,24 @@ impl Cluster {
             }
             return out;
         }
-        if place & at::CURRENT != 0 {
+        if place.contains(PlaceFlags::CURRENT) {
             out.extend(&r.active_nodes);
         }
-        if let Some(node) = r.pending_node.filter(|n| place & at::PENDING != 0 && !out.contains(n)) {
+        if let Some(node) = r.pending_node.filter(|n| place.contains(PlaceFlags::PENDING) && !out.contains(n))
+        {
             out.push(node);
         }
-        if let Some(node) = r.assigned.filter(|_| place & at::ASSIGNED != 0) {
+        if let Some(node) = r.assigned.filter(|_| place.contains(PlaceFlags::ASSIGNED)) {
             out.push(node);
         }
         out
     }
 
     /// The only place of a resource; `None` if there is none or more than one.
-    pub fn place(&self, rsc: RscIx, place: u32) -> Option<NodeIx> {
+    pub fn place(&self, rsc: RscIx, place: PlaceFlags) -> Option<NodeIx> {
         let r = &self.rscs[rsc];
         // Clones that go together ask this of each pair of their instances.
-        if place == at::ASSIGNED && r.children.is_empty() {
+        if place == PlaceFlags::ASSIGNED && r.children.is_empty() {
             return r.assigned;
         }
         match self.places(rsc, place).as_slice() {
@@ -117,7 +118,7 @@ impl Cluster {
                 if node == source {
                     active = Some(node);
                 }
-            } else if !r.is(rf::NEEDS_FENCING) && happy(node) && active.is_none_or(|a| !happy(a)) {
+            } else if !r.is(ResourceFlags::NEEDS_FENCING) && happy(node) && active.is_none_or(|a| !happy(a)) {
                 active = Some(node);
             }
             active = active.or(Some(node));
@@ -132,6 +133,6 @@ impl Cluster {
     /// Number of nodes where a resource is active, of those that matter for what it requires.
     pub(crate) fn active_count(&self, rsc: RscIx) -> u32 {
         let (_, all, clean) = self.active_node(rsc);
-        if self.rscs[rsc].is(rf::NEEDS_FENCING) { all } else { clean }
+        if self.rscs[rsc].is(ResourceFlags::NEEDS_FENCING) { all } else { clean }
     }
 }

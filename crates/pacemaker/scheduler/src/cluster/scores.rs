@@ -10,7 +10,7 @@ pub(crate) const SYMMETRIC_DEFAULT: &str = "symmetric_default";
 
 impl Cluster {
     fn node_score(&mut self, rsc: RscIx, node: NodeIx, from: Slot, score: i32, cause: &Str) {
-        let skip = self.rscs[rsc].is(rf::EXCLUSIVE_PROBES) || from.probe == ProbeMode::Never;
+        let skip = self.rscs[rsc].is(ResourceFlags::EXCLUSIVE_PROBES) || from.probe == ProbeMode::Never;
         if skip && *cause == SYMMETRIC_DEFAULT {
             return;
         }
@@ -56,7 +56,7 @@ impl Cluster {
     /// As [`Cluster::node_score`] for each node, where nothing was said before: most resources begin so.
     fn fill_row(&mut self, rsc: RscIx, score: i32, cause: &Str) {
         let is_default = *cause == SYMMETRIC_DEFAULT;
-        let skip_all = is_default && self.rscs[rsc].is(rf::EXCLUSIVE_PROBES);
+        let skip_all = is_default && self.rscs[rsc].is(ResourceFlags::EXCLUSIVE_PROBES);
         let mut row = std::mem::take(self.row_mut(rsc));
         row.reserve(self.nodes.len());
         for node in self.node_order.clone() {
@@ -92,7 +92,7 @@ impl Cluster {
     }
 
     pub(crate) fn show_scores(&mut self, rsc: RscIx, stage: &'static str) {
-        if !self.opts.scores || self.rscs[rsc].is(rf::REMOVED) {
+        if !self.opts.scores || self.rscs[rsc].is(ResourceFlags::REMOVED) {
             return;
         }
         for node in &self.node_order {

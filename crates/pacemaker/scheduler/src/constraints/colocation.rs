@@ -2,7 +2,7 @@
 
 use std::cmp::Ordering as Cmp;
 
-use base::parse_bool;
+use base::{Task, parse_bool};
 use cib_model::text::{Str, is_true};
 use xml::NodeId;
 
@@ -32,7 +32,7 @@ impl Cluster {
         let (x, y) = (rsc(a), rsc(b));
         let mut order = y.priority.cmp(&x.priority).then(y.variant.cmp(&x.variant));
         if x.variant == Variant::Clone {
-            order = order.then(y.is(rf::PROMOTABLE).cmp(&x.is(rf::PROMOTABLE)));
+            order = order.then(y.is(ResourceFlags::PROMOTABLE).cmp(&x.is(ResourceFlags::PROMOTABLE)));
         }
         order.then_with(|| x.id.as_bytes().cmp(y.id.as_bytes()))
     }
@@ -101,19 +101,19 @@ impl Cluster {
     }
 
     fn anti_colocation_order(&mut self, first: RscIx, first_role: Role, then: RscIx, then_role: Role) {
-        let first_tasks: &[&str] = match first_role {
-            Role::Promoted => &["demote"],
-            Role::Unpromoted => &["stop", "promote"],
-            _ => &["stop"],
+        let first_tasks: &[Task] = match first_role {
+            Role::Promoted => &[Task::Demote],
+            Role::Unpromoted => &[Task::Stop, Task::Promote],
+            _ => &[Task::Stop],
         };
-        let then_tasks: &[&str] = match then_role {
-            Role::Promoted => &["promote"],
-            Role::Unpromoted => &["start", "demote"],
-            _ => &["start"],
+        let then_tasks: &[Task] = match then_role {
+            Role::Promoted => &[Task::Promote],
+            Role::Unpromoted => &[Task::Start, Task::Demote],
+            _ => &[Task::Start],
         };
         for a in first_tasks {
             for b in then_tasks {
-                self.order_rsc_actions(first, a, then, b, ar::IF_REQUIRED_ON_SAME_NODE);
+                self.order_rsc_actions(first, a, then, b, OrderFlags::IF_REQUIRED_ON_SAME_NODE);
             }
         }
     }
@@ -123,9 +123,9 @@ impl Cluster {
             Some(Some(value)) => value,
             Some(None) => {
                 self.error(format!("Constraint '{id}' has invalid value for influence (using default)"));
-                self.rscs[rsc].is(rf::CRITICAL)
+                self.rscs[rsc].is(ResourceFlags::CRITICAL)
             }
-            None => self.rscs[rsc].is(rf::CRITICAL),
+            None => self.rscs[rsc].is(ResourceFlags::CRITICAL),
         }
     }
 

@@ -1,5 +1,6 @@
 //! Constraints that follow from what resources are: stop before start, members in order, and so on.
 
+use base::Task;
 use cib_model::text::op_key;
 
 use super::colocation::NewColocation;
@@ -12,29 +13,45 @@ const NESTED_CONNECTION: i32 = 10_000;
 impl Cluster {
     pub(super) fn primitive_constraints(&mut self, rsc: RscIx) {
         let r = &self.rscs[rsc];
-        if !r.is(rf::MANAGED) {
+        if !r.is(ResourceFlags::MANAGED) {
             return;
         }
-        let unfencing = !r.is(rf::FENCE_DEVICE) && self.config.enable_unfencing && r.is(rf::NEEDS_UNFENCING);
+        let unfencing = !r.is(ResourceFlags::FENCE_DEVICE)
+            && self.config.enable_unfencing
+            && r.is(ResourceFlags::NEEDS_UNFENCING);
         let utilization = !r.utilization.is_empty() && self.config.placement != Placement::Default;
         let launcher = r.launcher;
         self.order_rsc_actions(
             rsc,
-            "stop",
+            &Task::Stop,
             rsc,
-            "start",
-            ar::ORDERED | ar::FIRST_IMPLIES_THEN | ar::INTERMEDIATE_STOP,
+            &Task::Start,
+            OrderFlags::ORDERED | OrderFlags::FIRST_IMPLIES_THEN | OrderFlags::INTERMEDIATE_STOP,
         );
-        if self.rscs[self.top_of(rsc, false)].is(rf::PROMOTABLE) || self.rscs[rsc].role > Role::Unpromoted {
-            self.order_rsc_actions(rsc, "demote", rsc, "stop", ar::PROMOTED_THEN_IMPLIES_FIRST);
-            self.order_rsc_actions(rsc, "start", rsc, "promote", ar::UNRUNNABLE_FIRST_BLOCKS);
+        if self.rscs[self.top_of(rsc, false)].is(ResourceFlags::PROMOTABLE)
+            || self.rscs[rsc].role > Role::Unpromoted
+        {
+            self.order_rsc_actions(
+                rsc,
+                &Task::Demote,
+                rsc,
+                &Task::Stop,
+                OrderFlags::PROMOTED_THEN_IMPLIES_FIRST,
+            );
+            self.order_rsc_actions(
+                rsc,
+                &Task::Start,
+                rsc,
+                &Task::Promote,
+                OrderFlags::UNRUNNABLE_FIRST_BLOCKS,
+            );
         }
         self.order_rsc_actions(
             rsc,
-            "lrm_delete",
+            &Task::LrmDelete,
             rsc,
-            "monitor",
-            ar::IF_ON_SAME_NODE | ar::THEN_CANCELS_FIRST,
+            &Task::Monitor,
+            OrderFlags::IF_ON_SAME_NODE | OrderFlags::THEN_CANCELS_FIRST,
         );
         // Few resources need to know where they may run.
         let allowed = match unfencing || utilization || launcher.is_some() {
@@ -52,7 +69,7 @@ impl Cluster {
         if let Some(launcher) = launcher {
             self.launcher_constraints(rsc, launcher, &allowed);
         }
-        if self.rscs[rsc].any(rf::REMOTE_CONNECTION | rf::FENCE_DEVICE) {
+        if self.rscs[rsc].any(ResourceFlags::REMOTE_CONNECTION | ResourceFlags::FENCE_DEVICE) {
             self.avoid_remote_nodes(rsc);
         }
     }
@@ -66,15 +83,15 @@ impl Cluster {
     }
 
     fn launcher_constraints(&mut self, rsc: RscIx, launcher: RscIx, allowed: &[NodeIx]) {
-        let connection = self.rscs[rsc].is(rf::REMOTE_CONNECTION);
-        let nesting = self.rscs[rsc].is(rf::REMOTE_NESTING_ALLOWED);
+        let connection = self.rscs[rsc].is(ResourceFlags::REMOTE_CONNECTION);
+        let nesting = self.rscs[rsc].is(ResourceFlags::REMOTE_NESTING_ALLOWED);
         let mut remote = None;
         if connection {
             if !nesting {
                 self.avoid_remote_nodes(launcher);
             }
-            self.order_rsc_actions(launcher, "monitor", rsc, "stop", ar::ORDERED);
-        } else if self.rscs[launcher].is(rf::REMOTE_CONNECTION) {
+            self.order_rsc_actions(launcher, &Task::Monitor, rsc, &Task::Stop, OrderFlags::ORDERED);
+        } else if self.rscs[launcher].is(ResourceFlags::REMOTE_CONNECTION) {
             remote = Some(launcher);
         } else {
             remote = self.contained_guest(launcher);
@@ -87,8 +104,12 @@ impl Cluster {
             }
             return;
         }
-        self.order_starts(launcher, rsc, ar::FIRST_IMPLIES_THEN | ar::UNRUNNABLE_FIRST_BLOCKS);
-        self.order_stops(rsc, launcher, ar::THEN_IMPLIES_FIRST);
+        self.order_starts(
+            launcher,
+            rsc,
+            OrderFlags::FIRST_IMPLIES_THEN | OrderFlags::UNRUNNABLE_FIRST_BLOCKS,
+        );
+        self.order_stops(rsc, launcher, OrderFlags::THEN_IMPLIES_FIRST);
         let score = if nesting { NESTED_CONNECTION } else { base::INFINITY };
         self.internal_colocation("#resource-with-container", score, rsc, launcher, true);
     }
@@ -116,18 +137,18 @@ impl Cluster {
 
     fn utilization_constraints(&mut self, rsc: RscIx, allowed: &[NodeIx]) {
         let id = self.rscs[rsc].id.clone();
-        let flags = ar::IF_ON_SAME_NODE_OR_TARGET;
+        let flags = OrderFlags::IF_ON_SAME_NODE_OR_TARGET;
         for node in self.rscs[rsc].active_nodes.clone() {
             let stopped = self.load_stopped(node);
             self.new_ordering(
-                (Some(rsc), Some(op_key(&id, "stop", 0)), None),
+                (Some(rsc), Some(op_key(&id, &Task::Stop, 0)), None),
                 (None, None, Some(stopped)),
                 flags,
             );
         }
         for node in allowed {
             let stopped = self.load_stopped(*node);
-            for then in ["start", "migrate_to"] {
+            for then in [Task::Start, Task::MigrateTo] {
                 self.new_ordering(
                     (None, None, Some(stopped)),
                     (Some(rsc), Some(op_key(&id, then, 0)), None),
@@ -141,16 +162,28 @@ impl Cluster {
         let action = self.pseudo_op(format!("load_stopped_{}", self.nodes[node].name).into());
         if self.actions[action].node.is_none() {
             self.actions[action].node = Some(node);
-            self.actions[action].flags &= !af::OPTIONAL;
+            self.actions[action].flags.remove(ActionFlags::OPTIONAL);
         }
         action
     }
 
     pub(super) fn group_constraints(&mut self, group: RscIx) {
-        self.order_rsc_actions(group, "stop", group, "stopped", ar::UNRUNNABLE_FIRST_BLOCKS);
-        self.order_rsc_actions(group, "stopped", group, "start", ar::ORDERED);
-        self.order_rsc_actions(group, "start", group, "running", ar::UNRUNNABLE_FIRST_BLOCKS);
-        let promotable = self.rscs[self.top_of(group, false)].is(rf::PROMOTABLE);
+        self.order_rsc_actions(
+            group,
+            &Task::Stop,
+            group,
+            &Task::Stopped,
+            OrderFlags::UNRUNNABLE_FIRST_BLOCKS,
+        );
+        self.order_rsc_actions(group, &Task::Stopped, group, &Task::Start, OrderFlags::ORDERED);
+        self.order_rsc_actions(
+            group,
+            &Task::Start,
+            group,
+            &Task::Running,
+            OrderFlags::UNRUNNABLE_FIRST_BLOCKS,
+        );
+        let promotable = self.rscs[self.top_of(group, false)].is(ResourceFlags::PROMOTABLE);
         let (mut previous, mut last_active) = (None, None);
         for member in self.rscs[group].children.clone() {
             self.internal_constraints_of(member);
@@ -170,44 +203,56 @@ impl Cluster {
         last_active: Option<RscIx>,
         promotable: bool,
     ) {
-        const IMPLIED: u32 = ar::FIRST_IMPLIES_THEN | ar::UNRUNNABLE_FIRST_BLOCKS;
-        const UP: u32 = IMPLIED | ar::FIRST_IMPLIES_THEN_GRAPHED;
+        const IMPLIED: OrderFlags = OrderFlags::FIRST_IMPLIES_THEN.union(OrderFlags::UNRUNNABLE_FIRST_BLOCKS);
+        const UP: OrderFlags = IMPLIED.union(OrderFlags::FIRST_IMPLIES_THEN_GRAPHED);
         let data = self.rscs[group].group.clone().unwrap_or(GroupData { ordered: true, colocated: true });
-        let mut down = ar::THEN_IMPLIES_FIRST_GRAPHED;
-        let mut after_down = ar::FIRST_IMPLIES_THEN_GRAPHED;
+        let mut down = OrderFlags::THEN_IMPLIES_FIRST_GRAPHED;
+        let mut after_down = OrderFlags::FIRST_IMPLIES_THEN_GRAPHED;
         match previous {
             None if data.ordered => {
-                down |= ar::ORDERED;
-                after_down = ar::FIRST_IMPLIES_THEN;
+                down |= OrderFlags::ORDERED;
+                after_down = OrderFlags::FIRST_IMPLIES_THEN;
             }
             Some(previous) if data.colocated => {
-                let influence = self.rscs[member].is(rf::CRITICAL);
+                let influence = self.rscs[member].is(ResourceFlags::CRITICAL);
                 self.internal_colocation("#group-members", base::INFINITY, member, previous, influence);
             }
             _ => {}
         }
         if promotable {
-            self.order_rsc_actions(group, "demote", member, "demote", down);
-            self.order_rsc_actions(member, "demote", group, "demoted", after_down);
-            self.order_rsc_actions(member, "promote", group, "promoted", UP);
-            self.order_rsc_actions(group, "promote", member, "promote", ar::THEN_IMPLIES_FIRST_GRAPHED);
+            self.order_rsc_actions(group, &Task::Demote, member, &Task::Demote, down);
+            self.order_rsc_actions(member, &Task::Demote, group, &Task::Demoted, after_down);
+            self.order_rsc_actions(member, &Task::Promote, group, &Task::Promoted, UP);
+            self.order_rsc_actions(
+                group,
+                &Task::Promote,
+                member,
+                &Task::Promote,
+                OrderFlags::THEN_IMPLIES_FIRST_GRAPHED,
+            );
         }
         self.order_stops(group, member, down);
-        self.order_rsc_actions(member, "stop", group, "stopped", after_down);
-        self.order_starts(group, member, ar::THEN_IMPLIES_FIRST_GRAPHED);
-        self.order_rsc_actions(member, "start", group, "running", UP);
+        self.order_rsc_actions(member, &Task::Stop, group, &Task::Stopped, after_down);
+        self.order_starts(group, member, OrderFlags::THEN_IMPLIES_FIRST_GRAPHED);
+        self.order_rsc_actions(member, &Task::Start, group, &Task::Running, UP);
         match previous {
             _ if !data.ordered => {
-                let flags = IMPLIED | ar::THEN_IMPLIES_FIRST_GRAPHED;
+                let flags = IMPLIED | OrderFlags::THEN_IMPLIES_FIRST_GRAPHED;
                 self.order_starts(group, member, flags);
                 if promotable {
-                    self.order_rsc_actions(group, "promote", member, "promote", flags);
+                    self.order_rsc_actions(group, &Task::Promote, member, &Task::Promote, flags);
                 }
             }
             None => {
-                self.order_starts(group, member, ar::NONE);
+                self.order_starts(group, member, OrderFlags::empty());
                 if promotable {
-                    self.order_rsc_actions(group, "promote", member, "promote", ar::NONE);
+                    self.order_rsc_actions(
+                        group,
+                        &Task::Promote,
+                        member,
+                        &Task::Promote,
+                        OrderFlags::empty(),
+                    );
                 }
             }
             Some(previous) => self.member_after(member, previous, promotable),
@@ -218,32 +263,50 @@ impl Cluster {
             && active(member)
             && !active(previous)
         {
-            self.order_stops(member, last, ar::ORDERED);
+            self.order_stops(member, last, OrderFlags::ORDERED);
         }
     }
 
     fn member_after(&mut self, member: RscIx, previous: RscIx, promotable: bool) {
-        const IMPLIED: u32 = ar::FIRST_IMPLIES_THEN | ar::UNRUNNABLE_FIRST_BLOCKS;
+        const IMPLIED: OrderFlags = OrderFlags::FIRST_IMPLIES_THEN.union(OrderFlags::UNRUNNABLE_FIRST_BLOCKS);
         self.order_starts(previous, member, IMPLIED);
-        self.order_stops(member, previous, ar::ORDERED | ar::INTERMEDIATE_STOP);
+        self.order_stops(member, previous, OrderFlags::ORDERED | OrderFlags::INTERMEDIATE_STOP);
         if !self.rscs[member].active_nodes.is_empty() && self.rscs[previous].active_nodes.is_empty() {
-            let flags = ar::THEN_IMPLIES_FIRST | ar::UNRUNNABLE_FIRST_BLOCKS;
-            self.order_rsc_actions(member, "stop", previous, "start", flags);
+            let flags = OrderFlags::THEN_IMPLIES_FIRST | OrderFlags::UNRUNNABLE_FIRST_BLOCKS;
+            self.order_rsc_actions(member, &Task::Stop, previous, &Task::Start, flags);
         }
         if promotable {
-            self.order_rsc_actions(previous, "promote", member, "promote", IMPLIED);
-            self.order_rsc_actions(member, "demote", previous, "demote", ar::ORDERED);
+            self.order_rsc_actions(previous, &Task::Promote, member, &Task::Promote, IMPLIED);
+            self.order_rsc_actions(member, &Task::Demote, previous, &Task::Demote, OrderFlags::ORDERED);
         }
     }
 
     pub(super) fn clone_constraints(&mut self, clone: RscIx) {
-        let promotable = self.rscs[clone].is(rf::PROMOTABLE);
-        self.order_rsc_actions(clone, "stopped", clone, "start", ar::ORDERED);
-        self.order_rsc_actions(clone, "start", clone, "running", ar::UNRUNNABLE_FIRST_BLOCKS);
-        self.order_rsc_actions(clone, "stop", clone, "stopped", ar::UNRUNNABLE_FIRST_BLOCKS);
+        let promotable = self.rscs[clone].is(ResourceFlags::PROMOTABLE);
+        self.order_rsc_actions(clone, &Task::Stopped, clone, &Task::Start, OrderFlags::ORDERED);
+        self.order_rsc_actions(
+            clone,
+            &Task::Start,
+            clone,
+            &Task::Running,
+            OrderFlags::UNRUNNABLE_FIRST_BLOCKS,
+        );
+        self.order_rsc_actions(
+            clone,
+            &Task::Stop,
+            clone,
+            &Task::Stopped,
+            OrderFlags::UNRUNNABLE_FIRST_BLOCKS,
+        );
         if promotable {
-            self.order_rsc_actions(clone, "demoted", clone, "stop", ar::ORDERED);
-            self.order_rsc_actions(clone, "running", clone, "promote", ar::UNRUNNABLE_FIRST_BLOCKS);
+            self.order_rsc_actions(clone, &Task::Demoted, clone, &Task::Stop, OrderFlags::ORDERED);
+            self.order_rsc_actions(
+                clone,
+                &Task::Running,
+                clone,
+                &Task::Promote,
+                OrderFlags::UNRUNNABLE_FIRST_BLOCKS,
+            );
         }
         let ordered = self.rscs[clone].clone.as_ref().is_some_and(|c| c.ordered);
         if ordered {
@@ -252,13 +315,29 @@ impl Cluster {
         let children = self.rscs[clone].children.clone();
         for (at, child) in children.iter().enumerate() {
             self.internal_constraints_of(*child);
-            self.order_starts(clone, *child, ar::UNRUNNABLE_FIRST_BLOCKS | ar::THEN_IMPLIES_FIRST_GRAPHED);
-            self.order_rsc_actions(*child, "start", clone, "running", ar::FIRST_IMPLIES_THEN_GRAPHED);
-            self.order_stops(clone, *child, ar::THEN_IMPLIES_FIRST_GRAPHED);
-            self.order_rsc_actions(*child, "stop", clone, "stopped", ar::FIRST_IMPLIES_THEN_GRAPHED);
+            self.order_starts(
+                clone,
+                *child,
+                OrderFlags::UNRUNNABLE_FIRST_BLOCKS | OrderFlags::THEN_IMPLIES_FIRST_GRAPHED,
+            );
+            self.order_rsc_actions(
+                *child,
+                &Task::Start,
+                clone,
+                &Task::Running,
+                OrderFlags::FIRST_IMPLIES_THEN_GRAPHED,
+            );
+            self.order_stops(clone, *child, OrderFlags::THEN_IMPLIES_FIRST_GRAPHED);
+            self.order_rsc_actions(
+                *child,
+                &Task::Stop,
+                clone,
+                &Task::Stopped,
+                OrderFlags::FIRST_IMPLIES_THEN_GRAPHED,
+            );
             for later in children.iter().skip(at + 1).filter(|_| ordered) {
-                self.order_starts(*child, *later, ar::ORDERED);
-                self.order_stops(*later, *child, ar::ORDERED);
+                self.order_starts(*child, *later, OrderFlags::ORDERED);
+                self.order_stops(*later, *child, OrderFlags::ORDERED);
             }
         }
         if promotable {
@@ -268,15 +347,15 @@ impl Cluster {
 
     fn restart_orderings(&mut self, rsc: RscIx) {
         for (first, then) in [
-            ("stopped", "start"),
-            ("stopped", "promote"),
-            ("demoted", "stop"),
-            ("demoted", "start"),
-            ("demoted", "promote"),
-            ("running", "promote"),
-            ("demote", "demoted"),
+            (&Task::Stopped, &Task::Start),
+            (&Task::Stopped, &Task::Promote),
+            (&Task::Demoted, &Task::Stop),
+            (&Task::Demoted, &Task::Start),
+            (&Task::Demoted, &Task::Promote),
+            (&Task::Running, &Task::Promote),
+            (&Task::Demote, &Task::Demoted),
         ] {
-            self.order_rsc_actions(rsc, first, rsc, then, ar::ORDERED);
+            self.order_rsc_actions(rsc, first, rsc, then, OrderFlags::ORDERED);
         }
     }
 
@@ -284,16 +363,28 @@ impl Cluster {
         self.restart_orderings(clone);
         let mut previous: Option<RscIx> = None;
         for child in self.rscs[clone].children.clone() {
-            self.order_rsc_actions(child, "demote", child, "promote", ar::ORDERED);
-            self.order_rsc_actions(clone, "promote", child, "promote", ar::ORDERED);
-            self.order_rsc_actions(child, "promote", clone, "promoted", ar::ORDERED);
+            self.order_rsc_actions(child, &Task::Demote, child, &Task::Promote, OrderFlags::ORDERED);
+            self.order_rsc_actions(clone, &Task::Promote, child, &Task::Promote, OrderFlags::ORDERED);
+            self.order_rsc_actions(child, &Task::Promote, clone, &Task::Promoted, OrderFlags::ORDERED);
             if let Some(last) = previous.filter(|_| ordered) {
-                self.order_rsc_actions(last, "promote", child, "promote", ar::ORDERED);
+                self.order_rsc_actions(last, &Task::Promote, child, &Task::Promote, OrderFlags::ORDERED);
             }
-            self.order_rsc_actions(clone, "demote", child, "demote", ar::THEN_IMPLIES_FIRST_GRAPHED);
-            self.order_rsc_actions(child, "demote", clone, "demoted", ar::FIRST_IMPLIES_THEN_GRAPHED);
+            self.order_rsc_actions(
+                clone,
+                &Task::Demote,
+                child,
+                &Task::Demote,
+                OrderFlags::THEN_IMPLIES_FIRST_GRAPHED,
+            );
+            self.order_rsc_actions(
+                child,
+                &Task::Demote,
+                clone,
+                &Task::Demoted,
+                OrderFlags::FIRST_IMPLIES_THEN_GRAPHED,
+            );
             if let Some(last) = previous.filter(|_| ordered) {
-                self.order_rsc_actions(child, "demote", last, "demote", ar::ORDERED);
+                self.order_rsc_actions(child, &Task::Demote, last, &Task::Demote, OrderFlags::ORDERED);
             }
             previous = Some(child);
         }
@@ -304,36 +395,52 @@ impl Cluster {
             self.replica_constraints(bundle, &replica);
         }
         let Some(child) = self.bundle_of(bundle).and_then(|b| b.child) else { return };
-        const BEFORE: u32 = ar::THEN_IMPLIES_FIRST_GRAPHED;
-        const AFTER: u32 = ar::FIRST_IMPLIES_THEN_GRAPHED;
-        self.order_rsc_actions(bundle, "start", child, "start", BEFORE);
-        self.order_rsc_actions(child, "running", bundle, "running", AFTER);
-        self.order_rsc_actions(bundle, "stop", child, "stop", BEFORE);
-        self.order_rsc_actions(child, "stopped", bundle, "stopped", AFTER);
+        const BEFORE: OrderFlags = OrderFlags::THEN_IMPLIES_FIRST_GRAPHED;
+        const AFTER: OrderFlags = OrderFlags::FIRST_IMPLIES_THEN_GRAPHED;
+        self.order_rsc_actions(bundle, &Task::Start, child, &Task::Start, BEFORE);
+        self.order_rsc_actions(child, &Task::Running, bundle, &Task::Running, AFTER);
+        self.order_rsc_actions(bundle, &Task::Stop, child, &Task::Stop, BEFORE);
+        self.order_rsc_actions(child, &Task::Stopped, bundle, &Task::Stopped, AFTER);
         self.internal_constraints_of(child);
-        if self.rscs[child].is(rf::PROMOTABLE) {
+        if self.rscs[child].is(ResourceFlags::PROMOTABLE) {
             self.restart_orderings(bundle);
-            self.order_rsc_actions(bundle, "demote", child, "demote", BEFORE);
-            self.order_rsc_actions(child, "demoted", bundle, "demoted", AFTER);
-            self.order_rsc_actions(bundle, "promote", child, "promote", BEFORE);
-            self.order_rsc_actions(child, "promoted", bundle, "promoted", AFTER);
+            self.order_rsc_actions(bundle, &Task::Demote, child, &Task::Demote, BEFORE);
+            self.order_rsc_actions(child, &Task::Demoted, bundle, &Task::Demoted, AFTER);
+            self.order_rsc_actions(bundle, &Task::Promote, child, &Task::Promote, BEFORE);
+            self.order_rsc_actions(child, &Task::Promoted, bundle, &Task::Promoted, AFTER);
         }
     }
 
     fn replica_constraints(&mut self, bundle: RscIx, replica: &Replica) {
         let container = replica.container;
         self.internal_constraints_of(container);
-        self.order_starts(bundle, container, ar::UNRUNNABLE_FIRST_BLOCKS | ar::THEN_IMPLIES_FIRST_GRAPHED);
+        self.order_starts(
+            bundle,
+            container,
+            OrderFlags::UNRUNNABLE_FIRST_BLOCKS | OrderFlags::THEN_IMPLIES_FIRST_GRAPHED,
+        );
         if let Some(child) = replica.child {
-            self.order_stops(bundle, child, ar::THEN_IMPLIES_FIRST_GRAPHED);
+            self.order_stops(bundle, child, OrderFlags::THEN_IMPLIES_FIRST_GRAPHED);
         }
-        self.order_stops(bundle, container, ar::THEN_IMPLIES_FIRST_GRAPHED);
-        self.order_rsc_actions(container, "start", bundle, "running", ar::FIRST_IMPLIES_THEN_GRAPHED);
-        self.order_rsc_actions(container, "stop", bundle, "stopped", ar::FIRST_IMPLIES_THEN_GRAPHED);
+        self.order_stops(bundle, container, OrderFlags::THEN_IMPLIES_FIRST_GRAPHED);
+        self.order_rsc_actions(
+            container,
+            &Task::Start,
+            bundle,
+            &Task::Running,
+            OrderFlags::FIRST_IMPLIES_THEN_GRAPHED,
+        );
+        self.order_rsc_actions(
+            container,
+            &Task::Stop,
+            bundle,
+            &Task::Stopped,
+            OrderFlags::FIRST_IMPLIES_THEN_GRAPHED,
+        );
         if let Some(ip) = replica.ip {
             self.internal_constraints_of(ip);
-            self.order_starts(ip, container, ar::UNRUNNABLE_FIRST_BLOCKS | ar::GUEST_ALLOWED);
-            self.order_stops(container, ip, ar::THEN_IMPLIES_FIRST | ar::GUEST_ALLOWED);
+            self.order_starts(ip, container, OrderFlags::UNRUNNABLE_FIRST_BLOCKS | OrderFlags::GUEST_ALLOWED);
+            self.order_stops(container, ip, OrderFlags::THEN_IMPLIES_FIRST | OrderFlags::GUEST_ALLOWED);
             self.internal_colocation("#ip-with-container", base::INFINITY, ip, container, true);
         }
         if let Some(remote) = replica.remote {

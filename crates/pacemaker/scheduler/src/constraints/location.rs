@@ -151,7 +151,7 @@ impl Cluster {
                 None => fixed,
                 Some(name) => {
                     let target = self.rscs[rsc].meta.get("container-attribute-target");
-                    let value = self.node_attr(node, name, target, at::CURRENT);
+                    let value = self.node_attr(node, name, target, PlaceFlags::CURRENT);
                     value.filter(|v| !v.is_empty()).and_then(|v| self.parse_score(&v))
                 }
             };
@@ -176,7 +176,7 @@ impl Cluster {
             None | Some("always") => ProbeMode::Always,
             Some("never") => ProbeMode::Never,
             Some("exclusive") => {
-                self.rscs[rsc].flags |= rf::EXCLUSIVE_PROBES;
+                self.rscs[rsc].flags |= ResourceFlags::EXCLUSIVE_PROBES;
                 ProbeMode::Exclusive
             }
             Some(other) => {
@@ -304,7 +304,7 @@ impl Cluster {
                 new = found.score;
             }
             if exclusive {
-                self.rscs[rsc].flags |= rf::EXCLUSIVE_PROBES;
+                self.rscs[rsc].flags |= ResourceFlags::EXCLUSIVE_PROBES;
             }
             self.note(rsc, *node, &id, old, new);
         }

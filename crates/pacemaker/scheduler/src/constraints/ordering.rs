@@ -1,5 +1,6 @@
 //! Ordering constraints.
 
+use base::Task;
 use cib_model::rules::bool_attr;
 use cib_model::text::{Str, is_true, min_int, op_key};
 use xml::NodeId;
@@ -25,36 +26,38 @@ enum Symmetry {
 /// One end of an ordering: resource, operation's name, or action.
 pub(crate) type End = (Option<RscIx>, Option<Str>, Option<ActIx>);
 
-fn invert(action: &str) -> Option<&'static str> {
+fn invert(action: &Task) -> Option<Task> {
     Some(match action {
-        "start" => "stop",
-        "stop" => "start",
-        "promote" => "demote",
-        "demote" => "promote",
-        "promoted" => "demoted",
-        "demoted" => "promoted",
-        "running" => "stopped",
-        "stopped" => "running",
+        Task::Start => Task::Stop,
+        Task::Stop => Task::Start,
+        Task::Promote => Task::Demote,
+        Task::Demote => Task::Promote,
+        Task::Promoted => Task::Demoted,
+        Task::Demoted => Task::Promoted,
+        Task::Running => Task::Stopped,
+        Task::Stopped => Task::Running,
         _ => return None,
     })
 }
 
-fn flags_for(kind: Kind, first: &str, symmetry: Symmetry) -> u32 {
+fn flags_for(kind: Kind, first: &Task, symmetry: Symmetry) -> OrderFlags {
     match (kind, symmetry) {
-        (Kind::Optional, _) => ar::ORDERED,
-        (Kind::Serialize, _) => ar::SERIALIZE,
-        (Kind::Mandatory, Symmetry::Asymmetric) => ar::ORDERED | ar::ASYMMETRIC,
-        (Kind::Mandatory, Symmetry::Inverse) => ar::ORDERED | ar::THEN_IMPLIES_FIRST,
+        (Kind::Optional, _) => OrderFlags::ORDERED,
+        (Kind::Serialize, _) => OrderFlags::SERIALIZE,
+        (Kind::Mandatory, Symmetry::Asymmetric) => OrderFlags::ORDERED | OrderFlags::ASYMMETRIC,
+        (Kind::Mandatory, Symmetry::Inverse) => OrderFlags::ORDERED | OrderFlags::THEN_IMPLIES_FIRST,
         (Kind::Mandatory, Symmetry::Symmetric) => {
-            let up = matches!(first, "start" | "promote" | "migrate_from");
-            ar::ORDERED | ar::FIRST_IMPLIES_THEN | if up { ar::UNRUNNABLE_FIRST_BLOCKS } else { 0 }
+            let up = matches!(first, Task::Start | Task::Promote | Task::MigrateFrom);
+            OrderFlags::ORDERED
+                | OrderFlags::FIRST_IMPLIES_THEN
+                | if up { OrderFlags::UNRUNNABLE_FIRST_BLOCKS } else { OrderFlags::empty() }
         }
     }
 }
 
 impl Cluster {
     /// Adds an ordering between two ends.
-    pub(crate) fn new_ordering(&mut self, first: End, then: End, flags: u32) {
+    pub(crate) fn new_ordering(&mut self, first: End, then: End, flags: OrderFlags) {
         let fill = |(rsc, task, action): End| {
             let rsc = rsc.or_else(|| action.and_then(|a| self.actions[a].rsc));
             let task = task.or_else(|| action.map(|a| self.actions[a].key.clone()));
@@ -63,7 +66,7 @@ impl Cluster {
         let (first_rsc, first_task, first) = fill(first);
         let (then_rsc, then_task, then) = fill(then);
         let order = Ends { flags, first_rsc, first_task, first, then_rsc, then_task, then };
-        let migrates = |rsc: Option<RscIx>| rsc.is_some_and(|r| self.rscs[r].is(rf::MIGRATABLE));
+        let migrates = |rsc: Option<RscIx>| rsc.is_some_and(|r| self.rscs[r].is(ResourceFlags::MIGRATABLE));
         if migrates(first_rsc) || migrates(then_rsc) {
             self.orderings.push(Ordering::Ends(order.clone()));
             self.order_migration_equivalents(&order);
@@ -73,18 +76,25 @@ impl Cluster {
     }
 
     /// Orders an operation of one resource before one of another.
-    pub(crate) fn order_rsc_actions(&mut self, first: RscIx, a: &str, then: RscIx, b: &str, flags: u32) {
+    pub(crate) fn order_rsc_actions(
+        &mut self,
+        first: RscIx,
+        a: &Task,
+        then: RscIx,
+        b: &Task,
+        flags: OrderFlags,
+    ) {
         let a = op_key(&self.rscs[first].id, a, 0);
         let b = op_key(&self.rscs[then].id, b, 0);
         self.new_ordering((Some(first), Some(a), None), (Some(then), Some(b), None), flags);
     }
 
-    pub(crate) fn order_starts(&mut self, first: RscIx, then: RscIx, flags: u32) {
-        self.order_rsc_actions(first, "start", then, "start", flags);
+    pub(crate) fn order_starts(&mut self, first: RscIx, then: RscIx, flags: OrderFlags) {
+        self.order_rsc_actions(first, &Task::Start, then, &Task::Start, flags);
     }
 
-    pub(crate) fn order_stops(&mut self, first: RscIx, then: RscIx, flags: u32) {
-        self.order_rsc_actions(first, "stop", then, "stop", flags);
+    pub(crate) fn order_stops(&mut self, first: RscIx, then: RscIx, flags: OrderFlags) {
+        self.order_rsc_actions(first, &Task::Stop, then, &Task::Stop, flags);
     }
 
     fn ordering_kind(&mut self, kind: Option<&str>, score: Option<&str>, id: &str) -> Kind {
@@ -163,7 +173,7 @@ impl Cluster {
         let first = self.tag_to_set(xml, "first", true)?;
         let then = self.tag_to_set(xml, "then", true)?;
         let with = |set: Option<Set>, name: &str| {
-            set.map(|set| Set { action: doc.attr(xml, name).map(Str::from), ..set })
+            set.map(|set| Set { action: doc.attr(xml, name).map(Task::from), ..set })
         };
         Ok(with(first, "first-action").into_iter().chain(with(then, "then-action")).collect())
     }
@@ -186,8 +196,8 @@ impl Cluster {
         };
         let Some(first) = end("first") else { return };
         let Some(then) = end("then") else { return };
-        let first_action = doc.attr(xml, "first-action").unwrap_or("start");
-        let then_action = doc.attr(xml, "then-action").unwrap_or(first_action);
+        let first_action = &doc.attr(xml, "first-action").map_or(Task::Start, Task::from);
+        let then_action = &doc.attr(xml, "then-action").map_or_else(|| first_action.clone(), Task::from);
         let flags = flags_for(kind, first_action, symmetry);
         let minimum = self.minimum_instances(first, xml);
         if minimum > 0 {
@@ -202,8 +212,8 @@ impl Cluster {
             self.warn(format!("Cannot invert constraint '{id}' (please specify inverse manually)"));
             return;
         };
-        let flags = flags_for(kind, inverse_first, Symmetry::Inverse);
-        self.order_rsc_actions(then, inverse_then, first, inverse_first, flags);
+        let flags = flags_for(kind, &inverse_first, Symmetry::Inverse);
+        self.order_rsc_actions(then, &inverse_then, first, &inverse_first, flags);
     }
 
     /// How many instances must run before what comes then; 0 for all.
@@ -221,9 +231,9 @@ impl Cluster {
     fn order_clone_min(
         &mut self,
         id: &str,
-        first: (RscIx, &str),
-        then: (RscIx, &str),
-        flags: u32,
+        first: (RscIx, &Task),
+        then: (RscIx, &Task),
+        flags: OrderFlags,
         minimum: i32,
     ) {
         let met = self.pseudo_op(format!("clone-one-or-more:{id}").into());
@@ -233,14 +243,14 @@ impl Cluster {
             self.new_ordering(
                 (Some(child), Some(key), None),
                 (None, None, Some(met)),
-                ar::MIN_RUNNABLE | ar::FIRST_IMPLIES_THEN_GRAPHED,
+                OrderFlags::MIN_RUNNABLE | OrderFlags::FIRST_IMPLIES_THEN_GRAPHED,
             );
         }
         let key = op_key(&self.rscs[then.0].id, then.1, 0);
         self.new_ordering(
             (None, None, Some(met)),
             (Some(then.0), Some(key), None),
-            flags | ar::UNRUNNABLE_FIRST_BLOCKS,
+            flags | OrderFlags::UNRUNNABLE_FIRST_BLOCKS,
         );
     }
 
@@ -265,7 +275,7 @@ impl Cluster {
         parent_symmetrical: Option<&str>,
     ) -> Result<(), ()> {
         let id = set.id.clone().unwrap_or_default();
-        let action = set.action.clone().unwrap_or(Str::lit("start"));
+        let action = set.action.clone().unwrap_or(Task::Start);
         let own_kind = match &set.kind {
             Some(_) => self.ordering_kind(set.kind.as_deref(), None, &id),
             None => parent_kind,
@@ -296,10 +306,10 @@ impl Cluster {
             return Ok(());
         }
         let Some(inverse) = invert(&action) else { return Ok(()) };
-        let flags = flags_for(own_kind, inverse, Symmetry::Inverse);
+        let flags = flags_for(own_kind, &inverse, Symmetry::Inverse);
         for pair in members.windows(2) {
             if let [last, member] = pair {
-                self.order_rsc_actions(*member, inverse, *last, inverse, flags);
+                self.order_rsc_actions(*member, &inverse, *last, &inverse, flags);
             }
         }
         Ok(())
@@ -313,13 +323,13 @@ impl Cluster {
         kind: Kind,
         symmetry: Symmetry,
     ) -> Result<(), ()> {
-        let action = |set: &Set| set.action.clone().unwrap_or(Str::lit("start"));
+        let action = |set: &Set| set.action.clone().unwrap_or(Task::Start);
         let (mut first_action, mut then_action) = (action(a), action(b));
         if symmetry == Symmetry::Inverse {
-            first_action = Str::lit(invert(&first_action).ok_or(())?);
-            then_action = Str::lit(invert(&then_action).ok_or(())?);
+            first_action = invert(&first_action).ok_or(())?;
+            then_action = invert(&then_action).ok_or(())?;
         }
-        let down = matches!(&*first_action, "stop" | "demote");
+        let down = matches!(first_action, Task::Stop | Task::Demote);
         let require_all = a.require_all.unwrap_or(true) || down;
         let flags = flags_for(kind, &first_action, symmetry);
         let (first, then) = (self.set_members(id, a)?, self.set_members(id, b)?);
@@ -331,7 +341,7 @@ impl Cluster {
                 self.new_ordering(
                     (Some(rsc), Some(key), None),
                     (None, None, Some(any)),
-                    ar::MIN_RUNNABLE | ar::FIRST_IMPLIES_THEN_GRAPHED,
+                    OrderFlags::MIN_RUNNABLE | OrderFlags::FIRST_IMPLIES_THEN_GRAPHED,
                 );
             }
             for rsc in then {
@@ -339,7 +349,7 @@ impl Cluster {
                 self.new_ordering(
                     (None, None, Some(any)),
                     (Some(rsc), Some(key), None),
-                    flags | ar::UNRUNNABLE_FIRST_BLOCKS,
+                    flags | OrderFlags::UNRUNNABLE_FIRST_BLOCKS,
                 );
             }
             return Ok(());

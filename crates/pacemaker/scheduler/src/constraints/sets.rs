@@ -1,6 +1,6 @@
 //! Resource sets in constraints, with tags and templates written out.
 
-use base::parse_bool;
+use base::{Task, parse_bool};
 use cib_model::rules::resolve;
 use cib_model::text::Str;
 use xml::{Document, NodeId};
@@ -13,7 +13,7 @@ pub(super) struct Set {
     pub id: Option<Str>,
     pub members: Vec<Str>,
     pub role: Option<Str>,
-    pub action: Option<Str>,
+    pub action: Option<Task>,
     pub score: Option<Str>,
     pub kind: Option<Str>,
     pub symmetrical: Option<Str>,
@@ -56,7 +56,7 @@ impl Cluster {
                 id: text("id"),
                 members,
                 role: text("role"),
-                action: text("action"),
+                action: text("action").map(|name| name.as_str().into()),
                 score: text("score"),
                 kind: text("kind"),
                 symmetrical: text("symmetrical"),

@@ -110,8 +110,8 @@ impl Cluster {
                 }
             }
             LossPolicy::Freeze if fits => {
-                self.rscs[rsc].flags &= !rf::MANAGED;
-                self.rscs[rsc].flags |= rf::BLOCKED;
+                self.rscs[rsc].flags.remove(ResourceFlags::MANAGED);
+                self.rscs[rsc].flags |= ResourceFlags::BLOCKED;
             }
             _ => {}
         }

@@ -4,9 +4,11 @@
 use std::ops::{Deref, DerefMut};
 use std::sync::Arc;
 
+use base::Task;
 use cib_model::text::{Str, Table};
 
-use super::{ActIx, NodeIx, RscIx, ar};
+use super::{ActIx, NodeIx, OrderFlags, RscIx};
+use crate::model::ActionFlags;
 
 /// What an action needs before it may run.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
@@ -21,13 +23,13 @@ pub enum Needs {
 #[derive(Debug, Clone, Copy)]
 pub struct Related {
     pub action: ActIx,
-    pub flags: u32,
+    pub flags: OrderFlags,
 }
 
 impl Related {
     /// Whether the graph has this input.
     pub fn graphed(&self) -> bool {
-        self.flags & ar::GRAPHED != 0
+        self.flags.contains(OrderFlags::GRAPHED)
     }
 }
 
@@ -84,13 +86,13 @@ impl DerefMut for Edges {
 }
 
 /// What is to be done, wherever it is done.
-#[derive(Debug, Clone, Default)]
+#[derive(Debug, Clone)]
 pub struct Operation {
-    pub task: Str,
+    pub task: Task,
     /// Unique name: `RSC_TASK_INTERVAL`, or the name of a pseudo-action.
     pub key: Str,
     pub config: Option<xml::NodeId>,
-    pub cancel_task: Option<Str>,
+    pub cancel_task: Option<Task>,
     pub priority: i32,
     pub needs: Needs,
     pub meta: Table,
@@ -99,6 +101,24 @@ pub struct Operation {
     pub required_runnable_before: i32,
     /// A monitor that does not recur, under its own resource's name.
     pub(crate) probe: bool,
+}
+
+impl Operation {
+    pub(crate) fn new(task: Task, key: Str) -> Operation {
+        Operation {
+            task,
+            key,
+            config: None,
+            cancel_task: None,
+            priority: 0,
+            needs: Needs::Nothing,
+            meta: Table::default(),
+            extra: Table::default(),
+            runnable_before: 0,
+            required_runnable_before: 0,
+            probe: false,
+        }
+    }
 }
 
 /// Finds a resource's actions. Probes are apart: there is one for each node.
@@ -138,37 +158,77 @@ impl ActionIndex {
     }
 }
 
+/// Why an action is required or cannot run. `Display` gives the text of Pacemaker's transition summary.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum ActionReason {
+    NoQuorum,
+    /// There is no quorum, and `no-quorum-policy` is `freeze`.
+    QuorumFreeze,
+    /// It is ordered after an action that cannot run.
+    Unrunnable {
+        resource: Option<Str>,
+        task: Task,
+    },
+    /// A reason that is only displayed.
+    Other(Str),
+}
+
+impl<T: Into<Str>> From<T> for ActionReason {
+    fn from(text: T) -> ActionReason {
+        ActionReason::Other(text.into())
+    }
+}
+
+impl std::fmt::Display for ActionReason {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        match self {
+            ActionReason::NoQuorum => f.write_str("no quorum"),
+            ActionReason::QuorumFreeze => f.write_str("quorum freeze"),
+            ActionReason::Unrunnable { resource: Some(resource), task } => {
+                write!(f, "unrunnable {resource} {task}")
+            }
+            ActionReason::Unrunnable { resource: None, task } => write!(f, "unrunnable {task}"),
+            ActionReason::Other(text) => f.write_str(text),
+        }
+    }
+}
+
 /// Something that may have to be done: an operation on a node.
 #[derive(Debug, Clone)]
 pub struct Action {
     pub rsc: Option<RscIx>,
     pub node: Option<NodeIx>,
-    pub flags: u32,
+    pub flags: ActionFlags,
     op: Arc<Operation>,
-    reason: Option<Arc<Str>>,
+    reason: Option<Arc<ActionReason>>,
     pub before: Edges,
     pub after: Edges,
 }
 
 impl Action {
-    pub(crate) fn new(rsc: Option<RscIx>, node: Option<NodeIx>, op: Arc<Operation>, flags: u32) -> Action {
+    pub(crate) fn new(
+        rsc: Option<RscIx>,
+        node: Option<NodeIx>,
+        op: Arc<Operation>,
+        flags: ActionFlags,
+    ) -> Action {
         Action { rsc, node, flags, op, reason: None, before: Edges::None, after: Edges::None }
     }
 
-    pub fn is(&self, flags: u32) -> bool {
+    pub fn is(&self, flags: ActionFlags) -> bool {
         self.flags & flags == flags
     }
 
-    pub fn any(&self, flags: u32) -> bool {
-        self.flags & flags != 0
+    pub fn any(&self, flags: ActionFlags) -> bool {
+        self.flags.intersects(flags)
     }
 
     /// Why it is done, or cannot be done.
-    pub fn reason(&self) -> Option<&Str> {
+    pub fn reason(&self) -> Option<&ActionReason> {
         self.reason.as_deref()
     }
 
-    pub(crate) fn set_reason(&mut self, reason: Option<Str>) {
+    pub(crate) fn set_reason(&mut self, reason: Option<ActionReason>) {
         self.reason = reason.map(Arc::new);
     }
 
@@ -207,9 +267,9 @@ mod tests {
         let mut edges = Edges::default();
         for at in 0..5u32 {
             assert_eq!(edges.len(), at as usize);
-            edges.push(Related { action: ActIx::from(at as usize), flags: at });
+            edges.push(Related { action: ActIx::from(at as usize), flags: OrderFlags::from_bits_retain(at) });
         }
-        assert_eq!(edges.iter().map(|r| r.flags).collect::<Vec<_>>(), [0, 1, 2, 3, 4]);
+        assert_eq!(edges.iter().map(|r| r.flags.bits()).collect::<Vec<_>>(), [0, 1, 2, 3, 4]);
         assert_eq!(Edges::from(edges.to_vec()).len(), 5);
     }
 }

@@ -1,5 +1,6 @@
 //! From orderings of operations to orderings of actions.
 
+use base::Task;
 use cib_model::text::{op_key, parse_op_key};
 
 use crate::cluster::Cluster;
@@ -44,10 +45,10 @@ impl Cluster {
     }
 
     /// Orders a probe before the starts of what it is about, and before its reload.
-    fn order_probe(&mut self, probe: ActIx, flags: u32) {
+    fn order_probe(&mut self, probe: ActIx, flags: OrderFlags) {
         let Some(rsc) = self.actions[probe].rsc else { return };
         let top = Some(self.uber_parent(rsc)).filter(|top| self.is_clone(*top)).unwrap_or(rsc);
-        for (rsc, task, flags) in [(top, "_start_0", flags), (rsc, "_reload-agent_0", ar::ORDERED)] {
+        for (rsc, task, flags) in [(top, "_start_0", flags), (rsc, "_reload-agent_0", OrderFlags::ORDERED)] {
             for at in 0..self.rscs[rsc].action_index.others.len() {
                 let r = &self.rscs[rsc];
                 let Some(then) = r.action_index.others.get(at).copied() else { continue };
@@ -79,12 +80,13 @@ impl Cluster {
             && Some(first_rsc) != order.then_rsc
             && let Some((_, task, interval)) = order.first_task.as_deref().and_then(parse_op_key)
         {
+            let task = Task::from(task);
             let role = self.role_of(first_rsc, true);
-            let done =
-                (role == Role::Stopped && task == "stop") || (role == Role::Unpromoted && task == "demote");
+            let done = (role == Role::Stopped && task == Task::Stop)
+                || (role == Role::Unpromoted && task == Task::Demote);
             if !done {
-                let key = op_key(&self.rscs[first_rsc].id, task, interval);
-                first_actions.push(self.custom_action(Some(first_rsc), key, task.into(), None, true));
+                let key = op_key(&self.rscs[first_rsc].id, &task, interval);
+                first_actions.push(self.custom_action(Some(first_rsc), key, task, None, true));
             }
         }
         let then_rsc = match (order.then_rsc, order.then) {
@@ -112,16 +114,18 @@ impl Cluster {
         let mut flags = order.flags;
         if let Some(first) = first
             && self.actions[first].rsc == Some(rsc)
-            && self.actions[first].is(af::MIGRATION_ABORT)
+            && self.actions[first].is(ActionFlags::MIGRATION_ABORT)
         {
-            flags &= !ar::FIRST_IMPLIES_THEN;
+            flags.remove(OrderFlags::FIRST_IMPLIES_THEN);
         }
         for then in thens {
             match first {
                 Some(first) => {
                     self.order_actions(first, then, flags);
                 }
-                None if flags & ar::FIRST_IMPLIES_THEN != 0 => self.actions[then].flags &= !af::RUNNABLE,
+                None if flags.contains(OrderFlags::FIRST_IMPLIES_THEN) => {
+                    self.actions[then].flags.remove(ActionFlags::RUNNABLE)
+                }
                 None => return,
             }
         }
@@ -131,17 +135,17 @@ impl Cluster {
         for action in self.actions.indices().rev() {
             for at in (0..self.actions[action].before.len()).rev() {
                 let Some(input) = self.actions[action].before.get(at).copied() else { continue };
-                let guest = input.flags & ar::GUEST_ALLOWED == 0
+                let guest = !input.flags.contains(OrderFlags::GUEST_ALLOWED)
                     && self.actions[input.action].rsc.is_some()
                     && self.runs_guest(self.actions[action].rsc, self.actions[input.action].node);
-                let looped = input.flags == ar::IF_ON_SAME_NODE_OR_TARGET
+                let looped = input.flags == OrderFlags::IF_ON_SAME_NODE_OR_TARGET
                     && self.actions[action].rsc.is_some()
-                    && self.actions[action].task == "migrate_to"
+                    && self.actions[action].task == Task::MigrateTo
                     && self.graph_has_loop(action, at);
                 if (guest || looped)
                     && let Some(input) = self.actions[action].before.get_mut(at)
                 {
-                    input.flags = ar::NONE;
+                    input.flags = OrderFlags::empty();
                 }
             }
         }
@@ -150,20 +154,22 @@ impl Cluster {
     /// Orders what must not happen after a node's shutdown before it.
     pub(crate) fn shutdown_action(&mut self, node: NodeIx) -> ActIx {
         let key = format!("do_shutdown-{}", self.nodes[node].name);
-        let task = cib_model::text::Str::lit("do_shutdown");
-        let shutdown = self.custom_action(None, key.into(), task, Some(node), false);
+        let shutdown = self.custom_action(None, key.into(), Task::Shutdown, Some(node), false);
         for action in self.actions.indices().rev() {
             let a = &self.actions[action];
-            let Some(rsc) = a.rsc.filter(|_| a.node == Some(node) && a.task == "stop") else { continue };
+            let Some(rsc) = a.rsc.filter(|_| a.node == Some(node) && a.task == Task::Stop) else { continue };
             let r = &self.rscs[rsc];
-            if r.is(rf::MAINTENANCE) || self.nodes[node].maintenance || !r.any(rf::MANAGED | rf::BLOCKED) {
+            if r.is(ResourceFlags::MAINTENANCE)
+                || self.nodes[node].maintenance
+                || !r.any(ResourceFlags::MANAGED | ResourceFlags::BLOCKED)
+            {
                 continue;
             }
-            self.actions[action].flags &= !af::OPTIONAL;
+            self.actions[action].flags.remove(ActionFlags::OPTIONAL);
             self.new_ordering(
                 (Some(rsc), None, Some(action)),
                 (None, None, Some(shutdown)),
-                ar::ORDERED | ar::UNRUNNABLE_FIRST_BLOCKS,
+                OrderFlags::ORDERED | OrderFlags::UNRUNNABLE_FIRST_BLOCKS,
             );
         }
         self.actions[shutdown]

@@ -1,27 +1,31 @@
 //! Flags of actions: of a primitive its own, of a collective those of its parts together.
 
+use base::Task;
 use cib_model::text::parse_op_key;
 
 use crate::cluster::Cluster;
 use crate::model::*;
 
-const ALL: u32 = af::OPTIONAL | af::RUNNABLE | af::PSEUDO;
+const ALL: ActionFlags = ActionFlags::OPTIONAL.union(ActionFlags::RUNNABLE).union(ActionFlags::PSEUDO);
+
+/// A task that no action has.
+const NO_ACTION: &str = "no_action";
 
 /// What a collective's task is for its parts: a primitive has no "stopped", only "stop".
-fn part_task(task: &str, primitive: bool) -> &str {
+fn part_task(task: &Task, primitive: bool) -> Task {
     match task {
-        "stopped" if primitive => "stop",
-        "running" if primitive => "start",
-        "promoted" if primitive => "promote",
-        "demoted" if primitive => "demote",
-        task if super::is_known_task(task) => task,
-        _ => "no_action",
+        Task::Stopped if primitive => Task::Stop,
+        Task::Running if primitive => Task::Start,
+        Task::Promoted if primitive => Task::Promote,
+        Task::Demoted if primitive => Task::Demote,
+        task if super::is_known_task(task) => task.clone(),
+        _ => NO_ACTION.into(),
     }
 }
 
 impl Cluster {
     /// Flags of an action, as seen from a node.
-    pub(crate) fn action_flags(&mut self, action: ActIx, node: Option<NodeIx>) -> u32 {
+    pub(crate) fn action_flags(&mut self, action: ActIx, node: Option<NodeIx>) -> ActionFlags {
         let Some(rsc) = self.actions[action].rsc else { return self.actions[action].flags };
         if self.rscs[rsc].variant == Variant::Primitive {
             return self.actions[action].flags;
@@ -35,7 +39,7 @@ impl Cluster {
         flags
     }
 
-    fn collect_flags(&mut self, action: ActIx, rsc: RscIx, node: Option<NodeIx>) -> u32 {
+    fn collect_flags(&mut self, action: ActIx, rsc: RscIx, node: Option<NodeIx>) -> ActionFlags {
         match self.rscs[rsc].variant {
             Variant::Primitive => self.actions[action].flags,
             Variant::Group => self.group_flags(action, rsc, node),
@@ -47,10 +51,15 @@ impl Cluster {
         }
     }
 
-    fn bundle_flags(&mut self, action: ActIx, bundle: RscIx, node: Option<NodeIx>) -> u32 {
+    fn bundle_flags(&mut self, action: ActIx, bundle: RscIx, node: Option<NodeIx>) -> ActionFlags {
         if let Some(child) = self.bundle_of(bundle).and_then(|b| b.child) {
-            let of_child = match &*self.actions[action].task {
-                "notify" | "notified" | "promote" | "promoted" | "demote" | "demoted" => true,
+            let of_child = match &self.actions[action].task {
+                Task::Notify
+                | Task::Notified
+                | Task::Promote
+                | Task::Promoted
+                | Task::Demote
+                | Task::Demoted => true,
                 task => !super::is_known_task(task),
             };
             if of_child {
@@ -62,25 +71,28 @@ impl Cluster {
         self.collective_flags(action, bundle, &containers, node)
     }
 
-    fn group_flags(&mut self, action: ActIx, group: RscIx, node: Option<NodeIx>) -> u32 {
+    fn group_flags(&mut self, action: ActIx, group: RscIx, node: Option<NodeIx>) -> ActionFlags {
         let mut flags = ALL;
         let task = self.actions[action].task.clone();
         for member in self.rscs[group].children.clone() {
             let primitive = self.rscs[member].variant == Variant::Primitive;
             let part = part_task(&task, primitive);
-            match self.first_action(member, part, node) {
+            match self.first_action(member, &part, node) {
                 Some(own) => {
                     let own_flags = self.action_flags(own, node);
-                    if flags & af::OPTIONAL != 0 && own_flags & af::OPTIONAL == 0 {
-                        flags &= !af::OPTIONAL;
-                        self.clear_flag(action, af::OPTIONAL);
+                    if flags.contains(ActionFlags::OPTIONAL) && !own_flags.contains(ActionFlags::OPTIONAL) {
+                        flags.remove(ActionFlags::OPTIONAL);
+                        self.clear_flag(action, ActionFlags::OPTIONAL);
                     }
-                    if part != &*task && flags & af::RUNNABLE != 0 && own_flags & af::RUNNABLE == 0 {
-                        flags &= !af::RUNNABLE;
-                        self.clear_flag(action, af::RUNNABLE);
+                    if part != task
+                        && flags.contains(ActionFlags::RUNNABLE)
+                        && !own_flags.contains(ActionFlags::RUNNABLE)
+                    {
+                        flags.remove(ActionFlags::RUNNABLE);
+                        self.clear_flag(action, ActionFlags::RUNNABLE);
                     }
                 }
-                None if part != "stop" && part != "demote" => flags &= !af::RUNNABLE,
+                None if part != Task::Stop && part != Task::Demote => flags.remove(ActionFlags::RUNNABLE),
                 None => {}
             }
         }
@@ -88,19 +100,19 @@ impl Cluster {
     }
 
     /// Task of the instances' actions that a collective's action stands for.
-    pub(super) fn instance_task(&self, action: ActIx) -> String {
+    pub(super) fn instance_task(&self, action: ActIx) -> Task {
         let a = &self.actions[action];
         let first = a.rsc.and_then(|r| self.rscs[r].children.first().copied());
         let primitive = first.is_some_and(|c| self.rscs[c].variant == Variant::Primitive);
-        let mut task: &str = &a.task;
-        if matches!(task, "notify" | "notified") {
+        let mut task = a.task.clone();
+        if matches!(task, Task::Notify | Task::Notified) {
             let part = parse_op_key(&a.key).and_then(|(_, task, _)| task.split_once("_notify_"));
             match part {
-                Some((_, of)) => task = of,
-                None => return "no_action".to_string(),
+                Some((_, of)) => task = of.into(),
+                None => return NO_ACTION.into(),
             }
         }
-        part_task(task, primitive).to_string()
+        part_task(&task, primitive)
     }
 
     fn collective_flags(
@@ -109,7 +121,7 @@ impl Cluster {
         rsc: RscIx,
         instances: &[RscIx],
         node: Option<NodeIx>,
-    ) -> u32 {
+    ) -> ActionFlags {
         debug_assert_eq!(self.actions[action].rsc, Some(rsc));
         let task = self.instance_task(action);
         let (mut flags, mut any_runnable) = (ALL, false);
@@ -117,16 +129,16 @@ impl Cluster {
             let on = node.filter(|_| self.rscs[*instance].variant == Variant::Primitive);
             let Some(own) = self.first_action(*instance, &task, on) else { continue };
             let own_flags = self.action_flags(own, node);
-            if flags & af::OPTIONAL != 0 && own_flags & af::OPTIONAL == 0 {
-                flags &= !af::OPTIONAL;
-                self.clear_flag(action, af::OPTIONAL);
+            if flags.contains(ActionFlags::OPTIONAL) && !own_flags.contains(ActionFlags::OPTIONAL) {
+                flags.remove(ActionFlags::OPTIONAL);
+                self.clear_flag(action, ActionFlags::OPTIONAL);
             }
-            any_runnable |= own_flags & af::RUNNABLE != 0;
+            any_runnable |= own_flags.contains(ActionFlags::RUNNABLE);
         }
         if !any_runnable {
-            flags &= !af::RUNNABLE;
+            flags.remove(ActionFlags::RUNNABLE);
             if node.is_none() {
-                self.clear_flag(action, af::RUNNABLE);
+                self.clear_flag(action, ActionFlags::RUNNABLE);
             }
         }
         flags

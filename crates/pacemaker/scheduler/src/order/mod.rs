@@ -6,27 +6,29 @@ mod settle;
 pub(crate) mod settled;
 mod update;
 
+use base::Task;
+
 use crate::cluster::Cluster;
 use crate::model::*;
 
 /// Tasks that the scheduler itself gives a meaning.
-pub(crate) fn is_known_task(task: &str) -> bool {
-    const TASKS: [&str; 13] = [
-        "stop",
-        "stopped",
-        "start",
-        "running",
-        "do_shutdown",
-        "stonith",
-        "monitor",
-        "notify",
-        "notified",
-        "promote",
-        "promoted",
-        "demote",
-        "demoted",
+pub(crate) fn is_known_task(task: &Task) -> bool {
+    const TASKS: [Task; 13] = [
+        Task::Stop,
+        Task::Stopped,
+        Task::Start,
+        Task::Running,
+        Task::Shutdown,
+        Task::Fence,
+        Task::Monitor,
+        Task::Notify,
+        Task::Notified,
+        Task::Promote,
+        Task::Promoted,
+        Task::Demote,
+        Task::Demoted,
     ];
-    TASKS.contains(&task)
+    TASKS.contains(task)
 }
 
 impl Cluster {
@@ -38,7 +40,7 @@ impl Cluster {
             Variant::Clone => {
                 let children = self.rscs[rsc].children.clone();
                 self.create_instance_actions(rsc, &children);
-                if self.rscs[rsc].is(rf::PROMOTABLE) {
+                if self.rscs[rsc].is(ResourceFlags::PROMOTABLE) {
                     self.create_promotable_actions(rsc);
                 }
             }
@@ -50,9 +52,9 @@ impl Cluster {
         for member in self.rscs[group].children.clone() {
             self.create_actions(member);
         }
-        let mut tasks = vec!["start", "running", "stop", "stopped"];
+        let mut tasks = vec![Task::Start, Task::Running, Task::Stop, Task::Stopped];
         if self.meta_true(group, "promotable") {
-            tasks.extend(["demote", "demoted", "promote", "promoted"]);
+            tasks.extend([Task::Demote, Task::Demoted, Task::Promote, Task::Promoted]);
         }
         for task in tasks {
             self.rsc_pseudo_action(group, task, true, true);
@@ -69,8 +71,8 @@ impl Cluster {
         self.create_instance_actions(bundle, &containers);
         let Some(child) = self.bundle_of(bundle).and_then(|b| b.child) else { return };
         self.create_actions(child);
-        if self.rscs[child].is(rf::PROMOTABLE) {
-            for (task, done) in [("promote", "promoted"), ("demote", "demoted")] {
+        if self.rscs[child].is(ResourceFlags::PROMOTABLE) {
+            for (task, done) in [(Task::Promote, Task::Promoted), (Task::Demote, Task::Demoted)] {
                 self.rsc_pseudo_action(bundle, task, true, true);
                 let done = self.rsc_pseudo_action(bundle, done, true, true);
                 self.actions[done].op_mut().priority = base::INFINITY;

@@ -4,6 +4,7 @@
 //! gives such actions the node on which it looks for them when it lists what each resource does,
 //! just before the graph is made. Only drawings show the difference.
 
+use base::Task;
 use cib_model::text::op_key;
 
 use crate::cluster::Cluster;
@@ -35,23 +36,23 @@ impl Cluster {
         let loose = r.actions.iter().any(|a| self.actions[*a].node.is_none());
         let next = r.assigned;
         let current = if r.active_nodes.is_empty() { None } else { self.current_node(rsc) };
-        if loose && r.is(rf::MANAGED) && (current.is_some() || next.is_some()) {
+        if loose && r.is(ResourceFlags::MANAGED) && (current.is_some() || next.is_some()) {
             self.settle_primitive(rsc, current, next);
         }
     }
 
     fn settle_primitive(&mut self, rsc: RscIx, current: Option<NodeIx>, next: Option<NodeIx>) {
-        let start = self.rsc_actions(rsc, next, "start", false).first().copied();
-        let starts = start.is_some_and(|a| self.actions[a].is(af::RUNNABLE));
-        let stop = self.rsc_actions(rsc, current.filter(|_| starts), "stop", false).first().copied();
-        self.rsc_actions(rsc, next, "promote", false);
-        self.rsc_actions(rsc, next, "demote", false);
+        let start = self.rsc_actions(rsc, next, &Task::Start, false).first().copied();
+        let starts = start.is_some_and(|a| self.actions[a].is(ActionFlags::RUNNABLE));
+        let stop = self.rsc_actions(rsc, current.filter(|_| starts), &Task::Stop, false).first().copied();
+        self.rsc_actions(rsc, next, &Task::Promote, false);
+        self.rsc_actions(rsc, next, &Task::Demote, false);
         let r = &self.rscs[rsc];
         let role = if current.is_some() && r.role == Role::Stopped { Role::Started } else { r.role };
         if role == r.next_role {
-            self.rsc_actions(rsc, next, "migrate_from", false);
+            self.rsc_actions(rsc, next, &Task::MigrateFrom, false);
         } else if stop.is_some() && (r.next_role == Role::Stopped || (start.is_some() && !starts)) {
-            let key = op_key(&r.id, "stop", 0);
+            let key = op_key(&r.id, &Task::Stop, 0);
             for node in r.active_nodes.clone() {
                 self.find_actions(rsc, &key, Some(node));
             }

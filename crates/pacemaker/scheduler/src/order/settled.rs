@@ -11,7 +11,7 @@ use crate::model::*;
 /// Results, each with the [`Cluster::changes`] for which it holds.
 #[derive(Debug, Default)]
 pub(crate) struct Settled {
-    flags: FastMap<(ActIx, Option<NodeIx>), (u64, u32)>,
+    flags: FastMap<(ActIx, Option<NodeIx>), (u64, ActionFlags)>,
     updates: FastMap<ActIx, u64>,
     instances: FastMap<(ActIx, Option<NodeIx>), u64>,
 }
@@ -22,12 +22,12 @@ impl Cluster {
         self.actions.changes() + self.rscs.changes() + self.nodes.changes()
     }
 
-    pub(super) fn known_flags(&self, action: ActIx, node: Option<NodeIx>) -> Option<u32> {
+    pub(super) fn known_flags(&self, action: ActIx, node: Option<NodeIx>) -> Option<ActionFlags> {
         let (changes, flags) = self.settled.flags.get(&(action, node))?;
         (*changes == self.changes()).then_some(*flags)
     }
 
-    pub(super) fn remember_flags(&mut self, action: ActIx, node: Option<NodeIx>, flags: u32) {
+    pub(super) fn remember_flags(&mut self, action: ActIx, node: Option<NodeIx>, flags: ActionFlags) {
         self.settled.flags.insert((action, node), (self.changes(), flags));
     }
 
@@ -61,14 +61,14 @@ impl Cluster {
     }
 
     /// Clears a flag; what has not got it is not touched, and so does not count as changed.
-    pub(super) fn clear_flag(&mut self, action: ActIx, flag: u32) {
+    pub(super) fn clear_flag(&mut self, action: ActIx, flag: ActionFlags) {
         if self.actions[action].any(flag) {
             self.actions[action].flags &= !flag;
         }
     }
 
     /// Sets a flag, as carefully.
-    pub(super) fn set_flag(&mut self, action: ActIx, flag: u32) {
+    pub(super) fn set_flag(&mut self, action: ActIx, flag: ActionFlags) {
         if !self.actions[action].is(flag) {
             self.actions[action].flags |= flag;
         }

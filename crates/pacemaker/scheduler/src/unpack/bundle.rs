@@ -14,7 +14,7 @@ impl Cluster {
             return false;
         };
         if !plan.unique {
-            self.rscs[rsc].flags &= !rf::UNIQUE;
+            self.rscs[rsc].flags.remove(ResourceFlags::UNIQUE);
         }
         let mut data = BundleData {
             nested: 0,
@@ -71,9 +71,9 @@ impl Cluster {
     fn bundle_instances(&mut self, rsc: RscIx, child: RscIx, instances: &[RscIx]) {
         let mut target = None;
         for instance in instances {
-            self.rscs[*instance].flags |= rf::EXCLUSIVE_PROBES;
-            if self.rscs[*instance].is(rf::NOTIFY) {
-                self.rscs[child].flags |= rf::NOTIFY;
+            self.rscs[*instance].flags |= ResourceFlags::EXCLUSIVE_PROBES;
+            if self.rscs[*instance].is(ResourceFlags::NOTIFY) {
+                self.rscs[child].flags |= ResourceFlags::NOTIFY;
             }
             target = self.rscs[*instance].meta.get_str("container-attribute-target");
         }
@@ -92,7 +92,7 @@ impl Cluster {
         child: Option<RscIx>,
     ) -> bool {
         let Some(container) = self.unpack_rsc(part.container, None, Some(bundle)) else { return false };
-        self.rscs[container].flags |= rf::REPLICA_CONTAINER;
+        self.rscs[container].flags |= ResourceFlags::REPLICA_CONTAINER;
         self.rscs[bundle].children.push(container);
         let mut replica = Replica {
             offset: offset as i32,
@@ -121,7 +121,7 @@ impl Cluster {
             self.nodes[node].remote = Some(remote);
             self.nodes[node].attrs.insert(Str::lit("#kind"), Str::lit("container"));
             self.rscs[remote].launcher = Some(container);
-            self.rscs[remote].flags |= rf::REMOTE_NESTING_ALLOWED;
+            self.rscs[remote].flags |= ResourceFlags::REMOTE_NESTING_ALLOWED;
             self.rscs[bundle].children.push(remote);
             replica.remote = Some(remote);
         }

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use base::Task;
 use cib_model::text::{Str, clone_strip, ms_to_s, op_key, parse_int, parse_uint};
 use xml::NodeId;
 
@@ -52,7 +53,7 @@ impl Cluster {
         let mut found = FailCount::default();
         if !attrs.is_empty() {
             let r = &self.rscs[rsc];
-            let unique = r.is(rf::UNIQUE);
+            let unique = r.is(ResourceFlags::UNIQUE);
             let name = r.history_id.as_ref().unwrap_or(&r.id).clone();
             let name = if unique { &*name } else { clone_strip(&name) };
             for (attr, value) in attrs.iter() {
@@ -96,7 +97,7 @@ impl Cluster {
         let name = clone_strip(&self.rscs[rsc].id).to_string();
         let ops = self.rscs[rsc].ops.clone();
         for config in ops.iter().filter(|o| o.on_fail.as_deref() == Some("block")) {
-            let task = config.name.as_deref().unwrap_or("");
+            let task = &config.name.clone().unwrap_or_else(|| "".into());
             let entries = match op {
                 Some(op) => vec![op],
                 None => {
@@ -115,9 +116,11 @@ impl Cluster {
         false
     }
 
-    fn is_failure_of(&self, rsc: &str, task: &str, interval: u32, op: NodeId) -> bool {
+    fn is_failure_of(&self, rsc: &str, task: &Task, interval: u32, op: NodeId) -> bool {
         let doc = &self.doc;
-        if doc.attr(op, "operation") != Some(task) || parse_uint(doc.attr(op, "interval")) != interval {
+        if doc.attr(op, "operation") != Some(task.as_str())
+            || parse_uint(doc.attr(op, "interval")) != interval
+        {
             return false;
         }
         let id = doc.attr(op, "id").unwrap_or("");
@@ -129,8 +132,8 @@ impl Cluster {
     }
 
     pub(crate) fn clear_failcount(&mut self, rsc: RscIx, node: NodeIx) -> ActIx {
-        let key = op_key(&self.rscs[rsc].id, "clear_failcount", 0);
-        let clear = self.custom_action(Some(rsc), key, Str::lit("clear_failcount"), Some(node), false);
+        let key = op_key(&self.rscs[rsc].id, &Task::ClearFailcount, 0);
+        let clear = self.custom_action(Some(rsc), key, Task::ClearFailcount, Some(node), false);
         self.actions[clear].op_mut().meta.set(Str::lit("op_no_wait"), Str::lit("true"));
         clear
     }

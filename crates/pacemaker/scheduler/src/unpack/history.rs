@@ -2,8 +2,9 @@
 
 use std::cmp::Ordering;
 
+use base::Task;
 use cib_model::text::{
-    Str, clone_strip, merge_sort, ms_to_s, op_key, parse_int, parse_transition_magic, parse_uint,
+    clone_strip, merge_sort, ms_to_s, op_key, parse_int, parse_transition_magic, parse_uint,
 };
 use xml::{Document, NodeId};
 
@@ -37,7 +38,7 @@ impl Cluster {
                 None => reader.order.push(place),
             }
             known.push(HistoryEntry { entry, same_agent });
-            removed_launched |= rsc.is_some_and(|r| self.rscs[r].is(rf::REMOVED_LAUNCHED));
+            removed_launched |= rsc.is_some_and(|r| self.rscs[r].is(ResourceFlags::REMOVED_LAUNCHED));
         }
         if removed_launched {
             for known in &known {
@@ -50,7 +51,7 @@ impl Cluster {
     /// Whether an entry of this id is about this very resource.
     fn is_same(&self, rsc: RscIx, id: Option<&str>) -> bool {
         let r = &self.rscs[rsc];
-        !r.is(rf::REMOVED) && id == Some(&r.id)
+        !r.is(ResourceFlags::REMOVED) && id == Some(&r.id)
     }
 
     /// Whether these are class, provider and type that are configured.
@@ -66,7 +67,7 @@ impl Cluster {
             return;
         };
         let (Some(launcher), Some(rsc)) = (self.find_rsc(container), self.find_rsc(id)) else { return };
-        if self.rscs[rsc].launcher.is_none() && self.rscs[rsc].is(rf::REMOVED_LAUNCHED) {
+        if self.rscs[rsc].launcher.is_none() && self.rscs[rsc].is(ResourceFlags::REMOVED_LAUNCHED) {
             self.rscs[rsc].launcher = Some(launcher);
             self.rscs[launcher].launched.push(rsc);
         }
@@ -135,7 +136,7 @@ impl Cluster {
     /// for this id on every node. A removed one may be one of several of that name.
     fn is_found_by(&self, rsc: RscIx, id: &str) -> bool {
         let r = &self.rscs[rsc];
-        *r.id == *id && !r.is(rf::REMOVED) && !self.is_anonymous_clone(self.uber_parent(rsc))
+        *r.id == *id && !r.is(ResourceFlags::REMOVED) && !self.is_anonymous_clone(self.uber_parent(rsc))
     }
 
     /// Operations of a history entry, oldest first.
@@ -203,16 +204,16 @@ impl Cluster {
         let (mut start, mut stop, mut by_monitor, mut by_promotion) = (-1i64, -1i64, -1i64, -1i64);
         for (at, op) in ops.iter().enumerate() {
             let at = at as i64;
-            let task = self.doc.attr(*op, "operation").unwrap_or("");
+            let task = &Task::from(self.doc.attr(*op, "operation").unwrap_or(""));
             match task {
-                "stop" if self.doc.attr(*op, "op-status") == Some("0") => stop = at,
-                "start" | "migrate_from" => start = at,
-                "monitor" if by_monitor <= stop => {
+                Task::Stop if self.doc.attr(*op, "op-status") == Some("0") => stop = at,
+                Task::Start | Task::MigrateFrom => start = at,
+                Task::Monitor if by_monitor <= stop => {
                     if matches!(self.doc.attr(*op, "rc-code"), Some("0" | "8")) {
                         by_monitor = at;
                     }
                 }
-                "promote" | "demote" => by_promotion = at,
+                Task::Promote | Task::Demote => by_promotion = at,
                 _ => {}
             }
         }
@@ -237,9 +238,9 @@ impl Cluster {
             if interval == 0 || doc.attr(*op, "op-status") == Some("-1") {
                 continue;
             }
-            let Some(task) = doc.attr(*op, "operation") else { continue };
-            let key = op_key(&self.rscs[rsc].id, task, interval);
-            self.custom_action(Some(rsc), key, task.into(), Some(node), true);
+            let Some(task) = doc.attr(*op, "operation").map(Task::from) else { continue };
+            let key = op_key(&self.rscs[rsc].id, &task, interval);
+            self.custom_action(Some(rsc), key, task, Some(node), true);
         }
     }
 
@@ -258,8 +259,8 @@ impl Cluster {
     }
 
     pub(crate) fn clear_history(&mut self, rsc: RscIx, node: NodeIx) {
-        let key = op_key(&self.rscs[rsc].id, "lrm_delete", 0);
-        self.custom_action(Some(rsc), key, Str::lit("lrm_delete"), Some(node), false);
+        let key = op_key(&self.rscs[rsc].id, &Task::LrmDelete, 0);
+        self.custom_action(Some(rsc), key, Task::LrmDelete, Some(node), false);
     }
 
     /// The resource that a history entry is about.
@@ -268,7 +269,9 @@ impl Cluster {
             Some(rsc) if self.rscs[rsc].variant != Variant::Primitive => return None,
             Some(rsc) => (Some(rsc), Some(self.uber_parent(rsc))),
             None => match self.find_rsc(&format!("{}:0", clone_strip(id))) {
-                Some(zero) if !self.rscs[zero].is(rf::UNIQUE) => (Some(zero), Some(self.uber_parent(zero))),
+                Some(zero) if !self.rscs[zero].is(ResourceFlags::UNIQUE) => {
+                    (Some(zero), Some(self.uber_parent(zero)))
+                }
                 _ => (None, None),
             },
         };
@@ -297,7 +300,7 @@ impl Cluster {
             if found.is_some() {
                 break;
             }
-            let places = self.places(child, at::CURRENT | at::PENDING);
+            let places = self.places(child, PlaceFlags::CURRENT | PlaceFlags::PENDING);
             if let Some(place) = places.first() {
                 if *place == node {
                     found = self.find_in_clone(child, id, None);
@@ -306,7 +309,7 @@ impl Cluster {
                         found = None;
                     }
                 }
-            } else if !skip_inactive && inactive.is_none() && !self.rscs[child].is(rf::BLOCKED) {
+            } else if !skip_inactive && inactive.is_none() && !self.rscs[child].is(ResourceFlags::BLOCKED) {
                 inactive = self.find_in_clone(child, id, None);
                 if let Some(pending) = inactive.and_then(|r| self.rscs[r].pending_node)
                     && pending != node
@@ -319,7 +322,7 @@ impl Cluster {
             found = inactive;
         }
         if let Some(rsc) = found {
-            let usable = self.rscs[rsc].is(rf::NEEDS_FENCING)
+            let usable = self.rscs[rsc].is(ResourceFlags::NEEDS_FENCING)
                 || (self.nodes[node].online && !self.nodes[node].unclean)
                 || self.is_guest(node)
                 || self.rscs[parent].clone.as_ref().is_some_and(|c| c.max as usize == self.nodes.len());
@@ -337,7 +340,7 @@ impl Cluster {
     /// A resource that is in the history but no longer in the configuration.
     fn removed_resource(&mut self, entry: NodeId, id: &str) -> Option<RscIx> {
         let rsc = self.unpack_rsc(entry, None, None)?;
-        if self.rscs[rsc].is(rf::REMOTE_CONNECTION) {
+        if self.rscs[rsc].is(ResourceFlags::REMOTE_CONNECTION) {
             let node = match self.find_node(id) {
                 Some(node) => node,
                 None => self.create_node(id, id, true, 0),
@@ -346,15 +349,15 @@ impl Cluster {
             self.nodes[node].shutdown = true;
         }
         if self.doc.attr(entry, "container").is_some() {
-            self.rscs[rsc].flags |= rf::REMOVED_LAUNCHED;
+            self.rscs[rsc].flags |= ResourceFlags::REMOVED_LAUNCHED;
         }
-        self.rscs[rsc].flags |= rf::REMOVED;
+        self.rscs[rsc].flags |= ResourceFlags::REMOVED;
         self.register(rsc);
         self.top.push(rsc);
         if self.config.stop_removed_resources {
             self.location(rsc, None, -base::INFINITY, "__removed_do_not_run__");
         } else {
-            self.rscs[rsc].flags &= !rf::MANAGED;
+            self.rscs[rsc].flags.remove(ResourceFlags::MANAGED);
         }
         Some(rsc)
     }
@@ -367,7 +370,7 @@ impl Cluster {
                 probed.reserve(self.nodes.len());
             }
             self.rscs[at].set_probed(node);
-            if self.rscs[at].is(rf::UNIQUE) {
+            if self.rscs[at].is(ResourceFlags::UNIQUE) {
                 break;
             }
             up = self.rscs[at].parent;
@@ -381,29 +384,29 @@ impl Cluster {
             self.probed_up_to_top(rsc, node);
         }
         let n = &self.nodes[node];
-        if known_active && !n.online && !n.maintenance && self.rscs[rsc].is(rf::MANAGED) {
+        if known_active && !n.online && !n.maintenance && self.rscs[rsc].is(ResourceFlags::MANAGED) {
             self.fence_for_active(rsc, node);
         }
         let save_on_fail = on_fail;
         let on_fail = if self.nodes[node].unclean { OnFail::Ignore } else { on_fail };
         self.react_to_failure(rsc, node, on_fail, known_active);
-        if self.rscs[rsc].is(rf::FAILED | rf::REMOTE_CONNECTION)
+        if self.rscs[rsc].is(ResourceFlags::FAILED | ResourceFlags::REMOTE_CONNECTION)
             && let Some(remote) = self.find_node(&self.rscs[rsc].id).filter(|n| self.nodes[*n].unclean)
         {
-            self.set_node_flag(remote, nf::SEEN, true);
+            self.set_node_flag(remote, NodeFlags::SEEN, true);
         }
         if known_active {
             self.add_running(rsc, node, save_on_fail != OnFail::Ignore);
             match on_fail {
                 OnFail::Ignore => {}
-                OnFail::Demote | OnFail::Block => self.rscs[rsc].flags |= rf::FAILED,
-                _ => self.rscs[rsc].flags |= rf::FAILED | rf::STOP_IF_FAILED,
+                OnFail::Demote | OnFail::Block => self.rscs[rsc].flags |= ResourceFlags::FAILED,
+                _ => self.rscs[rsc].flags |= ResourceFlags::FAILED | ResourceFlags::STOP_IF_FAILED,
             }
         } else if self.rscs[rsc].history_id.as_ref().is_some_and(|id| id.contains(':')) {
             self.rscs[rsc].history_id = None;
         } else if self.rscs[rsc].action_index.any_stop {
-            for stop in self.rsc_actions(rsc, Some(node), "stop", false) {
-                self.actions[stop].flags |= af::OPTIONAL;
+            for stop in self.rsc_actions(rsc, Some(node), &Task::Stop, false) {
+                self.actions[stop].flags |= ActionFlags::OPTIONAL;
             }
         }
         let r = &mut self.rscs[rsc];
@@ -420,11 +423,13 @@ impl Cluster {
         let id = self.rscs[rsc].id.clone();
         let mut reason = format!("{id} is thought to be active there");
         if self.is_guest(node) {
-            self.rscs[rsc].flags |= rf::FAILED | rf::STOP_IF_FAILED;
+            self.rscs[rsc].flags |= ResourceFlags::FAILED | ResourceFlags::STOP_IF_FAILED;
         } else if self.config.fencing_enabled {
             let connection = self.nodes[node].remote;
-            if self.is_remote_node(node) && connection.is_some_and(|r| !self.rscs[r].is(rf::FAILED)) {
-                self.set_node_flag(node, nf::SEEN, false);
+            if self.is_remote_node(node)
+                && connection.is_some_and(|r| !self.rscs[r].is(ResourceFlags::FAILED))
+            {
+                self.set_node_flag(node, NodeFlags::SEEN, false);
                 reason = format!(
                     "{id} is active there (fencing will be revoked if remote connection can be re-established elsewhere)"
                 );
@@ -436,21 +441,21 @@ impl Cluster {
     }
 
     fn react_to_failure(&mut self, rsc: RscIx, node: NodeIx, on_fail: OnFail, known_active: bool) {
-        const FAILED: u64 = rf::FAILED | rf::STOP_IF_FAILED;
+        const FAILED: ResourceFlags = ResourceFlags::FAILED.union(ResourceFlags::STOP_IF_FAILED);
         match on_fail {
             OnFail::Ignore => {}
             OnFail::Demote => {
-                self.rscs[rsc].flags |= rf::FAILED;
+                self.rscs[rsc].flags |= ResourceFlags::FAILED;
                 self.demote_action(rsc, Some(node), false);
             }
             OnFail::Fence => {
                 let reason = format!("{} failed there", self.rscs[rsc].id);
                 self.fence_node(node, &reason, false);
             }
-            OnFail::Standby => self.set_node_flag(node, nf::STANDBY | nf::FAIL_STANDBY, true),
+            OnFail::Standby => self.set_node_flag(node, NodeFlags::STANDBY | NodeFlags::FAIL_STANDBY, true),
             OnFail::Block => {
-                self.rscs[rsc].flags &= !rf::MANAGED;
-                self.rscs[rsc].flags |= rf::BLOCKED;
+                self.rscs[rsc].flags.remove(ResourceFlags::MANAGED);
+                self.rscs[rsc].flags |= ResourceFlags::BLOCKED;
             }
             OnFail::Ban => self.location(rsc, Some(node), -base::INFINITY, "__action_migration_auto__"),
             OnFail::Stop => self.set_next_role(rsc, Role::Stopped),
@@ -476,10 +481,10 @@ impl Cluster {
             OnFail::ResetRemote => {
                 self.rscs[rsc].flags |= FAILED;
                 if self.config.fencing_enabled
-                    && self.rscs[rsc].is(rf::REMOTE_CONNECTION)
+                    && self.rscs[rsc].is(ResourceFlags::REMOTE_CONNECTION)
                     && let Some(remote) = self.find_node(&self.rscs[rsc].id)
                     && self.is_remote_node(remote)
-                    && !self.nodes[remote].is(nf::REMOTE_FENCED)
+                    && !self.nodes[remote].is(NodeFlags::REMOTE_FENCED)
                 {
                     self.fence_node(remote, "remote connection is unrecoverable", false);
                 }

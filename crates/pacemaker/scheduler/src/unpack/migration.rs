@@ -2,33 +2,40 @@
 
 use std::cmp::Ordering;
 
+use base::{OpStatus, Task};
 use cib_model::text::parse_int;
 use xml::NodeId;
 
-use super::result::{History, exec, ocf};
+use super::result::{History, ocf};
 use crate::cluster::Cluster;
 use crate::model::*;
 
 impl Cluster {
+    /// An unknown number counts as an error.
+    fn op_status(&self, op: NodeId) -> Option<OpStatus> {
+        let code = self.doc.attr(op, "op-status").and_then(parse_int)?;
+        Some(OpStatus::from_code(code).unwrap_or(OpStatus::Error))
+    }
+
     /// The one operation of this kind in a history; `None` if there is none or more than one.
     fn find_lrm_op(
         &mut self,
         rsc: &str,
-        task: &str,
+        task: &Task,
         node: &str,
         other: Option<&str>,
         rc: Option<i32>,
     ) -> Option<NodeId> {
         let doc = self.doc.clone();
         let peer = match task {
-            "migrate_to" => Some("migrate_target"),
-            "migrate_from" => Some("migrate_source"),
+            Task::MigrateTo => Some("migrate_target"),
+            Task::MigrateFrom => Some("migrate_source"),
             _ => None,
         };
         let mut found = Vec::new();
         for entry in self.lrm_resources(node, rsc) {
             for op in doc.element(entry).children().filter(|e| e.name() == "lrm_rsc_op") {
-                let fits = op.attr("operation") == Some(task)
+                let fits = op.attr("operation") == Some(task.as_str())
                     && match (peer, other) {
                         (Some(peer), Some(other)) => op.attr(peer) == Some(other),
                         _ => true,
@@ -43,7 +50,7 @@ impl Cluster {
             doc.attr(*op, name).and_then(parse_int).unwrap_or(i64::from(default)) as i32
         };
         match rc {
-            Some(rc) if number("rc-code", 1) != rc || number("op-status", exec::ERROR) != exec::DONE => None,
+            Some(rc) if number("rc-code", 1) != rc || self.op_status(*op) != Some(OpStatus::Done) => None,
             _ => Some(*op),
         }
     }
@@ -84,7 +91,7 @@ impl Cluster {
         if self.non_monitor_after(rsc, node, op) {
             return true;
         }
-        let monitor = self.find_lrm_op(rsc, "monitor", node, None, Some(ocf::NOT_RUNNING));
+        let monitor = self.find_lrm_op(rsc, &Task::Monitor, node, None, Some(ocf::NOT_RUNNING));
         monitor.is_some_and(|m| self.newer(m, op))
     }
 
@@ -116,21 +123,21 @@ impl Cluster {
         let (rsc, doc) = (history.rsc, self.doc.clone());
         let id = self.rscs[rsc].id.clone();
         let source_newer = self.non_monitor_after(&id, &source, history.xml);
-        let from = self.find_lrm_op(&id, "migrate_from", &target, Some(&source), None);
-        let (mut from_rc, mut from_status) = (ocf::OK, exec::PENDING);
+        let from = self.find_lrm_op(&id, &Task::MigrateFrom, &target, Some(&source), None);
+        let (mut from_rc, mut from_status) = (ocf::OK, OpStatus::Pending);
         if let Some(from) = from {
             if source_newer {
                 return;
             }
             let number = |name: &str| doc.attr(from, name).and_then(parse_int).map(|v| v as i32);
             from_rc = number("rc-code").unwrap_or(from_rc);
-            from_status = number("op-status").unwrap_or(from_status);
+            from_status = self.op_status(from).unwrap_or(from_status);
         }
         let target_newer = self.newer_state_after(&id, &target, Some(history.xml), from);
         if source_newer && target_newer {
             return;
         }
-        if from_rc == ocf::OK && from_status == exec::DONE {
+        if from_rc == ocf::OK && from_status == OpStatus::Done {
             self.rscs[rsc].role = Role::Stopped;
             self.rscs[rsc].dangling.push(history.node);
             return;
@@ -138,7 +145,7 @@ impl Cluster {
         self.rscs[rsc].role = Role::Started;
         let target_node = self.find_node(&target).filter(|n| self.nodes[*n].online);
         let active_on_target = target_node.filter(|_| !target_newer);
-        if from_status != exec::PENDING {
+        if from_status != OpStatus::Pending {
             match active_on_target {
                 Some(node) => self.add_running(rsc, node, true),
                 None => self.failed_migration(rsc),
@@ -160,8 +167,8 @@ impl Cluster {
     }
 
     fn failed_migration(&mut self, rsc: RscIx) {
-        self.rscs[rsc].flags |= rf::FAILED | rf::STOP_IF_FAILED;
-        self.rscs[rsc].flags &= !rf::MIGRATABLE;
+        self.rscs[rsc].flags |= ResourceFlags::FAILED | ResourceFlags::STOP_IF_FAILED;
+        self.rscs[rsc].flags.remove(ResourceFlags::MIGRATABLE);
     }
 
     pub(super) fn migrate_to_failed(&mut self, history: &History) {
@@ -169,7 +176,7 @@ impl Cluster {
         let rsc = history.rsc;
         let id = self.rscs[rsc].id.clone();
         self.rscs[rsc].role = Role::Started;
-        let from = self.find_lrm_op(&id, "migrate_from", &target, Some(&source), Some(ocf::OK));
+        let from = self.find_lrm_op(&id, &Task::MigrateFrom, &target, Some(&source), Some(ocf::OK));
         if !self.unknown_on(rsc, &target) && !self.newer_state_after(&id, &target, Some(history.xml), from) {
             if let Some(node) = self.find_node(&target).filter(|n| self.nodes[*n].online) {
                 self.add_running(rsc, node, false);
@@ -184,7 +191,7 @@ impl Cluster {
         let rsc = history.rsc;
         let id = self.rscs[rsc].id.clone();
         self.rscs[rsc].role = Role::Started;
-        let to = self.find_lrm_op(&id, "migrate_to", &source, Some(&target), Some(ocf::OK));
+        let to = self.find_lrm_op(&id, &Task::MigrateTo, &source, Some(&target), Some(ocf::OK));
         if !self.unknown_on(rsc, &source)
             && !self.newer_state_after(&id, &source, to, Some(history.xml))
             && let Some(node) = self.find_node(&source).filter(|n| self.nodes[*n].online)

@@ -48,7 +48,7 @@ impl Cluster {
             id: id.into(),
             name: name.into(),
             is_remote,
-            flags: nf::PROBES_ALLOWED,
+            flags: NodeFlags::PROBES_ALLOWED,
             base: Slot { score, present: true, ..Slot::default() },
             ..Node::default()
         };

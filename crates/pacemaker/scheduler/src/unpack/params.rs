@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use base::parse_ms;
+use base::{Task, parse_ms};
 use cib_model::nvset::SetKind;
 use cib_model::rules::{RuleInput, unpack_table};
 use cib_model::text::{Str, Table, interval_ms, ms_to_s};
@@ -62,19 +62,19 @@ impl Cluster {
     pub(crate) fn op_config(
         &self,
         rsc: RscIx,
-        task: &str,
+        task: &Task,
         interval: u32,
         disabled_too: bool,
     ) -> Option<&OpConfig> {
-        let exact = |task: &str, interval: u32| {
+        let exact = |task: &Task, interval: u32| {
             self.rscs[rsc].ops.iter().find(|op| {
                 (disabled_too || op.enabled != Some(false))
                     && op.interval_ms == interval
-                    && op.name.as_deref() == Some(task)
+                    && op.name.as_ref() == Some(task)
             })
         };
         exact(task, interval).or_else(|| match task {
-            "migrate_to" | "migrate_from" => exact("migrate", 0),
+            Task::MigrateTo | Task::MigrateFrom => exact(&"migrate".into(), 0),
             _ => None,
         })
     }
@@ -84,24 +84,24 @@ impl Cluster {
         &mut self,
         rsc: RscIx,
         node: Option<NodeIx>,
-        task: &str,
+        task: &Task,
         interval: u32,
         config: Option<NodeId>,
     ) -> Arc<Table> {
-        let cached = self.rscs[rsc].meta_cache.iter().find(|(t, i, _)| *i == interval && &**t == task);
+        let cached = self.rscs[rsc].meta_cache.iter().find(|(t, i, _)| *i == interval && t == task);
         if let Some((_, _, table)) = cached {
             return table.clone();
         }
         let table = Arc::new(self.build_action_meta(rsc, node, task, interval, config));
-        let fence = self.rscs[rsc].is(rf::FENCE_DEVICE) && !self.rscs[rsc].params_static;
+        let fence = self.rscs[rsc].is(ResourceFlags::FENCE_DEVICE) && !self.rscs[rsc].params_static;
         if !fence {
-            self.rscs[rsc].meta_cache.push((task.into(), interval, table.clone()));
+            self.rscs[rsc].meta_cache.push((task.clone(), interval, table.clone()));
         }
         table
     }
 
     /// Time that the cluster gives to an operation which does not recur, in ms.
-    pub fn timeout_ms(&mut self, rsc: RscIx, task: &str) -> u64 {
+    pub fn timeout_ms(&mut self, rsc: RscIx, task: &Task) -> u64 {
         let config = self.op_config(rsc, task, 0, true).map(|op| op.xml);
         let meta = self.action_meta(rsc, None, task, 0, config);
         // There it is in ms, without a unit.
@@ -113,7 +113,7 @@ impl Cluster {
         &mut self,
         rsc: RscIx,
         node: Option<NodeIx>,
-        task: &str,
+        task: &Task,
         interval: u32,
         config: Option<NodeId>,
     ) -> Table {
@@ -124,7 +124,7 @@ impl Cluster {
             class: class.as_deref(),
             provider: provider.as_deref(),
             agent: agent.as_deref(),
-            op_name: Some(task),
+            op_name: Some(task.as_str()),
             op_interval_ms: interval,
             ..self.rule_input()
         };
@@ -135,7 +135,7 @@ impl Cluster {
                 meta.set(name, value);
             }
         }
-        let is_probe = interval == 0 && task == "monitor";
+        let is_probe = interval == 0 && *task == Task::Monitor;
         if is_probe
             && !meta.contains("timeout")
             && let Some(timeout) = self.most_frequent_monitor(rsc).and_then(|op| op.timeout.clone())
@@ -150,7 +150,7 @@ impl Cluster {
             meta.set(Str::lit("interval"), interval.to_string());
         }
         if class.as_deref().is_some_and(|c| c.eq_ignore_ascii_case("stonith"))
-            && (task == "start" || is_probe)
+            && (*task == Task::Start || is_probe)
             && let Some(timeout) = self.params(rsc, node).get_str("pcmk_monitor_timeout")
         {
             meta.set(Str::lit("timeout"), timeout);
@@ -170,7 +170,7 @@ impl Cluster {
 
     fn most_frequent_monitor(&self, rsc: RscIx) -> Option<&OpConfig> {
         let monitors = self.rscs[rsc].ops.iter().filter(|op| {
-            op.name.as_deref() == Some("monitor")
+            op.name == Some(Task::Monitor)
                 && (1..u32::MAX).contains(&op.interval_ms)
                 && op.enabled != Some(false)
         });
@@ -192,23 +192,23 @@ impl Cluster {
         Some(delay * 1000)
     }
 
-    fn check_on_fail(&mut self, rsc: RscIx, task: &str, config: Option<NodeId>, meta: &mut Table) {
+    fn check_on_fail(&mut self, rsc: RscIx, task: &Task, config: Option<NodeId>, meta: &mut Table) {
         let value = meta.get_str("on-fail");
         let is = |word: &str| value.as_deref().is_some_and(|v| v.eq_ignore_ascii_case(word));
         let id = self.rscs[rsc].id.clone();
         let promoted = |role: Option<&str>| {
             role.is_some_and(|r| r.eq_ignore_ascii_case("Promoted") || r.eq_ignore_ascii_case("Master"))
         };
-        if task == "stop" && (is("standby") || is("demote") || is("stop")) {
+        if *task == Task::Stop && (is("standby") || is("demote") || is("stop")) {
             self.error(format!("Resetting 'on-fail' for {id} stop action to default value"));
             meta.remove("on-fail");
             return;
         }
-        if task == "demote" && value.is_none() {
+        if *task == Task::Demote && value.is_none() {
             let ops = self.rscs[rsc].ops.clone();
             for op in ops.iter() {
                 let Some(on_fail) = &op.on_fail else { continue };
-                let fits = op.name.as_deref() == Some("monitor")
+                let fits = op.name == Some(Task::Monitor)
                     && promoted(op.role.as_deref())
                     && op.interval_ms > 0
                     && op.enabled != Some(false)
@@ -219,7 +219,7 @@ impl Cluster {
             }
             return;
         }
-        if task == "lrm_delete" && !is("ignore") {
+        if *task == Task::LrmDelete && !is("ignore") {
             meta.set(Str::lit("on-fail"), Str::lit("ignore"));
             return;
         }
@@ -242,13 +242,13 @@ impl Cluster {
     pub(crate) fn parse_on_fail(
         &mut self,
         rsc: RscIx,
-        task: &str,
+        task: &Task,
         interval: u32,
         value: Option<&str>,
     ) -> OnFail {
         let word = value.map(str::to_ascii_lowercase);
         let fencing = self.config.fencing_enabled;
-        let (launcher, managed) = (self.rscs[rsc].launcher, self.rscs[rsc].is(rf::MANAGED));
+        let (launcher, managed) = (self.rscs[rsc].launcher, self.rscs[rsc].is(ResourceFlags::MANAGED));
         let mut chosen = match word.as_deref() {
             Some("block") => Some(OnFail::Block),
             Some("fence") if fencing => Some(OnFail::Fence),
@@ -275,11 +275,11 @@ impl Cluster {
             }
             None => None,
         };
-        let is_probe = interval == 0 && task == "monitor";
-        let remote_reset = self.rscs[rsc].is(rf::REMOTE_CONNECTION)
+        let is_probe = interval == 0 && *task == Task::Monitor;
+        let remote_reset = self.rscs[rsc].is(ResourceFlags::REMOTE_CONNECTION)
             && self.find_node(&self.rscs[rsc].id).is_some_and(|n| self.is_remote_node(n))
             && !is_probe
-            && task != "start";
+            && *task != Task::Start;
         if remote_reset && !managed {
             chosen = None;
         }
@@ -287,17 +287,17 @@ impl Cluster {
             _ if launcher.is_some() => OnFail::RestartContainer,
             _ if remote_reset && managed => OnFail::ResetRemote,
             _ if remote_reset => OnFail::Stop,
-            "stop" if fencing => OnFail::Fence,
-            "stop" => OnFail::Block,
+            Task::Stop if fencing => OnFail::Fence,
+            Task::Stop => OnFail::Block,
             _ => OnFail::Restart,
         })
     }
 
-    pub(crate) fn role_after_failure(&self, rsc: RscIx, task: &str, on_fail: OnFail) -> Role {
+    pub(crate) fn role_after_failure(&self, rsc: RscIx, task: &Task, on_fail: OnFail) -> Role {
         match on_fail {
             OnFail::Stop => Role::Stopped,
             OnFail::ResetRemote if self.rscs[rsc].remote_reconnect_ms != 0 => Role::Stopped,
-            _ if task == "promote" => Role::Unpromoted,
+            _ if *task == Task::Promote => Role::Unpromoted,
             _ => Role::Started,
         }
     }

@@ -7,7 +7,7 @@ use cib_model::rules::{RuleInput, bool_attr, resolve, unpack_table};
 use cib_model::text::{Str, Table, interval_ms, is_true, min_int, parse_int};
 use xml::NodeId;
 
-use crate::cluster::{Cluster, NoQuorum};
+use crate::cluster::{Cluster, NO_FENCE_DEVICES_MESSAGE, NoQuorum};
 use crate::expand::is_remote_connection;
 use crate::model::*;
 
@@ -46,11 +46,7 @@ impl Cluster {
         top.sort_by_key(|r| -i64::from(self.rscs[*r].priority));
         self.top = top;
         if self.config.fencing_enabled && !self.config.have_fencing {
-            self.error(
-                "Resource start-up disabled since no fencing resources have been defined. Either configure \
-                 some or disable fencing with the fencing-enabled option. NOTE: Clusters with shared data need \
-                 fencing to ensure data integrity.",
-            );
+            self.error(NO_FENCE_DEVICES_MESSAGE);
         }
     }
 
@@ -59,7 +55,7 @@ impl Cluster {
         let id = self.rscs[rsc].id.clone();
         let known = self.by_id.entry(id).or_insert(rsc);
         // What only the history knows comes last in the list of resources, even if it was met before the instance.
-        let only_history = |r: &Resource| r.parent.is_none() && r.is(rf::REMOVED);
+        let only_history = |r: &Resource| r.parent.is_none() && r.is(ResourceFlags::REMOVED);
         if self.rscs[rsc].parent.is_some() && only_history(&self.rscs[*known]) {
             *known = rsc;
         }
@@ -93,7 +89,7 @@ impl Cluster {
     }
 
     pub(super) fn link_remote_node(&mut self, rsc: RscIx) {
-        if !self.rscs[rsc].is(rf::REMOTE_CONNECTION) {
+        if !self.rscs[rsc].is(ResourceFlags::REMOTE_CONNECTION) {
             return;
         }
         let Some(node) = self.find_node(&self.rscs[rsc].id) else { return };
@@ -184,7 +180,7 @@ impl Cluster {
             xml_id,
             xml,
             variant,
-            flags: rf::UNASSIGNED,
+            flags: ResourceFlags::UNASSIGNED,
             class,
             provider,
             agent,
@@ -249,7 +245,7 @@ impl Cluster {
                 OpConfig {
                     xml: e.id(),
                     id: text("id"),
-                    name: text("name"),
+                    name: text("name").map(|name| name.as_str().into()),
                     interval_ms: interval_ms(e.attr("interval")),
                     enabled: bool_attr(&doc, e.id(), "enabled"),
                     role: text("role"),
@@ -313,23 +309,23 @@ impl Cluster {
         let meta = &r.meta;
         let yes = |name: &str| is_true(meta.get(name));
         let mut flags = r.flags;
-        let mut set = |flag: u64, on: bool| if on { flags |= flag } else { flags &= !flag };
-        set(rf::MANAGED, !in_maintenance);
-        set(rf::CRITICAL, meta.get("critical").is_none_or(|v| is_true(Some(v))));
-        set(rf::NOTIFY, yes("notify"));
-        set(rf::TARGET_ROLE, meta.contains("target-role"));
-        set(rf::REMOTE_CONNECTION, remote_connection);
+        let mut set = |flag: ResourceFlags, on: bool| if on { flags |= flag } else { flags &= !flag };
+        set(ResourceFlags::MANAGED, !in_maintenance);
+        set(ResourceFlags::CRITICAL, meta.get("critical").is_none_or(|v| is_true(Some(v))));
+        set(ResourceFlags::NOTIFY, yes("notify"));
+        set(ResourceFlags::TARGET_ROLE, meta.contains("target-role"));
+        set(ResourceFlags::REMOTE_CONNECTION, remote_connection);
         let guest = remote_connection && meta.contains("container");
         let remote = remote_connection && !guest;
-        set(rf::MIGRATABLE, yes("allow-migrate") || (remote && !meta.contains("allow-migrate")));
+        set(ResourceFlags::MIGRATABLE, yes("allow-migrate") || (remote && !meta.contains("allow-migrate")));
         match meta.get("is-managed") {
             Some(v) if v.eq_ignore_ascii_case("default") => {}
-            Some(v) => set(rf::MANAGED, is_true(Some(v))),
+            Some(v) => set(ResourceFlags::MANAGED, is_true(Some(v))),
             None => {}
         }
         if yes("maintenance") || in_maintenance {
-            set(rf::MANAGED, false);
-            set(rf::MAINTENANCE, true);
+            set(ResourceFlags::MANAGED, false);
+            set(ResourceFlags::MAINTENANCE, true);
         }
         if top_is_clone {
             let unique = match meta.get("globally-unique") {
@@ -340,13 +336,13 @@ impl Cluster {
                     .and_then(parse_int)
                     .is_some_and(|most| (2..=i64::from(i32::MAX)).contains(&most)),
             };
-            set(rf::UNIQUE, unique);
-            set(rf::PROMOTABLE, yes("promotable"));
+            set(ResourceFlags::UNIQUE, unique);
+            set(ResourceFlags::PROMOTABLE, yes("promotable"));
         } else {
-            set(rf::UNIQUE, true);
+            set(ResourceFlags::UNIQUE, true);
         }
         let stonith = r.class.as_deref().is_some_and(|c| c.eq_ignore_ascii_case("stonith"));
-        set(rf::FENCE_DEVICE, stonith);
+        set(ResourceFlags::FENCE_DEVICE, stonith);
         self.config.have_fencing |= stonith;
         self.rscs[rsc].flags = flags;
         (guest, remote)
@@ -393,39 +389,39 @@ impl Cluster {
     }
 
     fn unpack_requires(&mut self, rsc: RscIx, value: Option<&str>) {
-        let (device, fencing) = (self.rscs[rsc].is(rf::FENCE_DEVICE), self.config.fencing_enabled);
+        let (device, fencing) = (self.rscs[rsc].is(ResourceFlags::FENCE_DEVICE), self.config.fencing_enabled);
         let id = self.rscs[rsc].id.clone();
-        let connection = self.rscs[rsc].is(rf::REMOTE_CONNECTION);
+        let connection = self.rscs[rsc].is(ResourceFlags::REMOTE_CONNECTION);
         let word = value.map(str::to_ascii_lowercase);
         let flags = match word.as_deref() {
-            Some("nothing") => 0,
-            Some("quorum") => rf::NEEDS_QUORUM,
+            Some("nothing") => ResourceFlags::empty(),
+            Some("quorum") => ResourceFlags::NEEDS_QUORUM,
             Some("fencing") => {
                 if !fencing {
                     self.warn(format!("{id} requires fencing but fencing is disabled"));
                 }
-                rf::NEEDS_FENCING
+                ResourceFlags::NEEDS_FENCING
             }
             Some("unfencing") if device || !fencing => {
                 self.warn(format!("Resetting \"requires\" for {id} to \"quorum\""));
-                rf::NEEDS_QUORUM
+                ResourceFlags::NEEDS_QUORUM
             }
-            Some("unfencing") => rf::NEEDS_FENCING | rf::NEEDS_UNFENCING,
+            Some("unfencing") => ResourceFlags::NEEDS_FENCING | ResourceFlags::NEEDS_UNFENCING,
             other => {
                 if let Some(other) = other {
                     self.error(format!("Resetting 'requires' for {id} because '{other}' is not valid"));
                 }
                 let primitive = self.rscs[rsc].variant == Variant::Primitive;
                 if device || (primitive && connection) {
-                    rf::NEEDS_QUORUM
+                    ResourceFlags::NEEDS_QUORUM
                 } else if self.config.enable_unfencing {
                     return self.unpack_requires(rsc, Some("unfencing"));
                 } else if fencing {
-                    rf::NEEDS_FENCING
+                    ResourceFlags::NEEDS_FENCING
                 } else if self.config.no_quorum == NoQuorum::Ignore {
-                    0
+                    ResourceFlags::empty()
                 } else {
-                    rf::NEEDS_QUORUM
+                    ResourceFlags::NEEDS_QUORUM
                 }
             }
         };
@@ -436,7 +432,7 @@ impl Cluster {
         let parent = self.uber_parent(rsc);
         let class = self.rscs[rsc].class.as_deref().unwrap_or("").to_ascii_lowercase();
         let can_be_unique = matches!(class.as_str(), "ocf" | "stonith");
-        if !can_be_unique && self.rscs[rsc].is(rf::UNIQUE) && self.is_clone(parent) {
+        if !can_be_unique && self.rscs[rsc].is(ResourceFlags::UNIQUE) && self.is_clone(parent) {
             let nodes = self.nodes.len() as i32;
             let id = self.rscs[parent].id.clone();
             self.warn(format!("Ignoring globally-unique for {id} because {class} resources can be used only as anonymous clones"));
@@ -447,7 +443,7 @@ impl Cluster {
             self.clear_unique(parent);
             self.clear_unique(rsc);
         }
-        if class != "ocf" && self.rscs[parent].is(rf::PROMOTABLE) {
+        if class != "ocf" && self.rscs[parent].is(ResourceFlags::PROMOTABLE) {
             let id = self.rscs[rsc].id.clone();
             self.error(format!(
                 "Resource {id} is of type {class} and therefore cannot be used as a promotable clone resource"
@@ -458,7 +454,7 @@ impl Cluster {
     }
 
     fn clear_unique(&mut self, rsc: RscIx) {
-        self.rscs[rsc].flags &= !rf::UNIQUE;
+        self.rscs[rsc].flags.remove(ResourceFlags::UNIQUE);
         self.rscs[rsc].meta.set(Str::lit("globally-unique"), Str::lit("false"));
         for child in self.rscs[rsc].children.clone() {
             self.clear_unique(child);
@@ -493,7 +489,7 @@ impl Cluster {
             Some(value) => min_int(Some(value), 0),
             None => default,
         };
-        let promotable = self.rscs[rsc].is(rf::PROMOTABLE);
+        let promotable = self.rscs[rsc].is(ResourceFlags::PROMOTABLE);
         let mut data = CloneData {
             promoted_max: if promotable { number("promoted-max", "master-max", 1) } else { 0 },
             promoted_node_max: if promotable { number("promoted-node-max", "master-node-max", 1) } else { 0 },
@@ -507,7 +503,7 @@ impl Cluster {
             self.warn(format!("{id} has {most} instances: clone-max {} is more than there can be", data.max));
             data.max = most;
         }
-        if !self.rscs[rsc].is(rf::UNIQUE) && data.node_max > 1 {
+        if !self.rscs[rsc].is(ResourceFlags::UNIQUE) && data.node_max > 1 {
             self.error(format!(
                 "Ignoring clone-node-max of {} for {id} because anonymous clones support only one instance per node",
                 data.node_max
@@ -522,7 +518,7 @@ impl Cluster {
         };
         data.child_xml = Some(child.id());
         self.rscs[rsc].clone = Some(Box::new(data));
-        let unique = if self.rscs[rsc].is(rf::UNIQUE) { "true" } else { "false" };
+        let unique = if self.rscs[rsc].is(ResourceFlags::UNIQUE) { "true" } else { "false" };
         let meta = &mut self.rscs[rsc].meta;
         meta.add(Str::lit("resource-stickiness"), Str::lit("1"));
         meta.set(Str::lit("globally-unique"), Str::lit(unique));
@@ -547,7 +543,7 @@ impl Cluster {
         }
         self.rscs[rsc].children.push(child);
         if number >= max {
-            self.set_flags_recursive(child, rf::REMOVED);
+            self.set_flags_recursive(child, ResourceFlags::REMOVED);
         }
         self.rscs[child].meta.set(Str::lit("clone-max"), max.to_string());
         Some(child)

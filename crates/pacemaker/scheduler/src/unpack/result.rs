@@ -1,27 +1,12 @@
 //! What the result of one recorded operation means for its resource.
 
+use base::{OpStatus, Task};
 use cib_model::text::{Str, ms_to_s, parse_int, parse_transition_key, parse_uint};
 use xml::NodeId;
 
 use super::reader::{LAST_FAILURE, OpText};
 use crate::cluster::Cluster;
 use crate::model::*;
-
-/// Execution status of an operation.
-pub mod exec {
-    pub const PENDING: i32 = -1;
-    pub const DONE: i32 = 0;
-    pub const CANCELLED: i32 = 1;
-    pub const NOT_SUPPORTED: i32 = 3;
-    pub const ERROR: i32 = 4;
-    pub const ERROR_HARD: i32 = 5;
-    pub const ERROR_FATAL: i32 = 6;
-    pub const NOT_INSTALLED: i32 = 7;
-    pub const NOT_CONNECTED: i32 = 8;
-    pub const NO_FENCE_DEVICE: i32 = 10;
-    pub const NO_SECRETS: i32 = 11;
-    pub const MAX: i32 = 11;
-}
 
 /// Exit status of an agent.
 pub mod ocf {
@@ -45,7 +30,7 @@ pub(super) struct History {
     pub rsc: RscIx,
     pub node: NodeIx,
     pub xml: NodeId,
-    pub task: &'static str,
+    pub task: Task,
     pub interval_ms: u32,
     /// A monitor that does not recur.
     pub probe: bool,
@@ -55,11 +40,15 @@ pub(super) struct History {
     last_failure: bool,
     pub expected: i32,
     pub exit: i32,
-    pub status: i32,
+    pub status: OpStatus,
 }
 
-const TASKS: [&str; 8] =
-    ["monitor", "start", "stop", "promote", "demote", "migrate_to", "migrate_from", "asyncmon"];
+/// Whether a history entry of this task says anything about its resource.
+fn is_state_change(task: &Task) -> bool {
+    use Task::{Demote, MigrateFrom, MigrateTo, Monitor, Promote, Start, Stop};
+    matches!(task, Monitor | Start | Stop | Promote | Demote | MigrateTo | MigrateFrom)
+        || task.as_str() == "asyncmon"
+}
 
 impl Cluster {
     pub(super) fn unpack_op(
@@ -81,11 +70,11 @@ impl Cluster {
             self.mask_probe_failure(&history, *last_failure, on_fail);
             return;
         }
-        let parent = if self.rscs[rsc].is(rf::UNIQUE) { rsc } else { self.uber_parent(rsc) };
+        let parent = if self.rscs[rsc].is(ResourceFlags::UNIQUE) { rsc } else { self.uber_parent(rsc) };
         match history.status {
-            exec::PENDING => return self.note_pending(&history, *last_failure),
-            exec::DONE => return self.update_state(&history, history.exit, *last_failure, on_fail),
-            exec::NOT_INSTALLED => {
+            OpStatus::Pending => return self.note_pending(&history, *last_failure),
+            OpStatus::Done => return self.update_state(&history, history.exit, *last_failure, on_fail),
+            OpStatus::NotInstalled => {
                 let (strategy, fail_role) = self.failure_handling(&history);
                 if strategy == OnFail::Ignore {
                     *on_fail = OnFail::Ban;
@@ -93,10 +82,10 @@ impl Cluster {
                 self.location(parent, Some(node), -base::INFINITY, "hard-error");
                 return self.note_failure(&history, strategy, fail_role, last_failure, on_fail);
             }
-            exec::NOT_CONNECTED => {
+            OpStatus::NotConnected => {
                 let connection = self.nodes[node].remote.filter(|_| self.nodes[node].is_remote);
-                if let Some(r) = connection.filter(|r| self.rscs[*r].is(rf::MANAGED)) {
-                    self.rscs[r].flags |= rf::FAILED | rf::STOP_IF_FAILED;
+                if let Some(r) = connection.filter(|r| self.rscs[*r].is(ResourceFlags::MANAGED)) {
+                    self.rscs[r].flags |= ResourceFlags::FAILED | ResourceFlags::STOP_IF_FAILED;
                 }
             }
             _ => {}
@@ -113,14 +102,14 @@ impl Cluster {
     ) {
         let (rsc, node) = (history.rsc, history.node);
         let (strategy, fail_role) = self.failure_handling(history);
-        let container_stop = strategy == OnFail::RestartContainer && history.task == "stop";
+        let container_stop = strategy == OnFail::RestartContainer && history.task == Task::Stop;
         if strategy == OnFail::Ignore || container_stop {
             self.warn(format!(
                 "Pretending failed {} of {} on {} succeeded",
                 history.task, self.rscs[rsc].id, self.nodes[node].name
             ));
             self.update_state(history, history.expected, *last_failure, on_fail);
-            self.rscs[rsc].flags |= rf::IGNORE_FAILURE;
+            self.rscs[rsc].flags |= ResourceFlags::IGNORE_FAILURE;
             self.record_failed(history);
             if strategy == OnFail::RestartContainer && *on_fail <= OnFail::Restart {
                 *on_fail = strategy;
@@ -128,9 +117,9 @@ impl Cluster {
             return;
         }
         self.note_failure(history, strategy, fail_role, last_failure, on_fail);
-        if history.status == exec::ERROR_HARD {
+        if history.status == OpStatus::ErrorHard {
             self.location(parent, Some(node), -base::INFINITY, "hard-error");
-        } else if history.status == exec::ERROR_FATAL {
+        } else if history.status == OpStatus::ErrorFatal {
             let id = self.rscs[parent].id.clone();
             self.error(format!("Preventing {id} from restarting anywhere because of fatal failure"));
             self.location(parent, None, -base::INFINITY, "fatal-error");
@@ -140,13 +129,13 @@ impl Cluster {
     fn read_op(&mut self, op: NodeId, text: OpText<'_>, rsc: RscIx, node: NodeIx) -> Option<History> {
         let OpText { id, task, status, exit, interval, key } = text;
         let (id, task) = (id?, task?);
-        let task = TASKS.into_iter().find(|known| *known == task)?;
+        let task = Some(Task::from(task)).filter(is_state_change)?;
         let number = |text: Option<&str>, low: i64, high: i64| {
             text.and_then(parse_int).filter(|v| (low..=high).contains(v)).map(|v| v as i32)
         };
         let (raw_status, raw_exit) = (status.and_then(parse_int), exit.and_then(parse_int));
-        let status = number(status, i64::from(exec::PENDING), i64::from(exec::MAX));
-        let Some(status) = status.filter(|s| *s != exec::CANCELLED) else {
+        let status = raw_status.and_then(OpStatus::from_code);
+        let Some(status) = status.filter(|s| *s != OpStatus::Cancelled) else {
             self.error(format!("Ignoring resource history entry {id} with invalid op-status"));
             return None;
         };
@@ -155,7 +144,7 @@ impl Cluster {
             return None;
         };
         let interval_ms = parse_uint(interval);
-        let probe = task == "monitor" && interval_ms == 0;
+        let probe = task == Task::Monitor && interval_ms == 0;
         Some(History {
             rsc,
             node,
@@ -163,8 +152,7 @@ impl Cluster {
             task,
             interval_ms,
             probe,
-            masked: probe
-                && (matches!(raw_exit, Some(2 | 5)) || raw_status == Some(i64::from(exec::NOT_INSTALLED))),
+            masked: probe && (matches!(raw_exit, Some(2 | 5)) || status == OpStatus::NotInstalled),
             last_failure: id.ends_with(LAST_FAILURE),
             expected: key.and_then(parse_transition_key).map_or(-1, |k| k.target_rc),
             exit,
@@ -192,7 +180,7 @@ impl Cluster {
         let number = |name: &str| self.doc.attr(op, name).and_then(parse_int);
         self.is_probe(op)
             && (matches!(number("rc-code"), Some(2 | 5))
-                || number("op-status") == Some(i64::from(exec::NOT_INSTALLED)))
+                || number("op-status").and_then(OpStatus::from_code) == Some(OpStatus::NotInstalled))
     }
 
     fn masks_probe_failure(&self, history: &History) -> bool {
@@ -215,7 +203,7 @@ impl Cluster {
     }
 
     fn failure_handling(&mut self, history: &History) -> (OnFail, Role) {
-        let (rsc, task) = (history.rsc, history.task);
+        let (rsc, task) = (history.rsc, &history.task);
         let config = self.op_config(rsc, task, history.interval_ms, true).map(|op| op.xml);
         let meta = self.action_meta(rsc, Some(history.node), task, history.interval_ms, config);
         let on_fail = self.parse_on_fail(rsc, task, history.interval_ms, meta.get("on-fail"));
@@ -234,7 +222,7 @@ impl Cluster {
         *last_failure = Some(history.xml);
         let is_probe = history.probe;
         if self.config.symmetric || history.exit != ocf::NOT_INSTALLED {
-            let what = if is_probe { "probe" } else { history.task };
+            let what = if is_probe { "probe" } else { history.task.as_str() };
             self.situation(format!(
                 "Unexpected result ({}) was recorded for {what} of {} on {}",
                 base::ExitCode(history.exit).text(),
@@ -245,16 +233,16 @@ impl Cluster {
         }
         *on_fail = (*on_fail).max(strategy);
         match history.task {
-            "stop" => self.location(rsc, Some(node), -base::INFINITY, "__stop_fail__"),
-            "migrate_to" => self.migrate_to_failed(history),
-            "migrate_from" => self.migrate_from_failed(history),
-            "promote" => self.rscs[rsc].role = Role::Promoted,
-            "demote" if strategy == OnFail::Block => {
+            Task::Stop => self.location(rsc, Some(node), -base::INFINITY, "__stop_fail__"),
+            Task::MigrateTo => self.migrate_to_failed(history),
+            Task::MigrateFrom => self.migrate_from_failed(history),
+            Task::Promote => self.rscs[rsc].role = Role::Promoted,
+            Task::Demote if strategy == OnFail::Block => {
                 self.rscs[rsc].role = Role::Promoted;
                 self.set_next_role(rsc, Role::Stopped);
             }
-            "demote" if history.exit == ocf::NOT_RUNNING => self.rscs[rsc].role = Role::Stopped,
-            "demote" => self.rscs[rsc].role = Role::Unpromoted,
+            Task::Demote if history.exit == ocf::NOT_RUNNING => self.rscs[rsc].role = Role::Stopped,
+            Task::Demote => self.rscs[rsc].role = Role::Unpromoted,
             _ => {}
         }
         if is_probe && history.exit == ocf::NOT_INSTALLED {
@@ -271,7 +259,7 @@ impl Cluster {
     }
 
     pub(super) fn set_active(&mut self, rsc: RscIx) {
-        let promotable = self.rscs[self.top_of(rsc, false)].is(rf::PROMOTABLE);
+        let promotable = self.rscs[self.top_of(rsc, false)].is(ResourceFlags::PROMOTABLE);
         self.rscs[rsc].role = if promotable { Role::Unpromoted } else { Role::Started };
     }
 
@@ -287,7 +275,7 @@ impl Cluster {
     }
 
     fn block_if_unrecoverable(&mut self, history: &History) {
-        if history.task != "stop" || self.can_fence(Some(history.node)) {
+        if history.task != Task::Stop || self.can_fence(Some(history.node)) {
             return;
         }
         let text = format!(
@@ -295,8 +283,8 @@ impl Cluster {
             self.rscs[history.rsc].id, history.task, self.nodes[history.node].name
         );
         self.error(text);
-        self.rscs[history.rsc].flags &= !rf::MANAGED;
-        self.rscs[history.rsc].flags |= rf::BLOCKED;
+        self.rscs[history.rsc].flags.remove(ResourceFlags::MANAGED);
+        self.rscs[history.rsc].flags |= ResourceFlags::BLOCKED;
     }
 
     /// Brings exit and execution status of all kinds of histories to what they amount to.
@@ -314,22 +302,25 @@ impl Cluster {
             }
         }
         if self.masks_probe_failure(history)
-            && (history.status != exec::DONE || history.exit != ocf::NOT_RUNNING)
+            && (history.status != OpStatus::Done || history.exit != ocf::NOT_RUNNING)
         {
-            history.status = exec::DONE;
+            history.status = OpStatus::Done;
             history.exit = ocf::NOT_RUNNING;
         }
         match history.status {
-            exec::DONE | exec::ERROR => {}
-            exec::NO_FENCE_DEVICE | exec::NO_SECRETS => {
-                history.status = exec::ERROR_HARD;
+            OpStatus::Done | OpStatus::Error => {}
+            OpStatus::NoFenceDevice | OpStatus::NoSecrets => {
+                history.status = OpStatus::ErrorHard;
                 return;
             }
             _ => return,
         }
         let is_probe = history.probe;
-        history.status =
-            if history.expected >= 0 && history.exit == history.expected { exec::DONE } else { exec::ERROR };
+        history.status = if history.expected >= 0 && history.exit == history.expected {
+            OpStatus::Done
+        } else {
+            OpStatus::Error
+        };
         self.remap_exit(history, on_fail, expired, is_probe);
     }
 
@@ -338,12 +329,13 @@ impl Cluster {
         match history.exit {
             ocf::OK => {
                 if is_probe && history.expected == ocf::NOT_RUNNING {
-                    history.status = exec::DONE;
+                    history.status = OpStatus::Done;
                 }
             }
             ocf::NOT_RUNNING => {
-                if is_probe || history.expected == history.exit || !self.rscs[rsc].is(rf::MANAGED) {
-                    history.status = exec::DONE;
+                if is_probe || history.expected == history.exit || !self.rscs[rsc].is(ResourceFlags::MANAGED)
+                {
+                    history.status = OpStatus::Done;
                     self.rscs[rsc].role = Role::Stopped;
                     *on_fail = OnFail::Ignore;
                     self.set_next_role(rsc, Role::Unknown);
@@ -351,7 +343,7 @@ impl Cluster {
             }
             ocf::RUNNING_PROMOTED => {
                 if is_probe && history.exit != history.expected {
-                    history.status = exec::DONE;
+                    history.status = OpStatus::Done;
                 }
                 if !expired || history.exit == history.expected {
                     self.rscs[rsc].role = Role::Promoted;
@@ -361,19 +353,19 @@ impl Cluster {
                 if !expired {
                     self.rscs[rsc].role = Role::Promoted;
                 }
-                history.status = exec::ERROR;
+                history.status = OpStatus::Error;
             }
-            ocf::NOT_CONFIGURED => history.status = exec::ERROR_FATAL,
-            ocf::UNIMPLEMENTED if history.interval_ms > 0 => history.status = exec::NOT_SUPPORTED,
+            ocf::NOT_CONFIGURED => history.status = OpStatus::ErrorFatal,
+            ocf::UNIMPLEMENTED if history.interval_ms > 0 => history.status = OpStatus::NotSupported,
             ocf::UNIMPLEMENTED | ocf::NOT_INSTALLED | ocf::INVALID_PARAM | ocf::INSUFFICIENT_PRIV => {
                 if !expired {
                     self.block_if_unrecoverable(history);
                 }
-                history.status = exec::ERROR_HARD;
+                history.status = OpStatus::ErrorHard;
             }
             _ => {
-                if history.status == exec::DONE {
-                    history.status = exec::ERROR;
+                if history.status == OpStatus::Done {
+                    history.status = OpStatus::Error;
                 }
             }
         }
@@ -383,7 +375,7 @@ impl Cluster {
     fn op_expired(&mut self, history: &mut History) -> bool {
         let (rsc, node, op) = (history.rsc, history.node, history.xml);
         let is_last_failure = history.last_failure;
-        if history.status == exec::NOT_INSTALLED {
+        if history.status == OpStatus::NotInstalled {
             return false;
         }
         let (mut expired, mut unexpired_count, mut clear) = (false, 0, false);
@@ -417,7 +409,7 @@ impl Cluster {
         if clear {
             self.clear_after_expiry(rsc, node);
         }
-        if expired && history.interval_ms == 0 && history.task == "monitor" {
+        if expired && history.interval_ms == 0 && history.task == Task::Monitor {
             let known =
                 [ocf::OK, ocf::NOT_RUNNING, ocf::RUNNING_PROMOTED, ocf::DEGRADED, ocf::DEGRADED_PROMOTED];
             expired = !known.contains(&history.exit);
@@ -432,7 +424,7 @@ impl Cluster {
             && let Some(remote) = self.find_node(&self.rscs[rsc].id)
         {
             let fence = self.fence_op(remote, None, true, None, false);
-            self.order_actions(fence, clear, ar::FIRST_IMPLIES_THEN);
+            self.order_actions(fence, clear, OrderFlags::FIRST_IMPLIES_THEN);
         }
     }
 
@@ -441,12 +433,12 @@ impl Cluster {
         r.remote_reconnect_ms > 0
             && self.config.fencing_enabled
             && history.interval_ms != 0
-            && history.task == "monitor"
-            && self.find_node(&r.id).is_some_and(|n| !self.nodes[n].is(nf::REMOTE_FENCED))
+            && history.task == Task::Monitor
+            && self.find_node(&r.id).is_some_and(|n| !self.nodes[n].is(NodeFlags::REMOTE_FENCED))
     }
 
     fn params_changed(&mut self, history: &History) -> bool {
-        if history.task != "start" && history.task != "monitor" {
+        if history.task != Task::Start && history.task != Task::Monitor {
             return false;
         }
         if self.needs_remote_name(history.rsc) {
@@ -485,7 +477,7 @@ impl Cluster {
 
     fn mask_probe_failure(&mut self, history: &History, last_failure: Option<NodeId>, on_fail: &mut OnFail) {
         let rsc = history.rsc;
-        let banned = if self.rscs[rsc].is(rf::UNIQUE) { rsc } else { self.uber_parent(rsc) };
+        let banned = if self.rscs[rsc].is(ResourceFlags::UNIQUE) { rsc } else { self.uber_parent(rsc) };
         self.update_state(history, history.expected, last_failure, on_fail);
         self.record_failed(history);
         self.location(banned, Some(history.node), -base::INFINITY, "masked-probe-failure");
@@ -497,12 +489,12 @@ impl Cluster {
         }
         let rsc = history.rsc;
         match history.task {
-            "start" => {
-                self.rscs[rsc].flags |= rf::START_PENDING;
+            Task::Start => {
+                self.rscs[rsc].flags |= ResourceFlags::START_PENDING;
                 self.set_active(rsc);
             }
-            "promote" => self.rscs[rsc].role = Role::Promoted,
-            "migrate_to" if self.nodes[history.node].unclean => {
+            Task::Promote => self.rscs[rsc].role = Role::Promoted,
+            Task::MigrateTo if self.nodes[history.node].unclean => {
                 let doc = self.doc.clone();
                 let target = doc.attr(history.xml, "migrate_target").and_then(|t| self.find_node(t));
                 if let Some(target) = target {
@@ -513,7 +505,7 @@ impl Cluster {
         }
         let probe = history.probe;
         if self.rscs[rsc].pending_action.is_none() && !probe {
-            self.rscs[rsc].pending_action = Some(Str::lit(history.task));
+            self.rscs[rsc].pending_action = Some(Str::from(&history.task));
             self.rscs[rsc].pending_node = Some(history.node);
         }
     }
@@ -521,7 +513,7 @@ impl Cluster {
     fn failure_is_newer(&self, history: &History, last_failure: Option<NodeId>) -> bool {
         let Some(failure) = last_failure else { return false };
         let number = |op: NodeId, name: &str| self.doc.attr(op, name).and_then(parse_int);
-        let same = self.doc.attr(failure, "operation") == Some(history.task)
+        let same = self.doc.attr(failure, "operation") == Some(history.task.as_str())
             && number(failure, "interval") == Some(i64::from(history.interval_ms));
         let this = number(history.xml, "last-rc-change");
         let other = number(failure, "last-rc-change");
@@ -544,29 +536,29 @@ impl Cluster {
             forget = true;
         } else {
             match history.task {
-                "monitor" => {
+                Task::Monitor => {
                     forget = last_failure.is_some_and(|f| self.op_key_of(f) == self.op_key_of(history.xml));
                     if self.rscs[rsc].role < Role::Started {
                         self.set_active(rsc);
                     }
                 }
-                "start" | "migrate_from" => {
+                Task::Start | Task::MigrateFrom => {
                     self.rscs[rsc].role = Role::Started;
                     forget = true;
                 }
-                "stop" => {
+                Task::Stop => {
                     self.rscs[rsc].role = Role::Stopped;
                     forget = true;
                 }
-                "promote" => {
+                Task::Promote => {
                     self.rscs[rsc].role = Role::Promoted;
                     forget = true;
                 }
-                "demote" => {
+                Task::Demote => {
                     forget = *on_fail == OnFail::Demote;
                     self.rscs[rsc].role = Role::Unpromoted;
                 }
-                "migrate_to" => self.migrate_to_succeeded(history),
+                Task::MigrateTo => self.migrate_to_succeeded(history),
                 _ if self.rscs[rsc].role < Role::Started => self.set_active(rsc),
                 _ => {}
             }

@@ -13,12 +13,12 @@ impl Cluster {
             self.nodes[node].running.push(rsc);
             self.add_node_priority(rsc, node, failed);
             if self.nodes[node].maintenance {
-                self.rscs[rsc].flags &= !rf::MANAGED;
-                self.rscs[rsc].flags |= rf::MAINTENANCE;
+                self.rscs[rsc].flags.remove(ResourceFlags::MANAGED);
+                self.rscs[rsc].flags |= ResourceFlags::MAINTENANCE;
             }
         }
         let parent = self.rscs[rsc].parent;
-        if !self.rscs[rsc].is(rf::MANAGED) {
+        if !self.rscs[rsc].is(ResourceFlags::MANAGED) {
             self.location(rsc, Some(node), base::INFINITY, "not_managed_default");
             let mut up = parent;
             while let Some(at) = up {
@@ -74,7 +74,7 @@ impl Cluster {
     }
 
     fn block(&mut self, rsc: RscIx) {
-        self.rscs[rsc].flags &= !rf::MANAGED;
-        self.rscs[rsc].flags |= rf::BLOCKED;
+        self.rscs[rsc].flags.remove(ResourceFlags::MANAGED);
+        self.rscs[rsc].flags |= ResourceFlags::BLOCKED;
     }
 }

@@ -55,7 +55,7 @@ impl Cluster {
             if let Some(remote) = self.nodes[node].remote.filter(|_| self.nodes[node].shutdown) {
                 self.set_next_role(remote, Role::Stopped);
             }
-            if !self.nodes[node].is(nf::UNPACKED) {
+            if !self.nodes[node].is(NodeFlags::UNPACKED) {
                 self.remote_online_status(node);
             }
         }
@@ -98,13 +98,13 @@ impl Cluster {
         let Some(node) = self.node_of_state(state) else { return };
         if self.nodes[node].is_remote {
             let fenced = min_int(doc.attr(state, "node_fenced"), 0) != 0;
-            self.set_node_flag(node, nf::REMOTE_FENCED, fenced);
+            self.set_node_flag(node, NodeFlags::REMOTE_FENCED, fenced);
             return;
         }
         self.add_node_attrs(doc.child(state, "transient_attributes"), node, true);
         self.standby_and_maintenance(node);
         self.nodes[node].unclean = false;
-        self.set_node_flag(node, nf::SEEN, true);
+        self.set_node_flag(node, NodeFlags::SEEN, true);
         self.online_status(node, state);
         if !self.config.quorate && self.nodes[node].online && self.config.no_quorum == NoQuorum::Fence {
             self.fence_node(node, "cluster does not have quorum", false);
@@ -113,14 +113,14 @@ impl Cluster {
 
     fn standby_and_maintenance(&mut self, node: NodeIx) {
         if is_true(self.nodes[node].attr("standby")) {
-            self.set_node_flag(node, nf::STANDBY, true);
+            self.set_node_flag(node, NodeFlags::STANDBY, true);
         }
         if is_true(self.nodes[node].attr("maintenance")) {
             self.nodes[node].maintenance = true;
         }
     }
 
-    pub(crate) fn set_node_flag(&mut self, node: NodeIx, flag: u32, on: bool) {
+    pub(crate) fn set_node_flag(&mut self, node: NodeIx, flag: NodeFlags, on: bool) {
         let flags = &mut self.nodes[node].flags;
         *flags = if on { *flags | flag } else { *flags & !flag };
     }
@@ -158,7 +158,7 @@ impl Cluster {
         self.nodes[node].shutdown = self.shutdown_requested(node);
         let presence = self.presence(&doc, state);
         if !self.nodes[node].shutdown && presence.expected.is_some_and(|e| e.eq_ignore_ascii_case("member")) {
-            self.set_node_flag(node, nf::EXPECTED_UP, true);
+            self.set_node_flag(node, NodeFlags::EXPECTED_UP, true);
         }
         let online = if self.config.fencing_enabled {
             self.online_with_fencing(node, &presence)
@@ -184,7 +184,7 @@ impl Cluster {
         if presence.online_since > 0 {
             return presence.join.is_some_and(|j| j.eq_ignore_ascii_case("member"));
         }
-        if self.nodes[node].is(nf::EXPECTED_UP) {
+        if self.nodes[node].is(NodeFlags::EXPECTED_UP) {
             self.fence_node(node, "peer is unexpectedly down", false);
         }
         false
@@ -231,7 +231,7 @@ impl Cluster {
             if self.pending_too_long(presence) {
                 self.fence_node(node, "peer pending timed out on joining the process group", false);
             } else if member || online {
-                self.set_node_flag(node, nf::STANDBY, true);
+                self.set_node_flag(node, NodeFlags::STANDBY, true);
                 self.nodes[node].pending = true;
             }
         } else if !member {
@@ -239,7 +239,7 @@ impl Cluster {
         } else if !online {
             self.fence_node(node, "peer process is no longer available", false);
         } else if matches!(presence.join, Some("pending" | "down")) {
-            self.set_node_flag(node, nf::STANDBY, true);
+            self.set_node_flag(node, NodeFlags::STANDBY, true);
             self.nodes[node].pending = true;
         } else if presence.join != Some("member") {
             self.fence_node(node, "peer was in an unknown state", false);
@@ -266,34 +266,34 @@ impl Cluster {
             }
         }
         let launcher_stopped = launcher.is_some_and(|l| self.rscs[l].role == Role::Stopped);
-        if launcher.is_some_and(|l| self.rscs[l].is(rf::FAILED)) {
+        if launcher.is_some_and(|l| self.rscs[l].is(ResourceFlags::FAILED)) {
             self.nodes[node].online = false;
-            self.set_node_flag(node, nf::REMOTE_RESET, true);
-        } else if self.rscs[rsc].is(rf::FAILED) {
+            self.set_node_flag(node, NodeFlags::REMOTE_RESET, true);
+        } else if self.rscs[rsc].is(ResourceFlags::FAILED) {
             self.nodes[node].online = false;
         } else if role == Role::Stopped || launcher_stopped {
             self.nodes[node].online = false;
-            self.set_node_flag(node, nf::REMOTE_RESET, false);
+            self.set_node_flag(node, NodeFlags::REMOTE_RESET, false);
         } else if host.is_some_and(|h| !self.nodes[h].online && self.nodes[h].unclean) {
             self.nodes[node].online = false;
-            self.set_node_flag(node, nf::REMOTE_RESET, true);
+            self.set_node_flag(node, NodeFlags::REMOTE_RESET, true);
         }
     }
 
     fn unpack_remote_attrs(&mut self, node: NodeIx, state: NodeId) {
         let doc = self.doc.clone();
         let maintenance = min_int(doc.attr(state, "node_in_maintenance"), 0) != 0;
-        self.set_node_flag(node, nf::REMOTE_MAINT, maintenance);
-        if !self.nodes[node].is(nf::REMOTE_RESET) {
+        self.set_node_flag(node, NodeFlags::REMOTE_MAINT, maintenance);
+        if !self.nodes[node].is(NodeFlags::REMOTE_RESET) {
             self.nodes[node].unclean = false;
-            self.set_node_flag(node, nf::SEEN, true);
+            self.set_node_flag(node, NodeFlags::SEEN, true);
         }
         self.add_node_attrs(doc.child(state, "transient_attributes"), node, true);
         if self.shutdown_requested(node) {
             self.nodes[node].shutdown = true;
         }
         self.standby_and_maintenance(node);
-        if self.nodes[node].remote.is_some_and(|r| !self.rscs[r].is(rf::MANAGED)) {
+        if self.nodes[node].remote.is_some_and(|r| !self.rscs[r].is(ResourceFlags::MANAGED)) {
             self.nodes[node].maintenance = true;
         }
         let discovery = self.nodes[node].attr("resource-discovery-enabled");
@@ -301,7 +301,7 @@ impl Cluster {
             if self.is_remote_node(node) && !self.config.fencing_enabled {
                 self.warn("Ignoring resource-discovery-enabled because fencing is disabled");
             } else {
-                self.set_node_flag(node, nf::PROBES_ALLOWED, false);
+                self.set_node_flag(node, NodeFlags::PROBES_ALLOWED, false);
             }
         }
     }
@@ -315,14 +315,14 @@ impl Cluster {
                 continue;
             }
             let Some(node) = self.node_of_state(*state) else { continue };
-            if self.nodes[node].is(nf::UNPACKED) || (!fence && !self.history_ready(node)) {
+            if self.nodes[node].is(NodeFlags::UNPACKED) || (!fence && !self.history_ready(node)) {
                 continue;
             }
             if self.nodes[node].is_remote {
                 self.remote_online_status(node);
                 self.unpack_remote_attrs(node, *state);
             }
-            self.set_node_flag(node, nf::UNPACKED, true);
+            self.set_node_flag(node, NodeFlags::UNPACKED, true);
             self.unpack_node_history(reader, node, *state);
             any = true;
         }

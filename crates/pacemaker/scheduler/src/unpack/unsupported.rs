@@ -38,7 +38,7 @@ impl Cluster {
                 self.nodes[node].unclean = false;
             }
             if foreign.is_empty() && !has_history && self.rscs[connection].launcher.is_none() {
-                self.set_node_flag(node, nf::NEVER_CONNECTED, true);
+                self.set_node_flag(node, NodeFlags::NEVER_CONNECTED, true);
                 continue;
             }
             for member in &ours {

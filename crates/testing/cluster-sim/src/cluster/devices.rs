@@ -2,9 +2,10 @@
 
 use std::time::Duration;
 
+use base::Task;
 use executor::{Finish, FinishStatus, Operation};
 use fencer::{End, Ended};
-use pacemaker_core::{Input, META_DATA};
+use pacemaker_core::Input;
 
 use super::configuration::{FENCE_AGENTS, FENCE_METADATA, METADATA, name, number};
 use super::scenario::Does;
@@ -35,7 +36,7 @@ pub(super) struct Cut {
 
 impl Cluster {
     pub(super) fn run_agent(&mut self, id: u32, call: i32, operation: Operation) {
-        let name = operation.name.clone();
+        let name = operation.task.clone();
         if matches!(name.as_str(), "start" | "migrate_from") {
             self.check_start(id, &operation.resource);
             self.check_ticket(id, &operation.resource);
@@ -49,16 +50,18 @@ impl Cluster {
         let mut after = self.random.micros(200, 40_000);
         let mut end = AgentEnd::Exits(0);
         // It may hold what it works with from its first moment to its last.
-        if name == "start" {
+        if name == Task::Start {
             host.active.insert(resource.clone());
         }
         host.agents.insert(call, operation);
         // Without fencing a stop that fails is for people to mend.
-        if !self.is_calm && (name == "start" || name == "promote" || name == "stop" && self.has_fencing) {
+        if !self.is_calm
+            && (name == Task::Start || name == Task::Promote || name == Task::Stop && self.has_fencing)
+        {
             match self.random.below(100) {
                 0..=2 => end = AgentEnd::Exits(1),
                 3 => after = FOR_EVER,
-                4 | 5 if name == "start" => end = AgentEnd::StartsNothing,
+                4 | 5 if name == Task::Start => end = AgentEnd::StartsNothing,
                 _ => {}
             }
         }
@@ -90,22 +93,22 @@ impl Cluster {
             }
         };
         let is_active = host.active.contains(resource);
-        let rc = match operation.name.as_str() {
-            "start" if rc != 0 => {
+        let rc = match operation.task {
+            Task::Start if rc != 0 => {
                 host.active.remove(resource);
                 rc
             }
-            "stop" if rc == 0 => {
+            Task::Stop if rc == 0 => {
                 host.active.remove(resource);
                 rc
             }
-            "monitor" if !is_active => RUNNING_NOT,
+            Task::Monitor if !is_active => RUNNING_NOT,
             _ => rc,
         };
         let rc =
             if self.promotables.contains(resource) { self.instance_ended(id, &operation, rc) } else { rc };
         let mut finish = Finish::new(FinishStatus::Done, rc, "");
-        if operation.name == META_DATA {
+        if operation.task == Task::MetaData {
             finish.output = METADATA.into();
         }
         self.with(id, Input::OperationEnd { call_id: call, finish });

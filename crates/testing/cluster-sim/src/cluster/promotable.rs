@@ -5,6 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use base::Task;
 use executor::Operation;
 
 use super::Cluster;
@@ -41,13 +42,15 @@ pub(super) fn notification(operation: &Operation) -> Option<(&str, &str)> {
     let meta = |name: &str| {
         operation.parameters.iter().find(|(known, _)| known == name).map(|(_, value)| value.as_str())
     };
-    meta("CRM_meta_notify_type").zip(meta("CRM_meta_notify_operation")).filter(|_| operation.name == "notify")
+    meta("CRM_meta_notify_type")
+        .zip(meta("CRM_meta_notify_operation"))
+        .filter(|_| operation.task == Task::Notify)
 }
 
 impl Cluster {
     /// The agent of a promotable clone is called.
     pub(super) fn instance_called(&mut self, id: u32, operation: &Operation) {
-        let (resource, action) = (&operation.resource, operation.name.as_str());
+        let (resource, action) = (&operation.resource, operation.task.as_str());
         if NOTIFIED.contains(&action) {
             self.check_announced(id, resource, action);
         }
@@ -86,7 +89,7 @@ impl Cluster {
 
     /// The agent of a promotable clone has ended with `rc`; returns the status that it reports.
     pub(super) fn instance_ended(&mut self, id: u32, operation: &Operation, rc: i32) -> i32 {
-        let (resource, action) = (&operation.resource, operation.name.as_str());
+        let (resource, action) = (&operation.resource, operation.task.as_str());
         let is_undisturbed = self.is_undisturbed();
         let Some(host) = self.hosts.get_mut(&id) else { return rc };
         let runs = host.active.contains(resource);

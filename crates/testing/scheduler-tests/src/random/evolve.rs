@@ -141,7 +141,7 @@ fn planned(doc: &Document, injections: &Injections) -> Vec<String> {
     for action in &graph.actions {
         let a = &cluster.actions[*action];
         let (Some(rsc), Some(node)) = (a.rsc.map(|r| &cluster.rscs[r]), a.node) else { continue };
-        if !a.is(scheduler::af::PSEUDO) {
+        if !a.is(scheduler::ActionFlags::PSEUDO) {
             let name = rsc.history_id.as_ref().unwrap_or(&rsc.id);
             let interval = a.meta.get("interval").unwrap_or("0");
             out.push(format!("{name}_{}_{interval}@{}", a.task, cluster.node_name(node)));

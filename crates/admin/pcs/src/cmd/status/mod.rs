@@ -276,7 +276,7 @@ fn by_state<'a>(nodes: impl Iterator<Item = &'a scheduler::Node>) -> Vec<String>
     let titles = ["Online", "Standby", "Standby with resource(s) running", "Maintenance", "Offline"];
     let mut groups: [Vec<&str>; 5] = Default::default();
     for node in nodes {
-        let is_standby = node.is(scheduler::nf::STANDBY);
+        let is_standby = node.is(scheduler::NodeFlags::STANDBY);
         let is_in = [
             node.online && !is_standby && !node.maintenance,
             node.online && is_standby && node.running.is_empty(),

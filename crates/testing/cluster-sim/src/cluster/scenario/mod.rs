@@ -9,12 +9,13 @@ mod words;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use base::Task;
 use executor::Operation;
+use steps::Step;
 
 use super::Cluster;
 use super::promotable::notification;
 use crate::random::Random;
-use steps::Step;
 
 /// What a fence device does with an order.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -65,18 +66,18 @@ pub(super) struct Script {
 impl Script {
     /// Tells whether the operation is to fail.
     pub fn note_operation(&mut self, id: u32, operation: &Operation) -> bool {
-        if !matches!(operation.name.as_str(), "monitor" | pacemaker_core::META_DATA) {
+        if !matches!(operation.task, Task::Monitor | Task::MetaData) {
             let call = notification(operation)
-                .map_or(operation.name.clone(), |(when, what)| format!("{when}-{what}"));
+                .map_or(operation.task.to_string(), |(when, what)| format!("{when}-{what}"));
             self.calls.entry((operation.resource.clone(), id)).or_default().push(call);
         }
-        let list = match operation.name.as_str() {
-            "start" => &mut self.started,
-            "stop" => &mut self.stopped,
+        let list = match operation.task {
+            Task::Start => &mut self.started,
+            Task::Stop => &mut self.stopped,
             _ => return false,
         };
         list.insert(operation.resource.clone());
-        let left = self.fail.get_mut(operation.name.as_str()).filter(|left| **left > 0);
+        let left = self.fail.get_mut(operation.task.as_str()).filter(|left| **left > 0);
         left.map(|left| *left -= 1).is_some()
     }
 

@@ -3,6 +3,7 @@
 
 use std::net::IpAddr;
 
+use base::Task;
 use executor::{Finish, FinishStatus, Operation};
 
 const INSTALLED_NOT: i32 = 5;
@@ -13,9 +14,9 @@ const RUNNING_NOT: i32 = 7;
 pub fn refused(operation: &Operation, nodes: &[(IpAddr, String)]) -> Option<Finish> {
     let (rc, reason) = reason(operation, nodes)?;
     let finish = |rc, reason: String| Some(Finish::new(FinishStatus::Done, rc, reason));
-    match operation.name.as_str() {
-        "monitor" | "status" => finish(RUNNING_NOT, String::new()),
-        "stop" | "demote" | "notify" | "migrate_to" => finish(0, String::new()),
+    match operation.task {
+        Task::Monitor | Task::Status => finish(RUNNING_NOT, String::new()),
+        Task::Stop | Task::Demote | Task::Notify | Task::MigrateTo => finish(0, String::new()),
         _ => finish(rc, reason),
     }
 }
@@ -45,8 +46,9 @@ fn reason(operation: &Operation, nodes: &[(IpAddr, String)]) -> Option<(i32, Str
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use executor::Agent;
+
+    use super::*;
 
     fn end(class: &str, provider: &str, kind: &str, name: &str, ip: &str) -> Option<(i32, String)> {
         let order = xml::Document::parse(&format!(

@@ -4,8 +4,8 @@ use std::ffi::OsString;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
-use executor::{Agent, Finish, FinishStatus, Operation};
-use pacemaker_core::Stamp;
+use base::Task;
+use executor::{Agent, Finish, FinishStatus, Operation, Stamp};
 use sys::child::Spawn;
 
 /// Where OCF agents live.
@@ -63,12 +63,13 @@ pub fn command(operation: &Operation, surroundings: &[(&'static str, String)]) -
                 (false, Some(own)) => Spawn::new(sys::child::own_program()).arg(own.name),
                 _ => return Err(refuse(format!("{} is not installed", path.display()))),
             };
-            with_parameters(spawn.arg(&operation.name), operation)
+            with_parameters(spawn.arg(operation.task.as_str()), operation)
         }
-        "lsb" => Spawn::new(Path::new(LSB_ROOT).join(&agent.kind)).arg(lsb_action(&operation.name)),
-        "systemd" => {
-            Spawn::new(sys::child::own_program()).arg("systemd-unit").arg(&operation.name).arg(&agent.kind)
-        }
+        "lsb" => Spawn::new(Path::new(LSB_ROOT).join(&agent.kind)).arg(lsb_action(operation.task.as_str())),
+        "systemd" => Spawn::new(sys::child::own_program())
+            .arg("systemd-unit")
+            .arg(operation.task.as_str())
+            .arg(&agent.kind),
         other => return Err(refuse(format!("agents of class '{other}' cannot be run here"))),
     };
     for (name, value) in surroundings {
@@ -76,7 +77,7 @@ pub fn command(operation: &Operation, surroundings: &[(&'static str, String)]) -
     }
     // Whoever has this may tell systemd that the manager is ready, or has gone.
     spawn = spawn.without_env("NOTIFY_SOCKET");
-    let is_metadata = operation.name == "meta-data";
+    let is_metadata = operation.task == Task::MetaData;
     spawn.output_limit_bytes = if is_metadata { METADATA_LIMIT_BYTES } else { OUTPUT_LIMIT_BYTES };
     Ok(spawn)
 }

@@ -1,19 +1,24 @@
 //! Running agents: a child process for each operation, in a process group of its own; agents of ours that never wait
 //! need no process.
 
+pub mod command;
+mod inherited;
+mod refusal;
+pub mod secrets;
+pub mod state_file;
+
 use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::path::Path;
 
 use agents::installed::prefers_packaged;
-use executor::{Finish, FinishStatus, Operation};
-use pacemaker_core::{META_DATA, OwnAgents};
+use base::Task;
+use executor::{Finish, FinishStatus, Operation, OwnAgents};
 use sys::child::{Child, ChildExit};
 use sys::poll::{Interest, Poller};
 
 use crate::command::{OCF_REASON, class, command, own_agent};
-use crate::unfinished::{self, Unfinished};
-use crate::{refusal, secrets};
+use crate::inherited::InheritedAgents;
 
 const SIGKILL: i32 = 9;
 
@@ -43,7 +48,7 @@ pub struct Runner {
     surroundings: Vec<(&'static str, String)>,
     /// Addresses of the nodes themselves.
     nodes: Vec<(IpAddr, String)>,
-    unfinished: Unfinished,
+    inherited: InheritedAgents,
 }
 
 impl Runner {
@@ -53,8 +58,8 @@ impl Runner {
         surroundings: Vec<(&'static str, String)>,
         nodes: Vec<(IpAddr, String)>,
     ) -> Self {
-        let unfinished = Unfinished::read(Path::new(unfinished::DIRECTORY));
-        Runner { next_token: first_token, surroundings, nodes, unfinished, ..Runner::default() }
+        let inherited = InheritedAgents::read(Path::new(inherited::DIRECTORY));
+        Runner { next_token: first_token, surroundings, nodes, inherited, ..Runner::default() }
     }
 
     pub fn know_nodes(&mut self, nodes: Vec<(IpAddr, String)>) {
@@ -73,16 +78,16 @@ impl Runner {
         }
         // A stop is tried in any case: most agents need no password for it.
         if let Err(reason) = secrets::resolve(&mut operation, Path::new(secrets::DIRECTORY))
-            && operation.name != "stop"
+            && operation.task != Task::Stop
         {
-            return Some(Finish::new(FinishStatus::Error, 2, reason));
+            return Some(Finish::new(FinishStatus::Error, 2, reason.to_string()));
         }
-        let earlier = self.unfinished.of(&operation.resource);
+        let earlier = self.inherited.of(&operation.resource);
         if earlier.is_none()
             && !prefers_packaged()
             && let Some((agent, parameters)) = instant(&operation)
         {
-            let outcome = (agent.run)(&operation.name, &parameters);
+            let outcome = (agent.run)(&operation.task, &parameters);
             return Some(Finish::new(FinishStatus::Done, outcome.exit.0, outcome.reason));
         }
         let spawn = match command(&operation, &self.surroundings) {
@@ -90,14 +95,14 @@ impl Runner {
             Err(finish) => return Some(finish),
         };
         let spawn = match earlier {
-            Some(left) => unfinished::after(left, spawn),
+            Some(left) => inherited::after(left, spawn),
             None => spawn,
         };
         let child = match spawn.start() {
             Ok(child) => child,
             Err(error) => return Some(not_started(&spawn.program, &error)),
         };
-        self.unfinished.begun(&operation, child.pid());
+        self.inherited.begun(&operation, child.pid());
         let mut tokens = [0; 3];
         let fds = [Some(child.exit_fd()), child.stdout_fd(), child.stderr_fd()];
         for (token, fd) in tokens.iter_mut().zip(fds) {
@@ -140,8 +145,8 @@ impl Runner {
         for token in entry.tokens {
             self.tokens.remove(&token);
         }
-        self.unfinished.ended(&entry.operation);
-        let Operation { resource, name, interval_ms, .. } = &entry.operation;
+        self.inherited.ended(&entry.operation);
+        let Operation { resource, task: name, interval_ms, .. } = &entry.operation;
         Some(Ended {
             call_id,
             finish: finish(&entry.operation, exit, entry.child.stdout(), entry.child.stderr()),
@@ -168,9 +173,9 @@ pub fn own_agents() -> OwnAgents {
 
 /// An operation that needs no process: that of an agent of ours that never waits.
 fn instant(operation: &Operation) -> Option<(&'static agents::Agent, agents::Parameters)> {
-    let Operation { agent, resource, parameters, name, .. } = operation;
+    let Operation { agent, resource, parameters, task: name, .. } = operation;
     // Which agent describes itself must not depend on the parameters, and this question has none.
-    if name == META_DATA {
+    if *name == Task::MetaData {
         return None;
     }
     let found = own_agent(agent)?;
@@ -200,13 +205,13 @@ fn finish(operation: &Operation, exit: ChildExit, stdout: &[u8], stderr: &[u8]) 
             return Finish::new(FinishStatus::Error, 1, reason);
         }
     };
-    let is_status = matches!(operation.name.as_str(), "monitor" | "status");
+    let is_status = matches!(operation.task, Task::Monitor | Task::Status);
     let rc = match class(&operation.agent) {
         "lsb" => lsb_result(is_status, rc),
         _ => ocf_result(rc),
     };
     let mut finish = Finish::new(FinishStatus::Done, rc, exit_reason(stderr));
-    if operation.name == META_DATA {
+    if operation.task == Task::MetaData {
         finish.output = String::from_utf8_lossy(stdout).into_owned();
     }
     finish

@@ -13,6 +13,9 @@ pub const PEER_HEADER_BYTES: usize = 592;
 pub const CLIENT_HEADER_BYTES: usize = 40;
 /// Most bytes that a compressed text may unfold to.
 pub const MAX_TEXT_BYTES: usize = base::MAX_STREAM_BYTES;
+/// The version of the client protocol, and its place in the header.
+const IPC_VERSION: u8 = 1;
+const VERSION_OFFSET: usize = 36;
 const NAME_BYTES: usize = 256;
 
 /// A client wants a response.
@@ -30,6 +33,8 @@ pub enum FrameError {
     TooLarge,
     #[error("the message cannot be unpacked")]
     Compression,
+    #[error("protocol version {0} is not known")]
+    Version(u8),
     #[error("the message is not UTF-8")]
     Text,
 }
@@ -144,7 +149,7 @@ impl ClientMessage {
         put_u32(&mut frame, 24, plain_bytes as u32);
         put_u32(&mut frame, 28, packed.as_ref().map_or(0, Vec::len) as u32);
         put_u32(&mut frame, 32, self.flags | if packed.is_some() { FLAG_COMPRESSED } else { 0 });
-        frame[36] = 1;
+        frame[VERSION_OFFSET] = IPC_VERSION;
         match packed {
             Some(packed) => frame.extend(packed),
             None => {
@@ -160,6 +165,9 @@ impl ClientMessage {
     pub fn decode(frame: &[u8]) -> Result<ClientMessage, FrameError> {
         let at = |place| u32_at(frame, place).ok_or(FrameError::Short);
         let body = frame.get(CLIENT_HEADER_BYTES..).ok_or(FrameError::Short)?;
+        if let Some(version) = frame.get(VERSION_OFFSET).filter(|version| **version > IPC_VERSION) {
+            return Err(FrameError::Version(*version));
+        }
         let text = match at(28)? as usize {
             0 => text_of(body.get(..at(24)? as usize).ok_or(FrameError::Short)?)?,
             packed => text_of(&decompress(body.get(..packed).ok_or(FrameError::Short)?)?)?,
@@ -246,6 +254,12 @@ mod tests {
             proptest::prop_assert_eq!(PeerMessage::decode(&sent.encode()).unwrap(), sent);
             let sent = ClientMessage { id: 9, flags: 0x200, text };
             proptest::prop_assert_eq!(ClientMessage::decode(&sent.encode(1000)).unwrap(), sent);
+        }
+
+        #[test]
+        fn truncated_messages_are_refused(text in "[a-z]{1,50}", cut in 1usize..40) {
+            let bytes = ClientMessage { id: 1, flags: 0, text }.encode(usize::MAX);
+            proptest::prop_assert!(ClientMessage::decode(&bytes[..bytes.len() - cut]).is_err());
         }
 
         #[test]

@@ -1,18 +1,29 @@
 //! Parameters whose value is kept out of the CIB (`cibsecret`): the CIB says `lrm://`, and the value is in a file on
 //! each node, with its checksum beside it.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use executor::Operation;
 
 pub const DIRECTORY: &str = "/var/lib/pacemaker/lrm/secrets";
 const MARK: &str = "lrm://";
 
+/// Why a secret is not available.
+#[derive(Debug, thiserror::Error)]
+pub enum SecretError {
+    #[error("{0}: there is no secret of this name")]
+    Name(String),
+    #[error("{0}: {1}")]
+    Unreadable(PathBuf, std::io::Error),
+    #[error("{0}: its checksum does not fit; set it anew: cibsecret set")]
+    Checksum(PathBuf),
+}
+
 /// Puts the values in the place of their marks.
 ///
 /// # Errors
 /// Which secret is missing or damaged.
-pub fn resolve(operation: &mut Operation, directory: &Path) -> Result<(), String> {
+pub fn resolve(operation: &mut Operation, directory: &Path) -> Result<(), SecretError> {
     resolve_for(&operation.resource, &mut operation.parameters, directory)
 }
 
@@ -24,21 +35,21 @@ pub fn resolve_for(
     resource: &str,
     parameters: &mut [(String, String)],
     directory: &Path,
-) -> Result<(), String> {
+) -> Result<(), SecretError> {
     for (name, value) in parameters.iter_mut().filter(|(_, value)| value == MARK) {
         if name.contains('/') || resource.contains('/') {
-            return Err(format!("{name}: there is no secret of this name"));
+            return Err(SecretError::Name(name.clone()));
         }
         let file = directory.join(resource).join(&*name);
         let read = |path: &Path| {
             let text =
-                std::fs::read_to_string(path).map_err(|error| format!("{}: {error}", path.display()))?;
-            Ok::<_, String>(text.trim_end().to_string())
+                std::fs::read_to_string(path).map_err(|error| SecretError::Unreadable(path.into(), error))?;
+            Ok::<_, SecretError>(text.trim_end().to_string())
         };
         let secret = read(&file)?;
         let sum = read(&file.with_file_name(format!("{name}.sign")))?;
         if !sum.eq_ignore_ascii_case(&xml::md5_hex(secret.as_bytes())) {
-            return Err(format!("{}: its checksum does not fit; set it anew: cibsecret set", file.display()));
+            return Err(SecretError::Checksum(file));
         }
         *value = secret;
     }
@@ -62,13 +73,13 @@ mod tests {
             let mut operation = Operation::read(order.root_element()).unwrap();
             resolve(&mut operation, &directory).map(|()| operation.parameters)
         };
-        assert!(read().unwrap_err().contains("password"));
+        assert!(read().unwrap_err().to_string().contains("password"));
         std::fs::write(directory.join("db/password"), "geheim\n").unwrap();
         // printf geheim | md5sum
         std::fs::write(directory.join("db/password.sign"), "e8636ea013e682faf61f56ce1cb1ab5c\n").unwrap();
         assert!(read().unwrap().contains(&("password".to_string(), "geheim".to_string())));
         std::fs::write(directory.join("db/password"), "anders\n").unwrap();
-        assert!(read().unwrap_err().contains("checksum"));
+        assert!(read().unwrap_err().to_string().contains("checksum"));
         std::fs::remove_dir_all(directory).unwrap();
     }
 }

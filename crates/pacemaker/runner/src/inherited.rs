@@ -6,10 +6,11 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use base::Task;
 use executor::Operation;
 use sys::child::Spawn;
 
-use crate::starts;
+use crate::state_file;
 
 pub const DIRECTORY: &str = "/run/relevo/unfinished";
 /// Waits for the end of the process `$1`, and ends it and its children when the host has been up for `$2` seconds; then becomes
@@ -28,7 +29,7 @@ exec "$@""#;
 
 /// The agents on record: a file for each resource, below `/run`.
 #[derive(Debug, Default)]
-pub struct Unfinished {
+pub struct InheritedAgents {
     directory: PathBuf,
     /// Resources and the processes that an earlier manager has left.
     left: BTreeMap<String, Left>,
@@ -78,12 +79,15 @@ impl Process {
 
 /// Whether an operation changes where its resource runs.
 fn changes_something(operation: &Operation) -> bool {
-    !matches!(operation.name.as_str(), "monitor" | "status" | "notify" | "meta-data" | "validate-all")
+    !matches!(
+        operation.task,
+        Task::Monitor | Task::Status | Task::Notify | Task::MetaData | Task::ValidateAll
+    )
 }
 
-impl Unfinished {
+impl InheritedAgents {
     /// Reads what an earlier manager has left here.
-    pub fn read(directory: &Path) -> Unfinished {
+    pub fn read(directory: &Path) -> InheritedAgents {
         let mut left = BTreeMap::new();
         for file in fs::read_dir(directory).into_iter().flatten().flatten() {
             let name = file.file_name().into_string().unwrap_or_default();
@@ -93,7 +97,7 @@ impl Unfinished {
                 None => drop(fs::remove_file(file.path())),
             }
         }
-        Unfinished { directory: directory.to_path_buf(), left }
+        InheritedAgents { directory: directory.to_path_buf(), left }
     }
 
     fn file_of(&self, resource: &str) -> PathBuf {
@@ -116,7 +120,8 @@ impl Unfinished {
         if let Some(Process { pid, began }) = process {
             // Without the file a crash in this moment is as it was before there were such files.
             let until_s = uptime_s().saturating_add(operation.timeout_ms.div_ceil(1_000));
-            let _ = starts::write(&self.file_of(&operation.resource), &format!("{pid} {began} {until_s}\n"));
+            let _ =
+                state_file::write(&self.file_of(&operation.resource), &format!("{pid} {began} {until_s}\n"));
         }
     }
 
@@ -145,8 +150,9 @@ pub fn after(left: Left, mut spawn: Spawn) -> Spawn {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use std::time::{Duration, Instant};
+
+    use super::*;
 
     #[test]
     fn the_next_manager_waits_for_the_agents_of_the_last_one() {
@@ -157,13 +163,13 @@ mod tests {
                 format!("<rsc_op operation='{name}'><primitive id='a/b' class='ocf' type='x'/></rsc_op>");
             Operation::read(xml::Document::parse(&text).unwrap().root_element()).unwrap()
         };
-        let first = Unfinished::read(&directory);
+        let first = InheritedAgents::read(&directory);
         let mut agent = Spawn::new("/bin/sleep").arg("0.5").start().unwrap();
         first.begun(&order("monitor"), agent.pid());
-        assert_eq!(Unfinished::read(&directory).of("a/b"), None);
+        assert_eq!(InheritedAgents::read(&directory).of("a/b"), None);
         first.begun(&order("start"), agent.pid());
 
-        let mut next = Unfinished::read(&directory);
+        let mut next = InheritedAgents::read(&directory);
         let left = next.of("a/b").unwrap();
         assert_eq!((left.process.pid, next.of("other")), (agent.pid(), None));
         let start = Instant::now();
