@@ -1,17 +1,17 @@
-//! Checks of `name=value` options that many commands share.
+//! Validation of `name=value` options, shared by many operations.
 
 use cib_model::Pairs;
 
 use crate::report::{Common, Report, Reports, common, quoted_list, strings};
 
-/// Whether values with mistakes may be forced.
+/// Whether the caller may override an error.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Force {
     Yes,
     No,
 }
 
-/// Options of one kind ("container"), and what is wrong with them.
+/// Validates one group of options and collects the errors.
 #[derive(Debug)]
 pub struct Check<'a> {
     pairs: &'a Pairs,
@@ -26,7 +26,7 @@ impl<'a> Check<'a> {
         Check { pairs, kind, removable: false, issues }
     }
 
-    /// Empty values are valid: they remove options, also unknown ones.
+    /// Accepts empty values, which remove options, even for unknown names.
     #[must_use]
     pub fn removable(self) -> Check<'a> {
         self.removable_if(true)
@@ -38,7 +38,7 @@ impl<'a> Check<'a> {
         self
     }
 
-    /// There are no options but these.
+    /// Allows only these option names.
     pub fn names(&mut self, allowed: &[&str], force: Force) {
         let is_unknown =
             |(name, value): &(&str, &str)| !(allowed.contains(name) || self.removable && value.is_empty());
@@ -107,7 +107,7 @@ impl<'a> Check<'a> {
     }
 }
 
-/// A whole number that is not negative; a plus in front of it is fine.
+/// Parses a non-negative integer, which may have a plus sign.
 pub fn number(text: &str) -> Option<u64> {
     text.parse().ok()
 }

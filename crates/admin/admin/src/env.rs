@@ -26,6 +26,8 @@ reports! {
         FileNotSupported = LiveEnvironmentRequired("This command does not support passing '-f': it needs the running cluster"),
         CopyNotSupported { reason: String } = LiveEnvironmentRequired("{reason}"),
         ClusterRequired = LiveEnvironmentRequired("This command needs the running cluster"),
+        Unsupported { description: String } = Other("{description}"),
+        FencingMisconfigured { description: String } = Other("{description}"),
         ConfirmedByForce = Other(
             "Using --force to confirm this action is deprecated and might be removed in a future release, use --yes instead"
         ),
@@ -223,10 +225,12 @@ impl<'a> Env<'a> {
         if self.store.is_live() {
             let old = status::unserved(before);
             for found in status::unserved(after).into_iter().filter(|found| !old.contains(found)) {
-                self.warn(found.to_string());
+                self.warn(EnvReport::Unsupported { description: found.to_string() });
             }
-            let found = crate::model::fencing::new_mistakes(before, after, &Library::new(&self.paths.agents));
-            found.into_iter().for_each(|found| self.warn(found));
+            let found = crate::fencing::lint::new_mistakes(before, after, &Library::new(&self.paths.agents));
+            found
+                .into_iter()
+                .for_each(|description| self.warn(EnvReport::FencingMisconfigured { description }));
         }
         Ok(())
     }

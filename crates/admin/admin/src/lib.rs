@@ -5,30 +5,38 @@
 
 #![cfg_attr(test, allow(clippy::disallowed_methods, reason = "tests make their own files"))]
 
+pub mod acl;
 #[allow(clippy::disallowed_methods, reason = "agents are asked to describe and to check, nothing else")]
 pub mod agent;
+pub mod alert;
 pub mod archive;
 pub mod backup;
 pub mod booth;
 pub mod check;
+pub mod checkpoint;
 pub mod cluster;
+pub mod constraint;
 #[allow(clippy::disallowed_methods, reason = "a dry run is asked here")]
 pub mod daemon_calls;
+pub mod defaults;
 pub mod dr;
 pub mod dry_run;
 mod env;
 mod error;
 pub mod export;
+pub mod fencing;
 #[allow(clippy::disallowed_methods, reason = "a dry run is asked here")]
 pub mod files;
 pub mod host;
 #[allow(clippy::disallowed_methods, reason = "a dry run has a copy in its place")]
 pub mod live;
 pub mod model;
+pub mod node;
 mod paths;
 pub mod pcsd;
 #[allow(clippy::disallowed_methods, reason = "a dry run is asked here")]
 pub mod program;
+pub mod property;
 pub mod qdevice;
 pub mod quorum;
 #[allow(clippy::disallowed_methods, reason = "a dry run is asked here")]
@@ -42,7 +50,9 @@ pub mod service;
 pub mod status;
 #[allow(clippy::disallowed_methods, reason = "a dry run has a copy in its place")]
 pub mod store;
+pub mod tag;
 pub mod values;
+pub mod verify;
 
 pub use env::{Env, EnvReport, REQUEST_TIMEOUT_S, Wait};
 pub use error::Error;

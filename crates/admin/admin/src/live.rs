@@ -1,4 +1,4 @@
-//! The running cluster's configuration, through the manager on this node.
+//! The CIB of the running cluster, accessed through Pacemaker on this node.
 
 use std::time::{Duration, Instant};
 
@@ -8,27 +8,28 @@ use xml::Document;
 
 use crate::store::{CLIENT, Store, StoreError};
 
-/// Connected when first used.
+/// Connects on first use.
 #[derive(Debug, Default)]
 pub struct LiveStore {
     cib: Option<Cib>,
 }
 
-/// How often to look whether the cluster has settled.
+/// The interval between checks of whether the cluster is idle.
 const IDLE_POLL: Duration = Duration::from_millis(10);
-/// Looks in a row that must find it at rest where nobody knows what is still on its way to the DC.
+/// Consecutive idle checks that are required when messages may still be in flight to the DC.
 const BLIND_LOOKS: u32 = 30;
-/// The same where the ring is emptied between them: an agent's attribute goes round once to the DC, and once more into the CIB.
+/// The same when the ring is flushed between checks. An agent's attribute update takes one rotation to reach the DC, and
+/// another to reach the CIB.
 const SURE_LOOKS: u32 = 3;
-/// A ring that takes longer for a message is being formed anew.
+/// If a message takes longer than this, the ring is re-forming.
 const ROUND_LIMIT: Duration = Duration::from_secs(1);
 
-/// A process group of this command alone. The ring keeps one order for all groups, so a message that comes back shows that
-/// those before it have arrived.
+/// A private process group. The ring orders the messages of all groups together, so when our own message is delivered, all
+/// earlier ones have been delivered too.
 struct Echo(Cpg);
 
 impl Echo {
-    /// `None` for a user who may not talk to the engine.
+    /// `None` if the user may not connect to Corosync.
     fn open() -> Option<Echo> {
         let mut cpg = Cpg::open().ok()?;
         let group = format!("pcs-wait-{}-{}", cpg.local_node().ok()?, std::process::id());
@@ -51,7 +52,7 @@ impl Echo {
 }
 
 impl LiveStore {
-    /// Our DC is busy from the moment at which a change arrives. Pacemaker's hears of it later, from another process.
+    /// A Relevo DC is busy as soon as a change arrives. An upstream DC learns of it later, from another process.
     fn is_led_by_ours(&mut self) -> bool {
         let Ok(options) = self.cib().and_then(|cib| cib.query(Some("crm_config"), 0)) else { return false };
         let version =

@@ -1,4 +1,4 @@
-//! Where the cluster's configuration is read from and written to.
+//! Where the CIB is read from and written to.
 
 use std::path::PathBuf;
 
@@ -11,15 +11,15 @@ use crate::report::{Code, Kind, Payload};
 /// A CIB could not be read or written.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum StoreError {
-    /// No manager answers on this node.
+    /// Pacemaker is not running on this node.
     #[error("unable to get cib")]
     NotRunning,
     #[error("{path}: {cause}")]
     File { path: String, cause: String },
-    /// The manager's refusal, in its own words.
+    /// Pacemaker refused the change, with this message.
     #[error("Unable to update cib\n{0}")]
     Refused(String),
-    /// Nobody knows whether the manager has made the change.
+    /// Pacemaker did not answer, so the change may or may not have been applied.
     #[error("Unable to update cib\n{0}")]
     Unanswered(String),
     #[error("unable to get cib, {0}")]
@@ -60,35 +60,35 @@ pub trait Store {
     /// The whole CIB.
     ///
     /// # Errors
-    /// When it cannot be reached or is no CIB.
+    /// When it cannot be reached or is not a CIB.
     fn load(&mut self) -> Result<Document, StoreError>;
 
-    /// Brings in what changed between `before` (as loaded) and `after`. Nothing changes on error.
+    /// Applies the difference between `before` (as loaded) and `after`. Nothing changes on error.
     ///
     /// # Errors
-    /// When the place refuses the change or meanwhile has another version.
+    /// When the change is refused or conflicts with a concurrent one.
     fn save(&mut self, before: &Document, after: &Document) -> Result<(), StoreError>;
 
-    /// Where that is.
+    /// The location of the CIB.
     fn place(&self) -> Place;
 
-    /// The running cluster (and not a copy of its configuration).
+    /// Whether this is the running cluster rather than a file.
     fn is_live(&self) -> bool {
         self.place().is_live()
     }
 
-    /// Name of the local node, as the manager knows it.
+    /// Pacemaker's name for the local node.
     ///
     /// # Errors
-    /// Of a file, or when the manager does not answer.
+    /// For a file, or when Pacemaker does not answer.
     fn local_node(&mut self) -> Result<String, StoreError> {
         Err(StoreError::NeedsCluster)
     }
 
-    /// Waits until the cluster has nothing left to do; `limit_s` in seconds, `None` without limit.
+    /// Waits until the cluster is idle, for at most `limit_s` seconds if given.
     ///
     /// # Errors
-    /// Of a file, when the time is up, or when the manager goes away.
+    /// For a file, when the timeout expires, or when Pacemaker stops.
     fn wait_idle(&mut self, _limit_s: Option<u64>) -> Result<(), StoreError> {
         Err(StoreError::NeedsCluster)
     }
@@ -120,7 +120,7 @@ impl<S: Store + ?Sized> Store for &mut S {
     }
 }
 
-/// A CIB in memory: what tests and multi-step commands use.
+/// A CIB in memory, for tests and multi-step operations.
 #[derive(Debug)]
 pub struct MemoryStore(pub Document);
 
@@ -143,11 +143,11 @@ impl Store for MemoryStore {
 #[derive(Debug)]
 pub struct FileStore {
     place: Place,
-    /// The file as it was read last.
+    /// The file as it was last read.
     file: Option<Cib>,
 }
 
-/// The name under which changes are recorded, as the reference's pcs records its own.
+/// The client name recorded with changes. Upstream pcs makes its changes through cibadmin.
 pub const CLIENT: &str = "cibadmin";
 
 impl FileStore {
@@ -155,7 +155,7 @@ impl FileStore {
         FileStore { place, file: None }
     }
 
-    /// Reads the file, unless it is as it was.
+    /// Reads the file, unless it is unchanged.
     fn cib(&mut self) -> Result<&mut Cib, pacemaker_client::Error> {
         let current = self.file.take().filter(|cib| matches!(cib, Cib::File(file) if file.is_current()));
         let cib = match current {
@@ -169,7 +169,7 @@ impl FileStore {
         let path = self.place.path().unwrap_or_default().display().to_string();
         match error {
             pacemaker_client::Error::File { cause, .. } => StoreError::File { path, cause: cause.clone() },
-            // The change is at fault, and not the file.
+            // The change is invalid, not the file.
             unfit if unfit.cib() == Some(base::CibError::SchemaValidation) => {
                 StoreError::Refused(unfit.explained())
             }
@@ -194,7 +194,7 @@ impl Store for FileStore {
     }
 }
 
-/// A file that is not there yet: the first change makes it, as automation does before a cluster's first start.
+/// A file that does not exist yet and is created by the first change. Automation does this before a cluster's first start.
 #[derive(Debug)]
 pub struct NewFileStore(pub PathBuf);
 
@@ -215,7 +215,7 @@ impl Store for NewFileStore {
         }
         pacemaker_client::write_document(&self.0, before).map_err(|error| self.file().fault(&error))?;
         self.file().save(before, after).inspect_err(|_| {
-            // There was none before.
+            // The file did not exist before.
             let _ = std::fs::remove_file(&self.0);
         })
     }

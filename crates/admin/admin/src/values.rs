@@ -11,7 +11,7 @@ pub fn is_score(text: &str) -> bool {
     text.strip_prefix(['+', '-']).unwrap_or(text) == "INFINITY" || is_integer(text)
 }
 
-/// A time as Pacemaker takes it (`20`, `20s`, `5min`, `100ms`), in seconds; `None` if malformed.
+/// Parses a duration (`20`, `20s`, `5min`, `100ms`) into seconds.
 pub fn seconds(text: &str) -> Option<u64> {
     let digits = text.trim_end_matches(|c: char| c.is_ascii_alphabetic());
     let unit = text.get(digits.len()..)?;

@@ -5,7 +5,7 @@ use std::os::unix::fs::OpenOptionsExt;
 use std::path::PathBuf;
 use std::process::Command;
 
-use pacemaker_client::properties::{PROPERTIES, Property};
+use cib_model::properties::{PROPERTIES, Property};
 use scheduler::Level;
 use xml::{Document, Element};
 

@@ -1,11 +1,11 @@
-//! `docs/reference/capabilities.md`: what of pcs there is here, as a table for people. `relevo capabilities` writes it.
+//! Generates `docs/reference/capabilities.md`, the table of supported pcs capabilities, for `relevo capabilities`.
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
 
 use pacemaker_client::versions::{PCS, Part, capabilities};
 
-/// How names begin, and what is to be said of these capabilities. The first that fits counts.
+/// Notes on capabilities, by name prefix. The first match wins.
 const NOTES: &[(&str, &str)] = &[
     ("booth", "with the package booth"),
     ("cluster.create.transport.knet", "without sctp, and without compression by lzma and lzo2"),

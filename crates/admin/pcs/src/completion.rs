@@ -1,9 +1,9 @@
-//! Completion of a command line for shells, from the table of commands. The shell says what has been typed in the variables
-//! of bash, and `PCS_AUTO_COMPLETE`; the answer has a line for each word that may stand there.
+//! Shell completion from the table of commands. The shell passes the command line in bash's variables and sets
+//! `PCS_AUTO_COMPLETE`; the output has one candidate per line.
 
 use crate::router;
 
-/// What has been typed: the words, and which of them the cursor is in.
+/// The words of the command line, and the index of the one under the cursor.
 #[derive(Debug, PartialEq, Eq)]
 struct Typed {
     words: Vec<String>,
@@ -11,7 +11,7 @@ struct Typed {
 }
 
 impl Typed {
-    /// From the shell's variables; nothing if it asks for no completion.
+    /// Reads the shell's variables. `None` if no completion is requested.
     fn read(variable: impl Fn(&str) -> Option<String>) -> Option<Typed> {
         let is_asked = |text: String| !matches!(text.trim(), "" | "0");
         variable("PCS_AUTO_COMPLETE").filter(|text| is_asked(text.clone()))?;
@@ -36,7 +36,7 @@ impl Typed {
     }
 }
 
-/// Words may have blanks in them: their lengths, counted in characters, say where each ends.
+/// Words may contain spaces, so they are split by their lengths in characters.
 fn split(text: &str, lengths: &str) -> Option<Vec<String>> {
     let mut letters = text.chars().peekable();
     let mut words = Vec::new();
@@ -54,7 +54,7 @@ fn split(text: &str, lengths: &str) -> Option<Vec<String>> {
     letters.peek().is_none().then_some(words)
 }
 
-/// What may come next, if a shell asks.
+/// The candidates, if the shell requests completion.
 pub fn answer() -> Option<String> {
     Typed::read(|name| std::env::var(name).ok()).map(|typed| typed.suggestions().join("\n"))
 }

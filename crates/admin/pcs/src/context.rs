@@ -1,5 +1,4 @@
-//! What a command works with: its options, the configuration, the files of this node, and where
-//! its messages go.
+//! What a command works with: its options, the CIB, the files of this node, and the receiver of its messages.
 
 use admin::store::{Store, StoreError};
 use admin::{Env, Force, ForceFlag, Paths, Reports, Wait};
@@ -17,7 +16,7 @@ pub struct Context<'a> {
     pub paths: Paths,
     pub store: Box<dyn Store + 'a>,
     pub sink: &'a mut dyn Sink,
-    /// The command that runs, in the words of the table.
+    /// The path of the running command, as in its table.
     pub command: &'static str,
 }
 
@@ -53,7 +52,7 @@ impl Context<'_> {
         self.sink.take(Message::Output(text.into()));
     }
 
-    /// Lines of a result; nothing at all when there are none.
+    /// Outputs these lines, or nothing if there are none.
     pub fn lines(&mut self, lines: &[String]) {
         if !lines.is_empty() {
             self.output(lines.join("\n"));
@@ -69,7 +68,7 @@ impl Context<'_> {
         self.sink.take(Message::Hint(text.into()));
     }
 
-    /// Text for standard error as it is (usage).
+    /// Writes a text, such as the usage, to standard error unchanged.
     pub fn error_text(&mut self, text: &str) {
         self.sink.take(Message::Info(text.to_string()));
     }
@@ -80,6 +79,11 @@ impl Context<'_> {
 
     pub fn deprecated(&mut self, text: impl Into<String>) {
         self.sink.take(Message::Deprecation(text.into()));
+    }
+
+    /// Whether to behave as pcs 0.11 does.
+    pub fn is_v011(&self) -> bool {
+        self.options.dialect == crate::dialect::Dialect::V011
     }
 
     pub fn force(&self) -> bool {
@@ -94,10 +98,10 @@ impl Context<'_> {
         Ok(self.env().settle(issues)?)
     }
 
-    /// Some commands show what is wrong without the closing line.
+    /// Prints validation errors without the closing line, as some upstream commands do.
     ///
     /// # Errors
-    /// Of the outcome.
+    /// Those of `outcome`.
     pub fn plainly(&mut self, outcome: Outcome) -> Outcome {
         match outcome {
             Err(Failure::Issues(found)) => {
@@ -185,10 +189,10 @@ fn store_failure(error: StoreError) -> Failure {
 }
 
 impl Context<'_> {
-    /// The meaning of `--wait[=n]`.
+    /// Parses `--wait[=n]`.
     ///
     /// # Errors
-    /// For a time that is malformed, or on a file.
+    /// For a malformed timeout, or on a file.
     pub fn wait_limit(&mut self) -> Result<Wait, Failure> {
         let wait = match self.options.wait() {
             None => Wait::No,
@@ -199,10 +203,10 @@ impl Context<'_> {
         Ok(wait)
     }
 
-    /// Waits until the cluster has nothing left to do.
+    /// Waits until the cluster is idle.
     ///
     /// # Errors
-    /// When the time is up first.
+    /// When the timeout expires first.
     pub fn settle_wait(&mut self, wait: Wait) -> Outcome {
         Ok(self.env().wait(wait)?)
     }
@@ -210,7 +214,7 @@ impl Context<'_> {
     /// Name of the node that this command runs on.
     ///
     /// # Errors
-    /// When the command works on a file or the manager does not answer.
+    /// When the command works on a file or Pacemaker does not answer.
     pub fn local_node(&mut self) -> Result<String, Failure> {
         self.store.local_node().map_err(store_failure)
     }
@@ -221,7 +225,7 @@ mod tests {
     use super::*;
     use crate::testing::{cib, dummy};
 
-    /// A configuration that somebody else changes just before the first change is made.
+    /// A CIB that another client changes just before the first change is saved.
     struct Busy {
         now: Document,
         others: Option<Document>,
@@ -272,7 +276,7 @@ mod tests {
         assert_eq!(outcome, Ok(()));
         assert!(text.contains("<group id=\"G\"><primitive id=\"B\""), "{text}");
         assert_eq!(text.matches("<group").count(), 1, "{text}");
-        // What they have taken away cannot be changed.
+        // The other client has deleted the resource, so the repeated change fails.
         let (outcome, text, _) = change(&dummy("B"), line);
         assert!(outcome.is_err() && !text.contains("<group"), "{text}");
     }

@@ -3,18 +3,18 @@
 use crate::context::Context;
 use crate::report::Failure;
 
-/// What `--output-format` asks for.
+/// The value of `--output-format`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Format {
     Text,
     Json,
-    /// Commands.
+    /// Commands that recreate the configuration.
     Cmd,
 }
 
 impl Format {
     /// # Errors
-    /// For a word that is none.
+    /// For an unknown format.
     pub fn of(context: &Context<'_>) -> Result<Format, Failure> {
         match context.options.value("--output-format") {
             None | Some("text") => Ok(Format::Text),

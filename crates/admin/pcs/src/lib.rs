@@ -1,8 +1,7 @@
-//! The pcs command line: a word grammar over library calls.
+//! The pcs command line: parses arguments, calls the operations of [`admin`], and prints their results.
 //!
-//! Start with [`router`] (words to commands), then [`context`] (what a command works with) and
-//! [`cmd`] (the commands, one module per topic). Commands report through [`report`]; only
-//! [`main`] prints. [`library`] has the same commands for programs.
+//! Start with [`router`] (from arguments to a command), then [`context`] (what a command works with) and [`cmd`] (the
+//! commands, one module per topic). All output goes through [`report`].
 
 #![cfg_attr(test, allow(clippy::disallowed_methods, reason = "tests make their own files"))]
 
@@ -10,6 +9,7 @@ pub mod capabilities;
 pub mod cmd;
 mod completion;
 pub mod context;
+pub mod dialect;
 mod dry_run;
 mod format;
 #[allow(clippy::disallowed_methods, reason = "calls of programs have no dry run")]
@@ -27,13 +27,15 @@ use std::ffi::OsString;
 use admin::store::{FileStore, NewFileStore, Store};
 use admin::{Paths, Report, live};
 use context::Context;
+use dialect::Dialect;
+use options::OptionError;
 use pacemaker_client::Place;
 use report::{CLOSING, Console, Failure, Message, Sink};
 
-/// An entry point: arguments without the name → exit status.
+/// An entry point: takes the arguments without the program name and returns the exit status.
 pub type Entry = fn(Vec<OsString>) -> i32;
 
-/// Programs of this crate: name and entry point.
+/// The programs of this crate, by name.
 pub const ENTRIES: &[(&str, Entry)] = &[("pcs", main)];
 
 /// Exit status of every failure.
@@ -75,12 +77,15 @@ pub fn run(arguments: &[String], mut paths: Paths, sink: &mut dyn Sink) -> i32 {
     let tried = dry_run::without_option(arguments);
     let (mut options, mut words) = match options::split(tried.as_deref().unwrap_or(arguments), sink) {
         Ok(parsed) => parsed,
-        Err(message) => {
-            // Usage helps whoever does not know the options, not whoever repeats one or has been told the one that was meant.
-            let is_known =
-                message.ends_with(options::ONCE) || (sink.is_for_people() && message.ends_with("?)"));
-            sink.take(Message::Error(message));
-            if !is_known {
+        Err(error) => {
+            sink.take(Message::Error(error.to_string()));
+            // The usage text does not help a user who repeated an option or has been told which one was meant.
+            let is_explained = match error {
+                OptionError::Repeated(_) => true,
+                OptionError::Unknown { near, .. } => near.is_some() && sink.is_for_people(),
+                _ => false,
+            };
+            if !is_explained {
                 sink.take(Message::Info(router::main_usage()));
             }
             return FAILED;
@@ -112,8 +117,15 @@ pub fn run(arguments: &[String], mut paths: Paths, sink: &mut dyn Sink) -> i32 {
             return FAILED;
         }
     };
+    match Dialect::choose(std::env::var_os(dialect::VARIABLE).as_deref(), &store.place()) {
+        Ok(dialect) => options.dialect = dialect,
+        Err(error) => {
+            sink.take(Message::Error(error.to_string()));
+            return FAILED;
+        }
+    }
     if tried.is_some() {
-        // The node daemon must hear of it too, where it runs the command.
+        // pcsd needs the option too if it runs the command for a user.
         options.give(dry_run::OPTION, "");
     }
     let mut context = Context { options, paths, store, sink, command: "" };
@@ -124,7 +136,7 @@ pub fn run(arguments: &[String], mut paths: Paths, sink: &mut dyn Sink) -> i32 {
     carry_out(&mut context, &words).map_or_else(|failure| finish(&mut context, failure), |()| 0)
 }
 
-/// Says why a command failed.
+/// Prints why a command failed.
 fn finish(context: &mut Context<'_>, failure: Failure) -> i32 {
     match failure {
         Failure::Exit(status) => return status,
@@ -150,7 +162,7 @@ fn finish(context: &mut Context<'_>, failure: Failure) -> i32 {
     FAILED
 }
 
-/// Every problem, then the names that were probably meant or the commands that help.
+/// Prints the reports, and then their hints.
 pub(crate) fn show_issues(context: &mut Context<'_>, issues: &[Report]) {
     for issue in issues {
         context.message(Message::from(issue));

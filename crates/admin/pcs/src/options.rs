@@ -1,10 +1,10 @@
-//! The options of pcs: they may stand anywhere between the words. (pcs(8), parse rules of getopt.)
+//! The options of pcs, which may appear anywhere on the command line. (pcs(8), with the parsing rules of getopt.)
 
 use std::collections::BTreeMap;
 
 pub use admin::REQUEST_TIMEOUT_S;
-use admin::report::did_you_mean;
 
+use crate::dialect::Dialect;
 use crate::report::{Message, Sink};
 
 /// Options without a value.
@@ -71,14 +71,32 @@ const VALUED: &[&str] = &[
     "--token",
 ];
 
-/// The complaint about an option that is given again.
-pub const ONCE: &str = " can only be used once";
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub enum OptionError {
+    #[error(
+        "option {name} not recognized{}",
+        .near.map(|near| format!(" (did you mean '{near}'?)")).unwrap_or_default()
+    )]
+    Unknown { name: String, near: Option<&'static str> },
+    #[error("option {0} not a unique prefix")]
+    Ambiguous(String),
+    #[error("option {0} requires argument")]
+    MissingValue(String),
+    #[error("option {0} must not have an argument")]
+    UnexpectedValue(&'static str),
+    #[error("{0} can only be used once")]
+    Repeated(String),
+    #[error("'{0}' is not a valid --request-timeout value, use a positive integer")]
+    InvalidTimeout(String),
+}
 
 /// Options as given, each at most once.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Options {
     given: BTreeMap<String, String>,
     wait: Option<String>,
+    /// Chosen by the environment, not by an option.
+    pub dialect: Dialect,
 }
 
 impl Options {
@@ -98,12 +116,12 @@ impl Options {
         self.given.keys().map(String::as_str)
     }
 
-    /// `None`: no `--wait`. `Some(None)`: without a limit. `Some(Some(n))`: as written, in seconds or with a unit.
+    /// `None` without `--wait`, `Some(None)` without a timeout, and otherwise the timeout as written.
     pub fn wait(&self) -> Option<Option<&str>> {
         self.has("--wait").then_some(self.wait.as_deref())
     }
 
-    /// The options as they may be typed again.
+    /// The options as command-line arguments.
     pub fn typed(&self) -> Vec<String> {
         let one = |(name, value): (&String, &String)| match (name.as_str(), value.as_str()) {
             ("--wait", _) => self.wait.as_ref().map_or(name.clone(), |limit| format!("--wait={limit}")),
@@ -114,12 +132,11 @@ impl Options {
         self.given.iter().map(one).collect()
     }
 
-    /// Adds an option that no command line gave: calls of the library.
+    /// Adds an option that was taken from the command line before parsing.
     pub fn give(&mut self, name: &str, value: &str) {
         self.given.insert(name.to_string(), value.to_string());
     }
 
-    /// The same for `--wait`; without a limit, without end.
     pub fn give_wait(&mut self, limit: Option<String>) {
         self.give("--wait", "");
         self.wait = limit;
@@ -138,8 +155,8 @@ impl Options {
 /// Splits a command line into options and words.
 ///
 /// # Errors
-/// The message for an unknown option, a missing value, or an option given twice.
-pub fn split(arguments: &[String], sink: &mut dyn Sink) -> Result<(Options, Vec<String>), String> {
+/// For an unknown option, a missing value, or a repeated option.
+pub fn split(arguments: &[String], sink: &mut dyn Sink) -> Result<(Options, Vec<String>), OptionError> {
     let mut options = Options::default();
     let mut words = Vec::new();
     let mut numbers: Vec<&str> = Vec::new();
@@ -170,10 +187,10 @@ pub fn split(arguments: &[String], sink: &mut dyn Sink) -> Result<(Options, Vec<
     Ok((options, words))
 }
 
-fn check_timeout(options: &Options) -> Result<(), String> {
+fn check_timeout(options: &Options) -> Result<(), OptionError> {
     match options.value("--request-timeout") {
         Some(text) if !matches!(text.parse::<u64>(), Ok(1..)) => {
-            Err(format!("'{text}' is not a valid --request-timeout value, use a positive integer"))
+            Err(OptionError::InvalidTimeout(text.into()))
         }
         _ => Ok(()),
     }
@@ -195,7 +212,7 @@ fn long_option<'a>(
     argument: &str,
     rest: &mut impl Iterator<Item = &'a String>,
     options: &mut Options,
-) -> Result<(), String> {
+) -> Result<(), OptionError> {
     let (name, value) = match argument.split_once('=') {
         Some((name, value)) => (name, Some(value)),
         None => (argument, None),
@@ -208,18 +225,18 @@ fn long_option<'a>(
     if VALUED.contains(&full) {
         let value = match value {
             Some(value) => value.to_string(),
-            None => rest.next().cloned().ok_or_else(|| format!("option {full} requires argument"))?,
+            None => rest.next().cloned().ok_or_else(|| OptionError::MissingValue(full.into()))?,
         };
         return put(options, full, value);
     }
     match value {
-        Some(_) => Err(format!("option {full} must not have an argument")),
+        Some(_) => Err(OptionError::UnexpectedValue(full)),
         None => put(options, full, String::new()),
     }
 }
 
-/// A long option may be cut short as long as it stays the only one.
-fn complete(name: &str) -> Result<&'static str, String> {
+/// Expands a unique prefix of a long option.
+fn complete(name: &str) -> Result<&'static str, OptionError> {
     let all = || FLAGS.iter().chain(VALUED).copied();
     if let Some(exact) = all().find(|known| *known == name) {
         return Ok(exact);
@@ -227,11 +244,11 @@ fn complete(name: &str) -> Result<&'static str, String> {
     let mut candidates = all().filter(|known| known.starts_with(name));
     match (candidates.next(), candidates.next()) {
         (Some(only), None) => Ok(only),
-        (Some(_), Some(_)) => Err(format!("option {name} not a unique prefix")),
-        _ => Err(format!(
-            "option {name} not recognized{}",
-            did_you_mean(name, all().chain([crate::dry_run::OPTION]))
-        )),
+        (Some(_), Some(_)) => Err(OptionError::Ambiguous(name.into())),
+        _ => Err(OptionError::Unknown {
+            name: name.into(),
+            near: base::nearest(name, all().chain([crate::dry_run::OPTION])),
+        }),
     }
 }
 
@@ -239,29 +256,29 @@ fn short_options<'a>(
     argument: &str,
     rest: &mut impl Iterator<Item = &'a String>,
     options: &mut Options,
-) -> Result<(), String> {
+) -> Result<(), OptionError> {
     for (at, letter) in argument.char_indices().skip(1) {
         match letter {
             'h' => put(options, "--help", String::new())?,
             'f' | 'p' | 'u' => {
                 let attached = argument.get(at + 1..).unwrap_or("");
                 let value = if attached.is_empty() {
-                    rest.next().cloned().ok_or_else(|| format!("option -{letter} requires argument"))?
+                    rest.next().cloned().ok_or_else(|| OptionError::MissingValue(format!("-{letter}")))?
                 } else {
                     attached.to_string()
                 };
                 return put(options, &format!("-{letter}"), value);
             }
-            other => return Err(format!("option -{other} not recognized")),
+            other => return Err(OptionError::Unknown { name: format!("-{other}"), near: None }),
         }
     }
     Ok(())
 }
 
-fn put(options: &mut Options, name: &str, value: String) -> Result<(), String> {
+fn put(options: &mut Options, name: &str, value: String) -> Result<(), OptionError> {
     match options.given.insert(name.to_string(), value) {
         None => Ok(()),
-        Some(_) => Err(format!("{name}{ONCE}")),
+        Some(_) => Err(OptionError::Repeated(name.into())),
     }
 }
 
@@ -272,7 +289,7 @@ mod tests {
 
     fn parse(line: &str) -> Result<(Options, Vec<String>), String> {
         let words: Vec<String> = line.split_whitespace().map(str::to_string).collect();
-        split(&words, &mut Kept::default())
+        split(&words, &mut Kept::default()).map_err(|error| error.to_string())
     }
 
     #[test]

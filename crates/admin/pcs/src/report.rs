@@ -1,4 +1,4 @@
-//! What a command has to say, and how it may fail. Printing happens in one place only: the sink.
+//! The messages and failures of commands. Only a [`Sink`] prints.
 
 use std::io::{IsTerminal, Write};
 
@@ -8,9 +8,9 @@ use admin::{ForceFlag, Report, Reporter, Severity};
 /// One message of a command.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Message {
-    /// A result: standard output.
+    /// A result, for standard output.
     Output(String),
-    /// Progress: standard error, as it is.
+    /// Progress, for standard error.
     Info(String),
     Warning(String),
     Deprecation(String),
@@ -19,19 +19,19 @@ pub enum Message {
     Hint(String),
 }
 
-/// Takes messages as they arise.
+/// Receives messages as they arise.
 pub trait Sink {
     fn take(&mut self, message: Message);
 
-    /// Whether a person reads them, who may be helped along; a program reads what the reference says and nothing else.
+    /// Whether a person reads the messages. Programs get only what upstream prints, without hints.
     fn is_for_people(&self) -> bool {
         false
     }
 
-    /// How far something long is, in a line that the next message replaces; `None`: it is over.
+    /// Shows the progress of a long step in a line that the next message replaces. `None` clears it.
     fn status(&mut self, _line: Option<&str>) {}
 
-    /// Takes a result that is no text.
+    /// Receives binary output.
     fn raw(&mut self, _bytes: &[u8]) {}
 
     /// Asks the user whether to accept a risk. `None` if there is no user to ask.
@@ -43,13 +43,13 @@ pub trait Sink {
 /// Prints to the process's standard output and standard error.
 #[derive(Debug, Default)]
 pub struct Console {
-    /// The cursor is behind a line that says how far something is.
+    /// The cursor is at the end of a progress line.
     has_status: bool,
 }
 
-/// Takes such a line away.
+/// Erases the progress line.
 const WIPE: &str = "\r\x1b[K";
-/// Columns of a terminal that does not say how many it has.
+/// The terminal width to assume if it is unknown.
 const USUAL_COLUMNS: usize = 80;
 
 impl Console {
@@ -75,7 +75,7 @@ pub enum Stream {
 }
 
 impl Message {
-    /// The message as it is written, without what helps people alone unless it is for them.
+    /// The stream and text of the message. Hints are omitted unless `for_people` is set.
     pub fn written(self, for_people: bool) -> Option<(Stream, String)> {
         let (start, text) = match self {
             Message::Output(text) => return Some((Stream::Output, text)),
@@ -131,7 +131,7 @@ impl Sink for Console {
         let columns =
             rustix::termios::tcgetwinsize(std::io::stderr()).map_or(0, |size| usize::from(size.ws_col));
         let columns = if columns == 0 { USUAL_COLUMNS } else { columns };
-        // A line that goes on in the next row could not be taken away.
+        // A line that wraps could not be erased.
         let line: String = line.chars().take(columns.saturating_sub(1)).collect();
         let mut errors = std::io::stderr().lock();
         self.has_status = write!(errors, "{line}").and_then(|()| errors.flush()).is_ok();
@@ -145,7 +145,7 @@ impl Sink for Console {
         let mut answer = String::new();
         let question = format!("WARNING: {risk}\nType 'yes' or 'y' to proceed, anything else to cancel: ");
         let asked = write!(std::io::stdout(), "{question}").and_then(|()| std::io::stdout().flush());
-        // No answer is an empty one.
+        // A failed read counts as an empty answer.
         let _ = asked.and_then(|()| std::io::stdin().read_line(&mut answer));
         let agreed = matches!(answer.trim(), "yes" | "y");
         if !agreed {
@@ -155,7 +155,7 @@ impl Sink for Console {
     }
 }
 
-/// Keeps messages, for tests and for callers that show them elsewhere.
+/// Collects messages, for tests and for callers that show them elsewhere.
 #[derive(Debug, Default)]
 pub struct Kept(pub Vec<Message>);
 
@@ -227,18 +227,18 @@ impl From<admin::Error> for Failure {
     }
 }
 
-/// How a command ends when it does not succeed. Every variant leaves with a non-zero status.
+/// How a command fails.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Failure {
-    /// The words do not fit the command's grammar: its usage is shown, or the message alone.
+    /// The arguments do not match the command's syntax. The message is shown if there is one, and otherwise the usage.
     Usage { message: Option<String>, hint: Option<String> },
     /// One plain error.
     Error(String),
     /// One error, followed by a [`Message::Hint`].
     Hinted { message: String, hint: String },
-    /// Problems found by validation, followed by a closing line.
+    /// Validation errors, followed by a closing line.
     Issues(Vec<Report>),
-    /// Everything has been said; leave with this status.
+    /// Everything has been printed; exit with this status.
     Exit(i32),
 }
 
@@ -249,7 +249,7 @@ impl Failure {
         Failure::Usage { message: Some(message.into()), hint: None }
     }
 
-    /// For options that the command does not take, at least in this form.
+    /// For options that the command does not accept, at least in this form.
     pub fn unsupported(options: &[&str], hint: Option<&str>) -> Failure {
         let (plural, is) = if options.len() == 1 { ("", "is") } else { ("s", "are") };
         let list = quoted_list(options);
@@ -275,7 +275,7 @@ impl Failure {
 
 pub type Outcome = Result<(), Failure>;
 
-/// The line after validation problems.
+/// The line after validation errors.
 pub const CLOSING: &str = "Errors have occurred, therefore pcs is unable to continue";
 
 #[cfg(test)]

@@ -1,4 +1,4 @@
-//! From words to a command, and usage texts from the same table.
+//! Finds the command that the arguments name, and generates usage texts from the same table.
 
 use crate::cmd;
 use crate::context::Context;
@@ -6,32 +6,32 @@ use crate::report::{Failure, Message, Outcome};
 
 pub type Handler = fn(&mut Context<'_>, &[String]) -> Outcome;
 
-/// One command: its words, its grammar, what it does.
+/// One command: its name, its syntax and its handler.
 #[derive(Debug, Clone, Copy)]
 pub struct Command {
-    /// Words that lead to it, separated by blanks: `resource op add`.
+    /// The words that select it, such as `resource op add`.
     pub path: &'static str,
-    /// What follows the words in the usage.
+    /// The arguments, as the usage shows them.
     pub synopsis: &'static str,
     pub about: &'static str,
-    /// Options it understands.
+    /// The options that it accepts.
     pub options: &'static [&'static str],
     pub run: Handler,
 }
 
 impl Command {
-    /// The same command under other words.
+    /// An alias of this command.
     pub const fn also(self, path: &'static str) -> Command {
         Command { path, ..self }
     }
 
-    /// The words, which pcs 0.12 no longer has, for a command whose last word is `config` today.
+    /// A deprecated alias, removed in pcs 0.12, of a command that now ends with `config`.
     pub const fn formerly(self, path: &'static str) -> Command {
         Command { path, about: "Older spelling of 'config'.", run: as_config, ..self }
     }
 }
 
-/// Says what a command is called today, and runs it.
+/// Warns about the deprecated name and runs the `config` command.
 fn as_config(context: &mut Context<'_>, words: &[String]) -> Outcome {
     let topic = context.command.rsplit_once(' ').map_or("", |(topic, _)| topic);
     let today = format!("{topic} config");
@@ -42,7 +42,7 @@ fn as_config(context: &mut Context<'_>, words: &[String]) -> Outcome {
     run_command(context, known, words)
 }
 
-/// A first word, how its usage calls what follows, and its description, in the order of the main usage.
+/// The top-level commands in the order of the main usage, each with its synopsis and description.
 pub const TOPICS: &[(&str, &str, &str)] = &[
     ("cluster", MANY, "Configure cluster options and nodes."),
     ("resource", MANY, "Manage cluster resources."),
@@ -65,11 +65,11 @@ pub const TOPICS: &[(&str, &str, &str)] = &[
     ("cib", ONE, "Manage the configuration as such."),
 ];
 
-/// A usage of this form names the words that were given.
+/// With this synopsis, the usage repeats the words that were given.
 const MANY: &str = "[commands]...";
 const ONE: &str = "<command>";
 
-/// Words that stand for a longer command.
+/// The default subcommands.
 const DEFAULTS: &[(&str, &str)] = &[
     ("resource", "resource status"),
     ("resource show", "resource status"),
@@ -96,7 +96,7 @@ const DEFAULTS: &[(&str, &str)] = &[
     ("tag", "tag config"),
 ];
 
-/// Words of older versions, with today's.
+/// Commands of older versions, with their replacements.
 const OLD: &[(&str, &str)] = &[
     ("cluster standby", "node standby"),
     ("cluster unstandby", "node unstandby"),
@@ -105,10 +105,10 @@ const OLD: &[(&str, &str)] = &[
     ("stonith show", "stonith config"),
 ];
 
-/// Commands of older versions that have no successor of the same form.
+/// Commands of older versions that have no direct replacement.
 const REMOVED: &[&[&str]] = &[&["constraint", "rule"]];
 
-/// What is the same command in two places: the second has the table.
+/// Prefixes that are aliases. The table has only the second form.
 const SHARED: &[(&str, &str)] = &[
     ("stonith defaults", "resource defaults"),
     ("stonith op defaults", "resource op defaults"),
@@ -118,8 +118,20 @@ const SHARED: &[(&str, &str)] = &[
     ("resource failcount reset", "resource cleanup"),
 ];
 
-/// How the description of a command begins that usage does not show.
-const HIDDEN: &str = "Older spelling";
+/// Older spellings, which work but are omitted from usage texts and completion.
+const HIDDEN: &[&str] = &[
+    "constraint list",
+    "constraint show",
+    "constraint colocation show",
+    "constraint location show",
+    "constraint order show",
+    "constraint ticket show",
+    "property get_cluster_properties_definition",
+    "property list",
+    "property show",
+    "resource defaults",
+    "resource op defaults",
+];
 
 const WIDTH: usize = 80;
 
@@ -130,7 +142,7 @@ fn commands() -> impl Iterator<Item = &'static Command> {
 /// Runs the command that the words name.
 ///
 /// # Errors
-/// The command's failure; words that name none show the usage of the nearest topic (status 1).
+/// The command's failure. An unknown command shows the usage of the nearest topic and exits with status 1.
 pub fn run(context: &mut Context<'_>, words: &[String]) -> Outcome {
     let Some(first) = words.first() else {
         context.error_text(&main_usage());
@@ -178,7 +190,7 @@ pub fn refuses_file(arguments: &[String]) -> bool {
     command.is_some_and(|(command, _)| !command.options.contains(&"-f"))
 }
 
-/// Words that a command has no use for are refused: it would do more than was asked for.
+/// Refuses arguments for a command that takes none, because it would then do more than the user asked for.
 fn run_command(context: &mut Context<'_>, command: &Command, words: &[String]) -> Outcome {
     if !words.is_empty() && word_counts(command.synopsis).1 == Some(0) {
         return Err(Failure::USAGE);
@@ -187,7 +199,7 @@ fn run_command(context: &mut Context<'_>, command: &Command, words: &[String]) -
     (command.run)(context, words)
 }
 
-/// How many words a synopsis asks for, and how many it allows at most (`None`: any number).
+/// The minimum and maximum number of arguments in a synopsis. `None` means unlimited.
 fn word_counts(synopsis: &str) -> (usize, Option<usize>) {
     let (mut least, mut most, mut depth, mut word) = (0, Some(0), 0usize, String::new());
     // Whether there are several words in these brackets.
@@ -218,7 +230,7 @@ fn word_counts(synopsis: &str) -> (usize, Option<usize>) {
     (least, most)
 }
 
-/// The command with the longest matching path, and how many words it took.
+/// The command with the longest matching path, and the length of that path.
 fn find(words: &[String]) -> Option<(&'static Command, usize)> {
     for length in (1..=words.len().min(5)).rev() {
         let path = shared(&words.get(..length)?.join(" "));
@@ -235,7 +247,7 @@ fn find(words: &[String]) -> Option<(&'static Command, usize)> {
     None
 }
 
-/// The words under which the table has a command.
+/// Resolves the aliases in [`SHARED`].
 fn shared(path: &str) -> String {
     let found = SHARED.iter().find_map(|(from, to)| {
         path.strip_prefix(from)
@@ -259,15 +271,15 @@ fn check_options(context: &Context<'_>, command: &Command) -> Outcome {
     Err(Failure::unsupported(&wrong, was_there.then_some(CHANGED)))
 }
 
-/// Options by which fence devices had their place once.
+/// Options that `stonith create` accepted in older versions.
 const PLACES: &[&str] = &["--after", "--before", "--group"];
-/// For who knows the words of older versions.
+/// The hint for syntax of older versions.
 pub const CHANGED: &str = "Syntax has changed from previous version. See 'man pcs' -> Changes in pcs-0.12.";
 
 /// Options every command takes.
 const ALWAYS: &[&str] = &["--debug", crate::dry_run::OPTION, "--request-timeout", "--corosync_conf"];
 
-/// Shows a grammar error with the usage that belongs to it.
+/// Prints a syntax error with the command's usage.
 fn explain(context: &mut Context<'_>, failure: Failure, words: &[String]) -> Failure {
     let Failure::Usage { message, hint } = failure else { return failure };
     let with_usage = message.is_none();
@@ -284,7 +296,7 @@ fn explain(context: &mut Context<'_>, failure: Failure, words: &[String]) -> Fai
     Failure::Exit(1)
 }
 
-/// Answers words that name no command: with the one that was probably meant, or else with the usage of what is known.
+/// Handles an unknown command: suggests a similar one, or shows the usage of the longest known prefix.
 fn unknown(context: &mut Context<'_>, words: &[String]) -> Failure {
     let path: Vec<&str> = words.iter().map(String::as_str).collect();
     if REMOVED.iter().any(|gone| path.starts_with(gone)) {
@@ -301,7 +313,7 @@ fn unknown(context: &mut Context<'_>, words: &[String]) -> Failure {
         Some((topic, [])) if depth == 1 => usage(topic, None),
         Some((topic, rest)) if depth > 0 => {
             let known = rest.get(..depth - 1).unwrap_or_default().join(" ");
-            // A blank stands where another command was expected.
+            // A trailing space marks where a subcommand was expected.
             let end = if rest.len() >= depth && !known.is_empty() { " " } else { "" };
             usage(topic, Some(&format!("{known}{end}")))
         }
@@ -311,7 +323,7 @@ fn unknown(context: &mut Context<'_>, words: &[String]) -> Failure {
     Failure::Exit(1)
 }
 
-/// One line with what may follow the words that are known.
+/// One line with the subcommands of the known prefix.
 fn choices(words: &[String], depth: usize) -> String {
     let (known, rest) = words.split_at(depth);
     let lead = format!("pcs {}", known.join(" "));
@@ -320,12 +332,12 @@ fn choices(words: &[String], depth: usize) -> String {
     format!("{wrong}'{lead}' takes {}. More: {lead} --help", next_words(known, false).join(", "))
 }
 
-/// How many words begin a command.
+/// The length of the longest known prefix.
 fn known_words(path: &[&str]) -> usize {
     (1..=path.len()).take_while(|n| is_prefix(&path.get(..*n).unwrap_or_default().join(" "))).count()
 }
 
-/// Which word fits nowhere, with the command that was probably meant.
+/// The error that names the unknown word and a similar command.
 fn meant(path: &[&str]) -> Option<String> {
     let known = path.get(..known_words(path))?;
     let wrong = path.get(known.len())?;
@@ -338,7 +350,7 @@ fn meant(path: &[&str]) -> Option<String> {
     Some(format!("'{wrong}' is not a command of '{lead}', did you mean '{lead} {near}'?"))
 }
 
-/// Words that may follow these: those of commands, or options of the command that they name.
+/// The words that may come next: subcommands, or the options of the named command.
 pub fn next_words(before: &[String], with_options: bool) -> Vec<String> {
     if with_options {
         let found = find(before).map(|(command, _)| command.options).unwrap_or_default();
@@ -357,9 +369,8 @@ pub fn next_words(before: &[String], with_options: bool) -> Vec<String> {
             commands().filter_map(move |command| Some(format!("{from}{}", command.path.strip_prefix(to)?)));
         below.chain([(*from).to_string()])
     });
-    let shown = commands()
-        .filter(|command| !command.about.starts_with(HIDDEN))
-        .map(|command| command.path.to_string());
+    let shown =
+        commands().filter(|command| !HIDDEN.contains(&command.path)).map(|command| command.path.to_string());
     shown.chain(shared).filter_map(|path| next(&path)).collect()
 }
 
@@ -380,7 +391,7 @@ pub fn help(path: &[&str]) -> String {
     }
 }
 
-/// A command as usage shows it, without its topic. A word that may be left out is in brackets.
+/// A command as the usage shows it, without its topic. A default subcommand is in brackets.
 fn shown(command: &Command) -> String {
     let path = command.path.split_once(' ').map_or("", |(_, rest)| rest);
     let parent = command.path.rsplit_once(' ').map_or("", |(parent, _)| parent);
@@ -393,10 +404,10 @@ fn shown(command: &Command) -> String {
     }
 }
 
-/// The commands of a topic: how each is shown, its words after the topic, and itself.
+/// The commands of a topic, each with its usage form and its path after the topic.
 fn of_topic(topic: &str) -> Vec<(String, String, &'static Command)> {
     let mut all = Vec::new();
-    for command in commands().filter(|command| !command.about.starts_with(HIDDEN)) {
+    for command in commands().filter(|command| !HIDDEN.contains(&command.path)) {
         let (own, rest) = command.path.split_once(' ').unwrap_or((command.path, ""));
         if own == topic {
             all.push((shown(command), rest.to_string(), command));
@@ -424,7 +435,7 @@ pub fn usage(topic: &str, words: Option<&str>) -> String {
     let Some((_, form, about)) = TOPICS.iter().find(|(name, ..)| *name == topic) else { return main_usage() };
     let commands = of_topic(topic);
     let mut wanted = words.unwrap_or_default();
-    // Words of older versions are none that a usage names.
+    // The usage does not list commands of older versions.
     let is_wanted =
         |shown: &str, path: &str, wanted: &str| shown.starts_with(wanted) || path == wanted.trim_end();
     while !wanted.is_empty() && !commands.iter().any(|(shown, path, _)| is_wanted(shown, path, wanted)) {

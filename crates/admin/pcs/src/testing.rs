@@ -19,7 +19,7 @@ pub(crate) fn cib(resources: &str) -> Document {
     Document::parse(&text).unwrap()
 }
 
-/// A primitive with nothing in it.
+/// A Dummy primitive without options.
 pub(crate) fn dummy(id: &str) -> String {
     format!("<primitive id='{id}' class='ocf' provider='pacemaker' type='Dummy'/>")
 }
@@ -31,14 +31,17 @@ pub(crate) fn run(doc: &Document, line: &str) -> Result<(Document, Vec<Message>)
     outcome.map(|()| (store.0, said))
 }
 
-/// The same on any store: how it ended, and the messages.
+/// The same on any store. Returns the outcome and the messages.
 pub(crate) fn run_on(store: &mut dyn Store, paths: Paths, line: &str) -> (Outcome, Vec<Message>) {
     let words: Vec<String> = line.split_whitespace().map(str::to_string).collect();
     let mut sink = Kept::default();
-    let outcome = options::split(&words, &mut sink).map_err(Failure::Error).and_then(|(options, words)| {
-        let mut context = Context { options, paths, store: Box::new(store), sink: &mut sink, command: "" };
-        crate::router::run(&mut context, &words)
-    });
+    let outcome = options::split(&words, &mut sink)
+        .map_err(|error| Failure::Error(error.to_string()))
+        .and_then(|(options, words)| {
+            let mut context =
+                Context { options, paths, store: Box::new(store), sink: &mut sink, command: "" };
+            crate::router::run(&mut context, &words)
+        });
     (outcome, sink.0)
 }
 

@@ -1,8 +1,16 @@
-//! The word grammar: `name=value`, keyword groups, typed arguments.
+//! Parses arguments: `name=value` pairs, keyword groups and typed arguments.
 
 use cib_model::Pairs;
 
 use crate::report::Failure;
+
+/// The arguments of a command that needs at least one.
+///
+/// # Errors
+/// A usage error if there are none.
+pub fn required(words: &[String]) -> Result<&[String], Failure> {
+    if words.is_empty() { Err(Failure::USAGE) } else { Ok(words) }
+}
 
 /// Splits one `name=value`; the value may be empty.
 ///
@@ -51,7 +59,7 @@ pub fn groups<'a>(words: &'a [String], keywords: &[&str]) -> Groups<'a> {
     split(&words.iter().map(String::as_str).collect::<Vec<_>>(), keywords)
 }
 
-/// The same for words that come from a group themselves.
+/// The same for the words of one group.
 pub fn split<'a>(words: &[&'a str], keywords: &[&str]) -> Groups<'a> {
     let mut first = Vec::new();
     let mut found: Vec<(&str, Vec<&str>)> = Vec::new();
@@ -67,7 +75,7 @@ pub fn split<'a>(words: &[&'a str], keywords: &[&str]) -> Groups<'a> {
     (first, found)
 }
 
-/// Refuses names that are none of these.
+/// Refuses names that are not in `allowed`.
 ///
 /// # Errors
 /// The message that names them.
@@ -82,7 +90,7 @@ pub fn only(pairs: &Pairs, allowed: &[&str]) -> Result<(), Failure> {
     Err(Failure::usage(format!("Unknown option{plural} '{}'", unknown.join("', '"))))
 }
 
-/// Refuses words that stand twice.
+/// Refuses repeated arguments.
 ///
 /// # Errors
 /// The message that names them.
@@ -98,7 +106,7 @@ pub fn unique(words: &[String]) -> Result<(), Failure> {
     Err(Failure::usage(format!("duplicate argument{plural}: {}", admin::report::quoted_list(twice))))
 }
 
-/// Refuses keywords that stand twice.
+/// Refuses repeated keywords.
 ///
 /// # Errors
 /// The message that names the first of them.

@@ -1,4 +1,4 @@
-//! What others hand in, whatever it is, is understood or refused: agents' metadata, the known-hosts file, conditions.
+//! Arbitrary input is either parsed or refused, and never causes a panic: agent metadata, the known-hosts file and rules.
 #![allow(clippy::unwrap_used, reason = "a test says what it expects by panicking")]
 #![allow(clippy::disallowed_methods, reason = "tests make their own files")]
 

@@ -1,4 +1,4 @@
-//! What the provider of puppet-pacemaker types on its copies of the configuration, and where it looks for what there is.
+//! The commands that puppet-pacemaker runs on its copies of the CIB, and the output that it parses.
 
 #![allow(clippy::unwrap_used, reason = "a test says what it expects by panicking")]
 #![allow(clippy::disallowed_methods, reason = "tests make their own files")]
@@ -11,7 +11,7 @@ use pcs::report::{Kept, Message};
 
 const REFERENCE: &str = "/usr/sbin/pcs";
 
-/// A copy as the provider names them.
+/// A CIB copy, named as the provider names it.
 struct Copy(PathBuf);
 
 impl Copy {
@@ -23,7 +23,7 @@ impl Copy {
         Copy(path)
     }
 
-    /// Types a command: its exit status, its output, and what else it says.
+    /// Runs a command. Returns its exit status, its output and its other messages.
     fn types(&self, line: &str) -> (i32, String, Vec<Message>) {
         let words = ["-f", self.0.to_str().unwrap()].into_iter().chain(line.split(' '));
         let mut kept = Kept::default();
@@ -112,7 +112,7 @@ fn what_was_made_is_found() {
     assert_ne!(copy.types("resource config none").0, 0);
 }
 
-/// It compares what a second run would make with what there is.
+/// The provider compares the result of a second run with the current CIB.
 #[test]
 fn the_same_again_changes_nothing() {
     let copy = filled("again");
@@ -126,7 +126,7 @@ fn the_same_again_changes_nothing() {
     copy.does("resource delete f1 --force");
 }
 
-/// Whole lists, as the pcs of that time prints them.
+/// Complete listings, as pcs 0.11 prints them.
 #[test]
 fn lists_are_those_of_the_reference() {
     let version = Command::new(REFERENCE).arg("--version").output();

@@ -1,4 +1,4 @@
-//! The classes with which programs in Python call pcsd, as the Ansible role ha_cluster uses them.
+//! The Python classes for calling pcsd, as the Ansible role ha_cluster uses them.
 
 #![allow(clippy::unwrap_used, reason = "a test says what it expects by panicking")]
 #![allow(clippy::disallowed_methods, reason = "tests make their own files")]

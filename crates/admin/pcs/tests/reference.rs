@@ -1,6 +1,6 @@
-//! The same commands on the same file, by the reference's pcs and by ours: same messages, same exit status, same
-//! configuration. Left out, aloud, where the reference is not installed. What distributions install is often pcs 0.11,
-//! and ours speaks as 0.12: where these two differ, [`LAYOUTS`] and [`NEWER`] say how.
+//! Runs the same commands on the same file with upstream pcs and with ours, and compares messages, exit status and
+//! configuration. Skipped with a notice if upstream pcs is not installed. Distributions often ship pcs 0.11 while ours
+//! follows 0.12; [`LAYOUTS`] and [`NEWER`] list the differences.
 
 #![allow(clippy::unwrap_used, reason = "a test says what it expects by panicking")]
 #![allow(clippy::disallowed_methods, reason = "tests make their own files")]
@@ -13,10 +13,10 @@ use pcs::report::{Kept, Message};
 use xml::{Document, Element};
 
 const REFERENCE: &str = "/usr/sbin/pcs";
-/// Agents that the commands are about. Without one of them both refuse, and the commands after that differ.
+/// The agents that the commands use. If one is missing, both programs refuse it and later commands differ.
 const AGENTS: [&str; 2] = ["/usr/lib/ocf/resource.d/heartbeat/IPaddr2", "/usr/sbin/fence_virsh"];
 
-/// Lists whose layout is another one since 0.12. Their words are not compared here; `suite.rs` compares them with 0.12.
+/// Listings whose layout changed in 0.12. Their text is compared with 0.12 in `suite.rs` instead.
 const LAYOUTS: &[(&str, &str)] = &[
     ("resource config IP1", "the options of an operation share a line"),
     ("constraint --full", "constraints are sentences"),
@@ -27,7 +27,7 @@ const LAYOUTS: &[(&str, &str)] = &[
 ];
 
 const CLOSING: &str = "Error: Errors have occurred, therefore pcs is unable to continue";
-/// How warnings begin that have the opinion of an agent: 0.11 asks it with `--agent-validation` only.
+/// Prefixes of the warnings from agent validation, which 0.11 runs only with `--agent-validation`.
 const OPINIONS: [&str; 3] = [
     "Validating resource options using the resource agent itself",
     "Validation result from agent",
@@ -37,7 +37,7 @@ const PLACEMENT: &str = "Warning: Utilization attributes configuration has no ef
                          'placement-strategy' is set to one of the values: 'balanced', 'minimal', 'utilization'";
 const UNCHECKED: &str = "Warning: Meta attributes of bundle / clone / group / resource are not validated";
 
-/// Lines that 0.11 alone says, and those that 0.12 says in their place.
+/// Lines that only 0.11 prints, and those that 0.12 prints instead.
 const NEWER: &[(&str, &[&str], &[&str])] = &[
     ("resource create D2", &[], &["Deprecation Warning: Using '--group' is deprecated*"]),
     (
@@ -105,7 +105,7 @@ const NEWER: &[(&str, &[&str], &[&str])] = &[
     ),
 ];
 
-/// Takes lines out, each of which must be there; `*` stands for the rest of one.
+/// Removes lines, each of which must be present. `*` matches the rest of a line.
 fn without(mut lines: Vec<String>, gone: &[&str]) -> Vec<String> {
     for pattern in gone {
         let is_it = |line: &String| match pattern.strip_suffix('*') {
@@ -136,7 +136,7 @@ fn configuration(path: &Path) -> String {
     out
 }
 
-/// Exit status and everything said, in one list of lines.
+/// The exit status and all output lines.
 fn ours(file: &Path, words: &[&str]) -> (i32, Vec<String>) {
     let mut arguments = vec!["-f".to_string(), file.display().to_string()];
     arguments.extend(words.iter().map(|w| (*w).to_string()));
@@ -151,7 +151,7 @@ fn ours(file: &Path, words: &[&str]) -> (i32, Vec<String>) {
         Message::Hint(text) => format!("Hint: {text}"),
     });
     let all = text.collect::<Vec<_>>().join("\n");
-    // Hints are ours alone.
+    // Upstream prints no such hints.
     (status, all.lines().filter(|l| !l.starts_with("Hint: ")).map(str::to_string).collect())
 }
 
@@ -162,7 +162,7 @@ fn theirs(file: &Path, words: &[&str]) -> (i32, Vec<String>) {
     (output.status.code().unwrap_or(-1), text.lines().map(str::to_string).collect())
 }
 
-/// A command, and what ours has made of the file before it.
+/// A command, and the file as our earlier commands left it.
 struct Case {
     line: &'static str,
     before: PathBuf,
@@ -170,7 +170,7 @@ struct Case {
     said: (i32, Vec<String>),
 }
 
-/// Gives ours one command after the other, with the configuration before and after each.
+/// Runs the commands in sequence with our pcs, and records the configuration before and after each.
 fn cases(dir: &Path) -> Vec<Case> {
     let file = |number: usize| dir.join(format!("{number}.xml"));
     std::fs::write(file(0), include_str!("base.xml")).unwrap();
@@ -185,7 +185,7 @@ fn cases(dir: &Path) -> Vec<Case> {
     lines.enumerate().map(case).collect()
 }
 
-/// How the reference differs when it is given the same command and the same file.
+/// How upstream differs on the same command and file.
 fn differences(case: &Case) -> Vec<String> {
     let Case { line, before, after, said } = case;
     let file = before.with_extension("theirs");
@@ -223,7 +223,7 @@ fn the_reference_says_and_does_the_same() {
     let dir = std::env::temp_dir().join(format!("relevo-pcs-reference-{}", std::process::id()));
     std::fs::create_dir_all(&dir).unwrap();
     let cases = cases(&dir);
-    // The reference takes over a second for each command, so it gets them side by side.
+    // Upstream takes over a second per command, so the cases run in parallel.
     let processors = std::thread::available_parallelism().map_or(1, std::num::NonZero::get);
     let wrong: Vec<String> = std::thread::scope(|scope| {
         let share = |from: usize| cases.iter().skip(from).step_by(processors).flat_map(differences);

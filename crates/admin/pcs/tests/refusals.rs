@@ -1,4 +1,4 @@
-//! What pcs 0.12.3 refuses although its recorded calls do not show it, and what it makes of an odd corosync.conf.
+//! Input that pcs 0.12.3 refuses although its recorded calls do not cover it, and its handling of an unusual corosync.conf.
 
 #![allow(clippy::unwrap_used, reason = "a test says what it expects by panicking")]
 #![allow(clippy::disallowed_methods, reason = "tests make their own files")]
@@ -15,7 +15,7 @@ const CIB: &str = "<cib validate-with='pacemaker-3.9' epoch='1' num_updates='0' 
     <nodes/><resources><group id='G'><primitive id='A' class='ocf' provider='pacemaker' type='Dummy'/></group></resources>\
     <constraints><rsc_location id='l' rsc='G' node='n1' score='-INFINITY'/></constraints></configuration><status/></cib>";
 
-/// The status of a command on a file with this content, and what it said.
+/// Runs a command on a file with this content. Returns its exit status and messages.
 fn run(path: &Path, content: &str, line: &str) -> (i32, String) {
     std::fs::write(path, content).unwrap();
     let option = if content == CIB { "-f" } else { "--corosync_conf" };
@@ -52,7 +52,7 @@ fn a_change_does_what_it_says_and_no_more() {
         let after = std::fs::read_to_string(&path).unwrap();
         assert!(status == 0 && after.contains(there) && !after.contains(gone), "{line}\n{said}\n{after}");
     }
-    // The command that is shown can be given.
+    // The printed command must be accepted.
     let broadcast = CONF.replace("knet", "udp\ninterface {\nlinknumber: 0\nbroadcast: yes\n}");
     let said = run(&path, &broadcast, "cluster config show --output-format=cmd").1;
     assert!(said.contains("broadcast=1") && !said.contains("linknumber"), "{said}");

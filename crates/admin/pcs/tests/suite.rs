@@ -1,8 +1,8 @@
-//! Recorded calls of pcs 0.12, answered by ours: same words, same exit status, same files afterwards. Left out, aloud,
-//! where the recordings are not there.
+//! Replays recorded calls of pcs 0.12 and compares output, exit status and resulting files. Skipped with a notice if the
+//! recordings are missing.
 //!
-//! `suite-accepted.txt` names the calls that are answered differently, under the reason that stands in
-//! `docs/reference/differences.md`, or as missing. A call that is named there and answered as recorded is a failure too.
+//! `suite-accepted.txt` lists the calls that differ, under the reason given in `docs/reference/differences.md` or as
+//! missing. A listed call that matches its recording is a failure too.
 
 #![allow(clippy::unwrap_used, reason = "a test says what it expects by panicking")]
 #![allow(clippy::disallowed_methods, reason = "tests make their own files")]
@@ -24,7 +24,7 @@ use machine::Machine;
 
 const ACCEPTED: &str = include_str!("suite-accepted.txt");
 const DIFFERENCES: &str = include_str!("../../../../docs/reference/differences.md");
-/// Heading of calls that are simply not done yet.
+/// The heading of calls that are not implemented yet.
 const MISSING: &str = "missing";
 
 /// One recorded call: its name in the lists, and what was recorded.

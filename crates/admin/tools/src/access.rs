@@ -1,4 +1,4 @@
-//! `cibadmin --show-access`: the configuration with what a user may do to each part of it.
+//! `cibadmin --show-access`: the CIB, annotated with a user's access to each element.
 
 use std::io::IsTerminal;
 
@@ -14,7 +14,7 @@ pub(crate) enum Style {
 }
 
 impl Style {
-    /// The style of this name; without one colours on a terminal and words elsewhere.
+    /// The named style. The default is colour on a terminal and text elsewhere.
     pub(crate) fn of(name: Option<&str>) -> Result<Style, String> {
         match name {
             None | Some("auto") if std::io::stdout().is_terminal() => Ok(Style::Color),
@@ -28,7 +28,7 @@ impl Style {
     }
 }
 
-/// Word of the name space, word in texts, colour of a terminal.
+/// The XML namespace prefix, the word in text output, and the terminal colour.
 fn shown(kind: Kind) -> (&'static str, &'static str, &'static str) {
     match kind {
         Kind::Read => ("readable", "READABLE", "\u{1b}[34m"),
@@ -45,12 +45,12 @@ struct Painter {
     out: String,
 }
 
-/// The document as `user` may use it; `None` when no rules hold for that user.
+/// The CIB annotated for `user`, or `None` if ACLs do not apply to that user.
 pub(crate) fn render(cib: &Document, user: &str, style: Style) -> Option<String> {
     let rights = Rights::of(cib, User::named(user))?;
     let mut painter = Painter { style, marks: rights.marks(cib), out: String::new() };
     painter.out.push_str(&format!("<!-- ACLs as evaluated for user {user} -->\n"));
-    // What no rule speaks of is closed.
+    // Access is denied unless an ACL grants it.
     painter.element(cib.root_element(), 0, Kind::Deny);
     Some(painter.out)
 }
@@ -100,7 +100,7 @@ mod tests {
                        xpath='/cib/configuration/resources'/></acl_role><acl_target id='tony'><role id='r'/></acl_target>\
                        </acls></configuration></cib>";
 
-    /// The layout of the reference's transcript `access_render`.
+    /// The layout is that of upstream's transcript `access_render`.
     #[test]
     fn marks_stand_where_rules_do() {
         let cib = Document::parse(CIB).unwrap();

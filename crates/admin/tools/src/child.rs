@@ -1,21 +1,21 @@
-//! Running an agent to its end, or to the end of its time.
+//! Runs an agent with a timeout.
 
 use std::io;
 use std::time::{Duration, Instant};
 
 use sys::child::{Child, ChildExit, Spawn};
 
-/// How often a running agent is looked at.
+/// The polling interval.
 pub(crate) const TICK: Duration = Duration::from_millis(5);
 const SIGKILL: i32 = 9;
 
-/// How an agent ended, and what it said; nothing when its time was over, and it was killed. What it leaves running may go
-/// on holding its output.
+/// The agent's exit status and output, or `None` if it timed out and was killed. Processes that the agent leaves running may
+/// keep its output open.
 pub(crate) fn run(spawn: &Spawn, limit: Duration) -> io::Result<Option<(ChildExit, Child)>> {
     let mut child = spawn.start()?;
     let deadline = Instant::now() + limit;
     loop {
-        // First this, then the output: all that was said before the end is there.
+        // Check for the exit before reading, so that all output written before the exit is read.
         let exit = child.try_wait()?;
         let mut known = None;
         while known != Some(child.output_total_bytes()) {
@@ -26,7 +26,7 @@ pub(crate) fn run(spawn: &Spawn, limit: Duration) -> io::Result<Option<(ChildExi
             return Ok(Some((exit, child)));
         }
         if Instant::now() >= deadline {
-            // It ends now or never: there is nobody to tell.
+            // A failure to kill it cannot be handled here.
             let _ = child.signal_group(SIGKILL);
             return Ok(None);
         }
@@ -47,7 +47,7 @@ mod tests {
         let limit = Duration::from_secs(20);
         let (exit, child) = run(&shell("sleep 30 & echo started; exit 7"), limit).unwrap().unwrap();
         assert_eq!((exit, child.stdout()), (ChildExit::Code(7), &b"started\n"[..]));
-        // It would outlive the test.
+        // The process would outlive the test.
         let _ = std::process::Command::new("kill").args(["--", &format!("-{}", child.pid())]).status();
     }
 

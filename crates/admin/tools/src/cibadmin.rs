@@ -159,7 +159,7 @@ fn run(parsed: &Parsed) -> ExitCode {
     }
 }
 
-/// The XML that goes with the command.
+/// The XML input of the command.
 fn input(parsed: &Parsed) -> Result<Option<Document>, String> {
     let file = parsed.value("xml-file").or(parsed.has("xml-pipe").then_some("-"));
     if let Some(path) = file {
@@ -293,7 +293,7 @@ fn call(command: &str, parsed: &Parsed, mut input: Option<Document>) -> ExitCode
     }
 }
 
-/// The whole configuration with what a user may do to it.
+/// Prints the CIB annotated with a user's access.
 fn show_access(cib: &mut Cib, command: &str, parsed: &Parsed) -> ExitCode {
     let style = match Style::of(parsed.value("show-access")) {
         Ok(style) => style,

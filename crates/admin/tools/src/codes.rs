@@ -1,4 +1,4 @@
-//! `crm_error`: what the numbers mean that tools and functions return.
+//! `crm_error`: explains exit statuses and return codes.
 
 use std::ffi::OsString;
 
@@ -74,7 +74,7 @@ const EXIT: &[Code] = &[
     (193, "CRM_EX_NONE", "No exit status available"),
 ];
 
-/// What functions return besides numbers of the system.
+/// Return codes of Pacemaker functions, other than system errors.
 const FUNCTIONS: &[Code] = &[
     (-1043, "pcmk_rc_digest_mismatch", "Digest does not match expected value"),
     (-1042, "pcmk_rc_cs_internal", "Internal corosync error"),
@@ -122,7 +122,7 @@ const FUNCTIONS: &[Code] = &[
     (0, "pcmk_rc_ok", "OK"),
 ];
 
-/// What older functions return besides numbers of the system.
+/// Legacy return codes, other than system errors.
 const LEGACY: &[Code] = &[
     (201, "pcmk_err_generic", "Error"),
     (202, "pcmk_err_no_quorum", "Operation requires quorum"),
@@ -143,7 +143,7 @@ const LEGACY: &[Code] = &[
     (217, "pcmk_err_unknown_format", "Unknown output format"),
 ];
 
-/// Names of the system's numbers. (errno(3))
+/// Names of system errors. (errno(3))
 const SYSTEM: &[(i32, &str)] = &[
     (1, "EPERM"),
     (2, "ENOENT"),
@@ -288,7 +288,7 @@ fn named(table: &[Code], code: i32) -> Option<(String, String)> {
     Some(((*name).to_string(), (*text).to_string()))
 }
 
-/// The family of numbers that the options name.
+/// The kind of code that the options select.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Family {
     Exit,
@@ -309,7 +309,7 @@ impl Family {
         match self {
             Family::Exit => named(EXIT, code),
             Family::Functions => named(FUNCTIONS, code).or_else(|| system(code)),
-            // They are returned with either sign.
+            // Legacy codes occur with either sign.
             Family::Legacy if code == 0 => Some(("pcmk_ok".into(), "OK".into())),
             Family::Legacy => named(LEGACY, code.saturating_abs()).or_else(|| system(code.saturating_abs())),
         }

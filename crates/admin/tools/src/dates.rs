@@ -1,4 +1,4 @@
-//! `iso8601` and `crm_rule`: how a date or duration is understood, and whether a rule is in effect.
+//! `iso8601` and `crm_rule`: show how a date or duration is parsed, and whether a rule is in effect.
 
 use std::ffi::OsString;
 
@@ -71,7 +71,7 @@ const RULE: Tool = Tool {
     ],
 };
 
-/// What a tool says, as lines or as elements.
+/// The output, as text lines or XML elements.
 struct Answer {
     doc: Option<(Document, NodeId)>,
     errors: Vec<String>,
@@ -83,7 +83,7 @@ impl Answer {
         Self { doc, errors: Vec::new() }
     }
 
-    /// A line, or an element with this text.
+    /// Adds a line, or an element with this text.
     fn say(&mut self, element: &str, label: &str, value: &str) {
         match &mut self.doc {
             None => out(&format!("{label}: {value}")),
@@ -131,7 +131,7 @@ pub fn iso8601(arguments: Vec<OsString>) -> i32 {
     })
 }
 
-/// What was not understood, and why.
+/// An argument that could not be parsed, and the reason.
 type Refusal = (&'static str, String, cib_model::iso8601::DateError);
 
 fn understand(parsed: &Parsed, answer: &mut Answer) -> Result<ExitCode, Refusal> {

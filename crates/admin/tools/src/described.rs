@@ -1,14 +1,14 @@
-//! `--list-options`: the options of clusters, primitives and fence devices, as text and as agents describe theirs.
+//! `--list-options`: describes the options of the cluster, primitives and fence devices, as text or as OCF metadata.
 
 use base::ExitCode;
-use pacemaker_client::properties::{Kind, PROPERTIES, Property, Use};
+use cib_model::properties::{Kind, PROPERTIES, Property, Use};
 use xml::{Document, Element, NodeId};
 
 use crate::err;
 use crate::options::Parsed;
 use crate::output::answer;
 
-/// What can be listed, with the name of the list, its title, and what the options are for.
+/// A list of options, with its name, title and description.
 struct List {
     name: &'static str,
     title: &'static str,
@@ -20,21 +20,21 @@ struct List {
 struct Listed {
     name: String,
     short: String,
-    /// As `short`, where there is no more to say.
+    /// Equal to `short` if there is no longer description.
     long: String,
     kind: String,
-    /// Nothing: there is none, or it depends.
+    /// `None` if there is no default or it depends on other settings.
     default: Option<String>,
     choices: Vec<String>,
     is_advanced: bool,
     is_deprecated: bool,
-    /// The name that has taken its place.
+    /// The option that replaces this one.
     today: Option<String>,
-    /// The cluster itself sets it.
+    /// Set by the cluster, not by users.
     is_generated: bool,
 }
 
-/// Prints the list that the options ask for, of those that the tool has.
+/// Prints the requested list, which must be one of the tool's `lists`.
 pub(crate) fn show(parsed: &Parsed, tool: &str, lists: &[&str]) -> Result<(), ExitCode> {
     let wanted = parsed.value("list-options").unwrap_or_default();
     let list = match wanted {
@@ -75,7 +75,7 @@ fn cluster() -> List {
     }
 }
 
-/// Name, type, default, choices, and what it is for.
+/// Name, type, default, allowed values and description.
 type Meta = (&'static str, Kind, &'static str, &'static str);
 
 const ROLES: Kind = Kind::OneOf(&["Stopped", "Started", "Unpromoted", "Promoted"]);
@@ -146,7 +146,7 @@ fn primitive() -> List {
 
 const ADVANCED: &str = "Advanced use only: ";
 
-/// Those that the fencer says it has.
+/// The options in the fencer's metadata.
 fn fencing() -> List {
     let options = Document::parse(&fencer::metadata()).ok().map(|doc| {
         let parameters = doc.root_element().child("parameters").into_iter();
@@ -226,7 +226,7 @@ fn describe(doc: &mut Document, at: NodeId, long: &str, short: &str) {
 }
 
 impl List {
-    /// For people: what they may set first; the rest only if they want all.
+    /// The text form. Common options come first; the others are shown only with `all`.
     fn text(&self, all: bool) -> String {
         let part = |indent: &str, wanted: &dyn Fn(&Listed) -> bool| {
             let of_part = self.options.iter().filter(|option| wanted(option));
@@ -269,7 +269,7 @@ mod tests {
         assert!(!text.contains("stonith-enabled") && !text.contains("election-timeout"), "{text}");
         let text = cluster().text(true);
         assert!(text.contains("    * stonith-enabled: ") && text.contains("ADVANCED OPTIONS:"), "{text}");
-        // Facts of the reference's lists.
+        // The expected values are from upstream's lists.
         assert_eq!(
             (cluster().options.len(), primitive().options.len(), fencing().options.len()),
             (56, 18, 25)

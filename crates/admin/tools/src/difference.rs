@@ -56,8 +56,8 @@ fn read(parsed: &Parsed, file: &str, text: &str) -> Result<Option<Document>, Exi
     })
 }
 
-/// What makes `new` out of `original`; without versions, a newer one alone is no difference. Between configurations the
-/// order of attributes says nothing, and whoever applies the patch can check what comes of it.
+/// The patch from `original` to `new`. Without versions, a newer version alone is not a difference. For CIBs, the order of
+/// attributes is ignored and the patch carries a digest of its result.
 fn patch(original: &Document, mut new: Document, parsed: &Parsed) -> Option<Document> {
     let (without_version, as_cib) = (parsed.has("no-version"), parsed.has("cib"));
     let root = new.root();
@@ -72,7 +72,7 @@ fn patch(original: &Document, mut new: Document, parsed: &Parsed) -> Option<Docu
     }
     let mut patch = cib::with_versions(patch, original, &new);
     if as_cib {
-        // Of what comes of it: attributes that only changed places stay where they were.
+        // Compute the digest from the patched document, in which reordered attributes keep their old positions.
         let mut made = original.clone();
         let digest = match xml::patch::apply(&mut made, patch.root_element()) {
             Ok(()) => made.digest_filtered(),
@@ -84,7 +84,7 @@ fn patch(original: &Document, mut new: Document, parsed: &Parsed) -> Option<Docu
     Some(patch)
 }
 
-/// Applies a patch. Only to a configuration it has to be the one for this very version.
+/// Applies a patch. For a CIB, the patch must match its version.
 fn apply(original: &mut Document, patch: &Document, as_cib: bool) -> Result<(), CibError> {
     let patch = patch.root_element();
     if as_cib {
@@ -97,7 +97,7 @@ fn apply(original: &mut Document, patch: &Document, as_cib: bool) -> Result<(), 
     }
 }
 
-/// A document in the answer.
+/// Adds a document to the output.
 fn tell(name: &str, doc: &Document) {
     answer(
         || doc.to_pretty(),
@@ -141,7 +141,7 @@ fn diff(parsed: &Parsed) -> Result<ExitCode, ExitCode> {
         None => Ok(ExitCode::OK),
         Some(patch) => {
             tell("patchset", &patch);
-            // A difference is no failure, but scripts want to know.
+            // A difference is not a failure, but scripts test the exit status.
             Ok(ExitCode::ERROR)
         }
     }

@@ -1,5 +1,5 @@
-//! Fence agents as programs: which there are, what they say of themselves, whether they accept options. Nothing here
-//! fences, and no cluster is needed. (Pacemaker `lib/fencing/st_rhcs.c`.)
+//! Lists fence agents, reads their metadata and validates their options. Nothing here fences, and no cluster is needed.
+//! (Pacemaker `lib/fencing/st_rhcs.c`.)
 
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
@@ -11,7 +11,7 @@ use xml::Document;
 use crate::child;
 
 const DIRECTORY: &str = "/usr/sbin";
-/// A target that options are tried with: which node it is does not matter for their validity.
+/// The target used for validation. Whether options are valid does not depend on the node.
 const ANY_TARGET: &str = "node1";
 
 /// Installed agents, by name.
@@ -31,7 +31,7 @@ fn find(agent: &str) -> Option<PathBuf> {
     Some(PathBuf::from(DIRECTORY).join(agent)).filter(|path| is_name && path.is_file())
 }
 
-/// What an agent said in the end.
+/// An agent's exit status and output.
 pub(crate) struct Said {
     pub succeeded: bool,
     pub output: String,
@@ -55,7 +55,8 @@ fn run(agent: &str, options: &[(String, String)], timeout: Duration) -> Result<S
     })
 }
 
-/// An agent's metadata, with what the cluster adds to it: start and stop, and options that need not be given.
+/// An agent's metadata as the cluster presents it: with start and stop actions, and with the options that the cluster
+/// supplies marked optional.
 pub(crate) fn metadata(agent: &str, timeout: Duration) -> Result<Document, FenceFailure> {
     let said = run(agent, &[("action".to_string(), "metadata".to_string())], timeout)?;
     if !said.succeeded {
@@ -81,12 +82,12 @@ pub(crate) fn metadata(agent: &str, timeout: Duration) -> Result<Document, Fence
     Ok(doc)
 }
 
-/// Options that are for the cluster, not for agents.
+/// Whether the fencer handles this option instead of passing it to the agent.
 fn is_for_cluster(name: &str) -> bool {
     matches!(name, "provides" | "stonith-timeout") || name.starts_with("pcmk_")
 }
 
-/// Asks an agent whether it could work with these options.
+/// Asks an agent to validate these options.
 pub(crate) fn validate(
     agent: &str,
     options: &[(String, String)],
@@ -109,7 +110,7 @@ pub(crate) fn validate(
     run(agent, &passed, deadline.saturating_duration_since(Instant::now()))
 }
 
-/// The option that names what is to be fenced.
+/// The option that names the fencing target.
 fn target_option(metadata: &Document) -> Option<String> {
     let has = |wanted: &str| {
         let mut all = metadata.root_element().descendants();

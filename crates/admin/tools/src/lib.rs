@@ -1,7 +1,7 @@
-//! The manager's command line tools.
+//! Pacemaker's command-line tools.
 //!
-//! Each tool is a module with an option table ([`options::Tool`]) and a `main`; [`ENTRIES`] lists
-//! them by name. What several tools need is in [`session`] (calls) and [`options`].
+//! Each tool is a module with an option table ([`options::Tool`]) and an entry point; [`ENTRIES`] lists them by name. Shared
+//! code is in [`session`] and [`options`].
 
 pub mod options;
 
@@ -27,15 +27,15 @@ mod shadow;
 mod state;
 mod stonith;
 mod ticket;
-pub mod verify;
+mod verify;
 mod what_if;
 
 use std::ffi::OsString;
 
-/// An entry point: arguments without the name → exit status.
+/// An entry point: takes the arguments without the program name and returns the exit status.
 pub type Entry = fn(Vec<OsString>) -> i32;
 
-/// Programs of this crate: name and entry point.
+/// The programs of this crate, by name.
 pub const ENTRIES: &[(&str, Entry)] = &[
     ("cibadmin", cibadmin::main),
     ("crm_mon", mon::main),
@@ -66,7 +66,7 @@ pub use resource::agents::{MetadataError, agent_metadata};
 pub use state::main as status;
 pub use what_if::{failover_time, what_if, why};
 
-/// Opens the configuration that this process's environment names.
+/// Opens the CIB that the environment selects.
 fn open_cib(client: &str) -> Result<pacemaker_client::Cib, pacemaker_client::Error> {
     pacemaker_client::Cib::open(client, &pacemaker_client::Place::chosen(None)?)
 }

@@ -4,6 +4,7 @@ use std::ffi::OsString;
 
 use base::ExitCode;
 use cib::Operation;
+use cib_model::nvset::{self, SetKind};
 use pacemaker_client::{Change, ClusterNode, Controller, Error, Launcher};
 use xml::{Document, Element};
 
@@ -37,7 +38,7 @@ const NODE: Tool = Tool {
             "Additional options",
             &[
                 opt("force", Some('f'), Value::None, "Force the action"),
-                // Of old, when there were other engines than Corosync.
+                // Obsolete: Corosync is the only supported cluster layer.
                 opt("corosync", Some('C'), Value::None, ""),
             ],
         ),
@@ -113,7 +114,7 @@ fn node(parsed: &Parsed) -> Result<(), ExitCode> {
     }
 }
 
-/// A word of an answer, or the element that says the same.
+/// Outputs a value as text or as an XML element.
 fn tell(text: &str, element: &str, attributes: &[(&str, &str)]) {
     answer(
         || format!("{text}\n"),
@@ -123,7 +124,7 @@ fn tell(text: &str, element: &str, attributes: &[(&str, &str)]) {
     );
 }
 
-/// Removes a node from the memories of all daemons and from the configuration.
+/// Removes a node from the caches of all daemons and from the CIB.
 fn remove(parsed: &Parsed, controller: &mut Controller) -> Result<(), ExitCode> {
     let name = parsed.value("remove").unwrap_or_default();
     if !parsed.has("force") {
@@ -198,7 +199,7 @@ pub fn crmadmin(arguments: Vec<OsString>) -> i32 {
     start(&ADMIN, arguments, |parsed| admin(parsed).err().unwrap_or(ExitCode::OK))
 }
 
-/// A node: its kind, name, and id.
+/// A node's type, name and id.
 type Listed<'a> = (&'static str, &'a str, &'a str);
 
 /// Cluster nodes, guests, and remote nodes, in this order.
@@ -212,10 +213,8 @@ fn all_nodes(cib: &Document) -> Vec<Listed<'_>> {
         let all = configuration("resources").into_iter().flat_map(Element::descendants);
         all.filter(|element| element.name() == "primitive")
     };
-    let guests =
-        primitives().flat_map(|resource| resource.children_named("meta_attributes")).filter_map(|set| {
-            set.children_named("nvpair").find(|pair| pair.attr("name") == Some("remote-node"))?.attr("value")
-        });
+    let meta_sets = primitives().flat_map(|resource| nvset::sets(resource, SetKind::Meta));
+    let guests = meta_sets.filter_map(|set| set.pair("remote-node")?.value());
     let is_connection = |resource: &Element<'_>| {
         resource.attr("provider") == Some("pacemaker") && resource.attr("type") == Some("remote")
     };
@@ -256,7 +255,7 @@ fn list_nodes(parsed: &Parsed, cib: &Document) {
     );
 }
 
-/// A connection that waits as long as the user says.
+/// A controller connection with the timeout that the user gave.
 fn patient(parsed: &Parsed) -> Result<Controller, ExitCode> {
     let limit = parsed.time("timeout").map_err(|text| {
         err(&format!("crmadmin: {text}"));
@@ -267,7 +266,7 @@ fn patient(parsed: &Parsed) -> Result<Controller, ExitCode> {
     Ok(controller)
 }
 
-/// What `crmadmin` could do once, and what does it now.
+/// Removed options of `crmadmin`, with their replacements.
 const GONE: &[(&str, &str)] = &[
     ("election", "the nodes elect a coordinator when they need one"),
     ("kill", "use 'pcs cluster stop NODE', or 'systemctl stop pacemaker' there"),

@@ -1,5 +1,5 @@
-//! Option tables: what a tool understands, its help, and the parsed command line. Long options may
-//! be cut short while unique; short ones may be joined; both spellings of values are understood.
+//! Option tables, help texts and command-line parsing. Long options may be abbreviated while unique, short options may be
+//! combined, and a value may be attached or separate.
 
 use std::ffi::OsString;
 use std::time::Duration;
@@ -14,9 +14,9 @@ use crate::{output, report};
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Value {
     None,
-    /// Must be given; the name is for the help.
+    /// A required value. The name appears in the help.
     Required(&'static str),
-    /// May be given: joined, or as the next word unless that looks like an option.
+    /// An optional value: attached, or the next argument unless that looks like an option.
     Optional(&'static str),
 }
 
@@ -35,7 +35,7 @@ pub const fn opt(long: &'static str, short: Option<char>, value: Value, about: &
     Opt { long, short, value, about }
 }
 
-/// A tool's name, what it does, and its options in groups with titles.
+/// A tool's name, its description, and its options in titled groups.
 #[derive(Debug, Clone, Copy)]
 pub struct Tool {
     pub name: &'static str,
@@ -56,7 +56,7 @@ const COMMON: &[Opt] = &[
     opt("text-fancy", None, Value::None, ""),
 ];
 
-/// Names that options had in older versions, with today's. They count where a tool has no option of this name.
+/// Former option names with their current ones. They apply unless the tool has an option of that name.
 const OLD_NAMES: &[(&str, &str)] = &[
     ("attr-id", "id"),
     ("attr-name", "name"),
@@ -69,11 +69,12 @@ const OLD_NAMES: &[(&str, &str)] = &[
     ("uname", "node"),
 ];
 
-/// The same for letters.
+/// The same for short options.
 const OLD_LETTERS: &[(char, &str)] =
     &[('h', "help"), ('q', "quiet"), ('Q', "quiet"), ('U', "node"), ('H', "node"), ('v', "update")];
 
-/// Options of the reference's programs that change nothing, and why: taken, so that old scripts go on, with a warning.
+/// Upstream options that have no effect here, with the reason. They are accepted with a warning, so that old scripts keep
+/// working.
 const WITHOUT_EFFECT: &[(&str, &str, &str)] = &[
     ("cibadmin", "node", "every node carries out each change"),
     ("cibadmin", "host", "every node carries out each change"),
@@ -104,10 +105,10 @@ impl Parsed {
         self.given.iter().rev().find(|(name, _)| *name == long).and_then(|(_, v)| v.as_deref())
     }
 
-    /// A time that an option gives, such as `30`, `500ms` or `2min`; 0 is as good as nothing.
+    /// A duration option, such as `30`, `500ms` or `2min`. Zero counts as unset.
     ///
     /// # Errors
-    /// The message for something else.
+    /// The message for an invalid value.
     pub fn time(&self, long: &str) -> Result<Option<Duration>, String> {
         let Some(text) = self.value(long) else { return Ok(None) };
         match base::parse_interval_ms(text) {
@@ -122,12 +123,12 @@ impl Parsed {
     }
 }
 
-/// Why there is nothing to run.
+/// Why the tool does not run.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Stop {
-    /// Print to standard output and leave with success.
+    /// Print to standard output and exit successfully.
     Show(String),
-    /// Print to standard error and leave with this status.
+    /// Print to standard error and exit with this status.
     Fail(String, ExitCode),
 }
 
@@ -156,7 +157,7 @@ impl Tool {
         if let Some(exact) = self.named(name).or_else(old) {
             return Some(exact);
         }
-        // The reference splits its help into groups: --help-all, --help-output …
+        // Upstream splits its help into groups: --help-all, --help-output and so on.
         if name.starts_with("help-") {
             return self.named("help");
         }
@@ -176,7 +177,7 @@ impl Tool {
     /// Parses arguments without the program's name.
     ///
     /// # Errors
-    /// [`Stop`] for help, version, and wrong options.
+    /// [`Stop`] for help, version and invalid options.
     pub fn parse(&self, arguments: Vec<OsString>) -> Result<Parsed, Stop> {
         let mut parser = lexopt::Parser::from_args(arguments);
         let mut parsed = Parsed::default();
@@ -254,7 +255,7 @@ fn line(option: &Opt) -> String {
     format!("  {:<32} {}\n", format!("{short}{long}"), option.about)
 }
 
-/// Runs a tool: parses, prints what stops it, or calls `run`, whose answer has the format that the options ask for.
+/// Parses the arguments and calls `run` with output in the requested format, or prints why the tool does not run.
 pub fn start(tool: &Tool, arguments: Vec<OsString>, run: impl FnOnce(&Parsed) -> ExitCode) -> i32 {
     let command = report::command_line(tool.name, &arguments);
     let parsed = match tool.parse(arguments) {
@@ -268,7 +269,7 @@ pub fn start(tool: &Tool, arguments: Vec<OsString>, run: impl FnOnce(&Parsed) ->
             return status.0;
         }
     };
-    // A tool with an option of this name of its own has its own formats.
+    // A tool that declares this option itself has its own formats.
     let own_formats = tool.groups.iter().any(|(_, group)| group.iter().any(|o| o.long == "output-as"));
     if !own_formats
         && let Err((text, status)) =
@@ -340,7 +341,7 @@ mod tests {
         for help in ["-h", "-?", "--help", "--help-all", "--help-output"] {
             assert!(matches!(parse(help), Err(Stop::Show(_))), "{help}");
         }
-        // There is no --node that it could stand for.
+        // The tool has no --node option for it to stand for.
         assert!(parse("--uname=n1").is_err());
     }
 }

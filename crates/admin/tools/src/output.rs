@@ -1,5 +1,5 @@
-//! Where a tool's answer goes: text as it arises or, with `--output-as=xml`, one document at the end; to standard
-//! output or, with `--output-to`, to a file.
+//! A tool's output: text as it arises or, with `--output-as=xml`, one document at the end. It goes to standard output or,
+//! with `--output-to`, to a file.
 
 use std::cell::RefCell;
 use std::fs::File;
@@ -18,11 +18,11 @@ struct Output {
     page: Option<Page>,
 }
 
-/// An answer as a web page.
+/// Settings for HTML output.
 #[derive(Debug, Default)]
 pub(crate) struct Page {
     pub title: String,
-    /// Begins with the header that a web server wants of a program.
+    /// Start with a CGI header.
     pub is_cgi: bool,
     pub stylesheet: Option<String>,
     pub lines: String,
@@ -44,38 +44,38 @@ impl Page {
     }
 }
 
-/// An answer in XML, as far as it is known.
+/// The XML output so far.
 struct Answer {
     doc: Document,
-    /// Lines for which there is no element of their own.
+    /// Lines that have no element of their own.
     lines: String,
     errors: Vec<String>,
 }
 
 thread_local! {
-    // As standard output is: one for the whole program.
+    // Global, like standard output.
     static OUTPUT: RefCell<Output> = RefCell::default();
 }
 
 thread_local! {
-    /// Texts that stand in the answer as they are.
+    /// Texts that appear in the output verbatim.
     static BLOCKS: RefCell<Vec<String>> = const { RefCell::new(Vec::new()) };
 }
 
-/// Marks around the number of such a text; no name or value has them.
+/// Delimiters around the index of such a text. No name or value contains them.
 const BLOCK: (char, char) = ('\u{f0000}', '\u{f0001}');
 
-/// Puts text into an element as it is (CDATA): programs look for what is in it.
+/// Adds text to an element as CDATA, because programs search its content.
 pub(crate) fn verbatim(doc: &mut Document, at: NodeId, text: &str) {
     let number = BLOCKS.with_borrow_mut(|blocks| {
-        // The only text that would end a block too early.
+        // This sequence would end the CDATA section early.
         blocks.push(text.replace("]]>", "]]]]><![CDATA[>"));
         blocks.len() - 1
     });
     doc.append_text(at, &format!("{}{number}{}", BLOCK.0, BLOCK.1));
 }
 
-/// The text of a document with its blocks in their places.
+/// Replaces the placeholders in a document's text by their CDATA sections.
 fn with_blocks(mut text: String) -> String {
     for (number, block) in BLOCKS.take().into_iter().enumerate() {
         text = text.replace(&format!("{}{number}{}", BLOCK.0, BLOCK.1), &format!("<![CDATA[{block}]]>"));
@@ -83,10 +83,10 @@ fn with_blocks(mut text: String) -> String {
     text
 }
 
-/// Takes the options' word for how to answer `command`.
+/// Sets up the output of `command` as the options request.
 ///
 /// # Errors
-/// The message and status for a format that does not exist, or a file that cannot be written.
+/// The message and status for an unknown format, or a file that cannot be written.
 pub(crate) fn begin(
     command: &str,
     format: Option<&str>,
@@ -113,12 +113,12 @@ pub(crate) fn begin(
     Ok(())
 }
 
-/// From now on the answer's lines are those of a web page.
+/// Switches the output to HTML.
 pub(crate) fn begin_page(page: Page) {
     OUTPUT.with_borrow_mut(|output| output.page = Some(page));
 }
 
-/// Completes the answer.
+/// Completes the output.
 pub(crate) fn end(status: ExitCode) {
     if let Some(page) = OUTPUT.with_borrow_mut(|output| output.page.take()) {
         out_raw(&page.html());
@@ -133,12 +133,12 @@ pub(crate) fn end(status: ExitCode) {
     out_raw(&with_blocks(answer.doc.to_pretty()));
 }
 
-/// Whether the answer is to be XML.
+/// Whether the output is XML.
 pub(crate) fn is_xml() -> bool {
     OUTPUT.with_borrow(|output| output.document.is_some())
 }
 
-/// Says something as text, or as the elements that programs look for.
+/// Outputs a result as text or as XML elements.
 pub(crate) fn answer(text: impl FnOnce() -> String, elements: impl FnOnce(&mut Document, NodeId)) {
     let as_xml = OUTPUT.with_borrow_mut(|output| {
         let Some(answer) = &mut output.document else { return false };
@@ -151,19 +151,19 @@ pub(crate) fn answer(text: impl FnOnce() -> String, elements: impl FnOnce(&mut D
     }
 }
 
-/// A line of the answer.
+/// Outputs a line.
 pub(crate) fn out(line: &str) {
     out_raw(&format!("{line}\n"));
 }
 
-/// A line for people, which has no place in an answer in XML.
+/// Outputs a line for the user. XML output omits it.
 pub(crate) fn info(line: &str) {
     if !is_xml() {
         out(line);
     }
 }
 
-/// Text of the answer.
+/// Outputs text without a newline.
 pub(crate) fn out_raw(text: &str) {
     OUTPUT.with_borrow_mut(|output| match output {
         Output { document: Some(answer), .. } => answer.lines.push_str(text),
@@ -173,7 +173,7 @@ pub(crate) fn out_raw(text: &str) {
     });
 }
 
-/// A line about what went wrong.
+/// Outputs an error message.
 pub(crate) fn err(line: &str) {
     err_raw(&format!("{line}\n"));
 }

@@ -1,14 +1,14 @@
-//! The frame of an answer in XML: what was asked, the answer, how it went.
+//! The envelope of XML output: the request, the result and the status.
 
 use std::ffi::OsString;
 
 use base::ExitCode;
 use xml::{Document, NodeId};
 
-/// Version of the format (`api-version` of the reference's schemas).
+/// The `api-version` of upstream's schemas.
 const API_VERSION: &str = "2.38";
 
-/// The command line as it is shown: words with blanks or marks in quotes.
+/// The command line for display, with arguments quoted if they contain spaces or special characters.
 pub(crate) fn command_line(name: &str, arguments: &[OsString]) -> String {
     let mut line = name.to_string();
     for argument in arguments {
@@ -24,7 +24,7 @@ pub(crate) fn command_line(name: &str, arguments: &[OsString]) -> String {
     line
 }
 
-/// A result without an answer so far, and the element that takes it.
+/// An empty result document and its root element.
 pub(crate) fn open(command: &str) -> (Document, NodeId) {
     let mut doc = Document::new("pacemaker-result");
     let root = doc.root();
@@ -33,7 +33,7 @@ pub(crate) fn open(command: &str) -> (Document, NodeId) {
     (doc, root)
 }
 
-/// How it went, and what was said about it.
+/// Adds the exit status and the error messages.
 pub(crate) fn close<'a>(doc: &mut Document, status: ExitCode, errors: impl Iterator<Item = &'a str>) {
     let root = doc.root();
     let at = doc.append_with(

@@ -1,4 +1,4 @@
-//! `crm_shadow`: trial copies of the configuration, on which all tools work that find `CIB_shadow` in their environment.
+//! `crm_shadow`: shadow CIBs, which all tools use when `CIB_shadow` is set.
 
 use std::ffi::OsString;
 use std::io::IsTerminal;
@@ -145,7 +145,7 @@ fn failed(error: Error) -> ExitCode {
     error.exit()
 }
 
-/// The configuration that copies are made of and committed to.
+/// The CIB that shadows are copied from and committed to.
 fn original() -> Result<Cib, ExitCode> {
     Place::behind_shadows().and_then(|place| Cib::open("crm_shadow", &place)).map_err(|error| {
         if let Error::File { path, .. } = &error
@@ -163,7 +163,7 @@ fn existing(name: &str) -> Result<Document, ExitCode> {
     shadow::read(name).map_err(failed)
 }
 
-/// Refuses what destroys something unless it is forced.
+/// Refuses a destructive action unless it is forced.
 fn confirmed(parsed: &Parsed, name: &str, action: &str, victim: &str) -> Result<(), ExitCode> {
     if parsed.has("force") {
         return Ok(());
@@ -185,7 +185,7 @@ fn change(parsed: &Parsed, command: &str, name: &str) -> Result<(), ExitCode> {
         "create" | "reset" => {
             if command == "reset" {
                 let action = "The reset command overwrites the active shadow configuration.";
-                // Who forces it gets the copy in any case, also if there was none.
+                // With --force the shadow is written even if it did not exist.
                 confirmed(parsed, name, action, "shadow file")?;
             } else if !force && shadow::file(name).exists() {
                 return Err(failed(Error::ShadowExists(name.to_string())));
@@ -197,7 +197,7 @@ fn change(parsed: &Parsed, command: &str, name: &str) -> Result<(), ExitCode> {
         "create-empty" => {
             let mut content = cib::empty_cib();
             let root = content.root();
-            // In the order in which the reference writes them, for who compares texts.
+            // Use upstream's order of attributes, because scripts compare the text.
             for (name, value) in [("admin_epoch", "0"), ("epoch", "1"), ("num_updates", "0")] {
                 content.remove_attr(root, name);
                 content.set_attr(root, name, value);
@@ -259,7 +259,7 @@ fn instruct(lead: &str, command: &str) {
     );
 }
 
-/// Starts a shell that works on the copy; for scripts, says how to get there.
+/// Starts a shell that uses the shadow or, in batch mode, prints how to select it.
 fn enter(parsed: &Parsed, name: &str, lead: &str) -> Result<(), ExitCode> {
     if parsed.has("batch") || is_xml() || !std::io::stdin().is_terminal() {
         instruct(
@@ -303,11 +303,11 @@ fn differences(name: &str) -> Result<ExitCode, ExitCode> {
             }
         },
     );
-    // As with diff: a difference is no failure, but scripts want to know.
+    // As with diff, a difference is not a failure, but scripts test the exit status.
     Ok(if patch.is_some() { ExitCode::ERROR } else { ExitCode::OK })
 }
 
-/// A patchset for people: what goes (`--`), what comes (`++`), what changes (`+`).
+/// A readable patchset: removed (`--`), added (`++`) and changed (`+`) elements.
 fn lines(patch: Element<'_>) -> String {
     let version = |name: &str| {
         let part = |at: &Element<'_>, name: &str| at.attr(name).unwrap_or("0").to_string();

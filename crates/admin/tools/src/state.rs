@@ -1,4 +1,4 @@
-//! `relevo status`: the state of the cluster, for people as `crm_mon` shows it, or as JSON.
+//! `relevo status`: the state of the cluster, as `crm_mon` shows it or as JSON.
 
 use std::ffi::OsString;
 use std::sync::Arc;

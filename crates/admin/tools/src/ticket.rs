@@ -1,11 +1,12 @@
-//! `crm_ticket`: tickets that let a site of several run resources.
+//! `crm_ticket`: tickets, which allow one of several sites to run resources.
 
 use std::ffi::OsString;
 
 use base::ExitCode;
 use cib::{Operation, options as flags};
-use cib_model::iso8601::Zone;
+use cib_model::constraint::{self, Constraint, Kind};
 use pacemaker_client::Change;
+use status::ticket::TicketState;
 use xml::{Document, Element, NodeId};
 
 use crate::options::{Parsed, Tool, Value, opt, start};
@@ -148,61 +149,36 @@ fn existing(doc: &Document, ticket: &str) -> Result<NodeId, ExitCode> {
 }
 
 fn is_true(value: Option<&str>) -> bool {
-    matches!(value.map(str::to_ascii_lowercase).as_deref(), Some("true" | "on" | "yes" | "y" | "1"))
+    value.is_some_and(base::is_true)
 }
 
 fn list(doc: &Document, only: Option<&str>, command: &str) -> Result<(), ExitCode> {
     if let Some(ticket) = only {
         existing(doc, ticket)?;
     }
-    let shown = || states(doc).filter(|state| only.is_none_or(|id| state.attr("id") == Some(id)));
     let zone = session::options().zone;
+    let all =
+        states(doc).map(|state| TicketState::new(state.attr("id").unwrap_or_default(), state.attrs(), zone));
+    let shown: Vec<TicketState<'_>> = all.filter(|ticket| only.is_none_or(|id| ticket.id == id)).collect();
+    let line = |ticket: &TicketState<'_>| match command {
+        "raw" => format!("{}\n", ticket.id),
+        _ => ticket.line(command == "details") + "\n",
+    };
     answer(
-        || shown().map(|state| line(state, command, zone) + "\n").collect(),
+        || shown.iter().map(line).collect(),
         |answer, root| {
             let list = answer.append(root, "tickets");
-            for state in shown() {
-                let id = state.attr("id").unwrap_or_default();
-                let standby = if is_true(state.attr("standby")) { "true" } else { "false" };
-                let at = answer.append_with(
-                    list,
-                    "ticket",
-                    &[("id", id), ("status", status(state)), ("standby", standby)],
-                );
-                for (name, value) in details(state, zone).filter(|(name, _)| *name != "standby") {
-                    answer.set_attr(at, name, &value);
+            for ticket in &shown {
+                let standby = ticket.is_standby.to_string();
+                let attributes = [("id", ticket.id), ("status", ticket.status()), ("standby", &standby)];
+                let at = answer.append_with(list, "ticket", &attributes);
+                for (name, value) in ticket.attributes.iter().filter(|(name, _)| *name != "standby") {
+                    answer.set_attr(at, name, value);
                 }
             }
         },
     );
     Ok(())
-}
-
-fn status(state: Element<'_>) -> &'static str {
-    if is_true(state.attr("granted")) { "granted" } else { "revoked" }
-}
-
-/// The attributes of a ticket, with dates in the place of seconds.
-fn details<'a>(state: Element<'a>, zone: Zone) -> impl Iterator<Item = (&'a str, String)> {
-    state.attrs().filter(|(name, _)| *name != "id").map(move |(name, value)| match (name, value.parse()) {
-        ("last-granted" | "expires", Ok(epoch_s)) => (name, status::time_text(epoch_s, zone)),
-        _ => (name, value.to_string()),
-    })
-}
-
-fn line(state: Element<'_>, command: &str, zone: Zone) -> String {
-    let id = state.attr("id").unwrap_or_default();
-    let standby = if is_true(state.attr("standby")) { " [standby]" } else { "" };
-    let start = format!("{id}\t{}{standby}", status(state));
-    let granted_at = details(state, zone).find(|(name, _)| *name == "last-granted");
-    let all: Vec<String> = details(state, zone).map(|(name, value)| format!("{name}={value}")).collect();
-    match (command, granted_at) {
-        ("raw", _) => id.to_string(),
-        ("details", None) if !all.is_empty() => format!("{start}\t({})", all.join(", ")),
-        ("details", Some(_)) => format!("{start} \t({})", all.join(", ")),
-        (_, Some((_, date))) => format!("{start} last-granted=\"{date}\""),
-        (_, None) => start,
-    }
 }
 
 fn query(doc: &Document, ticket: &str) -> Result<(), ExitCode> {
@@ -220,16 +196,15 @@ fn query(doc: &Document, ticket: &str) -> Result<(), ExitCode> {
     Ok(())
 }
 
+fn constraints_of<'a>(doc: &'a Document, ticket: &'a str) -> impl Iterator<Item = Constraint<'a>> {
+    constraint::of_kind(doc, Kind::Ticket).filter(move |constraint| constraint.attr("ticket") == Some(ticket))
+}
+
 fn constraints(doc: &Document, ticket: &str) -> Result<(), ExitCode> {
-    let all = doc.root_element().path(&["configuration", "constraints"]);
-    let found: Vec<Element<'_>> = all
-        .into_iter()
-        .flat_map(|list| list.children_named("rsc_ticket"))
-        .filter(|constraint| constraint.attr("ticket") == Some(ticket))
-        .collect();
+    let found: Vec<Constraint<'_>> = constraints_of(doc, ticket).collect();
     answer(
         || {
-            let text: String = found.iter().map(|c| doc.node_to_pretty(c.id())).collect();
+            let text: String = found.iter().map(|c| doc.node_to_pretty(c.node())).collect();
             format!("Constraints XML:\n\n{text}")
         },
         |answer, root| {
@@ -238,7 +213,7 @@ fn constraints(doc: &Document, ticket: &str) -> Result<(), ExitCode> {
             let place = answer.append(at, "constraints");
             let resources = answer.append(root, "resources");
             for constraint in &found {
-                answer.import(place, doc, constraint.id());
+                answer.import(place, doc, constraint.node());
                 if let Some(id) = constraint.attr("rsc") {
                     answer.append_with(resources, "resource", &[("id", id)]);
                 }
@@ -266,7 +241,7 @@ fn get(parsed: &Parsed, doc: &Document, ticket: &str) -> Result<(), ExitCode> {
     Ok(())
 }
 
-/// Sets an attribute; a ticket comes into being with its first one.
+/// Sets an attribute, and creates the ticket's state if necessary.
 fn set(doc: &Document, ticket: &str, name: &str, value: &str) -> Result<(), ExitCode> {
     let mut input = Document::new("tickets");
     let root = input.root();
@@ -304,9 +279,7 @@ fn send(
 }
 
 fn forget(doc: &Document, ticket: &str, force: bool) -> Result<(), ExitCode> {
-    let names_it =
-        |element: Element<'_>| element.name() == "rsc_ticket" && element.attr("ticket") == Some(ticket);
-    if !force && !doc.root_element().descendants().any(names_it) {
+    if !force && constraints_of(doc, ticket).next().is_none() {
         existing(doc, ticket)?;
     }
     let mut object = Document::new("ticket_state");
@@ -317,26 +290,4 @@ fn forget(doc: &Document, ticket: &str, force: bool) -> Result<(), ExitCode> {
         out(&format!("Cleaned up {ticket}"));
     }
     Ok(())
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    /// The forms are those of Pacemaker 3.0.
-    #[test]
-    fn tickets_are_listed_with_what_they_have_and_with_dates() {
-        let shown = |attributes: &str, command| {
-            let doc = Document::parse(&format!("<ticket_state id='T' {attributes}/>")).unwrap();
-            line(doc.root_element(), command, Zone::Fixed(0))
-        };
-        assert_eq!(shown("granted='false'", "details"), "T\trevoked\t(granted=false)");
-        assert_eq!(shown("standby='true'", "details"), "T\trevoked [standby]\t(standby=true)");
-        let granted = "granted='true' last-granted='1000000000'";
-        assert_eq!(shown(granted, "info"), "T\tgranted last-granted=\"Sun Sep  9 01:46:40 2001\"");
-        assert_eq!(
-            shown(granted, "details"),
-            "T\tgranted \t(granted=true, last-granted=Sun Sep  9 01:46:40 2001)"
-        );
-    }
 }

@@ -1,10 +1,8 @@
-//! `crm_verify`: is a configuration well-formed, does it conform, does it make sense?
+//! `crm_verify`: checks a configuration's syntax, schema and semantics.
 
 use std::ffi::OsString;
 
 use base::ExitCode;
-use cib::upgrade::{self, Goal, Note};
-use scheduler::Level;
 use xml::Document;
 
 use crate::options::{Parsed, Tool, Value, opt, start};
@@ -58,7 +56,7 @@ fn source(parsed: &Parsed) -> Result<Document, ExitCode> {
             err(&format!("crm_verify: CIB query failed: {error}"));
             error.exit()
         })?;
-        // Who may read only parts gets the elements around them without their attributes. That is no fault of theirs.
+        // A user with partial read access gets the enclosing elements without attributes. That is not a configuration error.
         if doc.attr(doc.root(), "epoch").is_none() && session::is_live() {
             err(
                 "crm_verify: The access rules show only a part of the configuration to this user, and a part cannot be \
@@ -78,86 +76,17 @@ fn source(parsed: &Parsed) -> Result<Document, ExitCode> {
     Ok(doc)
 }
 
-/// What was found, as lines, and what it comes to.
-#[derive(Debug, Default)]
-pub struct Found {
-    pub lines: Vec<String>,
-    has_errors: bool,
-    has_warnings: bool,
-}
-
-fn check(doc: &Document, verbose: usize) -> Found {
-    match cib::schema::validate(doc) {
-        Ok(()) => of_conforming(doc, verbose),
-        Err(faults) => Found::faults(&faults).closed(),
-    }
-}
-
-/// What the scheduler finds in a configuration that conforms to its schema.
-pub fn of_conforming(doc: &Document, verbose: usize) -> Found {
-    let mut found = Found::default();
-    if verbose > 0 {
-        for note in upgrade::transform(&mut doc.clone(), Goal::V4) {
-            if let Note::Obsolete(text) = note {
-                found.lines.push(format!("notice: {text}"));
-            }
-        }
-    }
-    match scheduler::schedule(doc, &session::options()) {
-        Ok(decision) => found.take(&decision.cluster.messages, verbose),
-        Err(error) => found = Found::faults(&[error]),
-    }
-    found.closed()
-}
-
-impl Found {
-    fn faults(faults: &[impl std::fmt::Display]) -> Found {
-        let lines = faults.iter().map(|fault| format!("error: {fault}")).collect();
-        Found { lines, has_errors: true, has_warnings: false }
-    }
-
-    /// With the last line of the reference, which speaks of the schema after any error.
-    fn closed(mut self) -> Found {
-        self.lines.extend(self.has_errors.then(|| "error: CIB did not pass schema validation".into()));
-        self
-    }
-
-    fn take(&mut self, messages: &[scheduler::Message], verbose: usize) {
-        for message in messages {
-            let word = match message.level {
-                Level::Error => "error",
-                Level::Warning => "warning",
-                Level::Situation if verbose > 1 => "warning",
-                Level::Notice if verbose > 1 => "notice",
-                Level::Notice | Level::Situation => continue,
-            };
-            self.has_errors |= message.level == Level::Error;
-            self.has_warnings |= message.level == Level::Warning;
-            self.lines.push(format!("{word}: {}", message.text));
-        }
-    }
-
-    /// The verdict in a line; `None` when there is nothing to say.
-    pub fn verdict(&self) -> Option<&'static str> {
-        match (self.has_errors, self.has_warnings) {
-            (true, _) => Some("Configuration invalid"),
-            (_, true) => Some("Configuration may need attention"),
-            _ => None,
-        }
-    }
-}
-
 fn verify(parsed: &Parsed, command: &str) -> ExitCode {
     let doc = match source(parsed).and_then(|doc| save(parsed, doc)) {
         Ok(doc) => doc,
         Err(status) => return status,
     };
     let verbose = parsed.count("verbose");
-    let found = check(&doc, verbose);
+    let found = admin::verify::check(&doc, verbose);
     let status = if found.verdict().is_some() { ExitCode::CONFIG } else { ExitCode::OK };
     let verdict = found.verdict().filter(|_| !parsed.has("quiet"));
     if parsed.has("live-check") && session::is_live() {
-        // They are no fault of the configuration, so the status stays.
+        // These are not configuration errors, so they do not affect the exit status.
         session::unserved(&doc).iter().for_each(|found| err(&format!("warning: {found}")));
     }
     if parsed.value("output-as") == Some("xml") {

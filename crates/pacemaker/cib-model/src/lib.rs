@@ -4,12 +4,14 @@
 //! they concern. Anything that the model does not understand is therefore preserved.
 
 mod cluster_options;
+pub mod constraint;
 pub mod fast_hash;
 pub mod find;
 pub mod id;
 pub mod nodes;
 pub mod nvset;
 mod pairs;
+pub mod properties;
 pub mod removal;
 pub mod resource;
 pub mod role;

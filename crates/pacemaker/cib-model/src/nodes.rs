@@ -1,24 +1,68 @@
-//! Nodes of the cluster: those in the CIB (with remote and guest nodes).
+//! The nodes in a CIB, including remote and guest nodes.
 
 use xml::{Document, Element, NodeId};
 
 use super::{find, nvset};
 use base::is_true;
 
-/// `<node>` with this name.
+/// A `<node>` of the configuration.
+#[derive(Debug, Clone, Copy)]
+pub struct Node<'a>(Element<'a>);
+
+impl<'a> Node<'a> {
+    pub fn element(self) -> Element<'a> {
+        self.0
+    }
+
+    pub fn id(self) -> Option<&'a str> {
+        self.0.attr("id")
+    }
+
+    pub fn name(self) -> Option<&'a str> {
+        self.0.attr("uname")
+    }
+
+    /// Whether this is a Pacemaker Remote node or a guest node.
+    pub fn is_remote(self) -> bool {
+        self.0.attr("type") == Some("remote")
+    }
+
+    /// The first value of a permanent attribute. Rules are not evaluated.
+    pub fn attribute(self, name: &str) -> Option<&'a str> {
+        nvset::value(self.0, "instance_attributes", name)
+    }
+
+    /// Whether a permanent boolean attribute, such as `standby`, is true.
+    pub fn flag(self, name: &str) -> bool {
+        self.attribute(name).is_some_and(is_true)
+    }
+}
+
+/// All nodes of the configuration, in document order.
+pub fn all(doc: &Document) -> impl Iterator<Item = Node<'_>> {
+    let section = doc.root_element().path(&["configuration", "nodes"]);
+    section.into_iter().flat_map(|nodes| nodes.children_named("node")).map(Node)
+}
+
+/// The `<node>` with this name. If there is none, a remote node is added: those get their entry only when it is needed.
+pub fn by_name_or_new(doc: &mut Document, name: &str) -> NodeId {
+    by_name(doc, name).unwrap_or_else(|| {
+        let section = find::section(doc, "nodes");
+        doc.append_with(section, "node", &[("id", name), ("type", "remote"), ("uname", name)])
+    })
+}
+
+/// The `<node>` with this name.
 pub fn by_name(doc: &Document, name: &str) -> Option<NodeId> {
-    elements(doc).into_iter().find(|n| n.attr("uname") == Some(name)).map(Element::id)
+    all(doc).find(|node| node.name() == Some(name)).map(|node| node.0.id())
 }
 
 /// All `<node>` elements.
 pub fn elements(doc: &Document) -> Vec<Element<'_>> {
-    doc.root_element()
-        .path(&["configuration", "nodes"])
-        .map(|nodes| nodes.children().filter(|n| n.name() == "node").collect())
-        .unwrap_or_default()
+    all(doc).map(Node::element).collect()
 }
 
-/// Names of all nodes that the CIB knows: members, remote nodes, guests.
+/// The sorted names of all cluster, remote and guest nodes.
 pub fn names(doc: &Document) -> Vec<String> {
     let mut all: Vec<String> =
         elements(doc).iter().filter_map(|n| n.attr("uname").map(str::to_string)).collect();
@@ -33,23 +77,17 @@ pub fn names(doc: &Document) -> Vec<String> {
     all
 }
 
-/// Names of the members: the nodes that take part in the ring themselves.
+/// The sorted names of the cluster nodes, which run Corosync.
 pub fn members(doc: &Document) -> Vec<String> {
-    let connected = remotes(doc);
-    let is_member = |node: &Element<'_>| {
-        let name = node.attr("uname");
-        node.attr("type") != Some("remote") && !connected.iter().any(|other| name == Some(&other.name))
-    };
-    let mut names: Vec<String> = elements(doc)
-        .into_iter()
-        .filter(is_member)
-        .filter_map(|node| node.attr("uname").map(str::to_string))
-        .collect();
+    let remotes = remotes(doc);
+    let names = all(doc).filter(|node| !node.is_remote()).filter_map(Node::name);
+    let mut names: Vec<String> =
+        names.filter(|name| !remotes.iter().any(|remote| remote.name == *name)).map(str::to_string).collect();
     names.sort();
     names
 }
 
-/// A node that is connected through a resource: a remote node or a guest.
+/// A remote or guest node, which is connected through a resource.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Remote {
     pub resource: String,
@@ -75,12 +113,7 @@ pub fn remotes(doc: &Document) -> Vec<Remote> {
     find::all(doc).into_iter().filter(|resource| resource.name() == "primitive").filter_map(node).collect()
 }
 
-/// Is standby (or another switch) set for this node?
-pub fn flag(node: Element<'_>, name: &str) -> bool {
-    nvset::value(node, "instance_attributes", name).is_some_and(is_true)
-}
-
-/// Sets or (empty value) removes an attribute of a node.
+/// Sets an attribute in the node's first set. An empty value removes it.
 pub fn set_attribute(doc: &mut Document, node: NodeId, name: &str, value: &str) {
     let set = match doc.child(node, "instance_attributes") {
         Some(set) => set,

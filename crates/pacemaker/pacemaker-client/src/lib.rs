@@ -16,7 +16,6 @@ mod launcher;
 mod overview;
 mod place;
 pub mod placement;
-pub mod properties;
 pub mod shadow;
 mod split;
 pub mod versions;

@@ -1,5 +1,5 @@
-//! Constraints that move a resource: `cli-ban-…` and `cli-prefer-…`, with or without an end.
-//! (crm_resource(8): --move, --ban, --clear.)
+//! The constraints of manual moves, `cli-ban-…` and `cli-prefer-…`, with or without a lifetime. (crm_resource(8): --move,
+//! --ban, --clear.)
 
 use cib_model::iso8601::{Duration, Time, Zone};
 use xml::{Document, NodeId};
@@ -9,17 +9,17 @@ use xml::{Document, NodeId};
 pub struct Placement<'a> {
     pub resource: &'a str,
     pub node: &'a str,
-    /// Only for this role; without, for all.
+    /// Restricts the constraint to this role.
     pub role: Option<&'a str>,
-    /// End of the constraint as ISO 8601; without, it stays until cleared.
+    /// The ISO 8601 time at which the constraint expires. Without one, it stays until it is cleared.
     pub until: Option<&'a str>,
 }
 
 /// Dates are written with four digits for the year.
 const YEAR_MAX: i64 = 9999;
 
-/// The end of a lifetime that begins at `now_s`, for [`Placement::until`]. The lifetime is a time such as `30min`, or a duration of
-/// ISO 8601, in which `P1M` is a month of the calendar and `PT1M` a minute. `None` if it is neither, none at all, or too long.
+/// The end of a lifetime that begins at `now_s`, for [`Placement::until`]. The lifetime is a duration such as `30min`, or an
+/// ISO 8601 duration, in which `P1M` is a calendar month and `PT1M` a minute. `None` if it is malformed, zero or too long.
 pub fn end_of_lifetime(text: &str, now_s: i64) -> Option<String> {
     let mut end = Time::from_epoch(now_s, 0);
     match base::parse_interval_ms(text) {
@@ -38,7 +38,7 @@ pub fn ban(doc: &mut Document, placement: &Placement<'_>) -> String {
     id
 }
 
-/// Pulls the resource to the node. Returns the constraint's id.
+/// Makes the resource prefer the node. Returns the constraint's id.
 pub fn prefer(doc: &mut Document, placement: &Placement<'_>) -> String {
     let resource = placement.resource;
     let id = format!("cli-prefer-{resource}");
@@ -51,8 +51,8 @@ pub fn prefer(doc: &mut Document, placement: &Placement<'_>) -> String {
     id
 }
 
-/// Moves the resource to the node: earlier preferences go, and a ban from this very node; other bans stay.
-/// Returns the constraint's id.
+/// Moves the resource to the node. Earlier preferences and a ban from this node are removed; other bans stay. Returns the
+/// constraint's id.
 pub fn bring(doc: &mut Document, placement: &Placement<'_>) -> String {
     let top = constraints(doc);
     let ban = format!("cli-ban-{}-on-{}", placement.resource, placement.node);
@@ -131,7 +131,7 @@ fn is_about(doc: &Document, constraint: NodeId, node: &str) -> bool {
     named.is_some_and(|named| named.eq_ignore_ascii_case(node))
 }
 
-/// Removes bans and preferences whose end has passed: all, or those of a resource, of a node, of the promoted role.
+/// Removes expired bans and preferences, optionally only those of a resource, a node or the promoted role.
 pub fn clear_expired(
     doc: &mut Document,
     resource: Option<&str>,

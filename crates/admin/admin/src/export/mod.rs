@@ -1,4 +1,4 @@
-//! Configuration for programs: JSON, and commands that make the same again.
+//! Exports the configuration as JSON, or as commands that recreate it.
 
 mod json;
 pub mod sets;
@@ -74,7 +74,7 @@ impl fmt::Display for Json {
     }
 }
 
-/// A word as a shell reads it back.
+/// Quotes an argument for the shell if necessary.
 pub fn word(text: &str) -> String {
     let is_safe = |c: char| c.is_ascii_alphanumeric() || "_@%+=:,./-".contains(c);
     if !text.is_empty() && text.chars().all(is_safe) {
@@ -83,22 +83,22 @@ pub fn word(text: &str) -> String {
     format!("'{}'", text.replace('\'', "'\"'\"'"))
 }
 
-/// Words of a command.
+/// Quoted arguments, separated by spaces.
 pub fn words<S: AsRef<str>>(all: impl IntoIterator<Item = S>) -> String {
     all.into_iter().map(|text| word(text.as_ref())).collect::<Vec<_>>().join(" ")
 }
 
-/// `name=value` words of a command.
+/// Quoted `name=value` arguments.
 pub fn pairs<N: AsRef<str>, V: AsRef<str>>(all: impl IntoIterator<Item = (N, V)>) -> String {
     words(all.into_iter().map(|(name, value)| format!("{}={}", name.as_ref(), value.as_ref())))
 }
 
-/// A command over several lines.
+/// One command, continued over several lines.
 pub fn command(lines: &[String]) -> String {
     lines.join(" \\\n")
 }
 
-/// Commands that are run one after the other.
+/// A sequence of commands.
 pub fn commands(all: &[String]) -> String {
     all.join(";\n")
 }

@@ -1,13 +1,13 @@
 //! Sets of name-value pairs as text and JSON, in the form that pcs prints.
 
-use cib_model::nvset::by_id;
+use cib_model::nvset::{self, by_id};
 use serde::Serialize;
 use xml::Element;
 
 use super::{Json, Object};
 use crate::rule::{self, Dates};
 
-/// The first line about a set: a title, its id, and its other attributes.
+/// The first line of a set: a title, its id and its other attributes.
 pub fn heading(set: Element<'_>, title: &str) -> String {
     let mut options: Vec<String> =
         set.attrs().filter(|(name, _)| *name != "id").map(|(name, value)| show(name, value)).collect();
@@ -16,30 +16,33 @@ pub fn heading(set: Element<'_>, title: &str) -> String {
     [format!("{title}:")].into_iter().chain(id).chain(options).collect::<Vec<_>>().join(" ")
 }
 
-/// A set under a title: its pairs (or only the one of a name), and its rule.
+/// A set under a title: its pairs, or only those named `only`, and its rule.
 pub fn lines(set: Element<'_>, title: &str, with_ids: bool, only: Option<&str>, dates: Dates) -> Vec<String> {
     let rule = set.child("rule");
     let state = rule.map_or("", |rule| dates.effect(rule).label());
     let mut lines = vec![heading(set, &format!("{title}{state}"))];
-    let mut all: Vec<Element<'_>> = set.children_named("nvpair").collect();
-    all.sort_by_key(|pair| (pair.attr("name"), pair.attr("value")));
-    for pair in all.into_iter().filter(|pair| only.is_none() || pair.attr("name") == only) {
-        let text = |name: &str| pair.attr(name).unwrap_or_default();
-        let id = if with_ids { format!(" (id: {})", text("id")) } else { String::new() };
-        lines.push(format!("  {}{id}", show(text("name"), text("value"))));
+    let mut all: Vec<_> = pairs(set, only).collect();
+    all.sort_by_key(|pair| (pair.name(), pair.value()));
+    for pair in all {
+        let id = if with_ids { format!(" (id: {})", pair.id().unwrap_or_default()) } else { String::new() };
+        lines.push(format!(
+            "  {}{id}",
+            show(pair.name().unwrap_or_default(), pair.value().unwrap_or_default())
+        ));
     }
     lines.extend(rule.into_iter().flat_map(|rule| rule::lines(rule, with_ids, 2, dates)));
     lines
 }
 
-/// The first set of a kind under a title, if there is anything in it.
+fn pairs<'a>(set: Element<'a>, only: Option<&'a str>) -> impl Iterator<Item = nvset::NvPair<'a>> {
+    set.children().filter_map(nvset::NvPair::of).filter(move |pair| only.is_none() || pair.name() == only)
+}
+
+/// The first set of a kind under a title, unless it has no matching pairs.
 pub fn first_lines(owner: Element<'_>, kind: &str, title: &str, only: Option<&str>) -> Vec<String> {
-    let is_there = |set: &Element<'_>| {
-        set.children_named("nvpair").any(|pair| only.is_none() || pair.attr("name") == only)
-    };
     owner
         .child(kind)
-        .filter(is_there)
+        .filter(|set| pairs(*set, only).next().is_some())
         .map(|set| lines(set, title, false, only, Dates::AsWritten))
         .unwrap_or_default()
 }
@@ -110,12 +113,12 @@ pub fn attributes(element: Element<'_>) -> Json {
     Json::map(all.map(|(name, value)| (name, value.into())))
 }
 
-/// `name=value`; either in quotes when it has blanks or `=`.
+/// `name=value`, with each side quoted if it contains a space or `=`.
 pub fn show(name: &str, value: &str) -> String {
     format!("{}={}", quote(name, "= "), quote(value, "= "))
 }
 
-/// A text in quotes if one of these characters is in it.
+/// Quotes a text if it contains one of the `special` characters.
 pub fn quote(text: &str, special: &str) -> String {
     if !text.contains(|c| special.contains(c)) {
         text.to_string()

@@ -1,6 +1,5 @@
 //! Configuration files and checks that operations share.
 
-pub mod fencing;
 pub mod members;
 pub mod quorum_state;
 pub mod schema;

@@ -1,4 +1,4 @@
-//! Schemas of the configuration: some options need a newer one than is stored.
+//! Upgrades the CIB schema for options that need a newer one.
 
 use xml::Document;
 
@@ -23,10 +23,10 @@ reports! {
 pub const UPGRADED: SchemaReport = SchemaReport::Upgraded;
 pub const UPGRADED_OLD: SchemaReport = SchemaReport::UpgradedLegacy;
 
-/// Brings a configuration of an older schema than `least` to the newest.
+/// Upgrades the CIB to the latest schema if its schema is older than `least`.
 ///
 /// # Errors
-/// When it does not conform to that.
+/// When the upgraded CIB is not valid.
 pub fn require(
     env: &mut Env<'_>,
     doc: &mut Document,
@@ -36,7 +36,7 @@ pub fn require(
     let schema = doc.attr(doc.root(), "validate-with").unwrap_or_default();
     let version = schema.strip_prefix("pacemaker-").and_then(|version| version.split_once('.'));
     let version = version.and_then(|(major, minor)| Some((major.parse().ok()?, minor.parse().ok()?)));
-    // What has no version is newer than all, or not checked.
+    // A schema without a version is either the newest or not validated.
     if version.is_none_or(|version: (u32, u32)| version >= least) {
         return Ok(());
     }

@@ -1,11 +1,47 @@
-//! Whether the values in a condition make sense, and whether it may stand where it does.
+//! Validates the values in a rule, and whether its conditions are allowed in its context.
 
 use cib_model::iso8601::{Time, Zone};
 
 use super::{Condition, DatePart};
-use crate::report::{Report, Reports, quoted_list};
+use crate::report::common::{self, invalid_value as invalid};
+use crate::report::{Report, Reports, quoted_list, strings};
+use crate::reports;
 
-/// Kinds of conditions that a rule may hold, beyond dates.
+reports! {
+    pub enum RuleReport {
+        Empty = RuleNoExpressionSpecified("No rule expression was specified"),
+        Unparsable { rule_string: String, rule_line: String, line_number: usize, column_number: usize } =
+            RuleExpressionParseError(
+                "'{rule_string}' is not a valid rule expression, parse error near or after line {line_number} column \
+                 {column_number}\n  {rule_line}\n  {}^",
+                "-".repeat(column_number.saturating_sub(1))
+            ),
+        NotAllowed { keywords: &'static str } =
+            RuleExpressionNotAllowed("{keywords} cannot be used in a rule in this command"),
+        EmptyRange { since: String, until: String } =
+            RuleExpressionSinceGreaterThanUntil("Since '{since}' is not sooner than until '{until}'"),
+        DuplicateOptions { duplicate_option_list: Vec<String> } = RuleExpressionOptionsDuplication(
+            "Duplicate options in a single (sub)expression: {}",
+            quoted_list(duplicate_option_list)
+        ),
+    }
+}
+
+/// Parses and checks a rule, and adds what is wrong with it to `found`.
+pub fn read(text: &str, allowed: Allowed, found: &mut Reports) -> Option<Condition> {
+    let parsed = if text.trim().is_empty() {
+        Err(RuleReport::Empty)
+    } else {
+        super::parse(text).map_err(|error| error.report())
+    };
+    match &parsed {
+        Ok(condition) => found.extend(check(condition, allowed).0),
+        Err(report) => found.push(Report::new(report.clone())),
+    }
+    parsed.ok()
+}
+
+/// The kinds of conditions that a rule may contain in addition to dates.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct Allowed {
     pub attributes: bool,
@@ -15,7 +51,7 @@ pub struct Allowed {
 
 const DURATION_PARTS: &[&str] = &["years", "months", "weeks", "days", "hours", "minutes", "seconds"];
 
-/// Parts of a date with their range; years have none.
+/// The parts of a date specification with their ranges. Years are unbounded.
 const DATE_PARTS: &[(&str, Option<(u32, u32)>)] = &[
     ("years", None),
     ("weekyears", None),
@@ -29,7 +65,7 @@ const DATE_PARTS: &[(&str, Option<(u32, u32)>)] = &[
     ("seconds", Some((0, 59))),
 ];
 
-/// What is wrong with a condition.
+/// The errors in a condition.
 pub fn check(condition: &Condition, allowed: Allowed) -> Reports {
     let mut issues = Reports::default();
     let mut forbidden = Vec::new();
@@ -37,7 +73,7 @@ pub fn check(condition: &Condition, allowed: Allowed) -> Reports {
     let mut said = std::collections::BTreeSet::new();
     forbidden.retain(|words| said.insert(*words));
     for words in forbidden {
-        issues.push(Report::new(format!("{words} cannot be used in a rule in this command")));
+        issues.push(Report::new(RuleReport::NotAllowed { keywords: words }));
     }
     issues
 }
@@ -75,7 +111,7 @@ fn walk(condition: &Condition, allowed: Allowed, issues: &mut Reports, forbidden
             if let ([Some(from), Some(until)], Some(start), Some(end)) = (dates, start, end)
                 && from >= until
             {
-                issues.push(Report::new(format!("Since '{start}' is not sooner than until '{end}'")));
+                issues.push(Report::new(RuleReport::EmptyRange { since: start.clone(), until: end.clone() }));
             }
             if !duration.is_empty() {
                 check_duration(duration, issues);
@@ -88,14 +124,10 @@ fn walk(condition: &Condition, allowed: Allowed, issues: &mut Reports, forbidden
     }
 }
 
-fn invalid(name: &str, value: &str, hint: &str) -> Report {
-    Report::new(format!("'{value}' is not a valid {name} value, use {hint}"))
-}
-
-/// The date in seconds.
+/// The date in Unix time.
 fn moment(date: &str, issues: &mut Reports) -> Option<i64> {
     let zone = Zone::Local(sys::clock::utc_offset_s);
-    // The cluster reads a date as far as it is one; who writes a new one is told of the rest.
+    // Pacemaker ignores trailing garbage in a date, but a new rule should not contain any.
     let is_whole = date == "epoch" || date.chars().all(|c| c.is_ascii_digit() || "-+:.,TWZ ".contains(c));
     match Time::parse(date, zone.time(sys::clock::now_s())).ok().filter(|_| is_whole) {
         Some(time) => Some(time.epoch()),
@@ -106,7 +138,7 @@ fn moment(date: &str, issues: &mut Reports) -> Option<i64> {
     }
 }
 
-/// The value that counts: of several of one name the last.
+/// The last value of a name, which is the one that takes effect.
 fn last<'a>(parts: &'a [DatePart], name: &str) -> Option<&'a str> {
     parts.iter().rfind(|(key, _)| key == name).map(|(_, value)| value.as_str())
 }
@@ -116,22 +148,16 @@ fn check_names(parts: &[DatePart], allowed: &[&str], what: &str, issues: &mut Re
         parts.iter().map(|(n, _)| n.as_str()).filter(|n| !allowed.contains(n)).collect();
     unknown.sort_unstable();
     unknown.dedup();
-    if !unknown.is_empty() {
-        let plural = if unknown.len() == 1 { "" } else { "s" };
-        let colon = if unknown.len() == 1 { "" } else { ":" };
-        issues.push(Report::new(format!(
-            "invalid {what} option{plural}{colon} {}, allowed options are: {}",
-            quoted_list(&unknown),
-            quoted_list(allowed)
-        )));
-    }
+    issues.extend(
+        common::invalid_options(&unknown, allowed.iter().copied(), what)
+            .map(|report| report.forceable_if(false)),
+    );
     let is_double = |name: &str| parts.iter().filter(|(key, _)| key == name).count() > 1;
     let mut double: Vec<&str> = parts.iter().map(|(n, _)| n.as_str()).filter(|n| is_double(n)).collect();
     double.sort_unstable();
     double.dedup();
     if !double.is_empty() {
-        let list = quoted_list(double);
-        issues.push(Report::new(format!("Duplicate options in a single (sub)expression: {list}")));
+        issues.push(Report::new(RuleReport::DuplicateOptions { duplicate_option_list: strings(double) }));
     }
 }
 

@@ -1,11 +1,11 @@
-//! Rules: from text to elements, and from elements to text. (Pacemaker Explained, "Rules".)
+//! Converts rules between text and XML. (Pacemaker Explained, "Rules".)
 
 mod check;
 mod export;
 mod parse;
 mod text;
 
-pub use check::{Allowed, check};
+pub use check::{Allowed, RuleReport, check, read};
 use cib_model::{id, role};
 pub use export::Expression;
 pub use parse::{ParseError, parse};
@@ -31,7 +31,7 @@ pub enum Condition {
 }
 
 impl Condition {
-    /// Whether it tells agents apart and nothing else.
+    /// Whether the condition consists only of resource expressions.
     pub fn is_about_agents(&self) -> bool {
         match self {
             Condition::All(parts) | Condition::Any(parts) => parts.iter().all(Condition::is_about_agents),
@@ -80,7 +80,7 @@ fn id_below(doc: &Document, owner: NodeId, suffix: &str) -> String {
     id::unique(doc, &id::sanitize(&format!("{owner}-{suffix}")))
 }
 
-/// What the id of a condition ends with.
+/// The suffix of a condition's id.
 fn suffix(condition: &Condition) -> String {
     match condition {
         Condition::Resource { class, provider, kind } => {
@@ -98,7 +98,7 @@ fn expression(doc: &mut Document, rule: NodeId, condition: &Condition) {
             let operator = if matches!(condition, Condition::All(_)) { "and" } else { "or" };
             let inner = nested(doc, rule, None, operator, parts);
             if !role::schema_at_least(doc, (3, 9)) {
-                // Older schemas want a score, though only that of the outermost rule counts.
+                // Older schemas require a score, although only that of the outermost rule is used.
                 doc.set_attr(inner, "score", "0");
             }
             return;

@@ -1,7 +1,7 @@
-//! The grammar of rules: `#uname eq n1 and (date gt 2026-01-01 or resource ocf::Dummy)`. `and` and `or` bind equally
-//! and from the left, as they always have in pcs.
+//! The grammar of rules: `#uname eq n1 and (date gt 2026-01-01 or resource ocf::Dummy)`. As in pcs, `and` and `or` have
+//! equal precedence and associate to the left.
 
-use super::{Condition, DatePart};
+use super::{Condition, DatePart, RuleReport};
 
 const COMPARISONS: &[&str] = &["eq", "ne", "gte", "gt", "lte", "lt"];
 const TYPES: &[&str] = &["integer", "number", "string", "version"];
@@ -9,7 +9,7 @@ const TYPES: &[&str] = &["integer", "number", "string", "version"];
 /// Deepest nesting of parentheses.
 const MAX_DEPTH: usize = 50;
 
-/// Where a text stops being a rule.
+/// The position at which a text fails to parse.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ParseError {
     text: String,
@@ -17,24 +17,26 @@ pub struct ParseError {
     at: usize,
 }
 
-impl std::fmt::Display for ParseError {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+impl ParseError {
+    pub(super) fn report(&self) -> RuleReport {
         let before: String = self.text.chars().take(self.at).collect();
         let breaks = before.matches('\n').count();
-        let width = before.rsplit('\n').next().unwrap_or_default().chars().count();
-        write!(
-            f,
-            "'{}' is not a valid rule expression, parse error near or after line {} column {}\n  {}\n  {}^",
-            self.text,
-            breaks + 1,
-            width + 1,
-            self.text.split('\n').nth(breaks).unwrap_or_default(),
-            "-".repeat(width),
-        )
+        RuleReport::Unparsable {
+            rule_string: self.text.clone(),
+            rule_line: self.text.split('\n').nth(breaks).unwrap_or_default().into(),
+            line_number: breaks + 1,
+            column_number: before.rsplit('\n').next().unwrap_or_default().chars().count() + 1,
+        }
     }
 }
 
-/// A word or a parenthesis, and where it begins.
+impl std::fmt::Display for ParseError {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        self.report().fmt(f)
+    }
+}
+
+/// The column of a word or parenthesis, and its text.
 type Token<'a> = (usize, &'a str);
 
 fn tokens(text: &str) -> Vec<Token<'_>> {
@@ -62,7 +64,7 @@ fn tokens(text: &str) -> Vec<Token<'_>> {
 /// Parses a condition.
 ///
 /// # Errors
-/// With the place at which it goes wrong.
+/// With the position of the error.
 pub fn parse(text: &str) -> Result<Condition, ParseError> {
     let tokens = tokens(text);
     let mut parser = Parser { tokens: &tokens, at: 0, furthest: 0, depth: 0 };
@@ -71,7 +73,7 @@ pub fn parse(text: &str) -> Result<Condition, ParseError> {
     match condition {
         Some(condition) if rest.is_none() => Ok(condition),
         _ => {
-            // Where a beginning is a rule by itself, the fault is what follows it.
+            // If a prefix is a complete rule, the error is in what follows it.
             let wrong = if condition.is_some() { parser.at } else { parser.furthest };
             let at = tokens.get(wrong).map_or(text.chars().count(), |(column, _)| *column);
             Err(ParseError { text: text.to_string(), at })
@@ -82,15 +84,15 @@ pub fn parse(text: &str) -> Result<Condition, ParseError> {
 struct Parser<'a> {
     tokens: &'a [Token<'a>],
     at: usize,
-    /// The last token that did not fit where it stood.
+    /// The position of the last token that did not match.
     furthest: usize,
     depth: usize,
 }
 
-/// A kind of condition: tried at a place, it goes on behind what it took.
+/// Parses one kind of condition at the current position, and advances past it.
 type Rule = fn(&mut Parser<'_>) -> Option<Condition>;
 
-/// In this order: of several that take equally many words the first one counts.
+/// The order matters: of several matches of equal length, the first wins.
 const SIMPLE: &[Rule] = &[
     |parser| parser.date_compare(),
     |parser| parser.date_range(),
@@ -102,7 +104,7 @@ const SIMPLE: &[Rule] = &[
 ];
 
 impl<'a> Parser<'a> {
-    /// The next token when it fits.
+    /// Consumes the next token if it matches.
     fn take<T>(&mut self, fits: impl FnOnce(&'a str) -> Option<T>) -> Option<T> {
         let found = self.tokens.get(self.at).and_then(|(_, word)| fits(word));
         if found.is_some() {
@@ -139,7 +141,7 @@ impl<'a> Parser<'a> {
                 break;
             };
             left = match (left, word) {
-                // A chain of one operator is one list.
+                // A chain of the same operator becomes one list.
                 (Condition::All(mut parts), "and") if last == Some("and") => {
                     parts.push(right);
                     Condition::All(parts)
@@ -174,7 +176,7 @@ impl<'a> Parser<'a> {
         Some(inner)
     }
 
-    /// The condition that takes most words.
+    /// The longest matching condition.
     fn simple(&mut self) -> Option<Condition> {
         let start = self.at;
         let mut best: Option<(usize, Condition)> = None;
@@ -239,7 +241,7 @@ impl<'a> Parser<'a> {
     fn compare(&mut self) -> Option<Condition> {
         let attribute = self.word()?;
         let operation = self.one_of(COMPARISONS)?.to_string();
-        // A word like "integer" is always a type: at the end, the value has been forgotten.
+        // A word such as "integer" is always a type. If it comes last, the value is missing.
         let kind = self.one_of(TYPES).map(str::to_string);
         Some(Condition::Compare { attribute, operation, kind, value: self.word()? })
     }

@@ -1,4 +1,4 @@
-//! Rules as people read them, and as they type them.
+//! Rules as text: for listings, and in the syntax of commands.
 
 use base::ExitCode;
 use cib_model::iso8601::Zone;
@@ -13,12 +13,12 @@ pub enum Effect {
     NotYet,
     InEffect,
     Expired,
-    /// It depends on more than one date, or on none.
+    /// The rule has no date expression, or more than one.
     Unknown,
 }
 
 impl Effect {
-    /// As it is shown behind a title; nothing for rules that pass.
+    /// The label after a title. It is empty for rules that are in effect.
     pub fn label(self) -> &'static str {
         match self {
             Effect::NotYet => " (not yet in effect)",
@@ -37,8 +37,8 @@ impl Effect {
     }
 }
 
-/// Whether a list says which rules are in effect. Only those of constraints and of defaults do: a configuration that nobody has
-/// changed reads the same tomorrow.
+/// Whether a listing evaluates dates. Only the listings of constraints and of defaults do; the others do not change unless
+/// the configuration does.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Dates {
     Judged,
@@ -46,7 +46,7 @@ pub enum Dates {
 }
 
 impl Dates {
-    /// The state of a rule at this moment, as far as it is asked for.
+    /// The current state of a rule, if dates are evaluated.
     pub fn effect(self, rule: Element<'_>) -> Effect {
         if self == Dates::AsWritten {
             return Effect::Unknown;
@@ -61,7 +61,7 @@ impl Dates {
     }
 }
 
-/// Attributes but the id as `name=value`, sorted; roles by their names of today.
+/// The attributes except the id, as sorted `name=value` texts. Roles have their current names.
 fn attributes(element: Element<'_>) -> Vec<String> {
     let today = |(name, value)| (name, if name == "role" { role::primary(value) } else { value });
     let mut all: Vec<(&str, &str)> = element.attrs().filter(|(name, _)| *name != "id").map(today).collect();
@@ -106,7 +106,7 @@ pub fn lines(rule: Element<'_>, with_ids: bool, indent: usize, dates: Dates) -> 
     all
 }
 
-/// A rule, or a part of one, as it is typed.
+/// A rule or a condition in the syntax of commands.
 pub fn string(part: Element<'_>) -> String {
     let attr = |name: &str| part.attr(name).unwrap_or_default();
     match part.name() {
@@ -208,7 +208,7 @@ fn date(part: Element<'_>) -> String {
     words.into_iter().flatten().collect::<Vec<_>>().join(" ")
 }
 
-/// A date in one word: no blanks around its marks, `T` between day and time.
+/// A date as one argument: without spaces, and with `T` between date and time.
 fn moment(text: &str) -> String {
     let is_mark = |c: char| "TZ:.+-".contains(c);
     let mut out = String::new();

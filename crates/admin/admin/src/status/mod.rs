@@ -5,7 +5,6 @@ mod warnings;
 use std::collections::BTreeMap;
 
 use cib_model::iso8601::Zone;
-use cib_model::nvset::{self, SetKind};
 use corosync_client::{Cmap, Value};
 use pacemaker_client::Overview;
 use scheduler::{Cluster, Options};
@@ -66,12 +65,6 @@ fn pacemakerd_line(overview: &Overview) -> String {
     format!("Status of pacemakerd: '{}' (last updated {seen})\n", manager.state_text())
 }
 
-/// A cluster property as written.
-fn property<'a>(cib: &'a Document, name: &str) -> Option<&'a str> {
-    let section = cib.root_element().path(&["configuration", "crm_config"])?;
-    nvset::own_pairs(section, SetKind::ClusterProperties).find(|pair| pair.is_named(name))?.value()
-}
-
 /// The text of `pcs status`, without a final newline.
 ///
 /// # Errors
@@ -102,7 +95,7 @@ pub fn full(env: &mut Env<'_>, request: FullStatus) -> Result<String, Error> {
     }
     // The property is only a copy of Corosync's name, and may be out of date.
     let configured = conf::read_lossy(env.paths).and_then(|conf| conf.cluster_name().map(str::to_string));
-    let copy = property(&overview.cib, "cluster-name").map(str::to_string);
+    let copy = cib_model::properties::configured(&overview.cib, "cluster-name").map(str::to_string);
     let name =
         if is_live || request.has_own_corosync_conf { configured.or(copy) } else { copy.or(configured) };
     let mut lines = vec![format!("Cluster name: {}", name.unwrap_or_default())];
@@ -156,23 +149,9 @@ pub fn full(env: &mut Env<'_>, request: FullStatus) -> Result<String, Error> {
     Ok(lines.join("\n"))
 }
 
-/// A ticket with all of its attributes.
 fn ticket_line(cluster: &Cluster, ticket: &scheduler::Ticket) -> String {
-    let detail = |name: &str, value: &str| match (name, value.parse()) {
-        ("last-granted" | "expires", Ok(at_s)) => {
-            format!("{name}={}", status::time_text(at_s, cluster.opts.zone))
-        }
-        _ => format!("{name}={value}"),
-    };
-    let details: Vec<String> = ticket
-        .state
-        .iter()
-        .filter(|(name, _)| &***name != "id")
-        .map(|(name, value)| detail(name, value))
-        .collect();
-    let details = if details.is_empty() { String::new() } else { format!("\t({})", details.join(", ")) };
-    let state = if ticket.granted { "granted" } else { "revoked" };
-    format!("  {}\t{state}{}{details}", ticket.id, if ticket.standby { " [standby]" } else { "" })
+    let attributes = ticket.state.iter().map(|(name, value)| (&**name, &**value));
+    format!("  {}", status::ticket::TicketState::new(&ticket.id, attributes, cluster.opts.zone).line(true))
 }
 
 /// The lines of `pcs cluster status`.

@@ -13,12 +13,12 @@ use status::protection::{Gap, Verdict};
 use status::{Notice, Remedy};
 use xml::{Document, Element};
 
-use super::property;
 use crate::Env;
 use crate::cluster::conf;
+use crate::constraint::moved_resources;
 use crate::report::quoted_list;
 use crate::resource::bundle;
-use crate::rule::{Dates, Effect};
+use cib_model::properties;
 
 /// Fence agents whose only method is `cycle`.
 const ALWAYS_CYCLING: &[&str] = &["fence_sbd", "fence_heuristics_ping"];
@@ -42,26 +42,9 @@ pub(super) fn of_configuration(cib: &Document, has_sbd: bool) -> Vec<String> {
     found
 }
 
-fn moved_resources(cib: &Document) -> BTreeSet<&str> {
-    let is_expired = |constraint: &Element<'_>| {
-        constraint.child("rule").is_some()
-            && constraint.children_named("rule").all(|rule| Dates::Judged.effect(rule) == Effect::Expired)
-    };
-    let all = cib
-        .root_element()
-        .path(&["configuration", "constraints"])
-        .into_iter()
-        .flat_map(|all| all.children_named("rsc_location"));
-    let manual = all.filter(|constraint| constraint.attr("id").is_some_and(|id| id.starts_with("cli-")));
-    manual
-        .filter(|constraint| !is_expired(constraint))
-        .filter_map(|constraint| constraint.attr("rsc"))
-        .collect()
-}
-
 fn of_devices(cib: &Document, has_sbd: bool) -> Vec<String> {
     let mut found = Vec::new();
-    let switch = |name| property(cib, name);
+    let switch = |name| properties::configured(cib, name);
     let enabled = switch("fencing-enabled").or(switch("stonith-enabled")).is_none_or(is_true);
     let devices: Vec<_> = find::all(cib).into_iter().filter(|r| find::is_stonith(*r)).collect();
     if enabled && devices.is_empty() && !has_sbd {

@@ -1,15 +1,11 @@
-//! `pcs alert`: programs that are told of events.
+//! `pcs alert`.
 
-use admin::{Report, Reports};
-use cib_model::find::section;
-use cib_model::{Pairs, id, nvset};
-use xml::{Document, Element, NodeId};
+use admin::alert::{self, Settings};
 
 use crate::context::Context;
 use crate::report::{Failure, Outcome};
 use crate::router::Command;
-use crate::words;
-use crate::words::{groups, joined, pairs};
+use crate::words::{self, groups, joined, pairs, required};
 
 pub const COMMANDS: &[Command] = &[
     Command {
@@ -40,14 +36,14 @@ pub const COMMANDS: &[Command] = &[
         synopsis: "<alert id>...",
         about: "Remove alerts.",
         options: &["-f"],
-        run: |c, w| delete(c, w, "alert", "alert"),
+        run: delete,
     },
     Command {
         path: "alert remove",
         synopsis: "<alert id>...",
         about: "Same as 'pcs alert delete'.",
         options: &["-f"],
-        run: |c, w| delete(c, w, "alert", "alert"),
+        run: delete,
     },
     Command {
         path: "alert recipient add",
@@ -70,161 +66,54 @@ pub const COMMANDS: &[Command] = &[
         synopsis: "<recipient id>...",
         about: "Remove recipients.",
         options: &["-f"],
-        run: |c, w| delete(c, w, "recipient", "alert recipient"),
+        run: delete_recipients,
     },
     Command {
         path: "alert recipient remove",
         synopsis: "<recipient id>...",
         about: "Same as 'pcs alert recipient delete'.",
         options: &["-f"],
-        run: |c, w| delete(c, w, "recipient", "alert recipient"),
+        run: delete_recipients,
     },
 ];
 
-/// What the words say of an alert or a recipient.
-struct Given {
-    /// Attributes of the element: `id`, `description`, and `path` or `value`.
-    own: Pairs,
-    options: Pairs,
-    meta: Pairs,
-}
-
-fn parse(words: &[String], allowed: &[&str]) -> Result<Given, Failure> {
+/// Parses the id and the settings of an alert or recipient. `target` is `path` or `value`.
+fn parse(words: &[String], target: &str, takes_id: bool) -> Result<(Option<String>, Settings), Failure> {
     let (first, parts) = groups(words, &["options", "meta"]);
-    let own = pairs(&first)?;
-    words::only(&own, allowed)?;
-    Ok(Given { own, options: pairs(&joined(&parts, "options"))?, meta: pairs(&joined(&parts, "meta"))? })
-}
-
-fn required(given: &Given, name: &str) -> Reports {
-    let is_missing = given.own.value(name).is_none_or(str::is_empty);
-    Reports(
-        is_missing.then(|| Report::new(format!("required option '{name}' is missing"))).into_iter().collect(),
-    )
-}
-
-fn find(doc: &Document, element: &str, id: &str) -> Option<NodeId> {
-    let alerts = doc.root_element().path(&["configuration", "alerts"])?;
-    let found = alerts.descendants().find(|e| e.name() == element && e.attr("id") == Some(id));
-    found.map(|e| e.id())
-}
-
-/// An id that was chosen, or else a free one.
-fn new_id(doc: &Document, given: &Given, what: &str, default: &str, issues: &mut Reports) -> String {
-    let Some(chosen) = given.own.value("id").filter(|id| !id.is_empty()) else {
-        return id::unique(doc, default);
-    };
-    issues.0.extend(id::faults_of_new(doc, what, chosen).into_iter().map(Report::new));
-    chosen.to_string()
-}
-
-fn write(doc: &mut Document, element: NodeId, given: &Given) {
-    for (name, value) in given.own.iter().filter(|(name, _)| *name != "id") {
-        if value.is_empty() {
-            doc.remove_attr(element, name);
-        } else {
-            doc.set_attr(element, name, value);
-        }
-    }
-    for (kind, pairs) in [("instance_attributes", &given.options), ("meta_attributes", &given.meta)] {
-        nvset::update_first(doc, element, kind, &pairs.sorted());
-    }
+    let mut own = pairs(&first)?;
+    let id = takes_id.then(|| own.take("id")).flatten();
+    words::only(&own, &["description", target])?;
+    let (options, meta) = (pairs(&joined(&parts, "options"))?, pairs(&joined(&parts, "meta"))?);
+    Ok((id, Settings { target: own.take(target), description: own.take("description"), options, meta }))
 }
 
 fn create(context: &mut Context<'_>, words: &[String]) -> Outcome {
-    if words.is_empty() {
-        return Err(Failure::USAGE);
-    }
-    let given = parse(words, &["id", "description", "path"])?;
-    context.change(|context, doc| {
-        let mut issues = required(&given, "path");
-        let alert_id = new_id(doc, &given, "alert-id", "alert", &mut issues);
-        context.settle(issues)?;
-        let alerts = section(doc, "alerts");
-        let alert = doc.append_with(alerts, "alert", &[("id", &alert_id)]);
-        write(doc, alert, &given);
-        Ok(())
-    })
+    let (id, settings) = parse(required(words)?, "path", true)?;
+    Ok(alert::create(&mut context.env(), id.as_deref(), &settings)?)
 }
 
 fn update(context: &mut Context<'_>, words: &[String]) -> Outcome {
-    let [alert_id, rest @ ..] = words else { return Err(Failure::USAGE) };
-    let mut given = parse(rest, &["description", "path"])?;
-    if given.own.value("path") == Some("") {
-        given.own.take("path");
-        context.info("Hint: missing a path, which every alert needs: it keeps the one that it has");
-    }
-    context.change(|_, doc| {
-        let alert =
-            find(doc, "alert", alert_id).ok_or_else(|| Failure::Error(id::absent(doc, "alert", alert_id)))?;
-        write(doc, alert, &given);
-        Ok(())
-    })
+    let [id, rest @ ..] = words else { return Err(Failure::USAGE) };
+    Ok(alert::update(&mut context.env(), id, &parse(rest, "path", false)?.1)?)
 }
 
-fn delete(context: &mut Context<'_>, words: &[String], element: &str, what: &str) -> Outcome {
-    if words.is_empty() {
-        return Err(Failure::USAGE);
-    }
-    context.change(|context, doc| {
-        let mut issues = Reports::default();
-        for id in words {
-            match find(doc, element, id) {
-                Some(node) => doc.remove(node),
-                None => issues.push(Report::new(id::absent(doc, what, id))),
-            }
-        }
-        context.settle(issues)
-    })
-}
-
-/// A second recipient of the same value would be told everything twice.
-fn check_value(alert: Element<'_>, own: Option<NodeId>, value: &str, issues: &mut Reports) {
-    let same = |r: &Element<'_>| r.attr("value") == Some(value) && Some(r.id()) != own;
-    if alert.children_named("recipient").any(|r| same(&r)) {
-        issues.push(Report::forceable(format!(
-            "Recipient '{value}' in alert '{}' already exists",
-            alert.attr("id").unwrap_or_default()
-        )));
-    }
+fn delete(context: &mut Context<'_>, words: &[String]) -> Outcome {
+    Ok(alert::delete(&mut context.env(), required(words)?)?)
 }
 
 fn add_recipient(context: &mut Context<'_>, words: &[String]) -> Outcome {
     let [alert_id, rest @ ..] = words else { return Err(Failure::USAGE) };
-    if rest.is_empty() {
-        return Err(Failure::USAGE);
-    }
-    let given = parse(rest, &["id", "description", "value"])?;
-    context.change(|context, doc| {
-        let alert =
-            find(doc, "alert", alert_id).ok_or_else(|| Failure::Error(id::absent(doc, "alert", alert_id)))?;
-        let mut issues = required(&given, "value");
-        check_value(doc.element(alert), None, given.own.value("value").unwrap_or_default(), &mut issues);
-        let recipient_id = new_id(doc, &given, "recipient-id", &format!("{alert_id}-recipient"), &mut issues);
-        context.settle(issues)?;
-        let recipient = doc.append_with(alert, "recipient", &[("id", &recipient_id)]);
-        write(doc, recipient, &given);
-        Ok(())
-    })
+    let (id, settings) = parse(required(rest)?, "value", true)?;
+    Ok(alert::add_recipient(&mut context.env(), alert_id, id.as_deref(), &settings)?)
 }
 
 fn update_recipient(context: &mut Context<'_>, words: &[String]) -> Outcome {
-    let [recipient_id, rest @ ..] = words else { return Err(Failure::USAGE) };
-    let given = parse(rest, &["description", "value"])?;
-    context.change(|context, doc| {
-        let recipient = find(doc, "recipient", recipient_id)
-            .ok_or_else(|| Failure::Error(id::absent(doc, "alert recipient", recipient_id)))?;
-        if given.own.value("value") == Some("") {
-            return Err(Failure::issue(Report::new("Recipient value '' is not valid.")));
-        }
-        let mut issues = Reports::default();
-        if let (Some(value), Some(alert)) = (given.own.value("value"), doc.element(recipient).parent()) {
-            check_value(alert, Some(recipient), value, &mut issues);
-        }
-        context.settle(issues)?;
-        write(doc, recipient, &given);
-        Ok(())
-    })
+    let [id, rest @ ..] = words else { return Err(Failure::USAGE) };
+    Ok(alert::update_recipient(&mut context.env(), id, &parse(rest, "value", false)?.1)?)
+}
+
+fn delete_recipients(context: &mut Context<'_>, words: &[String]) -> Outcome {
+    Ok(alert::delete_recipients(&mut context.env(), required(words)?)?)
 }
 
 #[cfg(test)]

@@ -1,18 +1,13 @@
 //! `pcs alert config`: alerts as text, as JSON, and as commands.
 
-use admin::export;
-use admin::export::{Json, sets, word};
+use admin::alert;
+use admin::export::{self, sets, word};
 use cib_model::nvset;
 use xml::{Document, Element};
 
 use crate::context::Context;
 use crate::format::Format;
 use crate::report::{Failure, Outcome};
-
-fn alerts(doc: &Document) -> impl Iterator<Item = Element<'_>> {
-    let section = doc.root_element().path(&["configuration", "alerts"]);
-    section.into_iter().flat_map(|section| section.children_named("alert"))
-}
 
 pub(super) fn config(context: &mut Context<'_>, words: &[String]) -> Outcome {
     if !words.is_empty() {
@@ -22,8 +17,8 @@ pub(super) fn config(context: &mut Context<'_>, words: &[String]) -> Outcome {
     let doc = context.load()?;
     let shown = match format {
         Format::Text => lines(&doc).join("\n"),
-        Format::Json => Json::map([("alerts", Json::list(alerts(&doc).map(json)))]).indented(),
-        Format::Cmd => export::commands(&alerts(&doc).flat_map(commands).collect::<Vec<_>>()),
+        Format::Json => export::json_indented(&alert::config(&doc)),
+        Format::Cmd => export::commands(&alert::all(&doc).flat_map(commands).collect::<Vec<_>>()),
     };
     if !shown.is_empty() {
         context.output(shown);
@@ -48,7 +43,7 @@ fn below(depth: usize, lines: impl IntoIterator<Item = String>) -> impl Iterator
 /// All alerts with their recipients.
 pub(super) fn lines(doc: &Document) -> Vec<String> {
     let mut lines = Vec::new();
-    for alert in alerts(doc) {
+    for alert in alert::all(doc) {
         lines.push(format!("Alert: {}", alert.attr("id").unwrap_or_default()));
         lines.extend(below(1, description(alert)));
         lines.push(format!("  Path: {}", alert.attr("path").unwrap_or_default()));
@@ -72,7 +67,7 @@ const SELECTED: [(&str, &str); 4] = [
     ("select_attributes", "attributes"),
 ];
 
-/// Of which events an alert is told.
+/// The events that an alert receives.
 fn select(select: Element<'_>) -> Vec<String> {
     let mut lines = vec!["Receives:".to_string()];
     for (element, name) in SELECTED {
@@ -89,42 +84,7 @@ fn select(select: Element<'_>) -> Vec<String> {
     lines
 }
 
-fn json(alert: Element<'_>) -> Json {
-    let sets = |owner: Element<'_>, kind: &str| Json::list(owner.children_named(kind).map(sets::json));
-    let recipient = |recipient: Element<'_>| {
-        Json::map([
-            ("id", recipient.attr("id").into()),
-            ("value", recipient.attr("value").into()),
-            ("description", recipient.attr("description").into()),
-            ("meta_attributes", sets(recipient, "meta_attributes")),
-            ("instance_attributes", sets(recipient, "instance_attributes")),
-        ])
-    };
-    let selected = alert.child("select").map_or(Json::Null, |select| {
-        let mut members: Vec<(String, Json)> = SELECTED
-            .iter()
-            .map(|(element, name)| ((*name).to_string(), Json::Bool(select.child(element).is_some())))
-            .collect();
-        let one = |attribute: Element<'_>| {
-            Json::map([("id", attribute.attr("id").into()), ("name", attribute.attr("name").into())])
-        };
-        let names =
-            select.child("select_attributes").into_iter().flat_map(|list| list.children_named("attribute"));
-        members.push(("attributes_select".into(), Json::list(names.map(one))));
-        Json::map(members)
-    });
-    Json::map([
-        ("id", alert.attr("id").into()),
-        ("path", alert.attr("path").into()),
-        ("description", alert.attr("description").into()),
-        ("recipients", Json::list(alert.children_named("recipient").map(recipient))),
-        ("select", selected),
-        ("meta_attributes", sets(alert, "meta_attributes")),
-        ("instance_attributes", sets(alert, "instance_attributes")),
-    ])
-}
-
-/// The commands that make an alert and its recipients.
+/// The commands that recreate an alert and its recipients.
 fn commands(alert: Element<'_>) -> Vec<String> {
     let text = |element: Element<'_>, name: &str| word(element.attr(name).unwrap_or_default());
     let options = |owner: Element<'_>| {

@@ -1,10 +1,9 @@
-//! `pcs config checkpoint`: earlier configurations, which the manager of each node keeps (`cib-N.raw`).
+//! `pcs config checkpoint`.
 
-use std::path::PathBuf;
 use std::time::SystemTime;
 
+use admin::checkpoint::{self, Checkpoint};
 use similar::{ChangeTag, TextDiff};
-use xml::Document;
 
 use super::config::cib_lines;
 use crate::context::Context;
@@ -49,40 +48,16 @@ pub const COMMANDS: &[Command] = &[
     },
 ];
 
-fn path(context: &Context<'_>, number: &str) -> PathBuf {
-    // Nothing but a number leads to a file.
-    let digits: String = number.chars().filter(char::is_ascii_digit).collect();
-    context.paths.cib_dir.join(format!("cib-{digits}.raw"))
-}
-
-fn read(context: &Context<'_>, number: &str) -> Result<Document, String> {
-    if number.is_empty() || !number.chars().all(|c| c.is_ascii_digit()) {
-        return Err("it has no number (pcs config checkpoint lists them)".into());
-    }
-    pacemaker_client::read_document(&path(context, number)).map_err(|error| error.to_string())
-}
-
 fn list(context: &mut Context<'_>, words: &[String]) -> Outcome {
     if !words.is_empty() {
         return Err(Failure::USAGE);
     }
-    let entries = std::fs::read_dir(&context.paths.cib_dir)
-        .map_err(|error| Failure::Error(format!("unable to list checkpoints: {error}")))?;
-    let mut found: Vec<(SystemTime, String)> = entries
-        .flatten()
-        .filter_map(|entry| {
-            let name = entry.file_name().into_string().ok()?;
-            let number = name.strip_prefix("cib-")?.strip_suffix(".raw")?;
-            let is_number = number.chars().all(|c| c.is_ascii_digit());
-            Some((entry.metadata().ok()?.modified().ok()?, number.to_string())).filter(|_| is_number)
-        })
-        .collect();
-    found.sort();
+    let found = checkpoint::list(&context.paths)?;
     if found.is_empty() {
         context.info("No checkpoints available");
         return Ok(());
     }
-    let line = |(time, number): (SystemTime, String)| {
+    let line = |Checkpoint { time, number }| {
         format!("checkpoint {number}: date {}", local_time(time).unwrap_or_default())
     };
     context.lines(&found.into_iter().map(line).collect::<Vec<_>>());
@@ -97,8 +72,7 @@ fn local_time(time: SystemTime) -> Option<String> {
 
 fn view(context: &mut Context<'_>, words: &[String]) -> Outcome {
     let [number] = words else { return Err(Failure::USAGE) };
-    let doc = read(context, number)
-        .map_err(|reason| Failure::Error(format!("unable to read the checkpoint: {reason}")))?;
+    let doc = checkpoint::read(&context.paths, number).map_err(admin::Error::from)?;
     let lines = cib_lines(&doc);
     context.lines(&lines);
     Ok(())
@@ -114,7 +88,7 @@ fn diff(context: &mut Context<'_>, words: &[String]) -> Outcome {
     for word in [one, other] {
         let doc = match word.as_str() {
             "live" => context.load().map_err(|_| "unable to read live configuration".to_string()),
-            number => read(context, number)
+            number => checkpoint::read(&context.paths, number)
                 .map_err(|reason| format!("unable to read checkpoint '{number}': {reason}")),
         };
         match doc {
@@ -142,16 +116,7 @@ fn diff(context: &mut Context<'_>, words: &[String]) -> Outcome {
 
 fn restore(context: &mut Context<'_>, words: &[String]) -> Outcome {
     let [number] = words else { return Err(Failure::USAGE) };
-    let unreadable = |reason| Failure::Error(format!("unable to read the checkpoint: {reason}"));
-    let old = read(context, number).map_err(unreadable)?;
-    let source =
-        old.child(old.root(), "configuration").ok_or_else(|| unreadable("it has no configuration".into()))?;
-    context.change(|_, doc| {
-        let target = doc.child(doc.root(), "configuration");
-        let target = target.ok_or_else(|| Failure::error("unable to get cib, there is no configuration"))?;
-        doc.overwrite(target, &old, source);
-        Ok(())
-    })
+    Ok(checkpoint::restore(&mut context.env(), number)?)
 }
 
 #[cfg(test)]

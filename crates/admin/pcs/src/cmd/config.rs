@@ -1,5 +1,6 @@
-//! `pcs config`, and what else is only ever shown.
+//! `pcs config`: shows the whole configuration.
 
+use admin::defaults::Section;
 use admin::model::members;
 use admin::rule::Dates;
 use cib_model::nodes;
@@ -38,7 +39,7 @@ fn show(context: &mut Context<'_>, words: &[String]) -> Outcome {
     lines.extend((!parts.is_empty()).then(String::new));
     lines.extend(parts);
     if context.store.is_live() && !context.options.has("--corosync_conf") {
-        // Who may not read these files is shown the rest.
+        // A user who cannot read these files still sees the rest.
         lines.extend(super::cluster::uidgid::lines(&context.paths.uidgid_dir).unwrap_or_default());
     }
     if has_engine_conf(context) {
@@ -54,19 +55,19 @@ fn show(context: &mut Context<'_>, words: &[String]) -> Outcome {
     Ok(())
 }
 
-/// Whether corosync.conf belongs to the configuration that is shown. A file may be that of another cluster.
+/// Whether corosync.conf belongs to the CIB that is shown. A CIB file may come from another cluster.
 fn has_engine_conf(context: &Context<'_>) -> bool {
     context.store.is_live() || context.options.has("--corosync_conf")
 }
 
-/// The name that the engine has; the property is only a copy of it, which may be out of date.
+/// The name in corosync.conf takes precedence, because the property is only a copy that may be stale.
 pub(super) fn cluster_name(context: &Context<'_>, doc: &Document) -> String {
     let engine = members::conf_totem(&context.paths.corosync_conf, "cluster_name");
-    let copy = property::value(doc, "cluster-name").map(str::to_string);
+    let copy = cib_model::properties::configured(doc, "cluster-name").map(str::to_string);
     if has_engine_conf(context) { engine.or(copy) } else { copy.or(engine) }.unwrap_or_default()
 }
 
-/// A whole configuration of the manager.
+/// The whole configuration in a CIB.
 pub(super) fn cib_lines(doc: &Document) -> Vec<String> {
     let mut lines = Vec::new();
     for (title, part) in parts(doc).into_iter().filter(|(_, part)| !part.is_empty()) {
@@ -77,7 +78,7 @@ pub(super) fn cib_lines(doc: &Document) -> Vec<String> {
     lines
 }
 
-/// The nodes that the engine and the manager are configured with.
+/// The nodes that Corosync and Pacemaker are configured with.
 pub(super) fn node_lines(context: &Context<'_>, doc: &Document) -> Vec<String> {
     let engine = members::in_corosync_conf(&context.paths.corosync_conf).unwrap_or_default();
     let mut lines = Vec::new();
@@ -88,18 +89,18 @@ pub(super) fn node_lines(context: &Context<'_>, doc: &Document) -> Vec<String> {
     lines
 }
 
-/// Everything in the cluster's configuration: a title, and the lines under it.
+/// The sections of the configuration, each with its title.
 fn parts(doc: &Document) -> [(&'static str, Vec<String>); 9] {
     let below = |lines: Vec<String>| lines.into_iter().map(|line| format!("  {line}")).collect();
-    let defaults = |section: &str| below(defaults::lines(doc, section, true, true, Dates::AsWritten));
+    let defaults = |section| below(defaults::lines(doc, section, true, true, Dates::AsWritten));
     [
         ("Resources:", below(resource::config::config_lines(doc, false))),
         ("Stonith Devices:", below(resource::config::config_lines(doc, true))),
         ("Fencing Levels:", below(level_config::lines(doc))),
         ("", constraint::show::all_lines(doc)),
         ("Alerts:", below(alert_config::lines(doc))),
-        ("Resources Defaults:", defaults("rsc_defaults")),
-        ("Operations Defaults:", defaults("op_defaults")),
+        ("Resources Defaults:", defaults(Section::Resources)),
+        ("Operations Defaults:", defaults(Section::Operations)),
         ("", property::lines(doc)),
         ("Tags:", tag::lines(doc).into_iter().map(|line| format!(" {line}")).collect()),
     ]
@@ -136,7 +137,7 @@ mod tests {
         assert!(text.contains("Pacemaker Nodes:\n nodo1.example.com nodo2.example.com\n"), "{text}");
     }
 
-    /// As pcs 0.12.3 does it: only the lists of constraints and of defaults look at the clock.
+    /// As in pcs 0.12.3, only the listings of constraints and of defaults evaluate dates.
     #[test]
     fn what_has_expired_is_shown_as_it_is_written() {
         let text = cib("<primitive id='A' class='ocf' provider='pacemaker' type='Dummy'/>").to_text();

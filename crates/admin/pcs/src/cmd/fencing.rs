@@ -1,9 +1,7 @@
-//! `pcs stonith fence`, `confirm` and `history`: what the fencer does at once.
+//! `pcs stonith fence`, `confirm` and `history`.
 
-use admin::{daemon_calls, dry_run};
-use cib_model::iso8601::Zone;
-use pacemaker_client::{Error, HistoryOf};
-use status::fencing::FenceHistory;
+use admin::fencing::{self, Action};
+use base::iso8601::Zone;
 
 use crate::context::Context;
 use crate::report::{Failure, Outcome};
@@ -48,92 +46,50 @@ pub const COMMANDS: &[Command] = &[
     },
 ];
 
-fn reason(error: &Error) -> String {
-    match error {
-        Error::NotConnected => {
-            format!("Could not connect to fencer: {error}; is the cluster running on this node? (pcs status)")
-        }
-        other => other.explained(),
-    }
-}
-
 fn fence(context: &mut Context<'_>, words: &[String]) -> Outcome {
     let [node] = words else {
         return Err(Failure::error("must specify one (and only one) node to fence"));
     };
-    context.need_live()?;
-    let action = if context.options.has("--off") { "off" } else { "reboot" };
-    if dry_run::is_on()
-        && !status::can_be_fenced(&scheduler::Cluster::unpack(&context.load()?, &Default::default()), node)
-    {
-        return Err(Failure::Error(format!("unable to fence '{node}'\nNo fence device is there for it")));
-    }
-    daemon_calls::fence(node, action)
-        .map_err(|error| Failure::Error(format!("unable to fence '{node}'\n{}", reason(&error))))?;
-    context.info(format!("Node: {node} fenced"));
-    Ok(())
+    let action = if context.options.has("--off") { Action::Off } else { Action::Reboot };
+    Ok(fencing::fence(&mut context.env(), node, action)?)
 }
 
 fn confirm(context: &mut Context<'_>, words: &[String]) -> Outcome {
     let [node] = words else {
         return Err(Failure::error("must specify one (and only one) node to confirm fenced"));
     };
-    context.need_live()?;
-    let risk = format!(
-        "If node '{node}' is not powered off or it does have access to shared resources, data corruption and/or \
-         cluster failure may occur"
-    );
-    if !context.confirm(&risk)? {
-        return Ok(());
+    if fencing::confirm(&mut context.env(), node)? {
+        context.output(format!("Node: {node} confirmed fenced"));
     }
-    confirm_off(node)?;
-    context.output(format!("Node: {node} confirmed fenced"));
     Ok(())
 }
 
-/// Tells the fencer that a person vouches for a node being off.
-pub(super) fn confirm_off(node: &str) -> Outcome {
-    daemon_calls::confirm_fenced(node).map_err(|error| {
-        Failure::Error(format!("unable to confirm fencing of node '{node}'\n{}", reason(&error)))
-    })
-}
-
-/// The node that the words name, or all.
-fn of(words: &[String], broadcast: bool) -> Result<HistoryOf<'_>, Failure> {
+/// The named node, or `None` for all nodes.
+fn target(words: &[String]) -> Result<Option<&str>, Failure> {
     match words {
-        [] => Ok(HistoryOf { broadcast, ..HistoryOf::default() }),
-        [node] => Ok(HistoryOf { target: Some(node), broadcast, ..HistoryOf::default() }),
+        [] => Ok(None),
+        [node] => Ok(Some(node)),
         _ => Err(Failure::USAGE),
     }
 }
 
-fn ask(of: HistoryOf<'_>, what: &str) -> Result<FenceHistory, Failure> {
-    daemon_calls::fencing_history(of)
-        .map(|answer| FenceHistory::read(&answer))
-        .map_err(|error| Failure::Error(format!("Unable to {what} fence history: {}", reason(&error))))
-}
-
 fn history(context: &mut Context<'_>, words: &[String]) -> Outcome {
-    context.need_live()?;
-    let lines = ask(of(words, false)?, "show")?.lines(true, Zone::Local(sys::clock::utc_offset_s));
-    context.lines(&lines);
+    let history = fencing::history(&mut context.env(), target(words)?)?;
+    context.lines(&history.lines(true, Zone::Local(sys::clock::utc_offset_s)));
     Ok(())
 }
 
 fn update(context: &mut Context<'_>, _: &[String]) -> Outcome {
-    context.need_live()?;
-    let history = ask(of(&[], true)?, "update")?;
+    let history = fencing::update_history(&mut context.env())?;
     context.info("gather fencing-history from all nodes");
     context.info(history.lines(false, Zone::Local(sys::clock::utc_offset_s)).join("\n"));
     Ok(())
 }
 
 fn cleanup(context: &mut Context<'_>, words: &[String]) -> Outcome {
-    context.need_live()?;
-    let of = of(words, false)?;
-    daemon_calls::forget_fencing(of)
-        .map_err(|error| Failure::Error(format!("Unable to cleanup fence history: {}", reason(&error))))?;
-    context.info(format!("cleaning up fencing-history for node {}", of.target.unwrap_or("*")));
+    let target = target(words)?;
+    fencing::clean_up_history(&mut context.env(), target)?;
+    context.info(format!("cleaning up fencing-history for node {}", target.unwrap_or("*")));
     Ok(())
 }
 

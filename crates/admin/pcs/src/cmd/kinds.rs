@@ -3,7 +3,6 @@
 use cib_model::find;
 use cib_model::resource::Resource;
 
-use super::puppet;
 use crate::context::Context;
 use crate::report::{Failure, Outcome};
 
@@ -31,7 +30,7 @@ fn refuse(context: &mut Context<'_>, ids: &[String], devices: bool, what: &str, 
         context.warn(format!("The tag has {what} too, and this command changes them as well"));
         return Ok(());
     }
-    if !instead.is_empty() && puppet::reads(context) {
+    if !instead.is_empty() && context.is_v011() {
         context.deprecated(format!("Use '{instead}': this command is not for {what}"));
         return Ok(());
     }

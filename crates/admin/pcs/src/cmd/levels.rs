@@ -1,21 +1,13 @@
-//! `pcs stonith level`: which devices fence a node, and in which order.
+//! `pcs stonith level`.
 
-use std::collections::BTreeSet;
-
-use admin::report::quoted_list;
-use admin::{Report, Reports};
-use cib_model::find::section;
-use cib_model::{find, id};
-use xml::{Document, Element, NodeId};
+use admin::fencing::level::{self, NewLevel, Selector, Target};
+use admin::report::strings;
 
 use super::kinds::devices_only;
 use crate::context::Context;
 use crate::report::{Failure, Outcome};
 use crate::router::Command;
 use crate::words::{groups, joined, pair, typed};
-
-/// Highest level.
-const MOST: u32 = 9;
 
 pub const COMMANDS: &[Command] = &[
     Command {
@@ -63,33 +55,28 @@ pub const COMMANDS: &[Command] = &[
     },
 ];
 
-/// Kinds of targets; a node is meant without one.
-const TARGETS: &[&str] = &["node", "regexp", "attrib"];
-
-/// What a target is called by in the configuration; the last value is its name in messages and ids.
-fn target_attributes(target: &str) -> Result<Vec<(&'static str, String)>, Failure> {
-    let (kind, value) = typed(target, TARGETS, "node")?;
-    Ok(match kind {
-        "regexp" => vec![("target-pattern", value.to_string())],
-        "attrib" => {
-            let (name, value) = pair(value)?;
-            vec![("target-value", value.to_string()), ("target-attribute", name.to_string())]
+/// Parses `[node%]name`, `regexp%pattern` or `attrib%name=value`.
+fn parse_target(word: &str) -> Result<Target, Failure> {
+    Ok(match typed(word, &["node", "regexp", "attrib"], "node")? {
+        ("regexp", pattern) => Target::Pattern(pattern.into()),
+        ("attrib", text) => {
+            let (name, value) = pair(text)?;
+            Target::Attribute { name: name.into(), value: value.into() }
         }
-        _ => vec![("target", value.to_string())],
+        (_, node) => Target::Node(node.into()),
     })
 }
 
-/// A target without the word for its kind, as messages name it.
-fn bare(target: &str) -> &str {
-    target.split_once('%').map_or(target, |(_, value)| value)
+/// Devices are separated by spaces or commas.
+fn parse_devices<S: AsRef<str>>(words: &[S]) -> Vec<String> {
+    strings(words.iter().flat_map(|word| word.as_ref().split(',')))
 }
 
-/// Says what is missing in a new level, with a command that has it.
+/// The usage error for missing arguments, with a hint that shows a complete command.
 fn incomplete(context: &mut Context<'_>, words: &[&String]) -> Failure {
     let doc = context.load().ok();
     let nodes = doc.as_ref().map(cib_model::nodes::names).unwrap_or_default();
-    let all = doc.as_ref().map(find::all).unwrap_or_default();
-    let device = all.iter().find(|resource| find::is_stonith(**resource)).and_then(|one| one.attr("id"));
+    let device = doc.as_ref().and_then(|doc| level::device_ids(doc).first().copied());
     let parts = [
         ("the level", "1"),
         ("the node", nodes.first().map_or("NODE", String::as_str)),
@@ -102,257 +89,91 @@ fn incomplete(context: &mut Context<'_>, words: &[&String]) -> Failure {
         Some(_) => format!("pcs stonith level add {}", line.join(" ")),
         None => "there is no fence device yet: pcs stonith create".to_string(),
     };
-    Failure::Usage { message: None, hint: Some(format!("missing: {}. Try: {next}", missing.join(", "))) }
+    context.hint(format!("missing: {}. Try: {next}", missing.join(", ")));
+    Failure::USAGE
 }
 
 fn add(context: &mut Context<'_>, words: &[String]) -> Outcome {
     let (ids, words): (Vec<&String>, Vec<&String>) = words.iter().partition(|word| word.starts_with("id="));
     let [level, target, devices @ ..] = words.as_slice() else { return Err(incomplete(context, &words)) };
-    let devices: Vec<&str> = devices.iter().flat_map(|d| d.split(',')).collect();
     if devices.is_empty() {
         return Err(incomplete(context, &words));
     }
-    let twice: BTreeSet<&str> = devices
-        .iter()
-        .enumerate()
-        .filter(|(at, id)| devices[..*at].contains(id))
-        .map(|(_, id)| *id)
-        .collect();
-    if !twice.is_empty() {
-        context.warn(format!(
-            "{} named more than once: all devices of a level are used, and a second way needs a level of its own",
-            quoted_list(&twice)
-        ));
-    }
-    let attributes = target_attributes(target)?;
-    let ids_of_devices: Vec<String> = devices.iter().map(ToString::to_string).collect();
-    devices_only(context, &ids_of_devices, "")?;
-    let number: Option<u32> = level.parse().ok().filter(|n| (1..=MOST).contains(n));
-    context.change(|context, doc| {
-        let mut issues = Reports::default();
-        let chosen = ids.last().and_then(|word| word.strip_prefix("id="));
-        if let Some(chosen) = chosen {
-            if id::exists(doc, chosen) {
-                issues.push(Report::new(format!("'{chosen}' already exists")));
-            }
-            issues.0.extend(id::faults("fencing level id", chosen).into_iter().map(Report::new));
-        }
-        if number.is_none() {
-            issues.push(Report::new(format!("'{level}' is not a valid level value, use 1..{MOST}")));
-        }
-        if let [("target", node)] = attributes.as_slice()
-            && !cib_model::nodes::names(doc).contains(node)
-        {
-            let mut issue = super::node::unknown_node(doc, node);
-            issue.forceable = true;
-            issues.push(issue);
-        }
-        check_devices(doc, &devices, &mut issues);
-        context.settle(issues)?;
-        // As it is written, also with zeros before it.
-        let number = level.as_str();
-        let list = devices.join(",");
-        let levels = section(doc, "fencing-topology");
-        let same = doc.element(levels).children().any(|l| {
-            l.attr("index") == Some(number)
-                && l.attr("devices") == Some(&list)
-                && attributes.iter().all(|(n, v)| l.attr(n) == Some(v))
-        });
-        if same {
-            return Err(Failure::issue(Report::new(format!(
-                "Fencing level for '{}' at level '{number}' with device(s) {} already exists",
-                bare(target),
-                quoted_list(&devices)
-            ))));
-        }
-        let name = attributes.last().map(|(_, v)| v.as_str()).unwrap_or_default();
-        let level_id = chosen
-            .map_or_else(|| id::unique(doc, &id::sanitize(&format!("fl-{name}-{number}"))), str::to_string);
-        let element = doc.append_with(levels, "fencing-level", &[("index", number), ("devices", &list)]);
-        for (name, value) in &attributes {
-            doc.set_attr(element, name, value);
-        }
-        doc.set_attr(element, "id", &level_id);
-        Ok(())
-    })
-}
-
-/// Devices must have ids that can exist, and should exist.
-fn check_devices(doc: &Document, devices: &[&str], issues: &mut Reports) {
-    let (valid, invalid): (Vec<&str>, Vec<&str>) =
-        devices.iter().partition(|device| id::validate("device id", device).is_ok());
-    issues.0.extend(invalid.iter().flat_map(|device| id::faults("device id", device)).map(Report::new));
-    let devices = find::all(doc).into_iter().filter(|resource| find::is_stonith(*resource));
-    let ids: Vec<&str> = devices.filter_map(|device| device.attr("id")).collect();
-    let wrong = valid.iter().find(|device| !ids.contains(device)).copied().unwrap_or_default();
-    issues.0.extend(missing_devices(doc, &valid).map(|text| Report {
-        next: Some("pcs stonith status".into()),
-        ..Report::forceable(text).meant(wrong, ids.iter().copied())
-    }));
-}
-
-/// The complaint about devices that are not configured.
-fn missing_devices(doc: &Document, devices: &[&str]) -> Option<String> {
-    let exists = |id: &str| find::resource(doc, id).is_some_and(|n| find::is_stonith(doc.element(n)));
-    let missing: Vec<&str> = devices.iter().copied().filter(|device| !exists(device)).collect();
-    (!missing.is_empty()).then(|| format!("Stonith resource(s) {} do not exist", quoted_list(missing)))
+    let new = NewLevel {
+        level: level.to_string(),
+        target: parse_target(target)?,
+        devices: parse_devices(devices),
+        id: ids.last().and_then(|word| word.strip_prefix("id=")).map(str::to_string),
+    };
+    devices_only(context, &new.devices, "")?;
+    Ok(level::add(&mut context.env(), &new)?)
 }
 
 fn verify(context: &mut Context<'_>, _: &[String]) -> Outcome {
-    let issues = faults(&context.load()?);
-    context.settle(issues)
+    let found = level::verify(&context.load()?);
+    Ok(context.env().settle(found)?)
 }
 
-/// Devices and nodes that levels name and that do not exist.
-pub(super) fn faults(doc: &Document) -> Reports {
-    let levels = doc.root_element().path(&["configuration", "fencing-topology"]);
-    let all = || levels.into_iter().flat_map(|list| list.children_named("fencing-level"));
-    let devices: BTreeSet<&str> =
-        all().filter_map(|l| l.attr("devices")).flat_map(|d| d.split(',')).collect();
-    let mut issues = Reports::default();
-    issues.0.extend(missing_devices(doc, &Vec::from_iter(devices)).map(Report::new));
-    let known = cib_model::nodes::names(doc);
-    let targets: BTreeSet<&str> = all().filter_map(|l| l.attr("target")).collect();
-    for node in targets.into_iter().filter(|node| !known.iter().any(|name| name == node)) {
-        issues.push(super::node::unknown_node(doc, node));
-    }
-    issues
+fn is_keyword(word: &str) -> bool {
+    matches!(word, "target" | "stonith")
 }
 
-/// Which levels are meant; what is not given may be anything.
-#[derive(Default)]
-struct Wanted<'a> {
-    level: Option<&'a str>,
-    target: Option<&'a str>,
-    devices: Vec<&'a str>,
-}
-
-impl<'a> Wanted<'a> {
-    /// Reads `target <target>` and `stonith <stonith id>...`.
-    fn parse(level: Option<&'a str>, words: &'a [String]) -> Result<Self, Failure> {
-        let (first, groups) = groups(words, &["target", "stonith"]);
-        if !first.is_empty() {
-            return Err(Failure::USAGE);
-        }
-        let empty: Vec<String> = groups
-            .iter()
-            .filter(|(_, values)| values.is_empty())
-            .map(|(word, _)| format!("'{word}'"))
-            .collect();
-        if !empty.is_empty() {
-            return Err(Failure::usage(format!("Missing value after {}", empty.join(" and "))));
-        }
-        let target = match joined(&groups, "target").as_slice() {
-            [] => None,
-            [one] => Some(*one),
-            _ => return Err(Failure::usage("At most one target can be specified")),
-        };
-        let devices = joined(&groups, "stonith").iter().flat_map(|d| d.split(',')).collect();
-        Ok(Wanted { level, target, devices })
+/// Parses `target <target>` and `stonith <stonith id>...`.
+fn parse_selector(level: Option<&String>, words: &[String]) -> Result<Selector, Failure> {
+    let (first, groups) = groups(words, &["target", "stonith"]);
+    if !first.is_empty() {
+        return Err(Failure::USAGE);
     }
-
-    fn find(&self, doc: &Document) -> Result<Vec<NodeId>, Failure> {
-        let target = self.target.map(target_attributes).transpose()?.unwrap_or_default();
-        let devices = self.devices.join(",");
-        let levels = doc.root_element().path(&["configuration", "fencing-topology"]);
-        let found = levels
-            .into_iter()
-            .flat_map(|l| l.children_named("fencing-level"))
-            .filter(|l| self.level.is_none_or(|level| l.attr("index") == Some(level)))
-            .filter(|l| target.iter().all(|(name, value)| l.attr(name) == Some(value)))
-            .filter(|l| devices.is_empty() || l.attr("devices") == Some(&devices))
-            .map(Element::id);
-        Ok(found.collect())
+    let empty: Vec<String> =
+        groups.iter().filter(|(_, values)| values.is_empty()).map(|(word, _)| format!("'{word}'")).collect();
+    if !empty.is_empty() {
+        return Err(Failure::usage(format!("Missing value after {}", empty.join(" and "))));
     }
-
-    fn missing(&self) -> Failure {
-        let mut text = "Fencing level".to_string();
-        if let Some(target) = self.target {
-            text.push_str(&format!(" for '{}'", bare(target)));
-        }
-        if let Some(level) = self.level {
-            text.push_str(&format!(" at level '{level}'"));
-        }
-        if !self.devices.is_empty() {
-            text.push_str(&format!(" with device(s) {}", quoted_list(&self.devices)));
-        }
-        Failure::issue(Report::new(format!("{text} does not exist")))
-    }
-}
-
-fn remove(doc: &mut Document, found: Vec<NodeId>) {
-    found.into_iter().for_each(|level| doc.remove(level));
+    let target = match joined(&groups, "target").as_slice() {
+        [] => None,
+        [one] => Some(parse_target(one)?),
+        _ => return Err(Failure::usage("At most one target can be specified")),
+    };
+    Ok(Selector { level: level.cloned(), target, devices: parse_devices(&joined(&groups, "stonith")) })
 }
 
 fn delete(context: &mut Context<'_>, words: &[String]) -> Outcome {
     let [level, rest @ ..] = words else { return Err(Failure::USAGE) };
-    // Of old, a target and devices followed without a word before them.
-    let old = rest.first().is_some_and(|word| word != "target" && word != "stonith");
-    if old && rest.iter().any(|word| word == "target" || word == "stonith") {
+    // The old syntax has no keywords, so its first argument is either a target or a device.
+    let Some((first, others)) = rest.split_first().filter(|(first, _)| !is_keyword(first)) else {
+        return Ok(level::remove(&mut context.env(), &parse_selector(Some(level), rest)?)?);
+    };
+    if others.iter().any(|word| is_keyword(word)) {
         return Err(Failure::USAGE);
     }
-    let choices = if old {
-        context.deprecated(
-            "Syntax 'pcs stonith level delete | remove <level> [<target>] [<stonith id>...]' is deprecated and will be \
-             removed. Please use 'pcs stonith level delete | remove <level> [target <target>] [stonith <stonith id>...]'.",
-        );
-        let devices = |words: &'_ [String]| -> Vec<String> {
-            words.iter().flat_map(|d| d.split(',')).map(str::to_string).collect()
-        };
-        vec![(rest.first().cloned(), devices(rest.get(1..).unwrap_or_default())), (None, devices(rest))]
-    } else {
-        let wanted = Wanted::parse(Some(level), rest)?;
-        vec![(wanted.target.map(str::to_string), wanted.devices.iter().map(ToString::to_string).collect())]
-    };
-    context.change(|_, doc| {
-        let wanted = |(target, devices): &'_ (Option<String>, Vec<String>)| {
-            let devices = devices.iter().map(String::as_str).collect();
-            let wanted = Wanted { level: Some(level), target: target.as_deref(), devices };
-            match wanted.find(doc)? {
-                found if found.is_empty() => Err(wanted.missing()),
-                found => Ok(found),
-            }
-        };
-        let mut found = choices.iter().map(wanted);
-        let first = found.next().unwrap_or(Err(Failure::USAGE));
-        let found = first.or_else(|missing| found.find_map(Result::ok).ok_or(missing))?;
-        remove(doc, found);
-        Ok(())
-    })
+    context.deprecated(
+        "Syntax 'pcs stonith level delete | remove <level> [<target>] [<stonith id>...]' is deprecated and will be \
+         removed. Please use 'pcs stonith level delete | remove <level> [target <target>] [stonith <stonith id>...]'.",
+    );
+    let level = Some(level.clone());
+    let by_target =
+        Selector { level: level.clone(), target: Some(parse_target(first)?), devices: parse_devices(others) };
+    let by_devices = Selector { level, target: None, devices: parse_devices(rest) };
+    Ok(level::remove_or_else(&mut context.env(), &by_target, Some(&by_devices))?)
 }
 
 fn clear(context: &mut Context<'_>, words: &[String]) -> Outcome {
-    let old = match words {
-        [one] if one != "target" && one != "stonith" => Some(one.as_str()),
-        _ => None,
-    };
-    if let Some(what) = old {
+    if let [word] = words
+        && !is_keyword(word)
+    {
         context.deprecated(
             "Syntax 'pcs stonith level clear [<target> | <stonith id(s)>] is deprecated and will be removed. Please use \
              'pcs stonith level clear [target <target>] | [stonith <stonith id>...]'.",
         );
-        return context.change(|_, doc| {
-            let target = Wanted { target: Some(what), ..Wanted::default() };
-            let devices = Wanted { devices: what.split(',').collect(), ..Wanted::default() };
-            let found = [target.find(doc)?, devices.find(doc)?].concat();
-            remove(doc, found);
-            Ok(())
-        });
+        let by_target = Selector { target: Some(parse_target(word)?), ..Selector::default() };
+        let by_devices = Selector { devices: parse_devices(words), ..Selector::default() };
+        return Ok(level::remove_matching(&mut context.env(), &[by_target, by_devices])?);
     }
-    let wanted = Wanted::parse(None, words)?;
-    if wanted.target.is_some() && !wanted.devices.is_empty() {
+    let selector = parse_selector(None, words)?;
+    if selector.target.is_some() && !selector.devices.is_empty() {
         return Err(Failure::usage("Only one of 'target' and 'stonith' can be used"));
     }
-    context.change(|_, doc| {
-        let found = wanted.find(doc)?;
-        if found.is_empty() && !words.is_empty() {
-            return Err(wanted.missing());
-        }
-        // The section is there from now on, also when it has always been empty.
-        section(doc, "fencing-topology");
-        remove(doc, found);
-        Ok(())
-    })
+    Ok(level::remove(&mut context.env(), &selector)?)
 }
 
 #[cfg(test)]
@@ -383,8 +204,10 @@ mod tests {
             let store = Box::new(admin::store::MemoryStore(doc.clone()));
             let mut context = Context { options, paths, store, sink: &mut sink, command: "" };
             let words: Vec<String> = words.split_whitespace().map(str::to_string).collect();
-            match add(&mut context, &words) {
-                Err(Failure::Usage { message: None, hint: Some(hint) }) => hint,
+            assert_eq!(add(&mut context, &words), Err(Failure::USAGE));
+            drop(context);
+            match sink.0.as_slice() {
+                [crate::report::Message::Hint(hint)] => hint.clone(),
                 other => panic!("{other:?}"),
             }
         };

@@ -1,4 +1,4 @@
-//! The commands, one module per topic; each brings the table of its words.
+//! The commands, one module per topic. Each module has a table of its commands.
 
 mod acl;
 mod alert;
@@ -33,44 +33,23 @@ mod status;
 mod stonith;
 mod tag;
 
-use admin::rule::{Allowed, Condition};
-use admin::{Report, Reports, rule};
 pub(crate) use host::credentials;
 
 use crate::context::Context;
 use crate::router::Command;
 
-/// The rule that words make, if it is one and may stand here; collects what is wrong.
-fn read_rule(
-    context: &mut Context<'_>,
-    words: &[String],
-    allowed: Allowed,
-    issues: &mut Reports,
-) -> Option<Condition> {
+/// Joins the arguments that form a rule.
+fn rule_text<S: AsRef<str>>(context: &mut Context<'_>, words: &[S]) -> String {
     if words.len() > 1 {
         context.deprecated(
             "Specifying a rule as multiple arguments is deprecated and might be removed in a future release, specify \
              the rule as a single string instead",
         );
     }
-    let text = words.join(" ");
-    if text.trim().is_empty() {
-        issues.push(Report::new("No rule expression was specified"));
-        return None;
-    }
-    match rule::parse(&text) {
-        Ok(condition) => {
-            issues.0.extend(rule::check(&condition, allowed).0);
-            Some(condition)
-        }
-        Err(error) => {
-            issues.push(Report::new(error.to_string()));
-            None
-        }
-    }
+    admin::report::strings(words).join(" ")
 }
 
-pub use pacemaker_client::properties::purpose;
+pub use cib_model::properties::purpose;
 
 /// All commands, in the order in which usage shows them.
 pub const TABLES: &[&[Command]] = &[

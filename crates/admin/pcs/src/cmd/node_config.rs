@@ -1,9 +1,9 @@
 //! Attributes and utilization of nodes as text, as JSON, and as commands.
 
 use admin::export;
-use admin::export::{Json, sets, word};
+use admin::export::{sets, word};
 use cib_model::{nodes, nvset};
-use xml::{Document, Element};
+use xml::Element;
 
 use super::puppet;
 use crate::context::Context;
@@ -26,18 +26,16 @@ pub(super) fn show(context: &mut Context<'_>, words: &[String], kind: &str) -> O
         }
     }
     if kind == "utilization" && format == Format::Text {
-        warn_of_placement(context, &doc);
+        admin::node::warn_if_utilization_unused(&mut context.env(), &doc);
     }
     let output = match format {
-        Format::Text if puppet::reads(context) => {
-            puppet::of_nodes(&shown, kind, filter.as_deref()).join("\n")
-        }
+        Format::Text if context.is_v011() => puppet::of_nodes(&shown, kind, filter.as_deref()).join("\n"),
         Format::Text => shown
             .into_iter()
             .flat_map(|node| lines(node, kind, filter.as_deref()))
             .collect::<Vec<_>>()
             .join("\n"),
-        Format::Json => Json::map([("nodes", Json::list(shown.into_iter().map(json)))]).to_string(),
+        Format::Json => export::json_line(&admin::node::config(&doc)),
         Format::Cmd => {
             export::commands(&shown.into_iter().filter_map(|node| command(node, kind)).collect::<Vec<_>>())
         }
@@ -46,19 +44,6 @@ pub(super) fn show(context: &mut Context<'_>, words: &[String], kind: &str) -> O
         context.output(output);
     }
     Ok(())
-}
-
-/// Says that utilization does not count, unless the placement strategy is one that counts it.
-pub(super) fn warn_of_placement(context: &mut Context<'_>, doc: &Document) {
-    if !matches!(
-        super::property::value(doc, "placement-strategy"),
-        Some("balanced" | "minimal" | "utilization")
-    ) {
-        context.warn(
-            "Utilization attributes configuration has no effect until cluster property option 'placement-strategy' \
-             is set to one of the values: 'balanced', 'minimal', 'utilization'",
-        );
-    }
 }
 
 fn lines(node: Element<'_>, kind: &str, only: Option<&str>) -> Vec<String> {
@@ -72,20 +57,6 @@ fn lines(node: Element<'_>, kind: &str, only: Option<&str>) -> Vec<String> {
     lines.extend(description.map(|text| format!("  Description: {text}")));
     lines.extend(own.into_iter().map(|line| format!("  {line}")));
     lines
-}
-
-fn json(node: Element<'_>) -> Json {
-    let attr = |name: &str| Json::from(node.attr(name));
-    let sets = |kind: &str| Json::list(node.children_named(kind).map(sets::json));
-    Json::map([
-        ("id", attr("id")),
-        ("uname", attr("uname")),
-        ("description", attr("description")),
-        ("score", attr("score")),
-        ("type", attr("type")),
-        ("instance_attributes", sets("instance_attributes")),
-        ("utilization", sets("utilization")),
-    ])
 }
 
 fn command(node: Element<'_>, kind: &str) -> Option<String> {

@@ -1,18 +1,16 @@
-//! `pcs property`: options of the cluster as a whole.
+//! `pcs property`.
 
 use std::collections::BTreeSet;
 
-use admin::export::{Json, sets};
+use admin::export::{self, sets};
+use admin::property;
 use admin::report::quoted_list;
 use admin::rule::Dates;
-use admin::values::{is_boolean, seconds};
-use admin::{Report, Reports, export};
-use cib_model::find::section;
-use cib_model::{id, nvset};
-use pacemaker_client::properties::{Kind, PROPERTIES, Property, Use};
-use xml::{Document, Element, NodeId};
+use cib_model::properties::{Property, Use, first_set};
+use cib_model::{Pairs, nvset};
+use xml::{Document, Element};
 
-use super::{puppet, sbd};
+use super::puppet;
 use crate::context::Context;
 use crate::format::Format;
 use crate::report::{Failure, Outcome};
@@ -71,9 +69,6 @@ const CONFIG: Command = Command {
     run: config,
 };
 
-/// The set that holds the properties.
-const SET: &str = "cib-bootstrap-options";
-
 const EXCLUSIVE: [&str; 3] = ["--all", "--defaults", "--output-format"];
 
 fn config(context: &mut Context<'_>, words: &[String]) -> Outcome {
@@ -98,9 +93,9 @@ fn config(context: &mut Context<'_>, words: &[String]) -> Outcome {
         Format::Text if !words.is_empty() || context.options.has("--all") => {
             with_defaults(set, words).join("\n")
         }
-        Format::Text if puppet::reads(context) => puppet::properties(set).join("\n"),
+        Format::Text if context.is_v011() => puppet::properties(set).join("\n"),
         Format::Text => lines(&doc).join("\n"),
-        Format::Json => Json::map([("nvsets", Json::list(set.map(sets::json)))]).to_string(),
+        Format::Json => export::json_line(&property::config(&doc)),
         Format::Cmd => {
             let pairs = set.map(nvset::in_order).unwrap_or_default().into_iter();
             let is_own = |(name, _): &(&str, &str)| !Property::find(name).is_some_and(Property::is_read_only);
@@ -135,10 +130,10 @@ fn defaults(context: &mut Context<'_>, words: &[String]) -> Outcome {
 }
 
 fn known_defaults() -> impl Iterator<Item = &'static Property> {
-    PROPERTIES.iter().filter(|property| !property.default.is_empty() && !property.is_hidden())
+    property::visible().filter(|property| !property.default.is_empty())
 }
 
-/// Properties as people read about them.
+/// The description of a property.
 fn described(property: &Property) -> Vec<String> {
     let mut head = property.name.to_string();
     match (property.whose, property.today()) {
@@ -171,13 +166,7 @@ fn describe(context: &mut Context<'_>, words: &[String]) -> Outcome {
         if !words.is_empty() {
             return Err(Failure::usage("property filtering is not supported with --output-format=json"));
         }
-        let all = PROPERTIES.iter().filter(|property| !property.is_hidden());
-        let read_only = all.clone().filter(|property| property.is_read_only());
-        let shown = Json::map([
-            ("properties_metadata", Json::list(all.map(metadata))),
-            ("readonly_properties", Json::list(read_only.map(|property| property.name.into()))),
-        ]);
-        context.output(shown.to_string());
+        context.output(export::json_line(&property::metadata()));
         return Ok(());
     }
     let is_known = |word: &&String| Property::find(word).is_some_and(|property| !property.is_hidden());
@@ -190,63 +179,15 @@ fn describe(context: &mut Context<'_>, words: &[String]) -> Outcome {
         [] => context.options.has("--full") || !property.is_advanced(),
         _ => words.iter().any(|word| word == property.name),
     };
-    let wanted = PROPERTIES.iter().filter(|property| !property.is_hidden()).filter(is_wanted);
+    let wanted = property::visible().filter(is_wanted);
     let lines: Vec<String> = wanted.flat_map(described).collect();
     context.lines(&lines);
     Ok(())
 }
 
-/// A property for programs.
-fn metadata(property: &Property) -> Json {
-    let today = property.today();
-    Json::map([
-        ("name", property.name.into()),
-        ("shortdesc", property.about.into()),
-        ("longdesc", property.about.into()),
-        ("type", property.kind_name().into()),
-        ("default", Some(property.default).filter(|text| !text.is_empty()).into()),
-        (
-            "enum_values",
-            property.choices().map_or(Json::Null, |all| Json::list(all.into_iter().map(Json::from))),
-        ),
-        ("required", Json::Bool(false)),
-        ("advanced", Json::Bool(property.is_advanced())),
-        ("deprecated", Json::Bool(today.is_some() || property.whose == Use::Deprecated)),
-        ("deprecated_by", Json::list(today.into_iter().map(Json::from))),
-        ("deprecated_desc", Json::Null),
-        ("unique_group", Json::Null),
-        ("reloadable", Json::Bool(false)),
-    ])
-}
-
 fn definition(context: &mut Context<'_>, _: &[String]) -> Outcome {
-    let entry = |property: &Property| {
-        let mut kind = property.kind_name();
-        if kind == "select" {
-            kind = "enum";
-        }
-        let mut members = vec![
-            ("name".to_string(), Json::from(property.name)),
-            ("shortdesc".to_string(), property.about.into()),
-            ("longdesc".to_string(), property.about.into()),
-            ("type".to_string(), kind.into()),
-            ("default".to_string(), property.default.into()),
-            ("advanced".to_string(), Json::Bool(property.is_advanced())),
-            ("readable_name".to_string(), property.name.into()),
-            ("source".to_string(), "cluster-options".into()),
-        ];
-        members.extend(
-            property.choices().map(|all| ("enum".to_string(), Json::list(all.into_iter().map(Json::from)))),
-        );
-        (property.name.to_string(), Json::map(members))
-    };
-    let all = PROPERTIES.iter().filter(|property| !property.is_hidden());
-    context.output(Json::map(all.map(entry)).to_string());
+    context.output(export::json_line(&property::definitions()));
     Ok(())
-}
-
-fn first_set(doc: &Document) -> Option<Element<'_>> {
-    doc.root_element().path(&["configuration", "crm_config"])?.child("cluster_property_set")
 }
 
 /// The properties that are set.
@@ -272,28 +213,8 @@ fn with_defaults(set: Option<Element<'_>>, wanted: &[String]) -> Vec<String> {
     head.into_iter().chain(all.into_iter().map(|(_, line)| format!("  {line}"))).collect()
 }
 
-/// The set to change: the first, or a new one.
-fn property_set(doc: &mut Document) -> Result<NodeId, Failure> {
-    let config = section(doc, "crm_config");
-    if let Some(set) = doc.child(config, "cluster_property_set") {
-        return Ok(set);
-    }
-    if id::exists(doc, SET) {
-        return Err(Failure::issue(Report::new(format!(
-            "Cannot create default cluster_property_set element, ID '{SET}' already exists. Find \
-             elements with the ID and remove them from cluster configuration."
-        ))));
-    }
-    Ok(doc.append_with(config, "cluster_property_set", &[("id", SET)]))
-}
-
 fn set(context: &mut Context<'_>, words: &[String]) -> Outcome {
-    if words.is_empty() {
-        return Err(Failure::USAGE);
-    }
-    let pairs = words::pairs(words)?;
-    let list: Vec<(&str, &str)> = pairs.iter().collect();
-    apply(context, &list)
+    Ok(property::set(&mut context.env(), &words::pairs(words::required(words)?)?)?)
 }
 
 fn unset(context: &mut Context<'_>, words: &[String]) -> Outcome {
@@ -304,154 +225,14 @@ fn unset(context: &mut Context<'_>, words: &[String]) -> Outcome {
         words::unique(words)?;
     }
     let names: BTreeSet<&str> = words.iter().map(String::as_str).collect();
-    let list: Vec<(&str, &str)> = names.into_iter().map(|n| (n, "")).collect();
-    apply(context, &list)
-}
-
-pub(super) fn apply(context: &mut Context<'_>, pairs: &[(&str, &str)]) -> Outcome {
-    context.change(|context, doc| {
-        let set = property_set(doc)?;
-        let set_id = doc.attr(set, "id").unwrap_or(SET).to_string();
-        let present = nvset::pairs(doc.element(set));
-        let mut issues = check(pairs, &present, &set_id);
-        let is_changed = |name: &str, value: &str| !value.is_empty() || present.iter().any(|(known, _)| known == name);
-        let is_time = |name: &str| Property::find(name).is_some_and(|found| matches!(found.kind, Kind::Watchdog));
-        let times = pairs.iter().filter(|(name, value)| is_time(name) && is_changed(name, value));
-        issues.0.extend(times.filter_map(|(_, value)| against_sbd(context, value)));
-        // Which of the names is used makes no difference to the nodes.
-        let switches = pairs.iter().filter(|(name, _)| matches!(*name, "fencing-enabled" | "stonith-enabled"));
-        for (name, value) in switches.filter(|(_, value)| is_boolean(value) && !base::is_true(value)) {
-            issues.push(Report::warning(format!(
-                "Setting property {name} to {value} leaves the cluster with no enabled means to fence nodes, resulting in \
-                 the cluster not being able to recover from certain failure conditions"
-            )));
-        }
-        if pairs.iter().any(|(name, _)| *name == "cluster-name") {
-            issues.push(Report::new("This command cannot be used for renaming a cluster, use 'pcs cluster rename'"));
-        }
-        context.settle(issues)?;
-        pairs.iter().for_each(|(name, value)| nvset::set_brief_pair(doc, set, name, value));
-        Ok(())
-    })
-}
-
-/// What SBD has against a time for the watchdog. A negative one stands for a time that is long enough.
-fn against_sbd(context: &Context<'_>, value: &str) -> Option<Report> {
-    let is_negative = value.strip_prefix('-').and_then(seconds).is_some_and(|seconds| seconds > 0);
-    let long_enough = u32::MAX.to_string();
-    sbd::local::against_watchdog_timeout(context, if is_negative { &long_enough } else { value })
-}
-
-fn check(pairs: &[(&str, &str)], present: &[(String, String)], set_id: &str) -> Reports {
-    let changeable =
-        pairs.iter().filter_map(|(name, _)| Property::find(name)).filter(|found| !found.is_read_only());
-    let mut issues = Reports(changeable.filter_map(deprecated).collect());
-    let absent: Vec<&str> = pairs
-        .iter()
-        .filter(|(name, value)| value.is_empty() && !present.iter().any(|(n, _)| n == name))
-        .map(|(name, _)| *name)
-        .collect();
-    if !absent.is_empty() {
-        let (noun, they) = match absent.len() {
-            1 => ("property", "it is"),
-            _ => ("properties", "they are"),
-        };
-        let list = quoted_list(&absent);
-        let text = format!("Cannot remove {noun} {list}, {they} not present in property set '{set_id}'");
-        let first = absent.first().copied().unwrap_or_default();
-        issues.push(Report::forceable(text).meant(first, present.iter().map(|(n, _)| n.as_str())));
-    }
-    let (mut unknown, mut banned): (Vec<&str>, Vec<&str>) = (Vec::new(), Vec::new());
-    for (name, value) in pairs {
-        match Property::find(name) {
-            Some(property) if property.is_read_only() => banned.push(name),
-            None if !value.is_empty() => unknown.push(name),
-            _ => {}
-        }
-    }
-    issues.0.extend(invalid(&unknown));
-    issues.0.extend(invalid(&banned).map(|issue| Report { forceable: false, ..issue }));
-    for (name, value) in pairs.iter().filter(|(_, value)| !value.is_empty()) {
-        if let Some(property) = Property::find(name).filter(|property| !property.is_read_only()) {
-            issues.0.extend(check_value(name, value, property));
-        }
-    }
-    issues
-}
-
-fn invalid(names: &[&str]) -> Option<Report> {
-    let settable = PROPERTIES.iter().filter(|property| !property.is_read_only() && !property.is_hidden());
-    admin::report::common::invalid_options(names, settable.map(|property| property.name), "cluster property")
-}
-
-fn deprecated(property: &Property) -> Option<Report> {
-    let hint = match (property.whose, property.today()) {
-        (_, Some(today)) => format!(", use '{today}' instead"),
-        (Use::Deprecated, None) => String::new(),
-        _ => return None,
-    };
-    Some(Report::warning(format!(
-        "cluster property option '{}' is deprecated and might be removed in a future release, therefore it should not \
-         be used{hint}",
-        property.name
-    )))
-}
-
-fn check_value(name: &str, value: &str, property: &Property) -> Option<Report> {
-    let wrong =
-        |hint: &str| Some(Report::forceable(format!("'{value}' is not a valid {name} value, use {hint}")));
-    let interval = "time interval (e.g. 1, 2s, 3m, 4h, ...)";
-    match property.kind {
-        Kind::Boolean if !is_boolean(value) => {
-            wrong("a pacemaker boolean value: '0', '1', 'false', 'n', 'no', 'off', 'on', 'true', 'y', 'yes'")
-        }
-        Kind::Integer | Kind::Score if !admin::values::is_score(value) => {
-            wrong("an integer or INFINITY or -INFINITY")
-        }
-        Kind::Number if !is_positive(value) => wrong("a positive integer or INFINITY"),
-        Kind::Percentage if !is_percentage(value) => {
-            wrong("a non-negative integer followed by '%' (e.g. 0%, 50%, 200%, ...)")
-        }
-        Kind::Time if seconds(value).is_none() && !is_duration(value) => {
-            wrong("time interval (e.g. 1, 2s, 3m, 4h, PT1H2M3S, ...)")
-        }
-        // Negative values mean twice the watchdog's own time.
-        Kind::Watchdog if seconds(value.strip_prefix('-').unwrap_or(value)).is_none() => {
-            wrong(interval).map(|issue| Report { forceable: false, ..issue })
-        }
-        Kind::OneOf(allowed) if !allowed.contains(&value) => {
-            wrong(&quoted_list(property.choices().unwrap_or_default()))
-                .map(|issue| issue.meant(value, allowed.iter().copied()))
-        }
-        _ => None,
-    }
-}
-
-fn is_positive(value: &str) -> bool {
-    matches!(value, "INFINITY" | "+INFINITY") || admin::check::number(value).is_some_and(|number| number > 0)
-}
-
-fn is_duration(value: &str) -> bool {
-    value.starts_with('P') && base::parse_interval_ms(value).is_some()
-}
-
-fn is_percentage(value: &str) -> bool {
-    value.strip_suffix('%').is_some_and(|n| !n.is_empty() && n.chars().all(|c| c.is_ascii_digit()))
-}
-
-/// Value of one property as configured.
-pub fn value<'a>(doc: &'a Document, name: &str) -> Option<&'a str> {
-    doc.root_element()
-        .path(&["configuration", "crm_config"])?
-        .children()
-        .filter(|e: &Element<'_>| e.name() == "cluster_property_set")
-        .flat_map(Element::children)
-        .find(|p| p.name() == "nvpair" && p.attr("name") == Some(name))
-        .and_then(|p| p.attr("value"))
+    let pairs = Pairs(names.into_iter().map(|name| (name.to_string(), String::new())).collect());
+    Ok(property::set(&mut context.env(), &pairs)?)
 }
 
 #[cfg(test)]
 mod tests {
+    use cib_model::properties::configured as value;
+
     use super::*;
     use crate::testing::{cib, run};
 

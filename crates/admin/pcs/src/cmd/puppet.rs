@@ -1,20 +1,7 @@
-//! What the provider of puppet-pacemaker needs: it was written for pcs 0.10 and 0.11, finds what there is in the lists of
-//! that time, and types commands as they were then. It works on copies of the configuration that have names of its own.
+//! The listings of pcs 0.11 for properties, nodes and defaults. See [`crate::dialect`].
 
 use cib_model::nvset;
-use pacemaker_client::Place;
 use xml::{Document, Element};
-
-use crate::context::Context;
-
-/// How the names of its copies begin.
-const COPY: &str = "puppet-cib-backup";
-
-/// Whether the provider reads the answer.
-pub(super) fn reads(context: &Context<'_>) -> bool {
-    let Place::File(path) = context.store.place() else { return false };
-    path.file_name().is_some_and(|name| name.to_string_lossy().starts_with(COPY))
-}
 
 /// ` name: value` under a title.
 pub(super) fn properties(set: Option<Element<'_>>) -> Vec<String> {
@@ -40,8 +27,6 @@ pub(super) fn of_nodes(shown: &[Element<'_>], kind: &str, only: Option<&str>) ->
 }
 
 /// `name: value`, as before there were sets of defaults.
-pub(super) fn defaults(doc: &Document, section: &str) -> Vec<String> {
-    let owner = doc.root_element().path(&["configuration", section]);
-    let sets = owner.into_iter().flat_map(|owner| owner.children_named("meta_attributes"));
-    sets.flat_map(nvset::in_order).map(|(name, value)| format!("{name}: {value}")).collect()
+pub(super) fn defaults(doc: &Document, section: admin::defaults::Section) -> Vec<String> {
+    section.sets(doc).flat_map(nvset::in_order).map(|(name, value)| format!("{name}: {value}")).collect()
 }

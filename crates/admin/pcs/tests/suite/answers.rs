@@ -1,8 +1,7 @@
-//! Answers of pcs 0.12.3 to commands that its own tests do not have, on a configuration with a bit of everything
-//! (`answers.xml`). `answers.txt` has a command after `$`, its exit status after `=`, then what it wrote: `>` to standard
-//! output, `!` to standard error, and `-` and `+` for elements that went from the configuration and came into it.
-//! `answers-grown.*` are the same for a configuration that pcs would not have written so: with several sets of a kind, masters,
-//! fence devices in groups and clones, and tags and permissions that name constraints.
+//! Recorded output of pcs 0.12.3 for commands that its own tests do not cover, on a varied configuration (`answers.xml`). In
+//! `answers.txt`, `$` marks a command, `=` its exit status, `>` standard output, `!` standard error, and `-` and `+` removed
+//! and added elements. `answers-grown.*` are the same for a configuration that pcs would not have written: it has several
+//! sets of a kind, masters, fence devices in groups and clones, and tags and permissions that name constraints.
 
 use std::collections::BTreeSet;
 
@@ -10,7 +9,7 @@ use xml::{Document, Element};
 
 use crate::machine::Machine;
 
-/// Answers, and the configuration that they are about.
+/// The recordings, each with its configuration.
 const ANSWERS: [(&str, &str); 2] = [
     (include_str!("../answers.txt"), include_str!("../answers.xml")),
     (include_str!("../answers-grown.txt"), include_str!("../answers-grown.xml")),

@@ -1,10 +1,10 @@
-//! What counts when an answer is compared with a recorded one.
+//! Compares output with a recording.
 
 use std::collections::BTreeSet;
 
 use xml::{Document, Element};
 
-/// Attributes of `<cib>` that change by themselves.
+/// Attributes of `<cib>` that change on every write.
 const BOOKKEEPING: &[&str] = &[
     "epoch",
     "num_updates",
@@ -15,7 +15,7 @@ const BOOKKEEPING: &[&str] = &[
     "update-user",
 ];
 
-/// The newest schemas of the reference and of ours: an upgrade leads to them.
+/// The newest schemas of upstream and of Relevo, which an upgrade leads to.
 const NEWEST: &[&str] = &["pacemaker-4.0", base::CURRENT_SCHEMA];
 
 fn normal(element: Element<'_>, is_root: bool, out: &mut String) {
@@ -47,10 +47,10 @@ pub fn same_file(got: &str, expected: &str) -> bool {
     }
 }
 
-/// The rest of a line that is different with every call.
+/// Prefixes of lines whose remainder differs on every call.
 const CHANGING: &[&str] = &["Last updated: ", "last_update time=\"", "cluster_uuid: "];
 
-/// Lines without what changes with every call: white space at their ends, times, random numbers.
+/// The lines without what differs on every call: trailing white space, times and random numbers.
 fn lines(text: &str) -> Vec<&str> {
     let cut = |line| {
         let start = CHANGING.iter().find_map(|mark| Some(str::find(line, mark)? + mark.len()));
@@ -59,7 +59,7 @@ fn lines(text: &str) -> Vec<&str> {
     text.trim_end().lines().map(cut).collect()
 }
 
-/// Usage texts are in our own words: what counts is the line that begins one, and which commands it names.
+/// Our usage texts have their own wording, so only the first line and the listed commands are compared.
 fn usage<'a>(lines: &[&'a str]) -> Option<(Vec<&'a str>, BTreeSet<String>)> {
     let at = lines.iter().position(|line| line.starts_with("Usage: pcs"))?;
     let (before, after) = lines.split_at(at + 1);

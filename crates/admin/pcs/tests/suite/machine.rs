@@ -1,4 +1,4 @@
-//! The machine that recorded calls see: agents, and the folders of a host on which no cluster runs.
+//! The host that recorded calls see: its agents and directories, without a running cluster.
 
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
@@ -10,7 +10,7 @@ use serde_json::Value;
 use crate::Call;
 use crate::compare::{same_file, same_text};
 
-/// How the recordings write the folder of a call.
+/// The placeholder for a call's directory in the recordings.
 const FOLDER: &str = "{DIR}";
 
 const OCF: &str = "#!/bin/sh
@@ -34,7 +34,7 @@ pub struct Machine {
 }
 
 impl Machine {
-    /// Makes programs and units that stand for the agents of the recordings.
+    /// Creates programs and units that stand in for the agents of the recordings.
     pub fn new(suite: &Path, name: &str) -> Machine {
         let top = std::env::temp_dir().join(format!("relevo-pcs-{name}-{}", std::process::id()));
         let machine = Machine { suite: suite.to_path_buf(), top };
@@ -103,7 +103,7 @@ impl Machine {
             .map_or_else(|damaged| damaged.into_bytes(), |text| text.replace(FOLDER, folder).into())
     }
 
-    /// Gives a command a configuration in a file: exit status, output, errors, and the file afterwards.
+    /// Runs a command on a CIB file. Returns the exit status, the output, the errors and the resulting file.
     pub fn on_configuration(&self, text: &str, words: &[String]) -> (i32, String, String, String) {
         let path = self.top.join("configuration");
         std::fs::create_dir_all(&path).unwrap();
@@ -116,7 +116,7 @@ impl Machine {
         (status, output, errors, std::fs::read_to_string(&file).unwrap())
     }
 
-    /// Makes a call; what is different from the recording, if anything is.
+    /// Replays a call, and returns its difference from the recording, if any.
     pub fn replay(&self, call: &Call) -> Option<String> {
         let recorded = &call.recorded;
         let path = self.top.join("calls").join(call.name.replace('/', "_"));
@@ -170,7 +170,7 @@ fn run(words: &[String], paths: Paths, folder: &str) -> (i32, String, String) {
     let (mut output, mut errors) = (String::new(), String::new());
     for (stream, text) in kept.0.into_iter().filter_map(|message| message.written(false)) {
         let all = if stream == Stream::Output { &mut output } else { &mut errors };
-        // Messages name the file of the host that this one stands for.
+        // Messages must name the file of the recorded host.
         let stand_in = format!("{folder}/host/known-hosts");
         all.push_str(&format!("{}\n", text.replace(&stand_in, "/var/lib/pcsd/known-hosts")));
     }

@@ -1,5 +1,5 @@
-//! Attributes of nodes, options of the cluster, defaults: `crm_attribute` here, tools for one purpose in [`single`],
-//! `attrd_updater` in [`updater`].
+//! Node attributes, cluster options and defaults. This module has `crm_attribute`, [`single`] has the single-purpose tools,
+//! and [`updater`] has `attrd_updater`.
 
 mod single;
 mod target;
@@ -99,7 +99,7 @@ fn usage(text: &str) -> ExitCode {
     ExitCode::USAGE
 }
 
-/// Name of the promotion score: that of the resource named, or of the one whose agent calls.
+/// The name of the promotion score attribute of the named resource, or of the resource whose agent is calling.
 fn promotion(parsed: &Parsed) -> Result<Option<String>, ExitCode> {
     if !parsed.has("promotion") {
         return Ok(None);

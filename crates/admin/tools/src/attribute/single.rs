@@ -71,7 +71,7 @@ const FAILCOUNT: Tool = Tool {
             opt("operation", Some('n'), Value::Required("OPERATION"), "Only this operation"),
             opt("interval", Some('I'), Value::Required("INTERVAL"), "Only this interval"),
             opt("quiet", Some('q'), Value::None, "Only the count"),
-            // Of old; a count can only be reset.
+            // Accepted for compatibility; a fail count can only be reset.
             opt("update", Some('v'), Value::Required("0"), ""),
             opt("lifetime", Some('l'), Value::Required("LIFETIME"), ""),
             opt("id", Some('i'), Value::Required("ID"), ""),
@@ -149,7 +149,7 @@ fn master(parsed: &Parsed) -> Result<(), ExitCode> {
     }
 }
 
-/// The attributes that count failures of a resource.
+/// The name prefix of a resource's fail count attributes.
 fn counts(resource: &str, operation: Option<&str>, interval_ms: u64) -> String {
     match operation {
         Some(operation) => format!("fail-count-{resource}#{operation}_{interval_ms}"),
@@ -181,10 +181,10 @@ fn failcount(parsed: &Parsed) -> Result<(), ExitCode> {
     let status = doc.root_element().child("status");
     let state = status.into_iter().flat_map(|s| s.children()).find(|s| is_named(*s, &node));
     let mut sum: i64 = 0;
-    for pair in state.into_iter().flat_map(|s| s.descendants()).filter(|p| p.name() == "nvpair") {
-        let rest = pair.attr("name").and_then(|name| name.strip_prefix(prefix.as_str()));
+    for pair in state.into_iter().flat_map(cib_model::nvset::pairs_below) {
+        let rest = pair.name().and_then(|name| name.strip_prefix(prefix.as_str()));
         if rest.is_some_and(|rest| rest.is_empty() || rest.starts_with('#')) {
-            let value = pair.attr("value").unwrap_or("0");
+            let value = pair.value().unwrap_or("0");
             sum += if value == "INFINITY" { i64::from(INFINITY) } else { value.parse().unwrap_or(0) };
         }
     }

@@ -1,6 +1,7 @@
-//! The attributes that a command line speaks of: finding, showing, setting, deleting them.
+//! Finds, shows, sets and deletes the attributes that a command line selects.
 
 use base::{ExitCode, Score};
+use cib_model::nvset::{self, NvPair, NvSet, SetKind};
 use pacemaker_client::{Cib, Error, Place, Update};
 use regex_lite::Regex;
 use xml::{Document, NodeId};
@@ -9,7 +10,7 @@ use super::wait;
 use crate::output::answer;
 use crate::{err, out, session};
 
-/// Which attributes of a set.
+/// Selects attributes by name.
 pub(super) enum Names<'a> {
     All,
     One(&'a str),
@@ -26,19 +27,19 @@ impl Names<'_> {
     }
 }
 
-/// Attributes to look at or change.
+/// The attributes to query or change.
 pub(super) struct Target<'a> {
     pub tool: &'static str,
     pub names: Names<'a>,
-    /// None: options of the cluster or defaults.
+    /// `None` for cluster options and defaults.
     pub node: Option<String>,
     pub section: &'static str,
-    /// They live until the node's next start.
+    /// Transient attributes last until the node restarts.
     pub transient: bool,
     pub utilization: bool,
-    /// Only those in the set with this id.
+    /// Restricts the selection to the set with this id.
     pub set: Option<&'a str>,
-    /// Only the one with this id.
+    /// Restricts the selection to the pair with this id.
     pub id: Option<&'a str>,
 }
 
@@ -53,7 +54,7 @@ impl Target<'_> {
         ExitCode::NOSUCH
     }
 
-    /// The node's elements in the configuration and in the state.
+    /// The node's elements in the configuration and in the status section.
     fn node(&self, doc: &Document, name: &str) -> Result<(NodeId, Option<NodeId>), ExitCode> {
         let root = doc.root_element();
         let named = |section: Option<xml::Element<'_>>| {
@@ -75,24 +76,23 @@ impl Target<'_> {
         Ok(if self.transient { state.and_then(|s| doc.child(s, "transient_attributes")) } else { Some(node) })
     }
 
-    fn kind(&self) -> &'static str {
+    fn kind(&self) -> SetKind {
         match self.section {
-            "crm_config" => "cluster_property_set",
-            "rsc_defaults" | "op_defaults" => "meta_attributes",
-            _ if self.utilization => "utilization",
-            _ => "instance_attributes",
+            "crm_config" => SetKind::ClusterProperties,
+            "rsc_defaults" | "op_defaults" => SetKind::Meta,
+            _ if self.utilization => SetKind::Utilization,
+            _ => SetKind::Instance,
         }
     }
 
     pub(super) fn pairs(&self, doc: &Document) -> Result<Vec<NodeId>, ExitCode> {
         let Some(owner) = self.owner(doc)? else { return Ok(Vec::new()) };
-        let sets = doc.element(owner).children().filter(|s| s.name() == self.kind());
-        Ok(sets
-            .filter(|s| self.set.is_none_or(|wanted| s.attr("id") == Some(wanted)))
-            .flat_map(|s| s.children())
-            .filter(|p| p.name() == "nvpair" && p.attr("name").is_some_and(|name| self.names.fit(name)))
-            .filter(|p| self.id.is_none_or(|wanted| p.attr("id") == Some(wanted)))
-            .map(|p| p.id())
+        Ok(nvset::sets(doc.element(owner), self.kind())
+            .filter(|set| self.set.is_none() || set.id() == self.set)
+            .flat_map(NvSet::pairs)
+            .filter(|pair| pair.name().is_some_and(|name| self.names.fit(name)))
+            .filter(|pair| self.id.is_none() || pair.id() == self.id)
+            .map(NvPair::node)
             .collect())
     }
 
@@ -129,7 +129,7 @@ impl Target<'_> {
         );
     }
 
-    /// The one attribute that is meant, if there is one; a pattern may mean several.
+    /// The pairs to change. A name must match at most one pair; a pattern may match several.
     fn chosen(&self, doc: &Document) -> Result<Vec<NodeId>, ExitCode> {
         let pairs = self.pairs(doc)?;
         let Names::One(name) = self.names else { return Ok(pairs) };
@@ -170,7 +170,7 @@ impl Target<'_> {
         })
     }
 
-    /// Whether the attributes are kept by the running cluster's manager of attributes.
+    /// Whether the attribute manager of the running cluster holds these attributes.
     fn is_in_memory(&self) -> Result<bool, ExitCode> {
         let place = Place::chosen(None).map_err(|e| self.fail(&e))?;
         Ok(self.transient && place.is_live())
@@ -201,21 +201,22 @@ impl Target<'_> {
             Some(owner) => owner,
             None => self.new_owner(after, before)?,
         };
-        // Not just any set: another one may hold only by a rule, or be outranked.
+        // Use only the default set: another set may have a rule or a lower score.
         let set_id = self.set.map_or_else(|| self.new_set_id(after, owner), str::to_string);
-        let existing =
-            after.element(owner).children_named(self.kind()).find(|set| set.attr("id") == Some(&set_id));
-        let set = existing.map(|set| set.id());
-        let set = set.unwrap_or_else(|| after.append_with(owner, self.kind(), &[("id", &set_id)]));
-        let id = format!("{}-{}", after.attr(set, "id").unwrap_or_default(), sanitize(name));
-        after.append_with(set, "nvpair", &[("id", self.id.unwrap_or(&id)), ("name", name), ("value", value)]);
+        let existing = nvset::sets(after.element(owner), self.kind())
+            .find(|set| set.id() == Some(&set_id))
+            .map(NvSet::node);
+        let set =
+            existing.unwrap_or_else(|| after.append_with(owner, self.kind().element(), &[("id", &set_id)]));
+        let id = format!("{set_id}-{}", sanitize(name));
+        nvset::append_pair(after, set, self.id.unwrap_or(&id), name, value);
         Ok(())
     }
 
     fn new_set_id(&self, doc: &Document, owner: NodeId) -> String {
         let node = doc.attr(owner, "id").unwrap_or_default();
         match self.section {
-            "crm_config" => "cib-bootstrap-options".into(),
+            "crm_config" => cib_model::FIRST_SET.into(),
             "nodes" if self.utilization => format!("nodes-{node}-utilization"),
             "nodes" => format!("nodes-{node}"),
             "status" => format!("status-{node}"),
@@ -266,7 +267,7 @@ impl Target<'_> {
         answer(|| format!("Deleted {} {kind}: {what}\n", self.section), |_, _| {});
     }
 
-    /// Waits, if the user wants to, for a change of what is kept in memory. Another one is there when it has been made.
+    /// With `waits`, waits until a transient attribute has changed. Other changes are synchronous.
     pub(super) fn arrived(&self, waits: bool, value: Option<&str>) -> Result<(), ExitCode> {
         let Names::One(name) = self.names else { return Ok(()) };
         if !waits || !self.is_in_memory()? {
@@ -292,7 +293,7 @@ impl Target<'_> {
     }
 }
 
-/// What `value++` and `value+=N` make of the present value; `None` for all other texts.
+/// The result of applying `value++` or `value+=N` to the current value, or `None` for any other text.
 fn counted_up(old: &str, text: &str) -> Option<String> {
     let score = |text: &str| i64::from(text.parse::<Score>().unwrap_or(Score::ZERO).value());
     let step = if text == "value++" { 1 } else { score(text.strip_prefix("value+=")?) };

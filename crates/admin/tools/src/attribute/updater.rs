@@ -1,4 +1,4 @@
-//! `attrd_updater`: attributes as the manager of attributes has them in its memory.
+//! `attrd_updater`: queries and changes attributes in the attribute manager.
 
 use std::ffi::OsString;
 

@@ -1,4 +1,4 @@
-//! `--wait`: a program that changes an attribute returns when the change has arrived.
+//! `--wait`: returns only when an attribute change has taken effect.
 
 use std::time::{Duration, Instant};
 
@@ -16,10 +16,11 @@ pub(super) const WAIT: Opt = opt(
 );
 
 const POLL: Duration = Duration::from_millis(10);
-/// Longest wait. A change arrives in milliseconds, or not at all.
+/// The timeout. A change normally arrives within milliseconds, or is lost.
 const LIMIT: Duration = Duration::from_secs(10);
 
-/// Whether the user wants to wait. All nodes get changes in the same order: what is there here is on its way to all.
+/// Whether the user asked to wait. All nodes receive changes in the same order, so a change that has arrived here will reach
+/// them all.
 pub(super) fn is_wanted(parsed: &Parsed, tool: &str) -> Result<bool, ExitCode> {
     match parsed.value("wait") {
         None | Some("no") => Ok(false),
@@ -31,7 +32,7 @@ pub(super) fn is_wanted(parsed: &Parsed, tool: &str) -> Result<bool, ExitCode> {
     }
 }
 
-/// Waits until an attribute has this value, or is gone.
+/// Waits until an attribute has this value or, for `None`, has been deleted.
 pub(super) fn until(
     attributes: &mut Attributes,
     name: &str,
@@ -48,7 +49,7 @@ pub(super) fn until(
     Ok(())
 }
 
-/// A value that counts up (`value++`) is not known in advance.
+/// The result of an increment (`value++`) is not known in advance.
 fn has_arrived(found: &[Found], value: Option<&str>) -> bool {
     let is_counted = value.is_some_and(|value| value.starts_with("value+"));
     let mut all = found.iter().map(|found| found.value.as_deref());

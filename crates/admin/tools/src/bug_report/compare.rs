@@ -1,4 +1,4 @@
-//! What differs between the nodes of a report. A file that is the same on all of them is kept once.
+//! Compares the nodes of a report. A file that is identical on all nodes is stored once.
 
 use std::fs;
 use std::os::unix::fs::symlink;
@@ -8,7 +8,7 @@ use std::process::Command;
 const FILES: [&str; 4] = ["members.txt", CIB, "crm_mon.txt", "sysinfo.txt"];
 const CIB: &str = "cib.xml";
 
-/// Compares the nodes' directories and says what was found.
+/// Compares the nodes' directories and returns a summary.
 pub fn nodes(base: &Path, nodes: &[String]) -> String {
     let mut text = String::new();
     for file in FILES {
@@ -49,7 +49,7 @@ fn of_texts(one: &Path, other: &Path) -> Option<String> {
     Some(text.unwrap_or_else(|_| format!("{} and {} differ\n", one.display(), other.display())))
 }
 
-/// The change that makes one configuration of the other.
+/// The difference between two CIB files.
 fn of_cibs(one: &Path, other: &Path) -> Option<String> {
     let read = |path: &Path| pacemaker_client::read_document(path);
     match (read(one), read(other)) {
@@ -58,12 +58,12 @@ fn of_cibs(one: &Path, other: &Path) -> Option<String> {
     }
 }
 
-/// Puts one copy beside the directories, and links into these.
+/// Moves one copy to the top directory and replaces the nodes' copies by links.
 fn keep_once(base: &Path, nodes: &[String], file: &str) {
     for (number, node) in nodes.iter().enumerate() {
         let path = base.join(node).join(file);
         let moved = if number == 0 { fs::rename(&path, base.join(file)) } else { fs::remove_file(&path) };
-        // Without the link the file is still beside the directories.
+        // If the link fails, the file is still in the top directory.
         let _ = moved.and_then(|()| symlink(Path::new("..").join(file), &path));
     }
 }

@@ -1,4 +1,4 @@
-//! `--cts`: when the tests of Pacemaker's own suite ran, by the log of that run.
+//! `--cts`: finds the time spans of CTS tests in the log of their run.
 
 use std::path::Path;
 
@@ -7,13 +7,13 @@ use jiff::fmt::strtime;
 
 use super::Span;
 
-/// Where the suite writes, unless `--cts-log` names another file.
+/// The default locations of the CTS log; `--cts-log` overrides them.
 const LOGS: [&str; 3] = ["/var/log/cluster-suite.log", "/var/log/messages", "/var/log/syslog"];
 
-/// One span for each of the tests: numbers or ranges of them, as in `3,7-9`.
+/// One span for each test or range of tests, as in `3,7-9`.
 ///
 /// # Errors
-/// What is wrong with the words, or that no log has these tests.
+/// When the list is malformed or no log contains these tests.
 pub fn spans(tests: &str, log: Option<&str>, now: &Zoned) -> Result<Vec<Span>, String> {
     let candidates = log.map_or(LOGS.to_vec(), |log| vec![log]);
     let read = |path: &&str| std::fs::read(Path::new(path)).ok();
@@ -30,13 +30,13 @@ fn span(set: &str, log: &str, now: &Zoned) -> Result<Span, String> {
     let first: u32 = first.parse().map_err(|_| wrong())?;
     let last: u32 = last.parse().map_err(|_| wrong())?;
     let from_s = begin(log, first, now).ok_or_else(|| format!("test {first} is not in the log"))?;
-    // Without a next test, the last one may go on.
+    // If no later test has started, this one may still be running.
     let next = last.checked_add(1).and_then(|next| begin(log, next, now));
     let to_s = next.filter(|next| *next >= from_s).unwrap_or(now.timestamp().as_second());
     Ok(Span { label: Some(format!("CTS-{set}-{}", now.strftime("%b-%d-%Y"))), from_s, to_s })
 }
 
-/// When a test began for the last time. Before the first one comes the preparation, test 0.
+/// The latest start of a test. Test 0 is the setup before the first test.
 fn begin(log: &str, test: u32, now: &Zoned) -> Option<i64> {
     let is_begin = |line: &&str| match test {
         0 => line.contains("BEGINNING ") && line.contains(" TESTS"),
@@ -48,7 +48,7 @@ fn begin(log: &str, test: u32, now: &Zoned) -> Option<i64> {
     time(log.lines().rev().find(is_begin)?, now)
 }
 
-/// The time at the start of a line of the system's log, which names no year.
+/// Parses the timestamp of a syslog line, which has no year.
 fn time(line: &str, now: &Zoned) -> Option<i64> {
     let text = format!("{} {}", now.year(), line.get(..15)?);
     let at = strtime::parse("%Y %b %d %H:%M:%S", text).ok()?.to_datetime().ok()?;

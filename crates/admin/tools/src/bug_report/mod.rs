@@ -1,5 +1,5 @@
-//! `crm_report`: everything about a problem of the cluster in one archive: logs, configuration, decisions and state of
-//! each node. Other nodes are asked by ssh; what runs there is `collect.sh`.
+//! `crm_report`: collects each node's logs, configuration, scheduler inputs and status into one archive. It runs
+//! `collect.sh` on the other nodes through ssh.
 
 mod compare;
 mod cts;
@@ -98,10 +98,10 @@ const TOOL: Tool = Tool {
     ],
 };
 
-/// The time that a report is about, in seconds since 1970.
+/// The period that a report covers, in Unix time.
 #[derive(Debug)]
 struct Span {
-    /// Name of the result where nobody names one.
+    /// The default name of the result.
     label: Option<String>,
     from_s: i64,
     to_s: i64,
@@ -109,11 +109,11 @@ struct Span {
 
 const COLLECTOR: &str = include_str!("collect.sh");
 const BETWEEN: &str = include_str!("between.awk");
-/// What is looked for in logs.
+/// The patterns to search for in logs.
 const TROUBLE: [&str; 2] = ["CRIT:", "ERROR:"];
-/// Lines shortly before and after belong to the matter.
+/// Log lines this close to the period are included too.
 const MARGIN_S: i64 = 10;
-/// Programs that pack, as tar calls them, with the end of the name.
+/// Compression programs, each with its tar option and file extension.
 const PACKERS: [(&str, &str, &str); 3] = [("bzip2", "j", "bz2"), ("gzip", "z", "gz"), ("xz", "J", "xz")];
 
 pub fn main(arguments: Vec<OsString>) -> i32 {
@@ -130,7 +130,7 @@ fn host() -> String {
     std::fs::read_to_string("/proc/sys/kernel/hostname").unwrap_or_default().trim().to_owned()
 }
 
-/// Tells how it goes, behind the name of this host, as the nodes do.
+/// Prints progress, prefixed by the host name like the output of the other nodes.
 fn say(text: &str) {
     let host = host();
     err(&format!("{:<10}  {text}", format!("{}:", host.split('.').next().unwrap_or_default())));
@@ -166,7 +166,7 @@ fn report(parsed: &Parsed) -> Result<(), String> {
     make(parsed, &now, Span { label: None, from_s, to_s })
 }
 
-/// Collects, compares and packs what is known of a time.
+/// Collects, compares and archives the data of one period.
 fn make(parsed: &Parsed, now: &jiff::Zoned, span: Span) -> Result<(), String> {
     let Span { label, from_s, to_s } = span;
     let nodes = nodes(parsed)?;
@@ -189,7 +189,7 @@ fn local(at_s: i64) -> String {
     at.to_zoned(sys::clock::zone().clone()).strftime("%F %T").to_string()
 }
 
-/// The nodes to ask: those named, or those of the cluster.
+/// The named nodes, or else all cluster nodes.
 fn nodes(parsed: &Parsed) -> Result<Vec<String>, String> {
     if parsed.has("single-node") || parsed.has("sos-mode") {
         return Ok(vec![own_name()]);
@@ -210,7 +210,7 @@ fn nodes(parsed: &Parsed) -> Result<Vec<String>, String> {
     Ok(all.filter_map(|node| node.attr("uname").map(str::to_owned)).collect())
 }
 
-/// This node as the cluster calls it.
+/// The cluster's name for this node.
 fn own_name() -> String {
     session::local_node("crm_report").unwrap_or_else(|_| host())
 }
@@ -220,7 +220,7 @@ fn is_here(node: &str) -> bool {
     node == host || node == own_name() || host.split('.').next() == Some(node)
 }
 
-/// A new directory for the result.
+/// Creates the directory for the result.
 fn destination(parsed: &Parsed, now: &jiff::Zoned, label: Option<String>) -> Result<PathBuf, String> {
     let given = parsed.words.first().map(String::as_str).or(parsed.value("dest"));
     let base = match given {
@@ -247,12 +247,12 @@ fn archive(base: &Path, end: &str) -> PathBuf {
     name.into()
 }
 
-/// A value as a shell reads it.
+/// Quotes a value for the shell.
 fn quoted(text: &str) -> String {
     format!("'{}'", text.replace('\'', "'\\''"))
 }
 
-/// What runs on a node.
+/// The script to run on a node.
 fn script(parsed: &Parsed, node: &str, (from_s, to_s): (i64, i64)) -> String {
     let all = |name: &str| {
         let given = parsed.given.iter().filter(|(option, _)| *option == name);
@@ -280,7 +280,7 @@ fn script(parsed: &Parsed, node: &str, (from_s, to_s): (i64, i64)) -> String {
     values.concat() + trace + COLLECTOR
 }
 
-/// Has a node collect what it knows; says so if it does not.
+/// Collects the data of one node, and reports a failure.
 fn collect(parsed: &Parsed, node: &str, base: &Path, span_s: (i64, i64)) -> bool {
     let mut words: Vec<&str> = Vec::new();
     if !is_here(node) {
@@ -297,7 +297,7 @@ fn collect(parsed: &Parsed, node: &str, base: &Path, span_s: (i64, i64)) -> bool
     is_there
 }
 
-/// Runs a script; what it prints is an archive, which is unpacked.
+/// Runs a script and unpacks the archive that it prints.
 fn run(words: &[&str], script: &str, into: &Path) -> Result<(), String> {
     let Some((program, words)) = words.split_first() else { return Err("no command".to_owned()) };
     let failed = |error: std::io::Error| format!("{program}: {error}");
@@ -321,7 +321,7 @@ fn run(words: &[&str], script: &str, into: &Path) -> Result<(), String> {
     }
 }
 
-/// What stands out, for all nodes together.
+/// Summarises the findings of all nodes.
 fn summarize(base: &Path, nodes: &[String]) -> Result<(), String> {
     let mut analysis = compare::nodes(base, nodes);
     let mut events = Vec::new();
@@ -337,7 +337,7 @@ fn summarize(base: &Path, nodes: &[String]) -> Result<(), String> {
     if events.is_empty() { Ok(()) } else { write("events.txt", &events) }
 }
 
-/// Makes one file of the directory.
+/// Archives the directory.
 fn pack(base: &Path) -> Result<PathBuf, String> {
     let is_installed = |program: &str| Command::new(program).arg("--version").output().is_ok();
     let packer = PACKERS.iter().find(|(program, ..)| is_installed(program));

@@ -1,9 +1,9 @@
-//! Times as people type them for a report.
+//! Parses the times that `crm_report` accepts.
 
 use jiff::Zoned;
 use jiff::civil::{Date, Time};
 
-/// `2026-12-20 13:05:00`, `2026-12-20` (its first moment), or `13:05` (today), in the zone of `now`.
+/// Parses `2026-12-20 13:05:00`, `2026-12-20` (midnight) or `13:05` (today) in the time zone of `now`.
 pub fn parse(text: &str, now: &Zoned) -> Option<i64> {
     let mut date = now.date();
     let mut time = Time::midnight();
@@ -40,7 +40,7 @@ mod tests {
     #[test]
     fn times_of_the_manual() {
         let now: Zoned = "2011-12-16T15:00:00+01:00[+01:00]".parse().unwrap();
-        // date -d '2011-12-14 13:05:00 +0100' +%s, and so on
+        // Expected values are from `date -d '2011-12-14 13:05:00 +0100' +%s` and so on.
         for (text, expected) in [
             ("2011-12-14 13:05:00", Some(1_323_864_300)),
             ("2011-12-14", Some(1_323_817_200)),

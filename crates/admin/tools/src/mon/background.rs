@@ -1,4 +1,4 @@
-//! `crm_mon --daemonize`: the same program again, away from the terminal.
+//! `crm_mon --daemonize`: runs the program again, detached from the terminal.
 
 use std::ffi::OsString;
 use std::os::unix::process::CommandExt;
@@ -9,14 +9,14 @@ use base::ExitCode;
 use super::shape::Shape;
 use crate::err;
 
-/// Tells the program that it is the one in the background.
+/// This environment variable marks the background process.
 const MARK: &str = "RELEVO_MON_BACKGROUND";
 
 pub(super) fn is_there() -> bool {
     std::env::var_os(MARK).is_some()
 }
 
-/// Starts the program that keeps the file up to date, and leaves its process id for who will end it.
+/// Starts the process that keeps the output file up to date, and writes its PID file.
 pub(super) fn go(shape: &Shape, pid_file: Option<&str>, arguments: &[OsString]) -> ExitCode {
     if shape.file.is_none() {
         err("crm_mon: --daemonize needs a file to write to: name it with --output-to");
@@ -30,7 +30,7 @@ pub(super) fn go(shape: &Shape, pid_file: Option<&str>, arguments: &[OsString]) 
             .stdin(Stdio::null())
             .stdout(Stdio::null())
             .stderr(Stdio::null())
-            // What is typed at the terminal to end other programs does not end this one.
+            // Keep it from receiving the terminal's signals.
             .process_group(0)
             .spawn()
     });
@@ -45,7 +45,7 @@ pub(super) fn go(shape: &Shape, pid_file: Option<&str>, arguments: &[OsString]) 
         && let Err(error) = std::fs::write(path, format!("{}\n", child.id()))
     {
         err(&format!("crm_mon: Could not write {path}: {error}"));
-        // Nobody would find it again.
+        // Without a PID file the process could not be found again.
         let _ = child.kill().and_then(|()| child.wait());
         return ExitCode::CANTCREAT;
     }

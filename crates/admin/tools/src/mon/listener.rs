@@ -1,5 +1,5 @@
-//! `crm_mon --external-agent`: a program that hears of every result while crm_mon runs, as `ocf:pacemaker:ClusterMon`
-//! uses it. The cluster itself can do this too, without a crm_mon: `pcs alert create`.
+//! `crm_mon --external-agent`: runs a program for every operation result, as `ocf:pacemaker:ClusterMon` requires. Alerts
+//! (`pcs alert create`) do the same without crm_mon.
 
 use std::collections::HashSet;
 use std::process::{Child, Command, Stdio};
@@ -13,25 +13,25 @@ use xml::{Document, Element};
 use crate::err;
 use crate::options::Parsed;
 
-/// Programs that may run at once: one that hangs must not fill the host.
+/// The limit on concurrent programs, so that one that hangs cannot exhaust the host.
 const RUNNING_MAX: usize = 64;
-/// The status of an operation that has run to its end.
+/// The status of a completed operation.
 const DONE: i32 = 0;
 
-/// What the program hears of one event: names without their prefix, and values.
+/// The environment variables for one event, without their prefix.
 type Facts = Vec<(&'static str, String)>;
 
 pub(super) struct Listener {
     program: String,
     recipient: Option<String>,
     running: Vec<Child>,
-    /// Results that it has heard of, or that were there before: when a node joins, its whole history is written anew.
-    /// `None` until the first look, as with fencings.
+    /// Results that were already reported or existed at startup. They are remembered because a node's whole history is
+    /// rewritten when it joins. Like the fencing events, this is `None` until the first refresh.
     results: Option<HashSet<Mark>>,
     fencings: Option<HashSet<(String, i64, u32)>>,
 }
 
-/// What tells one result from another.
+/// Identifies a result.
 type Mark = [String; 5];
 
 fn mark(op: Element<'_>) -> Mark {
@@ -49,7 +49,7 @@ impl Listener {
         Some(Listener { program, recipient, running: Vec::new(), results: None, fencings: None })
     }
 
-    /// A change of the configuration, as the manager tells of it.
+    /// Handles a CIB change notification.
     pub(super) fn hear(&mut self, notification: &Document) {
         let known = self.results.get_or_insert_default();
         for facts in results(notification.root_element(), known) {
@@ -57,18 +57,18 @@ impl Listener {
         }
     }
 
-    /// The state as it is now: what it holds at the first look is no news later on.
+    /// Handles the current state. What the first refresh finds is never reported.
     pub(super) fn see(&mut self, overview: &Overview) {
         let present: HashSet<Mark> = operations(overview.cib.root_element()).map(mark).collect();
         match &mut self.results {
-            // What is new there may still be on its way as a notification.
+            // Do not add new results: their notification may still arrive.
             Some(known) => known.retain(|mark| present.contains(mark)),
             None => self.results = Some(present),
         }
         self.look_for_fencings(overview);
     }
 
-    /// Fencings are not part of the configuration: what is new in their history is told.
+    /// Reports new fencing events. They are not in the CIB, so they come from the fencing history.
     fn look_for_fencings(&mut self, overview: &Overview) {
         let Some(Ok(history)) = status::fencing::known(overview.fence_history("crm_mon")) else { return };
         let ended = || history.events().iter().filter(|event| !event.is_pending());
@@ -104,8 +104,8 @@ fn operations(root: Element<'_>) -> impl Iterator<Item = Element<'_>> {
     root.descendants().filter(|element| element.name() == "lrm_rsc_op")
 }
 
-/// The results in a notification that are not known yet. One that is kept twice, as the last one and as the last failure,
-/// counts once.
+/// The new results in a notification. A result that is recorded both as the last operation and as the last failure counts
+/// once.
 fn results(notification: Element<'_>, known: &mut HashSet<Mark>) -> Vec<Facts> {
     operations(notification).filter(|op| known.insert(mark(*op))).filter_map(result).collect()
 }
@@ -114,7 +114,7 @@ fn result(op: Element<'_>) -> Option<Facts> {
     let (status, rc, key) = parse_transition_magic(op.attr("transition-magic")?)?;
     let (resource, task, _) = parse_op_key(op.attr("operation_key").or(op.attr("id"))?)?;
     let is_expected = status == DONE && rc == key.target_rc;
-    // A look that finds nothing where nothing should be is no news, and one that has not ended is none yet.
+    // Skip pending operations, and probes that find a resource stopped as expected.
     if status < DONE || is_expected && rc == OcfExit::NOT_RUNNING.0 {
         return None;
     }
@@ -183,7 +183,7 @@ mod tests {
             "<change operation='modify' path='/x'><change-result>{start}</change-result></change>\
              <change operation='create' path='/y'>{monitor}{probe}{late}{running}</change>"
         );
-        // The words are the reference's, which scripts look for.
+        // The texts are upstream's, which scripts search for.
         let mut known = HashSet::new();
         assert_eq!(
             told(&changes, &mut known),

@@ -135,7 +135,7 @@ fn run(parsed: &Parsed, command: &str, arguments: &[OsString]) -> ExitCode {
 /// The exit status that Nagios reads as critical.
 const NAGIOS_CRITICAL: ExitCode = ExitCode(2);
 
-/// The CIB from this file, or from where the environment says. A failure has been reported.
+/// Loads the CIB from this file, or from where the environment says. Errors have already been printed.
 fn connect(shape: &Shape, command: &str, file: Option<&str>) -> Result<Overview, ExitCode> {
     let place = Place::chosen(file.map(AsRef::as_ref));
     let overview = place.and_then(|place| pacemaker_client::overview("crm_mon", &place));
@@ -166,7 +166,7 @@ fn unreachable_cluster(shape: &Shape, command: &str, error: &Error) -> ExitCode 
     error.exit()
 }
 
-/// What the cluster is asked for and does not do; with -V, what the scheduler complains about.
+/// Unsupported configuration and, with -V, the scheduler's messages.
 fn complaints(shape: &Shape, overview: &Overview) {
     unserved(shape, overview).iter().for_each(|line| err(line));
     if shape.verbose == 0 {
@@ -183,13 +183,14 @@ fn complaints(shape: &Shape, overview: &Overview) {
     }
 }
 
-/// What the running cluster does not carry out, and what it lacks to be safe, for people.
+/// Warnings for the user about unsupported or unsafe configuration of the running cluster.
 fn unserved(shape: &Shape, overview: &Overview) -> Vec<String> {
     if overview.manager.is_none() || shape.simple || shape.format != Format::Text {
         return Vec::new();
     }
     let cluster = Cluster::unpack(&overview.cib, &session::options());
-    // Who has switched fencing off knows it: `pcs status` reminds people, and no timer's mail has to.
+    // Do not warn that fencing is disabled: that is deliberate, `pcs status` already says so, and cron jobs would mail it on
+    // every run.
     let notices = if cluster.config.fencing_enabled {
         status::notices(&cluster, || status::fencing::known(overview.fence_history("crm_mon")))
     } else {
@@ -202,8 +203,8 @@ fn unserved(shape: &Shape, overview: &Overview) -> Vec<String> {
     all.map(|found| format!("Warning: {found}")).collect()
 }
 
-/// Why something does not run, or not where it is preferred. Only for who looks at a terminal: scripts search the output for
-/// the names of resources and nodes.
+/// Why resources are stopped or not on their preferred node. Shown only on a terminal, because scripts search the output for
+/// resource and node names.
 fn reasons(overview: &Overview) -> Vec<String> {
     if !std::io::stdout().is_terminal() {
         return Vec::new();
@@ -214,7 +215,7 @@ fn reasons(overview: &Overview) -> Vec<String> {
         return Vec::new();
     };
     let next = |fix: Option<&status::Remedy>| fix.map(|fix| format!(". Next: {fix}")).unwrap_or_default();
-    // The line about the fencing says that already.
+    // The fencing warning already covers this cause.
     let causes = snapshot
         .causes()
         .into_iter()
@@ -245,7 +246,7 @@ fn deliver(shape: &Shape, text: &str) -> ExitCode {
     }
 }
 
-/// The display for a state.
+/// Renders one state.
 pub(crate) fn render(shape: &Shape, overview: &mut Overview, command: &str) -> String {
     let mut cluster = session::cluster(&overview.cib);
     if shape.simple {
@@ -266,7 +267,7 @@ pub(crate) fn render(shape: &Shape, overview: &mut Overview, command: &str) -> S
     }
 }
 
-/// `Status of pacemakerd: …`, unless the summary is left out.
+/// `Status of pacemakerd: …`, unless the summary is excluded.
 fn header(shape: &Shape, overview: &Overview) -> String {
     let Some(manager) = overview.manager.as_ref().filter(|_| shape.sections.stack) else {
         return String::new();
@@ -285,7 +286,7 @@ fn utc_text(epoch_s: i64) -> String {
         .unwrap_or_default()
 }
 
-/// What the fencer knows, as far as it is to be shown. Who keeps watching is shown the last event of each kind only.
+/// The requested part of the fencing history. The continuous display shows only the last event of each kind.
 fn fencing(shape: &Shape, overview: &Overview) -> status::fencing::Known {
     let Sections { fence_failed, fence_pending, fence_worked, .. } = shape.sections;
     if !(fence_failed || fence_pending || fence_worked) {
@@ -296,7 +297,7 @@ fn fencing(shape: &Shape, overview: &Overview) -> status::fencing::Known {
     Some(if whole { known } else { known.map(|history| history.reduced()) })
 }
 
-/// The root element of an XML answer.
+/// The root element of XML output.
 fn xml_frame(shape: &Shape, command: &str) -> ::xml::Document {
     let mut doc = ::xml::Document::new(if shape.old_xml { "crm_mon" } else { "pacemaker-result" });
     let root = doc.root();
@@ -334,7 +335,7 @@ fn xml(
     doc.to_pretty()
 }
 
-/// One line for Nagios: how many nodes and resources there are, or what is wrong.
+/// One line for Nagios: the numbers of nodes and resources, or the problems.
 fn simple(cluster: &Cluster) -> String {
     let (mut online, mut standby, mut maintenance, mut offline) = (0, 0, 0, Vec::new());
     for node in cluster.node_order.iter().map(|node| &cluster.nodes[*node]) {
@@ -362,7 +363,7 @@ fn simple(cluster: &Cluster) -> String {
     format!("CLUSTER OK: {}\n", parts.join(", "))
 }
 
-/// A line on standard output, for the watcher.
+/// Prints a line for the continuous display.
 fn say(line: &str) {
     out(line);
 }

@@ -1,18 +1,18 @@
-//! The part of a long display that fits on the screen: scrolled, filtered, sorted.
+//! Scrolls, filters and sorts a display that is longer than the screen.
 
 use crossterm::event::KeyCode;
 
-/// Words of a line that is about something wrong.
+/// Words that mark a line as a problem.
 const TROUBLE: &[&str] =
     &["FAILED", "Stopped", "blocked", "UNCLEAN", "OFFLINE", "offline", "standby", "maintenance", "pending"];
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 enum Order {
-    /// As the configuration has it.
+    /// In configuration order.
     #[default]
     Given,
     Name,
-    /// What does not run as it should comes first.
+    /// Problems first.
     Trouble,
 }
 
@@ -25,14 +25,14 @@ pub(super) struct Pager {
     order: Order,
 }
 
-/// A line with those that belong to it because they stand further in.
+/// A line together with the more deeply indented lines that follow it.
 type Block<'a> = Vec<&'a str>;
 
 fn depth(line: &str) -> usize {
     line.len() - line.trim_start().len()
 }
 
-/// The lines below a title as blocks.
+/// Splits the lines below a title into blocks.
 fn blocks<'a>(lines: &[&'a str]) -> Vec<Block<'a>> {
     let mut found: Vec<Block<'a>> = Vec::new();
     for line in lines {
@@ -45,7 +45,7 @@ fn blocks<'a>(lines: &[&'a str]) -> Vec<Block<'a>> {
 }
 
 impl Pager {
-    /// What a key does here; false if it is for somebody else. `rows`: lines of the screen.
+    /// Handles a key, and returns false if the pager does not use it. `rows` is the height of the screen.
     pub fn key(&mut self, code: KeyCode, rows: usize) -> bool {
         let page = rows.saturating_sub(2).max(1);
         if self.is_typing {
@@ -80,12 +80,12 @@ impl Pager {
         true
     }
 
-    /// The lines of the screen, the last one with what is shown of what.
+    /// The lines of the screen. The last one is the status line.
     pub fn page(&mut self, text: &str, rows: usize, columns: usize) -> Vec<String> {
         let lines: Vec<&str> = text.lines().collect();
         let mut all = Vec::new();
         for part in lines.split_inclusive(|line| line.is_empty()) {
-            // A part without a title, such as the summary, has no order of its own.
+            // A part without a title, such as the summary, is not sorted.
             let is_list = part.first().is_some_and(|first| depth(first) == 0 && first.ends_with(':'));
             let (title, rest) = part.split_at(usize::from(is_list));
             let mut blocks = blocks(rest.strip_suffix(&[""]).unwrap_or(rest));
@@ -97,7 +97,7 @@ impl Pager {
                 }
             }
             blocks.retain(|block| block.iter().any(|line| self.fits(line)));
-            // A list may be empty, which is an answer too; one in which nothing fits is none.
+            // Show a list that is empty, but hide one that the filter has emptied.
             if !blocks.is_empty() || !title.is_empty() && self.filter.is_empty() {
                 all.extend(title.iter().copied().chain(blocks.into_iter().flatten()).chain([""]));
             }
@@ -139,7 +139,7 @@ fn is_trouble(line: &str) -> bool {
     TROUBLE.iter().any(|word| line.contains(word))
 }
 
-/// A line as the rows of a terminal that it takes.
+/// Splits a line into terminal rows.
 fn wrap(line: &str, columns: usize) -> Vec<String> {
     let letters: Vec<char> = line.replace('\t', " ").chars().collect();
     if letters.is_empty() {
@@ -217,7 +217,7 @@ mod tests {
         assert_eq!(pager.page(TEXT, 4, 80), last);
         pager.key(KeyCode::Home, 4);
         assert!(pager.page(TEXT, 4, 80)[0].starts_with("Cluster Summary"));
-        // A long line takes as many rows as the terminal gives it.
+        // A long line wraps over several rows.
         assert_eq!(wrap("123456789", 4), ["1234", "5678", "9"]);
         assert!(!pager.key(KeyCode::Char('q'), 4));
     }

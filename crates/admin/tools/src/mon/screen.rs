@@ -1,4 +1,4 @@
-//! The continuous display: redrawn when the configuration changes, at the latest after the interval.
+//! The continuous display, redrawn when the CIB changes or the interval expires.
 
 use std::io::{IsTerminal, Write};
 use std::time::{Duration, Instant};
@@ -14,12 +14,12 @@ use super::pager::Pager;
 use super::shape::Shape;
 use super::{deliver, render, say, unserved};
 
-/// Pause before the manager is asked again after it went away.
+/// The delay before reconnecting to Pacemaker.
 const RECONNECT: Duration = Duration::from_secs(1);
-/// How often keys and notifications are looked for.
+/// The polling interval for keys and notifications.
 const TICK: Duration = Duration::from_millis(100);
 
-/// Shows the state until the user ends it.
+/// Shows the state until the user quits.
 pub(super) fn run(shape: &Shape, command: &str, listener: Option<Listener>) -> ExitCode {
     let mut shape = shape.clone();
     let on_screen = shape.full_screen && std::io::stdout().is_terminal() && std::io::stdin().is_terminal();
@@ -32,12 +32,12 @@ pub(super) fn run(shape: &Shape, command: &str, listener: Option<Listener>) -> E
     status
 }
 
-/// The terminal, restored when it goes.
+/// Restores the terminal when dropped.
 struct Screen;
 
 impl Screen {
     fn enter() -> Screen {
-        // A terminal that cannot do this shows the text all the same.
+        // If this fails, the text is still shown.
         let _ = terminal::enable_raw_mode();
         let _ = execute!(std::io::stdout(), terminal::EnterAlternateScreen, cursor::Hide);
         Screen
@@ -59,7 +59,7 @@ fn connect() -> Result<Overview, Error> {
     Ok(overview)
 }
 
-/// Waits for a change, the end of the interval, or a key; tells whether to go on.
+/// Waits for a change, the end of the interval or a key, and returns whether to continue.
 fn full(shape: &mut Shape, command: &str, mut listener: Option<Listener>) -> ExitCode {
     let mut overview: Option<Overview> = None;
     let mut pager = Pager::default();
@@ -94,7 +94,7 @@ fn full(shape: &mut Shape, command: &str, mut listener: Option<Listener>) -> Exi
                     Key::Redraw => break,
                     Key::Help => {
                         draw(&mut Pager::default(), KEYS);
-                        // Any key leads back.
+                        // Any key returns to the display.
                         let _ = event::read();
                         break;
                     }
@@ -131,7 +131,7 @@ fn plain(shape: &Shape, command: &str, mut listener: Option<Listener>) -> ExitCo
     }
 }
 
-/// Keeps the file up to date until somebody ends the program.
+/// Keeps the file up to date until the process is terminated.
 pub(super) fn into_file(shape: &Shape, command: &str, mut listener: Option<Listener>) -> ExitCode {
     let mut overview: Option<Overview> = None;
     loop {
@@ -142,14 +142,14 @@ pub(super) fn into_file(shape: &Shape, command: &str, mut listener: Option<Liste
             }
             changed(overview.as_mut(), Duration::from_millis(shape.interval_ms), &mut listener);
         } else {
-            // The cluster may come back; the file says how it was.
+            // The cluster may come back; until then the file keeps the last state.
             overview = None;
             std::thread::sleep(RECONNECT);
         }
     }
 }
 
-/// Fetches the state anew over the same connection.
+/// Fetches the state again over the same connection.
 fn refresh<'a>(
     overview: &'a mut Option<Overview>,
     listener: &mut Option<Listener>,
@@ -169,7 +169,7 @@ fn refresh<'a>(
     Ok(overview)
 }
 
-/// Waits for a notification; several at once count as one for the display.
+/// Waits for a notification. Several notifications together cause one redraw.
 fn changed(overview: Option<&mut Overview>, timeout: Duration, listener: &mut Option<Listener>) -> bool {
     let Some(Overview { source: Cib::Live(live), .. }) = overview else {
         std::thread::sleep(timeout);
@@ -206,7 +206,7 @@ const KEYS: &str = "Keys that show or hide something:\n\n  c  tickets\n  f  fail
                     arrows, page up and down, home, end\n  /  only what has these letters in it\n  s  sorted by name, what is wrong \
                     first, as configured\n\n  q  ends this program, any other key leads back\n";
 
-/// Keys switch what is shown, as in the reference's display.
+/// Keys toggle parts of the display, as they do upstream.
 fn key(shape: &mut Shape, found: &Event) -> Key {
     let Event::Key(pressed) = found else {
         return if matches!(found, Event::Resize(..)) { Key::Redraw } else { Key::Other };
@@ -228,7 +228,7 @@ fn key(shape: &mut Shape, found: &Event) -> Key {
         KeyCode::Char('A') => shape.sections.attributes ^= true,
         KeyCode::Char('L') => shape.sections.bans ^= true,
         KeyCode::Char('m') => {
-            // From all to none, to what needs attention, to all.
+            // Cycle through all, none, and only what needs attention.
             let sections = &mut shape.sections;
             let (some, all) = match (sections.fence_failed, sections.fence_worked) {
                 (_, true) => (false, false),
@@ -250,7 +250,7 @@ fn key(shape: &mut Shape, found: &Event) -> Key {
     Key::Redraw
 }
 
-/// Columns and lines of a terminal that does not say how many it has.
+/// The terminal size to assume if it is unknown.
 const USUAL_SIZE: (u16, u16) = (80, 24);
 
 fn size_of(size: std::io::Result<(u16, u16)>) -> (usize, usize) {
@@ -261,7 +261,7 @@ fn size_of(size: std::io::Result<(u16, u16)>) -> (usize, usize) {
 
 fn draw(pager: &mut Pager, text: &str) {
     let (columns, rows) = size_of(terminal::size());
-    // Behind the last line there is no next one, or the screen would move up.
+    // No newline after the last line, or the screen would scroll.
     let out = pager.page(text, rows, columns).join("\r\n");
     let mut stdout = std::io::stdout();
     let _ = execute!(stdout, cursor::MoveTo(0, 0), terminal::Clear(terminal::ClearType::All));

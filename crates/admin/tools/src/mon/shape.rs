@@ -1,4 +1,4 @@
-//! From options to what is shown.
+//! The display settings that the options select.
 
 use status::{Sections, Show};
 
@@ -12,24 +12,24 @@ pub enum Format {
     Html,
 }
 
-/// Everything about the display.
+/// All display settings.
 #[derive(Debug, Clone)]
 pub struct Shape {
     pub show: Show,
     pub sections: Sections,
     pub format: Format,
-    /// XML as `--as-xml` gives it: its root is `crm_mon`, which scripts look for.
+    /// The XML of `--as-xml`, whose root element is `crm_mon`. Scripts depend on it.
     pub old_xml: bool,
     /// Keep running.
     pub watch: bool,
     /// Use the whole screen.
     pub full_screen: bool,
-    /// Milliseconds between two displays when nothing changes.
+    /// Milliseconds between redraws when nothing changes.
     pub interval_ms: u64,
     pub simple: bool,
     pub file: Option<String>,
     pub verbose: usize,
-    /// Title of the page, and whether a web server's header stands before it.
+    /// The title of the HTML page, and whether a CGI header precedes it.
     pub title: String,
     pub cgi: bool,
 }
@@ -40,7 +40,7 @@ impl Shape {
     // `Show` has a private field, so it cannot be written as one literal here.
     #[allow(clippy::field_reassign_with_default)]
     /// # Errors
-    /// The message for a value that is not understood.
+    /// The message for an invalid value.
     pub fn of(parsed: &Parsed) -> Result<Shape, String> {
         let format = format(parsed)?;
         let once = parsed.has("one-shot") || parsed.has("simple-status") || parsed.has("xml-file");
@@ -128,7 +128,7 @@ fn format(parsed: &Parsed) -> Result<Format, String> {
     }
 }
 
-/// How much of the fencing history is wanted.
+/// How much of the fencing history to show.
 fn fence_history(parsed: &Parsed, sections: &mut Sections, format: Format) -> Result<(), String> {
     if parsed.has("watch-fencing") {
         return set(sections, "fencing", false, format);
@@ -147,9 +147,9 @@ fn fence_history(parsed: &Parsed, sections: &mut Sections, format: Format) -> Re
     }
 }
 
-/// Switches a section by its name.
+/// Includes or excludes a section by name.
 fn set(sections: &mut Sections, name: &str, on: bool, format: Format) -> Result<(), String> {
-    // Options are shown as text only when they are asked for by name.
+    // Text output shows the options only if they are requested by name.
     let all = Sections { options: format != Format::Text, ..Sections::ALL };
     match name {
         "all" => *sections = if on { all } else { none() },

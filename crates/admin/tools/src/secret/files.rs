@@ -1,4 +1,4 @@
-//! A secret on this node: its value, and a checksum beside it.
+//! A secret on this node: a file with its value and a file with its checksum.
 
 use std::fs::{self, DirBuilder};
 use std::os::unix::fs::DirBuilderExt as _;
@@ -19,7 +19,7 @@ pub struct Secret {
 
 impl Secret {
     /// # Errors
-    /// When a name cannot be one of a file. The names also come to the shells of other nodes.
+    /// When a name is not safe as a file name. The names are also passed to shells on other nodes.
     pub fn new(top: &Path, resource: &str, parameter: &str) -> Result<Secret, Failure> {
         for name in [resource, parameter] {
             let is_plain = |c: char| c.is_alphanumeric() || "_-.:".contains(c);
@@ -36,7 +36,7 @@ impl Secret {
     }
 
     /// # Errors
-    /// What the file system says.
+    /// When the files cannot be written.
     pub fn write(&self, value: &str) -> Result<(), Failure> {
         let failed = |error: std::io::Error| {
             (format!("{}: {error}", self.directory.join(&self.name).display()), ExitCode::OSFILE)
@@ -50,16 +50,16 @@ impl Secret {
     }
 
     /// # Errors
-    /// When there is none.
+    /// When the secret does not exist.
     pub fn read(&self) -> std::io::Result<String> {
         let [value, _] = self.paths();
         fs::read_to_string(value).map(|text| text.trim_end_matches('\n').to_owned())
     }
 
-    /// The value, if its checksum fits.
+    /// The value, if its checksum matches.
     ///
     /// # Errors
-    /// What is missing or damaged.
+    /// When a file is missing or corrupt.
     pub fn checked(&self) -> Result<String, Failure> {
         let [value, sum] = self.paths();
         let of = |path: &Path| format!("{}: set it anew with 'cibsecret set'", path.display());
@@ -74,7 +74,7 @@ impl Secret {
     }
 
     /// # Errors
-    /// What the file system says, except that there is nothing.
+    /// When a file exists and cannot be removed.
     pub fn remove(&self) -> Result<(), Failure> {
         for path in self.paths() {
             match fs::remove_file(&path) {

@@ -1,5 +1,5 @@
-//! `cibsecret`: parameters whose value is kept out of the configuration. The CIB has a mark in its place, and each node
-//! has the value in a file that only root reads.
+//! `cibsecret`: keeps parameter values out of the CIB. The CIB has a placeholder, and each node has the value in a file that
+//! only root can read.
 
 mod files;
 mod peers;
@@ -18,7 +18,7 @@ use files::Secret;
 use peers::{Delivery, Peers};
 
 const DIRECTORY: &str = "/var/lib/pacemaker/lrm/secrets";
-/// What the CIB has instead of a secret.
+/// The placeholder for a secret in the CIB.
 pub(crate) const MARK: &str = "lrm://";
 
 const USAGE: &str = "cibsecret: keep passwords out of the cluster's configuration
@@ -44,10 +44,10 @@ Secrets are in /var/lib/pacemaker/lrm/secrets of each node, for root only. They 
 key for the other nodes. A node that was away gets them by 'cibsecret sync' on another one, before its cluster starts.
 ";
 
-/// What stands behind the mark in a resource's parameter, on this node.
+/// The value of a secret parameter on this node.
 ///
 /// # Errors
-/// What is missing or damaged.
+/// When a file is missing or corrupt.
 pub(crate) fn value(resource: &str, parameter: &str) -> Result<String, String> {
     let secret = Secret::new(Path::new(DIRECTORY), resource, parameter).and_then(|secret| secret.checked());
     secret.map_err(|(text, _)| text)
@@ -140,7 +140,7 @@ fn run(words: &[&str], without_cib: bool) -> Result<(), Failure> {
                 let text = format!("nothing to unstash for resource {resource} parameter {parameter}");
                 (text, ExitCode::NOSUCH)
             })?;
-            // First the configuration: without either of them the resource could not start.
+            // Update the CIB first: the resource cannot start if the value is in neither place.
             cib.set(&value)?;
             secret.remove()?;
             peers.tell(&Delivery::Gone(&secret))
@@ -190,7 +190,7 @@ struct Parameter<'a> {
 }
 
 impl Parameter<'_> {
-    /// Its value; an error if there is no such resource.
+    /// The parameter's value. It is an error if the resource does not exist.
     fn value(&self) -> Result<Option<String>, Failure> {
         if self.is_ignored {
             return Ok(None);
@@ -209,7 +209,7 @@ impl Parameter<'_> {
         self.change(&[("delete-parameter", self.name)], attribute::delete)
     }
 
-    /// As `crm_resource` with these options.
+    /// Changes the parameter as `crm_resource` does with these options.
     fn change(
         &self,
         options: &[(&'static str, &str)],
@@ -223,7 +223,7 @@ impl Parameter<'_> {
     }
 }
 
-/// The cause is on the screen already.
+/// The error has already been printed.
 fn said(status: ExitCode) -> Failure {
     ("the configuration was not changed".to_owned(), status)
 }

@@ -10,25 +10,24 @@ use super::Failure;
 use super::files::Secret;
 use crate::{out, session};
 
-/// No questions, and no long wait for a node that is away. A host that was never seen is taken for itself, one with a
-/// new key is not.
+/// Never prompt, and give up quickly on a node that is down. Accept the key of a new host, but not a changed key.
 const SSH_OPTIONS: [&str; 6] =
     ["-o", "BatchMode=yes", "-o", "ConnectTimeout=5", "-o", "StrictHostKeyChecking=accept-new"];
 
-/// What the other nodes are to do.
+/// The change to make on the other nodes.
 pub enum Delivery<'a> {
-    /// Have all secrets of this node, and no others.
+    /// Replace all their secrets by those of this node.
     All(&'a Path),
     One(&'a Secret),
     Gone(&'a Secret),
 }
 
-/// Names of the other nodes, and whether the cluster has each of them now.
+/// The names of the other nodes, and whether each is a member now.
 pub struct Peers(Vec<(String, bool)>);
 
 impl Peers {
     /// # Errors
-    /// When no manager runs here.
+    /// When Pacemaker is not running on this node.
     pub fn find() -> Result<Peers, Failure> {
         let unavailable = |error: pacemaker_client::Error| {
             let text = format!("{error}; cibsecret needs the cluster on this node: pcs cluster start");
@@ -42,7 +41,7 @@ impl Peers {
     }
 
     /// # Errors
-    /// When a node that takes part in the cluster did not do it.
+    /// When the change failed on a member.
     pub fn tell(&self, delivery: &Delivery<'_>) -> Result<(), Failure> {
         for (node, is_member) in &self.0 {
             let Err(reason) = tell_one(node, delivery) else { continue };
@@ -75,14 +74,14 @@ fn tell_one(node: &str, delivery: &Delivery<'_>) -> Result<(), String> {
         Delivery::All(top) => {
             let to = quoted(top);
             let take = format!("umask 077; rm -rf {to} && mkdir -p {to} && tar -C {to} -xpf -");
-            // Without any secrets here the others have none either.
+            // An empty directory makes the other nodes delete their secrets.
             let _ = std::fs::create_dir_all(top);
             send(node, top, &[OsStr::new(".")], &take)
         }
     }
 }
 
-/// Packs files and has the node unpack them.
+/// Sends files to a node as an archive.
 fn send(node: &str, directory: &Path, names: &[&OsStr], take: &str) -> Result<(), String> {
     let mut tar = Command::new("tar")
         .arg("-C")

@@ -1,4 +1,4 @@
-//! `stonith_admin`: fencing, its devices, and what was fenced.
+//! `stonith_admin`: fencing, fence devices and the fencing history.
 
 mod table;
 
@@ -16,7 +16,7 @@ use crate::{fence_agent, report, session};
 
 const NAME: &str = "stonith_admin";
 const DEFAULT_TIMEOUT_S: u32 = 120;
-/// How often and with which pauses a fencer is looked for that does not answer though the manager runs.
+/// Retries for a fencer that does not answer although Pacemaker is running.
 const ATTEMPTS: u32 = 10;
 const PAUSE: Duration = Duration::from_secs(2);
 
@@ -53,10 +53,10 @@ fn choose_format(command: &str, parsed: &Parsed) -> Result<(), (String, ExitCode
     Ok(())
 }
 
-/// What is common to all commands.
+/// The settings that all commands share.
 struct Job {
     command: &'static str,
-    /// Name that fencing is recorded under.
+    /// The client name in the fencing history.
     client: String,
     timeout_s: u32,
     delay_s: i32,
@@ -66,7 +66,7 @@ struct Job {
     quiet: bool,
 }
 
-/// Commands in the order in which the reference looks at them: the last one given there wins.
+/// The commands in upstream's order of evaluation; of several, the last in this list wins.
 const COMMANDS: &[&str] = &[
     "validate",
     "list-installed",
@@ -87,7 +87,7 @@ const COMMANDS: &[&str] = &[
     "deregister-level",
 ];
 
-/// Those that only ask. The others act on real nodes and their fencers, whatever copy of the configuration is worked on.
+/// The read-only commands. The others affect real nodes and fencers even when a CIB file is selected.
 const QUESTIONS: &[&str] = &[
     "validate",
     "list-installed",
@@ -167,7 +167,7 @@ impl Job {
         Ok(ExitCode::OK)
     }
 
-    /// Commands that need the fencer at once.
+    /// Runs a command that fails immediately if the fencer is not available.
     fn ask(&self, parsed: &Parsed, value: &str, agent: &str) -> Result<(), ExitCode> {
         let mut fencer = Fencer::open(&self.client).map_err(|error| {
             err(&format!("Could not connect to fencer: {error}"));
@@ -184,7 +184,7 @@ impl Job {
                 items("Registered fence devices", "fence device", &devices);
             }
             "query" => {
-                // A device that cannot monitor may still be able to list.
+                // A device that does not support monitor may still support list.
                 fencer
                     .execute(value, "monitor", self.timeout_s)
                     .or_else(|_| fencer.execute(value, "list", self.timeout_s))
@@ -289,11 +289,11 @@ impl Job {
         Ok(status)
     }
 
-    /// Connects for a fencing: a fencer that is just being started again is waited for.
+    /// Connects for a fencing request, and waits for a fencer that is restarting.
     fn patiently(&self) -> Result<Fencer, Error> {
         for _ in 1..ATTEMPTS {
             match Fencer::open(&self.client) {
-                // Without a manager nobody will start one.
+                // If Pacemaker is not running, no fencer will start.
                 Err(Error::NotConnected) if Launcher::open(&self.client).is_ok() => std::thread::sleep(PAUSE),
                 result => return result,
             }
@@ -316,7 +316,7 @@ impl Job {
         })
     }
 
-    /// When a node was last fenced. Nobody to ask counts as never: scripts that look for a time find none.
+    /// When a node was last fenced. If the fencer is unreachable, no time is printed, as if it had never been fenced.
     fn last(&self, target: &str, is_node_id: bool) -> Result<(), ExitCode> {
         let of = HistoryOf { target: Some(target), is_node_id, broadcast: false };
         let found = Fencer::open(&self.client).and_then(|mut fencer| fencer.history(of, DEFAULT_TIMEOUT_S));
@@ -388,7 +388,7 @@ impl Job {
     }
 }
 
-/// Says why the fencer refused.
+/// Prints the fencer's error.
 fn failed(what: &str, error: &Error) -> ExitCode {
     err(&format!("{what}: {error}"));
     error.exit()
@@ -398,7 +398,7 @@ fn given<'a>(parsed: &'a Parsed, wanted: &'a str) -> impl Iterator<Item = &'a st
     parsed.given.iter().filter(move |(name, _)| *name == wanted).filter_map(|(_, value)| value.as_deref())
 }
 
-/// Options for a device, from `--option` and `--env-option`; of several of one name the last.
+/// Device options from `--option` and `--env-option`. The last value of a name wins.
 fn device_options(parsed: &Parsed) -> Result<Vec<(String, String)>, String> {
     let mut options: Vec<(String, String)> = Vec::new();
     for (kind, word) in &parsed.given {
@@ -426,13 +426,14 @@ fn device_options(parsed: &Parsed) -> Result<Vec<(String, String)>, String> {
     Ok(options)
 }
 
-/// Names in what a device printed for `list`: separated by blanks, commas or semicolons, an alias after another mark.
+/// The names in a device's `list` output. They are separated by spaces, commas or semicolons, and may be followed by an
+/// alias.
 fn targets(output: &str) -> Vec<String> {
     let is_part = |c: char| c.is_ascii_alphanumeric() || "_-.".contains(c);
     output
         .split(['\n'])
         .flat_map(|line| line.split("\\n"))
-        // Complaints about options that a device does not understand.
+        // Skip complaints about options that the device does not know.
         .filter(|line| !line.contains("invalid") && !line.contains("variable"))
         .flat_map(|line| line.split(|c: char| c.is_whitespace() || c == ',' || c == ';'))
         .map(|entry| entry.split(|c| !is_part(c)).next().unwrap_or_default())
@@ -443,7 +444,7 @@ fn targets(output: &str) -> Vec<String> {
         .collect()
 }
 
-/// A list with a count below it.
+/// Prints a list followed by its count.
 fn list(
     title: &str,
     noun: &str,

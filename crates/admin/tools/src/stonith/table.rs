@@ -1,4 +1,4 @@
-//! What `stonith_admin` understands.
+//! The options of `stonith_admin`.
 
 use crate::options::{Opt, Tool, Value, opt};
 

@@ -6,7 +6,6 @@ use admin::resource::bundle;
 use admin::{Report, Reports, program};
 use xml::Document;
 
-use crate::cmd::levels;
 use crate::context::Context;
 use crate::report::{Failure, Outcome};
 
@@ -29,7 +28,7 @@ pub(super) fn verify(context: &mut Context<'_>, words: &[String]) -> Outcome {
     let mut issues = Reports::default();
     let complaint = complaint(context, &doc)?;
     issues.0.extend(complaint.map(|text| Report::new(format!("invalid cib:\n{text}"))));
-    issues.0.extend(levels::faults(&doc).0);
+    issues.0.extend(admin::fencing::level::verify(&doc).0);
     issues.0.extend(bundle::all_unsupported(&doc).map(Report::new));
     context.settle(issues)
 }
@@ -43,7 +42,7 @@ fn complaint(context: &Context<'_>, doc: &Document) -> Result<Option<String>, Fa
     let is_full = context.options.has("--full");
     let verbosity = if is_full { FULL_VERBOSITY } else { 0 };
     if !program::is_foreign(TOOL) {
-        let found = tools::verify::of_conforming(doc, verbosity);
+        let found = admin::verify::of_conforming(doc, verbosity);
         return Ok(found.verdict().map(|verdict| match is_full {
             true => format!("{}\n{verdict}", found.lines.join("\n")),
             false => format!("{verdict}{MORE}"),

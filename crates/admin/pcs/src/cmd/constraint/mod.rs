@@ -1,4 +1,4 @@
-//! `pcs constraint`: where resources run, in which order, and together with what.
+//! `pcs constraint`.
 
 mod colocation;
 mod export;
@@ -7,20 +7,15 @@ mod location;
 mod order;
 mod set;
 pub mod show;
-mod text;
 mod ticket;
 
 use std::collections::BTreeSet;
 
-use admin::report::quoted_list;
-use admin::{Report, Reports};
-use base::nearest;
-use cib_model::find::resource_ids;
-use cib_model::{find, id, removal};
-use xml::{Document, Element, NodeId};
+use admin::constraint::{self, ConstraintReport};
+use cib_model::Pairs;
 
 use crate::context::Context;
-use crate::report::{Failure, Outcome};
+use crate::report::{Failure, Outcome, report_text};
 use crate::router::Command;
 use crate::words;
 
@@ -192,171 +187,67 @@ const DELETE: Command = Command {
     run: delete,
 };
 
-const KINDS: &[&str] = &["rsc_location", "rsc_colocation", "rsc_order", "rsc_ticket"];
-
 const STANDALONE_SCORE: &str = "Specifying score as a standalone value is deprecated and might be removed in a future \
                                 release, use score=value instead";
 
-/// All constraints of one kind.
-fn of_kind<'a>(doc: &'a Document, kind: &'a str) -> Vec<Element<'a>> {
-    doc.root_element()
-        .path(&["configuration", "constraints"])
-        .map(|top| top.children_named(kind).collect())
-        .unwrap_or_default()
+/// Parses `name=value`, where the value must not be empty.
+fn option(word: &str) -> Result<(&str, &str), Failure> {
+    match words::pair(word)? {
+        (name, "") => Err(Failure::usage(format!("value of '{name}' option is empty"))),
+        pair => Ok(pair),
+    }
 }
 
-/// Is it about sets of resources?
-fn is_set(constraint: Element<'_>) -> bool {
-    constraint.child("resource_set").is_some()
+/// Parses options, the first of which may be a bare score.
+fn score_and_options(context: &mut Context<'_>, words: &[String]) -> Result<Pairs, Failure> {
+    let mut options = Pairs::default();
+    for (at, word) in words.iter().enumerate() {
+        if at == 0 && !word.contains('=') {
+            context.deprecated(STANDALONE_SCORE);
+            options.set("score", word);
+        } else {
+            let (name, value) = option(word)?;
+            options.set(name, value);
+        }
+    }
+    Ok(options)
 }
 
-/// Does a constraint speak of this resource?
-pub(super) fn mentions(constraint: Element<'_>, resource: &str) -> bool {
-    ["rsc", "with-rsc", "first", "then"].iter().any(|name| constraint.attr(name) == Some(resource))
-        || constraint.descendants().any(|e| e.name() == "resource_ref" && e.attr("id") == Some(resource))
-}
-
-/// Resources that a move or a ban by hand still holds.
-pub(super) fn moved_resources(doc: &Document) -> BTreeSet<&str> {
-    let is_by_hand = |c: &Element<'_>| c.attr("id").is_some_and(|id| id.starts_with("cli-"));
-    let in_force =
-        of_kind(doc, "rsc_location").into_iter().filter(is_by_hand).filter(|c| !text::is_expired(*c));
-    in_force.filter_map(|constraint| constraint.attr("rsc")).collect()
+/// Converts an error of one of upstream's older commands, two of which mention `--force` in their own way.
+fn legacy_failure(error: admin::Error) -> Failure {
+    let admin::Error::Failed(report) = &error else { return error.into() };
+    match report.kind() {
+        Some(ConstraintReport::MultiInstance { .. }) => {
+            Failure::Error(format!("{report}. Use --force to override."))
+        }
+        Some(ConstraintReport::PlainDuplicate { summaries, .. }) => {
+            Failure::Error(format!("{}\n  {}", report_text(report), summaries.join("\n  ")))
+        }
+        _ => error.into(),
+    }
 }
 
 fn references(context: &mut Context<'_>, words: &[String]) -> Outcome {
-    if words.is_empty() {
-        return Err(Failure::USAGE);
-    }
+    let resources: BTreeSet<&String> = words::required(words)?.iter().collect();
     let doc = context.load()?;
-    let top = doc.root_element().path(&["configuration", "constraints"]);
-    for resource in words.iter().collect::<BTreeSet<_>>() {
-        // What is said of a clone is said of the resource in it.
-        let primitive = find::resource(&doc, resource).filter(|node| doc.name(*node) == "primitive");
-        let outer = primitive.and_then(|node| doc.parent(node));
-        let clone = outer.filter(|node| matches!(doc.name(*node), "clone" | "master"));
-        let clone = clone.and_then(|node| doc.attr(node, "id"));
-        let is_meant = |c: &Element<'_>| mentions(*c, resource) || clone.is_some_and(|id| mentions(*c, id));
-        let all = top.iter().flat_map(|t| t.children()).filter(is_meant);
-        let mut ids: Vec<&str> = all.filter_map(|c| c.attr("id")).collect();
-        ids.sort_unstable();
-        let mut lines = vec![format!("Resource: {resource}")];
-        lines.extend(ids.iter().map(|id| format!("  {id}")));
-        if ids.is_empty() {
-            lines.push("  No Matches".into());
-        }
-        context.lines(&lines);
+    for resource in resources {
+        let ids = constraint::references(&doc, resource);
+        let list = if ids.is_empty() { "No Matches".to_string() } else { ids.join("\n  ") };
+        context.output(format!("Resource: {resource}\n  {list}"));
     }
     Ok(())
 }
 
 fn delete(context: &mut Context<'_>, words: &[String]) -> Outcome {
-    if words.is_empty() {
-        return Err(Failure::USAGE);
-    }
-    words::unique(words)?;
-    let before = context.load()?;
-    let missing: Vec<&String> = words.iter().filter(|id| constraint_or_rule(&before, id).is_none()).collect();
-    if let Some(first) = missing.first() {
-        let known = constraint_ids(&before);
-        let near = nearest(first, known.iter().map(String::as_str));
-        let hint = near.map(|near| format!("\nHint: did you mean '{near}'?")).unwrap_or_default();
-        let list = quoted_list(missing);
-        return Err(Failure::Error(format!("Unable to find constraints or constraint rules: {list}{hint}")));
-    }
-    remove(context, words)
-}
-
-/// Removes constraints and rules with what names them; a constraint goes with its last rule.
-fn remove(context: &mut Context<'_>, ids: &[String]) -> Outcome {
-    context.change(|context, doc| {
-        let before = doc.clone();
-        let nodes: Vec<NodeId> = ids.iter().filter_map(|id| constraint_or_rule(doc, id)).collect();
-        removal::remove(doc, &nodes);
-        admin::resource::removal::report(
-            &mut context.env(),
-            &admin::resource::removal::Removed::between(&before, doc),
-            ids,
-        );
-        Ok(())
-    })
-}
-
-fn constraint_ids(doc: &Document) -> Vec<String> {
-    KINDS
-        .iter()
-        .flat_map(|kind| of_kind(doc, kind))
-        .filter_map(|c| c.attr("id").map(str::to_string))
-        .collect()
-}
-
-fn constraint_or_rule(doc: &Document, id: &str) -> Option<NodeId> {
-    let top = doc.root_element().path(&["configuration", "constraints"])?;
-    // Without a rule inside a rule, the outer one would mean something else.
-    let rules = top.children_named("rsc_location").flat_map(|location| location.children_named("rule"));
-    top.children().chain(rules).find(|element| element.attr("id") == Some(id)).map(Element::id)
-}
-
-/// A resource that a constraint may name: it exists and no clone or bundle is around it.
-fn check_resource(context: &Context<'_>, doc: &Document, id: &str) -> Result<NodeId, Failure> {
-    let Some(found) = find::resource(doc, id) else {
-        let ids = resource_ids(doc);
-        let near = nearest(id, ids.iter().map(String::as_str));
-        let hint = near.map(|n| format!("\nHint: did you mean '{n}'?")).unwrap_or_default();
-        return Err(Failure::Error(format!("Resource '{id}' does not exist{hint}")));
-    };
-    match inner(doc, found).filter(|_| !context.force()) {
-        Some(why) => Err(Failure::Error(format!("{why}. Use --force to override."))),
-        None => Ok(found),
-    }
-}
-
-/// Why a constraint should not name this resource: only the outermost one has a place of its own.
-fn inner(doc: &Document, resource: NodeId) -> Option<String> {
-    let outer = find::wrapper(doc, resource)?;
-    let what = if doc.name(outer) == "bundle" { "bundle" } else { "clone" };
-    Some(format!(
-        "{} is a {what} resource, you should use the {what} id: {} when adding constraints",
-        doc.attr(resource, "id").unwrap_or_default(),
-        doc.attr(outer, "id").unwrap_or_default()
-    ))
-}
-
-/// As [`check_resource`], collecting what is wrong.
-fn check_resources<'a>(doc: &Document, ids: impl Iterator<Item = &'a str>, issues: &mut Reports) {
-    for id in ids {
-        match find::resource(doc, id) {
-            Some(found) => issues.0.extend(inner(doc, found).map(Report::forceable)),
-            None if id::exists(doc, id) => {
-                issues.push(Report::new(id::absent(doc, admin::resource::ANY, id)));
-            }
-            None => {
-                let known = resource_ids(doc);
-                issues.push(
-                    Report::new(format!("'{id}' does not exist")).meant(id, known.iter().map(String::as_str)),
-                );
-            }
-        }
-    }
-}
-
-/// The id for a new constraint or rule that the user chose, if it may be one.
-fn chosen_id(doc: &Document, what: &str, given: Option<&str>, issues: &mut Reports) {
-    let Some(given) = given else { return };
-    issues.0.extend(id::faults_of_new(doc, what, given).into_iter().map(Report::new));
-}
-
-/// What a constraint says besides these attributes and its id, sorted.
-fn other_options(constraint: Element<'_>, skip: &[&str]) -> Vec<(String, String)> {
-    let others = constraint.attrs().filter(|(name, _)| *name != "id" && !skip.contains(name));
-    let mut list: Vec<(String, String)> = others.map(|(n, v)| (n.to_string(), v.to_string())).collect();
-    list.sort();
-    list
+    words::unique(words::required(words)?)?;
+    Ok(constraint::delete(&mut context.env(), words)?)
 }
 
 #[cfg(test)]
 mod tests {
-    use super::*;
+    use cib_model::constraint::{Kind, all, of_kind};
+    use xml::Document;
+
     use crate::report::Message;
     use crate::testing::{cib, dummy, run};
 
@@ -447,7 +338,7 @@ Order Constraints:
              Expression: #uname eq nodo1.example.com"
         );
         let (doc, _) = run(&doc, "constraint delete location-A-rule").unwrap();
-        assert_eq!(of_kind(&doc, "rsc_location").len(), 0);
+        assert_eq!(of_kind(&doc, Kind::Location).count(), 0);
     }
 
     #[test]
@@ -455,7 +346,7 @@ Order Constraints:
         let (doc, _) = run(&three(), "constraint order A then B").unwrap();
         assert!(run(&doc, "constraint order A then B").is_err());
         let (doc, _) = run(&doc, "constraint order A then B --force").unwrap();
-        assert_eq!(of_kind(&doc, "rsc_order").len(), 2);
+        assert_eq!(of_kind(&doc, Kind::Order).count(), 2);
     }
 
     #[test]
@@ -481,7 +372,7 @@ Order Constraints:
     #[test]
     fn a_constraint_leaves_the_chosen_id_to_its_rule() {
         let (doc, _) = run(&three(), "constraint location A rule id=location-A defined x").unwrap();
-        assert_eq!(constraint_ids(&doc), ["location-A-1"]);
+        assert_eq!(all(&doc).map(|one| one.id()).collect::<Vec<_>>(), ["location-A-1"]);
     }
 
     #[test]

@@ -1,33 +1,34 @@
-//! Shows constraints: all, of one kind, or those of a place by resource or by node.
+//! Lists constraints: all, those of one kind, or locations by resource or by node.
 
-use admin::rule;
-use admin::rule::Dates;
-use xml::{Document, Element};
+use admin::constraint::{listed, text};
+use admin::export::json_indented;
+use admin::rule::{self, Dates};
+use cib_model::constraint::{Constraint, Kind};
+use xml::Document;
 
-use super::{KINDS, export, former, of_kind, text};
-use crate::cmd::puppet;
+use super::{export, former};
 use crate::context::Context;
 use crate::format::Format;
 use crate::report::{Failure, Outcome};
 use crate::words::typed;
 
 pub(super) fn config(context: &mut Context<'_>, _: &[String]) -> Outcome {
-    print(context, KINDS)
+    print(context, &Kind::ALL)
 }
 
 pub(super) fn order_config(context: &mut Context<'_>, _: &[String]) -> Outcome {
-    print(context, &["rsc_order"])
+    print(context, &[Kind::Order])
 }
 
 pub(super) fn colocation_config(context: &mut Context<'_>, _: &[String]) -> Outcome {
-    print(context, &["rsc_colocation"])
+    print(context, &[Kind::Colocation])
 }
 
 pub(super) fn ticket_config(context: &mut Context<'_>, _: &[String]) -> Outcome {
-    print(context, &["rsc_ticket"])
+    print(context, &[Kind::Ticket])
 }
 
-fn print(context: &mut Context<'_>, kinds: &[&str]) -> Outcome {
+fn print(context: &mut Context<'_>, kinds: &[Kind]) -> Outcome {
     let format = Format::of(context)?;
     let (full, with_expired) = (context.options.has("--full"), context.options.has("--all"));
     if full && format == Format::Json {
@@ -35,9 +36,9 @@ fn print(context: &mut Context<'_>, kinds: &[&str]) -> Outcome {
     }
     let doc = context.load()?;
     let shown = match format {
-        Format::Text if puppet::reads(context) => former::lines(&doc, kinds, full, with_expired).join("\n"),
-        Format::Text => text::all(&doc, kinds, full, with_expired, Dates::Judged).join("\n"),
-        Format::Json => export::json(&doc, kinds, with_expired).indented(),
+        Format::Text if context.is_v011() => former::lines(&doc, kinds, full, with_expired).join("\n"),
+        Format::Text => lines(&doc, kinds, full, with_expired, Dates::Judged).join("\n"),
+        Format::Json => json_indented(&admin::constraint::config(&doc, kinds, with_expired)),
         Format::Cmd => export::cmd(context, &doc, kinds, with_expired),
     };
     if !shown.is_empty() || format == Format::Cmd {
@@ -46,13 +47,41 @@ fn print(context: &mut Context<'_>, kinds: &[&str]) -> Outcome {
     Ok(())
 }
 
+/// Constraints of some kinds under their titles.
+fn lines(doc: &Document, kinds: &[Kind], with_ids: bool, with_expired: bool, dates: Dates) -> Vec<String> {
+    let mut lines = Vec::new();
+    for kind in kinds {
+        let title = match *kind {
+            Kind::Location => "Location",
+            Kind::Colocation => "Colocation",
+            Kind::Order => "Order",
+            _ => "Ticket",
+        };
+        let list = listed(doc, *kind, with_expired);
+        let (sets, single): (Vec<_>, Vec<_>) = list.partition(|constraint| constraint.has_sets());
+        for (title, list) in
+            [(format!("{title} Constraints:"), single), (format!("{title} Set Constraints:"), sets)]
+        {
+            if !list.is_empty() {
+                lines.push(title);
+                lines.extend(
+                    list.into_iter()
+                        .flat_map(|constraint| text::one(constraint, with_ids, dates))
+                        .map(|line| format!("  {line}")),
+                );
+            }
+        }
+    }
+    lines
+}
+
 /// Everything, as `pcs config` shows it.
 pub fn all_lines(doc: &Document) -> Vec<String> {
-    text::all(doc, KINDS, true, true, Dates::AsWritten)
+    lines(doc, &Kind::ALL, true, true, Dates::AsWritten)
 }
 
 pub(super) fn location_config(context: &mut Context<'_>, words: &[String]) -> Outcome {
-    let Some((by, wanted)) = words.split_first() else { return print(context, &["rsc_location"]) };
+    let Some((by, wanted)) = words.split_first() else { return print(context, &[Kind::Location]) };
     if !matches!(by.as_str(), "resources" | "nodes") {
         return Err(Failure::usage(format!(
             "Unknown keyword '{by}'. Allowed keywords: 'nodes', 'resources'"
@@ -66,8 +95,8 @@ pub(super) fn location_config(context: &mut Context<'_>, words: &[String]) -> Ou
     }
     let doc = context.load()?;
     let (full, with_expired) = (context.options.has("--full"), context.options.has("--all"));
-    let mut all = of_kind(&doc, "rsc_location");
-    all.retain(|constraint| !super::is_set(*constraint) && (with_expired || !text::is_expired(*constraint)));
+    let all: Vec<_> =
+        listed(&doc, Kind::Location, with_expired).filter(|constraint| !constraint.has_sets()).collect();
     let lines =
         if by == "nodes" { by_node(context, &all, wanted, full) } else { by_resource(&all, wanted, full)? };
     if !lines.is_empty() {
@@ -76,12 +105,12 @@ pub(super) fn location_config(context: &mut Context<'_>, words: &[String]) -> Ou
     Ok(())
 }
 
-/// Constraints under the key that they share, both in the order of the configuration.
+/// Groups constraints by a key. Groups and their members are in document order.
 fn grouped<'a, K: PartialEq>(
-    all: &[Element<'a>],
-    key: impl Fn(Element<'a>) -> Option<K>,
-) -> Vec<(K, Vec<Element<'a>>)> {
-    let mut groups: Vec<(K, Vec<Element<'a>>)> = Vec::new();
+    all: &[Constraint<'a>],
+    key: impl Fn(Constraint<'a>) -> Option<K>,
+) -> Vec<(K, Vec<Constraint<'a>>)> {
+    let mut groups: Vec<(K, Vec<Constraint<'a>>)> = Vec::new();
     for constraint in all {
         let Some(key) = key(*constraint) else { continue };
         match groups.iter_mut().find(|(known, _)| *known == key) {
@@ -93,11 +122,15 @@ fn grouped<'a, K: PartialEq>(
 }
 
 /// Constraints that prefer, then those that avoid, each under its title.
-fn by_sign(list: &[Element<'_>], titles: [&str; 2], line: impl Fn(Element<'_>) -> String) -> Vec<String> {
-    let is_negative = |c: &Element<'_>| text::split_score(c.attr("score").unwrap_or_default()).0;
+fn by_sign(
+    list: &[Constraint<'_>],
+    titles: [&str; 2],
+    line: impl Fn(Constraint<'_>) -> String,
+) -> Vec<String> {
+    let is_negative = |c: &Constraint<'_>| text::split_score(c.attr("score").unwrap_or_default()).0;
     let mut lines = Vec::new();
     for (title, negative) in titles.into_iter().zip([false, true]) {
-        let here: Vec<&Element<'_>> = list.iter().filter(|c| is_negative(c) == negative).collect();
+        let here: Vec<&Constraint<'_>> = list.iter().filter(|c| is_negative(c) == negative).collect();
         if !here.is_empty() {
             lines.push(format!("    {title}:"));
             lines.extend(here.into_iter().map(|constraint| format!("      {}", line(*constraint))));
@@ -106,18 +139,18 @@ fn by_sign(list: &[Element<'_>], titles: [&str; 2], line: impl Fn(Element<'_>) -
     lines
 }
 
-fn score_and_id(constraint: Element<'_>, full: bool) -> String {
+fn score_and_id(constraint: Constraint<'_>, full: bool) -> String {
     let id = constraint.attr("id").filter(|_| full).map(|id| format!(" (id: {id})")).unwrap_or_default();
     format!("with score {}{id}", text::split_score(constraint.attr("score").unwrap_or("0")).1)
 }
 
-fn by_resource(all: &[Element<'_>], wanted: &[String], full: bool) -> Result<Vec<String>, Failure> {
+fn by_resource(all: &[Constraint<'_>], wanted: &[String], full: bool) -> Result<Vec<String>, Failure> {
     let mut only = Vec::new();
     for word in wanted {
         let (kind, value) = typed(word, &["resource", "regexp"], "resource")?;
         only.push((kind == "regexp", value));
     }
-    let key = |constraint: Element<'_>| {
+    let key = |constraint: Constraint<'_>| {
         let pattern = constraint.attr("rsc-pattern").map(|pattern| (true, pattern.to_string()));
         pattern.or_else(|| constraint.attr("rsc").map(|resource| (false, resource.to_string())))
     };
@@ -127,7 +160,7 @@ fn by_resource(all: &[Element<'_>], wanted: &[String], full: bool) -> Result<Vec
     let mut lines = Vec::new();
     for ((is_pattern, name), list) in groups {
         lines.push(format!("  Resource{}: {name}", if is_pattern { " pattern" } else { "" }));
-        let (with_rules, plain): (Vec<_>, Vec<_>) = list.into_iter().partition(|c| c.child("rule").is_some());
+        let (with_rules, plain): (Vec<_>, Vec<_>) = list.into_iter().partition(|c| c.has_rules());
         lines.extend(by_sign(&plain, ["Prefers", "Avoids"], |constraint| {
             format!(
                 "node '{}' {}",
@@ -138,17 +171,15 @@ fn by_resource(all: &[Element<'_>], wanted: &[String], full: bool) -> Result<Vec
         for constraint in with_rules {
             let id = constraint.attr("id").filter(|_| full).map(|id| format!(" {id}")).unwrap_or_default();
             lines.extend([format!("    Constraint:{id}"), "      Rules:".to_string()]);
-            lines.extend(
-                constraint.children_named("rule").flat_map(|r| rule::lines(r, full, 8, Dates::Judged)),
-            );
+            lines.extend(constraint.rules().flat_map(|r| rule::lines(r, full, 8, Dates::Judged)));
         }
     }
     Ok(lines)
 }
 
-fn by_node(context: &mut Context<'_>, all: &[Element<'_>], wanted: &[String], full: bool) -> Vec<String> {
+fn by_node(context: &mut Context<'_>, all: &[Constraint<'_>], wanted: &[String], full: bool) -> Vec<String> {
     let is_wanted = |node: &str| wanted.is_empty() || wanted.iter().any(|name| name == node);
-    if wanted.is_empty() && all.iter().any(|constraint| constraint.child("rule").is_some()) {
+    if wanted.is_empty() && all.iter().any(|constraint| constraint.has_rules()) {
         context.warn("Constraints with rules are not displayed.");
     }
     let mut lines = Vec::new();
@@ -166,19 +197,4 @@ fn by_node(context: &mut Context<'_>, all: &[Element<'_>], wanted: &[String], fu
         }));
     }
     lines
-}
-
-/// Says which constraints are the same as a new one, and refuses it unless forced.
-pub(super) fn refuse_doubles(context: &mut Context<'_>, doubles: &[Element<'_>]) -> Outcome {
-    if doubles.is_empty() {
-        return Ok(());
-    }
-    let lines = doubles
-        .iter()
-        .flat_map(|double| text::one(*double, true, Dates::AsWritten))
-        .map(|line| format!("\n  {line}"));
-    context.info(format!("Duplicate constraints:{}", lines.collect::<String>()));
-    let mut issues = admin::Reports::default();
-    issues.push(admin::Report::forceable("Duplicate constraint already exists"));
-    context.settle(issues)
 }

@@ -1,41 +1,17 @@
-//! Constraints that tie resources to a ticket, which one of several sites has.
+//! `pcs constraint ticket`.
 
-use admin::check::{Check, Force};
-use admin::report::quoted_list;
-use admin::{Report, Reports};
-use cib_model::find::constraints;
-use cib_model::{Pairs, find, id, role};
+use admin::constraint::ticket::{self, NewTicket};
 
-use super::show::refuse_doubles;
-use super::{check_resources, chosen_id, of_kind};
 use crate::context::Context;
 use crate::report::{Failure, Outcome};
 use crate::words::pairs;
 
-/// What happens when the ticket is lost.
-const LOSS_POLICIES: &[&str] = &["fence", "stop", "freeze", "demote"];
-const ROLES: &[&str] = &["Promoted", "Started", "Stopped", "Unpromoted"];
-
-/// A resource would wait for ever for a ticket that booth cannot have.
-pub(super) fn check_name(ticket: &str, issues: &mut Reports) {
-    if ticket.is_empty() {
-        issues.push(Report::new("required option 'ticket' is missing"));
-    } else {
-        issues.0.extend(crate::cmd::booth::wrong_ticket_name(ticket));
-    }
-}
-
-pub(super) fn check_policy(options: &Pairs, issues: &mut Reports) {
-    let is_known = |given: &str| LOSS_POLICIES.contains(&given.to_lowercase().as_str());
-    Check::new(options, "", issues).value("loss-policy", &quoted_list(LOSS_POLICIES), Force::No, is_known);
-}
-
 pub(super) fn add(context: &mut Context<'_>, words: &[String]) -> Outcome {
     let count = words.iter().take_while(|word| !word.contains('=')).count();
     let (names, options) = words.split_at(count);
-    let (ticket, given_role, resource) = match names {
+    let (ticket, role, resource) = match names {
         [ticket, resource] => (ticket, None, resource),
-        [ticket, role, resource] => (ticket, Some(role::capitalize(role)), resource),
+        [ticket, role, resource] => (ticket, Some(role.clone()), resource),
         [] => return Err(Failure::usage("Ticket not specified")),
         [_, others @ ..] => {
             return Err(Failure::usage(format!("invalid resource specification: '{}'", others.join(" "))));
@@ -47,64 +23,14 @@ pub(super) fn add(context: &mut Context<'_>, words: &[String]) -> Outcome {
             "Resource role must not be specified among options, specify it before resource id",
         ));
     }
-    let policy = options.value("loss-policy").map(str::to_lowercase);
-    let policy = policy.as_deref();
-    context.change(|context, doc| {
-        let mut issues = Reports::default();
-        check_resources(doc, [resource.as_str()].into_iter(), &mut issues);
-        check_name(ticket, &mut issues);
-        Check::new(&options, "", &mut issues).names(&["id", "loss-policy"], Force::No);
-        chosen_id(doc, "constraint id", options.value("id"), &mut issues);
-        if let Some(wrong) = given_role.as_deref().filter(|role| !role::ALL.contains(role)) {
-            let given = names.get(1).map_or(wrong, String::as_str);
-            issues.push(Report::new(format!(
-                "'{given}' is not a valid role value, use {}",
-                quoted_list(ROLES)
-            )));
-        }
-        check_policy(&options, &mut issues);
-        context.settle(issues)?;
-        let stored = given_role.as_deref().map(|role| role::for_cib(role, role::new_names(doc)));
-        let same = |c: &xml::Element<'_>| {
-            c.attr("ticket") == Some(ticket)
-                && c.attr("rsc") == Some(resource)
-                && c.attr("rsc-role").map(role::primary) == stored.map(role::primary)
-        };
-        let doubles: Vec<_> = of_kind(doc, "rsc_ticket").into_iter().filter(same).collect();
-        refuse_doubles(context, &doubles)?;
-        let suffix = stored.map(|role| format!("-{role}")).unwrap_or_default();
-        let constraint_id = match options.value("id") {
-            Some(given) => given.to_string(),
-            None => id::unique(doc, &id::sanitize(&format!("ticket-{ticket}-{resource}{suffix}"))),
-        };
-        let top = constraints(doc);
-        let attributes = [("id", constraint_id.as_str()), ("ticket", ticket), ("rsc", resource)];
-        let element = doc.append_with(top, "rsc_ticket", &attributes);
-        for (name, value) in [("rsc-role", stored), ("loss-policy", policy)] {
-            if let Some(value) = value {
-                doc.set_attr(element, name, value);
-            }
-        }
-        Ok(())
-    })
+    let new = NewTicket { ticket: ticket.clone(), resource: resource.clone(), role, options };
+    Ok(ticket::add(&mut context.env(), &new)?)
 }
 
 pub(super) fn delete(context: &mut Context<'_>, words: &[String]) -> Outcome {
-    let [ticket, resource] = words else { return Err(Failure::USAGE) };
-    context.change(|_, doc| {
-        let all = of_kind(doc, "rsc_ticket").into_iter().filter(|c| c.attr("ticket") == Some(ticket));
-        let all: Vec<_> = all.map(|c| (c.id(), c.attr("rsc") == Some(resource))).collect();
-        let mut any = false;
-        for (constraint, is_single) in all {
-            if is_single {
-                doc.remove(constraint);
-                any = true;
-            } else {
-                any |= find::drop_references(doc, constraint, resource);
-            }
-        }
-        if any { Ok(()) } else { Err(Failure::error("no matching ticket constraint found")) }
-    })
+    let [name, resource] = words else { return Err(Failure::USAGE) };
+    let was_found = ticket::delete(&mut context.env(), name, resource)?;
+    if was_found { Ok(()) } else { Err(Failure::error("no matching ticket constraint found")) }
 }
 
 #[cfg(test)]

@@ -229,7 +229,7 @@ fn unblock(context: &mut Context<'_>, words: &[String]) -> Outcome {
     if !context.confirm(&risk)? {
         return Ok(());
     }
-    absent.iter().try_for_each(|node| super::fencing::confirm_off(node))?;
+    absent.iter().try_for_each(|node| admin::fencing::confirm_off(node))?;
     admin::daemon_calls::stop_waiting_for_all(&mut map)
         .map_err(|error| Failure::Error(format!("unable to cancel waiting for nodes: {error}")))?;
     context.info("Quorum unblocked");

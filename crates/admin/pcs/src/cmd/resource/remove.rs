@@ -4,7 +4,6 @@ use admin::report::{plural, quoted_list};
 use admin::resource::{self, Delete};
 use cib_model::resource::Resource;
 
-use crate::cmd::puppet;
 use crate::context::Context;
 use crate::report::{Failure, Outcome};
 use crate::words;
@@ -26,7 +25,7 @@ pub(super) fn remove(context: &mut Context<'_>, words: &[String]) -> Outcome {
     }
     let devices: Vec<&String> =
         words.iter().filter(|id| Resource::find(&doc, id).is_some_and(Resource::is_fence_device)).collect();
-    if !devices.is_empty() && !puppet::reads(context) {
+    if !devices.is_empty() && !context.is_v011() {
         return Err(Failure::Error(format!(
             "This command cannot remove stonith resource{}: {}. Use 'pcs stonith remove' instead.",
             plural(devices.len()),

@@ -7,7 +7,6 @@ use cib_model::Pairs;
 use cib_model::resource::{Kind, Resource};
 
 use super::{deprecated_wait, without_closing_line};
-use crate::cmd::puppet;
 use crate::context::Context;
 use crate::report::{Failure, Outcome};
 use crate::words;
@@ -80,7 +79,7 @@ pub(crate) fn update(context: &mut Context<'_>, words: &[String]) -> Outcome {
     let result = resource::update(&mut context.env(), &request);
     without_closing_line(context, result, |report| report.kind::<GuestReport>().is_some())?;
     // Puppet repeats the agent's name.
-    if !ignored.is_empty() && !puppet::reads(context) {
+    if !ignored.is_empty() && !context.is_v011() {
         context.hint(format!("missing a value, and therefore passed over: {}", quoted_list(&ignored)));
     }
     Ok(())

@@ -1,4 +1,4 @@
-//! Mistakes in fence devices and levels, in the words of pcs.
+//! Finds misconfigured fence devices and fencing levels.
 
 use cib_model::nodes;
 use fencer::{AgentWords, Shell};
@@ -6,7 +6,7 @@ use xml::Document;
 
 use crate::agent::{AgentName, Library};
 
-/// What a change has made wrong, a line for each mistake.
+/// The misconfigurations that a change introduces, one line each.
 pub fn new_mistakes(before: &Document, after: &Document, library: &Library) -> Vec<String> {
     let agent = |kind: &str| {
         let name = AgentName { class: "stonith".into(), provider: None, kind: kind.into() };

@@ -1,7 +1,25 @@
-//! The properties of a cluster that people set, as of Pacemaker 3.0: what values they take, and what for.
-//! (pacemaker-controld(7), pacemaker-schedulerd(7), pacemaker-based(7).)
+//! The cluster properties of Pacemaker 3.0, with their types, defaults and descriptions. (pacemaker-controld(7),
+//! pacemaker-schedulerd(7), pacemaker-based(7).)
 
-/// What values a property takes.
+use xml::{Document, Element};
+
+use crate::nvset::{self, SetKind};
+
+fn section(doc: &Document) -> Option<Element<'_>> {
+    doc.root_element().path(&["configuration", "crm_config"])
+}
+
+/// The first set of cluster properties, which is the one that pcs shows and edits.
+pub fn first_set(doc: &Document) -> Option<Element<'_>> {
+    section(doc)?.child(SetKind::ClusterProperties.element())
+}
+
+/// The first value of a property as it is written. [`ClusterOptions`](crate::ClusterOptions) gives the value in effect.
+pub fn configured<'a>(doc: &'a Document, name: &str) -> Option<&'a str> {
+    nvset::own_pairs(section(doc)?, SetKind::ClusterProperties).find(|pair| pair.is_named(name))?.value()
+}
+
+/// The type of a property.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Kind {
     Boolean,
@@ -9,26 +27,26 @@ pub enum Kind {
     Score,
     Percentage,
     Text,
-    /// A number that nothing reads.
+    /// A positive number that Relevo does not use.
     Number,
     Version,
     Time,
-    /// A time that may not be forced to be anything else: lives depend on it.
+    /// A timeout whose validation cannot be overridden, because fencing depends on it.
     Watchdog,
     Port,
     OneOf(&'static [&'static str]),
 }
 
-/// Who should leave it alone.
+/// Who a property is meant for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Use {
     Common,
     Advanced,
-    /// Nothing takes its place.
+    /// Deprecated without a replacement.
     Deprecated,
-    /// An older name of this one.
+    /// A former name of the given property.
     Old(&'static str),
-    /// An older name of one for experts.
+    /// A former name of the given advanced property.
     OldAdvanced(&'static str),
     /// Written by the cluster itself.
     ReadOnly,
@@ -37,7 +55,7 @@ pub enum Use {
 #[derive(Debug, Clone, Copy)]
 pub struct Property {
     pub name: &'static str,
-    /// Empty: there is none.
+    /// Empty if there is no default.
     pub default: &'static str,
     pub kind: Kind,
     pub whose: Use,
@@ -206,13 +224,13 @@ pub const PROPERTIES: &[Property] = &[
     p("transition-delay", "0s", Time, Advanced, "Wait this long before acting, for more events."),
 ];
 
-/// What a property of the cluster is for.
+/// The description of a property.
 pub fn purpose(name: &str) -> &'static str {
     Property::find(name).map_or("", |property| property.about)
 }
 
 impl Property {
-    /// The same under the name that it had before.
+    /// This property under its former name.
     const fn formerly(self, name: &'static str) -> Property {
         let whose = if matches!(self.whose, Advanced) { OldAdvanced(self.name) } else { Old(self.name) };
         Property { name, whose, ..self }
@@ -230,12 +248,12 @@ impl Property {
         matches!(self.whose, Advanced | OldAdvanced(_))
     }
 
-    /// Taken when it is there, and not offered to anybody.
+    /// Accepted, but not listed.
     pub fn is_hidden(&self) -> bool {
         matches!(self.whose, Old("")) || self.name == "last-lrm-refresh"
     }
 
-    /// The name of today, when this is an older one.
+    /// The current name, if this is a former one.
     pub fn today(&self) -> Option<&'static str> {
         match self.whose {
             Old(name) | OldAdvanced(name) if !name.is_empty() => Some(name),
@@ -243,7 +261,7 @@ impl Property {
         }
     }
 
-    /// The names of today's values; `poweroff` is an older one.
+    /// The allowed values, without the deprecated `poweroff`.
     pub fn choices(&self) -> Option<Vec<&'static str>> {
         match self.kind {
             OneOf(all) => Some(all.iter().copied().filter(|name| *name != "poweroff").collect()),
@@ -257,7 +275,7 @@ impl Property {
 }
 
 impl Kind {
-    /// As the reference calls it.
+    /// Upstream's name for the type.
     pub fn name(self) -> &'static str {
         match self {
             Boolean => "boolean",

@@ -1,0 +1,98 @@
+//! Fencing on request, the fencing history, and fencing levels.
+
+pub mod level;
+pub(crate) mod lint;
+
+use pacemaker_client::HistoryOf;
+use status::fencing::FenceHistory;
+
+use crate::{Env, Error, daemon_calls, dry_run, reports};
+
+reports! {
+    pub enum FencingReport {
+        Fenced { node: String } = Other("Node: {node} fenced"),
+        NoDevice { node: String } = Other("unable to fence '{node}'\nNo fence device is there for it"),
+        FenceFailed { node: String, reason: String } = Other("unable to fence '{node}'\n{reason}"),
+        ConfirmRisk { node: String } = Other(
+            "If node '{node}' is not powered off or it does have access to shared resources, data corruption and/or \
+             cluster failure may occur"
+        ),
+        ConfirmFailed { node: String, reason: String } = Other("unable to confirm fencing of node '{node}'\n{reason}"),
+        HistoryFailed { command: &'static str, reason: String } =
+            FenceHistoryCommandError("Unable to {command} fence history: {reason}"),
+    }
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Action {
+    Reboot,
+    Off,
+}
+
+fn reason(error: &pacemaker_client::Error) -> String {
+    match error {
+        pacemaker_client::Error::NotConnected => {
+            format!("Could not connect to fencer: {error}; is the cluster running on this node? (pcs status)")
+        }
+        other => other.explained(),
+    }
+}
+
+pub fn fence(env: &mut Env<'_>, node: &str, action: Action) -> Result<(), Error> {
+    env.need_live()?;
+    if dry_run::is_on()
+        && !status::can_be_fenced(&scheduler::Cluster::unpack(&env.load()?, &Default::default()), node)
+    {
+        return Err(Error::failed(FencingReport::NoDevice { node: node.into() }));
+    }
+    let action = match action {
+        Action::Reboot => "reboot",
+        Action::Off => "off",
+    };
+    daemon_calls::fence(node, action).map_err(|error| {
+        Error::failed(FencingReport::FenceFailed { node: node.into(), reason: reason(&error) })
+    })?;
+    env.info(FencingReport::Fenced { node: node.into() });
+    Ok(())
+}
+
+/// Tells the cluster that a node is powered off, once the caller accepts the risk. Returns false if the user declines.
+pub fn confirm(env: &mut Env<'_>, node: &str) -> Result<bool, Error> {
+    env.need_live()?;
+    if !env.confirm(FencingReport::ConfirmRisk { node: node.into() })? {
+        return Ok(false);
+    }
+    confirm_off(node).map(|()| true)
+}
+
+/// As [`confirm`], for operations that have already obtained the confirmation.
+pub fn confirm_off(node: &str) -> Result<(), Error> {
+    daemon_calls::confirm_fenced(node).map_err(|error| {
+        Error::failed(FencingReport::ConfirmFailed { node: node.into(), reason: reason(&error) })
+    })
+}
+
+fn history_failed(command: &'static str) -> impl Fn(pacemaker_client::Error) -> Error {
+    move |error| Error::failed(FencingReport::HistoryFailed { command, reason: reason(&error) })
+}
+
+/// The fencing history of one node, or of all.
+pub fn history(env: &mut Env<'_>, target: Option<&str>) -> Result<FenceHistory, Error> {
+    env.need_live()?;
+    let answer = daemon_calls::fencing_history(HistoryOf { target, ..HistoryOf::default() });
+    Ok(FenceHistory::read(&answer.map_err(history_failed("show"))?))
+}
+
+/// Makes all nodes exchange their fencing history, and returns it.
+pub fn update_history(env: &mut Env<'_>) -> Result<FenceHistory, Error> {
+    env.need_live()?;
+    let answer = daemon_calls::fencing_history(HistoryOf { broadcast: true, ..HistoryOf::default() });
+    Ok(FenceHistory::read(&answer.map_err(history_failed("update"))?))
+}
+
+/// Clears the fencing history of one node, or of all.
+pub fn clean_up_history(env: &mut Env<'_>, target: Option<&str>) -> Result<(), Error> {
+    env.need_live()?;
+    daemon_calls::forget_fencing(HistoryOf { target, ..HistoryOf::default() })
+        .map_err(history_failed("cleanup"))
+}

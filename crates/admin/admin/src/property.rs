@@ -1,0 +1,246 @@
+//! Cluster properties.
+
+use cib_model::find::section;
+use cib_model::properties::{self, Kind, PROPERTIES, Property, Use};
+use cib_model::{FIRST_SET, Pairs, id, nvset};
+use serde::Serialize;
+use xml::{Document, NodeId};
+
+use crate::export::{NvSet, Object};
+use crate::report::{common, quoted_list, strings};
+use crate::rule::Dates;
+use crate::values::{is_boolean, is_score, seconds};
+use crate::{Env, Error, Report, Reports, reports};
+
+const OPTION_TYPE: &str = "cluster property";
+
+reports! {
+    pub enum PropertyReport {
+        DefaultSetIdTaken { nvset_id: &'static str } = CannotCreateDefaultClusterPropertySet(
+            "Cannot create default cluster_property_set element, ID '{nvset_id}' already exists. Find elements with \
+             the ID and remove them from cluster configuration."
+        ),
+        NotPresent { container_id: String, item_list: Vec<String> } = AddRemoveCannotRemoveItemsNotInTheContainer(
+            "Cannot remove {} {}, {} not present in property set '{container_id}'",
+            if item_list.len() == 1 { "property" } else { "properties" },
+            quoted_list(item_list),
+            if item_list.len() == 1 { "it is" } else { "they are" }
+        ),
+        FencingDisabled { name: String, value: String } = NoStonithMeansWouldBeLeftDueToProperties(
+            "Setting property {name} to {value} leaves the cluster with no enabled means to fence nodes, resulting in \
+             the cluster not being able to recover from certain failure conditions"
+        ),
+        UseClusterRename =
+            UseCommandClusterRename("This command cannot be used for renaming a cluster, use 'pcs cluster rename'"),
+    }
+}
+
+/// Sets properties in the first set. An empty value removes the property.
+pub fn set(env: &mut Env<'_>, pairs: &Pairs) -> Result<(), Error> {
+    env.change(|env, doc| {
+        let set = first_set_or_new(doc)?;
+        let present = nvset::pairs(doc.element(set));
+        let present: Vec<&str> = present.iter().map(|(name, _)| name.as_str()).collect();
+        let mut found = check(pairs, &present, doc.attr(set, "id").unwrap_or(FIRST_SET));
+        for (name, value) in pairs.iter().filter(|(name, value)| !value.is_empty() || present.contains(name))
+        {
+            if Property::find(name).is_some_and(|property| property.kind == Kind::Watchdog) {
+                found.extend(check_watchdog_timeout(env, value));
+            }
+        }
+        // Both names have the same effect.
+        for (name, value) in
+            pairs.iter().filter(|(name, _)| matches!(*name, "fencing-enabled" | "stonith-enabled"))
+        {
+            if base::parse_bool(value) == Some(false) {
+                found.push(Report::warning(PropertyReport::FencingDisabled {
+                    name: name.into(),
+                    value: value.into(),
+                }));
+            }
+        }
+        found.extend(pairs.has("cluster-name").then(|| Report::new(PropertyReport::UseClusterRename)));
+        env.settle(found)?;
+        pairs.iter().for_each(|(name, value)| nvset::set_brief_pair(doc, set, name, value));
+        Ok(())
+    })
+}
+
+fn first_set_or_new(doc: &mut Document) -> Result<NodeId, Error> {
+    if let Some(set) = properties::first_set(doc) {
+        return Ok(set.id());
+    }
+    if id::exists(doc, FIRST_SET) {
+        return Err(Report::new(PropertyReport::DefaultSetIdTaken { nvset_id: FIRST_SET }).into());
+    }
+    let config = section(doc, "crm_config");
+    Ok(doc.append_with(config, "cluster_property_set", &[("id", FIRST_SET)]))
+}
+
+/// Checks the watchdog timeout against the SBD settings. A negative value always gives a timeout that is long enough.
+fn check_watchdog_timeout(env: &Env<'_>, value: &str) -> Option<Report> {
+    let is_negative = value.strip_prefix('-').and_then(seconds).is_some_and(|seconds| seconds > 0);
+    let long_enough = u32::MAX.to_string();
+    crate::sbd::check_watchdog_timeout(env, if is_negative { &long_enough } else { value })
+}
+
+fn check(pairs: &Pairs, present: &[&str], set_id: &str) -> Reports {
+    let writable = |name: &str| Property::find(name).filter(|property| !property.is_read_only());
+    let names = |test: &dyn Fn(&str, &str) -> bool| -> Vec<&str> {
+        pairs.iter().filter(|(name, value)| test(name, value)).map(|(name, _)| name).collect()
+    };
+    let mut found =
+        Reports(pairs.iter().filter_map(|(name, _)| writable(name)).filter_map(deprecated).collect());
+    let absent = names(&|name, value| value.is_empty() && !present.contains(&name));
+    if let Some(first) = absent.first() {
+        let kind = PropertyReport::NotPresent { container_id: set_id.into(), item_list: strings(&absent) };
+        found.push(Report::forceable(kind).meant(first, present.iter().copied()));
+    }
+    let invalid = |names: &[&str]| {
+        let allowed = visible().filter(|property| !property.is_read_only());
+        common::invalid_options(names, allowed.map(|property| property.name), OPTION_TYPE)
+    };
+    found.extend(invalid(&names(&|name, value| Property::find(name).is_none() && !value.is_empty())));
+    let read_only = names(&|name, _| Property::find(name).is_some_and(Property::is_read_only));
+    found.extend(invalid(&read_only).map(|report| report.forceable_if(false)));
+    let set = pairs.iter().filter(|(_, value)| !value.is_empty());
+    found.extend(set.filter_map(|(name, value)| check_value(name, value, writable(name)?)));
+    found
+}
+
+fn deprecated(property: &Property) -> Option<Report> {
+    let successor = property.today();
+    (successor.is_some() || property.whose == Use::Deprecated)
+        .then(|| common::deprecated_option(property.name, successor.as_slice(), OPTION_TYPE))
+}
+
+fn check_value(name: &str, value: &str, property: &Property) -> Option<Report> {
+    let invalid = |allowed: &str| common::invalid_value(name, value, allowed).forceable_if(true);
+    Some(match property.kind {
+        Kind::Boolean if !is_boolean(value) => invalid(
+            "a pacemaker boolean value: '0', '1', 'false', 'n', 'no', 'off', 'on', 'true', 'y', 'yes'",
+        ),
+        Kind::Integer | Kind::Score if !is_score(value) => invalid("an integer or INFINITY or -INFINITY"),
+        Kind::Number if !is_positive(value) => invalid("a positive integer or INFINITY"),
+        Kind::Percentage if !is_percentage(value) => {
+            invalid("a non-negative integer followed by '%' (e.g. 0%, 50%, 200%, ...)")
+        }
+        Kind::Time if seconds(value).is_none() && !is_duration(value) => {
+            invalid("time interval (e.g. 1, 2s, 3m, 4h, PT1H2M3S, ...)")
+        }
+        // A negative value means twice the timeout of the watchdog itself.
+        Kind::Watchdog if seconds(value.strip_prefix('-').unwrap_or(value)).is_none() => {
+            invalid("time interval (e.g. 1, 2s, 3m, 4h, ...)").forceable_if(false)
+        }
+        Kind::OneOf(allowed) if !allowed.contains(&value) => {
+            invalid(&quoted_list(property.choices().unwrap_or_default()))
+                .meant(value, allowed.iter().copied())
+        }
+        _ => return None,
+    })
+}
+
+fn is_positive(value: &str) -> bool {
+    matches!(value, "INFINITY" | "+INFINITY") || crate::check::number(value).is_some_and(|number| number > 0)
+}
+
+fn is_duration(value: &str) -> bool {
+    value.starts_with('P') && base::parse_interval_ms(value).is_some()
+}
+
+fn is_percentage(value: &str) -> bool {
+    value.strip_suffix('%').is_some_and(|n| !n.is_empty() && n.chars().all(|c| c.is_ascii_digit()))
+}
+
+/// The properties that are listed and described to users.
+pub fn visible() -> impl Iterator<Item = &'static Property> {
+    PROPERTIES.iter().filter(|property| !property.is_hidden())
+}
+
+/// The first set of properties as data.
+#[derive(Debug, Serialize)]
+pub struct Config<'a> {
+    nvsets: Vec<NvSet<'a>>,
+}
+
+pub fn config(doc: &Document) -> Config<'_> {
+    Config {
+        nvsets: properties::first_set(doc).map(|set| NvSet::new(set, Dates::AsWritten)).into_iter().collect(),
+    }
+}
+
+/// All properties, described like the parameters of an agent.
+#[derive(Debug, Serialize)]
+pub struct Metadata {
+    properties_metadata: Vec<Parameter>,
+    readonly_properties: Vec<&'static str>,
+}
+
+#[derive(Debug, Serialize)]
+struct Parameter {
+    name: &'static str,
+    shortdesc: &'static str,
+    longdesc: &'static str,
+    r#type: &'static str,
+    default: Option<&'static str>,
+    enum_values: Option<Vec<&'static str>>,
+    required: bool,
+    advanced: bool,
+    deprecated: bool,
+    deprecated_by: Vec<&'static str>,
+    deprecated_desc: (),
+    unique_group: (),
+    reloadable: bool,
+}
+
+pub fn metadata() -> Metadata {
+    let parameter = |property: &'static Property| Parameter {
+        name: property.name,
+        shortdesc: property.about,
+        longdesc: property.about,
+        r#type: property.kind_name(),
+        default: Some(property.default).filter(|text| !text.is_empty()),
+        enum_values: property.choices(),
+        required: false,
+        advanced: property.is_advanced(),
+        deprecated: property.today().is_some() || property.whose == Use::Deprecated,
+        deprecated_by: property.today().into_iter().collect(),
+        deprecated_desc: (),
+        unique_group: (),
+        reloadable: false,
+    };
+    Metadata {
+        properties_metadata: visible().map(parameter).collect(),
+        readonly_properties: visible().filter(|one| one.is_read_only()).map(|one| one.name).collect(),
+    }
+}
+
+/// A property in the older format, which pcs-web-ui reads.
+#[derive(Debug, Serialize)]
+pub struct Definition {
+    name: &'static str,
+    shortdesc: &'static str,
+    longdesc: &'static str,
+    r#type: &'static str,
+    default: &'static str,
+    advanced: bool,
+    readable_name: &'static str,
+    source: &'static str,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    r#enum: Option<Vec<&'static str>>,
+}
+
+pub fn definitions() -> Object<&'static str, Definition> {
+    let definition = |property: &'static Property| Definition {
+        name: property.name,
+        shortdesc: property.about,
+        longdesc: property.about,
+        r#type: if matches!(property.kind, Kind::OneOf(_)) { "enum" } else { property.kind_name() },
+        default: property.default,
+        advanced: property.is_advanced(),
+        readable_name: property.name,
+        source: "cluster-options",
+        r#enum: property.choices(),
+    };
+    visible().map(|property| (property.name, definition(property))).collect()
+}
