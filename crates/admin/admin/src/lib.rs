@@ -14,6 +14,8 @@ pub mod backup;
 pub mod booth;
 pub mod check;
 pub mod checkpoint;
+#[allow(clippy::disallowed_methods, reason = "its front ends have no dry run")]
+pub mod client_store;
 pub mod cluster;
 pub mod constraint;
 #[allow(clippy::disallowed_methods, reason = "a dry run is asked here")]

@@ -2,11 +2,11 @@
 
 use std::collections::{BTreeSet, HashMap};
 
-use cib_model::rules::resolve;
+use cib_model::nvset::{self, NvPair, NvSet, SetKind};
 use xml::{Document, Element};
 
-use crate::actions::unpack;
 use crate::render::objects;
+use crate::shell::unpack;
 
 /// Parameters that every OCF agent takes through the shell library.
 const OCF_PARAMETERS: &[&str] = &["trace_ra", "trace_file", "trace_dir"];
@@ -17,7 +17,7 @@ const SUPPLIED_BY_FENCER: &[&str] = &["action", "port", "plug"];
 
 /// The metadata of an agent such as `ocf:heartbeat:IPaddr2`; `None` if it is not installed or does not answer.
 pub(crate) fn metadata(agent: &str) -> Option<Document> {
-    let text = tools::agent_metadata(agent).ok()?;
+    let text = admin::agent::raw::metadata(agent).ok()?;
     Document::parse(text.get(text.find('<')?..)?).ok()
 }
 
@@ -33,10 +33,9 @@ struct Usage<'d> {
 }
 
 fn parameter_names<'d>(resource: Element<'d>) -> impl Iterator<Item = &'d str> {
-    let doc = resource.document();
-    let sets = resource.children_named("instance_attributes").filter_map(move |set| resolve(doc, set.id()));
-    let pairs = sets.flat_map(move |set| doc.element(set).children_named("nvpair"));
-    pairs.filter_map(move |pair| pair.attr("name").or_else(|| doc.attr(resolve(doc, pair.id())?, "name")))
+    let sets = nvset::sets(resource, SetKind::Instance).filter_map(NvSet::resolved);
+    sets.flat_map(NvSet::pairs)
+        .filter_map(|pair| pair.name().or_else(|| pair.resolved().and_then(NvPair::name)))
 }
 
 fn usages(doc: &Document) -> Vec<Usage<'_>> {

@@ -1,7 +1,9 @@
-//! How many words commands take. Who gives more means something that would not be done: it is refused before anything is.
+//! The maximum number of arguments of each command. An extra argument would be ignored, so the command is refused instead.
 
-/// Level, command, most words behind it. The others look at all their words themselves.
-const MOST: &[(&str, &str, usize)] = &[
+use crate::Error;
+
+/// Level, command and maximum. Commands that are not listed check their own arguments.
+const MAX_ARGUMENTS: &[(&str, &str, usize)] = &[
     ("", "verify", 0),
     ("configure", "commit", 1),
     ("configure", "verify", 0),
@@ -41,12 +43,13 @@ const MOST: &[(&str, &str, usize)] = &[
 ];
 
 /// # Errors
-/// The first word that is too many.
-pub(crate) fn check(level: Option<&str>, verb: &str, words: &[String]) -> Result<(), String> {
+/// If there are too many arguments. The error names the first extra one.
+pub(crate) fn check(level: Option<&str>, verb: &str, words: &[String]) -> Result<(), Error> {
     let level = level.unwrap_or_default();
-    let most = MOST.iter().find(|(of, name, _)| *of == level && *name == verb).map(|(.., most)| *most);
+    let most =
+        MAX_ARGUMENTS.iter().find(|(of, name, _)| *of == level && *name == verb).map(|(.., most)| *most);
     match most.and_then(|most| words.get(most)) {
-        Some(more) => Err(format!("bad syntax: {verb} takes no '{more}'")),
+        Some(more) => Err(Error::syntax(format!("{verb} takes no '{more}'"))),
         None => Ok(()),
     }
 }

@@ -1,19 +1,21 @@
-//! Lines of commands: from a terminal, a pipe, a file; and their words.
+//! Reading command lines from a terminal, a pipe or a file, and splitting them into words.
 
 use std::io::{BufRead, Read};
 
-/// Most bytes of a file of commands.
+use crate::Error;
+
+/// The maximum size of a command file.
 const MAX_BYTES: u64 = 64 << 20;
 
-/// Words whose rest of the line is taken as it stands.
+/// Commands that take the rest of the line literally.
 const RAW: &[&str] = &["xml"];
 
 /// Where lines come from.
 #[derive(Debug)]
 pub enum Input {
-    /// Read one by one, as a person types them or another program sends them.
+    /// Standard input, read line by line.
     Standard,
-    /// A whole text: each line once.
+    /// A text that has been read completely.
     Text(std::io::Cursor<String>),
 }
 
@@ -22,30 +24,30 @@ impl Input {
     ///
     /// # Errors
     /// When it cannot be read or is not in UTF-8.
-    pub fn file(path: &str) -> Result<Input, String> {
+    pub fn file(path: &str) -> Result<Input, Error> {
         if path == "-" {
             return Ok(Input::Standard);
         }
         let mut bytes = Vec::new();
-        let file = std::fs::File::open(path).map_err(|error| format!("{path}: {error}"))?;
-        file.take(MAX_BYTES + 1).read_to_end(&mut bytes).map_err(|error| format!("{path}: {error}"))?;
+        let file = std::fs::File::open(path).map_err(|error| Error::at(path, error))?;
+        file.take(MAX_BYTES + 1).read_to_end(&mut bytes).map_err(|error| Error::at(path, error))?;
         if bytes.len() as u64 > MAX_BYTES {
-            return Err(format!("{path}: more than {MAX_BYTES} bytes are no file of commands"));
+            return Err(Error::invalid(format!(
+                "{path}: more than {MAX_BYTES} bytes are no file of commands"
+            )));
         }
-        Ok(Input::Text(std::io::Cursor::new(text(bytes).map_err(|error| format!("{path}: {error}"))?)))
+        Ok(Input::Text(std::io::Cursor::new(text(bytes).map_err(|error| Error::at(path, error))?)))
     }
 
     /// Appends the next line; false at the end.
-    fn read(&mut self, line: &mut String) -> Result<bool, String> {
+    fn read(&mut self, line: &mut String) -> Result<bool, Error> {
         match self {
-            Input::Text(text) => {
-                text.read_line(line).map(|count| count > 0).map_err(|error| error.to_string())
-            }
+            Input::Text(text) => text.read_line(line).map(|count| count > 0).map_err(Error::from),
             Input::Standard => {
                 let mut bytes = Vec::new();
-                // Standard input is not held between lines: a command may ask something.
+                // Standard input is not locked between lines, because a command may ask a question.
                 let count = std::io::stdin().lock().take(MAX_BYTES).read_until(b'\n', &mut bytes);
-                count.map_err(|error| error.to_string())?;
+                count?;
                 line.push_str(&text(bytes)?);
                 Ok(!line.is_empty())
             }
@@ -53,23 +55,23 @@ impl Input {
     }
 }
 
-fn text(bytes: Vec<u8>) -> Result<String, String> {
+fn text(bytes: Vec<u8>) -> Result<String, Error> {
     let text = String::from_utf8(bytes).map_err(|error| {
         let before = error.as_bytes().get(..error.utf8_error().valid_up_to()).unwrap_or_default();
         let line = before.iter().filter(|byte| **byte == b'\n').count() + 1;
-        format!("line {line} is not in UTF-8: save the commands as UTF-8")
+        Error::Invalid(format!("line {line} is not in UTF-8: save the commands as UTF-8"))
     })?;
     if text.contains('\0') {
-        return Err("this is no text in UTF-8: save the commands as UTF-8".into());
+        return Err(Error::invalid("this is no text in UTF-8: save the commands as UTF-8"));
     }
     Ok(text.strip_prefix('\u{feff}').map_or(text.clone(), str::to_string))
 }
 
-/// Reads a line and what it is continued by: a backslash at its end joins the next one. `None` at the end.
+/// Reads a line with its continuation lines, which follow a trailing backslash. `None` at the end of the input.
 ///
 /// # Errors
 /// When it cannot be read.
-pub fn logical_line(input: &mut Input) -> Result<Option<String>, String> {
+pub fn logical_line(input: &mut Input) -> Result<Option<String>, Error> {
     let mut line = String::new();
     let mut any = false;
     loop {
@@ -92,12 +94,11 @@ pub fn logical_line(input: &mut Input) -> Result<Option<String>, String> {
     }
 }
 
-/// Words of a line, as a shell reads them: quotes keep blanks together, a backslash takes the next letter as it is. A
-/// comment has none.
+/// Splits a line into words as a shell does, with quotes and backslash escapes. A comment has no words.
 ///
 /// # Errors
 /// When a quote is not closed.
-pub fn split(line: &str) -> Result<Vec<String>, String> {
+pub fn split(line: &str) -> Result<Vec<String>, Error> {
     let trimmed = line.trim();
     if trimmed.starts_with('#') {
         return Ok(Vec::new());
@@ -112,11 +113,11 @@ pub fn split(line: &str) -> Result<Vec<String>, String> {
     let mut quote = None;
     let mut letters = line.chars();
     while let Some(letter) = letters.next() {
-        // What follows is no command, and must not be taken for one.
+        // The lines of a here-document must not be run as commands.
         if quote.is_none() && letter == '<' && letters.as_str().starts_with('<') {
-            return Err(format!(
+            return Err(Error::invalid(format!(
                 "here-documents (<<) are not understood: write the text in quotes, in: {trimmed}"
-            ));
+            )));
         }
         let taken = match (quote, letter) {
             (Some(open), letter) if letter == open => {
@@ -134,17 +135,17 @@ pub fn split(line: &str) -> Result<Vec<String>, String> {
             }
             (Some('\''), letter) => letter.to_string(),
             (quote, '\\') => match letters.next() {
-                // Between double quotes it protects only what would end them, and itself.
+                // Within double quotes, a backslash escapes only a double quote and itself.
                 Some(next) if quote.is_none() || matches!(next, '"' | '\\') => next.to_string(),
                 Some(next) => format!("\\{next}"),
-                None => return Err(format!("nothing follows the backslash in: {trimmed}")),
+                None => return Err(Error::invalid(format!("nothing follows the backslash in: {trimmed}"))),
             },
             (_, letter) => letter.to_string(),
         };
         word.get_or_insert_default().push_str(&taken);
     }
     if let Some(open) = quote {
-        return Err(format!("a quote ({open}) is not closed in: {trimmed}"));
+        return Err(Error::invalid(format!("a quote ({open}) is not closed in: {trimmed}")));
     }
     words.extend(word);
     Ok(words)
@@ -171,7 +172,7 @@ mod tests {
     }
 
     #[test]
-    fn lines_go_on_after_a_backslash() {
+    fn a_backslash_continues_a_line() {
         let mut input = Input::Text(std::io::Cursor::new("one \\\r\n two\r\nthree".into()));
         assert_eq!(words(&logical_line(&mut input).unwrap().unwrap()), ["one", "two"]);
         assert_eq!(logical_line(&mut input).unwrap().as_deref(), Some("three"));
@@ -181,7 +182,7 @@ mod tests {
     #[test]
     fn other_encodings_are_refused_by_line() {
         assert_eq!(text(b"\xef\xbb\xbfa".to_vec()).unwrap(), "a");
-        assert!(text(b"a\nb=\xe9\n".to_vec()).unwrap_err().starts_with("line 2 is not in UTF-8"));
+        assert!(text(b"a\nb=\xe9\n".to_vec()).unwrap_err().to_string().starts_with("line 2 is not in UTF-8"));
         assert!(text(b"a\0b\0".to_vec()).is_err());
     }
 }

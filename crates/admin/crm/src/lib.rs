@@ -1,37 +1,41 @@
-//! The crm command line: levels of commands, typed one by one or given as arguments.
+//! The `crm` shell. Its commands are grouped in levels, and are read interactively or given as arguments.
 //!
-//! [`input`] reads lines, [`shell`] finds out what they mean, [`editing`] and [`trial`] are the levels that change
-//! configurations, [`programs`] has what the cluster's other programs do, [`configure`] turns their language into elements, [`render`] does the reverse.
+//! [`input`] reads lines and [`shell`] dispatches them. The levels are `editing` (configure), `shadow` (cib), `resource`,
+//! `node` and `cluster`; they call operations of [`admin`], or another tool through `delegated`. [`configure`] parses the
+//! configuration language into CIB elements, and [`render`] does the reverse.
 
-mod actions;
 mod agents;
 mod arguments;
 mod arity;
 mod canonical;
+mod cluster;
 pub mod configure;
+mod delegated;
 mod editing;
-mod elsewhere;
+mod error;
+mod fence_lint;
 mod fencing;
 pub mod input;
-mod meta;
-mod mistakes;
+mod node;
 mod obscure;
-mod programs;
 pub mod render;
+mod resource;
 mod running;
 mod selection;
+mod shadow;
 pub mod shell;
 mod trace;
-mod trial;
+mod unsupported;
 
 use std::ffi::OsString;
 use std::io::IsTerminal;
 
+pub use error::Error;
 use input::Input;
 use pacemaker_client::Place;
 use shell::Shell;
 
-/// An entry point: arguments without the name → exit status.
+/// An entry point, which takes the arguments without the program's name and returns the exit status.
 pub type Entry = fn(Vec<OsString>) -> i32;
 
 /// Programs of this crate: name and entry point.
@@ -84,11 +88,11 @@ pub fn main(arguments: Vec<OsString>) -> i32 {
             }
         }
     }
-    let words = shell::in_full(None, &arguments::unquoted(rest.collect()));
+    let words = shell::expand_abbreviations(None, &arguments::unquoted(rest.collect()));
     let mut shell = match place(cib) {
         Ok(place) => Shell::new(force, place),
-        Err(text) => {
-            shell::error(&text);
+        Err(error) => {
+            shell::error(&error);
             return 1;
         }
     };
@@ -96,13 +100,13 @@ pub fn main(arguments: Vec<OsString>) -> i32 {
     let status = if let Some(path) = script {
         match Input::file(&path) {
             Ok(input) => shell.run_lines(input, false),
-            Err(text) => {
-                shell::error(&text);
+            Err(error) => {
+                shell::error(&error);
                 1
             }
         }
     } else if words.is_empty() || Shell::is_level(&words) {
-        // Naming a level alone is no command yet: what to do there comes from a terminal, a pipe or a here-document.
+        // With only a level as argument, the commands are read from standard input.
         match shell.enter_level(&words) {
             0 => shell.run_lines(Input::Standard, from_terminal),
             failed => failed,
@@ -116,16 +120,16 @@ pub fn main(arguments: Vec<OsString>) -> i32 {
     status
 }
 
-/// The configuration to work on: a trial copy or a file that was named, or else what the environment says.
-fn place(named: Option<String>) -> Result<Place, String> {
-    let Some(name) = named else { return Place::chosen(None).map_err(|error| error.to_string()) };
+/// The CIB to work on: the shadow CIB or file that is named, or else the one that the environment selects.
+fn place(named: Option<String>) -> Result<Place, pacemaker_client::Error> {
+    let Some(name) = named else { return Place::chosen(None) };
     let is_file = name.contains('/') || name == "-" || std::path::Path::new(&name).is_file();
     if name == "live" {
-        return Place::behind_shadows().map_err(|error| error.to_string());
+        return Place::behind_shadows();
     }
     if is_file && !pacemaker_client::shadow::names().contains(&name) {
         return Ok(Place::File(name.into()));
     }
-    pacemaker_client::shadow::read(&name).map_err(|error| error.to_string())?;
-    Place::shadow(&name).map_err(|error| error.to_string())
+    pacemaker_client::shadow::read(&name)?;
+    Place::shadow(&name)
 }

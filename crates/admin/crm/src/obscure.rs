@@ -1,7 +1,9 @@
 //! Secrets in `configure show`: they are hidden there, and the placeholder is never stored.
 
+use cib_model::nvset::{self, NvPair};
 use xml::{Document, Element, NodeId};
 
+use crate::Error;
 use crate::render::is_resource;
 use crate::selection::matches_pattern;
 
@@ -9,8 +11,7 @@ use crate::selection::matches_pattern;
 const PLACEHOLDER: &str = "******";
 
 fn pairs(doc: &Document) -> impl Iterator<Item = Element<'_>> {
-    let all = doc.root_element().child("configuration").into_iter().flat_map(Element::descendants);
-    all.filter(|element| element.name() == "nvpair")
+    doc.root_element().child("configuration").into_iter().flat_map(nvset::pairs_below).map(NvPair::element)
 }
 
 /// A copy without the values of secret parameters, or of those whose names match one of the patterns.
@@ -52,7 +53,7 @@ fn key(pair: Element<'_>) -> (&str, &str, &str) {
 ///
 /// # Errors
 /// If there is no such value, or it is ambiguous.
-pub(crate) fn restore(doc: &mut Document, old: &Document) -> Result<(), String> {
+pub(crate) fn restore(doc: &mut Document, old: &Document) -> Result<(), Error> {
     let is_placeholder = |value: &str| value == PLACEHOLDER || value == base::HIDDEN_VALUE;
     let mut values: Vec<(NodeId, &str)> = Vec::new();
     for pair in pairs(doc).filter(|pair| pair.attr("value").is_some_and(is_placeholder)) {
@@ -61,10 +62,10 @@ pub(crate) fn restore(doc: &mut Document, old: &Document) -> Result<(), String> 
         let position = now.iter().position(|other| *other == pair.id()).filter(|_| now.len() == before.len());
         let Some(value) = position.and_then(|position| before.get(position)?.attr("value")) else {
             let (owner, _, name) = key(pair);
-            return Err(format!(
+            return Err(Error::invalid(format!(
                 "{owner}: the value of {name} is the placeholder that 'configure show' prints for a secret; enter the real \
                  value, or export the configuration with 'crm configure save FILE'"
-            ));
+            )));
         };
         values.push((pair.id(), value));
     }

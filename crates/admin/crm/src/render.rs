@@ -1,4 +1,4 @@
-//! The configuration in crm's own language.
+//! Rendering the configuration in the `configure` language.
 
 use xml::{Document, Element};
 
@@ -29,7 +29,7 @@ const KINDS: &[&str] = &[
     "op_defaults",
 ];
 
-/// Everything, one object after the other.
+/// All objects.
 pub fn all(doc: &Document) -> String {
     let found = objects(doc);
     let sorted = KINDS.iter().flat_map(|kind| found.iter().copied().filter(move |o| group_of(*o) == *kind));
@@ -134,7 +134,7 @@ pub(crate) fn syntax(object: Element<'_>) -> Option<String> {
     })
 }
 
-/// All fencing levels, as one object: they are told anew as a whole.
+/// All fencing levels as one object, because `fencing_topology` replaces them as a whole.
 pub(crate) fn topology(levels: &[Element<'_>]) -> String {
     let mut targets: Vec<String> = Vec::new();
     let mut sorted: Vec<(usize, u32, &str)> = Vec::new();
@@ -148,7 +148,7 @@ pub(crate) fn topology(levels: &[Element<'_>]) -> String {
         };
         let target = match target.filter(|target| !target.contains([' ', '\t', '"', '\'', '\\'])) {
             Some(target) => target,
-            // There are no words for it.
+            // The language has no syntax for this target.
             None => {
                 return levels
                     .iter()
@@ -288,7 +288,7 @@ fn assignment(name: &str, value: &str) -> String {
     format!("{name}=\"{}\"", value.replace('\\', "\\\\").replace('"', "\\\""))
 }
 
-/// Scores as people write them.
+/// A score in its short form, such as `inf`.
 fn score(text: &str) -> String {
     text.replace("INFINITY", "inf").trim_start_matches('+').to_string()
 }
@@ -438,7 +438,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_tutorials_configuration() {
+    fn a_typical_configuration() {
         let doc = Document::parse(
             "<cib><configuration><crm_config><cluster_property_set id='cib-bootstrap-options'>\
              <nvpair id='a' name='have-watchdog' value='false'/><nvpair id='b' name='no-quorum-policy' value='ignore'/></cluster_property_set></crm_config>\

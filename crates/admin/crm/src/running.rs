@@ -5,8 +5,9 @@ use std::collections::HashSet;
 use scheduler::ResourceFlags;
 use xml::Document;
 
-use crate::actions::unpack;
+use crate::Error;
 use crate::render::{is_resource, objects};
+use crate::shell::unpack;
 use crate::shell::{Shell, info};
 
 /// Ids of the resources that have a history of their own. A group has none, so its members keep running without it.
@@ -35,30 +36,29 @@ fn running(cib: &Document, ids: &[&str]) -> Vec<String> {
 
 impl Shell {
     /// The resources that a change removes while they run. Nothing runs in a file or a shadow CIB.
-    fn removed_while_running(&self, before: &Document, after: &Document) -> Result<Vec<String>, String> {
+    fn removed_while_running(&self, before: &Document, after: &Document) -> Result<Vec<String>, Error> {
         let ids = if self.place.is_live() { removed(before, after) } else { Vec::new() };
         // The status in the working copy is as old as the session.
         if ids.is_empty() { Ok(Vec::new()) } else { Ok(running(&self.load()?.1, &ids)) }
     }
 
     /// Refuses a change that deletes or renames a running resource.
-    pub(crate) fn protect_running(&self, before: &Document, after: &Document) -> Result<(), String> {
+    pub(crate) fn protect_running(&self, before: &Document, after: &Document) -> Result<(), Error> {
         let ids = self.removed_while_running(before, after)?;
         let Some(first) = ids.first() else { return Ok(()) };
-        Err(format!(
+        Err(Error::invalid(format!(
             "resource {first} is running, can't delete it or change its id; stop it first: crm --wait resource stop {}",
             ids.join(" ")
-        ))
+        )))
     }
 
     /// Stops the running resources that a change removes, and waits for the cluster.
-    pub(crate) fn stop_removed(&self, before: &Document, after: &Document) -> Result<(), String> {
+    pub(crate) fn stop_removed(&self, before: &Document, after: &Document) -> Result<(), Error> {
         let ids = self.removed_while_running(before, after)?;
         if ids.is_empty() {
             return Ok(());
         }
         info(&format!("stopping {}", ids.join(", ")));
-        self.set_meta(&ids, "target-role", "Stopped")?;
-        self.run("crm_resource", &["--wait"])
+        self.stop_and_wait(&ids)
     }
 }

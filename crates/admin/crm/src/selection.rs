@@ -1,11 +1,12 @@
-//! Which objects `configure show` and `edit` are about: by id, pattern, kind, tag, or what they have to do with.
+//! Selecting objects for `configure show` and `edit`: by id, pattern, type, tag or relation.
 
 use xml::{Document, Element};
 
+use crate::Error;
 use crate::canonical::Canonical;
 use crate::render::{objects, syntax};
 
-/// The word that an object's line begins with; of what is only shown as XML, the name of its element.
+/// The first word of an object's line; for an object that is shown only as XML, the name of its element.
 fn kind<'a>(object: Element<'a>, text: &'a str) -> &'a str {
     text.split_whitespace().next().unwrap_or(object.name())
 }
@@ -27,7 +28,7 @@ fn is_named(object: Element<'_>, pattern: &str) -> bool {
     [object.attr("id"), name].into_iter().flatten().any(|name| matches_pattern(name, pattern))
 }
 
-/// Whether an object holds this one, or speaks of it.
+/// Whether an object has this id, contains it, or refers to it.
 fn is_related(object: Element<'_>, id: &str) -> bool {
     let speaks_of = |part: Element<'_>| {
         let names = ["rsc", "with-rsc", "first", "then", "template", "node"];
@@ -47,8 +48,8 @@ fn has_tag(doc: &Document, object: Element<'_>, tag: &str) -> bool {
 /// The objects that these words name, in the order of the configuration.
 ///
 /// # Errors
-/// Names the first word that fits nothing.
-pub(crate) fn selected<'d>(doc: &'d Document, words: &[String]) -> Result<Vec<Element<'d>>, String> {
+/// If a word matches no object.
+pub(crate) fn selected<'d>(doc: &'d Document, words: &[String]) -> Result<Vec<Element<'d>>, Error> {
     let all: Vec<(Element<'d>, String)> =
         objects(doc).into_iter().map(|object| (object, syntax(object).unwrap_or_default())).collect();
     let fits = |object: Element<'_>, text: &str, word: &str| match word.split_once(':') {
@@ -58,17 +59,17 @@ pub(crate) fn selected<'d>(doc: &'d Document, words: &[String]) -> Result<Vec<El
         _ => is_named(object, word),
     };
     for word in words {
-        // There may be none of a kind; a name that is not there is a typing error.
+        // A type or a pattern may match nothing, but an unknown id is a typing error.
         let may_be_empty = word.starts_with("type:") || word.contains('*');
         if !may_be_empty && !all.iter().any(|(object, text)| fits(*object, text, word)) {
-            return Err(format!("object {word} does not exist"));
+            return Err(Error::not_found("object", word));
         }
     }
     let meant = all.iter().filter(|(object, text)| words.iter().any(|word| fits(*object, text, word)));
     Ok(meant.map(|(object, _)| *object).collect())
 }
 
-/// What has been changed or added since.
+/// The objects that have been changed or added.
 pub(crate) fn changed<'d>(before: &Document, after: &'d Document) -> Vec<Element<'d>> {
     let canonical = Canonical::of(after);
     let old: Vec<String> = objects(before).into_iter().map(|object| canonical.form(object)).collect();
@@ -80,7 +81,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn objects_are_found_by_what_they_are() {
+    fn objects_are_selected_by_id_type_and_relation() {
         let doc = Document::parse(
             "<cib><configuration><nodes><node id='1' uname='n1'/></nodes><resources><primitive id='A'/><group id='G'>\
              <primitive id='A2'/></group></resources><constraints><rsc_location id='l' rsc='A' node='n1' score='1'/>\
@@ -90,7 +91,7 @@ mod tests {
         let ids = |line: &str| {
             let words: Vec<String> = line.split(' ').map(str::to_string).collect();
             let found = selected(&doc, &words)?;
-            Ok::<_, String>(found.iter().filter_map(|o| o.attr("id")).collect::<Vec<_>>().join(" "))
+            Ok::<_, Error>(found.iter().filter_map(|o| o.attr("id")).collect::<Vec<_>>().join(" "))
         };
         for (line, want) in [
             ("A", "A"),
@@ -102,7 +103,7 @@ mod tests {
             ("related:A2", "G A2 T"),
             ("tag:T type:node", "1 A2"),
         ] {
-            assert_eq!(ids(line).as_deref(), Ok(want), "{line}");
+            assert_eq!(ids(line).unwrap(), want, "{line}");
         }
         assert!(ids("B").is_err() && ids("related:B").is_err());
         assert!(changed(&doc, &doc).is_empty());

@@ -1,17 +1,19 @@
-//! Levels, the prompt, and what each command does.
+//! The levels, the prompt, and the dispatch of commands.
 
 use std::io::{BufRead, IsTerminal, Write};
 
-use pacemaker_client::{Cib, Error, Place};
+use admin::client_store::ClientStore;
+use pacemaker_client::{Cib, Place};
+use scheduler::{Cluster, Options};
 use status::{Outside, Sections, Show, tree};
 use xml::Document;
 
-use crate::actions::unpack;
+use crate::Error;
 use crate::configure;
-use crate::elsewhere;
 use crate::input::{Input, logical_line, split};
+use crate::unsupported;
 
-/// Name under which changes are recorded.
+/// The client name under which changes are recorded.
 pub(crate) const CLIENT: &str = "crmsh";
 
 /// Levels below the top, with their commands; those of the configure level are in [`configure::WORDS`] too.
@@ -92,7 +94,7 @@ const LEVELS: &[(&str, &[&str])] = &[
     ("corosync", &["status", "show", "reload"]),
 ];
 
-/// What `status` can be asked for, and the option of `crm_mon`.
+/// The arguments of `status`, each with the corresponding option of `crm_mon`.
 const STATUS_OPTIONS: &[(&str, &str)] = &[
     ("bynode", "-n"),
     ("inactive", "-r"),
@@ -112,16 +114,16 @@ const STATUS_OPTIONS: &[(&str, &str)] = &[
 ];
 
 const TOP: &[&str] = &["status", "verify", "report"];
-const EVERYWHERE: &[&str] = &["help", "up", "cd", "back", "end", "ls", "quit", "exit", "bye"];
+const GLOBAL_COMMANDS: &[&str] = &["help", "up", "cd", "back", "end", "ls", "quit", "exit", "bye"];
 
-/// Where the user is and what is not committed yet.
+/// The state of a session.
 pub struct Shell {
     level: Option<&'static str>,
     host: String,
     /// Changes of the configure level, collected until `commit`: as loaded, and as changed.
     pub(crate) pending: Option<(Document, Document)>,
     pub(crate) force: bool,
-    /// A person types the commands: what would be lost is asked about.
+    /// Whether a user types the commands, and can be asked about uncommitted changes.
     pub(crate) interactive: bool,
     /// The configuration that all commands work on.
     pub(crate) place: Place,
@@ -133,20 +135,20 @@ impl std::fmt::Debug for Shell {
     }
 }
 
-/// Whether to go on, or the message of a failure.
+/// What the shell does after a command.
 enum Next {
     Go,
     Quit,
 }
 
-type Step = Result<Next, String>;
+type Step = Result<Next, Error>;
 
 pub(crate) fn say(text: &str) {
     sys::outln!("{}", text.trim_end_matches('\n'));
 }
 
-/// A message with a word in front, coloured on a terminal.
-pub fn log(word: &str, colour: u8, text: &str) {
+/// Prints a message with a severity prefix, which is coloured on a terminal.
+fn log(word: &str, colour: u8, text: &str) {
     let stderr = std::io::stderr();
     let _ = if stderr.is_terminal() {
         writeln!(stderr.lock(), "\u{1b}[{colour}m{word}\u{1b}[0m: {text}")
@@ -155,9 +157,13 @@ pub fn log(word: &str, colour: u8, text: &str) {
     };
 }
 
-/// The message of a failure.
-pub fn error(text: &str) {
-    log("ERROR", 31, text);
+/// Prints an error.
+pub fn error(text: &(impl ToString + ?Sized)) {
+    log("ERROR", 31, &text.to_string());
+}
+
+pub(crate) fn warn(text: &(impl ToString + ?Sized)) {
+    log("WARNING", 33, &text.to_string());
 }
 
 pub(crate) fn info(text: &str) {
@@ -205,18 +211,18 @@ impl Shell {
         let result = self.execute(words).and_then(|_| self.commit(false));
         match result {
             Ok(()) => {
-                self.tell_how_to_stay(before.as_deref());
+                self.print_shadow_hint(before.as_deref());
                 0
             }
-            Err(text) => {
-                error(&text);
+            Err(failure) => {
+                error(&failure);
                 1
             }
         }
     }
 
-    /// Which copy is in use ends with the shell: whoever chose one with a single command would go on with another.
-    fn tell_how_to_stay(&self, before: Option<&str>) {
+    /// The choice of a shadow CIB ends with the process, so a user who made it in a single command is told how to keep it.
+    fn print_shadow_hint(&self, before: Option<&str>) {
         match self.place.shadow_name() {
             now if now == before => {}
             Some(name) => info(&format!("to use it in the next commands: export CIB_shadow={name}")),
@@ -224,19 +230,19 @@ impl Shell {
         }
     }
 
-    /// Goes to a level, if one is named.
+    /// Enters a level, if one is named.
     pub fn enter_level(&mut self, words: &[String]) -> i32 {
         match words.first().map(|level| self.enter(level)) {
             None | Some(Ok(_)) => 0,
-            Some(Err(text)) => {
-                error(&text);
+            Some(Err(failure)) => {
+                error(&failure);
                 1
             }
         }
     }
 
-    /// Reads commands until the end of input. On a terminal with a prompt, otherwise as a script that
-    /// ends with the first failure; what it had not committed by then is dropped.
+    /// Reads commands until the end of the input. Without a prompt, the first failure ends the script and discards its
+    /// uncommitted changes.
     pub fn run_lines(&mut self, mut input: Input, prompt: bool) -> i32 {
         self.interactive = prompt;
         let mut status = 0;
@@ -250,16 +256,16 @@ impl Shell {
             let line = match logical_line(&mut input) {
                 Ok(Some(line)) => line,
                 Ok(None) => break,
-                Err(text) => {
-                    error(&text);
+                Err(failure) => {
+                    error(&failure);
                     return 1;
                 }
             };
             match split(&line).and_then(|words| self.execute(&words)) {
                 Ok(Next::Go) => {}
                 Ok(Next::Quit) => break,
-                Err(text) => {
-                    error(&text);
+                Err(failure) => {
+                    error(&failure);
                     status = 1;
                     if !prompt {
                         return status;
@@ -267,15 +273,15 @@ impl Shell {
                 }
             }
         }
-        if let Err(text) = self.leave_configure() {
-            error(&text);
+        if let Err(failure) = self.leave_configure() {
+            error(&failure);
             status = 1;
         }
         status
     }
 
     fn execute(&mut self, words: &[String]) -> Step {
-        let words = &in_full(self.level, words);
+        let words = &expand_abbreviations(self.level, words);
         let Some(first) = words.first() else { return Ok(Next::Go) };
         match first.as_str() {
             "quit" | "exit" | "bye" => return Ok(Next::Quit),
@@ -307,8 +313,8 @@ impl Shell {
             return match words.get(1..) {
                 Some(rest) if !rest.is_empty() => {
                     let level = LEVELS.iter().map(|(n, _)| *n).find(|n| n == first);
-                    // Who only looks in at a level leaves it with this command: what comes next may be about another
-                    // configuration.
+                    // A command with a level prefix leaves that level again, because the next command may switch to another
+                    // CIB.
                     let next = self.command(level, rest)?;
                     self.leave_configure().map(|()| next)
                 }
@@ -320,7 +326,11 @@ impl Shell {
 
     fn enter(&mut self, name: &str) -> Step {
         let Some((level, _)) = LEVELS.iter().find(|(n, _)| *n == name) else {
-            return Err(format!("{name}: No such level{}", self.meant(name)));
+            return Err(Error::NoSuchCommand {
+                kind: "level",
+                name: name.into(),
+                near: nearest(name, self.names()),
+            });
         };
         self.level = Some(level);
         Ok(Next::Go)
@@ -331,7 +341,7 @@ impl Shell {
             None => TOP.iter().chain(LEVELS.iter().map(|(n, _)| n)).copied().collect::<Vec<_>>(),
             Some(level) => commands(level),
         };
-        own.extend(EVERYWHERE);
+        own.extend(GLOBAL_COMMANDS);
         own
     }
 
@@ -346,15 +356,11 @@ impl Shell {
         )
     }
 
-    fn meant(&self, word: &str) -> String {
-        nearest(word, self.names())
-    }
-
     fn command(&mut self, level: Option<&'static str>, words: &[String]) -> Step {
-        let (verb, rest) = words.split_first().ok_or("nothing to do")?;
+        let (verb, rest) = words.split_first().ok_or_else(|| Error::invalid("nothing to do"))?;
         let verb = verb.as_str();
         if level == Some("configure") && verb == "cib" && !rest.is_empty() {
-            // crmsh has the level of trial copies below this one, too, and the Ansible role ha_cluster uses it there.
+            // crmsh also has the `cib` level below `configure`, and the Ansible role ha_cluster uses it there.
             self.leave_configure()?;
             return self.command(Some("cib"), rest);
         }
@@ -369,49 +375,51 @@ impl Shell {
             Some("site") => self.site(verb, rest),
             Some("cluster") => self.cluster(verb, rest),
             Some("ra") => self.ra(verb, rest),
-            Some("cib") => self.trial(verb, rest),
+            Some("cib") => self.shadow(verb, rest),
             Some("corosync") => self.corosync(verb),
             Some(_) => None,
         };
         match done {
             Some(result) => result.map(|()| Next::Go),
-            None if let Some(text) = elsewhere::way(level, verb) => Err(text),
+            None if let Some(error) = unsupported::check(level, verb) => Err(error),
             None => {
                 let place = level.map(|l| format!("{l}.")).unwrap_or_default();
-                let hint = level.map_or_else(|| self.meant(verb), |level| nearest(verb, commands(level)));
-                Err(format!("{place}{verb}: No such command{hint}"))
+                let near = nearest(verb, level.map_or_else(|| self.names(), commands));
+                Err(Error::NoSuchCommand { kind: "command", name: format!("{place}{verb}"), near })
             }
         }
     }
 
-    pub(crate) fn cib(&self) -> Result<Cib, String> {
+    pub(crate) fn cib(&self) -> Result<Cib, Error> {
         Cib::open(CLIENT, &self.place).map_err(|error| match error {
-            Error::NotConnected => {
-                "Could not connect to the CIB: is the cluster running on this node?".to_string()
-            }
-            other => format!("Could not connect to the CIB: {other}"),
+            pacemaker_client::Error::NotConnected => Error::NotRunning,
+            other => Error::at("Could not connect to the CIB", other),
         })
     }
 
-    pub(crate) fn load(&self) -> Result<(Cib, Document), String> {
+    /// A connection on which operations of [`admin`] can run.
+    pub(crate) fn store(&self) -> Result<ClientStore, Error> {
+        Ok(ClientStore::new(self.cib()?, self.place.clone()))
+    }
+
+    pub(crate) fn load(&self) -> Result<(Cib, Document), Error> {
         let mut cib = self.cib()?;
-        let doc = cib.query(None, 0).map_err(|e| e.to_string())?;
+        let doc = cib.query(None, 0)?;
         Ok((cib, doc))
     }
 
-    /// Loads, changes, and saves at once.
+    /// Loads the CIB, changes it, and saves it immediately.
     pub(crate) fn change(
         &self,
-        change: impl FnOnce(&mut Document) -> Result<(), String>,
-    ) -> Result<(), String> {
+        change: impl FnOnce(&mut Document) -> Result<(), Error>,
+    ) -> Result<(), Error> {
         let (mut cib, before) = self.load()?;
         let mut after = before.clone();
         change(&mut after)?;
-        cib.apply(&before, &after)
-            .map_err(|e| format!("could not change the configuration: {}", e.explained()))
+        cib.apply(&before, &after).map_err(|e| Error::request("could not change the configuration", e))
     }
 
-    fn top(&mut self, verb: &str, words: &[String]) -> Option<Result<(), String>> {
+    fn top(&mut self, verb: &str, words: &[String]) -> Option<Result<(), Error>> {
         match verb {
             "status" if !words.is_empty() => Some(self.status_with(words)),
             "status" => Some(self.status(true)),
@@ -421,23 +429,24 @@ impl Shell {
         }
     }
 
-    /// The same as `crm_mon` shows it with some more options.
-    fn status_with(&self, words: &[String]) -> Result<(), String> {
+    /// Runs `crm_mon` with the options that the arguments stand for.
+    fn status_with(&self, words: &[String]) -> Result<(), Error> {
         let mut options = vec!["-1"];
         for word in words {
             let known = STATUS_OPTIONS.iter().find(|(name, _)| name == word);
             options.push(match known {
                 Some((_, option)) => option,
                 None if word.starts_with('-') => word,
-                None => return Err(format!("bad syntax: status takes no '{word}'")),
+                None => return Err(Error::syntax(format!("status takes no '{word}'"))),
             });
         }
         self.run("crm_mon", &options)
     }
 
-    fn status(&self, full: bool) -> Result<(), String> {
-        let overview = pacemaker_client::overview(CLIENT, &self.place)
-            .map_err(|e| format!("crm_mon (rc={}): Connection to cluster failed: {e}", e.exit().0))?;
+    fn status(&self, full: bool) -> Result<(), Error> {
+        let overview = pacemaker_client::overview(CLIENT, &self.place).map_err(|e| {
+            Error::invalid(format!("crm_mon (rc={}): Connection to cluster failed: {e}", e.exit().0))
+        })?;
         let mut cluster = unpack(&overview.cib);
         let mut text = String::new();
         if full && let Some(manager) = &overview.manager {
@@ -446,10 +455,10 @@ impl Shell {
                 .unwrap_or_default();
             text = format!("Status of pacemakerd: '{}' (last updated {seen})\n", manager.state_text());
         }
-        // As crm_mon says it: what somebody has to do before a node is lost, and who waits for a fencing.
+        // As `crm_mon` does, warn about nodes that could not be fenced and about pending fencing.
         if full && overview.manager.is_some() && cluster.config.fencing_enabled {
             let ask = || status::fencing::known(overview.fence_history(CLIENT));
-            status::notices(&cluster, ask).iter().for_each(|notice| log("WARNING", 33, &notice.to_string()));
+            status::notices(&cluster, ask).iter().for_each(|notice| warn(&notice.to_string()));
         }
         let mut show = Show::default();
         (show.inactive, show.pending) = (true, true);
@@ -465,25 +474,37 @@ impl Shell {
     }
 }
 
-/// Words with their commands written out: `crm conf sh` is `crm configure show`. A beginning that fits several words of
-/// crmsh stays as it is.
-pub fn in_full(level: Option<&str>, words: &[String]) -> Vec<String> {
+pub(crate) fn scheduler_options() -> Options {
+    let zone = base::iso8601::Zone::Local(sys::clock::utc_offset_s);
+    Options { now_s: sys::clock::now_s(), zone, ..Options::default() }
+}
+
+pub(crate) fn unpack(doc: &Document) -> Cluster {
+    Cluster::unpack(doc, &scheduler_options())
+}
+
+/// Expands abbreviated commands: `crm conf sh` becomes `crm configure show`. A prefix of several crmsh commands is left as
+/// it is.
+pub fn expand_abbreviations(level: Option<&str>, words: &[String]) -> Vec<String> {
     let mut words = words.to_vec();
     let Some(first) = words.first_mut() else { return words };
     let own: Vec<&str> = match level {
         None => TOP.iter().chain(LEVELS.iter().map(|(name, _)| name)).copied().collect(),
         Some(level) => commands(level),
     };
-    *first = whole(first, own.into_iter().chain(EVERYWHERE.iter().copied()).chain(elsewhere::words(level)));
+    *first = complete_word(
+        first,
+        own.into_iter().chain(GLOBAL_COMMANDS.iter().copied()).chain(unsupported::words(level)),
+    );
     let entered = LEVELS.iter().map(|(name, _)| *name).find(|name| level.is_none() && name == first);
     if let (Some(level), Some(second)) = (entered, words.get_mut(1)) {
-        *second = whole(second, commands(level).into_iter().chain(elsewhere::words(Some(level))));
+        *second = complete_word(second, commands(level).into_iter().chain(unsupported::words(Some(level))));
     }
     words
 }
 
-/// The one word that begins like this.
-fn whole(word: &str, known: impl Iterator<Item = &'static str>) -> String {
+/// The only known word with this prefix, or else the word itself.
+fn complete_word(word: &str, known: impl Iterator<Item = &'static str>) -> String {
     let known: Vec<&str> = known.collect();
     let mut begun = known.iter().filter(|known| known.starts_with(word) && !word.is_empty());
     match (begun.next(), begun.next()) {
@@ -499,10 +520,9 @@ fn commands(level: &str) -> Vec<&'static str> {
 }
 
 /// The word that was probably meant.
-fn nearest(word: &str, known: Vec<&'static str>) -> String {
+fn nearest(word: &str, known: Vec<&'static str>) -> Option<&'static str> {
     let begun = || known.iter().copied().find(|name| word.len() > 2 && name.starts_with(word));
-    let near = base::nearest(word, known.iter().copied()).or_else(begun);
-    near.map(|near| format!(" (did you mean '{near}'?)")).unwrap_or_default()
+    base::nearest(word, known.iter().copied()).or_else(begun)
 }
 
 #[cfg(test)]
@@ -510,15 +530,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn commands_may_be_cut_short() {
+    fn commands_may_be_abbreviated() {
         let full = |level, line: &str| {
-            in_full(level, &line.split(' ').map(str::to_string).collect::<Vec<_>>()).join(" ")
+            expand_abbreviations(level, &line.split(' ').map(str::to_string).collect::<Vec<_>>()).join(" ")
         };
         assert_eq!(full(None, "conf sh sh"), "configure show sh");
         assert_eq!(full(None, "res cleanup res"), "resource cleanup res");
         assert_eq!(full(None, "stat"), "status");
         assert_eq!(full(Some("configure"), "prim A"), "primitive A");
-        // Several words begin like this, some of them in crmsh only.
+        // These prefixes are ambiguous, in some cases with commands that only crmsh has.
         for (level, line) in
             [(None, "s"), (None, "c show"), (None, "resource st A"), (Some("configure"), "r")]
         {
@@ -577,7 +597,7 @@ mod tests {
         let mut shell = Shell::new(false, Place::File(first.clone()));
         let mut run = |text: &str| shell.run_lines(Input::Text(std::io::Cursor::new(text.into())), false);
         assert_eq!(run("configure property maintenance-mode=true\n"), 0);
-        // A level that is left open by the end of a script is committed to where its changes belong.
+        // Changes that are pending at the end of a script are committed to the CIB that they were made on.
         assert_eq!(run("configure\nproperty stop-all-resources=true\n"), 0);
         shell.place = Place::File(second.clone());
         let mut run = |text: &str| shell.run_lines(Input::Text(std::io::Cursor::new(text.into())), false);

@@ -1,16 +1,19 @@
-//! `resource trace` and `untrace`: agents that write down each step, by a parameter of their operations.
+//! `resource trace` and `untrace`, which switch an agent's tracing on and off through a parameter of its operations.
 
+use cib_model::nvset::{self, NvPair, SetKind};
+use cib_model::resource::{Kind, Resource};
 use xml::{Document, Element, NodeId};
 
-use crate::actions::find;
+use crate::Error;
+use crate::resource::find;
 use crate::shell::{Shell, info};
 
 const SWITCH: &str = "trace_ra";
 const DIRECTORY: &str = "trace_dir";
-/// Where agents write unless they are told otherwise.
-const USUAL_DIRECTORY: &str = "/var/lib/heartbeat/trace_ra";
+/// The directory to which agents write traces by default.
+const DEFAULT_DIRECTORY: &str = "/var/lib/heartbeat/trace_ra";
 
-/// Which operations of a resource are meant.
+/// The operations of a resource that are selected.
 #[derive(Debug, Default, PartialEq, Eq)]
 struct Request {
     resource: String,
@@ -20,8 +23,8 @@ struct Request {
 }
 
 impl Request {
-    fn parse(verb: &str, words: &[String]) -> Result<Request, String> {
-        let usage = || format!("syntax in {verb}: {verb} <rsc> [<operation>] [<interval>] [<directory>]");
+    fn parse(verb: &str, words: &[String]) -> Result<Request, Error> {
+        let usage = || Error::usage(verb, "<rsc> [<operation>] [<interval>] [<directory>]");
         let (resource, rest) = words.split_first().ok_or_else(usage)?;
         let mut request = Request { resource: resource.clone(), ..Request::default() };
         for word in rest.iter().filter(|word| *word != "force") {
@@ -43,13 +46,13 @@ impl Request {
         Ok(request)
     }
 
-    fn is_meant(&self, operation: Element<'_>) -> bool {
+    fn is_selected(&self, operation: Element<'_>) -> bool {
         let interval_ms = operation.attr("interval").and_then(base::parse_interval_ms).unwrap_or(0);
         self.operation.as_deref().is_none_or(|name| operation.attr("name") == Some(name))
             && self.interval_ms.is_none_or(|ms| ms == interval_ms)
     }
 
-    /// Operations that are traced although nothing is configured for them.
+    /// The actions that are traced even if no operation is configured for them.
     fn unconfigured(&self, promotable: bool) -> Vec<&str> {
         match (&self.operation, self.interval_ms) {
             (None, None) if promotable => vec!["start", "stop", "promote", "demote"],
@@ -65,68 +68,59 @@ fn operations(doc: &Document, primitive: NodeId) -> Vec<Element<'_>> {
     lists.flat_map(|list| list.children_named("op")).collect()
 }
 
-fn primitive(doc: &Document, id: &str) -> Result<NodeId, String> {
+fn primitive(doc: &Document, id: &str) -> Result<NodeId, Error> {
     let found = find(doc, id)?;
-    if doc.name(found) == "primitive" {
-        Ok(found)
+    if found.is(Kind::Primitive) {
+        Ok(found.node())
     } else {
-        Err(format!("element {id} is not a primitive resource"))
+        Err(Error::invalid(format!("element {id} is not a primitive resource")))
     }
 }
 
-fn trace(doc: &mut Document, request: &Request) -> Result<(), String> {
+fn trace(doc: &mut Document, request: &Request) -> Result<(), Error> {
     let resource = primitive(doc, &request.resource)?;
-    let parents = std::iter::successors(doc.parent(resource), |at| doc.parent(*at));
-    let promotable = parents.into_iter().any(|at| crate::actions::is_promotable(doc, at));
+    let promotable = find(doc, &request.resource)?.wrapper().is_some_and(Resource::is_promotable);
     for name in request.unconfigured(promotable) {
-        if operations(doc, resource).iter().any(|op| op.attr("name") == Some(name) && request.is_meant(*op)) {
+        if operations(doc, resource)
+            .iter()
+            .any(|op| op.attr("name") == Some(name) && request.is_selected(*op))
+        {
             continue;
         }
         let list = doc.child(resource, "operations").unwrap_or_else(|| doc.append(resource, "operations"));
         let id = format!("{}-{name}-0", request.resource);
         doc.append_with(list, "op", &[("id", &id), ("name", name), ("interval", "0")]);
     }
-    let meant = operations(doc, resource).into_iter().filter(|op| request.is_meant(*op));
+    let meant = operations(doc, resource).into_iter().filter(|op| request.is_selected(*op));
     let meant: Vec<(NodeId, String)> =
         meant.map(|op| (op.id(), op.attr("id").unwrap_or_default().to_string())).collect();
     if meant.is_empty() {
         let operation = request.operation.as_deref().unwrap_or_default();
-        return Err(format!("{} has no such {operation} operation to trace", request.resource));
+        return Err(Error::invalid(format!(
+            "{} has no such {operation} operation to trace",
+            request.resource
+        )));
     }
     let parameters = [(SWITCH, Some("1")), (DIRECTORY, request.directory.as_deref())];
     for (op, id) in meant {
-        let set = match doc.child(op, "instance_attributes") {
-            Some(set) => set,
-            None => {
-                doc.append_with(op, "instance_attributes", &[("id", &format!("{id}-instance_attributes"))])
-            }
-        };
-        let set_id = doc.attr(set, "id").unwrap_or_default().to_string();
         for (name, value) in parameters.iter().filter_map(|(name, value)| Some((*name, (*value)?))) {
-            let known = doc.element(set).children().find(|pair| pair.attr("name") == Some(name));
-            match known.map(|pair| pair.id()) {
-                Some(pair) => doc.set_attr(pair, "value", value),
-                None => {
-                    let pair = [("id", &*format!("{set_id}-{name}")), ("name", name), ("value", value)];
-                    doc.append_with(set, "nvpair", &pair);
-                }
-            }
+            nvset::assign(doc, op, SetKind::Instance, &format!("{id}-instance_attributes"), name, value);
         }
     }
     Ok(())
 }
 
-fn untrace(doc: &mut Document, request: &Request) -> Result<(), String> {
+fn untrace(doc: &mut Document, request: &Request) -> Result<(), Error> {
     let resource = primitive(doc, &request.resource)?;
-    let meant = operations(doc, resource).into_iter().filter(|op| request.is_meant(*op));
+    let meant = operations(doc, resource).into_iter().filter(|op| request.is_selected(*op));
     let meant: Vec<NodeId> = meant.map(|op| op.id()).collect();
     if meant.is_empty() && request.operation.is_some() {
-        return Err(format!("{} has no such operation", request.resource));
+        return Err(Error::invalid(format!("{} has no such operation", request.resource)));
     }
     for op in meant {
-        let pairs = doc.element(op).descendants().filter(|pair| pair.name() == "nvpair");
-        let ours = pairs.filter(|pair| matches!(pair.attr("name"), Some(SWITCH | DIRECTORY)));
-        let ours: Vec<NodeId> = ours.map(|pair| pair.id()).collect();
+        let ours = nvset::pairs_below(doc.element(op))
+            .filter(|pair| matches!(pair.name(), Some(SWITCH | DIRECTORY)));
+        let ours: Vec<NodeId> = ours.map(NvPair::node).collect();
         if ours.is_empty() {
             continue;
         }
@@ -135,7 +129,7 @@ fn untrace(doc: &mut Document, request: &Request) -> Result<(), String> {
         {
             doc.remove(set);
         }
-        // What was only there to be traced.
+        // Remove an operation that existed only to be traced.
         let says_more = doc.attrs(op).any(|(name, value)| match name {
             "id" | "name" => false,
             "interval" => base::parse_interval_ms(value) != Some(0),
@@ -152,7 +146,7 @@ fn untrace(doc: &mut Document, request: &Request) -> Result<(), String> {
 }
 
 impl Shell {
-    pub(crate) fn trace(&self, verb: &str, words: &[String]) -> Result<(), String> {
+    pub(crate) fn trace(&self, verb: &str, words: &[String]) -> Result<(), Error> {
         let request = Request::parse(verb, words)?;
         let (id, operation) = (&request.resource, request.operation.as_deref());
         if verb == "untrace" {
@@ -167,7 +161,7 @@ impl Shell {
             kind = doc.attr(primitive(doc, id)?, "type").unwrap_or_default().to_string();
             Ok(())
         })?;
-        let directory = request.directory.as_deref().unwrap_or(USUAL_DIRECTORY);
+        let directory = request.directory.as_deref().unwrap_or(DEFAULT_DIRECTORY);
         let of = operation.map(|name| format!(":{name}")).unwrap_or_default();
         info(&format!("Trace for {id}{of} is written to {directory}/{kind}"));
         match operation {
@@ -187,7 +181,7 @@ mod tests {
                        <operations><op id='A-monitor-10s' name='monitor' interval='10s'/></operations></primitive>\
                        <group id='G'><primitive id='B'/></group></resources></configuration></cib>";
 
-    fn request(verb: &str, line: &str) -> Result<Request, String> {
+    fn request(verb: &str, line: &str) -> Result<Request, Error> {
         Request::parse(verb, &line.split(' ').map(str::to_string).collect::<Vec<_>>())
     }
 
@@ -198,7 +192,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_traced_can_be_as_it_was() {
+    fn untrace_restores_the_configuration() {
         let before = Document::parse(CIB).unwrap();
         for (line, want) in [
             ("A", &["A-monitor-10s", "A-start-0", "A-stop-0"][..]),

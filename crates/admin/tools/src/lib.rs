@@ -62,7 +62,6 @@ pub const ENTRIES: &[(&str, Entry)] = &[
 
 pub use events::main as events;
 use output::{err, out, out_raw};
-pub use resource::agents::{MetadataError, agent_metadata};
 pub use state::main as status;
 pub use what_if::{failover_time, what_if, why};
 

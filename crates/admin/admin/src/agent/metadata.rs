@@ -4,15 +4,15 @@ use xml::{Document, Element};
 
 use super::{AgentError, AgentName};
 
-/// What an agent says about itself.
+/// The parsed metadata of an agent.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Metadata {
     pub name: AgentName,
     /// Written for OCF 1.1.
     pub ocf_1_1: bool,
-    /// False for an agent that the user forced in without metadata.
+    /// False for an agent without metadata, whose use was forced.
     pub exists: bool,
-    /// A fence device that lets nodes in again by itself.
+    /// Whether this is a fence agent that unfences nodes automatically.
     pub unfences: bool,
     pub short: String,
     pub long: String,
@@ -26,15 +26,15 @@ pub struct Parameter {
     pub kind: String,
     pub default: Option<String>,
     pub required: bool,
-    /// Parameters of one group must differ, taken together, between resources of this agent.
+    /// The combined values of the parameters in one group must be unique among the resources of this agent.
     pub unique_group: Option<String>,
     pub deprecated: bool,
     pub deprecated_by: Vec<String>,
-    /// For those who know why.
+    /// For advanced use only.
     pub advanced: bool,
-    /// A new value needs a reload of the resource only, no restart.
+    /// A change takes effect with a reload, without a restart.
     pub reloadable: bool,
-    /// The only values, if there are only these.
+    /// The allowed values; empty if any value is allowed.
     pub choices: Vec<String>,
     pub short: String,
     pub long: String,
@@ -50,7 +50,7 @@ pub struct Action {
     pub depth: Option<String>,
 }
 
-/// Parameters that the OCF agents of these two providers take for tracing (resource-agents, ocf-shellfuncs).
+/// The tracing parameters that the agents of the providers `heartbeat` and `pacemaker` accept through `ocf-shellfuncs`.
 const TRACE: &[(&str, &str)] = &[
     ("trace_ra", "Trace the agent: 1 writes what it executes to a file."),
     ("trace_file", "File for the trace; by default one per call below the agents' trace directory."),
@@ -60,7 +60,7 @@ impl Metadata {
     /// Parses what an agent printed.
     ///
     /// # Errors
-    /// A short cause when the text is no metadata.
+    /// If the text is not agent metadata.
     pub fn parse(name: &AgentName, text: &str) -> Result<Metadata, AgentError> {
         let doc = Document::parse(text).map_err(|error| AgentError::NotXml(error.to_string()))?;
         let root = doc.root_element();
@@ -95,7 +95,7 @@ impl Metadata {
             .map(|list| list.children_named("action").filter_map(action).collect())
             .unwrap_or_default();
         if name.class == "stonith" {
-            // The manager does these itself, and they may take longer.
+            // Pacemaker performs these actions itself, but their timeouts can be configured.
             for own in ["start", "stop"] {
                 if !actions.iter().any(|known| known.name == own) {
                     let timeout = Some("20s".into());
@@ -119,7 +119,7 @@ impl Metadata {
         })
     }
 
-    /// An agent that is taken on trust (`--force`).
+    /// Empty metadata, for an agent whose use was forced.
     pub fn unknown(name: &AgentName) -> Metadata {
         Metadata {
             name: name.clone(),
@@ -133,7 +133,7 @@ impl Metadata {
         }
     }
 
-    /// What Pacemaker assumes of a service of systemd or init.
+    /// The metadata that Pacemaker assumes for a systemd unit or an init script.
     pub fn of_service(name: &AgentName) -> Metadata {
         let timeouts: &[(&str, &str)] = match name.class.as_str() {
             "lsb" => &[("start", "15s"), ("stop", "15s"), ("restart", "15s")],
@@ -147,7 +147,7 @@ impl Metadata {
                 ..Action::default()
             })
             .collect();
-        // These can be asked for, and are no operations that the cluster carries out of itself.
+        // These actions exist, but the cluster never schedules them.
         actions.extend(["status", "meta-data"].map(|name| Action { name: name.into(), ..Action::default() }));
         let (timeout, interval) = if name.class == "lsb" { ("15s", "15s") } else { ("100s", "60s") };
         actions.push(Action {
@@ -183,7 +183,7 @@ impl Metadata {
         self.parameters.iter().find(|p| p.name == name)
     }
 
-    /// Operations that a new resource gets without being told.
+    /// The operations that a new resource gets by default.
     pub fn default_operations(&self, necessary_only: bool) -> Vec<Action> {
         let wanted = |action: &&Action| {
             if necessary_only || self.name.class == "stonith" {
@@ -200,14 +200,14 @@ impl Metadata {
     }
 }
 
-/// Parameters that every fence device takes still, and that are no longer offered.
+/// Legacy parameters that every fence device still accepts, but that are not listed.
 pub const OLD_FENCE_PARAMETERS: &[&str] = &["priority", "stonith-timeout"];
-/// Options of fence agents for people at a command line, not for devices.
+/// Options of fence agents that only make sense on a command line.
 const NOT_FOR_DEVICES: &[&str] = &["help", "version"];
-/// How the fencer marks its options for those who know why.
+/// The prefix with which the fencer marks its advanced options.
 const ADVANCED: &str = "Advanced use only: ";
 
-/// In OCF 1.0 the new parameter says which one it stands for.
+/// In OCF 1.0, a new parameter names the one that it replaces.
 fn obsoleted(root: Element<'_>, parameters: &mut [Parameter]) {
     let successors = root.child("parameters").into_iter().flat_map(|list| list.children_named("parameter"));
     for (new, old) in successors.filter_map(|p| Some((p.attr("name")?, p.attr("obsoletes")?))) {
@@ -217,7 +217,7 @@ fn obsoleted(root: Element<'_>, parameters: &mut [Parameter]) {
     }
 }
 
-/// The fencer's own options of every device, as it describes them.
+/// The options that the fencer itself defines for every device.
 fn fencer_parameters() -> Vec<Parameter> {
     let described = Document::parse(&fencer::metadata()).ok();
     let list = described.as_ref().and_then(|doc| doc.root_element().child("parameters"));
@@ -248,7 +248,7 @@ fn add_fence_parameters(parameters: &mut Vec<Parameter>) {
             parameters.push(own);
         }
     }
-    // The manager supplies these itself.
+    // Pacemaker supplies these parameters itself.
     for parameter in parameters.iter_mut() {
         if matches!(parameter.name.as_str(), "port" | "plug" | "action") {
             parameter.required = false;
@@ -283,7 +283,7 @@ fn parameter(element: Element<'_>, ocf_1_1: bool) -> Option<Parameter> {
             })
             .unwrap_or_default(),
         advanced: yes("advanced"),
-        // In OCF 1.0 agents the mark for uniqueness was taken for this one as well.
+        // In OCF 1.0, `unique` also marked a parameter as reloadable.
         reloadable: yes(if ocf_1_1 { "reloadable" } else { "unique" }),
         choices: content
             .map(|c| c.children_named("option").filter_map(|o| o.attr("value").map(String::from)).collect())
@@ -294,7 +294,7 @@ fn parameter(element: Element<'_>, ocf_1_1: bool) -> Option<Parameter> {
     })
 }
 
-/// The device's `on` is to be run by each node itself, and unasked.
+/// Whether each node must run the device's `on` action for itself, automatically.
 fn unfences(action: Element<'_>) -> bool {
     let yes = |name: &str| action.attr(name) == Some("1");
     action.attr("name") == Some("on") && yes("on_target") && yes("automatic")
@@ -305,7 +305,7 @@ fn action(element: Element<'_>) -> Option<Action> {
     Some(Action {
         name: text("name")?,
         timeout: text("timeout"),
-        // "0" is how metadata says that an action does not recur.
+        // An interval of 0 means that the action does not recur.
         interval: text("interval").filter(|i| i != "0"),
         role: text("role"),
         start_delay: text("start-delay"),
@@ -346,7 +346,7 @@ mod tests {
         assert_eq!(metadata.default_operations(true).len(), 1);
     }
 
-    /// As fence agents of the package `fence-agents` describe themselves.
+    /// The metadata has the form that the package `fence-agents` uses.
     #[test]
     fn fence_agents() {
         let text = r#"<resource-agent name="fence_x" shortdesc="Fence agent for X"><parameters>
@@ -367,13 +367,13 @@ mod tests {
     }
 
     #[test]
-    fn rubbish_is_no_metadata() {
+    fn other_output_is_not_metadata() {
         for text in ["", "usage: agent", "<html/>", "<resource-agent>"] {
             assert!(Metadata::parse(&name(), text).is_err(), "{text}");
         }
     }
 
-    /// `pcs stonith create … op start timeout=60s`, as /usr/sbin/pcs takes it.
+    /// Upstream accepts `pcs stonith create … op start timeout=60s`.
     #[test]
     fn fence_devices_start_and_stop() {
         let name = AgentName { class: "stonith".into(), provider: None, kind: "fence_x".into() };

@@ -1,8 +1,10 @@
-//! Resource agents: their names, where they are, and what their metadata says.
+//! Finding resource agents and fence agents, and reading their metadata.
 
+mod lsb;
 mod metadata;
 pub mod packages;
 mod process;
+pub mod raw;
 mod validate;
 
 use std::path::{Path, PathBuf};
@@ -83,10 +85,10 @@ fn either(names: &[String]) -> String {
     }
 }
 
-/// Classes that this build knows, in the order in which they are listed.
+/// The supported standards, in the order in which they are listed.
 pub const STANDARDS: &[&str] = &["lsb", "ocf", "service", "systemd", "stonith"];
 
-/// Finds agents below the directories of this node.
+/// The agents that are installed on this node.
 #[derive(Debug, Clone)]
 pub struct Library {
     dirs: AgentDirs,
@@ -97,10 +99,10 @@ impl Library {
         Library { dirs: dirs.clone() }
     }
 
-    /// Splits a full name, or completes a bare type by the agents installed.
+    /// Parses a full name, or finds the installed OCF agent of a bare type.
     ///
     /// # Errors
-    /// For a name that is malformed, unknown, or fits several agents.
+    /// If the name is malformed, unknown or ambiguous.
     pub fn resolve(&self, name: &str) -> Result<AgentName, Report> {
         if name.contains(':') {
             return split(name);
@@ -116,7 +118,7 @@ impl Library {
             }
             many => {
                 let mut agents: Vec<String> = many.iter().map(ToString::to_string).collect();
-                // The units of systemd are among the services.
+                // The class `service` includes systemd units.
                 for class in ["lsb", "service"] {
                     let same =
                         self.services(class).into_iter().filter(|kind| kind.eq_ignore_ascii_case(name));
@@ -131,7 +133,7 @@ impl Library {
     /// Reads and parses an agent's metadata.
     ///
     /// # Errors
-    /// When the agent is not there, fails, hangs, or prints something else.
+    /// If the agent is missing, fails, hangs, or prints something other than metadata. The report is forceable.
     pub fn metadata(&self, name: &AgentName) -> Result<Metadata, Report> {
         let found = match name.class.as_str() {
             "ocf" => self.ocf_metadata(name),
@@ -173,7 +175,7 @@ impl Library {
         })
     }
 
-    /// How to see why an agent describes itself badly, or how to get one that is not there.
+    /// A command that shows why the agent's metadata is invalid, or that installs a missing agent.
     fn next(&self, name: &AgentName) -> String {
         match name.class.as_str() {
             "ocf" => match self.ocf_agent(name) {
@@ -193,7 +195,7 @@ impl Library {
 
     fn near(&self, name: &AgentName) -> Option<String> {
         if name.class == "stonith" {
-            // What all names begin with would make any two of them look alike.
+            // The common prefix would make any two names look similar.
             let all = self.fence_agents();
             let bare = |name: &str| name.trim_start_matches(FENCE_AGENT).to_string();
             let names: Vec<String> = all.iter().map(|name| bare(name)).collect();
@@ -208,7 +210,7 @@ impl Library {
         let all = self.ocf_agents();
         let of_provider = all.iter().filter(|a| a.provider == name.provider);
         let near = nearest(&name.kind, of_provider.clone().map(|a| a.kind.as_str()));
-        // The same agent may be another provider's.
+        // Another provider may have an agent of this type.
         let elsewhere = || all.iter().find(|a| a.kind.eq_ignore_ascii_case(&name.kind));
         let found = near.and_then(|kind| of_provider.clone().find(|a| a.kind == kind)).or_else(elsewhere);
         found.map(ToString::to_string)
@@ -284,10 +286,10 @@ impl Library {
     }
 }
 
-/// How the names of fence agents begin.
+/// The prefix of the names of fence agents.
 const FENCE_AGENT: &str = "fence_";
 
-/// Programs named like fence agents that are none.
+/// Programs that are named like fence agents but are not.
 const NOT_AGENTS: &[&str] = &["fence_ack_manual", "fence_sanlockd", "fence_tool", "fence_virtd"];
 
 fn names_in(dir: &Path) -> Vec<String> {
@@ -311,7 +313,7 @@ impl Library {
         if name.contains('/') {
             return false;
         }
-        // An instance has the unit of its template.
+        // An instance such as `getty@tty1` uses the unit file of its template.
         let template = name.split_once('@').map(|(template, _)| format!("{template}@.service"));
         let files = [Some(name.to_string()), Some(format!("{name}.service")), template];
         let unit =
@@ -360,7 +362,7 @@ mod tests {
     }
 
     #[test]
-    fn fence_agents_are_told_apart_by_what_is_their_own() {
+    fn suggestions_ignore_the_fence_prefix() {
         let dir = std::env::temp_dir().join(format!("fence-names-{}", std::process::id()));
         std::fs::create_dir_all(&dir).unwrap();
         for name in ["fence_docker", "fence_ipmilan"] {

@@ -1,10 +1,10 @@
-//! Packages that bring agents which are not there, and the command of this system that installs them.
+//! The packages that provide missing agents, and the command that installs them on this system.
 
 use std::path::Path;
 
 use super::AgentName;
 
-/// Provider, how the agent's name begins, and the packages: distributions name them differently.
+/// Provider, prefix of the agent's type, and package. Package names differ between distributions.
 const PACKAGES: &[(&str, &str, &str)] = &[
     ("ceph", "", "ceph-resource-agents"),
     ("heartbeat", "pgsqlms", "resource-agents-paf"),
@@ -16,11 +16,11 @@ const PACKAGES: &[(&str, &str, &str)] = &[
     ("suse", "SAPHana", "SAPHanaSR"),
 ];
 
-/// Package managers, where the first that is there counts.
+/// Package managers. The first one that is installed is used.
 const MANAGERS: &[(&str, &str)] =
     &[("/usr/bin/apt", "apt"), ("/usr/bin/dnf", "dnf"), ("/usr/bin/zypper", "zypper")];
 
-/// The package of an agent, as far as it is known.
+/// The package that probably provides an agent.
 pub(super) fn of(agent: &AgentName) -> &'static str {
     let provider = agent.provider.as_deref().unwrap_or_default();
     let found = PACKAGES.iter().find(|(of, start, _)| *of == provider && agent.kind.starts_with(start));

@@ -1,4 +1,4 @@
-//! Agents as programs: for what they say of themselves, and for what they think of the options of a resource.
+//! Running agents to read their metadata and to validate the options of a resource.
 
 use std::collections::BTreeMap;
 use std::io::{Read, Write};
@@ -14,9 +14,9 @@ use super::{AgentError, AgentName, Library};
 
 /// Longest output accepted from an agent, in bytes.
 const OUTPUT_LIMIT: usize = 1 << 20;
-/// Longest time an agent may take.
+/// The time after which an agent is killed.
 const TIMEOUT: Duration = Duration::from_secs(30);
-/// How agents mark the line that matters.
+/// The prefix of an agent's exit reason.
 const REASON: &str = "ocf-exit-reason:";
 
 /// What a program wrote, and whether it succeeded.
@@ -25,7 +25,7 @@ pub(super) struct Output {
     pub success: bool,
 }
 
-/// What is listened to.
+/// The streams that are captured.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Capture {
     Stdout,
@@ -33,7 +33,7 @@ pub(super) enum Capture {
     Both,
 }
 
-/// Runs a program: limited in time and size.
+/// Runs a program, with limits on its time and the size of its output.
 pub(super) fn run(command: &mut Command, input: String, capture: Capture) -> Result<Output, AgentError> {
     let (reader, writer) = std::io::pipe()?;
     let (output, messages): (Stdio, Stdio) = match capture {
@@ -42,17 +42,17 @@ pub(super) fn run(command: &mut Command, input: String, capture: Capture) -> Res
         Capture::Both => (writer.try_clone()?.into(), writer.into()),
     };
     let mut child = command.stdin(Stdio::piped()).stdout(output).stderr(messages).spawn()?;
-    // This process's end of the pipe is closed: its output ends with the program.
+    // Close this process's copies of the pipe, so that the reader sees end-of-file when the program exits.
     command.stdout(Stdio::null()).stderr(Stdio::null());
     if let Some(mut stdin) = child.stdin.take() {
-        // A program that does not read its input has its reasons, and must not hold this one up.
+        // A program that does not read its input must not block this process.
         std::thread::spawn(move || stdin.write_all(input.as_bytes()));
     }
     let (sender, receiver) = std::sync::mpsc::channel();
     std::thread::spawn(move || {
         let mut bytes = Vec::new();
         let result = reader.take(OUTPUT_LIMIT as u64).read_to_end(&mut bytes).map(|_| bytes);
-        // The receiver may have given up already.
+        // The receiver may have timed out already.
         let _ = sender.send(result);
     });
     let bytes = match receiver.recv_timeout(TIMEOUT) {
@@ -63,7 +63,7 @@ pub(super) fn run(command: &mut Command, input: String, capture: Capture) -> Res
             return Err(AgentError::Timeout(TIMEOUT));
         }
     };
-    // An agent that floods is not read further; it must not block the exit either.
+    // An agent that exceeds the output limit would block on the full pipe.
     if bytes.len() >= OUTPUT_LIMIT {
         let _ = child.kill();
     }
@@ -99,13 +99,13 @@ impl Library {
         let (mut command, input) = match name.class.as_str() {
             "ocf" => match self.ocf_agent(name) {
                 Some(Installed::Own(agent)) => return own(agent, &parameters(name, resource, options)),
-                Some(_) if self.stand_in_agrees(name, resource, options) => return Verdict::PASSED,
+                Some(_) if self.built_in_agent_accepts(name, resource, options) => return Verdict::PASSED,
                 Some(agent @ Installed::Packaged(_)) => (ocf(&agent, name, resource, options), String::new()),
                 None => return Verdict::PASSED,
             },
             "stonith" => {
                 let Some(path) = self.fence_agent(&name.kind) else { return Verdict::PASSED };
-                // What is for the fencer does not reach the agent when it is used, either.
+                // The fencer's own options are not passed to the agent in normal use either.
                 let own = options.iter().filter(|(option, _)| !option.starts_with("pcmk_"));
                 let given: String = own.map(|(option, value)| format!("{option}={value}\n")).collect();
                 (Command::new(path), format!("{given}action=validate-all\n"))
@@ -116,9 +116,14 @@ impl Library {
         run_validation(&mut command, input).unwrap_or_else(|error| Verdict::failed(error.to_string()))
     }
 
-    /// Whether the manager will run an agent of ours in the place of the packaged one, and ours finds nothing to say. Where
-    /// it does, the packaged one is asked all the same: its words are those that people and scripts know.
-    fn stand_in_agrees(&self, name: &AgentName, resource: &str, options: &BTreeMap<String, String>) -> bool {
+    /// Whether Pacemaker will run a built-in agent instead of the packaged one, and the built-in agent accepts the options
+    /// without a message. Otherwise the packaged agent is asked, because users and scripts know its messages.
+    fn built_in_agent_accepts(
+        &self,
+        name: &AgentName,
+        resource: &str,
+        options: &BTreeMap<String, String>,
+    ) -> bool {
         let ours = installed::own(&self.dirs.ocf, name.provider.as_deref().unwrap_or_default(), &name.kind);
         let parameters = parameters(name, resource, options);
         let ours = ours
@@ -137,7 +142,7 @@ fn run_validation(command: &mut Command, input: String) -> Result<Verdict, Agent
     Ok(Verdict { passed: success, output })
 }
 
-/// Without empty lines, and without blanks around the others.
+/// Trims the lines and drops the empty ones.
 fn lines(text: &str) -> String {
     text.lines().map(str::trim).filter(|line| !line.is_empty()).collect::<Vec<_>>().join("\n")
 }
@@ -166,7 +171,7 @@ fn parameters(name: &AgentName, resource: &str, options: &BTreeMap<String, Strin
     Parameters::new(resource, options).of_provider(name.provider.as_deref().unwrap_or_default())
 }
 
-/// Ours need no process.
+/// Built-in agents run in this process.
 fn own(agent: &Agent, parameters: &Parameters) -> Verdict {
     if let Some(reason) = (agent.foreign)(parameters) {
         return Verdict::failed(format!("{REASON}{reason}"));
@@ -184,7 +189,7 @@ mod tests {
     use crate::AgentDirs;
 
     #[test]
-    fn the_packaged_agent_is_asked_only_when_ours_does_not_agree() {
+    fn the_packaged_agent_runs_only_if_the_built_in_one_objects() {
         let top = std::env::temp_dir().join(format!("relevo-validation-{}", std::process::id()));
         let script = top.join("heartbeat/IPaddr2");
         std::fs::create_dir_all(top.join("heartbeat")).unwrap();

@@ -76,13 +76,12 @@ const OPERATION_ATTRIBUTES: &[&str] = &[
 const ON_FAIL: &[&str] =
     &["block", "demote", "fence", "ignore", "restart", "restart-container", "standby", "stop"];
 
-/// Interval of an operation that has none.
+/// The interval of an operation for which none is given.
 pub fn default_interval(operation: &str) -> &'static str {
     if operation == "monitor" { "60s" } else { "0s" }
 }
 
-/// Checks instance attributes. `resource`: the one being changed, with `current` as its values, or
-/// none for a new resource.
+/// Validates instance attributes. For an update, `resource` has the id and the current values.
 pub fn instance_attributes(
     metadata: &Metadata,
     given: &Pairs,
@@ -96,7 +95,7 @@ pub fn instance_attributes(
         }
     }
     let kind = if metadata.name.class == "stonith" { "stonith" } else { "resource" };
-    // The manager tells a fence device itself what to do; another word there would override it for every call.
+    // The fencer passes the action to the agent. A configured `action` would override it in every call.
     let is_overriding = kind == "stonith" && given.value("action").is_some_and(|action| !action.is_empty());
     let overriding = is_overriding.then(|| {
         let report = common::deprecated_option("action", &["pcmk_off_action", "pcmk_reboot_action"], kind);
@@ -108,7 +107,7 @@ pub fn instance_attributes(
     }
     let current = resource.map(|(_, current)| current);
     unknown_names(metadata, given, current, kind, &mut reports);
-    old_names(metadata, given, kind, &mut reports);
+    deprecated_names(metadata, given, kind, &mut reports);
     let mut after: BTreeMap<String, String> = current.cloned().unwrap_or_default();
     for (name, value) in given.iter() {
         if value.is_empty() {
@@ -140,8 +139,8 @@ fn unknown_names(
     reports.extend(invalid_options(&unknown, allowed, kind));
 }
 
-/// Parameters of old still work; who gives one is told the name of today.
-fn old_names(metadata: &Metadata, given: &Pairs, kind: &str, reports: &mut Vec<Report>) {
+/// Deprecated parameters still work, with a warning that names their replacements.
+fn deprecated_names(metadata: &Metadata, given: &Pairs, kind: &str, reports: &mut Vec<Report>) {
     let is_given = |name: &str| given.value(name).is_some_and(|value| !value.is_empty());
     let old = metadata.parameters.iter().filter(|p| p.deprecated && is_given(&p.name));
     for parameter in old.filter(|p| kind != "stonith" || p.name != "action") {
@@ -159,7 +158,7 @@ fn missing_names(
 ) {
     let mut missing: Vec<&str> = Vec::new();
     for parameter in metadata.parameters.iter().filter(|p| p.required && !p.deprecated) {
-        // A parameter of old may stand in for its successor.
+        // A deprecated parameter satisfies the requirement for its replacement.
         let predecessors: Vec<&str> = metadata
             .parameters
             .iter()
@@ -167,7 +166,7 @@ fn missing_names(
             .map(|old| old.name.as_str())
             .collect();
         let mut names = std::iter::once(parameter.name.as_str()).chain(predecessors.iter().copied());
-        // An update complains only about what it takes away itself.
+        // An update is an error only if it removes the parameter itself.
         if names.clone().any(|name| after.contains_key(name))
             || (update && !names.any(|name| given.has(name)))
         {

@@ -86,7 +86,7 @@ impl Bundle {
     }
 
     fn check_maps(&self, doc: &Document, bundle_id: &str, reports: &mut Reports) {
-        // What the command itself makes is not in the configuration yet.
+        // The ids that this request creates are not in the CIB yet.
         let mut made = vec![bundle_id.to_string()];
         let mut check_id = |map: &Pairs, what: &str, reports: &mut Reports| {
             let Some(given) = map.value("id") else { return };
@@ -164,7 +164,7 @@ fn write_options(doc: &mut Document, element: NodeId, options: &Pairs) {
     }
 }
 
-/// An id for a map without one: neither in the configuration nor among those that the command gives to other maps.
+/// An id for a mapping that is neither in the CIB nor given to another mapping of this request.
 fn free_id(doc: &Document, base: &str, given: &[&str]) -> String {
     id::first_free(&id::sanitize(base), |id| id::exists(doc, id) || given.contains(&id))
 }
@@ -265,7 +265,7 @@ pub fn reset(env: &mut Env<'_>, request: &Bundle) -> Result<(), Error> {
     wait_for_state(env, std::slice::from_ref(&request.id), request.wait, Expected::AsConfigured)
 }
 
-/// Takes all options away. Parts stay where they are, empty: a user may be allowed to change them and not to remove them.
+/// Removes all options. The emptied elements stay, because ACLs may allow a user to change them but not to remove them.
 fn clear(doc: &mut Document, bundle: NodeId) {
     for part in doc.child_elements(bundle) {
         let kept = match doc.name(part) {

@@ -383,3 +383,47 @@ fn put_in_bundle(
     doc.move_to(primitive, bundle.node(), None);
     Ok(())
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::store::MemoryStore;
+    use crate::{Code, Force, Paths};
+
+    /// The codes of the errors when a guest node is created with an unknown parameter and an unknown operation.
+    fn errors(agent: &str, allowed: &[&[Code]]) -> Vec<Code> {
+        let pair = |name: &str, value: &str| Pairs(vec![(name.into(), value.into())]);
+        let primitive = NewPrimitive {
+            id: "A".into(),
+            agent: agent.into(),
+            parameters: pair("bogus", "1"),
+            meta: pair("remote-node", "g1"),
+            operations: vec![pair("name", "dance")],
+            ..NewPrimitive::default()
+        };
+        let (paths, mut store, mut reports) = (Paths::default(), MemoryStore(cib::empty_cib()), Vec::new());
+        let mut env = Env::new(&paths, &mut store, &mut reports);
+        env.force = Force { codes: allowed.concat(), ..Force::default() };
+        let result = create(&mut env, &Create { primitive, ..Create::default() });
+        assert_eq!(Resource::find(&store.0, "A").is_some(), result.is_ok());
+        let reports = result.err().map(Error::into_reports).unwrap_or_default();
+        reports.iter().filter(|report| report.is_error()).map(Report::code).collect()
+    }
+
+    #[test]
+    fn allowing_one_check_does_not_allow_another() {
+        use allow::{ABSENT_AGENT, INVALID_INSTANCE_ATTRIBUTES, INVALID_OPERATION, NOT_SUITABLE_COMMAND};
+        let dummy = "ocf:pacemaker:Dummy";
+        assert_eq!(errors("ocf:none:None", &[NOT_SUITABLE_COMMAND]), [Code::UnableToGetAgentMetadata]);
+        assert_eq!(errors("ocf:none:None", &[ABSENT_AGENT]), [Code::UseCommandNodeAddGuest]);
+        assert_eq!(
+            errors(dummy, &[NOT_SUITABLE_COMMAND, INVALID_INSTANCE_ATTRIBUTES]),
+            [Code::InvalidOptionValue]
+        );
+        assert_eq!(errors(dummy, &[NOT_SUITABLE_COMMAND, INVALID_OPERATION]), [Code::InvalidOptions]);
+        assert_eq!(
+            errors(dummy, &[NOT_SUITABLE_COMMAND, INVALID_OPERATION, INVALID_INSTANCE_ATTRIBUTES]),
+            []
+        );
+    }
+}

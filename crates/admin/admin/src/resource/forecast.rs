@@ -1,4 +1,4 @@
-//! What the cluster would do with a configuration, before it gets it.
+//! Predicting what the cluster would do with a CIB before it is saved.
 
 use std::collections::HashSet;
 use std::sync::Arc;
@@ -24,7 +24,7 @@ impl Forecast {
         Forecast::without_stickiness(Arc::new(cib.clone()), HashSet::new())
     }
 
-    /// If nothing held the resources with these ids where they are.
+    /// Ignores the stickiness of the resources with these ids.
     pub fn without_stickiness(cib: Arc<Document>, loose: HashSet<String>) -> Result<Forecast, Error> {
         let (options, _) = sim::options(&cib, &request());
         let decision = scheduler::schedule_shared(cib, &scheduler::Options { loose, ..options });
@@ -42,12 +42,12 @@ impl Forecast {
     }
 }
 
-/// What crm_simulate says of it: the state, and what would be done if nothing held these resources where they are.
+/// The state and the transition as `crm_simulate` prints them, ignoring the stickiness of these resources.
 pub(super) fn summary(cib: Document, loose: HashSet<String>) -> Result<String, Error> {
     text(cib, &sim::Request { loose, ..request() })
 }
 
-/// The state and what would be done, with each step and the state after the last one.
+/// The same with each step of the transition and the resulting state.
 pub(super) fn simulation(cib: &Document) -> Result<String, Error> {
     text(cib.clone(), &sim::Request { simulate: true, ..request() })
 }

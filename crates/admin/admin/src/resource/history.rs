@@ -161,7 +161,7 @@ pub(super) fn check_node(doc: &Document, node: Option<&str>) -> Result<(), Error
 
 fn request_failed(error: pacemaker_client::Error) -> Error {
     let (reason, details) = (error.to_string(), error.explained());
-    Error::failed(HistoryReport::RequestFailed { reason, details, exit_status: error.exit().0.into() })
+    Error::failed(HistoryReport::RequestFailed { reason, details, exit_status: error.exit().0 })
 }
 
 fn connect(env: &Env<'_>) -> Result<Memory, Error> {

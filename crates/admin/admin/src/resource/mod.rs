@@ -1,5 +1,6 @@
 //! Operations on resources, including fence devices.
 
+pub mod attribute;
 pub mod bundle;
 mod clone;
 pub mod config;

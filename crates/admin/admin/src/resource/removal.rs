@@ -1,4 +1,5 @@
-//! What a removal took along: elements that meant nothing without it, and places that named it.
+//! Reporting the side effects of a removal: the dependent elements that were removed too, and the references that were
+//! dropped.
 
 use std::collections::{BTreeMap, BTreeSet, HashSet};
 
@@ -34,7 +35,7 @@ reports! {
     }
 }
 
-/// What messages call the elements that people know.
+/// The name of an element's kind in reports; `None` for elements that are not reported.
 fn kind(element: Element<'_>) -> Option<&'static str> {
     Some(match element.name() {
         "primitive" => "Resource",
@@ -62,7 +63,7 @@ fn known(doc: &Document) -> impl Iterator<Item = (&str, Element<'_>)> {
     all.filter_map(|element| Some((element.attr("id")?, element)))
 }
 
-/// Ids that an element names: of what is in it, and of what it refers to.
+/// The ids of an element's children, and those that it refers to.
 fn named(place: Element<'_>) -> impl Iterator<Item = &str> {
     place.children().filter_map(|member| member.attr("id")).chain(removal::devices(place))
 }
@@ -77,11 +78,11 @@ fn list(found: &IdsByKind, indent: &str) -> String {
     lines.concat()
 }
 
-/// What is in one configuration and not in the next one.
+/// The elements that are in one CIB and not in the next.
 #[derive(Debug)]
 pub struct Removed<'a> {
     gone: BTreeMap<&'a str, Element<'a>>,
-    /// What is in both, as it was.
+    /// The elements that are in both, in their earlier form.
     stayed: Vec<(&'a str, Element<'a>)>,
 }
 
@@ -92,17 +93,17 @@ impl<'a> Removed<'a> {
         Removed { gone: gone.into_iter().collect(), stayed }
     }
 
-    /// Ids of the resources among it that can run on: fence devices leave nothing behind.
+    /// The ids of the removed resources that could keep running. Fence devices leave nothing running.
     pub fn resources(&self) -> Vec<String> {
         let runs = |element: Element<'_>| find::is_resource(element.name()) && !find::is_stonith(element);
         self.gone.iter().filter(|(_, element)| runs(**element)).map(|(id, _)| id.to_string()).collect()
     }
 }
 
-/// Says what went besides the elements of these ids, and from where they were taken.
+/// Reports what was removed besides the elements `asked`, and which references were dropped.
 pub fn report(env: &mut Env<'_>, removed: &Removed<'_>, asked: &[String]) {
     let is_asked = |id: &str| asked.iter().any(|word| word == id);
-    // A constraint is not known without its sets and rules.
+    // Rules, and the sets of a constraint that was asked for, are not reported separately.
     let belongs = |element: Element<'_>| match element.name() {
         "resource_set" => element.parent().and_then(|constraint| constraint.attr("id")).is_some_and(is_asked),
         name => name == "rule",

@@ -81,6 +81,8 @@ pub struct Restart {
     /// Restart the very resource that is named, instead of its clone or bundle. This also accepts a fence device, and a node
     /// for a resource with one instance, which must then be running there.
     pub as_named: bool,
+    /// Expect unmanaged instances to stop too, instead of skipping them. The restart then fails in its stop phase.
+    pub include_unmanaged: bool,
 }
 
 /// The progress of a restart.
@@ -119,7 +121,7 @@ pub fn restart_with_progress(
     let before = State::of(&doc);
     let target = find_target(env, &doc, &before, request)?;
     let id = target.id();
-    check_running(env, &before, id, node)?;
+    check_running(env, &before, id, request)?;
     let expected = lasting_instances(&doc, &before);
     let ban_from = node.filter(|_| target.kind().is_multi_instance());
     let by_ban = ban_from.is_some();
@@ -128,7 +130,8 @@ pub fn restart_with_progress(
     progress(RestartStep::Stopping { by_ban });
     let stopped = complete(env, id, "shutdown", timeout_s, |now| {
         // An instance that fails to stop becomes unmanaged, and must still count.
-        let skipped: Vec<Instance<'_>> = before.instances(id, node).filter(|one| !one.is_managed).collect();
+        let skipped: Vec<Instance<'_>> =
+            before.instances(id, node).filter(|one| !one.is_managed && !request.include_unmanaged).collect();
         now.instances(id, node).filter(|one| !skipped.contains(one)).map(|one| one.id.to_string()).collect()
     });
     env.change(|_, now| {
@@ -211,8 +214,10 @@ fn bundle_of<'a>(
 }
 
 /// At least one managed instance must be active.
-fn check_running(env: &mut Env<'_>, state: &State, id: &str, node: Option<&str>) -> Result<(), Error> {
-    let (managed, unmanaged): (Vec<_>, Vec<_>) = state.instances(id, node).partition(|one| one.is_managed);
+fn check_running(env: &mut Env<'_>, state: &State, id: &str, request: &Restart) -> Result<(), Error> {
+    let node = request.node.as_deref();
+    let (managed, unmanaged): (Vec<_>, Vec<_>) =
+        state.instances(id, node).partition(|one| one.is_managed || request.include_unmanaged);
     if managed.is_empty() {
         let not_running = RestartFailure::NotRunning { id: id.into(), node: node.map(str::to_string) };
         return Err(Error::Failed(failure(
@@ -259,6 +264,12 @@ impl Hold {
         let before = doc.clone();
         let mut written = Vec::new();
         for (owner, set_id) in owners {
+            // `assign` removes a pair that refers to another one. It has no id, so its whole set is restored.
+            let references = nvset::pairs_to_edit(before.element(owner), SetKind::Meta, "target-role");
+            let references = references.into_iter().filter(|pair| before.attr(*pair, "id").is_none());
+            written.extend(
+                references.filter_map(|pair| Some(before.attr(before.parent(pair)?, "id")?.to_string())),
+            );
             nvset::assign(doc, owner, SetKind::Meta, &set_id, "target-role", "Stopped");
             let pairs = nvset::pairs_to_edit(doc.element(owner), SetKind::Meta, "target-role");
             for pair in pairs.into_iter().map(|pair| doc.element(pair)) {

@@ -1,4 +1,4 @@
-//! Values that are not written into the configuration: there stands `lrm://`, and each node has them in files of its own.
+//! Secret parameters. The CIB holds only `lrm://`, and each node keeps the value in a local file.
 
 use std::path::Path;
 
@@ -16,12 +16,12 @@ reports! {
 }
 
 const DIRECTORY: &str = "/var/lib/pacemaker/lrm/secrets";
-/// What stands in the configuration instead.
+/// The placeholder in the CIB.
 const MARK: &str = "lrm://";
-/// Stands between the mark and the value in a configuration that is to be shown. No XML can have it.
+/// Separates the placeholder from a revealed value. XML cannot contain this character.
 const REVEALED: char = '\u{1}';
 
-/// What a value of an option hides, if it is a secret: the value, as far as it has been revealed.
+/// `None` if the value is not a secret; otherwise the secret's value, if it has been revealed.
 pub fn hidden(value: &str) -> Option<Option<&str>> {
     match value.strip_prefix(MARK)? {
         "" => Some(None),
@@ -29,7 +29,7 @@ pub fn hidden(value: &str) -> Option<Option<&str>> {
     }
 }
 
-/// The value of an option of a resource, if the configuration says that it is a secret. Nothing else names a file.
+/// The value of a secret parameter. A file is read only for a parameter that the CIB marks as secret.
 fn value(doc: &Document, resource: &str, name: &str) -> Option<String> {
     let owner = Resource::find(doc, resource)?;
     let is_name = |text: &str| !text.is_empty() && !text.contains('/') && !text.starts_with('.');
@@ -54,8 +54,7 @@ pub fn values(env: &mut Env<'_>, queries: &[(String, String)]) -> Result<Vec<Str
     queries.iter().map(one).collect()
 }
 
-/// Puts the values into a configuration that is to be shown. Gives resource and name of the options whose values this node
-/// does not have.
+/// Inserts the secret values into a CIB for display. Returns a report for each value that this node does not have.
 pub fn reveal(doc: &mut Document) -> Vec<SecretReport> {
     let marked: Vec<(NodeId, String, String)> = find::all(doc)
         .into_iter()
@@ -84,7 +83,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn secrets_are_told_from_values_that_look_like_them() {
+    fn only_the_exact_placeholder_is_a_secret() {
         assert_eq!(hidden("lrm://"), Some(None));
         assert_eq!(hidden("lrm://\u{1}word"), Some(Some("word")));
         assert_eq!(hidden("lrm://word"), None);

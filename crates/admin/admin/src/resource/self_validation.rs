@@ -1,4 +1,4 @@
-//! What an agent itself thinks of the options that a resource gets.
+//! Validation of a resource's parameters by its own agent.
 
 use std::collections::BTreeMap;
 
@@ -41,7 +41,7 @@ pub(super) fn validate(
     }
     let library = Library::new(&env.paths.agents);
     let ask = |options| library.validate(&metadata.name, resource, options);
-    // Agents take their time, so both questions are asked at once.
+    // Agents are slow, so both validations run in parallel.
     #[allow(clippy::disallowed_methods, reason = "the thread only asks an agent what it thinks of options")]
     let (earlier, now) = std::thread::scope(|scope| {
         let earlier = before.map(|before| scope.spawn(move || ask(before)));

@@ -1,4 +1,4 @@
-//! How resources stand, as the scheduler reads it from the CIB: the same that `pcs status` shows.
+//! The current state of resources, as the scheduler unpacks it from the CIB and `pcs status` shows it.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
@@ -30,16 +30,16 @@ pub(super) fn scheduler_options() -> scheduler::Options {
 #[derive(Debug)]
 pub struct State {
     cluster: Cluster,
-    /// What has an id in the configuration: in a clone, each instance of it.
+    /// The scheduler's resources by their configured id. A cloned resource has one for each instance.
     by_id: HashMap<Str, Vec<RscIx>>,
 }
 
-/// The nodes on which a resource is, by its role there.
+/// The nodes on which a resource runs, by role.
 #[derive(Debug, Clone, Default, PartialEq, Eq, serde::Serialize)]
 #[serde(rename_all = "PascalCase")]
 pub struct Roles {
     pub promoted: BTreeSet<String>,
-    /// Of a resource that has no roles.
+    /// For a resource that is not promotable.
     pub started: BTreeSet<String>,
     pub unpromoted: BTreeSet<String>,
 }
@@ -49,7 +49,7 @@ impl Roles {
         self.serving().into_iter().chain(self.unpromoted.iter().map(String::as_str)).collect()
     }
 
-    /// Where it is of use: what can be promoted is that only where it is promoted.
+    /// The nodes on which the resource provides its service. A promotable resource does so only where it is promoted.
     pub fn serving(&self) -> BTreeSet<&str> {
         self.promoted.iter().chain(&self.started).map(String::as_str).collect()
     }
@@ -78,7 +78,7 @@ impl Roles {
     }
 }
 
-/// A primitive, or an instance of one, on a node where it has not stopped.
+/// A primitive, or an instance of one, that is active on a node.
 #[derive(PartialEq, Eq)]
 pub(super) struct Instance<'a> {
     pub id: &'a str,
@@ -89,7 +89,7 @@ pub(super) struct Instance<'a> {
 impl State {
     pub fn of(doc: &Document) -> State {
         let mut cluster = Cluster::unpack(doc, &scheduler_options());
-        // Of all constraints only these have a say in it: the loss of a ticket may freeze a resource.
+        // Only ticket constraints affect the state: the loss of a ticket may freeze a resource.
         if doc.root_element().path(&["configuration", "constraints", "rsc_ticket"]).is_some() {
             cluster.unpack_constraints();
         }
@@ -118,14 +118,14 @@ impl State {
         self.by_id.get(id).map_or(&[], Vec::as_slice)
     }
 
-    /// The clone or bundle around what the cluster knows by this name, such as `A:1` or `B-podman-0`.
+    /// The clone or bundle that contains the scheduler's resource of this name, such as `A:1` or `B-podman-0`.
     pub(super) fn outermost(&self, name: &str) -> Option<&str> {
         let known = self.cluster.find_rsc(name)?;
         let top = &self.cluster.rscs[self.cluster.top_of(known, true)];
         matches!(top.variant, Variant::Clone | Variant::Bundle).then_some(&*top.id)
     }
 
-    /// The primitives in these resources; with `last_only`, of a group only the member that starts last.
+    /// The primitives in these resources. With `last_only`, a group contributes only its last member.
     fn primitives(&self, resources: &[RscIx], last_only: bool) -> Vec<RscIx> {
         let inside = |rsc: &RscIx| {
             let resource = &self.cluster.rscs[*rsc];
@@ -159,8 +159,8 @@ impl State {
         roles
     }
 
-    /// Where any part of a resource has not stopped: also one that has failed, that is starting, or whose node is lost and
-    /// not fenced yet. A bundle is where its containers are.
+    /// Where any part of a resource is active. That includes parts that have failed, are starting, or are on an unclean
+    /// node. A bundle is active where its containers are.
     pub fn active(&self, id: &str) -> Roles {
         let named = self.named(id);
         let is_bundle = named.iter().any(|rsc| self.cluster.rscs[*rsc].variant == Variant::Bundle);
@@ -168,8 +168,7 @@ impl State {
         self.roles(places.filter(|(_, node)| !(is_bundle && self.cluster.is_bundle_node(*node))))
     }
 
-    /// Where a resource does its work: it has not failed, nor is it changing its role. A group works where its last member
-    /// does.
+    /// Where a resource runs and has neither failed nor is changing its role. A group runs where its last member does.
     pub fn working(&self, id: &str) -> Roles {
         let is_sound = |(rsc, _): &(RscIx, NodeIx)| {
             let resource = &self.cluster.rscs[*rsc];
@@ -180,14 +179,14 @@ impl State {
         self.roles(self.places(self.primitives(self.named(id), true)).filter(is_sound))
     }
 
-    /// Whether the cluster starts and stops all of a resource. Options, maintenance of the cluster or of a node, and a failure
-    /// that blocks all keep it from that.
+    /// Whether the cluster manages all parts of a resource. Meta attributes, maintenance mode of the cluster or a node, and
+    /// a blocking failure all make a resource unmanaged.
     pub fn is_managed(&self, id: &str) -> bool {
         let is_around = |rsc: &RscIx| {
             let top = &self.cluster.rscs[self.cluster.top_of(*rsc, true)];
             !matches!(top.variant, Variant::Clone | Variant::Bundle) || top.is(ResourceFlags::MANAGED)
         };
-        // Instances that a clone has had once and no longer may have count while they run.
+        // Orphaned clone instances count only while they are active.
         let counts = |rsc: &RscIx| {
             !self.cluster.rscs[*rsc].is(ResourceFlags::REMOVED)
                 || !self.cluster.rscs[*rsc].active_nodes.is_empty()
@@ -211,14 +210,14 @@ impl State {
         self.places(self.primitives(resources, false)).map(instance).collect()
     }
 
-    /// Of a resource, on one node or on all.
+    /// The active instances of a resource, on one node or on all.
     pub(super) fn instances(&self, id: &str, node: Option<&str>) -> impl Iterator<Item = Instance<'_>> {
         self.instances_in(self.named(id))
             .into_iter()
             .filter(move |one| node.is_none_or(|node| node == one.node))
     }
 
-    /// In how many places each primitive of the configuration is.
+    /// The number of active instances of each configured primitive.
     pub(super) fn instance_counts(&self) -> BTreeMap<String, usize> {
         let configured: Vec<RscIx> = self
             .cluster
@@ -234,7 +233,7 @@ impl State {
         counts
     }
 
-    /// How many operations it takes to look for each instance of each resource on each node.
+    /// The number of operations needed to probe each instance of each resource on each node.
     pub(super) fn probes(&self) -> usize {
         status::sections::counts(&self.cluster).0 * self.cluster.nodes.len()
     }

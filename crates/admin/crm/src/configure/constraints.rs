@@ -1,28 +1,29 @@
-//! Locations, colocations, orders, tickets, and the sets of resources that they speak of.
+//! Location, colocation, ordering and ticket constraints, and their resource sets.
 
 use xml::{Document, NodeId};
 
 use super::{Change, Line, attributes, check_id, resource, rules, score, syntax};
+use crate::Error;
 
-/// Resources of a constraint, with a role or action after a colon.
+/// A resource in a constraint, with the role or action that follows a colon.
 struct Member {
     id: String,
     suffix: Option<String>,
 }
 
-/// Members that stand together.
+/// A resource set.
 #[derive(Default)]
 struct Set {
     members: Vec<Member>,
-    /// `( … )`: in no order.
+    /// `( … )`: not sequential.
     unordered: bool,
-    /// `[ … ]`: one of them is enough.
+    /// `[ … ]`: `require-all=false`.
     any: bool,
     /// Brackets or options were given, so this is a set even if it has only two members.
     is_explicit: bool,
 }
 
-fn member(doc: &Document, word: &str) -> Result<Member, String> {
+fn member(doc: &Document, word: &str) -> Result<Member, Error> {
     let (id, suffix) =
         word.split_once(':').map_or((word, None), |(id, suffix)| (id, Some(suffix.to_string())));
     let is_tag = super::find_object(doc, id).is_some_and(|found| doc.name(found) == "tag");
@@ -34,7 +35,7 @@ fn member(doc: &Document, word: &str) -> Result<Member, String> {
 
 /// Reads members and sets up to the first option of the constraint; returns what follows. `sequential=` and `require-all=` are
 /// options of the current set.
-fn sets<'a>(doc: &Document, words: &'a [String]) -> Result<(Vec<Set>, &'a [String]), String> {
+fn sets<'a>(doc: &Document, words: &'a [String]) -> Result<(Vec<Set>, &'a [String]), Error> {
     let mut found: Vec<Set> = Vec::new();
     let mut current = Set::default();
     let mut close: Option<&str> = None;
@@ -59,18 +60,18 @@ fn sets<'a>(doc: &Document, words: &'a [String]) -> Result<(Vec<Set>, &'a [Strin
             }
             (word, _) if close == Some(word) => {
                 if current.members.is_empty() && word != "}" {
-                    return Err("bad syntax: a set is empty".into());
+                    return Err(Error::syntax("a set is empty"));
                 }
                 found.extend(Some(std::mem::take(&mut current)).filter(|set| !set.members.is_empty()));
                 close = None;
             }
             (_, Some((name @ ("sequential" | "require-all"), value))) => {
                 let is_on = base::parse_bool(value)
-                    .ok_or_else(|| format!("bad syntax: {name} is true or false, not '{value}'"))?;
+                    .ok_or_else(|| Error::syntax(format!("{name} is true or false, not '{value}'")))?;
                 if current.members.is_empty() && close.is_none() {
-                    return Err(format!(
-                        "bad syntax: {word} must follow the resources of its set, inside the brackets"
-                    ));
+                    return Err(Error::syntax(format!(
+                        "{word} must follow the resources of its set, inside the brackets"
+                    )));
                 }
                 *(if name == "sequential" { &mut current.unordered } else { &mut current.any }) = !is_on;
                 current.is_explicit = true;
@@ -89,7 +90,7 @@ fn sets<'a>(doc: &Document, words: &'a [String]) -> Result<(Vec<Set>, &'a [Strin
         rest = others;
     }
     if let Some(close) = close {
-        return Err(format!("bad syntax: a set is not closed, '{close}' is missing"));
+        return Err(Error::syntax(format!("a set is not closed, '{close}' is missing")));
     }
     found.extend(Some(current).filter(|set| !set.members.is_empty()));
     Ok((found, rest))
@@ -150,14 +151,14 @@ pub(super) fn location(doc: &mut Document, line: Line<'_>) -> Change {
     if rest.first().is_some_and(|word| word == "rule") {
         while let Some((word, others)) = rest.split_first() {
             if word != "rule" {
-                return Err(format!("bad syntax: '{word}' is not understood after a rule"));
+                return Err(Error::syntax(format!("'{word}' is not understood after a rule")));
             }
             rest = rules::rule(doc, element, others, None)?;
         }
         return Ok(());
     }
     let [points, node] = rest else { return Err(wrong()) };
-    let points = score(points).ok_or_else(|| format!("invalid score '{points}'"))?;
+    let points = score(points).ok_or_else(|| Error::invalid(format!("invalid score '{points}'")))?;
     doc.set_attr(element, "score", &points);
     doc.set_attr(element, "node", node);
     Ok(())
@@ -165,7 +166,7 @@ pub(super) fn location(doc: &mut Document, line: Line<'_>) -> Change {
 
 pub(super) fn colocation(doc: &mut Document, line: Line<'_>) -> Change {
     let [id, points, rest @ ..] = line.words else { return Err(syntax("colocation", line.words)) };
-    let points = score(points).ok_or_else(|| format!("invalid score '{points}'"))?;
+    let points = score(points).ok_or_else(|| Error::invalid(format!("invalid score '{points}'")))?;
     let (members, rest) = sets(doc, rest)?;
     let element = line.element(doc, "constraints", "rsc_colocation", id)?;
     doc.set_attr(element, "score", &points);
@@ -198,14 +199,15 @@ pub(super) fn order(doc: &mut Document, line: Line<'_>) -> Change {
     let element = line.element(doc, "constraints", "rsc_order", id)?;
     if let Some(word) = kind {
         let known = ["Mandatory", "Optional", "Serialize"].into_iter().find(|k| k.eq_ignore_ascii_case(word));
-        // Scores are of old, from before there were kinds.
+        // A score is the legacy way to give the kind.
         let kind = known.or_else(|| match score(&format!("{word}:")).as_deref() {
             Some("0") => Some("Optional"),
             Some(_) => Some("Mandatory"),
             None => None,
         });
-        let kind =
-            kind.ok_or_else(|| format!("invalid kind '{word}', use Mandatory, Optional or Serialize"))?;
+        let kind = kind.ok_or_else(|| {
+            Error::invalid(format!("invalid kind '{word}', use Mandatory, Optional or Serialize"))
+        })?;
         doc.set_attr(element, "kind", kind);
     }
     if let Some([first, then]) = plain::<2>(&members) {

@@ -1,17 +1,18 @@
-//! Texts with many objects: files that are loaded, and what comes back from the editor.
+//! Texts with many objects: loaded files, and the result of `edit`.
 
 use std::collections::HashSet;
 
 use xml::{Document, Element, NodeId};
 
 use super::{Change, Existing, WORDS, apply, erase, find_object, references, section, unchanged};
+use crate::Error;
 use crate::input::{Input, logical_line, split};
 use crate::{obscure, render};
 
 /// Lines with their numbers and their words.
 pub type Lines = [(usize, Vec<String>)];
 
-/// What a line is about.
+/// The object that a line defines.
 struct Subject {
     /// The command; for an `xml` line, the command that makes the same kind of object.
     verb: String,
@@ -54,7 +55,7 @@ impl Subject {
 }
 
 /// Applies lines in the order in which their objects can be made. Returns the ids that they define.
-fn apply_all(doc: &mut Document, lines: &Lines, existing: Existing) -> Result<HashSet<String>, String> {
+fn apply_all(doc: &mut Document, lines: &Lines, existing: Existing) -> Result<HashSet<String>, Error> {
     let mut ordered: Vec<_> =
         lines.iter().map(|(number, words)| (number, words, Subject::of(words))).collect();
     // An unknown command comes first, so that it is the reported error.
@@ -62,14 +63,14 @@ fn apply_all(doc: &mut Document, lines: &Lines, existing: Existing) -> Result<Ha
     let mut ids = HashSet::new();
     for (number, words, subject) in ordered {
         if let Some(id) = subject.id.filter(|id| !ids.insert(id.clone())) {
-            return Err(format!("line {number}: {id} is defined twice"));
+            return Err(Error::invalid(format!("line {number}: {id} is defined twice")));
         }
-        apply(doc, words, existing).map_err(|text| format!("line {number}: {text}"))?;
+        apply(doc, words, existing).map_err(|error| Error::at(format!("line {number}"), error))?;
     }
     Ok(ids)
 }
 
-/// Carries out the lines of a file, whose objects may be in any order. With `replace`, other objects are removed.
+/// Applies the lines of a file, whose objects may be in any order. With `replace`, other objects are removed.
 ///
 /// # Errors
 /// As [`apply`], with the line's number.
@@ -97,9 +98,9 @@ pub(crate) fn replace_selected(doc: &mut Document, selected: &[NodeId], lines: &
         let id = Subject::of(words).id.filter(|id| !ids().any(|selected| selected == id));
         if let Some(id) = id.filter(|id| find_object(&old, id).is_some_and(|other| old.name(other) != "node"))
         {
-            return Err(format!(
+            return Err(Error::invalid(format!(
                 "line {number}: {id} already exists, and is not among the objects being edited"
-            ));
+            )));
         }
     }
     // Lines only add to sets of properties and defaults.

@@ -1,5 +1,5 @@
-//! The language of the configure level, line by line, to elements: here the words and what all of them share, in
-//! [`resources`], [`constraints`], [`rules`] and [`others`] what each kind of object says.
+//! The parser of the `configure` language, which turns lines into CIB elements. This module has what all objects share;
+//! [`resources`], [`constraints`], [`rules`] and [`others`] have the syntax of each kind.
 
 mod constraints;
 mod files;
@@ -11,6 +11,7 @@ mod unchanged;
 
 use xml::{Document, NodeId};
 
+use crate::Error;
 use crate::render;
 
 pub use files::load;
@@ -19,11 +20,11 @@ pub(crate) use files::{parse_alone, replace_selected};
 /// In an `xml` line, the element that stands for a resource which has its own line. The name is crmsh's.
 pub(crate) const RESOURCE_REFERENCE: &str = "crmsh-ref";
 
-/// What a line of the configure level did, or why not.
-pub type Change = Result<(), String>;
+/// The result of applying one line.
+pub type Change = Result<(), Error>;
 
-/// Words that make or change objects, in the order in which a file's objects can be made: what is named by others
-/// comes first.
+/// The commands that create or change objects, in the order in which they are applied from a file: an object must exist
+/// before another one refers to it.
 pub const WORDS: &[&str] = &[
     "node",
     "rsc_template",
@@ -54,23 +55,23 @@ pub const WORDS: &[&str] = &[
 const OWN_PROPERTIES: &[&str] =
     &["dc-version", "cluster-infrastructure", "cluster-name", "have-watchdog", "last-lrm-refresh"];
 
-/// What an object's line does to an object of the same id.
+/// What a line does if an object with its id exists.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Existing {
     /// It is an error.
     Refused,
-    /// It becomes what the line says, but a node keeps the attributes that the line does not name.
+    /// The object is replaced, but a node keeps the attributes that the line does not name.
     Updated,
-    /// It becomes what the line says.
+    /// The object is replaced.
     Replaced,
 }
 
-/// Carries out one line on a configuration.
+/// Applies one line to a configuration.
 ///
 /// # Errors
-/// The message for the user; the configuration may then be half changed and is to be thrown away.
+/// If the line is invalid. The configuration may then be partly changed and must be discarded.
 pub fn apply(doc: &mut Document, words: &[String], existing: Existing) -> Change {
-    let (verb, rest) = words.split_first().ok_or("nothing to do")?;
+    let (verb, rest) = words.split_first().ok_or_else(|| Error::invalid("nothing to do"))?;
     let line = Line { words: rest, existing };
     match verb.as_str() {
         "node" => others::node(doc, line),
@@ -92,13 +93,13 @@ pub fn apply(doc: &mut Document, words: &[String], existing: Existing) -> Change
         "delete" | "remove" => references::delete(doc, rest),
         "rename" => match rest {
             [old, new] => rename(doc, old, new),
-            _ => Err("syntax in rename: rename <old_id> <new_id>".into()),
+            _ => Err(Error::usage("rename", "<old_id> <new_id>")),
         },
-        other => Err(format!("{other}: No such command")),
+        other => Err(Error::NoSuchCommand { kind: "command", name: other.into(), near: None }),
     }
 }
 
-/// Removes what a file can bring back. Nodes stay, as do the properties that the cluster writes itself.
+/// Removes everything that a file can define, except nodes and the properties that the cluster writes itself.
 pub fn erase(doc: &mut Document) {
     let Some(configuration) = doc.child(doc.root(), "configuration") else { return };
     for part in doc.child_elements(configuration) {
@@ -121,7 +122,7 @@ pub fn erase(doc: &mut Document) {
     }
 }
 
-/// The words of an object, and what to do if there is one of its id.
+/// The arguments of a line, and what to do if its object exists.
 #[derive(Clone, Copy)]
 struct Line<'a> {
     words: &'a [String],
@@ -129,22 +130,26 @@ struct Line<'a> {
 }
 
 impl Line<'_> {
-    /// The element for an object: a new one in this section, or the present one without what it said.
-    fn element(&self, doc: &mut Document, in_section: &str, name: &str, id: &str) -> Result<NodeId, String> {
+    /// The element for an object: a new one in this section, or the existing one, cleared of everything but its member
+    /// resources.
+    fn element(&self, doc: &mut Document, in_section: &str, name: &str, id: &str) -> Result<NodeId, Error> {
         check_id(id)?;
         let Some(old) = find_object(doc, id).filter(|old| doc.name(*old) != "node") else {
             if exists(doc, id) {
-                return Err(format!("{id} is already in use"));
+                return Err(Error::IdInUse(id.into()));
             }
             let top = section(doc, in_section);
             return Ok(doc.append_with(top, name, &[("id", id)]));
         };
         if self.existing == Existing::Refused {
-            return Err(format!("{id} is already in use"));
+            return Err(Error::IdInUse(id.into()));
         }
         let same = |name: &str| if name == "master" { "clone".to_string() } else { name.to_string() };
         if same(doc.name(old)) != same(name) {
-            return Err(format!("{id} exists already and is a {}, not a {name}", doc.name(old)));
+            return Err(Error::invalid(format!(
+                "{id} exists already and is a {}, not a {name}",
+                doc.name(old)
+            )));
         }
         let attributes: Vec<String> = doc.element(old).attrs().map(|(name, _)| name.to_string()).collect();
         for name in attributes.iter().filter(|name| *name != "id") {
@@ -159,8 +164,8 @@ impl Line<'_> {
     }
 }
 
-fn syntax(what: &str, words: &[String]) -> String {
-    format!("syntax in {what}: {what} {}", words.join(" "))
+fn syntax(what: &str, words: &[String]) -> Error {
+    Error::usage(what, words.join(" "))
 }
 
 fn section(doc: &mut Document, name: &str) -> NodeId {
@@ -185,7 +190,7 @@ fn exists(doc: &Document, id: &str) -> bool {
     all.any(|e| e.attr("id") == Some(id) && !is_reference(e) && e.name() != "node")
 }
 
-/// Whether the id in an element is that of another one.
+/// Whether the element's `id` refers to another element.
 fn is_reference(element: xml::Element<'_>) -> bool {
     matches!(element.name(), "resource_ref" | "obj_ref")
         || (element.name() == "role" && element.parent().is_some_and(|p| p.name().starts_with("acl_")))
@@ -195,12 +200,12 @@ fn check_id(id: &str) -> Change {
     let mut chars = id.chars();
     let first = chars.next().is_some_and(|c| c.is_alphabetic() || c == '_');
     if !first || chars.any(|c| !(c.is_alphanumeric() || "_-.".contains(c))) {
-        return Err(format!("bad syntax: {id} is not a valid id"));
+        return Err(Error::syntax(format!("{id} is not a valid id")));
     }
     Ok(())
 }
 
-/// An id that is free: this one, or with a number after it.
+/// This id, with a number appended if it is taken.
 pub(crate) fn unique(doc: &Document, base: &str) -> String {
     let base: String =
         base.chars().map(|c| if c.is_alphanumeric() || "_-.".contains(c) { c } else { '_' }).collect();
@@ -213,13 +218,11 @@ pub(crate) fn unique(doc: &Document, base: &str) -> String {
     id
 }
 
-fn resource(doc: &Document, id: &str) -> Result<NodeId, String> {
+fn resource(doc: &Document, id: &str) -> Result<NodeId, Error> {
     find_object(doc, id).filter(|found| is_resource(doc.name(*found))).ok_or_else(|| {
         let known = render::objects(doc);
         let ids = known.iter().filter(|o| is_resource(o.name())).filter_map(|o| o.attr("id"));
-        let hint =
-            base::nearest(id, ids).map(|near| format!(" (did you mean '{near}'?)")).unwrap_or_default();
-        format!("object {id} does not exist{hint}")
+        Error::NotFound { kind: "object", id: id.into(), near: base::nearest(id, ids).map(str::to_string) }
     })
 }
 
@@ -247,11 +250,15 @@ fn add_set(doc: &mut Document, owner: NodeId, kind: &str, default_id: &str, word
             id = Some(value.to_string());
         } else if let Some(value) = first.strip_prefix("$id-ref=") {
             doc.append_with(owner, kind, &[("id-ref", value)]);
-            return if others.is_empty() { Ok(()) } else { Err("nothing can follow $id-ref=".into()) };
+            return if others.is_empty() {
+                Ok(())
+            } else {
+                Err(Error::invalid("nothing can follow $id-ref="))
+            };
         } else if let Some(found) = score(first) {
             points = Some(found);
         } else if let Some(name) = first.strip_suffix(':').filter(|name| check_id(name).is_ok()) {
-            // As 'show' writes the ids of properties and defaults.
+            // `show` writes the ids of property sets and defaults in this form.
             id = Some(name.to_string());
         } else {
             break;
@@ -272,7 +279,7 @@ fn add_set(doc: &mut Document, owner: NodeId, kind: &str, default_id: &str, word
             if let Some(id) = &id {
                 check_id(id)?;
                 if exists(doc, id) {
-                    return Err(format!("{id} is already in use"));
+                    return Err(Error::IdInUse(id.into()));
                 }
             }
             let id = id.unwrap_or_else(|| unique(doc, default_id));
@@ -290,9 +297,9 @@ fn add_set(doc: &mut Document, owner: NodeId, kind: &str, default_id: &str, word
 
 fn put_pair(doc: &mut Document, set: NodeId, word: &str) -> Change {
     let (name, value) =
-        word.split_once('=').ok_or_else(|| format!("bad syntax: expected name=value, got '{word}'"))?;
+        word.split_once('=').ok_or_else(|| Error::syntax(format!("expected name=value, got '{word}'")))?;
     if name.is_empty() || name.starts_with('$') {
-        return Err(format!("bad syntax: '{word}' is not understood here"));
+        return Err(Error::syntax(format!("'{word}' is not understood here")));
     }
     let existing = doc.element(set).children().find(|p| p.attr("name") == Some(name)).map(|p| p.id());
     match existing {
@@ -311,13 +318,13 @@ fn attributes(doc: &mut Document, element: NodeId, words: &[String]) -> Change {
         let (key, value) = word
             .split_once('=')
             .filter(|(key, _)| check_id(key).is_ok())
-            .ok_or_else(|| format!("bad syntax: '{word}' is not understood here"))?;
+            .ok_or_else(|| Error::syntax(format!("'{word}' is not understood here")))?;
         doc.set_attr(element, key, value);
     }
     Ok(())
 }
 
-/// `inf:`, `-100:` or a kind.
+/// Parses a score such as `inf:`, `-100:` or `mandatory:`.
 fn score(word: &str) -> Option<String> {
     let text = word.strip_suffix(':')?;
     let sign = if text.starts_with('-') { "-" } else { "" };
@@ -333,13 +340,13 @@ fn score(word: &str) -> Option<String> {
 fn rename(doc: &mut Document, old: &str, new: &str) -> Change {
     check_id(new)?;
     if exists(doc, new) {
-        return Err(format!("{new} is already in use"));
+        return Err(Error::IdInUse(new.into()));
     }
     if !exists(doc, old) {
-        return Err(format!("object {old} does not exist"));
+        return Err(Error::not_found("object", old));
     }
     let Some(top) = doc.child(doc.root(), "configuration") else {
-        return Err("there is no configuration".into());
+        return Err(Error::invalid("there is no configuration"));
     };
     let nodes: Vec<NodeId> =
         doc.element(top).descendants().filter(|e| e.name() != "node").map(|e| e.id()).collect();

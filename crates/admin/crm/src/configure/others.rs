@@ -6,9 +6,10 @@ use super::{
     Change, Existing, Line, RESOURCE_REFERENCE, add_set, check_id, find_object, is_resource, parts, section,
     syntax, unique,
 };
+use crate::Error;
 use crate::render;
 
-/// Elements of the configuration that are objects, with the sections they stand in.
+/// The elements that are objects, each with its section of the configuration.
 const SECTIONS: &[(&str, &str)] = &[
     ("node", "nodes"),
     ("primitive", "resources"),
@@ -55,7 +56,10 @@ pub(super) fn node(doc: &mut Document, line: Line<'_>) -> Change {
     };
     if doc.attr(element, "uname") != Some(name) {
         let old = doc.attr(element, "uname").unwrap_or_default();
-        return Err(format!("node {} is called {old} in this cluster, not {name}", id.unwrap_or_default()));
+        return Err(Error::invalid(format!(
+            "node {} is called {old} in this cluster, not {name}",
+            id.unwrap_or_default()
+        )));
     }
     if let Some(kind) = kind {
         doc.set_attr(element, "type", kind);
@@ -83,7 +87,7 @@ pub(super) fn tag(doc: &mut Document, line: Line<'_>) -> Change {
         return Err(syntax("tag", line.words));
     }
     if let Some(unknown) = members.iter().find(|member| !super::exists(doc, member)) {
-        return Err(format!("object {unknown} does not exist"));
+        return Err(Error::not_found("object", unknown));
     }
     let element = line.element(doc, "tags", "tag", id.trim_end_matches(':'))?;
     for member in members {
@@ -92,22 +96,22 @@ pub(super) fn tag(doc: &mut Document, line: Line<'_>) -> Change {
     Ok(())
 }
 
-/// Attributes that say whom a level is for.
+/// The XML attributes that select the targets of a fencing level.
 type Target = Vec<(&'static str, String)>;
 
-/// `node:`, `pattern:PATTERN` or `attr:NAME=VALUE`; nothing for a device.
+/// Parses `node:`, `pattern:PATTERN` or `attr:NAME=VALUE`. `None` for a device.
 fn level_target(word: &str) -> Option<Target> {
     if let Some((name, value)) = word.strip_prefix("attr:").and_then(|rest| rest.split_once('=')) {
         return Some(vec![("target-attribute", name.into()), ("target-value", value.into())]);
     }
     if let Some(pattern) = word.strip_prefix("pattern:") {
-        // A colon at its end was asked for once.
+        // Older versions required a trailing colon.
         return Some(vec![("target-pattern", pattern.strip_suffix(':').unwrap_or(pattern).into())]);
     }
     word.strip_suffix(':').map(|node| vec![("target", node.into())])
 }
 
-/// `fencing_topology [<target>:] <device>[,<device>]… …`: each word after a target is a level. It says all levels anew.
+/// `fencing_topology [<target>:] <device>[,<device>]… …`. Each word after a target is a level. The line replaces all levels.
 pub(super) fn fencing_topology(doc: &mut Document, words: &[String]) -> Change {
     let mut levels: Vec<(Target, &str)> = Vec::new();
     let mut targets: Vec<Target> = Vec::new();
@@ -125,15 +129,15 @@ pub(super) fn fencing_topology(doc: &mut Document, words: &[String]) -> Change {
         levels.extend(targets.iter().map(|target| (target.clone(), word.as_str())));
     }
     if levels.is_empty() {
-        return Err(
-            "syntax in fencing_topology: fencing_topology [<node>: | pattern:<pattern> | attr:<name>=<value>] \
-             <device>[,<device>]... ..."
-                .into()
-        );
+        return Err(Error::usage(
+            "fencing_topology",
+            "[<node>: | pattern:<pattern> | attr:<name>=<value>] \
+             <device>[,<device>]... ...",
+        ));
     }
     let devices = levels.iter().flat_map(|(_, devices)| devices.split(','));
     if let Some(unknown) = devices.clone().find(|device| find_object(doc, device).is_none()) {
-        return Err(format!("object {unknown} does not exist"));
+        return Err(Error::not_found("object", unknown));
     }
     let topology = section(doc, "fencing-topology");
     doc.child_elements(topology).into_iter().for_each(|old| doc.remove(old));
@@ -156,7 +160,7 @@ fn has_content(words: &[String]) -> bool {
 
 pub(super) fn property(doc: &mut Document, words: &[String]) -> Change {
     if !has_content(words) {
-        return Err("syntax in property: property <option>=<value> ...".into());
+        return Err(Error::usage("property", "<option>=<value> ..."));
     }
     let config = section(doc, "crm_config");
     add_set(doc, config, "cluster_property_set", "cib-bootstrap-options", words)
@@ -164,17 +168,18 @@ pub(super) fn property(doc: &mut Document, words: &[String]) -> Change {
 
 pub(super) fn defaults(doc: &mut Document, name: &str, words: &[String]) -> Change {
     if !has_content(words) {
-        return Err(format!("syntax in {name}: {name} <option>=<value> ..."));
+        return Err(Error::usage(name, "<option>=<value> ..."));
     }
     let owner = section(doc, name);
     let id = if name == "rsc_defaults" { "rsc-options" } else { "op-options" };
     add_set(doc, owner, "meta_attributes", id, words)
 }
 
-/// An object as it stands in the CIB.
+/// `xml <element>`: an object in its CIB form.
 pub(super) fn xml(doc: &mut Document, words: &[String], existing: Existing) -> Change {
     let text = words.join(" ");
-    let object = Document::parse(&text).map_err(|error| format!("this is no XML: {error}"))?;
+    let object =
+        Document::parse(&text).map_err(|error| Error::invalid(format!("this is no XML: {error}")))?;
     let root = object.root();
     let name = object.name(root);
     if matches!(name, "rsc_defaults" | "op_defaults") {
@@ -186,20 +191,20 @@ pub(super) fn xml(doc: &mut Document, words: &[String], existing: Existing) -> C
     let (_, place) = SECTIONS
         .iter()
         .find(|(known, _)| *known == name)
-        .ok_or_else(|| format!("<{name}> is no object of the configuration"))?;
+        .ok_or_else(|| Error::invalid(format!("<{name}> is no object of the configuration")))?;
     import(doc, place, &object, root, existing)
 }
 
-/// Puts an element of `source` into a section, or in the place of the object with its id.
+/// Copies an element of `source` into a section, replacing the object with the same id.
 fn import(doc: &mut Document, place: &str, source: &Document, object: NodeId, existing: Existing) -> Change {
     let name = source.name(object);
-    let id = source.attr(object, "id").ok_or_else(|| format!("<{name}> has no id"))?;
+    let id = source.attr(object, "id").ok_or_else(|| Error::invalid(format!("<{name}> has no id")))?;
     check_id(id).or_else(|error| if name == "node" { Ok(()) } else { Err(error) })?;
     let is_same = |old: &Element<'_>| old.name() == name && old.attr("id") == Some(id);
     let present = render::objects(doc).into_iter().find(is_same).map(Element::id);
     let top = section(doc, place);
     let element = match present {
-        Some(_) if existing == Existing::Refused => return Err(format!("{id} is already in use")),
+        Some(_) if existing == Existing::Refused => return Err(Error::IdInUse(id.into())),
         Some(old) => {
             // Members remain in the configuration, whether or not the new element lists them.
             let members = doc.element(old).children().filter(|child| is_resource(child.name()));
@@ -236,7 +241,9 @@ fn import(doc: &mut Document, place: &str, source: &Document, object: NodeId, ex
                 doc.remove(older);
             }
             (None, _) if is_reference => {
-                return Err(format!("{id} does not exist, or is in another resource already"));
+                return Err(Error::invalid(format!(
+                    "{id} does not exist, or is in another resource already"
+                )));
             }
             (None, _) => {}
         }

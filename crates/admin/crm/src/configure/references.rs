@@ -5,6 +5,7 @@ use std::collections::HashSet;
 use xml::{Document, Element, NodeId};
 
 use super::{Change, find_object, is_resource, section};
+use crate::Error;
 
 /// Attributes by which a constraint without sets names its resources.
 const RESOURCE_ATTRIBUTES: [&str; 4] = ["rsc", "with-rsc", "first", "then"];
@@ -12,10 +13,10 @@ const RESOURCE_ATTRIBUTES: [&str; 4] = ["rsc", "with-rsc", "first", "then"];
 /// Deletes objects. The members of a group or clone remain, and a group or clone that becomes empty is deleted too.
 pub(super) fn delete(doc: &mut Document, ids: &[String]) -> Change {
     if ids.is_empty() {
-        return Err("syntax in delete: delete [--force] <id> [<id>...]".into());
+        return Err(Error::usage("delete", "[--force] <id> [<id>...]"));
     }
     if let Some(id) = ids.iter().find(|id| find_object(doc, id).is_none()) {
-        return Err(format!("object {id} does not exist"));
+        return Err(Error::not_found("object", id));
     }
     // Constraints and containers may already be gone because of an earlier id.
     ids.iter().for_each(|id| delete_one(doc, id));

@@ -1,12 +1,14 @@
 //! Primitives, templates, groups and clones.
 
+use cib_model::nvset::{self, SetKind};
 use xml::{Document, NodeId};
 
 use super::{
     Change, Existing, Line, add_set, attributes, check_id, parts, references, resource, syntax, unique,
 };
+use crate::Error;
 
-/// What an operation says by attributes; everything else is a parameter for its agent.
+/// The XML attributes of an operation. Any other name is a parameter for the agent.
 const OPERATION_ATTRIBUTES: &[&str] = &[
     "interval",
     "timeout",
@@ -24,7 +26,7 @@ const OPERATION_ATTRIBUTES: &[&str] = &[
 /// Attributes of an operation whose misspelling is refused, because the operation would silently get the default.
 const TYPO_PRONE: &[&str] = &["interval", "timeout", "on-fail", "start-delay"];
 
-/// Takes `description=…` out of the words.
+/// Applies `description=…`, and returns the other words.
 fn described(doc: &mut Document, element: NodeId, words: &[String]) -> Vec<String> {
     let (description, rest): (Vec<String>, Vec<String>) =
         words.iter().cloned().partition(|word| word.starts_with("description="));
@@ -63,14 +65,14 @@ pub(super) fn primitive(doc: &mut Document, line: Line<'_>, is_template: bool) -
         [name] if name.starts_with('@') && !is_template => {
             let name = name.trim_start_matches('@');
             if super::find_object(doc, name).is_none_or(|found| doc.name(found) != "template") {
-                return Err(format!("there is no rsc_template {name}"));
+                return Err(Error::invalid(format!("there is no rsc_template {name}")));
             }
             doc.set_attr(element, "template", name);
         }
         [kind] => set_agent(doc, element, "ocf", Some("heartbeat"), kind),
         ["ocf", provider, kind] => set_agent(doc, element, "ocf", Some(provider), kind),
         [class, kind] => set_agent(doc, element, class, None, kind),
-        _ => return Err(format!("{agent}: no such resource agent")),
+        _ => return Err(Error::invalid(format!("{agent}: no such resource agent"))),
     }
     let direct = described(doc, element, direct);
     add_sets(doc, element, &[("params", &direct)])?;
@@ -84,7 +86,7 @@ pub(super) fn primitive(doc: &mut Document, line: Line<'_>, is_template: bool) -
                     [word] if word.starts_with("$id-ref=") => {
                         doc.set_attr(list, "id-ref", &word["$id-ref=".len()..]);
                     }
-                    _ => return Err("syntax in operations: operations $id=<id> or $id-ref=<id>".into()),
+                    _ => return Err(Error::usage("operations", "$id=<id> or $id-ref=<id>")),
                 }
             }
             _ => add_sets(doc, element, &[(keyword, given)])?,
@@ -106,7 +108,8 @@ fn operations(doc: &mut Document, element: NodeId) -> NodeId {
 }
 
 fn operation(doc: &mut Document, element: NodeId, words: &[String]) -> Change {
-    let (name, rest) = words.split_first().ok_or("syntax: op needs an operation name")?;
+    let (name, rest) =
+        words.split_first().ok_or_else(|| Error::invalid("syntax: op needs an operation name"))?;
     let (options, sets) = parts(rest, &["op_params", "op_meta"]);
     let list = operations(doc, element);
     let interval = options.iter().find_map(|w| w.strip_prefix("interval=")).unwrap_or(if name == "monitor" {
@@ -120,16 +123,16 @@ fn operation(doc: &mut Document, element: NodeId, words: &[String]) -> Change {
     let mut parameters = Vec::new();
     for word in options {
         let (key, value) =
-            word.split_once('=').ok_or_else(|| format!("bad syntax: '{word}' in op {name}"))?;
+            word.split_once('=').ok_or_else(|| Error::syntax(format!("'{word}' in op {name}")))?;
         if key == "id" || key == "$id" {
             check_id(value)?;
             id = value.to_string();
         } else if OPERATION_ATTRIBUTES.contains(&key) {
             doc.set_attr(op, key, value);
         } else if let Some(near) = base::nearest(key, TYPO_PRONE.iter().copied()) {
-            return Err(format!(
-                "bad syntax: an operation has no '{key}' (did you mean '{near}'?); to pass it to the agent, write op_params {word}"
-            ));
+            return Err(Error::syntax(format!(
+                "an operation has no '{key}' (did you mean '{near}'?); to pass it to the agent, write op_params {word}"
+            )));
         } else {
             parameters.push(word.clone());
         }
@@ -148,7 +151,7 @@ pub(super) fn monitor(doc: &mut Document, words: &[String]) -> Change {
     let (interval, timeout) = times.split_once(':').map_or((times.as_str(), None), |(i, t)| (i, Some(t)));
     let element = resource(doc, id)?;
     if doc.name(element) != "primitive" {
-        return Err(format!("{id} is not a primitive: only primitives are monitored"));
+        return Err(Error::invalid(format!("{id} is not a primitive: only primitives are monitored")));
     }
     let mut options = vec!["monitor".to_string(), format!("interval={interval}")];
     options.extend(timeout.map(|timeout| format!("timeout={timeout}")));
@@ -156,14 +159,16 @@ pub(super) fn monitor(doc: &mut Document, words: &[String]) -> Change {
     operation(doc, element, &options)
 }
 
-/// A primitive that is in nothing else than this group.
-fn member(doc: &Document, id: &str, group: Option<NodeId>, group_id: &str) -> Result<NodeId, String> {
+/// Finds a primitive that is not part of any other resource than this group.
+fn member(doc: &Document, id: &str, group: Option<NodeId>, group_id: &str) -> Result<NodeId, Error> {
     let node = resource(doc, id)?;
     if doc.name(node) != "primitive" {
-        return Err(format!("{id} is not a primitive: only primitives go into a group"));
+        return Err(Error::invalid(format!("{id} is not a primitive: only primitives go into a group")));
     }
     if doc.parent(node) != group && doc.parent(node).is_some_and(|p| doc.name(p) != "resources") {
-        return Err(format!("child {id} listed in group {group_id} is in another resource already"));
+        return Err(Error::invalid(format!(
+            "child {id} listed in group {group_id} is in another resource already"
+        )));
     }
     Ok(node)
 }
@@ -193,26 +198,27 @@ pub(super) fn group(doc: &mut Document, line: Line<'_>) -> Change {
 
 /// `modgroup <id> add <id> [after|before <id>]` and `modgroup <id> remove <id>`
 pub(super) fn modgroup(doc: &mut Document, words: &[String]) -> Change {
-    let usage =
-        || "syntax in modgroup: modgroup <id> add <id> [after <id>|before <id>] | remove <id>".to_string();
+    let usage = || Error::usage("modgroup", "<id> add <id> [after <id>|before <id>] | remove <id>");
     let [group_id, action, id, place @ ..] = words else { return Err(usage()) };
     let group = resource(doc, group_id)?;
     if doc.name(group) != "group" {
-        return Err(format!("{group_id} is not a group"));
+        return Err(Error::invalid(format!("{group_id} is not a group")));
     }
-    let inside = |doc: &Document, id: &str| -> Result<NodeId, String> {
+    let inside = |doc: &Document, id: &str| -> Result<NodeId, Error> {
         let found = resource(doc, id)?;
         if doc.parent(found) == Some(group) {
             Ok(found)
         } else {
-            Err(format!("{id} is not in group {group_id}"))
+            Err(Error::invalid(format!("{id} is not in group {group_id}")))
         }
     };
     match (action.as_str(), place) {
         ("remove", []) => {
             let found = inside(doc, id)?;
             if doc.element(group).children_named("primitive").count() < 2 {
-                return Err(format!("{id} is the last member of {group_id}: delete the group"));
+                return Err(Error::invalid(format!(
+                    "{id} is the last member of {group_id}: delete the group"
+                )));
             }
             let top = super::section(doc, "resources");
             doc.move_to(found, top, None);
@@ -238,7 +244,7 @@ pub(super) fn clone(doc: &mut Document, line: Line<'_>, promotable: bool) -> Cha
     let node = resource(doc, inner)?;
     let present = super::find_object(doc, id).filter(|_| line.existing != Existing::Refused);
     if doc.parent(node) != present && doc.parent(node).is_some_and(|p| doc.name(p) != "resources") {
-        return Err(format!("{inner} is in another resource already"));
+        return Err(Error::invalid(format!("{inner} is in another resource already")));
     }
     let element = line.element(doc, "resources", "clone", id)?;
     let rest = described(doc, element, direct);
@@ -249,14 +255,7 @@ pub(super) fn clone(doc: &mut Document, line: Line<'_>, promotable: bool) -> Cha
     }
     add_sets(doc, element, &sets)?;
     if promotable {
-        crate::meta::set(
-            doc,
-            element,
-            "meta_attributes",
-            &format!("{id}-meta_attributes"),
-            "promotable",
-            "true",
-        );
+        nvset::assign(doc, element, SetKind::Meta, &format!("{id}-meta_attributes"), "promotable", "true");
     }
     doc.move_to(node, element, None);
     if present.is_none() {

@@ -3,6 +3,7 @@
 use xml::{Document, NodeId};
 
 use super::{check_id, score, unique};
+use crate::Error;
 
 /// Comparisons of an attribute with a value.
 const COMPARISONS: &[&str] = &["lt", "gt", "lte", "gte", "eq", "ne"];
@@ -10,14 +11,14 @@ const COMPARISONS: &[&str] = &["lt", "gt", "lte", "gte", "eq", "ne"];
 /// Appends a rule to its owner; returns the words after it.
 ///
 /// # Errors
-/// When the words are no rule.
+/// If the words are not a rule.
 pub(super) fn rule<'a>(
     doc: &mut Document,
     owner: NodeId,
     words: &'a [String],
     default_score: Option<&str>,
-) -> Result<&'a [String], String> {
-    // The Ansible role ha_cluster leaves no blank behind the score: `inf:#uname eq n1`.
+) -> Result<&'a [String], Error> {
+    // The Ansible role ha_cluster puts no space after the score: `inf:#uname eq n1`.
     let first = words.iter().position(|word| !word.starts_with('$'));
     let joined = first.and_then(|at| Some((at, words.get(at)?.split_once(':')?)));
     let Some((at, number, word)) = joined
@@ -37,7 +38,7 @@ fn parts<'a>(
     owner: NodeId,
     words: &'a [String],
     default_score: Option<&str>,
-) -> Result<&'a [String], String> {
+) -> Result<&'a [String], Error> {
     let owner_id = doc.attr(owner, "id").unwrap_or_default().to_string();
     let mut id = unique(doc, &format!("{owner_id}-rule"));
     let element = doc.append(owner, "rule");
@@ -56,7 +57,7 @@ fn parts<'a>(
         }
         rest = others;
     }
-    let (first, others) = rest.split_first().ok_or("bad syntax: a rule needs an expression")?;
+    let (first, others) = rest.split_first().ok_or_else(|| Error::syntax("a rule needs an expression"))?;
     match (score(first), first.strip_suffix(':'), default_score) {
         (Some(points), ..) => {
             doc.set_attr(element, "score", &points);
@@ -67,7 +68,7 @@ fn parts<'a>(
             rest = others;
         }
         (None, _, Some(points)) => doc.set_attr(element, "score", points),
-        _ => return Err(format!("bad syntax: expected a score before '{first}', such as 100: or -inf:")),
+        _ => return Err(Error::syntax(format!("expected a score before '{first}', such as 100: or -inf:"))),
     }
     let mut operator: Option<&str> = None;
     loop {
@@ -75,7 +76,7 @@ fn parts<'a>(
         match rest.split_first() {
             Some((word, others)) if word == "and" || word == "or" => {
                 if operator.is_some_and(|operator| operator != word) {
-                    return Err("bad syntax: 'and' and 'or' cannot be mixed in one rule".into());
+                    return Err(Error::syntax("'and' and 'or' cannot be mixed in one rule"));
                 }
                 operator = Some(word);
                 rest = others;
@@ -95,9 +96,9 @@ fn expression<'a>(
     rule: NodeId,
     rule_id: &str,
     words: &'a [String],
-) -> Result<&'a [String], String> {
+) -> Result<&'a [String], Error> {
     let id = unique(doc, &format!("{rule_id}-expression"));
-    let incomplete = || "bad syntax: the rule's expression is not complete".to_string();
+    let incomplete = || Error::syntax("the rule's expression is not complete");
     let (first, rest) = words.split_first().ok_or_else(incomplete)?;
     if first == "date" {
         return date(doc, rule, &id, rest);
@@ -109,10 +110,10 @@ fn expression<'a>(
     }
     let (kind, operation) = second.split_once(':').map_or((None, second.as_str()), |(k, o)| (Some(k), o));
     if !COMPARISONS.contains(&operation) {
-        return Err(format!(
-            "bad syntax: '{second}' is no comparison, use one of {}",
+        return Err(Error::syntax(format!(
+            "'{second}' is no comparison, use one of {}",
             COMPARISONS.join(", ")
-        ));
+        )));
     }
     let (value, rest) = rest.split_first().ok_or_else(incomplete)?;
     let parts = [("operation", operation), ("attribute", first), ("value", value), ("id", &id)];
@@ -123,12 +124,14 @@ fn expression<'a>(
     Ok(rest)
 }
 
-fn date<'a>(doc: &mut Document, rule: NodeId, id: &str, words: &'a [String]) -> Result<&'a [String], String> {
-    let (operation, rest) = words.split_first().ok_or("bad syntax: 'date' needs lt, gt, in or spec")?;
+fn date<'a>(doc: &mut Document, rule: NodeId, id: &str, words: &'a [String]) -> Result<&'a [String], Error> {
+    let (operation, rest) =
+        words.split_first().ok_or_else(|| Error::syntax("'date' needs lt, gt, in or spec"))?;
     let element = doc.append(rule, "date_expression");
     let rest = match operation.as_str() {
         "lt" | "gt" => {
-            let (when, rest) = rest.split_first().ok_or("bad syntax: 'date lt' and 'date gt' need a date")?;
+            let (when, rest) =
+                rest.split_first().ok_or_else(|| Error::syntax("'date lt' and 'date gt' need a date"))?;
             doc.set_attr(element, "operation", operation);
             doc.set_attr(element, if operation == "lt" { "end" } else { "start" }, when);
             rest
@@ -142,9 +145,9 @@ fn date<'a>(doc: &mut Document, rule: NodeId, id: &str, words: &'a [String]) -> 
             let (ends, parts): (Vec<_>, Vec<_>) =
                 pairs.into_iter().partition(|(name, _)| !is_spec && matches!(*name, "start" | "end"));
             if ends.is_empty() && parts.is_empty() {
-                return Err(format!(
-                    "bad syntax: 'date {operation}' needs what it means, such as hours=9-16"
-                ));
+                return Err(Error::syntax(format!(
+                    "'date {operation}' needs what it means, such as hours=9-16"
+                )));
             }
             ends.iter().for_each(|(name, value)| doc.set_attr(element, name, value));
             if !parts.is_empty() {
@@ -154,7 +157,7 @@ fn date<'a>(doc: &mut Document, rule: NodeId, id: &str, words: &'a [String]) -> 
             }
             rest
         }
-        other => return Err(format!("bad syntax: 'date {other}' is not known, use lt, gt, in or spec")),
+        other => return Err(Error::syntax(format!("'date {other}' is not known, use lt, gt, in or spec"))),
     };
     doc.set_attr(element, "id", id);
     Ok(rest)

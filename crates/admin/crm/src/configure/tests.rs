@@ -86,9 +86,9 @@ fn bad_input_is_refused() {
     }
 }
 
-/// What crmsh 4.4.1 makes of these lines.
+/// The expected elements are those that crmsh 4.4.1 creates for these lines.
 #[test]
-fn elements_are_those_of_the_reference() {
+fn elements_match_upstream() {
     let mut doc = empty();
     for name in ["A", "B", "C", "D"] {
         run(&mut doc, &format!("primitive {name} ocf:pacemaker:Dummy")).unwrap();
@@ -161,7 +161,7 @@ fn elements_are_those_of_the_reference() {
         let expected = Document::parse(expected).unwrap();
         let id = expected.attr(expected.root(), "id").unwrap();
         let found = doc.extract(find_object(&doc, id).unwrap());
-        // The order of attributes says nothing.
+        // The order of attributes is irrelevant.
         let told = |doc: &Document| -> Vec<(String, Vec<(String, String)>)> {
             let all = std::iter::once(doc.root_element()).chain(doc.root_element().descendants());
             all.map(|e| {
@@ -176,7 +176,7 @@ fn elements_are_those_of_the_reference() {
 }
 
 #[test]
-fn ids_are_told_by_dollar_id() {
+fn dollar_id_sets_the_id() {
     let mut doc = empty();
     run(&mut doc, "rsc_defaults $id=rsc-options resource-stickiness=100").unwrap();
     run(&mut doc, "property $id=cib-bootstrap-options stonith-enabled=false").unwrap();
@@ -213,7 +213,7 @@ fn a_file_in_any_order_and_its_own_output() {
         assert_eq!(render::all(&again), shown);
     }
     let half = lines("primitive new Dummy\nnonsense x\n");
-    assert!(load(&mut doc.clone(), &half, false).unwrap_err().starts_with("line 2: nonsense"));
+    assert!(load(&mut doc.clone(), &half, false).unwrap_err().to_string().starts_with("line 2: nonsense"));
 }
 
 #[test]
@@ -256,22 +256,22 @@ fn levels_are_for_nodes_patterns_and_attributes() {
     assert_eq!(again.to_text(), doc.to_text());
 }
 
-/// Ids, their order, and a description, for which there are no words, stay as others have written them.
+/// Ids, their order, and a description for which the language has no syntax are preserved.
 #[test]
-fn what_was_shown_and_is_loaded_again_changes_nothing() {
+fn loading_shown_text_changes_nothing() {
     let text = r##"<cib><configuration><crm_config><cluster_property_set id="cib-bootstrap-options"><nvpair id="o1" name="batch-limit" value="4"/></cluster_property_set></crm_config><nodes><node id="1" uname="n1"><instance_attributes id="nodes-1"><nvpair id="nodes-1-standby" name="standby" value="off"/></instance_attributes></node></nodes><resources><group id="G"><primitive id="B" class="ocf" provider="pacemaker" type="Dummy" description="second"><instance_attributes id="B-x"><nvpair id="B-y" name="fake" value="q w"/></instance_attributes><operations id="B-ops"><op id="B-m" name="monitor" interval="10s"/></operations></primitive></group><primitive id="A" class="ocf" provider="pacemaker" type="Dummy"/></resources><constraints><rsc_location id="l1" rsc="A"><rule id="rr" score="100"><expression id="e" attribute="#uname" operation="eq" value="n1"/></rule></rsc_location></constraints><fencing-topology><fencing-level id="f" index="1" target="n1" devices="A"/></fencing-topology></configuration></cib>"##;
     for replace in [true, false] {
         let mut doc = Document::parse(text).unwrap();
         let shown = crate::render::all(&doc);
         load(&mut doc, &lines(&shown), replace).unwrap();
         assert_eq!(doc.node_to_text(doc.root()), text, "{replace}");
-        // One change leaves the others alone.
+        // Changing one object does not touch the others.
         let other = shown.replace("primitive A ocf:pacemaker:Dummy", "primitive A ocf:heartbeat:Dummy");
         load(&mut doc, &lines(&other), replace).unwrap();
         let changed = doc.node_to_text(doc.root());
         assert!(changed.contains(r#"<operations id="B-ops">"#) && changed.contains(r#"<nvpair id="o1""#));
         assert!(changed.contains(r#"<primitive id="A" class="ocf" provider="heartbeat""#), "{changed}");
-        // An id that the file gives is taken.
+        // An id that the file gives is used.
         let named = shown.replace("params fake", "params $id=mine fake");
         load(&mut doc, &lines(&named), replace).unwrap();
         assert!(doc.node_to_text(doc.root()).contains(r#"<instance_attributes id="mine">"#));
@@ -364,7 +364,9 @@ fn a_hidden_secret_is_never_stored() {
         let mut changed = doc.clone();
         load(&mut changed, &lines(&shown), replace).unwrap();
         assert!(render::all(&changed).contains("passwd=rook ip=b"));
-        assert!(load(&mut empty(), &lines(&shown), replace).unwrap_err().contains("configure save"));
+        assert!(
+            load(&mut empty(), &lines(&shown), replace).unwrap_err().to_string().contains("configure save")
+        );
     }
 }
 

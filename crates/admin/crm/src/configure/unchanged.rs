@@ -1,4 +1,4 @@
-//! Objects that a loaded file describes as they are already.
+//! Preserving the objects that a loaded file does not change.
 
 use std::collections::HashSet;
 

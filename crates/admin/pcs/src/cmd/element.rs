@@ -1,4 +1,4 @@
-//! `pcs cib element`: what any element of the configuration may have.
+//! `pcs cib element`.
 
 use admin::resource;
 

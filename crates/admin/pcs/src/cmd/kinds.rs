@@ -1,4 +1,4 @@
-//! Resources and fence devices: commands for the one refuse the other, and something must be left that can fence.
+//! Commands for resources refuse fence devices, and the reverse.
 
 use cib_model::find;
 use cib_model::resource::Resource;
@@ -11,7 +11,7 @@ pub(super) fn resources_only(context: &mut Context<'_>, ids: &[String], instead:
     refuse(context, ids, true, "stonith resources", instead)
 }
 
-/// Refuses ids of resources that are no fence devices.
+/// Refuses ids of resources that are not fence devices.
 pub(super) fn devices_only(context: &mut Context<'_>, ids: &[String], instead: &str) -> Outcome {
     refuse(context, ids, false, "resources", instead)
 }
@@ -25,7 +25,7 @@ fn refuse(context: &mut Context<'_>, ids: &[String], devices: bool, what: &str, 
     if !ids.iter().any(is_wrong) {
         return Ok(());
     }
-    // A tag that has both kinds has no command of its own.
+    // No other command would accept a tag that has both kinds.
     if ids.iter().filter(|id| is_wrong(id)).all(|id| find::resource(&doc, id).is_none()) {
         context.warn(format!("The tag has {what} too, and this command changes them as well"));
         return Ok(());
@@ -55,7 +55,7 @@ mod tests {
                 "{line}"
             );
         }
-        // A device that is out of service is no reserve, however that is spelled.
+        // A disabled device does not count as a spare, however its role is capitalised.
         let spare = cib(&format!("{}{}", device("F", "fence_x"), device("G", "fence_x")));
         assert!(run(&spare, "stonith delete F").is_ok());
         let (spare, _) = run(&spare, "stonith meta G target-role=stopped").unwrap();

@@ -1,4 +1,4 @@
-//! `pcs status query resource`: one question about a resource, answered for scripts by its exit status (2: no).
+//! `pcs status query resource`, which answers a question about a resource. The exit status 2 means no.
 
 use admin::report::quoted_list;
 use xml::{Document, Element};
@@ -19,18 +19,18 @@ pub const COMMANDS: &[Command] = &[Command {
     run: query,
 }];
 
-/// A resource, an instance of one, or a member of one, in the state document.
+/// A resource, clone instance or group member in the status document.
 struct Entry<'a> {
     id: &'a str,
     instance: Option<&'a str>,
     kind: &'static str,
     element: Element<'a>,
     parent: Option<&'a str>,
-    /// The container in which it runs: that one is on a node of the cluster.
+    /// For a resource in a bundle, its container, which is what runs on a cluster node.
     container: Option<Element<'a>>,
 }
 
-/// `A:0` → `A` and `0`.
+/// Splits `A:0` into `A` and `0`.
 fn split(id: &str) -> (&str, Option<&str>) {
     match id.rsplit_once(':') {
         Some((id, instance)) => (id, Some(instance)),
@@ -49,7 +49,7 @@ fn entry<'a>(element: Element<'a>, parent: Option<&'a str>) -> Entry<'a> {
     Entry { id, instance, kind, element, parent, container: None }
 }
 
-/// What a replica of a bundle runs for the user, and its container.
+/// The user's resource in a replica of a bundle, and the replica's container.
 fn replica<'a>(bundle: Element<'a>, replica: Element<'a>) -> (Option<Element<'a>>, Option<Element<'a>>) {
     let id = bundle.attr("id").unwrap_or_default();
     let program = format!("ocf:heartbeat:{}", bundle.attr("type").unwrap_or_default());
@@ -92,7 +92,7 @@ fn entries(state: &Document) -> Vec<Entry<'_>> {
     all
 }
 
-/// Asks about one resource.
+/// A query about one resource.
 struct Query<'a> {
     all: &'a [Entry<'a>],
     word: &'a str,
@@ -104,35 +104,35 @@ fn query(context: &mut Context<'_>, words: &[String]) -> Outcome {
     if word.is_empty() {
         return Err(Failure::USAGE);
     }
-    let wanted = Wanted::parse(question, rest)?;
+    let wanted = Question::parse(question, rest)?;
     let state = admin::status::xml(&context.env())?;
     let all = entries(&state);
     let (id, instance) = split(word);
     let own = all.iter().find(|e| e.id == id && (instance.is_none() || e.instance == instance));
-    if matches!(wanted, Wanted::Exists) {
+    if matches!(wanted, Question::Exists) {
         return answer(context, own.is_some(), None);
     }
     let own = own.ok_or_else(|| Failure::usage(format!("Resource '{word}' does not exist")))?;
     let query = Query { all: &all, word, own };
     match wanted {
-        Wanted::Exists => Ok(()),
-        Wanted::Stonith => {
+        Question::Exists => Ok(()),
+        Question::Stonith => {
             let agent = own.element.attr("resource_agent").unwrap_or_default();
             answer(context, agent.starts_with("stonith:"), None)
         }
-        Wanted::Type { kind, unique, promotable } => {
+        Question::Type { kind, unique, promotable } => {
             let has = |wanted: bool, name: &str| !wanted || own.element.attr(name) == Some("true");
             answer(context, own.kind == kind && has(unique, "unique") && has(promotable, "multi_state"), None)
         }
-        Wanted::In { kind, id } => {
+        Question::In { kind, id } => {
             let found = query.container(kind)?;
             answer(context, found.is_some_and(|found| id.is_none_or(|id| id == found)), found)
         }
-        Wanted::State(test) => {
+        Question::State(test) => {
             let is_so = query.is_state(&test)?;
             answer(context, is_so, None)
         }
-        Wanted::Get(what) => {
+        Question::Get(what) => {
             let text = query.get(what)?;
             context.output(text);
             Ok(())
@@ -140,7 +140,7 @@ fn query(context: &mut Context<'_>, words: &[String]) -> Outcome {
     }
 }
 
-/// Prints the answer unless `--quiet`; no is a status of its own.
+/// Prints the answer unless `--quiet` is given. A negative answer has its own exit status.
 fn answer(context: &mut Context<'_>, yes: bool, container: Option<&str>) -> Outcome {
     if !context.options.has("--quiet") {
         context.output(if yes { "True" } else { "False" });
@@ -152,7 +152,7 @@ fn answer(context: &mut Context<'_>, yes: bool, container: Option<&str>) -> Outc
 }
 
 /// A question.
-enum Wanted<'a> {
+enum Question<'a> {
     Exists,
     Stonith,
     Type { kind: &'a str, unique: bool, promotable: bool },
@@ -167,11 +167,11 @@ fn invalid(what: &str, value: &str, allowed: &[&str]) -> Failure {
     Failure::usage(format!("'{value}' is not a valid {what} value, use {}", quoted_list(allowed)))
 }
 
-impl<'a> Wanted<'a> {
-    fn parse(question: &'a str, rest: &'a [String]) -> Result<Wanted<'a>, Failure> {
+impl<'a> Question<'a> {
+    fn parse(question: &'a str, rest: &'a [String]) -> Result<Question<'a>, Failure> {
         let container = |kind| match rest {
-            [] => Ok(Wanted::In { kind, id: None }),
-            [id] => Ok(Wanted::In { kind, id: Some(id) }),
+            [] => Ok(Question::In { kind, id: None }),
+            [id] => Ok(Question::In { kind, id: Some(id) }),
             _ => Err(Failure::USAGE),
         };
         match question {
@@ -179,16 +179,16 @@ impl<'a> Wanted<'a> {
             "is-in-clone" => container("clone"),
             "is-in-bundle" => container("bundle"),
             "is-type" => Self::parse_type(rest),
-            "is-state" => Test::parse(rest).map(Wanted::State),
+            "is-state" => Test::parse(rest).map(Question::State),
             _ if !rest.is_empty() => Err(Failure::USAGE),
-            "exists" => Ok(Wanted::Exists),
-            "is-stonith" => Ok(Wanted::Stonith),
-            "get-type" | "get-nodes" | "get-members" | "get-index-in-group" => Ok(Wanted::Get(question)),
+            "exists" => Ok(Question::Exists),
+            "is-stonith" => Ok(Question::Stonith),
+            "get-type" | "get-nodes" | "get-members" | "get-index-in-group" => Ok(Question::Get(question)),
             _ => Err(Failure::USAGE),
         }
     }
 
-    fn parse_type(rest: &'a [String]) -> Result<Wanted<'a>, Failure> {
+    fn parse_type(rest: &'a [String]) -> Result<Question<'a>, Failure> {
         let [kind, also @ ..] = rest else { return Err(Failure::USAGE) };
         let has = |word: &str| also.iter().any(|given| given == word);
         if also.iter().any(|word| word != "unique" && word != "promotable") || also.len() > 2 {
@@ -203,33 +203,33 @@ impl<'a> Wanted<'a> {
         if promotable && kind != "clone" {
             return Err(Failure::usage(format!("type '{kind}' cannot be promotable")));
         }
-        Ok(Wanted::Type { kind, unique, promotable })
+        Ok(Question::Type { kind, unique, promotable })
     }
 }
 
-/// How many must fulfil a condition.
+/// How many members or instances must fulfil a condition.
 #[derive(Clone, Copy)]
-enum Share {
+enum Quantifier {
     All,
     Any,
     None,
 }
 
-impl Share {
+impl Quantifier {
     fn of(self, mut results: impl Iterator<Item = bool>) -> bool {
         match self {
-            Share::All => results.all(|yes| yes),
-            Share::Any => results.any(|yes| yes),
-            Share::None => !results.any(|yes| yes),
+            Quantifier::All => results.all(|yes| yes),
+            Quantifier::Any => results.any(|yes| yes),
+            Quantifier::None => !results.any(|yes| yes),
         }
     }
 }
 
-/// An attribute and its value; no value: any will do.
-type Sign = (&'static str, Option<&'static str>);
+/// An attribute and its value; `None` matches any value.
+type StateAttribute = (&'static str, Option<&'static str>);
 
 /// States by name, with the attributes that show them.
-const STATES: &[(&str, &[Sign])] = &[
+const STATES: &[(&str, &[StateAttribute])] = &[
     ("active", &[("active", Some("true"))]),
     ("blocked", &[("blocked", Some("true"))]),
     ("demoting", &[("role", Some("Demoting"))]),
@@ -264,17 +264,17 @@ const STATES: &[(&str, &[Sign])] = &[
     ("unpromoted", &[("role", Some("Unpromoted"))]),
 ];
 
-/// What containers say of themselves; all else is asked of what is in them.
+/// The attributes that groups, clones and bundles have themselves. Others are looked up in their members.
 const OWN_OF_GROUP: &[&str] = &["disabled", "maintenance", "managed"];
 const OWN_OF_CLONE: &[&str] = &["disabled", "failed", "failure_ignored", "maintenance", "managed"];
 const OWN_OF_BUNDLE: &[&str] = &["failed", "maintenance", "managed"];
 
-/// A state that is asked for.
+/// The state that a query tests for.
 struct Test<'a> {
     conditions: Vec<(&'static str, Option<&'a str>)>,
     node: Option<&'a str>,
-    members: Option<Share>,
-    instances: Option<Share>,
+    members: Option<Quantifier>,
+    instances: Option<Quantifier>,
 }
 
 impl<'a> Test<'a> {
@@ -290,9 +290,9 @@ impl<'a> Test<'a> {
         };
         let share = |keyword: &str| match one(keyword)? {
             None => Ok(None),
-            Some(word) if word.eq_ignore_ascii_case("all") => Ok(Some(Share::All)),
-            Some(word) if word.eq_ignore_ascii_case("any") => Ok(Some(Share::Any)),
-            Some(word) if word.eq_ignore_ascii_case("none") => Ok(Some(Share::None)),
+            Some(word) if word.eq_ignore_ascii_case("all") => Ok(Some(Quantifier::All)),
+            Some(word) if word.eq_ignore_ascii_case("any") => Ok(Some(Quantifier::Any)),
+            Some(word) if word.eq_ignore_ascii_case("none") => Ok(Some(Quantifier::None)),
             Some(other) => Err(invalid(keyword, other, &["all", "any", "none"])),
         };
         let (name, value) = match state.as_slice() {
@@ -316,7 +316,7 @@ impl<'a> Test<'a> {
 type Condition<'a> = (&'static str, Option<&'a str>);
 
 fn fulfils(element: Element<'_>, (attribute, value): Condition<'_>) -> bool {
-    // A primitive says what it should be, not that it is disabled.
+    // A primitive has a target role instead of the attribute `disabled`.
     if attribute == "disabled" && element.name() == "resource" {
         let is_stopped = element.attr("target_role").is_some_and(|role| role.eq_ignore_ascii_case("Stopped"));
         return is_stopped == (value == Some("true"));
@@ -353,7 +353,10 @@ impl Test<'_> {
         }
         let mut members = element.children_named("resource").peekable();
         members.peek().is_some()
-            && self.members.unwrap_or(Share::All).of(members.map(|own| self.primitive(own, None, condition)))
+            && self
+                .members
+                .unwrap_or(Quantifier::All)
+                .of(members.map(|own| self.primitive(own, None, condition)))
     }
 
     fn instance(
@@ -368,7 +371,7 @@ impl Test<'_> {
         }
     }
 
-    /// A clone or bundle, by its instances.
+    /// Tests a clone or bundle through its instances.
     fn whole(&self, element: Element<'_>, condition: Condition<'_>) -> bool {
         let is_bundle = element.name() == "bundle";
         let own = if is_bundle { OWN_OF_BUNDLE } else { OWN_OF_CLONE };
@@ -382,7 +385,7 @@ impl Test<'_> {
             element.children().filter(|own| !is_orphaned(*own)).map(|own| (own, None)).collect()
         };
         let results = instances.iter().map(|(own, container)| self.instance(*own, *container, condition));
-        !instances.is_empty() && self.instances.unwrap_or(Share::Any).of(results)
+        !instances.is_empty() && self.instances.unwrap_or(Quantifier::Any).of(results)
     }
 }
 
@@ -400,7 +403,7 @@ impl<'a> Query<'a> {
         self.all.iter().find(|entry| entry.id == id)
     }
 
-    /// What holds a resource directly, if it is of this kind.
+    /// The direct parent of a resource, if it is of this kind.
     fn outer(&self, entry: &'a Entry<'a>, kind: &str) -> Option<&'a Entry<'a>> {
         entry.parent.and_then(|id| self.find(id)).filter(|outer| outer.kind == kind)
     }
@@ -448,7 +451,7 @@ impl<'a> Query<'a> {
                 && !(in_clone && is_orphaned(entry.element))
         };
         let found: Vec<&Entry<'_>> = self.all.iter().filter(is_meant).collect();
-        let share = test.instances.unwrap_or(Share::Any);
+        let share = test.instances.unwrap_or(Quantifier::Any);
         Ok(test.conditions.iter().any(|condition| {
             share.of(found.iter().map(|entry| test.instance(entry.element, entry.container, *condition)))
         }))
@@ -553,7 +556,7 @@ mod tests {
         assert_eq!(is("C", "started members any"), Ok(true));
         assert_eq!(is("A", "started on-node n1"), Ok(true));
         assert!(is("A", "started members any").is_err());
-        // The cluster takes a role in small letters, and other tools write it so.
+        // Pacemaker accepts a role in lower case, and other tools write it that way.
         assert_eq!((is("B", "disabled"), is("B", "enabled")), (Ok(true), Ok(false)));
         assert_eq!(is("C", "started members ANY"), Ok(true));
         assert_eq!(query("B").container("clone"), Ok(Some("C")));

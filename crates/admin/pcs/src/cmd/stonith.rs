@@ -130,7 +130,7 @@ pub const COMMANDS: &[Command] = &[
     },
 ];
 
-/// Lets a command for one resource work on fence devices only.
+/// Runs a command for one resource, after checking that the resource is a fence device.
 fn of_device(
     context: &mut Context<'_>,
     words: &[String],

@@ -1,18 +1,15 @@
-//! Agents: lists and metadata.
+//! Listing agents and printing their metadata.
 
 use std::path::{Path, PathBuf};
-use std::process::Command;
 
-use agents::installed::{self, DIRECTORY, Installed};
+use admin::agent::raw::{self, MetadataError};
+use agents::installed::{self, DIRECTORY};
 use base::ExitCode;
 
-use super::direct::LSB_ROOT;
-use super::scripts;
 use crate::options::Parsed;
 use crate::session;
 use crate::{err, out, out_raw};
 
-pub(super) const OCF_ROOT: &str = "/usr/lib/ocf";
 const STANDARDS: &[&str] = &["ocf", "lsb", "service", "systemd", "stonith"];
 
 fn names_in(dir: &Path) -> Vec<String> {
@@ -83,7 +80,7 @@ fn list(spec: &str) -> Result<(), ExitCode> {
     Ok(())
 }
 
-/// The name under which a unit file is an agent; nothing for what can be no resource, such as a target.
+/// The agent name for a unit file; `None` for a unit that cannot be a resource, such as a target.
 fn unit(file: &str) -> Option<String> {
     let (name, kind) = file.rsplit_once('.')?;
     match kind {
@@ -97,12 +94,8 @@ fn ocf_agents() -> impl Iterator<Item = (String, String)> {
     installed::all(&[PathBuf::from(DIRECTORY)]).into_iter()
 }
 
-pub(super) fn ocf_command(provider: &str, kind: &str) -> Option<Command> {
-    Some(Installed::find(&[PathBuf::from(DIRECTORY)], provider, kind)?.command())
-}
-
 fn metadata(spec: &str) -> Result<(), ExitCode> {
-    let text = agent_metadata(spec).map_err(|error| {
+    let text = raw::metadata(spec).map_err(|error| {
         err(&format!("crm_resource: {error}"));
         session::failed(match error {
             MetadataError::InvalidName(_) => ExitCode(2),
@@ -111,52 +104,6 @@ fn metadata(spec: &str) -> Result<(), ExitCode> {
     })?;
     out_raw(&text);
     Ok(())
-}
-
-/// Why there is no metadata for an agent.
-#[derive(Debug, thiserror::Error)]
-pub enum MetadataError {
-    #[error("'{0}' is not a valid agent specification")]
-    InvalidName(String),
-    #[error("Metadata query for {0} failed: No such device or address")]
-    Unavailable(String),
-}
-
-/// The metadata of an agent such as `ocf:heartbeat:IPaddr2`, as XML.
-///
-/// # Errors
-/// If the name is invalid, or the agent is not installed or fails.
-pub fn agent_metadata(spec: &str) -> Result<String, MetadataError> {
-    let mut parts: Vec<&str> = spec.split(':').collect();
-    let script = match parts.as_slice() {
-        ["lsb" | "service", name] if !name.contains('/') => Path::new(LSB_ROOT).join(name),
-        _ => PathBuf::new(),
-    };
-    if let Ok(text) = std::fs::read(&script) {
-        return Ok(scripts::metadata(parts.last().unwrap_or(&""), &String::from_utf8_lossy(&text)));
-    }
-    if let Some(class @ &mut "service") = parts.first_mut() {
-        *class = "systemd";
-    }
-    let output = match parts.as_slice() {
-        ["ocf", provider, kind] => ocf_command(provider, kind)
-            .map(|mut agent| agent.arg("meta-data").env("OCF_ROOT", OCF_ROOT).output()),
-        ["systemd", name] if !name.contains('/') => {
-            let words = ["systemd-unit", "meta-data", name];
-            Some(Command::new(sys::child::own_program()).args(words).output())
-        }
-        ["stonith", kind] if kind.starts_with("fence_") && !kind.contains('/') => {
-            Some(Command::new(Path::new("/usr/sbin").join(kind)).args(["-o", "metadata"]).output())
-        }
-        ["lsb", _] => None,
-        _ => return Err(MetadataError::InvalidName(spec.into())),
-    };
-    match output {
-        Some(Ok(output)) if output.status.success() => {
-            Ok(String::from_utf8_lossy(&output.stdout).into_owned())
-        }
-        _ => Err(MetadataError::Unavailable(spec.into())),
-    }
 }
 
 #[cfg(test)]

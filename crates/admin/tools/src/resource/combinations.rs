@@ -1,4 +1,4 @@
-//! Which options of `crm_resource` go together: one that would change nothing is refused, or named in a warning.
+//! Valid combinations of `crm_resource` options. An option without effect is refused or causes a warning.
 
 use base::ExitCode;
 
@@ -9,7 +9,7 @@ use crate::{err, session};
 /// Options that describe an agent without a resource in the configuration.
 const AGENT: &[&str] = &["class", "agent", "provider"];
 
-/// Commands that take no resource of their own, or need none.
+/// The commands that need no resource.
 const OTHERS: &[&str] = &[
     "list",
     "list-raw",
@@ -27,8 +27,8 @@ const OTHERS: &[&str] = &[
     "refresh",
 ];
 
-/// Options, and the commands with which they change anything.
-const COUNTS: &[(&str, &[&str])] = &[
+/// Options, each with the commands that it affects.
+const APPLIES_TO: &[(&str, &[&str])] = &[
     ("all", &["list-options"]),
     ("element", PARAMETERS),
     ("interval", &["cleanup"]),
@@ -60,7 +60,7 @@ const COUNTS: &[(&str, &[&str])] = &[
 
 const PARAMETERS: &[&str] = &["get-parameter", "set-parameter", "delete-parameter"];
 
-/// Commands that change the configuration or the cluster: never those of a file that is only there to be read.
+/// The commands that change the configuration or the cluster. They cannot be used with a file that is only read.
 const CHANGES: &[&str] = &[
     "set-parameter",
     "delete-parameter",
@@ -88,7 +88,7 @@ pub(super) fn names_an_agent(parsed: &Parsed) -> bool {
 }
 
 /// # Errors
-/// The status with which to leave; why has been said.
+/// The exit status, after the error has been printed.
 pub(super) fn check(parsed: &Parsed) -> Result<(), ExitCode> {
     let command = command(parsed);
     if let Some(text) = contradiction(parsed, command) {
@@ -96,10 +96,10 @@ pub(super) fn check(parsed: &Parsed) -> Result<(), ExitCode> {
         return Err(ExitCode::USAGE);
     }
     if let Some((command, node)) = command.filter(|c| AGENT_COMMANDS.contains(c)).zip(node_option(parsed)) {
-        refuse_elsewhere(command, node)?;
+        refuse_remote_node(command, node)?;
     }
     let Some(command) = command else { return Ok(()) };
-    for (option, commands) in COUNTS {
+    for (option, commands) in APPLIES_TO {
         if parsed.has(option) && !commands.contains(&command) {
             err(&format!("Warning: --{option} changes nothing with --{command}"));
         }
@@ -136,8 +136,8 @@ fn contradiction(parsed: &Parsed, command: Option<&str>) -> Option<String> {
     Some(text.into())
 }
 
-/// An agent past the cluster runs here, whichever node is named.
-fn refuse_elsewhere(command: &str, node: &str) -> Result<(), ExitCode> {
+/// An agent that is run directly always runs on the local node, so naming another node is an error.
+fn refuse_remote_node(command: &str, node: &str) -> Result<(), ExitCode> {
     let here = session::local_node("crm_resource").ok();
     let here = here.or_else(|| std::fs::read_to_string(HOST_NAME).ok()).unwrap_or_default();
     let here = here.trim_end();
@@ -185,7 +185,7 @@ mod tests {
     fn each_option_and_command_exists() {
         let names: Vec<&str> =
             TOOL.groups.iter().flat_map(|(_, group)| group.iter().map(|o| o.long)).collect();
-        let counted = COUNTS.iter().flat_map(|(option, commands)| commands.iter().chain([option]));
+        let counted = APPLIES_TO.iter().flat_map(|(option, commands)| commands.iter().chain([option]));
         for name in counted.chain(CHANGES).chain(OTHERS).chain(AGENT) {
             assert!(names.contains(name), "{name}");
         }

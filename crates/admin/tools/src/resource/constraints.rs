@@ -1,10 +1,11 @@
-//! `crm_resource --constraints` and `--stack`: where a resource may run, and with what it stands or falls.
+//! `crm_resource --constraints` and `--stack`: the location and colocation constraints of a resource.
 
 use base::{ExitCode, Score};
+use cib_model::resource::{Kind, Resource};
 use scheduler::Cluster;
 use xml::{Document, Element, NodeId};
 
-use super::{KINDS, find, query};
+use super::{find, query};
 use crate::options::Parsed;
 use crate::output::answer;
 use crate::session;
@@ -12,18 +13,18 @@ use crate::session;
 /// The two directions of a colocation, seen from one resource.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Side {
-    /// Others that follow it.
-    Followers,
-    /// Others that it follows.
-    Leaders,
+    /// The resources that are colocated with it.
+    Dependents,
+    /// The resources that it is colocated with.
+    Primaries,
 }
 
 impl Side {
     /// The attributes that name the resource itself and the other one.
     fn ends(self) -> (&'static str, &'static str) {
         match self {
-            Side::Followers => ("with-rsc", "rsc"),
-            Side::Leaders => ("rsc", "with-rsc"),
+            Side::Dependents => ("with-rsc", "rsc"),
+            Side::Primaries => ("rsc", "with-rsc"),
         }
     }
 }
@@ -32,11 +33,11 @@ struct View<'a> {
     doc: &'a Document,
     /// With its constraints unpacked, so that rules, patterns and sets are resolved to nodes.
     cluster: &'a Cluster,
-    /// `--stack`: also what is tied to the others.
+    /// `--stack`: also show the constraints of those resources, recursively.
     is_recursive: bool,
 }
 
-/// A line of the answer in both forms.
+/// An entry of the output, for both text and XML.
 enum Found<'a> {
     Location { rsc: &'a str, id: &'a str, node: &'a str, score: Score },
     Colocation { constraint: Element<'a> },
@@ -45,7 +46,11 @@ enum Found<'a> {
 pub(super) fn run(parsed: &Parsed, id: &str) -> Result<(), ExitCode> {
     let doc = query::load(parsed)?;
     let node = find(&doc, id)?;
-    let whole = if parsed.has("force") { node } else { outermost(&doc, node) };
+    let whole = if parsed.has("force") {
+        node
+    } else {
+        Resource::at(&doc, node).map_or(node, |found| found.outermost().node())
+    };
     let id = if whole == node { id } else { doc.attr(whole, "id").unwrap_or_default() };
     let mut cluster = session::cluster(&doc);
     cluster.unpack_constraints();
@@ -53,7 +58,7 @@ pub(super) fn run(parsed: &Parsed, id: &str) -> Result<(), ExitCode> {
         View { doc: &doc, cluster: &cluster, is_recursive: parsed.has("stack") || parsed.has("recursive") };
     let (mut lines, mut found) = (Vec::new(), Vec::new());
     view.locations(id, 0, &mut lines, &mut found);
-    for side in [Side::Followers, Side::Leaders] {
+    for side in [Side::Dependents, Side::Primaries] {
         view.colocations(id, side, 0, &mut Vec::new(), &mut lines, &mut found);
     }
     let text = || lines.iter().map(|line| format!("{line}\n")).collect();
@@ -64,16 +69,7 @@ pub(super) fn run(parsed: &Parsed, id: &str) -> Result<(), ExitCode> {
     Ok(())
 }
 
-/// What a resource is a part of: constraints hold for a group or clone, not for what is in it.
-pub(super) fn outermost(doc: &Document, node: NodeId) -> NodeId {
-    let mut at = node;
-    while let Some(parent) = doc.parent(at).filter(|parent| KINDS.contains(&doc.name(*parent))) {
-        at = parent;
-    }
-    at
-}
-
-/// A role that says more than that the resource runs.
+/// The role, unless it is `Started`.
 fn role<'a>(constraint: Element<'a>, name: &str) -> Option<&'a str> {
     let role = constraint.attr(name).filter(|role| !role.eq_ignore_ascii_case("started"))?;
     Some(match role.to_ascii_lowercase().as_str() {
@@ -144,16 +140,12 @@ impl<'a> View<'a> {
         }
     }
 
-    /// Bundles and clones come before groups and these before primitives; else the ids decide.
+    /// The sort key: bundles, clones, groups and then primitives, each by id.
     fn rank(&self, id: &'a str) -> (u8, &'a str) {
-        let top = self.doc.root_element().path(&["configuration", "resources"]);
-        let all = top.into_iter().flat_map(Element::descendants);
-        let kind =
-            all.filter(|e| KINDS.contains(&e.name())).find(|e| e.attr("id") == Some(id)).map(Element::name);
-        let place = match kind {
-            Some("bundle") => 0,
-            Some("clone" | "master") => 1,
-            Some("group") => 2,
+        let place = match Resource::find(self.doc, id).map(Resource::kind) {
+            Some(Kind::Bundle) => 0,
+            Some(Kind::Clone) => 1,
+            Some(Kind::Group) => 2,
             _ => 3,
         };
         (place, id)
@@ -183,8 +175,8 @@ impl<'a> View<'a> {
             lines.push(title(
                 depth,
                 &match side {
-                    Side::Followers => format!("Resources colocated with {id}"),
-                    Side::Leaders => format!("Resources {id} is colocated with"),
+                    Side::Dependents => format!("Resources colocated with {id}"),
+                    Side::Primaries => format!("Resources {id} is colocated with"),
                 },
             ));
         }
@@ -195,7 +187,7 @@ impl<'a> View<'a> {
                 lines.push(item(depth, &format!("{peer} (id={own_id} - loop)")));
                 continue;
             }
-            let needs = if side == Side::Followers { "needs" } else { "with" };
+            let needs = if side == Side::Dependents { "needs" } else { "with" };
             let role = role(constraint, "with-rsc-role").filter(|role| *role != "Stopped");
             let role = role.map(|role| format!("{needs} role={role}, ")).unwrap_or_default();
             lines.push(item(depth, &format!("{peer} (score={}, {role}id={own_id})", score(constraint))));
@@ -213,7 +205,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_ring_of_colocations_ends() {
+    fn a_colocation_loop_is_listed_once() {
         let cib = Document::parse(
             "<cib><configuration><nodes><node id='1' uname='n'/></nodes><resources>\
              <primitive id='a' class='lsb' type='a'/><primitive id='b' class='lsb' type='b'/></resources>\
@@ -226,7 +218,7 @@ mod tests {
         cluster.unpack_constraints();
         let view = View { doc: &cib, cluster: &cluster, is_recursive: true };
         let (mut lines, mut found) = (Vec::new(), Vec::new());
-        view.colocations("a", Side::Leaders, 0, &mut Vec::new(), &mut lines, &mut found);
+        view.colocations("a", Side::Primaries, 0, &mut Vec::new(), &mut lines, &mut found);
         assert_eq!(
             lines,
             [

@@ -1,4 +1,5 @@
-//! `crm_resource --digests`: by what the cluster finds that a resource has other options than it was started with.
+//! `crm_resource --digests`: the digests by which the cluster detects that a resource's parameters have changed since its
+//! start.
 
 use base::ExitCode;
 use scheduler::Variant;
@@ -29,7 +30,7 @@ pub(super) fn show(parsed: &Parsed, id: &str) -> Result<(), ExitCode> {
     }
     let ids = [found.history_id.as_ref(), Some(&found.id), Some(&found.xml_id)];
     let ids: Vec<&str> = ids.into_iter().flatten().map(|id| &**id).collect();
-    let op = telling_operation(&doc, name, &ids);
+    let op = reference_operation(&doc, name, &ids);
     let of_op = |attribute: &str| op.and_then(|op| op.attr(attribute));
     let (task, interval) = (of_op("operation").unwrap_or("start"), of_op("interval").unwrap_or("0"));
     let interval = given.iter().find(|(name, _)| name == "CRM_meta_interval").map_or(interval, |(_, ms)| ms);
@@ -59,8 +60,8 @@ pub(super) fn show(parsed: &Parsed, id: &str) -> Result<(), ExitCode> {
     Ok(())
 }
 
-/// The operation in a node's history that tells most of the options with which the resource runs there.
-fn telling_operation<'d>(doc: &'d Document, node: &str, ids: &[&str]) -> Option<Element<'d>> {
+/// The operation in a node's history that best reflects the parameters with which the resource runs there.
+fn reference_operation<'d>(doc: &'d Document, node: &str, ids: &[&str]) -> Option<Element<'d>> {
     let states = doc.root_element().child("status")?.children_named("node_state");
     let state = states.into_iter().find(|state| state.attr("uname") == Some(node))?;
     let entries = state.path(&["lrm", "lrm_resources"])?.children_named("lrm_resource");

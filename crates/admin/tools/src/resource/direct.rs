@@ -1,4 +1,4 @@
-//! `--force-*` and `--validate`: running an agent on this node, past the cluster.
+//! `--force-*` and `--validate`: running an agent on this node, outside the cluster's control.
 
 use std::path::Path;
 use std::process::Command;
@@ -10,17 +10,16 @@ use scheduler::{Cluster, RscIx, Variant};
 use sys::child::{ChildExit, Spawn};
 use xml::{Document, NodeId};
 
-use super::act::connection;
-use super::agents::{OCF_ROOT, ocf_command};
+use super::connection;
 use super::query::load;
 use super::{AGENT_COMMANDS, find_configured, pairs, time_limit, unpacked};
 use crate::options::Parsed;
 use crate::output::answer;
 use crate::{child, err, secret, session};
+use admin::agent::raw::{LSB_ROOT, OCF_ROOT, ocf_command};
 
-pub(super) const LSB_ROOT: &str = "/etc/init.d";
 const REASON: &str = "ocf-exit-reason:";
-/// As long as an operation may take for which nothing else is configured.
+/// The timeout of an operation for which none is configured.
 const DEFAULT_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// Whether options of the resource may follow as `NAME=VALUE`.
@@ -28,19 +27,19 @@ pub(super) fn takes_options(command: &str) -> bool {
     command == "digests" || AGENT_COMMANDS.contains(&command)
 }
 
-/// An agent, and what it is told.
+/// An invocation of an agent.
 struct Call {
-    /// What the user named; nothing for an agent without a resource.
+    /// The resource that the user named; `None` for an agent without a resource.
     resource: Option<String>,
-    /// The name that the agent knows it by.
+    /// The name that is passed to the agent.
     instance: String,
     class: String,
     provider: Option<String>,
     kind: String,
     parameters: Vec<(String, String)>,
-    /// Parameters that the user gave for this time.
+    /// The parameters given on the command line.
     given: Vec<(String, String)>,
-    /// Time for the operation.
+    /// The timeout of the operation.
     limit: Duration,
 }
 
@@ -67,14 +66,14 @@ pub(super) fn resource(parsed: &Parsed, command: &str, id: &str) -> Result<(), E
     let given = pairs(parsed.words.iter().map(String::as_str))?;
     let changes_something = !matches!(command, "force-check" | "validate");
     if changes_something {
-        must_be_meant(command)?;
+        refuse_on_copy(command)?;
     }
     let doc = load(parsed)?;
     find_configured(&doc, id)?;
     let mut cluster = session::cluster(&doc);
     let named = unpacked(&cluster, id)?;
     if matches!(command, "force-start" | "force-promote" | "force-demote") && !parsed.has("force") {
-        refuse_twice(&cluster, named, command)?;
+        refuse_if_active(&cluster, named, command)?;
     }
     let instance = match cluster.rscs[named].variant {
         Variant::Clone => cluster.rscs[named].children.first().copied().unwrap_or(named),
@@ -119,9 +118,9 @@ pub(super) fn resource(parsed: &Parsed, command: &str, id: &str) -> Result<(), E
     .run(parsed, command)
 }
 
-/// Who works on a copy of the configuration means no resource of the running cluster. Where no cluster runs, a copy is the
-/// way to start something without one.
-fn must_be_meant(command: &str) -> Result<(), ExitCode> {
+/// A user who works on a CIB file does not mean a resource of the running cluster. If no cluster is running, a file is the
+/// way to start a resource without one.
+fn refuse_on_copy(command: &str) -> Result<(), ExitCode> {
     let place = Place::chosen(None).map_err(connection)?;
     let action = command.trim_start_matches("force-");
     match place.must_be_live(&format!("{action} would act on this node, where the cluster runs")) {
@@ -130,8 +129,8 @@ fn must_be_meant(command: &str) -> Result<(), ExitCode> {
     }
 }
 
-/// What is active already would run twice.
-fn refuse_twice(cluster: &Cluster, rsc: RscIx, command: &str) -> Result<(), ExitCode> {
+/// Refuses to start a resource that is already active, which would then run twice.
+fn refuse_if_active(cluster: &Cluster, rsc: RscIx, command: &str) -> Result<(), ExitCode> {
     let action = command.trim_start_matches("force-");
     let id = cluster.printable_id(rsc);
     let here = session::local_node("crm_resource").ok();
@@ -152,7 +151,7 @@ fn refuse_twice(cluster: &Cluster, rsc: RscIx, command: &str) -> Result<(), Exit
     Err(session::failed(ExitCode::UNSAFE))
 }
 
-/// What the agent is told to do.
+/// The agent action for a command.
 fn action(command: &str) -> &str {
     match command {
         "force-check" => "monitor",
@@ -161,9 +160,9 @@ fn action(command: &str) -> &str {
     }
 }
 
-/// How it ended.
+/// The result of an invocation.
 enum End {
-    /// The exit status as that of an OCF agent.
+    /// The exit status as an OCF code.
     Ran(OcfExit, Said),
     Not(ExitCode, String),
     TimedOut,
@@ -186,7 +185,7 @@ impl Call {
             }
         };
         let end = self.execute(command, level, parsed.count("verbose"));
-        // What a check of options prints is mostly said again as its reason.
+        // The output of a validation mostly repeats its exit reason.
         let is_quiet = command == "validate" && !parsed.has("verbose");
         let status = match &end {
             End::Ran(exit, _) => ExitCode(exit.0),
@@ -246,15 +245,15 @@ impl Call {
             Ok(Some((exit, child))) => {
                 let rc = if let ChildExit::Code(rc) = exit { rc } else { 1 };
                 let said = Said { stdout: child.stdout().to_vec(), stderr: child.stderr().to_vec() };
-                End::Ran(OcfExit(if is_status { of_status(rc) } else { rc }), said)
+                End::Ran(OcfExit(if is_status { ocf_code_of_status(rc) } else { rc }), said)
             }
             Ok(None) => End::TimedOut,
             Err(error) => End::Not(ExitCode::ERROR, format!("Error: {error}")),
         }
     }
 
-    /// Why an agent was stopped.
-    fn too_late(&self) -> String {
+    /// The message for an agent that has timed out.
+    fn timeout_message(&self) -> String {
         format!("Process did not exit within {} ms (see --timeout)", self.limit.as_millis())
     }
 
@@ -295,7 +294,7 @@ impl Call {
         let who = format!("Operation {command}{of} ({}{provider}:{})", self.class, self.kind);
         match end {
             End::Not(_, reason) => format!("{who} could not be executed ({reason})\n"),
-            End::TimedOut => format!("{who} could not be executed (Timed Out: {})\n", self.too_late()),
+            End::TimedOut => format!("{who} could not be executed (Timed Out: {})\n", self.timeout_message()),
             End::Ran(exit, output) => {
                 let reason = reason(output).map(|reason| format!(": {reason}")).unwrap_or_default();
                 let said = [&output.stdout, &output.stderr].map(|text| String::from_utf8_lossy(text));
@@ -335,7 +334,7 @@ impl Call {
                 set("code", "1");
                 set("execution_code", "2");
                 set("execution_message", "Timed Out");
-                set("reason", &self.too_late());
+                set("reason", &self.timeout_message());
             }
             End::Ran(exit, output) => {
                 set("code", &exit.0.to_string());
@@ -368,8 +367,8 @@ fn as_spawn(command: &Command) -> Spawn {
     spawn
 }
 
-/// An init script's answer to `status` as that of an OCF agent.
-fn of_status(rc: i32) -> i32 {
+/// Converts the exit status of an init script's `status` action to an OCF code.
+fn ocf_code_of_status(rc: i32) -> i32 {
     match rc {
         0 => OcfExit::OK.0,
         1..=3 => OcfExit::NOT_RUNNING.0,
@@ -379,7 +378,7 @@ fn of_status(rc: i32) -> i32 {
     }
 }
 
-/// The last reason that the agent gave.
+/// The agent's last exit reason.
 fn reason(output: &Said) -> Option<String> {
     let text = String::from_utf8_lossy(&output.stderr);
     let found = text.lines().rev().find_map(|line| line.split_once(REASON));

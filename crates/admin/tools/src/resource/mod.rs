@@ -1,24 +1,28 @@
-//! `crm_resource`: look at resources and act on them.
+//! `crm_resource`: querying and managing resources.
 
-mod act;
-pub(crate) mod agents;
+mod agents;
 pub(crate) mod attribute;
 mod combinations;
 mod constraints;
 mod digests;
 mod direct;
-mod forget;
+mod history;
 mod operations;
+mod placement;
 mod query;
-mod scripts;
+mod restart;
 mod why;
 
 use std::ffi::OsString;
 use std::time::Duration;
 
+use admin::Code;
+use admin::client_store::{ClientFailure, ClientStore};
+use admin::resource::attribute::find_owner;
 use base::ExitCode;
+use pacemaker_client::{Error, Place};
 use scheduler::{Cluster, RscIx};
-use xml::{Document, NodeId};
+use xml::{Document, Element, NodeId};
 
 use crate::options::{Parsed, Tool, Value, opt, start};
 use crate::session;
@@ -182,11 +186,11 @@ fn run(parsed: &Parsed) -> ExitCode {
     } else if parsed.has("list") || parsed.has("list-raw") || parsed.has("list-cts") {
         query::list(parsed)
     } else if parsed.has("wait") {
-        act::wait(parsed)
+        restart::wait(parsed)
     } else if parsed.has("cleanup") {
-        forget::cleanup(parsed)
+        history::cleanup(parsed)
     } else if parsed.has("refresh") {
-        forget::refresh(parsed)
+        history::refresh(parsed)
     } else if parsed.has("list-operations") || parsed.has("list-all-operations") {
         operations::list(parsed)
     } else if parsed.has("why") && parsed.value("resource").is_none() {
@@ -230,7 +234,7 @@ const NEEDS_RESOURCE: &[&str] = &[
 
 fn with_resource(parsed: &Parsed) -> Result<(), ExitCode> {
     let Some(command) = parsed.last_of(NEEDS_RESOURCE) else {
-        // Nothing was asked for in particular.
+        // No command was given.
         if parsed.words.is_empty() && parsed.value("resource").is_none() {
             return query::list(parsed);
         }
@@ -241,7 +245,7 @@ fn with_resource(parsed: &Parsed) -> Result<(), ExitCode> {
         return direct::agent(parsed, command);
     }
     if command == "clear" && parsed.has("expired") && parsed.value("resource").is_none() {
-        return act::clear(parsed, None);
+        return placement::clear(parsed, None);
     }
     let Some(id) = parsed.value("resource") else {
         err("crm_resource: Must supply a resource id with -r");
@@ -257,58 +261,80 @@ fn with_resource(parsed: &Parsed) -> Result<(), ExitCode> {
         "delete-parameter" => attribute::delete(parsed, id),
         "get-property" => query::property(parsed, id),
         "set-property" => attribute::set_property(parsed, id),
-        "fail" => forget::fail(parsed, id),
+        "fail" => history::fail(parsed, id),
         "delete" => attribute::delete_resource(parsed, id),
-        "move" => act::place(parsed, id, false),
-        "ban" => act::place(parsed, id, true),
-        "clear" => act::clear(parsed, Some(id)),
-        "restart" => act::restart(parsed, id),
+        "move" => placement::place(parsed, id, false),
+        "ban" => placement::place(parsed, id, true),
+        "clear" => placement::clear(parsed, Some(id)),
+        "restart" => restart::restart(parsed, id),
         "digests" => digests::show(parsed, id),
         command => direct::resource(parsed, command, id),
     }
 }
 
-/// Elements that are resources.
-const KINDS: &[&str] = &["primitive", "group", "clone", "master", "bundle", "template"];
-
-/// The resource of this id in the configuration.
-fn lookup(doc: &Document, id: &str) -> Option<NodeId> {
-    let top = doc.root_element().path(&["configuration", "resources"])?;
-    let mut all = top.descendants().filter(|e| KINDS.contains(&e.name()));
-    all.find(|e| e.attr("id") == Some(id)).map(|e| e.id())
+fn connection(error: pacemaker_client::Error) -> ExitCode {
+    match &error {
+        Error::Place(text) | Error::TrialCopy(text) => err(&format!("crm_resource: {text}")),
+        other => return not_connected(&other.explained(), error.exit()),
+    }
+    session::failed(error.exit())
 }
 
-/// The resource, or the error that it does not exist.
-pub(crate) fn find(doc: &Document, id: &str) -> Result<NodeId, ExitCode> {
-    if let Some(found) = lookup(doc, id) {
-        return Ok(found);
+fn not_connected(reason: &str, status: ExitCode) -> ExitCode {
+    err(&format!("crm_resource: could not connect to the cluster manager: {reason}"));
+    session::failed(status)
+}
+
+/// Connects to the CIB and reads it.
+fn open() -> Result<(ClientStore, Document), ExitCode> {
+    let (cib, doc) = session::load_cib("crm_resource")?;
+    Ok((ClientStore::new(cib, Place::chosen(None).map_err(connection)?), doc))
+}
+
+/// Prints a failure for which `crm_resource` has no wording of its own.
+fn other_failure(failure: ClientFailure) -> ExitCode {
+    match failure {
+        ClientFailure::Cib(error) => connection(error),
+        ClientFailure::Report(report) => {
+            err(&format!("crm_resource: {report}"));
+            session::failed(if report.code() == Code::IdNotFound {
+                ExitCode::NOSUCH
+            } else {
+                ExitCode::ERROR
+            })
+        }
     }
+}
+
+fn unknown_resource(id: &str) -> ExitCode {
     err(&format!("crm_resource: Resource '{id}' not found"));
-    Err(session::failed(ExitCode::NOSUCH))
+    session::failed(ExitCode::NOSUCH)
+}
+
+/// Finds a resource or template, or prints that it does not exist.
+pub(crate) fn find(doc: &Document, id: &str) -> Result<NodeId, ExitCode> {
+    find_owner(doc, id).map(Element::id).ok_or_else(|| unknown_resource(id))
 }
 
 /// As [`find`]; the name of a clone instance, such as `db:0`, stands for the resource that is cloned.
 fn find_configured(doc: &Document, id: &str) -> Result<NodeId, ExitCode> {
-    if let Some(found) = lookup(doc, id) {
-        return Ok(found);
+    if let Some(found) = find_owner(doc, id) {
+        return Ok(found.id());
     }
     let cluster = Cluster::unpack(doc, &session::options());
     find(doc, &cluster.rscs[unpacked(&cluster, id)?].xml_id)
 }
 
-/// The resource as the scheduler has it. An instance of a clone also answers to its name in the configuration.
+/// The scheduler's resource. The configured id of a cloned resource stands for its first instance.
 fn unpacked(cluster: &Cluster, id: &str) -> Result<RscIx, ExitCode> {
     let by_name = || cluster.rscs.indices().find(|rsc| &*cluster.rscs[*rsc].xml_id == id);
-    cluster.find_rsc(id).or_else(by_name).ok_or_else(|| {
-        err(&format!("crm_resource: Resource '{id}' not found"));
-        session::failed(ExitCode::NOSUCH)
-    })
+    cluster.find_rsc(id).or_else(by_name).ok_or_else(|| unknown_resource(id))
 }
 
-/// What the user typed as `NAME=VALUE`.
+/// Parses `NAME=VALUE` arguments.
 ///
 /// # Errors
-/// Names the first word that is something else.
+/// If an argument has another form.
 fn pairs<'a>(words: impl Iterator<Item = &'a str>) -> Result<Vec<(String, String)>, ExitCode> {
     let read = |word: &str| match word.split_once('=') {
         Some((name, value)) if !name.is_empty() => Ok((name.to_string(), value.to_string())),
@@ -320,19 +346,10 @@ fn pairs<'a>(words: impl Iterator<Item = &'a str>) -> Result<Vec<(String, String
     words.map(read).collect()
 }
 
-/// Ids of the primitives in a resource.
-fn primitives(doc: &Document, node: NodeId) -> Vec<String> {
-    doc.element(node)
-        .descendants()
-        .filter(|e| e.name() == "primitive")
-        .filter_map(|e| e.attr("id").map(str::to_string))
-        .collect()
-}
-
-/// The cluster decides for all instances of a clone: none can be moved or restarted alone.
+/// Refuses the name of a clone instance, because a single instance cannot be moved or restarted.
 fn refuse_instance(doc: &Document, id: &str) -> Result<(), ExitCode> {
     let name = id.rsplit_once(':').filter(|(_, number)| number.chars().all(|digit| digit.is_ascii_digit()));
-    if lookup(doc, id).is_some() || name.is_none_or(|(name, _)| lookup(doc, name).is_none()) {
+    if find_owner(doc, id).is_some() || name.is_none_or(|(name, _)| find_owner(doc, name).is_none()) {
         return Ok(());
     }
     err(&format!("crm_resource: Cannot operate on clone resource instance '{id}'"));
@@ -357,7 +374,7 @@ fn node_option(parsed: &Parsed) -> Option<&str> {
     parsed.value("node").or(parsed.value("host"))
 }
 
-/// What `--timeout` says.
+/// The value of `--timeout`.
 fn time_limit(parsed: &Parsed) -> Result<Option<Duration>, ExitCode> {
     parsed.time("timeout").map_err(|text| {
         err(&format!("crm_resource: {text}"));

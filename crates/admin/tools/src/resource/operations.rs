@@ -11,14 +11,14 @@ use crate::options::Parsed;
 use crate::output::answer;
 use crate::session;
 
-/// An operation that a node remembers.
-struct Remembered<'a> {
+/// An entry in a node's operation history.
+struct HistoryEntry<'a> {
     node: &'a str,
     resource: Element<'a>,
     operation: Element<'a>,
 }
 
-impl<'a> Remembered<'a> {
+impl<'a> HistoryEntry<'a> {
     fn text(&self, name: &str) -> &'a str {
         self.operation.attr(name).unwrap_or("0")
     }
@@ -31,7 +31,7 @@ impl<'a> Remembered<'a> {
         status::sections::status_text(self.text("op-status").parse().unwrap_or(0))
     }
 
-    /// When its result was new.
+    /// The time at which its result last changed.
     fn time(&self, cluster: &Cluster) -> Option<String> {
         let seconds = self.operation.attr("last-rc-change").and_then(|text| text.parse::<i64>().ok())?;
         Some(status::sections::local_time(cluster, seconds))
@@ -45,7 +45,7 @@ impl<'a> Remembered<'a> {
 }
 
 /// The recorded operations; with `--list-operations`, only those since each resource last started.
-fn remembered<'a>(cluster: &'a Cluster, parsed: &Parsed) -> Vec<Remembered<'a>> {
+fn history_entries<'a>(cluster: &'a Cluster, parsed: &Parsed) -> Vec<HistoryEntry<'a>> {
     let doc = &*cluster.doc;
     let states = doc.root_element().child("status").into_iter().flat_map(|s| s.children_named("node_state"));
     let mut all = Vec::new();
@@ -73,7 +73,7 @@ fn remembered<'a>(cluster: &'a Cluster, parsed: &Parsed) -> Vec<Remembered<'a>> 
                 (start, _) => usize::try_from(start).unwrap_or(0),
             };
             let shown = own.into_iter().skip(skipped);
-            all.extend(shown.map(|id| Remembered { node, resource, operation: doc.element(id) }));
+            all.extend(shown.map(|id| HistoryEntry { node, resource, operation: doc.element(id) }));
         }
     }
     all
@@ -81,10 +81,10 @@ fn remembered<'a>(cluster: &'a Cluster, parsed: &Parsed) -> Vec<Remembered<'a>> 
 
 pub(super) fn list(parsed: &Parsed) -> Result<(), ExitCode> {
     let cluster = session::cluster(&load(parsed)?);
-    let all = remembered(&cluster, parsed);
+    let all = history_entries(&cluster, parsed);
     let mut show = Show::default();
     (show.rsc_only, show.pending) = (true, true);
-    let line = |one: &Remembered<'_>| {
+    let line = |one: &HistoryEntry<'_>| {
         let id = one.resource.attr("id").unwrap_or_default();
         let resource = match cluster.find_rsc(id) {
             Some(rsc) => {

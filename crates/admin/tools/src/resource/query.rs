@@ -1,4 +1,4 @@
-//! Questions about resources.
+//! Queries about resources.
 
 use base::ExitCode;
 use scheduler::{Cluster, ResourceFlags, Role, RscIx, Variant};
@@ -11,7 +11,7 @@ use crate::output::{answer, is_xml, verbatim};
 use crate::session;
 use crate::{err, out, out_raw};
 
-/// Loads the configuration from where the options say.
+/// Loads the CIB from the place that the options select.
 pub(super) fn load(parsed: &Parsed) -> Result<Document, ExitCode> {
     match parsed.value("xml-file") {
         None => session::load_cib("crm_resource").map(|(_, doc)| doc),
@@ -114,7 +114,7 @@ pub(super) fn parameter(parsed: &Parsed, id: &str) -> Result<(), ExitCode> {
     Ok(())
 }
 
-/// The list of resources says in which state they are, not where.
+/// The list of resources shows their state, but not their node.
 fn without_node(cluster: &Cluster, line: &str) -> String {
     let Some((head, state)) = line.split_once("):\t ") else { return line.to_string() };
     let is_node = |word: &str| cluster.nodes.iter().any(|n| &*n.name == word);
@@ -133,7 +133,7 @@ pub(super) fn xml(parsed: &Parsed, id: &str) -> Result<(), ExitCode> {
         answer(String::new, |answer, root| {
             let place = answer.append(root, "resource_config");
             status::xml::xml(answer, place, &mut cluster, &show, &sections, &Outside::default());
-            // Here the resource stands alone, not in a list.
+            // Here the resource is not wrapped in a list.
             if let Some(list) = answer.child(place, "resources") {
                 for resource in answer.child_elements(list) {
                     answer.move_to(resource, place, None);
@@ -166,7 +166,7 @@ pub(super) fn locate(parsed: &Parsed, id: &str) -> Result<(), ExitCode> {
     let doc = load(parsed)?;
     let cluster = session::cluster(&doc);
     let rsc = unpacked(&cluster, id)?;
-    // The name of what an anonymous clone runs stands for all its instances; `name:0` is one of them.
+    // The id of an anonymous clone's child stands for all its instances; `name:0` stands for one.
     let top = cluster.top_of(rsc, false);
     let is_clone = |rsc: RscIx| cluster.rscs[rsc].variant == Variant::Clone;
     let parts = if is_clone(rsc) {

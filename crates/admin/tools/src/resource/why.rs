@@ -1,4 +1,4 @@
-//! `crm_resource --why`: whether resources run, and what in the configuration keeps them from it.
+//! `crm_resource --why`: whether resources are running, and what in the configuration prevents it.
 
 use base::ExitCode;
 use scheduler::{Cluster, NodeIx, ResourceFlags, Role, RscIx};
@@ -11,7 +11,7 @@ use crate::options::Parsed;
 use crate::output::{answer, is_xml};
 use crate::{out, session};
 
-/// What keeps a resource where it is, or from running.
+/// The conditions that keep a resource from running or from moving.
 #[derive(Debug, Default, PartialEq, Eq)]
 struct Checks {
     remains_stopped: bool,
@@ -22,7 +22,7 @@ struct Checks {
 }
 
 impl Checks {
-    /// On one node, or on all that it may run on.
+    /// Checks one node, or all nodes on which the resource may run.
     fn of(cluster: &Cluster, rsc: RscIx, on: Option<NodeIx>) -> Checks {
         let resource = &cluster.rscs[rsc];
         let target = Role::parse(resource.meta.get("target-role"));
@@ -74,8 +74,8 @@ impl Checks {
     }
 }
 
-/// Says why a resource may stay as it is although its failures are forgotten.
-pub(super) fn tell_checks(cluster: &Cluster, rsc: RscIx, on: Option<&str>) {
+/// Prints why a resource may not start even after a cleanup.
+pub(super) fn print_checks(cluster: &Cluster, rsc: RscIx, on: Option<&str>) {
     let id = cluster.printable_id(cluster.top_of(rsc, false)).to_string();
     let checks = Checks::of(cluster, rsc, on.and_then(|name| cluster.find_node(name)));
     answer(
@@ -108,7 +108,7 @@ pub(super) fn run(parsed: &Parsed, id: Option<&str>) -> Result<(), ExitCode> {
             ([], None) => out(&format!("Resource {name} is not running")),
             (_, None) => out(&format!("Resource {name} is running")),
         }
-        tell_checks(&cluster, rsc, node);
+        print_checks(&cluster, rsc, node);
         if found.is_empty() {
             let ids = [name.to_string()];
             let histories = pacemaker_client::histories(&doc, Some(&ids), node);

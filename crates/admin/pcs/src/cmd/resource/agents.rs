@@ -1,4 +1,4 @@
-//! Resource agents as text.
+//! Listing and describing agents.
 
 use admin::Report;
 use admin::agent::{AgentName, Library, OLD_FENCE_PARAMETERS, Parameter, STANDARDS};
@@ -86,7 +86,7 @@ pub(super) fn describe(context: &mut Context<'_>, words: &[String]) -> Outcome {
     describe_agent(context, name)
 }
 
-/// A parameter as people read about it.
+/// The description of one parameter.
 fn parameter_lines(parameter: &Parameter) -> Vec<String> {
     let mut head = format!("  {}", parameter.name);
     if !parameter.deprecated_by.is_empty() {
@@ -117,7 +117,7 @@ fn parameter_lines(parameter: &Parameter) -> Vec<String> {
     [head, format!("    Description: {about}"), values].into_iter().chain(default).collect()
 }
 
-/// Shows what an agent's metadata says.
+/// Prints an agent's metadata.
 ///
 /// # Errors
 /// When there is no such agent.
@@ -129,7 +129,7 @@ pub fn describe_agent(context: &mut Context<'_>, name: &str) -> Outcome {
         Ok(metadata) => metadata,
         Err(report) => {
             let failure = Failure::issue(Report { forceable: false, next: None, ..report });
-            // A guess that failed is not worth a closing line.
+            // Upstream prints no closing line after a failed guess.
             return if name.contains(':') { Err(failure) } else { context.plainly(Err(failure)) };
         }
     };

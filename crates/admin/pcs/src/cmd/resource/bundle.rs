@@ -9,13 +9,13 @@ use crate::words::{groups, joined, pairs};
 
 const KEYWORDS: &[&str] = &["container", "network", "port-map", "storage-map", "meta"];
 
-/// Words by keyword, of which none stands alone.
+/// Splits the words at the keywords, each of which needs at least one option.
 fn split(words: &[String]) -> Result<Vec<(&str, Vec<&str>)>, Failure> {
     let (first, found) = groups(words, KEYWORDS);
     if !first.is_empty() {
         return Err(Failure::USAGE);
     }
-    // Only maps are there for each of their keywords; what stands behind the others counts together.
+    // Each `port-map` and `storage-map` is a mapping of its own; the options of other repeated keywords are merged.
     let is_empty = |keyword: &str, words: &[&str]| match keyword {
         "port-map" | "storage-map" => words.is_empty(),
         _ => joined(&found, keyword).is_empty(),

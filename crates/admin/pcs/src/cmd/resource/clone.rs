@@ -30,7 +30,7 @@ fn create(context: &mut Context<'_>, words: &[String], promotable: bool) -> Outc
     without_closing_line(context, result, |report| report.kind::<GroupReport>().is_some())
 }
 
-/// The id and the meta attributes that the new clone is to have.
+/// Parses the id and the meta attributes of the new clone.
 fn parse<'a>(
     context: &mut Context<'_>,
     words: &'a [String],
@@ -71,7 +71,7 @@ mod tests {
 
     /// As pcs 0.12.3 does it.
     #[test]
-    fn nobody_knows_whether_a_missing_agent_can_be_cloned() {
+    fn cloning_a_missing_agent_must_be_forced() {
         let doc = cib("<primitive id='A' class='ocf' provider='none' type='None'/>");
         assert!(run(&doc, "resource clone A").is_err());
         let (doc, said) = run(&doc, "resource clone A --force").unwrap();

@@ -1,7 +1,7 @@
-//! The words of `pcs resource create`: what belongs to the resource, and what to the clone, group or bundle parent it.
+//! The arguments of `pcs resource create`, which describe the resource and the clone, group or bundle that it goes into.
 //!
-//! Today `op` and `meta` behind `clone`, `promotable` or `bundle` still describe the resource itself, with a warning.
-//! `--future` chooses the grammar in which they describe what they stand behind.
+//! By default, `op` and `meta` after `clone`, `promotable` or `bundle` still describe the resource itself, with a warning.
+//! With `--future`, they describe the keyword that they follow.
 
 use admin::resource::{Adjacent, NewPrimitive, Place};
 use cib_model::Pairs;
@@ -11,13 +11,13 @@ use crate::report::Failure;
 use crate::words;
 use crate::words::{joined, split};
 
-/// What is said behind one keyword, in the order of the line.
+/// Each keyword with the words that follow it, in the order given.
 type Parts<'a> = Vec<(&'a str, Vec<&'a str>)>;
 
-/// A clone as it is described: its id, and its meta attributes.
+/// The id and the meta attributes of a clone.
 type Clone = (Option<String>, Pairs);
 
-/// What was asked for parent the resource; at most one of these makes sense.
+/// The parents that were requested. At most one is allowed.
 #[derive(Default)]
 struct Parent<'a> {
     clone: Option<Clone>,
@@ -30,7 +30,7 @@ struct Parent<'a> {
 
 const INNER: &[&str] = &["op", "meta"];
 const CLONES: [&str; 2] = ["clone", "promotable"];
-/// Options that are words with `--future`.
+/// Options that `--future` replaces with keywords.
 const PLACES: [&str; 3] = ["--group", "--before", "--after"];
 
 pub(super) fn parse(context: &mut Context<'_>, words: &[String]) -> Result<(NewPrimitive, Place), Failure> {
@@ -142,7 +142,7 @@ fn parse_future(words: &[&str]) -> Result<(NewPrimitive, Place), Failure> {
     let (own, outer) = split(words, &["clone", "promotable", "bundle", "group"]);
     words::each_once(&outer)?;
     let (options, inner) = split(&own, INNER);
-    // What is wrong with the resource itself is said first.
+    // Errors in the resource's own arguments are reported first.
     describe(&options, &inner, Parent::default(), "")?;
     let mut parent = Parent::default();
     if has(&outer, "group") {
@@ -193,7 +193,7 @@ fn parse_future(words: &[&str]) -> Result<(NewPrimitive, Place), Failure> {
     describe(&options, &inner, parent, "")
 }
 
-/// The first word behind `clone`, if it is no option.
+/// Takes the first word after `clone`, unless it is an option.
 fn take_id(words: &mut Vec<&str>) -> Option<String> {
     let is_id = words.first().is_some_and(|first| !first.contains('='));
     is_id.then(|| words.remove(0).to_string())

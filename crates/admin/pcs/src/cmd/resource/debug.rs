@@ -1,4 +1,4 @@
-//! `pcs resource debug-start` and its like: one operation of an agent, here and now, past the cluster.
+//! `pcs resource debug-start` and its relatives, which run an agent action on this node outside the cluster's control.
 
 use std::process::Command;
 
@@ -8,7 +8,7 @@ use cib_model::resource::{Kind, Resource};
 use crate::context::Context;
 use crate::report::{Failure, Outcome};
 
-/// Words of the commands, and what crm_resource calls them.
+/// The commands, each with the corresponding option of `crm_resource`.
 const ACTIONS: &[(&str, &str)] = &[
     ("debug-start", "--force-start"),
     ("debug-stop", "--force-stop"),
@@ -32,7 +32,7 @@ pub(super) fn run(context: &mut Context<'_>, words: &[String]) -> Outcome {
     let mut command = Command::new("crm_resource");
     command.args(["-r", resource, option]);
     if context.options.has("--full") {
-        // Once says too little to find a fault with.
+        // One level of verbosity shows too little for debugging.
         command.args(["--verbose", "--verbose"]);
     }
     if context.force() {

@@ -1,4 +1,4 @@
-//! `pcs resource failcount show`: how often resources have failed, as the nodes' attributes count it.
+//! `pcs resource failcount show`.
 
 use std::collections::BTreeMap;
 
@@ -8,7 +8,7 @@ use super::history;
 use crate::context::Context;
 use crate::report::Outcome;
 
-/// What is counted together: resource, node, and with `--full` operation and interval.
+/// Fail counts are summed by resource and node, and with `--full` also by operation and interval.
 type Key = (String, String, Option<(String, u64)>);
 
 pub(super) fn show(context: &mut Context<'_>, words: &[String]) -> Outcome {
@@ -69,7 +69,7 @@ mod tests {
     use crate::testing::run;
 
     #[test]
-    fn counts_are_told_apart_when_asked() {
+    fn fail_counts_can_be_filtered() {
         let pair = |name: &str, value: &str| format!("<nvpair id='{name}' name='{name}' value='{value}'/>");
         let text = format!(
             "<cib validate-with='pacemaker-3.9'><configuration><crm_config/><nodes/><resources/><constraints/></configuration>\

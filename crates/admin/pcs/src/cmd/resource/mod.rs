@@ -1,4 +1,4 @@
-//! `pcs resource`: resources and what holds them together.
+//! `pcs resource`: the table of commands, and the handling of `--wait` that they share.
 
 pub mod agents;
 mod bundle;

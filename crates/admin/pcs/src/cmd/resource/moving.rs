@@ -5,7 +5,7 @@ use admin::resource::{self, Clear, Expiry, Move, MoveAutoclean};
 use crate::context::Context;
 use crate::report::{Failure, Outcome};
 
-/// What the words of a move say.
+/// The arguments of a move, ban or clear.
 struct Arguments {
     resource: String,
     node: Option<String>,
@@ -22,7 +22,7 @@ fn parse(words: &[String], verb: &str) -> Result<Arguments, Failure> {
             if parsed.lifetime.is_some() {
                 return Err(Failure::USAGE);
             }
-            // A bare number of units is a duration too: 1H stands for P1H.
+            // The leading `P` is optional: `1H` stands for `P1H`.
             let full = lifetime.starts_with(|c: char| c.is_ascii_digit());
             parsed.lifetime = Some(if full { format!("P{lifetime}") } else { lifetime.to_string() });
         } else if parsed.node.is_none() {

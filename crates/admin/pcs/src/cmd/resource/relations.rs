@@ -11,9 +11,9 @@ use crate::context::Context;
 use crate::report::{Failure, Outcome};
 use admin::resource::missing;
 
-/// A resource, or what binds resources together.
+/// A resource, or a relation between resources.
 #[derive(Debug, Clone)]
-struct Thing {
+struct Entry {
     title: String,
     /// Shown with `--full`.
     more: String,
@@ -21,7 +21,7 @@ struct Thing {
     members: Vec<String>,
     /// The same relation seen from the other end.
     opposite: String,
-    /// Place among others of its kind.
+    /// The sort order among siblings.
     rank: u8,
 }
 
@@ -39,7 +39,7 @@ fn options(element: Element<'_>, names: &[&str]) -> Option<String> {
 const COMMON: &[&str] = &["symmetrical", "kind", "require-all", "score"];
 const OF_SETS: &[&str] = &["sequential", "require-all", "ordering", "action", "role", "kind", "score"];
 
-fn order(constraint: Element<'_>) -> Thing {
+fn order(constraint: Element<'_>) -> Entry {
     let text = |name: &str| constraint.attr(name).unwrap_or("start").to_string();
     let id = text("id");
     let sets: Vec<Element<'_>> = constraint.children_named("resource_set").collect();
@@ -47,10 +47,10 @@ fn order(constraint: Element<'_>) -> Thing {
     let more = format!(" ({id})");
     if sets.is_empty() {
         let first = text("first-action");
-        // What is not said is the same as what comes first.
+        // `then-action` defaults to `first-action`.
         let then = constraint.attr("then-action").unwrap_or(&first);
         let line = format!("{first} {} then {then} {}", text("first"), text("then"));
-        return Thing {
+        return Entry {
             title: "order".into(),
             more,
             detail: [line].into_iter().chain(common).collect(),
@@ -69,7 +69,7 @@ fn order(constraint: Element<'_>) -> Thing {
         line
     };
     let lines: Vec<String> = sets.iter().map(set).collect();
-    Thing {
+    Entry {
         title: "order set".into(),
         more,
         detail: common.into_iter().chain(lines).collect(),
@@ -79,9 +79,9 @@ fn order(constraint: Element<'_>) -> Thing {
     }
 }
 
-/// Everything that is bound to a resource, directly or through others.
-fn things(doc: &Document, first: &str) -> BTreeMap<String, Thing> {
-    let mut all: BTreeMap<String, Thing> = BTreeMap::new();
+/// All resources and relations that are connected to a resource, directly or indirectly.
+fn entries(doc: &Document, first: &str) -> BTreeMap<String, Entry> {
+    let mut all: BTreeMap<String, Entry> = BTreeMap::new();
     let mut open = vec![first.to_string()];
     let top = doc.root_element().path(&["configuration", "constraints"]);
     let (single, sets): (Vec<Element<'_>>, Vec<Element<'_>>) = top
@@ -89,9 +89,9 @@ fn things(doc: &Document, first: &str) -> BTreeMap<String, Thing> {
         .flat_map(|top| top.children_named("rsc_order"))
         .partition(|order| order.child("resource_set").is_none());
     let key = |constraint: Element<'_>| constraint.attr("id").unwrap_or_default().to_string();
-    let orders: Vec<(String, Thing)> =
+    let orders: Vec<(String, Entry)> =
         single.into_iter().chain(sets).map(|constraint| (key(constraint), order(constraint))).collect();
-    let mut orders_of: BTreeMap<&str, Vec<&(String, Thing)>> = BTreeMap::new();
+    let mut orders_of: BTreeMap<&str, Vec<&(String, Entry)>> = BTreeMap::new();
     for one in &orders {
         for member in one.1.members.iter().collect::<BTreeSet<_>>() {
             orders_of.entry(member).or_default().push(one);
@@ -105,7 +105,7 @@ fn things(doc: &Document, first: &str) -> BTreeMap<String, Thing> {
         let found = resources.get(id.as_str()).filter(|_| !all.contains_key(&id));
         let Some(node) = found.copied() else { continue };
         let resource = doc.element(node);
-        let mut own: Vec<(String, Thing)> =
+        let mut own: Vec<(String, Entry)> =
             orders_of.get(id.as_str()).into_iter().flatten().map(|one| (*one).clone()).collect();
         let name = |node: NodeId| doc.attr(node, "id").unwrap_or_default().to_string();
         let inner: Vec<String> = resource
@@ -118,7 +118,7 @@ fn things(doc: &Document, first: &str) -> BTreeMap<String, Thing> {
                 if inner.len() > 1 { vec![format!("members: {}", inner.join(" "))] } else { Vec::new() };
             own.push((
                 format!("inner:{id}"),
-                Thing {
+                Entry {
                     title: "inner resource(s)".into(),
                     more: format!(" ({id})"),
                     detail,
@@ -132,7 +132,7 @@ fn things(doc: &Document, first: &str) -> BTreeMap<String, Thing> {
         if let Some(outer) = outer {
             own.push((
                 format!("outer:{outer}"),
-                Thing {
+                Entry {
                     title: "outer resource".into(),
                     more: format!(" ({outer})"),
                     detail: Vec::new(),
@@ -149,7 +149,7 @@ fn things(doc: &Document, first: &str) -> BTreeMap<String, Thing> {
         };
         all.insert(
             id.clone(),
-            Thing {
+            Entry {
                 title: id,
                 more: format!(" (resource: {kind})"),
                 detail: Vec::new(),
@@ -164,19 +164,19 @@ fn things(doc: &Document, first: &str) -> BTreeMap<String, Thing> {
     all
 }
 
-/// A place in the tree.
-struct Place<'a> {
+/// A node of the tree.
+struct TreeNode<'a> {
     key: &'a str,
-    /// The place from which this one hangs.
+    /// The parent node.
     outer: Option<usize>,
     members: Vec<usize>,
-    /// It is shown with all that belongs to it elsewhere.
+    /// Whether its children are shown elsewhere in the tree.
     is_elsewhere: bool,
 }
 
-/// The tree from a resource on. What is found again further away ends there.
-fn tree<'a>(all: &'a BTreeMap<String, Thing>, first: &'a str) -> Vec<Place<'a>> {
-    let mut places = vec![Place { key: first, outer: None, members: Vec::new(), is_elsewhere: false }];
+/// The tree rooted at a resource. An entry that occurs again at a greater depth is not expanded there.
+fn tree<'a>(all: &'a BTreeMap<String, Entry>, first: &'a str) -> Vec<TreeNode<'a>> {
+    let mut places = vec![TreeNode { key: first, outer: None, members: Vec::new(), is_elsewhere: false }];
     let mut seen = BTreeSet::new();
     let mut open = VecDeque::from([0]);
     while let Some(at) = open.pop_front() {
@@ -190,7 +190,7 @@ fn tree<'a>(all: &'a BTreeMap<String, Thing>, first: &'a str) -> Vec<Place<'a>> 
         }
         for member in all.get(key).into_iter().flat_map(|thing| &thing.members) {
             let Some(thing) = all.get(member) else { continue };
-            let ends = |above: &Place<'_>| {
+            let ends = |above: &TreeNode<'_>| {
                 above.key == member || (above.key == thing.opposite && thing.members.len() <= 1)
             };
             let mut way = std::iter::successors(outer.and_then(|outer| places.get(outer)), |place| {
@@ -200,7 +200,7 @@ fn tree<'a>(all: &'a BTreeMap<String, Thing>, first: &'a str) -> Vec<Place<'a>> 
                 continue;
             }
             let new = places.len();
-            places.push(Place { key: member, outer: Some(at), members: Vec::new(), is_elsewhere: false });
+            places.push(TreeNode { key: member, outer: Some(at), members: Vec::new(), is_elsewhere: false });
             if let Some(place) = places.get_mut(at) {
                 place.members.push(new);
             }
@@ -211,8 +211,8 @@ fn tree<'a>(all: &'a BTreeMap<String, Thing>, first: &'a str) -> Vec<Place<'a>> 
 }
 
 struct Printer<'a> {
-    all: &'a BTreeMap<String, Thing>,
-    places: &'a [Place<'a>],
+    all: &'a BTreeMap<String, Entry>,
+    places: &'a [TreeNode<'a>],
     is_full: bool,
     lines: Vec<String>,
 }
@@ -252,7 +252,7 @@ pub(super) fn show(context: &mut Context<'_>, words: &[String]) -> Outcome {
     if find::is_stonith(doc.element(node)) {
         return Err(Failure::issue(Report::new("This command does not accept stonith resource.")));
     }
-    let all = things(&doc, id);
+    let all = entries(&doc, id);
     let places = tree(&all, id);
     let mut printer =
         Printer { all: &all, places: &places, is_full: context.options.has("--full"), lines: Vec::new() };

@@ -32,7 +32,7 @@ pub(super) fn remove(context: &mut Context<'_>, words: &[String]) -> Outcome {
             quoted_list(&devices)
         )));
     }
-    // Puppet deletes fence devices with this command, and cannot force it.
+    // The fence devices that are named here come only from Puppet, and are deleted without that check.
     let request = Delete { allow_last_fence_device: true, ..delete_request(context, words) };
     Ok(resource::delete(&mut context.env(), &request)?)
 }

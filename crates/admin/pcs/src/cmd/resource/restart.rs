@@ -18,5 +18,5 @@ pub(crate) fn restart(context: &mut Context<'_>, words: &[String]) -> Outcome {
         Wait::Seconds(limit) => Some(limit),
         Wait::No | Wait::Forever => None,
     };
-    Ok(resource::restart(&mut context.env(), &Restart { id, node, timeout_s, as_named: false })?)
+    Ok(resource::restart(&mut context.env(), &Restart { id, node, timeout_s, ..Restart::default() })?)
 }

@@ -11,14 +11,14 @@ use crate::context::Context;
 use crate::report::{Failure, Outcome};
 use crate::words;
 
-/// The words of an update. As long as no keyword has come, they are options of the agent.
+/// The arguments of an update. Those before the first keyword are parameters of the agent.
 #[derive(Debug, Default)]
 struct Arguments<'a> {
     options: Vec<&'a str>,
     meta: Vec<&'a str>,
     /// Each begins with the action.
     operations: Vec<Vec<&'a str>>,
-    /// What has no value and is no action either: there is nothing to do with it.
+    /// Words that have no value and are not an action.
     ignored: Vec<&'a str>,
 }
 
@@ -46,7 +46,7 @@ impl<'a> Arguments<'a> {
     }
 }
 
-/// Options of which the last counts.
+/// Parses options; if one is repeated, the last value wins.
 fn last(words: &[&str]) -> Pairs {
     let mut all = Pairs::default();
     words.iter().filter_map(|word| word.split_once('=')).for_each(|(name, value)| all.set(name, value));

@@ -1,4 +1,4 @@
-//! Commands that create the same resources again.
+//! The commands that recreate resources.
 
 use admin::export::{command, commands, pairs, words};
 use admin::report::quoted_list;
@@ -6,10 +6,10 @@ use admin::resource::config::{port_mappings, storage_mappings};
 use cib_model::resource::Resource;
 use cib_model::{find, nvset};
 
-use super::{Chosen, parts};
+use super::{Selection, parts};
 use crate::context::Context;
 
-pub(super) fn all(context: &mut Context<'_>, chosen: &Chosen<'_>) -> String {
+pub(super) fn all(context: &mut Context<'_>, chosen: &Selection<'_>) -> String {
     let mut out: Vec<String> = Vec::new();
     let mut in_bundles = Vec::new();
     for bundle in &chosen.bundles {
@@ -43,7 +43,7 @@ pub(super) fn all(context: &mut Context<'_>, chosen: &Chosen<'_>) -> String {
     commands(&out)
 }
 
-/// Says what is left out, because fence devices stand alone.
+/// Warns that fence devices in a group, clone or bundle are omitted, because pcs cannot create them there.
 fn unsupported(
     context: &mut Context<'_>,
     what: &str,
@@ -65,7 +65,7 @@ fn indent(lines: Vec<String>) -> impl Iterator<Item = String> {
     lines.into_iter().map(|line| format!("  {line}"))
 }
 
-/// The first set of a kind as words, behind a keyword.
+/// The pairs of the first set of a kind, preceded by a keyword.
 fn set(resource: Resource<'_>, kind: &str, keyword: &str) -> Option<String> {
     let list = resource.element().child(kind).map(nvset::in_order).filter(|pairs| !pairs.is_empty())?;
     Some(format!("{keyword}{}", pairs(list)))

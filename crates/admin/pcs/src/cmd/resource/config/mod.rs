@@ -18,10 +18,10 @@ use crate::context::Context;
 use crate::format::Format;
 use crate::report::{Failure, Outcome};
 
-/// The configuration that is to be shown: with the values of secrets, if asked for.
+/// The CIB to display, with the values of secrets if `--show-secrets` is given.
 ///
 /// # Errors
-/// When this node does not have such a value.
+/// If the CIB cannot be read, or secrets are requested in another format than text.
 pub fn shown(context: &mut Context<'_>) -> Result<Document, Failure> {
     let mut doc = context.load()?;
     if context.options.has("--show-secrets") {
@@ -43,26 +43,26 @@ pub(super) fn config(context: &mut Context<'_>, words: &[String]) -> Outcome {
     Ok(())
 }
 
-/// Resources by kind.
-struct Chosen<'a> {
+/// The selected resources, by kind.
+struct Selection<'a> {
     primitives: Vec<Resource<'a>>,
     groups: Vec<Resource<'a>>,
     clones: Vec<Resource<'a>>,
     bundles: Vec<Resource<'a>>,
-    /// Only these are listed by themselves; all that are in nothing else when it is empty.
+    /// The resources that are listed at the top level; if empty, all that have no parent.
     named: Vec<&'a str>,
-    /// Fence devices, wherever they are.
+    /// Whether fence devices are shown, wherever they are, instead of other resources.
     are_devices: bool,
 }
 
-impl<'a> Chosen<'a> {
-    fn all(doc: &'a Document, devices: bool) -> Chosen<'a> {
+impl<'a> Selection<'a> {
+    fn all(doc: &'a Document, devices: bool) -> Selection<'a> {
         let is_shown =
             |one: &Resource<'a>| one.is_fence_device() == devices || (!devices && one.parent().is_some());
         let of = |kind| Vec::from_iter(Resource::all(doc).filter(|one| one.is(kind)).filter(is_shown));
         let mut clones = of(Kind::Clone);
         clones.sort_by_key(|clone| clone.is_legacy_master());
-        Chosen {
+        Selection {
             primitives: of(Kind::Primitive),
             groups: of(Kind::Group),
             clones,
@@ -76,7 +76,7 @@ impl<'a> Chosen<'a> {
         [&mut self.primitives, &mut self.groups, &mut self.clones, &mut self.bundles]
     }
 
-    /// Keeps the named resources and what is in them; says which names fit nothing.
+    /// Keeps the named resources and their members. Returns the names that match nothing.
     fn keep(&mut self, words: &'a [String]) -> Vec<&'a str> {
         let mut missing = Vec::new();
         let mut kept = BTreeSet::new();
@@ -119,7 +119,7 @@ pub fn show(
     format: Format,
 ) -> Result<String, Failure> {
     let doc = &with_promotable(doc);
-    let mut chosen = Chosen::all(doc, stonith);
+    let mut chosen = Selection::all(doc, stonith);
     if !words.is_empty() {
         let what = if stonith { "stonith device" } else { "resource" };
         let ids = find::resource_ids(doc);
@@ -141,7 +141,7 @@ pub fn show(
             .for_each(|warning| context.env().warn(warning));
     }
     if format != Format::Json {
-        name_further_sets(context, &mut chosen);
+        mention_hidden_sets(context, &mut chosen);
     }
     Ok(match format {
         Format::Text => text::lines(&chosen).join("\n"),
@@ -159,8 +159,8 @@ const SETS: [(&str, &str); 3] = [
     ("utilization", "Utilization"),
 ];
 
-/// Text and commands have the first set of each kind only; the others count in the cluster all the same.
-fn name_further_sets(context: &mut Context<'_>, chosen: &mut Chosen<'_>) {
+/// The text and command formats show only the first set of each kind, although the cluster uses the others too.
+fn mention_hidden_sets(context: &mut Context<'_>, chosen: &mut Selection<'_>) {
     let resources = chosen.lists().into_iter().flat_map(|list| list.iter());
     let sets = resources.flat_map(|resource| {
         SETS.iter().flat_map(|(kind, _)| resource.element().children_named(kind).skip(1))
@@ -171,7 +171,7 @@ fn name_further_sets(context: &mut Context<'_>, chosen: &mut Chosen<'_>) {
     }
 }
 
-/// All resources as lines of a longer display.
+/// The lines for all resources, as part of `pcs config`.
 pub fn config_lines(doc: &Document, stonith: bool) -> Vec<String> {
-    text::lines(&Chosen::all(&with_promotable(doc), stonith))
+    text::lines(&Selection::all(&with_promotable(doc), stonith))
 }

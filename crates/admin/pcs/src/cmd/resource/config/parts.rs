@@ -20,7 +20,7 @@ pub(super) fn operation(operation: Operation<'_>) -> Pairs {
     let op = operation.element();
     let mut pairs = vec![("interval", op.attr("interval").unwrap_or_default().to_string())];
     pairs.extend(given(op, &["id"]));
-    // One excludes the other.
+    // These two options exclude each other.
     let start = given(op, &["start-delay"]);
     pairs.extend(if start.is_empty() { given(op, &["interval-origin"]) } else { start });
     pairs.extend(given(op, &["timeout"]));
@@ -33,7 +33,7 @@ pub(super) fn operation(operation: Operation<'_>) -> Pairs {
 
 pub(super) fn container_options(container: Element<'_>) -> Pairs {
     let mut pairs = given(container, &["image", "replicas", "replicas-per-host"]);
-    // Older schemas have another name for it.
+    // Older schemas call it `masters`.
     let promoted = container.attr("promoted-max").or(container.attr("masters"));
     pairs.extend(promoted.map(|value| ("promoted-max", value.to_string())));
     pairs.extend(given(container, &["run-command", "network", "options"]));

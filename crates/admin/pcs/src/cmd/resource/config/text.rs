@@ -1,4 +1,4 @@
-//! Resources for people.
+//! The text format of `pcs resource config`.
 
 use admin::export::sets;
 use admin::resource::config::{port_mappings, storage_mappings};
@@ -9,15 +9,15 @@ use cib_model::resource::{AgentName, Kind, Operation, Resource};
 use cib_model::{find, nvset, role};
 use xml::Element;
 
-use super::{Chosen, parts};
+use super::{Selection, parts};
 
-pub(super) fn lines(chosen: &Chosen<'_>) -> Vec<String> {
+pub(super) fn lines(chosen: &Selection<'_>) -> Vec<String> {
     let lists = [&chosen.primitives, &chosen.groups, &chosen.clones, &chosen.bundles];
     let listed = lists.into_iter().flatten().filter(|element| chosen.is_listed(**element));
     listed.flat_map(|element| resource_lines(*element)).collect()
 }
 
-/// One resource with what is in it.
+/// One resource with its members.
 fn resource_lines(resource: Resource<'_>) -> Vec<String> {
     let (id, element) = (resource.id(), resource.element());
     let mut inner = Vec::from_iter(element.attr("description").map(|text| format!("Description: {text}")));

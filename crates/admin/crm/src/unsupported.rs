@@ -1,7 +1,9 @@
-//! What crmsh has and this shell has not: each word is refused with the way that works.
+//! The commands of crmsh that this shell lacks. Each is refused with an alternative.
 
-/// Level (nothing: the top), word, and the way.
-const WAYS: &[(&str, &str, &str)] = &[
+use crate::Error;
+
+/// Level (empty for the top level), command and alternative.
+const COMMANDS: &[(&str, &str, &str)] = &[
     ("", "assist", "'pcs resource create' and 'pcs constraint colocation add' do that"),
     ("", "cibstatus", "'crm_simulate' tries what would happen: -u NODE, -d NODE, -i OPERATION"),
     ("", "history", "'relevo events' tells what happened, 'crm report' collects the logs"),
@@ -53,16 +55,16 @@ const WAYS: &[(&str, &str, &str)] = &[
     ("corosync", "set", "'pcs cluster config update' does that"),
 ];
 
-/// The words of crmsh that a level has not.
+/// The unsupported commands of a level.
 pub(crate) fn words(level: Option<&str>) -> impl Iterator<Item = &'static str> {
     let level = level.unwrap_or_default().to_string();
-    WAYS.iter().filter(move |(of, ..)| *of == level).map(|(_, word, _)| *word)
+    COMMANDS.iter().filter(move |(of, ..)| *of == level).map(|(_, word, _)| *word)
 }
 
-/// The message for a word that crmsh knows and this shell does not carry out.
-pub(crate) fn way(level: Option<&str>, verb: &str) -> Option<String> {
+/// The error for an unsupported command.
+pub(crate) fn check(level: Option<&str>, verb: &str) -> Option<Error> {
     let level = level.unwrap_or_default();
-    let (.., way) = WAYS.iter().find(|(of, word, _)| *of == level && *word == verb)?;
+    let (.., alternative) = COMMANDS.iter().find(|(of, word, _)| *of == level && *word == verb)?;
     let place = if level.is_empty() { String::new() } else { format!("{level}.") };
-    Some(format!("{place}{verb} is not in this shell, and nothing was done: {way}"))
+    Some(Error::Unsupported { command: format!("{place}{verb}"), alternative })
 }

@@ -1,10 +1,10 @@
-//! What an init script says of itself (LSB, "Comment Conventions for Init Scripts"), in the form in which agents do.
+//! OCF-style metadata for an init script, built from its header (LSB, "Comment Conventions for Init Scripts").
 
 use xml::{Document, NodeId};
 
 const BEGIN: &str = "### BEGIN INIT INFO";
 const END: &str = "### END INIT INFO";
-/// What every such script has to know, with the time-outs that the reference names.
+/// The actions that every init script must support, with upstream's timeouts.
 const ACTIONS: &[(&str, &str)] = &[
     ("meta-data", "5"),
     ("start", "15"),
@@ -14,7 +14,7 @@ const ACTIONS: &[(&str, &str)] = &[
     ("force-reload", "15"),
     ("monitor", "15"),
 ];
-const FACTS: &[&str] = &[
+const HEADER_FIELDS: &[&str] = &[
     "Provides",
     "Required-Start",
     "Required-Stop",
@@ -24,8 +24,8 @@ const FACTS: &[&str] = &[
     "Default-Stop",
 ];
 
-/// The value of a line such as `# Provides: web`; further lines of it are indented.
-fn fact(script: &str, name: &str) -> String {
+/// The value of a header field such as `# Provides: web`. Continuation lines are indented.
+fn header_field(script: &str, name: &str) -> String {
     let head = script.lines().skip_while(|line| line.trim() != BEGIN).skip(1);
     let mut head = head.take_while(|line| line.trim() != END).filter_map(|line| line.strip_prefix('#'));
     let of = |line: &str| Some(line.trim().strip_prefix(name)?.strip_prefix(':')?.trim().to_string());
@@ -46,7 +46,7 @@ pub(super) fn metadata(name: &str, script: &str) -> String {
     };
     say(&mut doc, root, "version", "1.0");
     for (element, name) in [("longdesc", "Description"), ("shortdesc", "Short-Description")] {
-        let text = say(&mut doc, root, element, &fact(script, name));
+        let text = say(&mut doc, root, element, &header_field(script, name));
         doc.set_attr(text, "lang", "en");
     }
     doc.append(root, "parameters");
@@ -58,8 +58,8 @@ pub(super) fn metadata(name: &str, script: &str) -> String {
         }
     }
     let special = doc.append_with(root, "special", &[("tag", "LSB")]);
-    for name in FACTS {
-        say(&mut doc, special, name, &fact(script, name));
+    for name in HEADER_FIELDS {
+        say(&mut doc, special, name, &header_field(script, name));
     }
     format!("<?xml version=\"1.0\"?>\n{}", doc.to_pretty())
 }

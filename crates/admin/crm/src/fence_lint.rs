@@ -1,26 +1,27 @@
-//! Mistakes in fence devices and levels, in the words of this shell.
+//! Warnings about misconfigured fence devices and fencing levels.
 
 use fencer::AgentWords;
 use xml::{Document, Element};
 
-use crate::actions::unpack;
 use crate::agents;
-use crate::shell::log;
+use crate::shell::unpack;
+use crate::shell::warn;
 
-/// Warns of what a change has made wrong. Nothing is refused for it: a device may come before its nodes.
-pub(crate) fn warn(before: &Document, after: &Document) {
+/// Warns about the misconfigurations that a change introduces. They are not errors, because a device may be created before
+/// its nodes.
+pub(crate) fn check(before: &Document, after: &Document) {
     let nodes = |doc: &Document| unpack(doc).nodes.iter().map(|node| node.name.to_string()).collect();
-    for mistake in fencer::new_mistakes(before, after, nodes, ask_agent) {
-        log("WARNING", 33, &mistake.told(fencer::Shell::Crm));
+    for mistake in fencer::new_mistakes(before, after, nodes, agent_capabilities) {
+        warn(&mistake.told(fencer::Shell::Crm));
     }
     let old: Vec<(&str, &str)> = devices(before).collect();
     for (id, kind) in devices(after).filter(|device| !old.contains(device)) {
-        if ask_agent(kind).is_none() {
+        if agent_capabilities(kind).is_none() {
             let text = format!(
                 "the agent {kind} of '{id}' is not installed here, or does not say what it can do; to see what there is: crm ra \
                  list stonith"
             );
-            log("WARNING", 33, &text);
+            warn(&text);
         }
     }
 }
@@ -33,8 +34,8 @@ fn devices(cib: &Document) -> impl Iterator<Item = (&str, &str)> {
     devices.filter_map(|device| Some((device.attr("id")?, device.attr("type")?)))
 }
 
-/// What a fence agent says that it knows; nothing if it does not answer.
-fn ask_agent(kind: &str) -> Option<AgentWords> {
+/// The parameters and actions in a fence agent's metadata; `None` if it provides none.
+fn agent_capabilities(kind: &str) -> Option<AgentWords> {
     let doc = agents::metadata(&format!("stonith:{kind}"))?;
     let named = |kind: &str| {
         let all = doc.root_element().descendants().filter(|element| element.name() == kind);

@@ -1,0 +1,103 @@
+//! Why a command failed. The texts are crmsh's where it has the same error.
+
+use admin::Report;
+use admin::client_store::ClientFailure;
+
+#[derive(Debug, thiserror::Error)]
+pub enum Error {
+    /// The arguments do not fit a command. `form` is its usage, or the line as it was given.
+    #[error("syntax in {command}: {command} {form}")]
+    Usage { command: String, form: String },
+    /// One argument is malformed.
+    #[error("bad syntax: {0}")]
+    Syntax(String),
+    /// `kind` is "object", "resource" or "node".
+    #[error("{kind} {id} does not exist{}", did_you_mean(.near.as_deref()))]
+    NotFound { kind: &'static str, id: String, near: Option<String> },
+    #[error("{0} is already in use")]
+    IdInUse(String),
+    #[error("Not our node: {0}")]
+    UnknownNode(String),
+    /// `kind` is "command" or "level".
+    #[error("{name}: No such {kind}{}", did_you_mean(*.near))]
+    NoSuchCommand { kind: &'static str, name: String, near: Option<&'static str> },
+    /// A command of crmsh that this shell lacks.
+    #[error("{command} is not in this shell, and nothing was done: {alternative}")]
+    Unsupported { command: String, alternative: &'static str },
+    /// The input is well formed, but cannot be applied to this configuration or in this state.
+    #[error("{0}")]
+    Invalid(String),
+    #[error("Could not connect to the CIB: is the cluster running on this node?")]
+    NotRunning,
+    #[error(transparent)]
+    Client(#[from] pacemaker_client::Error),
+    /// A request to Pacemaker failed. `action` says which, as in "could not commit the changes".
+    #[error("{action}: {}", .error.explained())]
+    Request { action: String, error: pacemaker_client::Error },
+    /// The error of an operation, for which this shell has no wording of its own.
+    #[error("{0}")]
+    Operation(Report),
+    #[error(transparent)]
+    Io(#[from] std::io::Error),
+    #[error("{program} left with status {status}")]
+    Program { program: String, status: i32 },
+    /// An error in a file, a line or a program that could not be started.
+    #[error("{place}: {error}")]
+    In { place: String, error: Box<Error> },
+}
+
+fn did_you_mean(near: Option<&str>) -> String {
+    near.map(|near| format!(" (did you mean '{near}'?)")).unwrap_or_default()
+}
+
+impl Error {
+    pub(crate) fn usage(command: &str, form: impl Into<String>) -> Error {
+        Error::Usage { command: command.into(), form: form.into() }
+    }
+
+    pub(crate) fn syntax(text: impl Into<String>) -> Error {
+        Error::Syntax(text.into())
+    }
+
+    pub(crate) fn invalid(text: impl Into<String>) -> Error {
+        Error::Invalid(text.into())
+    }
+
+    pub(crate) fn not_found(kind: &'static str, id: &str) -> Error {
+        Error::NotFound { kind, id: id.into(), near: None }
+    }
+
+    pub(crate) fn request(action: impl Into<String>, error: pacemaker_client::Error) -> Error {
+        Error::Request { action: action.into(), error }
+    }
+
+    pub(crate) fn at(place: impl ToString, error: impl Into<Error>) -> Error {
+        Error::In { place: place.to_string(), error: Box::new(error.into()) }
+    }
+}
+
+impl From<ClientFailure> for Error {
+    fn from(failure: ClientFailure) -> Error {
+        use admin::report::Common;
+        use admin::resource::MoveReport;
+        let report = match failure {
+            ClientFailure::Cib(error) => return Error::request("could not change the configuration", error),
+            ClientFailure::Report(report) => report,
+        };
+        match (report.kind(), report.kind()) {
+            (Some(Common::IdNotFound { id, .. } | Common::IdOfOtherType { id, .. }), _) => {
+                Error::not_found("resource", id)
+            }
+            (_, Some(MoveReport::StoppedAndNoNode { resource_id })) => {
+                Error::Invalid(format!("resource {resource_id} does not run: name the node"))
+            }
+            (_, Some(MoveReport::SeveralInstancesAndNoNode { resource_id, active, .. })) => {
+                Error::Invalid(format!(
+                    "resource {resource_id} is active on several nodes ({}): name the node",
+                    active.join(", ")
+                ))
+            }
+            _ => Error::Operation(report),
+        }
+    }
+}

@@ -1,0 +1,106 @@
+//! `crm_resource --move`, `--ban` and `--clear`.
+
+use admin::client_store::ClientFailure;
+use admin::resource::{self, Clear, Expiry, Move, MoveReport, Source};
+use base::ExitCode;
+use pacemaker_client::placement;
+use scheduler::Cluster;
+
+use super::{connection, find, named_node, open, other_failure, refuse_instance};
+use crate::options::Parsed;
+use crate::output::is_xml;
+use crate::{err, out, session};
+
+fn expiry(parsed: &Parsed) -> Result<Option<Expiry>, ExitCode> {
+    let Some(text) = parsed.value("lifetime") else { return Ok(None) };
+    let Ok(end) = Expiry::after(text) else {
+        err(&format!("crm_resource: Invalid duration specified: {text}"));
+        err(
+            "Please refer to https://en.wikipedia.org/wiki/ISO_8601#Durations for examples of valid durations",
+        );
+        return Err(session::failed(ExitCode::INVALID_PARAM));
+    };
+    if !parsed.has("quiet") {
+        out(&format!("Migration will take effect until: {}", end.as_str()));
+    }
+    Ok(Some(end))
+}
+
+pub(super) fn place(parsed: &Parsed, id: &str, is_ban: bool) -> Result<(), ExitCode> {
+    let (mut store, before) = open()?;
+    refuse_instance(&before, id)?;
+    find(&before, id)?;
+    let request = Move {
+        id: id.into(),
+        node: named_node(&session::cluster(&before), parsed)?,
+        promoted_only: parsed.has("promoted") || parsed.has("master"),
+        until: expiry(parsed)?,
+        source: if parsed.has("force") { Source::Ban } else { Source::MustDiffer },
+        lenient: true,
+        ..Move::default()
+    };
+    let operation = if is_ban { resource::ban } else { resource::move_with_constraint };
+    let (_, reports) = store.run(|env| operation(env, &request)).map_err(|failure| not_moved(id, failure))?;
+    for report in reports.iter().filter(|_| !is_xml() && !parsed.has("quiet")) {
+        if let Some(MoveReport::Banned { constraint_id, node, promoted_only, .. }) = report.kind() {
+            let what = if *promoted_only { "being promoted" } else { "running" };
+            out(&format!(
+                "WARNING: Creating rsc_location constraint '{constraint_id}' with a score of -INFINITY for resource {id} \
+                 on {node}.\n\tThis will prevent {id} from {what} on {node} until the constraint is removed using \
+                 the clear option or by editing the CIB with an appropriate tool.\n\tThis will be the case even if \
+                 {node} is the last node in the cluster"
+            ));
+        }
+    }
+    // Upstream removes the constraints of an earlier move in a separate update.
+    let is_replacing =
+        request.node.is_some() && !is_ban && !placement::clear(&mut before.clone(), id, None).is_empty();
+    super::attribute::bump_epoch(&mut store.cib, usize::from(is_replacing)).map_err(connection)
+}
+
+fn not_moved(id: &str, failure: ClientFailure) -> ExitCode {
+    let ClientFailure::Report(report) = &failure else { return other_failure(failure) };
+    let (active, promoted) = match report.kind() {
+        Some(MoveReport::AlreadyThere { .. }) => {
+            err("crm_resource: Error performing operation: Requested item already exists");
+            return ExitCode::EXISTS;
+        }
+        Some(MoveReport::StoppedAndNoNode { .. }) => (0, 0),
+        Some(MoveReport::SeveralInstancesAndNoNode { active, promoted, .. }) => {
+            (active.len(), promoted.len())
+        }
+        _ => return other_failure(failure),
+    };
+    let of_which = if promoted == 0 { String::new() } else { format!(" (promoted in {promoted})") };
+    err(&format!(
+        "crm_resource: Resource '{id}' not moved: active in {active} locations{of_which}.\n\
+         To prevent '{id}' from running on a specific location, specify a node."
+    ));
+    if promoted > 0 {
+        err(&format!(
+            "To prevent '{id}' from being promoted at a specific location, specify a node and the --promoted option."
+        ));
+    }
+    ExitCode::USAGE
+}
+
+pub(super) fn clear(parsed: &Parsed, id: Option<&str>) -> Result<(), ExitCode> {
+    let (mut store, doc) = open()?;
+    if let Some(id) = id {
+        refuse_instance(&doc, id)?;
+        find(&doc, id)?;
+    }
+    let request = Clear {
+        id: id.map(str::to_string),
+        node: named_node(&Cluster::unpack(&doc, &session::options()), parsed)?,
+        expired_only: parsed.has("expired"),
+        lenient: true,
+        ..Clear::default()
+    };
+    let ((), reports) = store.run(|env| resource::clear(env, &request)).map_err(other_failure)?;
+    reports
+        .iter()
+        .filter_map(|report| report.kind::<MoveReport>())
+        .for_each(|cleared| out(&cleared.to_string()));
+    Ok(())
+}
