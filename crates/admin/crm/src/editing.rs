@@ -71,7 +71,7 @@ impl Shell {
         let errors = decision.cluster.messages.iter().filter(|message| message.level == Level::Error);
         let mut problems: Vec<String> = errors.map(|message| message.text.to_string()).collect();
         problems.extend(agents::new_problems(&empty, &doc));
-        problems.iter().for_each(|problem| error(problem));
+        problems.iter().for_each(error);
         if problems.is_empty() { Ok(()) } else { Err(Error::invalid("the configuration is not valid")) }
     }
 

@@ -6,7 +6,7 @@ use xml::{Document, Element, NodeId};
 
 use crate::resource::{AgentName, Kind};
 
-/// The first child of this name, made when missing.
+/// The first child of this name, which is created if it is missing.
 pub fn child_or_new(doc: &mut Document, parent: NodeId, name: &str) -> NodeId {
     match doc.child(parent, name) {
         Some(found) => found,
@@ -14,19 +14,19 @@ pub fn child_or_new(doc: &mut Document, parent: NodeId, name: &str) -> NodeId {
     }
 }
 
-/// A section of `<configuration>`, made when missing.
+/// A section of `<configuration>`, which is created if it is missing.
 pub fn section(doc: &mut Document, name: &str) -> NodeId {
     let root = doc.root();
     let configuration = child_or_new(doc, root, "configuration");
     child_or_new(doc, configuration, name)
 }
 
-/// `<resources>`, made when missing.
+/// The `<resources>` section.
 pub fn resources(doc: &mut Document) -> NodeId {
     section(doc, "resources")
 }
 
-/// `<constraints>`, made when missing.
+/// The `<constraints>` section.
 pub fn constraints(doc: &mut Document) -> NodeId {
     section(doc, "constraints")
 }
@@ -46,16 +46,16 @@ pub fn all(doc: &Document) -> Vec<Element<'_>> {
 /// The resource with this id.
 pub fn resource(doc: &Document, id: &str) -> Option<NodeId> {
     let top = doc.root_element().path(&["configuration", "resources"])?;
-    // Few elements have the id, and commands look for many resources.
+    // The id is compared first, because it rules out nearly all elements.
     top.descendants().find(|e| e.attr("id") == Some(id) && is_resource(e.name())).map(Element::id)
 }
 
-/// All resources by their ids, for who looks for many.
+/// An index of all resources by id, for many lookups.
 pub fn by_id(doc: &Document) -> HashMap<&str, NodeId> {
     all(doc).into_iter().filter_map(|resource| Some((resource.attr("id")?, resource.id()))).collect()
 }
 
-/// The resource with this id, or those that have the tag of this id. `None` when it is neither.
+/// The resource with this id, or the resources in the tag with this id. `None` if there is neither.
 pub fn resource_or_tagged(doc: &Document, id: &str) -> Option<Vec<NodeId>> {
     if let Some(node) = resource(doc, id) {
         return Some(vec![node]);
@@ -66,10 +66,10 @@ pub fn resource_or_tagged(doc: &Document, id: &str) -> Option<Vec<NodeId>> {
     Some(tag.children().filter_map(|member| by_id.get(member.attr("id")?).copied()).collect())
 }
 
-/// Kinds of containers that pcs knows.
+/// The container types that pcs supports.
 pub const CONTAINERS: &[&str] = &["docker", "podman"];
 
-/// The part of a bundle that describes its containers, if they are of a known kind.
+/// The element that describes a bundle's containers, if their type is supported.
 pub fn container(bundle: Element<'_>) -> Option<Element<'_>> {
     bundle.children().find(|part| CONTAINERS.contains(&part.name()))
 }
@@ -77,20 +77,6 @@ pub fn container(bundle: Element<'_>) -> Option<Element<'_>> {
 /// Ids of all resources.
 pub fn resource_ids(doc: &Document) -> Vec<String> {
     all(doc).into_iter().filter_map(|e| e.attr("id").map(str::to_string)).collect()
-}
-
-/// The resource itself if it is a primitive, or the only primitive that it wraps.
-pub fn primitive_of(doc: &Document, node: NodeId) -> Option<NodeId> {
-    match doc.name(node) {
-        "primitive" => Some(node),
-        "clone" | "master" | "bundle" => doc.child(node, "primitive"),
-        _ => None,
-    }
-}
-
-/// Primitives in this resource, itself included.
-pub fn primitives_in(doc: &Document, node: NodeId) -> Vec<NodeId> {
-    doc.element(node).descendants().filter(|e| e.name() == "primitive").map(Element::id).collect()
 }
 
 /// The clone, master, or bundle around a resource (or around its group).
@@ -105,18 +91,18 @@ pub fn wrapper(doc: &Document, node: NodeId) -> Option<NodeId> {
     }
 }
 
-/// `ocf:heartbeat:IPaddr2`, `systemd:httpd`.
+/// The agent's full name, such as `ocf:heartbeat:IPaddr2` or `systemd:httpd`.
 pub fn agent_name(element: Element<'_>) -> String {
     AgentName::of(element).to_string()
 }
 
-/// Fence devices.
+/// Whether the element is a fence device.
 pub fn is_stonith(element: Element<'_>) -> bool {
     element.name() == "primitive" && element.attr("class") == Some("stonith")
 }
 
-/// Takes a resource out of the sets of a constraint; empty sets and then the constraint go too.
-/// Tells whether there was anything to take out.
+/// Removes a resource from the sets of a constraint, then any empty sets, and then the constraint if it has no set left.
+/// Returns whether the resource was in a set.
 pub fn drop_references(doc: &mut Document, constraint: NodeId, resource: &str) -> bool {
     let mut found = false;
     for set in doc.child_elements(constraint) {

@@ -12,7 +12,7 @@ fn is_later(c: char) -> bool {
     c.is_ascii_alphanumeric() || matches!(c, '_' | '.' | '-')
 }
 
-/// Replaces what may not stand in an id.
+/// Drops the characters that are not allowed in an id.
 pub fn sanitize(text: &str) -> String {
     text.chars()
         .enumerate()
@@ -59,7 +59,7 @@ pub fn faults_of_new(doc: &Document, what: &str, id: &str) -> Vec<String> {
     }
 }
 
-/// Is this id taken in the configuration? References to ids and the status section do not count.
+/// Whether this id is taken in the configuration. References to ids and the status section do not count.
 pub fn exists(doc: &Document, id: &str) -> bool {
     find(doc, id).is_some()
 }
@@ -73,15 +73,15 @@ pub fn absent(doc: &Document, what: &str, id: &str) -> String {
     format!("'{id}' is not {article} {what}")
 }
 
-/// The element of the configuration that has this id. The name of a guest node is one too: the cluster makes a resource
-/// of that name for the connection to it.
+/// The configuration element with this id. The name of a guest node counts as an id, because the cluster creates a
+/// connection resource of that name.
 pub fn find<'a>(doc: &'a Document, id: &str) -> Option<Element<'a>> {
-    // Most ids that are looked for are new ones.
+    // Most lookups are for new ids.
     if !doc.may_have_value(id) {
         return None;
     }
     let top = doc.child(doc.root(), "configuration").unwrap_or(doc.root());
-    // Ids first: nearly all elements are told apart by them.
+    // The id is compared first, because it rules out nearly all elements.
     doc.element(top).descendants().find(|element| {
         (element.attr("id") == Some(id) && !is_reference(*element))
             || (element.attr("value") == Some(id) && names_guest(*element))
@@ -107,14 +107,14 @@ pub fn first_free(base: &str, is_taken: impl Fn(&str) -> bool) -> String {
     std::iter::once(base.to_string()).chain(numbered).find(|id| !is_taken(id)).unwrap_or_default()
 }
 
-/// Gives out ids as [`unique`] does, for who makes many elements and changes nothing else: the configuration is read once.
+/// Generates ids as [`unique`] does, but reads the configuration only once. Nothing else may add ids while it is in use.
 #[derive(Debug, Default)]
 pub struct Supply {
     given: usize,
     taken: Option<HashSet<String>>,
 }
 
-/// So many searches of the configuration take as long as making a list of its ids.
+/// The number of searches that take about as long as building an index of all ids.
 const SEARCHES_MAX: usize = 16;
 
 impl Supply {

@@ -1,16 +1,16 @@
-//! Removing resources, constraints and rules together with all that would name nothing without them.
+//! Removing resources, constraints and rules, together with the elements that depend on them.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use xml::{Document, Element, NodeId};
 
 const CONSTRAINTS: &[&str] = &["rsc_location", "rsc_colocation", "rsc_order", "rsc_ticket"];
-/// Besides constraints, these cannot be without a member.
+/// The elements, other than constraints, that must have at least one member.
 const NEVER_EMPTY: &[&str] = &["group", "clone", "master", "tag", "resource_set"];
-/// The id of these is that of another element.
+/// The elements whose `id` refers to another element.
 const REFERENCES: &[&str] = &["resource_ref", "obj_ref"];
 
-/// Removes these elements, what refers to them, and what becomes empty by that, and so on.
+/// Removes these elements and, recursively, the elements that refer to them or become empty.
 pub fn remove(doc: &mut Document, asked: &[NodeId]) {
     let (going, levels) = plan(doc, asked);
     let is_outermost = |node: &NodeId| doc.parent(*node).is_none_or(|outer| !going.contains(&outer));
@@ -26,7 +26,7 @@ pub fn is_named(doc: &Document, node: NodeId) -> bool {
     doc.attr(node, "id").is_some_and(|id| referrers(doc).contains_key(id))
 }
 
-/// All that goes, and the devices that are left to the fencing levels that lose some.
+/// The elements to remove, and the remaining devices of the fencing levels that lose some.
 fn plan(doc: &Document, asked: &[NodeId]) -> (BTreeSet<NodeId>, BTreeMap<NodeId, String>) {
     let referrers = referrers(doc);
     let (mut going, mut ids, mut levels) = (BTreeSet::new(), BTreeSet::new(), BTreeMap::new());
@@ -57,7 +57,7 @@ fn plan(doc: &Document, asked: &[NodeId]) -> (BTreeSet<NodeId>, BTreeMap<NodeId,
     (going, levels)
 }
 
-/// The elements that name an id, by that id.
+/// For each id, the elements that refer to it.
 fn referrers(doc: &Document) -> BTreeMap<&str, Vec<Element<'_>>> {
     let mut found: BTreeMap<&str, Vec<Element<'_>>> = BTreeMap::new();
     let sections = ["constraints", "tags", "acls", "fencing-topology"];

@@ -2,6 +2,7 @@
 
 use std::fmt;
 
+use base::Task;
 use xml::{Document, Element, NodeId};
 
 use crate::{find, nvset};
@@ -233,8 +234,12 @@ impl<'a> Operation<'a> {
         self.0.attr("name").unwrap_or_default()
     }
 
+    pub fn task(self) -> Task {
+        Task::from(self.name())
+    }
+
     pub fn is_monitor(self) -> bool {
-        self.name() == "monitor"
+        self.task() == Task::Monitor
     }
 
     pub fn is_enabled(self) -> bool {

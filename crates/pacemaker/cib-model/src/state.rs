@@ -1,8 +1,8 @@
-//! What the status section of the CIB says of failures and nodes.
+//! Failures and node membership, as the status section of the CIB records them.
 
 use xml::{Document, Element};
 
-/// What the agent of a resource said when an operation failed last.
+/// The exit reason of the resource's most recent failed operation.
 pub fn failure<'a>(cib: &'a Document, resource: &str) -> Option<&'a str> {
     let own = node_states(cib).flat_map(histories).filter(|history| history.attr("id") == Some(resource));
     let failed = own
@@ -20,13 +20,13 @@ fn histories(state: Element<'_>) -> impl Iterator<Item = Element<'_>> {
     state.path(&["lrm", "lrm_resources"]).into_iter().flat_map(|l| l.children_named("lrm_resource"))
 }
 
-/// Whether this node takes part: its manager has joined the others.
+/// Whether the node's controller has joined the cluster.
 pub fn is_member(cib: &Document, name: &str) -> bool {
     let own = node_states(cib).find(|state| state.attr("uname") == Some(name));
     own.is_some_and(|state| is_online(state) && state.attr("join") == Some("member"))
 }
 
-/// A member whose manager runs.
+/// Whether the node is a Corosync member and its controller is online.
 fn is_online(state: Element<'_>) -> bool {
     let up = |name: &str| !matches!(state.attr(name), None | Some("false" | "0" | "offline"));
     up("in_ccm") && up("crmd")

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use base::Task;
 use cib_model::nvset;
 use cib_model::resource::{Kind, Resource};
 use xml::{Document, NodeId};
@@ -179,11 +180,11 @@ fn affected(doc: &Document, disabled: &[NodeId], tolerance: Tolerance) -> Result
     let mut balance: BTreeMap<String, [i32; 2]> = BTreeMap::new();
     for action in forecast.state_changes() {
         let [stopped, demoted] = balance.entry(action.resource.to_string()).or_default();
-        match action.operation {
-            "stop" => *stopped += 1,
-            "start" => *stopped -= 1,
-            "demote" => *demoted += 1,
-            "promote" => *demoted -= 1,
+        match Task::from(action.operation) {
+            Task::Stop => *stopped += 1,
+            Task::Start => *stopped -= 1,
+            Task::Demote => *demoted += 1,
+            Task::Promote => *demoted -= 1,
             _ => {}
         }
     }

@@ -33,7 +33,7 @@ impl Forecast {
 
     /// The actions that start, stop, promote, demote or migrate a resource.
     pub fn state_changes(&self) -> impl Iterator<Item = AgentCall<'_>> {
-        self.actions().filter(|action| super::state::STATE_CHANGES.contains(&action.operation))
+        self.actions().filter(|action| super::state::changes_state(&action.operation.into()))
     }
 
     /// The actions on resources.

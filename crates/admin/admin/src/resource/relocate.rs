@@ -3,6 +3,7 @@
 use std::collections::HashSet;
 use std::sync::Arc;
 
+use base::Task;
 use cib_model::resource::Resource;
 use cib_model::{find, id, role};
 use xml::{Document, Element, NodeId};
@@ -54,9 +55,9 @@ fn plan(doc: &Arc<Document>, ids: &[String]) -> Result<Vec<Relocation>, Error> {
         named.flat_map(|one| one.primitives().chain([one])).map(Resource::node).collect();
     let (mut moves, mut seen, mut promotable) = (Vec::new(), HashSet::new(), HashSet::new());
     for action in forecast.actions() {
-        let promoted = match action.operation {
-            "start" | "migrate_from" => false,
-            "promote" => true,
+        let promoted = match Task::from(action.operation) {
+            Task::Start | Task::MigrateFrom => false,
+            Task::Promote => true,
             _ => continue,
         };
         let Some(resource) = action.resource.split(':').next().and_then(find) else { continue };

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use cib_model::find;
+use cib_model::nvset::{self, SetKind};
 use cib_model::resource::Resource;
 use xml::{Document, NodeId};
 
@@ -56,18 +56,14 @@ pub fn values(env: &mut Env<'_>, queries: &[(String, String)]) -> Result<Vec<Str
 
 /// Inserts the secret values into a CIB for display. Returns a report for each value that this node does not have.
 pub fn reveal(doc: &mut Document) -> Vec<SecretReport> {
-    let marked: Vec<(NodeId, String, String)> = find::all(doc)
-        .into_iter()
-        .flat_map(|resource| {
-            let id = resource.attr("id").unwrap_or_default().to_string();
-            let sets =
-                resource.children_named("instance_attributes").flat_map(|set| set.children_named("nvpair"));
-            let marked = sets.filter(|pair| pair.attr("value") == Some(MARK));
-            marked
-                .map(move |pair| (pair.id(), id.clone(), pair.attr("name").unwrap_or_default().to_string()))
-                .collect::<Vec<_>>()
-        })
-        .collect();
+    let secrets_of = |resource: Resource<'_>| -> Vec<(NodeId, String, String)> {
+        let pairs =
+            nvset::own_pairs(resource.element(), SetKind::Instance).filter(|pair| pair.value() == Some(MARK));
+        pairs
+            .map(|pair| (pair.node(), resource.id().into(), pair.name().unwrap_or_default().into()))
+            .collect()
+    };
+    let marked: Vec<_> = Resource::all(doc).flat_map(secrets_of).collect();
     let mut missing = Vec::new();
     for (pair, resource, name) in marked {
         match value(doc, &resource, &name) {

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
+use base::Task;
 use cib_model::text::Str;
 use scheduler::{Cluster, NodeIx, ResourceFlags, Role, RscIx, Variant};
 use xml::Document;
@@ -9,9 +10,13 @@ use xml::Document;
 use crate::report::quoted_list;
 use crate::reports;
 
-/// The actions that change where, or in which role, a resource runs.
-pub(super) const STATE_CHANGES: &[&str] =
-    &["start", "stop", "promote", "demote", "migrate_from", "migrate_to"];
+/// Whether an action changes where, or in which role, a resource runs.
+pub(super) fn changes_state(task: &Task) -> bool {
+    matches!(
+        task,
+        Task::Start | Task::Stop | Task::Promote | Task::Demote | Task::MigrateFrom | Task::MigrateTo
+    )
+}
 
 reports! {
     pub enum StateReport {
@@ -173,7 +178,7 @@ impl State {
         let is_sound = |(rsc, _): &(RscIx, NodeIx)| {
             let resource = &self.cluster.rscs[*rsc];
             let is_changing =
-                resource.pending_action.as_deref().is_some_and(|name| STATE_CHANGES.contains(&name));
+                resource.pending_action.as_deref().is_some_and(|name| changes_state(&name.into()));
             !resource.is(ResourceFlags::FAILED) && !is_changing
         };
         self.roles(self.places(self.primitives(self.named(id), true)).filter(is_sound))

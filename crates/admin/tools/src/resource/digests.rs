@@ -1,7 +1,7 @@
 //! `crm_resource --digests`: the digests by which the cluster detects that a resource's parameters have changed since its
 //! start.
 
-use base::ExitCode;
+use base::{ExitCode, Task};
 use scheduler::Variant;
 use scheduler::digest::Digested;
 use xml::{Document, Element};
@@ -69,8 +69,10 @@ fn reference_operation<'d>(doc: &'d Document, node: &str, ids: &[&str]) -> Optio
     entry.children_named("lrm_rsc_op").max_by_key(|op| {
         let number = |name: &str| op.attr(name).and_then(|text| text.parse::<i64>().ok()).unwrap_or(0);
         let is_recurring = number("interval") > 0;
-        let shows_start =
-            matches!(op.attr("operation"), Some("monitor" | "start" | "promote" | "migrate_from"));
+        let shows_start = matches!(
+            op.attr("operation").map(Task::from),
+            Some(Task::Monitor | Task::Start | Task::Promote | Task::MigrateFrom)
+        );
         let is_failure = op.attr("id").is_some_and(|id| id.ends_with("_last_failure_0"));
         let has_restart = op.attr("op-restart-digest").is_some();
         (shows_start && !is_recurring, is_recurring, !is_failure, has_restart, number("call-id"))
