@@ -5,8 +5,8 @@ use std::os::unix::fs::OpenOptionsExt;
 use std::path::PathBuf;
 use std::process::Command;
 
-use cib_model::properties::{PROPERTIES, Property};
 use cib_model::nvset::{self, SetKind};
+use cib_model::properties::{PROPERTIES, Property};
 use scheduler::Level;
 use xml::{Document, Element};
 

@@ -46,14 +46,8 @@ impl Shell {
 
     /// Sets a permanent attribute of nodes, in one change.
     fn set_nodes(&self, nodes: &[String], name: &str, value: &str) -> Result<(), Error> {
-        self.change(|doc| {
-            for node in nodes {
-                let element = nodes::by_name(doc, node).ok_or_else(|| Error::UnknownNode(node.into()))?;
-                let set_id = format!("nodes-{}", doc.attr(element, "id").unwrap_or_default());
-                nvset::assign(doc, element, SetKind::Instance, &set_id, name, value);
-            }
-            Ok(())
-        })
+        self.store()?.run(|env| admin::node::enforce_attribute(env, nodes, name, value))?;
+        Ok(())
     }
 
     /// `standby [<node>...|--all] [reboot|forever]` and `online [<node>...|--all]`

@@ -10,9 +10,10 @@ use pacemaker_client::placement::{self, Placement};
 use xml::{Document, Element, NodeId};
 
 use super::history::check_node;
-use super::state::{Instance, scheduler_options};
+use super::state::Instance;
 use super::{State, fence_device_not_accepted, invalid};
 use crate::report::{common, quoted_list};
+use crate::verify::scheduler_options;
 use crate::{Env, Error, Report, reports};
 
 reports! {

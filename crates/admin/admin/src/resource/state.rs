@@ -9,6 +9,7 @@ use xml::Document;
 
 use crate::report::quoted_list;
 use crate::reports;
+use crate::verify::scheduler_options;
 
 /// Whether an action changes where, or in which role, a resource runs.
 pub(super) fn changes_state(task: &Task) -> bool {
@@ -24,12 +25,6 @@ reports! {
         Running { resource_id: String, roles_with_nodes: Roles } =
             ResourceRunningOnNodes("resource '{resource_id}' is {}", roles_with_nodes.text()),
     }
-}
-
-/// Options for unpacking a CIB at the present time.
-pub(super) fn scheduler_options() -> scheduler::Options {
-    let zone = cib_model::iso8601::Zone::Local(sys::clock::utc_offset_s);
-    scheduler::Options { now_s: sys::clock::now_s(), zone, ..Default::default() }
 }
 
 #[derive(Debug)]

@@ -3,8 +3,8 @@
 use cib_model::resource::{Kind, Resource};
 use xml::Document;
 
-use super::state::scheduler_options;
 use super::{State, owned_ids};
+use crate::verify::scheduler_options;
 use crate::{Env, Error, Report, Reports, Wait, reports};
 
 reports! {
