@@ -10,7 +10,7 @@ pub use inert::misleading_keys;
 pub(crate) use keys::FACILITIES;
 pub use load::{load, uidgid_keys};
 
-/// What is wrong with a file, and where.
+/// An error in a file, with its location.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("parser error: {file}:{line}: {problem}")]
 pub struct ConfError {
@@ -18,7 +18,7 @@ pub struct ConfError {
     /// Line number, from 1.
     pub line: usize,
     pub problem: String,
-    /// A wrong key or value of the section `logging`, which has an exit status of its own.
+    /// The error is in the section `logging`, for which there is a separate exit status.
     pub is_logging: bool,
 }
 

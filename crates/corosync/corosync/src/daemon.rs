@@ -25,16 +25,16 @@ use crate::transport::Transport;
 pub use background::{announce_ready, announce_service, background, is_background, withdraw_service};
 pub use start::{Options, StartError, check, missing_address, read_config, start};
 
-/// Why the daemon ends, as the exit status of the reference.
+/// Why the daemon exits. The values are upstream's exit statuses.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Exit {
-    /// Asked to, by signal or by a client.
+    /// On request, by a signal or by a client.
     Normal = 0,
-    /// The section `logging` is wrong.
+    /// The section `logging` is invalid.
     Logging = 7,
-    /// The configuration cannot be used otherwise.
+    /// Another part of the configuration is invalid.
     Config = 8,
-    /// Another node ordered it, or the configuration forbids to go on.
+    /// Another node killed this one, or the configuration does not allow it to continue.
     Fatal = 255,
     /// There is no state directory.
     StateDir = 16,
@@ -42,19 +42,19 @@ pub enum Exit {
     StoreRingId = 21,
 }
 
-/// A configuration that was read again.
+/// A reloaded configuration.
 #[derive(Debug)]
 struct NewConfig {
     map: Map,
     settings: Settings,
-    /// Why no daemon would start with it, though this one can go on.
+    /// Why a daemon could not start with it, although the running one can continue.
     obstacle: Option<String>,
 }
 
 /// The new configuration, or why it cannot be used.
 type Reread = Result<NewConfig, StartError>;
 
-/// Reading the configuration again may wait for a disk or a name server, so it has a thread of its own.
+/// Rereading the configuration may block on a disk or a name server, so it runs in its own thread.
 #[derive(Debug)]
 struct Reloader {
     wake: Arc<EventFd>,
@@ -62,7 +62,7 @@ struct Reloader {
     receiver: Receiver<Reread>,
 }
 
-/// Everything that runs.
+/// The running daemon.
 pub struct Daemon {
     options: Options,
     settings: Settings,
@@ -74,7 +74,7 @@ pub struct Daemon {
     transport: Transport,
     servers: Servers,
     reloader: Reloader,
-    /// Clients of cpg are served when the token comes: their requests wake nobody.
+    /// CPG clients are served when the token arrives, and their requests do not wake the loop.
     cpg_waits_for_token: bool,
     /// When the statistics were last filled.
     stats_at: Instant,
@@ -94,7 +94,7 @@ impl std::fmt::Debug for Daemon {
     }
 }
 
-/// The time that everything in one turn of the loop sees.
+/// The current time. All steps of one loop iteration use the same value.
 fn now() -> Instant {
     Instant(sys::clock::monotonic_ns())
 }

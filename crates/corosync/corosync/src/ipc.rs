@@ -1,4 +1,4 @@
-//! The servers that clients connect to.
+//! The IPC servers.
 
 use std::collections::BTreeSet;
 use std::os::fd::BorrowedFd;
@@ -10,8 +10,8 @@ use qb::{ConnId, ConnectionStats, Credentials, Server, ServerError, ServerEvent,
 
 /// Largest message in either direction.
 const MESSAGE_MAX_BYTES: usize = 8192 * 128;
-/// What a client may leave unread before it is given up: the other nodes do not wait for it, and theirs may be much
-/// faster.
+/// How much a client may leave unread before it is disconnected. The other nodes do not wait for it, and their clients may
+/// be much faster.
 const UNREAD_MAX_BYTES: usize = 128 * 1024 * 1024;
 const EACCES: i32 = 13;
 
@@ -44,7 +44,7 @@ impl Allowed {
     }
 }
 
-/// What clients did.
+/// An event from a client.
 #[derive(Debug)]
 pub enum ClientEvent {
     Connected(Client),
@@ -63,7 +63,7 @@ impl Servers {
     /// Opens the servers of these services.
     ///
     /// # Errors
-    /// When a name is taken: another corosync runs.
+    /// When a socket name is in use, which means that another Corosync is running.
     pub fn bind(services: &[Service], map: &Map) -> Result<Self, ServerError> {
         let allowed = Arc::new(Mutex::new(Allowed::from_map(map)));
         let mut servers = Vec::new();
@@ -80,7 +80,7 @@ impl Servers {
         Ok(Self { servers, allowed })
     }
 
-    /// Takes over changed access rules.
+    /// Applies changed `uidgid` keys.
     pub fn refresh_access(&self, map: &Map) {
         let fresh = Allowed::from_map(map);
         *self.allowed.lock().unwrap_or_else(PoisonError::into_inner) = fresh;
@@ -91,13 +91,13 @@ impl Servers {
         self.servers.iter().map(|(_, server)| server.fd())
     }
 
-    /// Takes what the clients of the server at `index` did: a bounded amount.
+    /// Reads a bounded number of events from the clients of the server at `index`.
     pub fn dispatch(&mut self, index: usize) -> Vec<ClientEvent> {
         let Some((service, server)) = self.servers.get_mut(index) else { return Vec::new() };
         translate(*service, server.dispatch())
     }
 
-    /// Index and descriptor of the server for clients of cpg, see [`Servers::fds`].
+    /// The index and descriptor of the CPG server; see [`Servers::fds`].
     pub fn cpg_fd(&self) -> Option<(u64, BorrowedFd<'_>)> {
         let fds = (0u64..).zip(&self.servers);
         fds.filter(|(_, (service, _))| *service == Service::Cpg)
@@ -105,7 +105,7 @@ impl Servers {
             .next()
     }
 
-    /// Takes what the clients of cpg did: a bounded amount.
+    /// Reads a bounded number of events from the CPG clients.
     pub fn dispatch_cpg(&mut self) -> Vec<ClientEvent> {
         self.server(Service::Cpg).map_or_else(Vec::new, |server| translate(Service::Cpg, server.dispatch()))
     }
@@ -114,36 +114,36 @@ impl Servers {
         self.servers.iter_mut().find(|(other, _)| *other == service).map(|(_, server)| server)
     }
 
-    /// Answers a request. A client that is gone is reported by its server.
+    /// Answers a request. A disconnected client is reported by its server.
     pub fn respond(&mut self, client: Client, bytes: &[u8]) {
         if let Some(server) = self.server(client.service) {
             let _ = server.respond(ConnId(client.conn), bytes);
         }
     }
 
-    /// Sends an event; the client is told of it by [`Servers::wake_clients`].
+    /// Queues an event. [`Servers::wake_clients`] notifies the client.
     pub fn event(&mut self, client: Client, message: &Message) {
         if let Some(server) = self.server(client.service) {
             let _ = server.event_quietly(ConnId(client.conn), &message.parts());
         }
     }
 
-    /// Tells the clients of their new events.
+    /// Notifies the clients of their new events.
     pub fn wake_clients(&mut self) {
         for (_, server) in &mut self.servers {
             server.wake_clients();
         }
     }
 
-    /// Makes the clients of cpg wait, or lets them go on. The other services answer "try again"
-    /// where they need the ring, and their clients may ask for anything else meanwhile.
+    /// Turns flow control for CPG clients on or off. The other services answer "try again" to requests that need the ring,
+    /// and keep serving all others.
     pub fn set_flow(&mut self, stop: bool) {
         if let Some(server) = self.server(Service::Cpg) {
             server.set_flow_all(stop);
         }
     }
 
-    /// True while a client of cpg that does read cannot keep up.
+    /// True while a CPG client is reading but cannot keep up.
     pub fn is_lagging(&mut self) -> bool {
         self.server(Service::Cpg).is_some_and(|server| server.is_lagging())
     }
@@ -156,12 +156,12 @@ impl Servers {
         })
     }
 
-    /// All counters start anew.
+    /// Resets all counters.
     pub fn clear_stats(&mut self) {
         self.servers.iter_mut().for_each(|(_, server)| server.clear_stats());
     }
 
-    /// Connections over all servers.
+    /// The number of connections to all servers.
     #[must_use]
     pub fn connections(&self) -> usize {
         self.servers.iter().map(|(_, server)| server.connections().count()).sum()

@@ -1,4 +1,4 @@
-//! The engine daemon: configuration, transports, IPC, event loop; and the corosync-* tools.
+//! The Corosync daemon (configuration, transports, IPC and the event loop) and the `corosync-*` tools.
 
 pub mod conf;
 pub mod daemon;
@@ -15,10 +15,10 @@ use std::path::PathBuf;
 
 use daemon::{Exit, Options, StartError};
 
-/// Release of the reference whose behaviour this engine has.
+/// The upstream release whose behaviour this daemon implements.
 pub const VERSION: &str = "3.1.9";
 
-/// A program: the words after its name, to an exit status.
+/// An entry point: takes the arguments after the program name and returns the exit status.
 pub type Program = fn(Vec<OsString>) -> i32;
 
 /// All programs of this crate by name.
@@ -62,7 +62,7 @@ fn parse_command_line(args: &[OsString]) -> Result<CommandLine, String> {
                     let path = args.next().ok_or("corosync: option requires an argument -- 'c'")?;
                     line.options.config_file = PathBuf::from(path);
                 }
-                // Accepted since ever and without effect.
+                // Upstream accepts and ignores these.
                 'p' | 'r' | 'P' => {}
                 other => return Err(format!("corosync: invalid option -- '{other}'")),
             }
@@ -71,7 +71,7 @@ fn parse_command_line(args: &[OsString]) -> Result<CommandLine, String> {
     Ok(line)
 }
 
-/// The program `corosync`, with the words after its name.
+/// The entry point of `corosync`.
 #[must_use]
 pub fn daemon_main(args: Vec<OsString>) -> i32 {
     let line = match parse_command_line(&args) {
@@ -130,7 +130,7 @@ fn test_config(options: &Options) -> i32 {
     }
 }
 
-/// Starts ourselves again in a session of its own and waits until that one is ready or has failed.
+/// Starts a copy of this program in a new session, and waits until it is ready or has failed.
 fn run_in_background(args: &[OsString]) -> i32 {
     match daemon::background(args) {
         Ok(status) => status,

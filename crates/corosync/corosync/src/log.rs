@@ -1,5 +1,5 @@
-//! Logging to file, syslog and standard error in the reference's format, on a thread of its own: the
-//! ring never waits for a disk.
+//! Logging to a file, syslog and standard error in upstream's format. A separate thread writes, so that the ring never waits
+//! for a disk.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::fs::File;
@@ -17,16 +17,16 @@ use totem::Level;
 
 use crate::conf::FACILITIES;
 
-/// Lines that may wait; further ones are dropped and counted.
+/// The capacity of the queue. Further lines are dropped and counted.
 const QUEUE_LINES: usize = 8192;
-/// Lines that are remembered for [`Logger::dump`].
+/// How many lines are kept for [`Logger::dump`].
 const RECENT_LINES: usize = 2048;
-/// Name of the last dump, a link; the reference's.
+/// The symbolic link to the latest dump, named as in upstream.
 pub(crate) const DUMP: &str = "fdata";
 /// Small, as all memory may be locked.
 const THREAD_STACK_BYTES: usize = 256 * 1024;
 const SYSLOG_SOCKET: &str = "/dev/log";
-/// Numbers between the last named facility and `local0` that nobody uses.
+/// The unused numbers between the last named facility and `local0`.
 const FACILITY_GAP: u8 = 4;
 const FACILITY_DAEMON: u8 = 3;
 
@@ -91,7 +91,7 @@ impl LogConfig {
         }
     }
 
-    /// The system's log only, for what goes wrong before the configuration is read.
+    /// Syslog only, for errors before the configuration is read.
     #[must_use]
     pub fn system() -> Self {
         let early = Self::early();
@@ -126,7 +126,7 @@ impl LogConfig {
         }
     }
 
-    /// Opens the log file if there is to be one: a daemon whose log goes nowhere must say so at the start.
+    /// Opens the configured log file, so that a daemon that cannot log fails at start-up.
     ///
     /// # Errors
     /// The path and why it cannot be written.
@@ -155,7 +155,7 @@ fn read_targets(map: &Map, prefix: &str, base: &Targets, foreground: bool) -> Ta
         map.text(&format!("{prefix}{name}")).map_or(default, |value| value == "yes" || value == "on")
     };
     let level = |name: &str, default| map.text(&format!("{prefix}{name}")).map_or(default, level_of);
-    // Corosync 1 said `to_file` and `syslog_level`; the present names win.
+    // Corosync 1 used `to_file` and `syslog_level`. The current names take precedence.
     let debug = map.text(&format!("{prefix}debug"));
     Targets {
         stderr: foreground && yes("to_stderr", base.stderr),
@@ -176,12 +176,11 @@ enum Order {
     Flush(SyncSender<()>),
 }
 
-/// The sending side; cheap and never blocking.
+/// The sending side. It is cheap and never blocks.
 #[derive(Debug)]
 pub struct Logger {
     orders: Option<Sender<Order>>,
-    /// Orders that the thread has not taken yet. A queue that is bounded by itself would have memory for all of them
-    /// from the start.
+    /// The number of queued commands. A bounded channel would allocate memory for all of them in advance.
     waiting: Arc<AtomicUsize>,
     thread: Option<JoinHandle<()>>,
     dropped: u64,
@@ -210,7 +209,7 @@ impl Logger {
             self.dropped += 1;
         } else {
             self.waiting.fetch_add(1, Relaxed);
-            // Fails only without a thread: then nobody writes anything.
+            // This fails only if the thread has ended, in which case nothing can be logged.
             let _ = orders.send(order);
         }
     }
@@ -233,7 +232,7 @@ impl Logger {
         self.order(Order::Line { at_ns: sys::clock::realtime_ns(), level, subsystem, text: text.into() });
     }
 
-    /// Takes a new configuration.
+    /// Applies a new configuration.
     pub fn configure(&mut self, config: LogConfig) {
         self.verbose = config.default.debug || config.subsystems.values().any(|targets| targets.debug);
         self.order(Order::Configure(Box::new(config)));
@@ -244,7 +243,7 @@ impl Logger {
         self.order(Order::Reopen);
     }
 
-    /// Writes the last lines into a new file of this directory, also those that no log had.
+    /// Writes the most recent lines to a new file in this directory, including those that no log target received.
     pub fn dump(&mut self, directory: &Path) {
         self.order(Order::Dump(directory.to_path_buf()));
     }
@@ -276,7 +275,7 @@ struct Writer {
     host: String,
     pid: u32,
     zone: &'static jiff::tz::TimeZone,
-    /// When the last lines came, and what they say.
+    /// The most recent lines, with their times.
     recent: VecDeque<(u64, String)>,
 }
 
@@ -300,7 +299,7 @@ impl Writer {
                 }
                 Order::Reopen => self.file = None,
                 Order::Dump(directory) => {
-                    // Who wants the file sees that there is none.
+                    // The client that asked for the dump notices that the file is missing.
                     let _ = self.write_recent(&directory);
                 }
                 Order::Flush(done) => {
@@ -335,7 +334,7 @@ impl Writer {
         }
     }
 
-    /// The file is complete when the link leads to it.
+    /// The link is updated only after the file is complete.
     fn write_recent(&self, directory: &Path) -> std::io::Result<()> {
         let at = self.format_time(sys::clock::realtime_ns(), "%Y-%m-%dT%H:%M:%S.%3f");
         let path = directory.join(format!("{DUMP}-{at}-{}", self.pid));
@@ -394,7 +393,7 @@ impl Writer {
     }
 }
 
-/// Makes the file's own directory if need be, but no more: a path with a typing error is to be noticed.
+/// Creates the file's directory if necessary, but not its parents, so that a mistyped path is noticed.
 fn open_file(path: &str) -> std::io::Result<File> {
     if let Some(dir) = std::path::Path::new(path).parent() {
         let _ = std::fs::create_dir(dir);

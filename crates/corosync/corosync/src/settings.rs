@@ -1,4 +1,4 @@
-//! What the daemon does with the keys of its configuration: nodes, addresses, transport, times.
+//! The daemon's settings, derived from the configuration keys: nodes, addresses, transport and timeouts.
 
 mod knet;
 mod local;
@@ -14,9 +14,9 @@ pub use self::knet::{KnetSettings, LinkSettings};
 use self::local::{find_own, refuse_loopback};
 pub use self::local::{interface_of, scoped};
 
-/// UDP port when the configuration is silent.
+/// The default UDP port.
 pub const DEFAULT_PORT: u16 = 5405;
-/// Directory of the ring files when the configuration is silent.
+/// The default directory of the state files.
 pub const DEFAULT_STATE_DIR: &str = "/var/lib/corosync";
 /// Bytes that one visit of the token sends on an encrypted ring: two packets, so that the receivers decrypt the first
 /// while the sender encrypts the second. With one packet per visit each side would wait for the other's work.
@@ -24,7 +24,7 @@ const ENCRYPTED_VISIT_BYTES: usize = 120_000;
 const DEFAULT_MTU: u32 = 1500;
 /// Knet cuts packets into fragments itself.
 const KNET_MTU: u32 = 65_536;
-/// Smallest packet that leaves room for a fragment behind all headers.
+/// The smallest packet that has room for a fragment after all headers.
 const MTU_MIN: u32 = 256;
 const MTU_MAX: u32 = 65_536;
 
@@ -50,7 +50,7 @@ impl Transport {
         }
     }
 
-    /// Name as the log of the reference has it.
+    /// The name in upstream's log.
     #[must_use]
     pub fn label(&self) -> &'static str {
         match self {
@@ -60,7 +60,7 @@ impl Transport {
         }
     }
 
-    /// Name of a member in the log.
+    /// What the log calls a member.
     #[must_use]
     pub fn member_label(&self) -> &'static str {
         match self {
@@ -82,11 +82,11 @@ pub struct Node {
     pub name: Option<String>,
 }
 
-/// The meaning of a configuration.
+/// The settings derived from a configuration.
 #[derive(Clone, Debug)]
 pub struct Settings {
     pub nodeid: u32,
-    /// Index of the own node in the node list.
+    /// The index of the local node in the node list.
     pub position: u32,
     pub address: IpAddr,
     pub nodes: Vec<Node>,
@@ -96,7 +96,7 @@ pub struct Settings {
     pub net_mtu: u32,
     pub block_unlisted: bool,
     pub sched_rr: bool,
-    /// Nice value when round robin is not wanted.
+    /// The nice value if round-robin scheduling is off.
     pub nice: Option<i32>,
     pub state_dir: PathBuf,
     /// By link: the interface after the `%` of a link-local address of this node.
@@ -113,10 +113,10 @@ fn fail<T>(text: impl Into<String>) -> Result<T, SettingsError> {
 }
 
 impl Settings {
-    /// Works out what the keys mean on a host with these local addresses.
+    /// Derives the settings for a host with these local addresses.
     ///
     /// # Errors
-    /// The first thing that is missing, contradictory or not available.
+    /// The first setting that is missing, contradictory or unsupported.
     pub fn from_map(map: &Map, local: &[IpAddr], host_name: &str) -> Result<Self, SettingsError> {
         if map.u32("totem.version") != Some(2) {
             return fail("This totem parser can only parse version 2 configurations.");
@@ -157,7 +157,7 @@ impl Settings {
         })
     }
 
-    /// Why a running daemon may not go on with these settings.
+    /// Why a running daemon cannot switch to these settings.
     #[must_use]
     pub fn forbids(&self, next: &Self) -> Option<String> {
         match (&self.transport, &next.transport) {
@@ -189,17 +189,17 @@ impl Settings {
         config
     }
 
-    /// Ids of the nodes that may take part; empty if strangers are welcome.
+    /// The ids of the nodes that may join; empty if unlisted nodes are accepted.
     #[must_use]
     pub fn known_nodes(&self) -> BTreeSet<u32> {
         if self.block_unlisted { self.nodes.iter().map(|node| node.id).collect() } else { BTreeSet::new() }
     }
 
-    /// Puts the effective values where clients look for them.
+    /// Publishes the effective values in the configuration map.
     pub fn publish(&self, map: &mut Map) {
         map.set("nodelist.local_node_pos", self.position);
         for (position, node) in self.nodes.iter().enumerate() {
-            // Where the file leaves the id to us, clients still look for it here.
+            // Clients expect the id here even if it was generated.
             map.set(&format!("nodelist.node.{position}.nodeid"), node.id);
         }
         if let Transport::Knet(knet) = &self.transport {
@@ -329,7 +329,7 @@ fn read_nodes(map: &Map, transport: &str) -> Result<Vec<Node>, SettingsError> {
     Ok(nodes)
 }
 
-/// A link cannot lead from one family of addresses to the other.
+/// All addresses of a link must be of one address family.
 fn check_families(first: Option<&Node>, node: &Node) -> Result<(), SettingsError> {
     for (link, address) in &node.links {
         let other = first.and_then(|first| first.links.get(link));
@@ -342,7 +342,7 @@ fn check_families(first: Option<&Node>, node: &Node) -> Result<(), SettingsError
     Ok(())
 }
 
-/// A node id made of an IPv4 address.
+/// A node id generated from an IPv4 address.
 fn id_of(address: IpAddr, map: &Map) -> Result<u32, SettingsError> {
     let IpAddr::V4(address) = address else {
         return fail("An IPV6 network requires that a node ID be specified.");
@@ -351,7 +351,7 @@ fn id_of(address: IpAddr, map: &Map) -> Result<u32, SettingsError> {
     Ok(if map.text("totem.clear_node_high_bit") == Some("yes") { id & 0x7fff_ffff } else { id })
 }
 
-/// The address of a host that its family allows or prefers.
+/// Selects the address of a host that `ip_version` allows or prefers.
 fn choose(found: &sys::names::Addresses, host: &str, version: &str) -> Result<IpAddr, SettingsError> {
     let found = found.get(host).map_or(&[][..], Vec::as_slice);
     if found.is_empty() {
@@ -411,7 +411,7 @@ fn read_transport(map: &Map, kind: &str, own: IpAddr) -> Result<Transport, Setti
     Ok(Transport::Udp { group, broadcast: false, ttl })
 }
 
-/// The multicast group that a cluster name stands for.
+/// The multicast group derived from a cluster name.
 fn group_of(name: &str, ipv6: bool) -> IpAddr {
     let id = name.bytes().fold(0u16, |id, byte| (id << 1).wrapping_add(u16::from(byte)));
     if ipv6 {

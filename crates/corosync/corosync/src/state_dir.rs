@@ -1,4 +1,4 @@
-//! The small files that survive the daemon: the ring sequence and the expected-votes barrier.
+//! Persistent state: the ring sequence and the expected-votes barrier.
 
 use std::io::{self, Write as _};
 use std::os::unix::fs::OpenOptionsExt as _;
@@ -24,10 +24,10 @@ impl StateDir {
         Ok(Self { path: path.to_path_buf(), nodeid })
     }
 
-    /// Proves that files can be made here, without touching those of a daemon that runs.
+    /// Checks that files can be created here, without touching those of a running daemon.
     ///
     /// # Errors
-    /// When none can.
+    /// When no file can be created.
     pub fn check(&self) -> io::Result<()> {
         let path = self.path.join(format!("check_{}", std::process::id()));
         std::fs::write(&path, b"1")?;
@@ -44,8 +44,8 @@ impl StateDir {
         read_array::<8>(&self.ring_file()).map_or(0, u64::from_ne_bytes)
     }
 
-    /// Stores a ring sequence. Not flushed to the disk, as in the reference: entering a ring must not
-    /// wait for one, and a sequence that a power cut took is learnt from the others' joins.
+    /// Stores a ring sequence. As in upstream it is not synced, because forming a ring must not wait for a disk. A sequence
+    /// lost in a power failure is learnt from the other nodes' join messages.
     ///
     /// # Errors
     /// When the file cannot be written.
@@ -59,7 +59,7 @@ impl StateDir {
         read_array::<4>(&self.path.join("ev_tracking")).map_or(0, u32::from_ne_bytes)
     }
 
-    /// Stores the barrier, through to the disk: after a power cut quorum depends on it.
+    /// Stores the barrier and syncs it, because quorum depends on it after a power failure.
     ///
     /// # Errors
     /// When the file cannot be written.
@@ -72,8 +72,8 @@ fn read_array<const N: usize>(path: &Path) -> Option<[u8; N]> {
     std::fs::read(path).ok()?.try_into().ok()
 }
 
-/// Writes over the old content, which needs no free space on a full disk. The few bytes lie in one sector, so a crash
-/// leaves the old or the new number.
+/// Overwrites in place, which works on a full disk. The few bytes are in one sector, so a crash leaves either the old or the
+/// new number.
 fn overwrite(path: &Path, bytes: &[u8], mode: u32, durable: bool) -> io::Result<()> {
     let mut file = std::fs::File::options().create(true).write(true).truncate(false).mode(mode).open(path)?;
     file.write_all(bytes)?;
@@ -92,7 +92,7 @@ mod tests {
     use super::*;
     use proptest::prelude::*;
 
-    /// `tests/stored` of the crate relevo has what a former release wrote.
+    /// `tests/stored` in the crate relevo has files that an earlier release wrote.
     #[test]
     fn a_former_release_has_left_its_ring_and_its_configuration() {
         let stored = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../relevo/tests/stored/corosync");
@@ -118,7 +118,7 @@ mod tests {
 
     proptest! {
         #![proptest_config(ProptestConfig::with_cases(64))]
-        /// A file of exactly the number's size is the number, in the byte order of this machine; any other is none.
+        /// A file of exactly the number's size is read in native byte order. Any other file is ignored.
         #[test]
         fn any_file(bytes in proptest::collection::vec(any::<u8>(), 0..12), seq: u64, barrier: u32) {
             let dir = std::env::temp_dir().join(format!("corosync-state-any-{}", std::process::id()));

@@ -1,4 +1,4 @@
-//! The statistics map, filled when somebody looks (cmap_keys(7), `stats.`).
+//! The statistics map, which is filled on demand (cmap_keys(7), `stats.`).
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -15,21 +15,21 @@ pub struct Counters {
     pub send_failures: u32,
 }
 
-/// Times that the process did not run, the latest first.
+/// Periods in which the process was not scheduled, the latest first.
 #[derive(Clone, Debug, Default)]
 pub struct Misses(VecDeque<(u64, f32)>);
 
 impl Misses {
-    /// As many as the reference keeps.
+    /// As many as upstream keeps.
     const MAX: usize = 10;
 
-    /// Notes a pause and when it ended (ms since 1970).
+    /// Records a pause and when it ended (ms since 1970).
     pub fn note(&mut self, ended_ms: u64, pause: core::time::Duration) {
         self.0.truncate(Self::MAX - 1);
         self.0.push_front((ended_ms, pause.as_secs_f32() * 1000.0));
     }
 
-    /// Forgets all.
+    /// Removes all entries.
     pub fn clear(&mut self) {
         self.0.clear();
     }
@@ -43,7 +43,7 @@ impl Misses {
     }
 }
 
-/// Adds the keys of one connection. Its number stands where the reference prints a pointer.
+/// Adds the keys of one connection. Its number takes the place of the pointer that upstream prints.
 pub fn add_connection(
     values: &mut BTreeMap<String, Value>,
     client: Client,
@@ -111,7 +111,7 @@ pub fn collect(node: &Node, counters: Counters, now: Instant) -> BTreeMap<String
     let ms = |time: core::time::Duration| u32::try_from(time.as_millis()).unwrap_or(u32::MAX);
     put("srp.mtt_rx_token", Value::from(ms(stats.mean_token_interval)));
     put("srp.avg_backlog_calc", Value::from(stats.mean_backlog));
-    // The token leaves in the same turn in which it comes: less than a millisecond.
+    // The token is forwarded in the loop iteration in which it arrives, which takes less than a millisecond.
     put("srp.avg_token_workload", Value::from(0u32));
     put("srp.time_since_token_last_received", Value::from(u64::from(ms(ring.since_token(now)))));
     put("srp.continuous_gather", Value::from(stats.continuous_gather));

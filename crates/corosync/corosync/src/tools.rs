@@ -1,4 +1,4 @@
-//! The programs `corosync-*`. Each takes the words after its name and returns its exit status.
+//! The `corosync-*` tools. Each takes the arguments after its name and returns its exit status.
 
 mod arguments;
 mod blackbox;
@@ -20,13 +20,13 @@ use corosync_client::{Error, Status};
 const EXIT_OK: i32 = 0;
 const EXIT_FAILURE: i32 = 1;
 
-/// What the system says of an error, without Rust's number behind it.
+/// The system's description of an error, without the number that Rust appends.
 fn reason(error: &std::io::Error) -> String {
     let text = error.to_string();
     text.split_once(" (os error").map_or(text.clone(), |(words, _)| words.to_owned())
 }
 
-/// The code that the reference's libraries would return.
+/// The code that upstream's libraries would return.
 fn code(error: &Error) -> Status {
     error.status().unwrap_or(Status::LIBRARY)
 }

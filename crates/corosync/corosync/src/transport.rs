@@ -21,12 +21,12 @@ use knet::Links;
 const SOCKET_BUFFER_BYTES: i32 = 8 * 1024 * 1024;
 /// SO_PRIORITY "interactive".
 const PRIORITY: i32 = 6;
-/// Datagrams taken per turn.
+/// The number of datagrams received per loop iteration.
 const BATCH: usize = 64;
-/// Datagrams taken after a pause, when everything that waited is to be seen in one turn.
+/// The number of datagrams received after a pause, when all that accumulated must be handled in one iteration.
 const BATCH_AFTER_PAUSE: usize = 16_384;
 
-/// Why there is no transport.
+/// Why the transport cannot be opened.
 #[derive(Debug, thiserror::Error)]
 pub enum TransportError {
     #[error("Cannot bind to {address}: {source}. Is another corosync running, or the port taken?")]
@@ -41,16 +41,16 @@ pub enum TransportError {
     Address(#[from] crate::settings::SettingsError),
 }
 
-/// What arrived in one turn.
+/// What arrived in one loop iteration.
 #[derive(Debug, Default)]
 pub struct Received {
     /// Packets in the order in which they are to be handled: tokens after everything else.
     pub packets: Vec<Bytes>,
-    /// Nodes whose host says that nobody listens there. A node that is named twice is gone for certain.
+    /// Nodes whose port is closed. A node that is listed twice is certain to be down.
     pub unreachable: Vec<u32>,
-    /// Those of them whose hosts said so themselves (ICMP port unreachable).
+    /// Those among them for which the host itself reported it (ICMP port unreachable).
     pub hosts_up: Vec<u32>,
-    /// A node that could not be reached before can be.
+    /// A node has become reachable.
     pub has_new_way: bool,
 }
 
@@ -60,7 +60,7 @@ enum Carrier {
     Links(Box<Links>),
 }
 
-/// What carries the packets of the ring.
+/// The transport of Totem packets.
 #[derive(Debug)]
 pub struct Transport(Carrier);
 
@@ -76,11 +76,11 @@ impl Transport {
         }))
     }
 
-    /// Takes over nodes, links and keys after a reload. True: there are new keys, which wait for
+    /// Applies the nodes, links and keys of a reload. Returns true if there are new keys, which wait for
     /// [`Transport::activate_key`].
     ///
     /// # Errors
-    /// A link that cannot be opened; everything else has been taken over.
+    /// When a link cannot be opened. Everything else has been applied.
     pub fn reconfigure(&mut self, settings: &Settings, now: Instant) -> Result<bool, TransportError> {
         match (&mut self.0, &settings.transport) {
             (Carrier::Links(links), Kind::Knet(knet)) => links.reconfigure(settings, knet, now),
@@ -88,7 +88,7 @@ impl Transport {
                 sockets.set_nodes(&settings.nodes, settings.block_unlisted);
                 Ok(false)
             }
-            // The kind of transport does not change at run time.
+            // The type of transport cannot change at run time.
             (Carrier::Links(_), _) => Ok(false),
         }
     }
@@ -116,7 +116,7 @@ impl Transport {
         }
     }
 
-    /// Failed sends since the last one that worked.
+    /// The number of failed sends since the last successful one.
     #[must_use]
     pub fn send_failures(&self) -> u32 {
         match &self.0 {
@@ -133,7 +133,7 @@ impl Transport {
         }
     }
 
-    /// To be called after the last [`Transport::send`] of a turn.
+    /// Must be called after the last [`Transport::send`] of a loop iteration.
     pub fn flush(&mut self, now: Instant) {
         match &mut self.0 {
             Carrier::Sockets(sockets) => sockets.flush(),
@@ -141,7 +141,7 @@ impl Transport {
         }
     }
 
-    /// Takes what has arrived: a bounded number of packets, or all that waited during a pause.
+    /// Receives a bounded number of packets, or all that accumulated during a pause.
     pub fn receive(&mut self, now: Instant, everything: bool) -> Received {
         match &mut self.0 {
             Carrier::Sockets(sockets) => sockets.receive(everything),
@@ -158,7 +158,7 @@ impl Transport {
         }
     }
 
-    /// Fires what is due; returns what was learnt about other nodes.
+    /// Handles expired timers, and returns what was learnt about other nodes.
     pub fn handle_timeout(&mut self, now: Instant) -> Received {
         match &mut self.0 {
             Carrier::Sockets(_) => Received::default(),
@@ -183,7 +183,7 @@ impl Transport {
         }
     }
 
-    /// The statistics of the links start anew.
+    /// Resets the link statistics.
     pub fn clear_stats(&mut self) {
         if let Carrier::Links(links) = &mut self.0 {
             links.clear_stats();
@@ -198,7 +198,7 @@ impl Transport {
     }
 }
 
-/// Without link states the membership tells what is connected.
+/// udp and udpu have no link state, so the membership determines what is connected.
 fn plain_links(settings: &Settings) -> BTreeMap<u32, NodeLinks> {
     let links = settings.nodes.iter().map(|node| {
         let link = NodeLink { address: node.address, source: None, connected: None, mtu: settings.net_mtu };
@@ -207,7 +207,7 @@ fn plain_links(settings: &Settings) -> BTreeMap<u32, NodeLinks> {
     links.collect()
 }
 
-/// Wishes that the system may refuse.
+/// Sets optional socket options, ignoring errors.
 fn tune(socket: &Socket) {
     let _ = sys::socket::set_buffers(socket, SOCKET_BUFFER_BYTES);
     let _ = sys::socket::set_priority(socket, PRIORITY);

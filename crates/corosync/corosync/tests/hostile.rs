@@ -1,5 +1,5 @@
-//! A hostile host on the wire: it sends again what it has recorded, cut short, with flipped bits, and forged, from the
-//! addresses of the members. In the names of rings `o` is our daemon and `d` Debian's.
+//! A hostile host on the network replays recorded packets, truncated, with flipped bits and forged, from the members'
+//! addresses. In the names of rings, `o` is Relevo's daemon and `d` is Debian's.
 
 #![allow(clippy::unwrap_used, reason = "a test says what it expects by panicking")]
 
@@ -11,18 +11,18 @@ use std::process::{Child, ChildStdin, ChildStdout, Stdio};
 
 use ring::Ring;
 
-/// What a daemon may grow by while it is attacked, in KiB.
+/// How much a daemon's memory may grow during the attack, in KiB.
 const GROWTH_MAX_KIB: u64 = 20 * 1024;
 const RECORD_MS: &str = "1500";
 
-/// The hostile host, which has recorded.
+/// The hostile host after it has recorded traffic.
 struct Hostile {
     child: Child,
     input: ChildStdin,
     output: BufReader<ChildStdout>,
 }
 
-/// Records while messages flow; then a node may be started anew, so that the ring is another one.
+/// Records while messages flow, then optionally restarts a node so that a new ring forms.
 fn record(ring: &mut Ring, sealed: bool, restarts: bool) -> Hostile {
     let mut command = ring.on_the_wire(Path::new(env!("CARGO_BIN_EXE_hostile")));
     command.args([RECORD_MS, if sealed { "1" } else { "0" }]);
@@ -51,7 +51,7 @@ impl Hostile {
         self.input.write_all(b"\n").unwrap();
     }
 
-    /// What it has sent.
+    /// Returns its summary of what it has sent.
     fn end(mut self) -> String {
         let mut text = String::new();
         self.output.read_to_string(&mut text).unwrap();
@@ -61,7 +61,7 @@ impl Hostile {
     }
 }
 
-/// Memory of our daemons.
+/// The memory use of Relevo's daemons.
 fn memory(ring: &Ring, kinds: &str) -> Vec<u64> {
     ring.nodes().filter(|node| kinds.as_bytes()[node - 1] == b'o').map(|node| ring.memory_kib(node)).collect()
 }
@@ -72,16 +72,16 @@ fn has_not_grown(before: &[u64], after: &[u64]) {
     }
 }
 
-/// With a key: all messages arrive, no others, no change of the membership, and the statistics tell.
+/// With a key, exactly the sent messages arrive, the membership does not change, and the statistics show the attack.
 fn sealed(kinds: &str) {
     let Some(mut ring) = Ring::new(kinds, 1, " crypto_cipher: aes256\n crypto_hash: sha256") else { return };
     ring.up();
-    // Debian's daemon takes messages from before the restart for new ones, and then the new ones for copies, until the
-    // numbers have gone on.
+    // After a restart, Debian's daemon mistakes old messages for new ones, and then new ones for duplicates, until the
+    // sequence numbers have advanced.
     let restarts = !kinds.contains('d');
     let mut hostile = record(&mut ring, true, restarts);
     let before = memory(&ring, kinds);
-    // The load compares on all nodes: the same messages, as many as were sent, and no change of the membership.
+    // The load checks that all nodes get the same messages, as many as were sent, without a membership change.
     let load = ring.begin_load(250, 3000, 60_000);
     hostile.attack();
     println!("{kinds}: {}", hostile.end().trim().replace('\n', ", "));
@@ -100,7 +100,7 @@ fn sealed(kinds: &str) {
             let (refused, repeated) =
                 (value("handle.rx_refused_packets"), value("handle.rx_repeated_packets"));
             assert!(refused > 5000, "refused: {refused}\n{stats}");
-            // The node that was started anew sees the recording for the first time, and its second round again.
+            // The restarted node accepts the recording once, and sees the second round as a replay.
             assert!(repeated > 100, "repeated: {repeated}\n{stats}");
         }
     }
@@ -113,7 +113,7 @@ fn nothing_gets_in_without_the_key() {
     }
 }
 
-/// Without a key anybody can break a ring; but no daemon of ours ends or grows, and the ring is there again.
+/// Without a key anyone can break a ring, but Relevo's daemons neither exit nor grow, and the ring forms again.
 fn open(kinds: &str, transport: &str) {
     let Some(mut ring) = Ring::new(kinds, 1, &format!(" transport: {transport}")) else { return };
     ring.up();

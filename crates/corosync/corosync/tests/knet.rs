@@ -1,7 +1,7 @@
-//! Knet in rings of our daemon and Debian's: every cipher, hash, compression and link policy; cables that
-//! are cut, packets that are lost, nodes that die, keys and links that change while messages flow.
+//! knet in mixed rings: every cipher, hash, compression and link policy; link failures, packet loss, node failures, and
+//! changes of keys and links while messages flow.
 //!
-//! In the names of rings `o` is our daemon and `d` Debian's. Tests with `d` say SKIPPED without it.
+//! In the names of rings, `o` is Relevo's daemon and `d` is Debian's. Tests with `d` print SKIPPED if it is not installed.
 
 #![allow(clippy::unwrap_used, reason = "a test says what it expects by panicking")]
 
@@ -12,7 +12,7 @@ use std::time::Duration;
 use ring::Ring;
 
 const SETTLED: Duration = Duration::from_secs(9);
-/// Times of the reference, where rings must bear its slower detection of dead links.
+/// Upstream's timeout, for rings that must tolerate its slower detection of dead links.
 const TOKEN: &str = " token: 3000";
 
 /// Forms a ring and lets messages of 10 B to `largest` flow.
@@ -77,7 +77,7 @@ fn every_link_policy() {
     }
 }
 
-/// A cable is pulled and plugged in again while messages flow; nobody loses a message or a member.
+/// A link fails and recovers while messages flow. No node loses a message or a member.
 fn survives_a_cut(kinds: &str, mode: &str, totem: &str, settle: Duration) {
     let Some(mut ring) = Ring::new(kinds, 2, &format!(" link_mode: {mode}\n{totem}")) else { return };
     ring.up();
@@ -118,8 +118,8 @@ fn the_direction_of_a_fault_is_named() {
 
 #[test]
 fn a_fifth_of_all_packets_may_be_lost() {
-    // Debian's daemon sends each fragment and each token once, so its messages are short, and a token may be sent
-    // again ten times: five losses in a row are no rarity here.
+    // Debian's daemon sends each fragment and each token once, so the messages are short and a token may be retransmitted
+    // ten times: five consecutive losses are common here.
     let patient = format!("{TOKEN}\n token_retransmits_before_loss_const: 10");
     for (kinds, totem, largest) in
         [("oo", "", 60_000), ("oo", TOKEN, 4000), ("oo", " secauth: on", 60_000), ("od", &patient, 200)]
@@ -152,7 +152,7 @@ fn nodes_die_and_come_back() {
     }
 }
 
-/// Changes the configuration at all nodes, then tells one to reload, all while messages flow. Returns what it says.
+/// Changes the configuration on all nodes and has one of them reload it, while messages flow. Returns the tool's output.
 fn reload(ring: &mut Ring, at: usize, change: impl FnOnce(&mut Ring)) -> String {
     let load = ring.begin_load(300, 5000, 3000);
     std::thread::sleep(Duration::from_millis(300));
@@ -188,7 +188,7 @@ fn keys_and_links_change_while_messages_flow() {
     }
 }
 
-/// Another transport in the file is for the next start, also one that has no use for the second link.
+/// A different transport in the file takes effect at the next start, even one that cannot use the second link.
 #[test]
 fn another_transport_waits_for_a_restart() {
     for (kinds, at) in [("oo", 1), ("od", 2)] {
@@ -210,7 +210,7 @@ fn another_transport_waits_for_a_restart() {
     }
 }
 
-/// A second link in the file of a ring that has no use for it: taken over as far as it goes, as Debian's does.
+/// A second link in the file of a transport that cannot use it is applied as far as possible, as in Debian's daemon.
 #[test]
 fn a_second_link_waits_for_another_transport() {
     for transport in ["udpu", "knet"] {
@@ -252,10 +252,10 @@ fn a_wrong_key_gets_nothing_in() {
     assert_eq!(ring.members(3), [3]);
 }
 
-/// Keys that libknet does not have: what was refused, and what somebody sent again.
+/// Keys that libknet does not have: refused packets and replayed packets.
 const OURS_ONLY: [&str; 2] = [".rx_refused_packets", ".rx_repeated_packets"];
 
-/// Debian's own tool on our daemon and ours on Debian's show the same of the same ring.
+/// Debian's tool on Relevo's daemon and Relevo's tool on Debian's daemon show the same status.
 #[test]
 fn the_status_tools_agree() {
     let Some(mut ring) = Ring::new("od", 2, " secauth: on") else { return };
@@ -280,7 +280,7 @@ fn the_status_tools_agree() {
         let text = ring.tool(node, "corosync-cmapctl", "-m stats");
         let (own, other) = if node == 1 { ("node1", "node2") } else { ("node2", "node1") };
         let ours_only = |name: &str| OURS_ONLY.iter().any(|key| name.ends_with(key));
-        // What goes to oneself needs no packets in our daemon; else the own link has the same values too.
+        // Relevo sends no packets to itself. Apart from that, the loopback link has the same values too.
         let has_value = |name: &str| name.contains(own) && !name.contains(".tx_");
         let lines = text.lines().filter(|line| line.starts_with("stats.knet."));
         let mut keys: Vec<String> = lines
@@ -299,7 +299,7 @@ fn the_status_tools_agree() {
     }
 }
 
-/// Both engines tell times of encryption in nanoseconds, and where nothing was measured the same.
+/// Both daemons report encryption times in nanoseconds, and the same values where nothing was measured.
 fn times_are_plausible(stats: &str, node: usize) {
     const SECOND_NS: u64 = 1_000_000_000;
     let value = |key: &str| -> u64 {
@@ -317,6 +317,6 @@ fn times_are_plausible(stats: &str, node: usize) {
         assert_eq!(unused, [u64::MAX, 0, 0], "node {node}");
     }
     let (packets, overhead) = (value("tx_crypt_packets"), value("tx_crypt_byte_overhead"));
-    // A hash, padding to whole blocks, and in our count the salt.
+    // The hash, the padding to whole blocks and, in Relevo's count, the salt.
     assert!((16..=96).contains(&(overhead / packets)), "node {node}: {overhead} of {packets}");
 }

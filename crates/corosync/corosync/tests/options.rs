@@ -1,5 +1,5 @@
-//! Options of the ring beside Debian's daemon: strangers' addresses, expected votes set at run time, many links; and
-//! what makes either refuse to start. In the names of rings `o` is our daemon and `d` Debian's.
+//! Ring options compared with Debian's daemon: unlisted addresses, expected votes set at run time, many links, and
+//! configurations that prevent a start. In the names of rings, `o` is Relevo's daemon and `d` is Debian's.
 
 #![allow(clippy::unwrap_used, reason = "a test says what it expects by panicking")]
 
@@ -17,7 +17,7 @@ fn ring_id(ring: &Ring, node: usize) -> String {
     text.lines().find(|line| line.starts_with("Ring ID")).unwrap_or("").to_owned()
 }
 
-/// A host that is in no configuration tells node 1 of another ring that node 2 is in.
+/// An unlisted host tells node 1 about another ring that contains node 2.
 fn stranger_speaks(ring: &Ring) {
     let merge = MergeDetect { system_from: 2, ring: RingId { rep: 2, seq: 1 << 20 } };
     let bytes = encode(Header::native(2, 0), &Packet::MergeDetect(merge), &[]);
@@ -27,7 +27,7 @@ fn stranger_speaks(ring: &Ring) {
     assert!(status.success(), "{line}");
 }
 
-/// What a stranger says makes the ring form anew only if the configuration lets strangers speak; ours as Debian's.
+/// In both daemons, a message from an unlisted host causes a new ring only if the configuration accepts such hosts.
 #[test]
 fn unlisted_addresses() {
     for kinds in ["oo", "dd"] {
@@ -54,7 +54,7 @@ fn unlisted_addresses() {
     }
 }
 
-/// `corosync-quorumtool -e` on either daemon counts on both, and is refused where it would cost the quorum.
+/// `corosync-quorumtool -e` on either daemon applies to both, and is refused if quorum would be lost.
 #[test]
 fn expected_votes_at_run_time() {
     for kinds in ["od", "do", "oo"] {
@@ -66,7 +66,7 @@ fn expected_votes_at_run_time() {
             line.split_whitespace().filter_map(|word| word.parse::<u32>().ok()).next()
         };
         let debian = Path::new("/usr/sbin/corosync-quorumtool").exists();
-        // Five would cost the two their quorum: refused, and three stay.
+        // With five expected votes the two nodes would lose quorum, so the value stays at three.
         for (node, asked, number) in [(1, 3, 3), (2, 5, 3), (1, 5, 3), (2, 2, 2), (1, 3, 3), (1, 2, 2)] {
             if debian && node == 2 {
                 ring.shell(node, &format!("/usr/sbin/corosync-quorumtool -e {asked}"));
@@ -111,7 +111,7 @@ fn many_links() {
     }
 }
 
-/// Keys of corosync 1 and 2 do not keep a node from starting; the log says what they are worth.
+/// Keys of Corosync 1 and 2 do not prevent a start. The log says what effect they have.
 #[test]
 fn keys_of_earlier_releases() {
     let totem = " transport: udpu\n rrp_problem_count_threshold: 10\n}\ncompatibility: whitetank\n\
@@ -133,7 +133,7 @@ fn keys_of_earlier_releases() {
     }
 }
 
-/// The exit status of a daemon on a configuration that `sed` has changed: of the check, and of a start.
+/// The exit statuses of a check and of a start, on a configuration that `sed` has changed.
 fn statuses(ring: &Ring, program: &str, change: &str) -> [String; 2] {
     let line = format!("sed '{change}' /etc/corosync/corosync.conf > /run/changed.conf");
     assert_eq!(ring.shell(1, &line), "");
@@ -143,7 +143,7 @@ fn statuses(ring: &Ring, program: &str, change: &str) -> [String; 2] {
     })
 }
 
-/// What is wrong in a configuration ends our daemon and its check with the status that Debian's have for it.
+/// An invalid configuration makes the daemon and its check exit with the same status as Debian's.
 #[test]
 fn exit_statuses_of_wrong_configurations() {
     let Some(ring) = Ring::new("o", 1, " token: 1000") else { return };
@@ -178,7 +178,7 @@ fn exit_statuses_of_wrong_configurations() {
     );
 }
 
-/// Addresses have names where the system knows some; Debian's tool and ours show the same.
+/// Addresses are shown by name where they resolve, in both Debian's tool and Relevo's.
 #[test]
 fn names_of_further_links() {
     let Some(mut ring) = Ring::new("oo", 3, "") else { return };

@@ -1,4 +1,4 @@
-//! The same words typed into Debian's tools and ours, on Debian's engine and ours: text and exit status are the same.
+//! Debian's tools and Relevo's give the same output and exit status for the same arguments, on both daemons.
 
 #![allow(clippy::unwrap_used, reason = "a test says what it expects by panicking")]
 
@@ -11,7 +11,7 @@ use ring::Ring;
 
 const DEBIAN: &str = "/usr/sbin";
 
-/// What people and scripts type; `T` stands for the directory of the tools.
+/// The command lines. `T` stands for the directory of the tools.
 const LINES: [&str; 46] = [
     "T/corosync-quorumtool -l",
     "T/corosync-quorumtool -i -l",
@@ -65,7 +65,7 @@ const LINES: [&str; 46] = [
 fn typed(ring: &Ring, line: &str, tools: &Path) -> String {
     let line = line.replace('T', &tools.to_string_lossy());
     let text = ring.shell(1, &format!("({line}) 2> /run/errors; echo \"exit status $?\"; cat /run/errors"));
-    // Where a program names itself, it does so with its path.
+    // A program prints its name with its path.
     text.replace(&format!("{}/", tools.display()), "").trim_end().replace("\n\n", "\n")
 }
 

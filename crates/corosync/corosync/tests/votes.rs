@@ -1,6 +1,6 @@
-//! Votes that change while the ring stands, beside Debian's daemon: tracked expected votes, a quorum device without
-//! votes of its own, and what a reload tells. In the names of rings `o` is our daemon and `d` Debian's; every ring
-//! must answer the same, so what is expected here is what Debian's own answers.
+//! Votes that change in a running ring: tracked expected votes, a quorum device without configured votes, and reloads. In
+//! the names of rings, `o` is Relevo's daemon and `d` is Debian's. Every ring must give the same results, so the
+//! expectations are those of Debian's daemon.
 
 #![allow(clippy::unwrap_used, reason = "a test says what it expects by panicking")]
 
@@ -14,7 +14,7 @@ use ring::Ring;
 fn set_quorum(ring: &Ring, node: usize, lines: &str) {
     let provider = " provider: corosync_votequorum";
     let file = "/etc/corosync/corosync.conf";
-    // What was put there before ends with a line of its own.
+    // The lines that were inserted earlier end with a marker line.
     ring.shell(
         node,
         &format!("sed -i '/^ #begin/,/^ #end/d; s/^{provider}$/&\\n #begin\\n{lines}\\n #end/' {file}"),
@@ -22,7 +22,7 @@ fn set_quorum(ring: &Ring, node: usize, lines: &str) {
     assert!(ring.shell(node, &format!("cat {file}")).contains("#begin"), "the section was found");
 }
 
-/// A line of `corosync-quorumtool` that begins like this.
+/// The line of `corosync-quorumtool` with this prefix.
 fn told(ring: &Ring, node: usize, what: &str) -> String {
     let text = ring.tool(node, "corosync-quorumtool", "");
     let line = text.lines().find_map(|line| line.strip_prefix(what)).unwrap_or("");
@@ -38,7 +38,7 @@ fn runtime(ring: &Ring, node: usize, key: &str) -> String {
     text.rsplit(" = ").next().unwrap_or("").trim().to_owned()
 }
 
-/// Where the expected votes are tracked, they do not sink below what was ever there, whatever is asked for.
+/// With expected_votes_tracking, the expected votes never drop below their highest value, whatever is requested.
 #[test]
 fn tracked_votes_do_not_sink() {
     for kinds in ["ddd", "ooo", "odo", "dod"] {
@@ -56,7 +56,7 @@ fn tracked_votes_do_not_sink() {
     }
 }
 
-/// A device that is given no votes gets one less than there are nodes.
+/// A device without configured votes gets the number of nodes minus one.
 #[test]
 fn a_device_without_votes_of_its_own() {
     for kinds in ["ddd", "ooo"] {
@@ -73,7 +73,7 @@ fn a_device_without_votes_of_its_own() {
     }
 }
 
-/// What an administrator asks for lowers the quorum as well as it raised it.
+/// Setting the expected votes can lower the quorum as well as raise it.
 #[test]
 fn the_quorum_follows_the_expected_votes() {
     for kinds in ["ddd", "ooo", "odo"] {
@@ -90,7 +90,7 @@ fn the_quorum_follows_the_expected_votes() {
     }
 }
 
-/// Waiting for all nodes ends everywhere when somebody says so.
+/// Cancelling wait_for_all on one node cancels it on all.
 #[test]
 fn waiting_is_cancelled_everywhere() {
     for kinds in ["ddd", "ooo", "odo"] {
@@ -111,7 +111,7 @@ fn waiting_is_cancelled_everywhere() {
     }
 }
 
-/// Options that contradict each other end the start with the same words.
+/// Contradictory options prevent the start, with the same message in both daemons.
 #[test]
 fn contradictions_end_the_start() {
     let device = " device {\\n  model: net\\n  votes: 1\\n }";
@@ -148,7 +148,7 @@ fn contradictions_end_the_start() {
     }
 }
 
-/// A node that waits only because two nodes do so by themselves waits no more when it is not one of two any more.
+/// A node that waits only because `two_node` implies it stops waiting when `two_node` is removed.
 #[test]
 fn a_reload_ends_the_waiting_of_two_nodes() {
     for kinds in ["dd", "oo"] {
@@ -164,7 +164,7 @@ fn a_reload_ends_the_waiting_of_two_nodes() {
     }
 }
 
-/// Expected votes that one node's file changes hold on all nodes after a reload.
+/// Expected votes that change in one node's file apply to all nodes after a reload.
 #[test]
 fn a_reload_tells_new_expected_votes() {
     for kinds in ["ddd", "ooo", "odo", "dod"] {

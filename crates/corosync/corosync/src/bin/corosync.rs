@@ -1,5 +1,5 @@
-//! The engine and its tools without the rest of the multi-call program, for tests of this crate: the
-//! name it is called by picks the program.
+//! The daemon and its tools without the rest of the multi-call binary, for this crate's tests. The name by which it is
+//! invoked selects the program.
 
 use std::ffi::OsString;
 use std::path::Path;

@@ -1,9 +1,9 @@
-//! Keys and values that are accepted and do not do what they seem to say. Whoever set them is told, in the log and by
+//! Keys and values that are accepted but have no effect, or not the expected one. They are reported in the log and by
 //! `corosync -t`.
 
 use corosync_core::Map;
 
-/// Keys with this start and this end, unless their value asks for nothing.
+/// Keys with this prefix and suffix, unless their value turns the feature off.
 struct Inert {
     start: &'static str,
     end: &'static str,
@@ -20,7 +20,7 @@ const NO_HEARTBEAT: &str = "there is no heartbeat beside the token";
 const SHARED_MEMORY: &str = "clients are served over shared memory only";
 
 const INERT: &[Inert] = &[
-    // Of earlier releases.
+    // Keys of earlier Corosync releases.
     inert("compatibility", &[], "all nodes speak the same protocol"),
     inert("totem.vsftype", &[], "the ring protocol itself agrees on the members"),
     inert("totem.rrp_", &[], "links have taken the place of redundant rings, see link_mode"),
@@ -37,7 +37,7 @@ const INERT: &[Inert] = &[
     inert("aisexec.", &[], PLUGINS),
     inert("service.", &[], PLUGINS),
     inert("qb.", &["native", "shm"], SHARED_MEMORY),
-    // Of the present one, but not of this engine.
+    // Keys of the current release that Relevo does not implement.
     inert("totem.heartbeat_failures_allowed", &["0"], NO_HEARTBEAT),
     inert("totem.max_network_delay", &[], NO_HEARTBEAT),
     inert("totem.downcheck", &[], "an address that comes back is used at once"),
@@ -48,8 +48,8 @@ const INERT: &[Inert] = &[
     inert("pload.", &[], "there is no load generator"),
 ];
 
-/// A switch of section `totem` that knows two words. Any other word counts as one of them, as with Debian's daemon: all
-/// nodes of a cluster must take it for the same.
+/// A key of the section `totem` with two valid values. Any other value counts as one of them, as in upstream, because all
+/// nodes of a cluster must interpret it the same way.
 struct Switch {
     name: &'static str,
     words: [&'static str; 2],
@@ -68,7 +68,7 @@ const SWITCHES: &[Switch] = &[
     switch("broadcast", ["yes", "no"], "no"),
 ];
 
-/// A line for a switch that is set to a word that it does not know.
+/// A warning for a switch with an unknown value.
 fn odd_switch(map: &Map, key: &str) -> Option<String> {
     let name = key.rsplit('.').next();
     let Switch { words, otherwise, .. } = SWITCHES.iter().find(|switch| Some(switch.name) == name)?;
@@ -77,7 +77,7 @@ fn odd_switch(map: &Map, key: &str) -> Option<String> {
     Some(format!("{key}: {value} in corosync.conf counts as {otherwise}; write {yes} or {no}"))
 }
 
-/// A line for each key, or each section, that is set in vain or means something else than it seems to.
+/// A warning for each key or section that has no effect or an unexpected one.
 #[must_use]
 pub fn misleading_keys(map: &Map) -> Vec<String> {
     let line = |inert: &Inert| {
@@ -106,7 +106,7 @@ mod tests {
     #[test]
     fn the_manual_has_every_key_with_effect() {
         use crate::conf::keys::SCHEMAS;
-        // Other spellings of keys that are there, and parts of a line that there is none of.
+        // Alternative spellings of documented keys, and parts of a setting that is not implemented.
         const ELSEWHERE: [&str; 8] = [
             "to_file",
             "syslog_level",
@@ -145,7 +145,7 @@ mod tests {
         assert_eq!(keys, expected);
     }
 
-    /// Whoever writes "yes" for "on" would think that the ring is encrypted.
+    /// An administrator who writes "yes" instead of "on" would believe that the ring is encrypted.
     #[test]
     fn a_switch_that_is_set_to_another_word_says_what_that_means() {
         let odd = "totem {\n version: 2\n secauth: yes\n clear_node_high_bit: true\n block_unlisted_ips: off\n \

@@ -1,4 +1,4 @@
-//! Names that may stand in corosync.conf, with the types of their values.
+//! The valid keys of corosync.conf and the types of their values.
 
 use corosync_core::ValueType;
 
@@ -11,7 +11,7 @@ pub(super) enum Kind {
     Text,
     /// One of these words.
     Word(&'static [&'static str]),
-    /// Yes or no; Debian's daemon takes any other word as well. See `inert` for what such a word means.
+    /// A boolean. Upstream accepts any other word too; see `inert` for how it is interpreted.
     Flag,
     /// A DSCP class or number.
     Dscp,
@@ -22,15 +22,15 @@ use ValueType::{I32, U8, U16, U32, U64};
 
 const YES_NO: Kind = Word(&["yes", "no"]);
 const ON_OFF: Kind = Word(&["on", "off"]);
-/// Where lines of the log go; the reference takes both spellings.
+/// Whether a log target is used. Upstream accepts both spellings.
 const TARGET: Kind = Word(&["yes", "no", "on", "off"]);
 
-/// A section: its path without numbers, its keys, and the names of its sub-sections.
+/// A section: its path without numbers, its keys, and the names of its subsections.
 pub(super) struct Schema {
     pub(super) path: &'static str,
     pub(super) keys: &'static [(&'static str, Kind)],
     pub(super) sections: &'static [&'static str],
-    /// Other keys are taken as text (sections of other programs).
+    /// Unknown keys are accepted as text, for the sections of other programs.
     pub(super) open: bool,
 }
 
@@ -124,7 +124,7 @@ const INTERFACE: &[(&str, Kind)] = &[
     ("knet_transport", Word(&["udp", "sctp"])),
 ];
 
-/// Facilities of syslog in the order of their numbers, without the gap before `local0`.
+/// The syslog facilities in numeric order, without the gap before `local0`.
 pub(crate) const FACILITIES: [&str; 20] = [
     "kern", "user", "mail", "daemon", "auth", "syslog", "lpr", "news", "uucp", "cron", "authpriv", "ftp",
     "local0", "local1", "local2", "local3", "local4", "local5", "local6", "local7",
@@ -301,7 +301,7 @@ pub(super) const DSCP_NAMES: [(&str, u8); 21] = [
     ("ef", 46),
 ];
 
-/// The candidate that is nearest to a misspelt name, if it is near enough to be meant.
+/// The candidate closest to a misspelt name, if it is close enough to suggest.
 pub(super) fn nearest<'a>(name: &str, candidates: impl Iterator<Item = &'a str>) -> Option<&'a str> {
     let limit = name.len().div_ceil(3).max(1);
     candidates

@@ -1,4 +1,4 @@
-//! From the tree of the file to the keys of the configuration map, names and values checked.
+//! Validates the parsed file and translates it into keys of the configuration map.
 
 use corosync_conf::{Attribute, Entry, Section};
 use corosync_core::{Map, Value, ValueType};
@@ -13,7 +13,7 @@ struct Target<'a> {
     nodes: u32,
 }
 
-/// Puts the file's keys into the map, as the reference names and types them.
+/// Puts the file's keys into the map, with upstream's names and types.
 ///
 /// # Errors
 /// Unknown names (with the nearest known one), values of the wrong kind, missing mandatory keys.
@@ -22,7 +22,7 @@ pub fn load(file: &str, root: &Section, map: &mut Map) -> Result<(), ConfError> 
     target.section(root, "", "")
 }
 
-/// Puts the keys of a file of the directory uidgid.d into the map.
+/// Puts the keys of a file in uidgid.d into the map.
 ///
 /// # Errors
 /// Anything but a section `uidgid` with `uid` and `gid`.
@@ -49,7 +49,7 @@ impl Target<'_> {
         ConfError { file: self.file.to_owned(), line, problem: problem.into(), is_logging: false }
     }
 
-    /// `path` is the section's place in the file, `prefix` the start of its keys in the map.
+    /// `path` is the section's path in the file, and `prefix` the prefix of its keys in the map.
     fn section(&mut self, section: &Section, path: &str, prefix: &str) -> Result<(), ConfError> {
         let Some(schema) = find(path) else {
             return Err(self.error(section.line, format!("Unknown section \"{}\"", section.name)));
@@ -161,7 +161,7 @@ impl Target<'_> {
     }
 }
 
-/// The number of a user or group in a table whose third field it is.
+/// The id of a user or group: the third field of its line in /etc/passwd or /etc/group.
 fn numeric_id(table: &str, name: &str) -> Option<u32> {
     let text = std::fs::read_to_string(table).ok()?;
     text.lines().find_map(|line| {

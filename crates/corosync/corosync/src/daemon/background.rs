@@ -1,26 +1,26 @@
-//! Running without a terminal: the program starts itself again and waits until that one is ready.
-//! A service manager is told as well, and the file with the process id is written.
+//! Daemonizing: the program starts a copy of itself and waits until that is ready. This module also notifies the service
+//! manager and writes the PID file.
 
 use std::ffi::OsString;
 use std::io::{self, Read as _, Write as _};
 use std::os::unix::process::CommandExt as _;
 use std::process::{Command, Stdio};
 
-/// Set in the environment of the process that stays.
+/// Set in the environment of the background process.
 const MARK: &str = "COROSYNC_BACKGROUND";
 const READY: &[u8] = b"ready\n";
 
-/// True in the process that stays.
+/// True in the background process.
 pub fn is_background() -> bool {
     std::env::var_os(MARK).is_some()
 }
 
-/// Starts the process that stays and returns the status to exit with.
+/// Starts the background process and returns the status to exit with.
 ///
 /// # Errors
 /// When the program cannot be started again.
 pub fn background(args: &[OsString]) -> io::Result<i32> {
-    // The program may have many names; this one must be found again.
+    // The multi-call binary selects the program by name, so the name must be passed on.
     let mut child = Command::new(std::env::current_exe()?)
         .arg0("corosync")
         .args(args)
@@ -43,17 +43,17 @@ pub fn background(args: &[OsString]) -> io::Result<i32> {
     Ok(child.wait()?.code().unwrap_or(1))
 }
 
-/// The file with the process id, as the reference writes it.
+/// The same PID file as upstream's.
 const PID_FILE: &str = "/run/corosync.pid";
 
-/// Tells systemd that we are ready and leaves our process id where tools look for it.
+/// Notifies systemd that the daemon is ready, and writes the PID file.
 pub fn announce_service() {
-    // A missing /run is no reason not to work.
+    // The daemon works without /run.
     let _ = std::fs::write(PID_FILE, format!("{}\n", std::process::id()));
     sys::service::ready();
 }
 
-/// Removes the file with the process id, if it is still ours.
+/// Removes the PID file if it still belongs to this process.
 pub fn withdraw_service() {
     let is_ours =
         std::fs::read_to_string(PID_FILE).is_ok_and(|text| text.trim() == std::process::id().to_string());
@@ -62,7 +62,7 @@ pub fn withdraw_service() {
     }
 }
 
-/// Tells the waiting process that everything is up.
+/// Tells the waiting parent that start-up is complete.
 pub fn announce_ready() {
     let _ = sys::namespace::new_session();
     let mut out = io::stdout();

@@ -1,5 +1,5 @@
-//! Memory that clients share with us for large messages (`cpg_zcb_alloc` and the calls after it): a file whose first
-//! words are ours, and behind them a whole request.
+//! Zero-copy buffers for large CPG messages (`cpg_zcb_alloc` and related calls). Each is a shared file with a header that
+//! the daemon writes, followed by a complete request.
 
 use std::collections::BTreeMap;
 use std::fs::File;
@@ -8,10 +8,10 @@ use std::os::unix::fs::FileExt as _;
 use bytes::Bytes;
 use corosync_core::{Client, Service};
 
-/// Where clients make these files, and how their names begin.
+/// The path prefix of the files that clients create.
 const PATH: &str = "/dev/shm/corosync_zerocopy-";
 const PATH_AT: usize = 24;
-/// Where the file has the number by which the client calls it, and the request.
+/// The offsets of the buffer's id and of the request.
 const NUMBER_AT: u64 = 8;
 const REQUEST_AT: u64 = 16;
 const REQUEST_MAX: usize = 1024 * 1024;
@@ -21,7 +21,7 @@ const ALLOCATE: u32 = 9;
 const FREE: u32 = 10;
 const SEND: u32 = 11;
 
-/// Files of all clients by the numbers that we gave them.
+/// The buffers of all clients, by the id that the daemon assigned.
 #[derive(Debug, Default)]
 pub(super) struct Buffers {
     files: BTreeMap<(Client, u64), File>,
@@ -29,7 +29,7 @@ pub(super) struct Buffers {
 }
 
 impl Buffers {
-    /// Takes note of a request that concerns them. What is to be sent comes back in place of the request to send it.
+    /// Handles a zero-copy request. A request to send a buffer is replaced by the request in that buffer.
     pub(super) fn resolve(&mut self, client: Client, request: Bytes) -> Bytes {
         let id = request.first_chunk().map(|id| u32::from_ne_bytes(*id));
         match id.filter(|_| client.service == Service::Cpg) {
@@ -46,12 +46,12 @@ impl Buffers {
         request
     }
 
-    /// A client is gone.
+    /// Releases the buffers of a disconnected client.
     pub(super) fn forget(&mut self, client: Client) {
         self.files.retain(|(owner, _), _| *owner != client);
     }
 
-    /// A buffer that cannot be used gets no number; the client hears of it when it wants to send.
+    /// An unusable buffer gets no id; the client gets the error when it tries to send.
     fn allocate(&mut self, client: Client, request: &[u8]) -> Option<()> {
         let path = request.get(PATH_AT..)?.split(|byte| *byte == 0).next()?;
         let path = std::str::from_utf8(path).ok()?;
@@ -61,7 +61,7 @@ impl Buffers {
             return None;
         }
         let file = File::from(sys::shm::open_shared(path).ok()?);
-        // Both sides have it: nobody needs the name any more.
+        // Both sides have the file open, so its name is no longer needed.
         let _ = std::fs::remove_file(path);
         self.last += 1;
         file.write_all_at(&self.last.to_ne_bytes(), NUMBER_AT).ok()?;
@@ -74,7 +74,7 @@ fn number(request: &[u8], at: usize) -> Option<u64> {
     request.get(at..)?.first_chunk().map(|bytes| u64::from_ne_bytes(*bytes))
 }
 
-/// The request in a file, as one to send from such a file.
+/// Reads the request in a buffer, marked as a zero-copy send.
 fn read_request(file: &File) -> Option<Bytes> {
     let mut head = [0; 16];
     file.read_exact_at(&mut head, REQUEST_AT).ok()?;

@@ -1,4 +1,4 @@
-//! Turns of the loop.
+//! The iterations of the event loop.
 
 use std::time::Duration;
 
@@ -14,20 +14,22 @@ use crate::log::LogConfig;
 use crate::settings::{Settings, Transport};
 use crate::transport::Received;
 
-/// The loop looks at the clock at least this often.
+/// The longest time that the loop sleeps.
 const WAIT_MAX: Duration = Duration::from_secs(1);
 const NANOS_PER_MS: u64 = 1_000_000;
-/// How long the last messages of a leaving daemon may take.
+/// How long a departing daemon waits for its last messages to be sent.
 const LEAVE_LIMIT: Duration = Duration::from_millis(500);
-/// A configuration that is read within this time is taken over at once: other nodes use new keys right away.
+/// A configuration that is read within this time is applied immediately, because other nodes start to use new keys right
+/// away.
 const RELOAD_PATIENCE: Duration = Duration::from_millis(10);
-/// Clients of cpg that wait for the token are looked at after this time all the same.
+/// CPG clients that are waiting for the token are served after this time even if it has not arrived.
 const TOKEN_PATIENCE: Duration = Duration::from_millis(5);
-/// Looks at the clients of cpg before the token is dealt with. A look takes a few dozen requests of each.
+/// How many times the CPG clients are polled before the token is handled. Each poll takes a few dozen requests from each
+/// client.
 const LOOKS_PER_TOKEN: usize = 32;
 
 impl Daemon {
-    /// Runs until somebody ends it.
+    /// Runs until the daemon is told to exit.
     pub fn run(mut self) -> i32 {
         let mut ready = Vec::new();
         self.settle(now());
@@ -60,7 +62,7 @@ impl Daemon {
             self.misses.note(sys::clock::realtime_ns() / NANOS_PER_MS, pause);
         }
         let paused = pause.is_some();
-        // What clients have to say now goes with the token that may be here now.
+        // Serve the clients first, so that their requests can go out with a token that has just arrived.
         self.serve_all(now, ready);
         if paused || ready.iter().any(|event| event.token == TOKEN_RING) {
             self.receive(now, paused);
@@ -78,8 +80,8 @@ impl Daemon {
         self.finish_leaving(now);
     }
 
-    /// While the token goes round nothing can be sent before it comes, so requests need not wake this process, one
-    /// after the other. If it does not come, they are looked at all the same.
+    /// While the token circulates, nothing can be sent until it arrives, so individual requests need not wake this process.
+    /// If it does not arrive, they are served after a timeout.
     fn watch_cpg(&mut self, now: Instant, is_late: bool) {
         if self.cpg_waits_for_token && is_late {
             self.serve_before_token(now);
@@ -123,7 +125,7 @@ impl Daemon {
         self.take_news(now, &received);
     }
 
-    /// What the transport has learnt about other nodes.
+    /// Handles what the transport has learnt about other nodes.
     fn take_news(&mut self, now: Instant, news: &Received) {
         news.hosts_up.iter().for_each(|node| self.node.ring.host_answers(*node));
         news.unreachable.iter().for_each(|node| self.node.ring.peer_unreachable(now, *node));
@@ -132,8 +134,8 @@ impl Daemon {
         }
     }
 
-    /// What clients ask for until now goes with the token that has come, as far as it may send; and they read what
-    /// they have got while the token is dealt with.
+    /// Serves the clients before handling the token, so that their pending requests go out with it as far as flow control
+    /// allows, and they can read their events in the meantime.
     fn serve_before_token(&mut self, now: Instant) {
         self.servers.wake_clients();
         for _ in 0..LOOKS_PER_TOKEN {
@@ -148,8 +150,8 @@ impl Daemon {
         }
     }
 
-    /// Does what the cores ask for until they are quiet. Each event of the ring is handled once and no answer to it
-    /// makes another before the token comes round, so this ends.
+    /// Performs the cores' outputs until there are none. This terminates because each ring event is handled once, and no
+    /// response to it causes another before the token returns.
     fn settle(&mut self, now: Instant) {
         loop {
             while let Some(action) = self.node.poll_action(now) {
@@ -174,8 +176,8 @@ impl Daemon {
 
     fn store_ring_seq(&mut self, seq: u64) {
         if let Err(error) = self.state.store_ring_seq(seq) {
-            // Exiting would take this node out of the cluster just when another one has failed. After a restart the number
-            // is learnt from the joins of the other nodes.
+            // Exiting would remove this node from the cluster just when another one has failed. After a restart the ring
+            // sequence is learnt from the other nodes' join messages.
             let directory = self.settings.state_dir.display();
             let text =
                 format!("Couldn't store new ring id {seq:x} to stable storage: {error}; check {directory}");
@@ -207,7 +209,7 @@ impl Daemon {
                     self.logger.line(Level::Warning, "VOTEQ", text);
                 }
             }
-            // The node keeps these to itself.
+            // The core handles these internally.
             Output::Multicast { .. } | Output::Synchronised(_) | Output::Flow { .. } => {}
         }
     }
@@ -250,8 +252,8 @@ impl Daemon {
 
     // ---- reload
 
-    /// Reads the configuration again, in a thread in case that it takes long. A second request meanwhile is answered
-    /// by the same reading.
+    /// Rereads the configuration, in a thread because that may take long. A second request in the meantime shares the
+    /// result.
     fn reload(&mut self) {
         let (path, sender) = (self.config_file.clone(), self.reloader.sender.clone());
         let wake = std::sync::Arc::clone(&self.reloader.wake);
@@ -304,7 +306,7 @@ impl Daemon {
         }
         self.node.ring.set_timing(settings.timing.clone());
         self.node.ring.set_known_nodes(settings.known_nodes());
-        // Identity and kind of transport stay what they were at the start.
+        // The node's identity and the type of transport cannot change at run time.
         self.settings.nodes = settings.nodes;
         self.settings.timing = settings.timing;
         if let (Transport::Knet(_), Transport::Knet(_)) = (&self.settings.transport, &settings.transport) {
@@ -316,7 +318,7 @@ impl Daemon {
         }
     }
 
-    // ---- the end
+    // ---- shutdown
 
     fn take_signals(&mut self, now: Instant) {
         while let Some(signal) = self.signals.next_signal() {
@@ -339,7 +341,7 @@ impl Daemon {
         }
     }
 
-    /// The last messages must be out before the ring is left; a broken ring is not waited for.
+    /// The last messages must be sent before leaving the ring, unless the ring is broken.
     fn finish_leaving(&mut self, now: Instant) {
         let Some(deadline) = self.leave_deadline() else { return };
         let is_sent = self.node.is_drained();

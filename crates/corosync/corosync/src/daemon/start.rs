@@ -1,4 +1,4 @@
-//! From the command line and the configuration file to a running daemon.
+//! Start-up: from the command line and the configuration file to a running daemon.
 
 use std::collections::BTreeMap;
 use std::io::Read as _;
@@ -20,7 +20,7 @@ use crate::state_dir::StateDir;
 use crate::stats::{Counters, Misses};
 use crate::transport::{Transport, TransportError};
 
-/// Bytes of the largest configuration file.
+/// The maximum size of a configuration file.
 const CONFIG_MAX_BYTES: u64 = 4 * 1024 * 1024;
 
 pub(super) const TOKEN_SIGNALS: u64 = 0;
@@ -28,7 +28,7 @@ pub(super) const TOKEN_RING: u64 = 1;
 pub(super) const TOKEN_RELOAD: u64 = 2;
 pub(super) const TOKEN_SERVERS: u64 = 16;
 
-/// What the command line says.
+/// The options from the command line.
 #[derive(Clone, Debug)]
 pub struct Options {
     pub config_file: PathBuf,
@@ -65,7 +65,7 @@ pub enum StartError {
 }
 
 impl StartError {
-    /// The exit status that the reference has for this.
+    /// The exit status that upstream uses for this error.
     #[must_use]
     pub fn exit(&self) -> Exit {
         match self {
@@ -78,7 +78,7 @@ impl StartError {
     }
 }
 
-/// Reads and checks the configuration file with the directory uidgid.d beside it.
+/// Reads and validates the configuration file and the directory uidgid.d next to it.
 ///
 /// # Errors
 /// The first problem, with file and line.
@@ -122,7 +122,7 @@ pub(super) fn host_name() -> String {
         .unwrap_or_default()
 }
 
-/// Reads the settings of this host out of the keys.
+/// Derives this host's settings from the keys.
 fn settings_of(map: &Map) -> Result<(Settings, u32), StartError> {
     let local = local_addresses();
     let ips: Vec<IpAddr> = local.iter().map(|(ip, _)| *ip).collect();
@@ -149,8 +149,8 @@ fn late_address(settings: &Settings) -> Option<String> {
     })
 }
 
-/// Reads the configuration for a daemon that runs. Its transport stays what it is, so the nodes are read as that has
-/// them, whatever the file says now.
+/// Reads the configuration for a running daemon. The transport cannot change, so the nodes are read for the running
+/// transport, whatever the file now says.
 pub(super) fn reread(path: &Path, transport: &'static str) -> Reread {
     let map = read_config(path)?;
     let read = settings_of(&map);
@@ -171,7 +171,7 @@ pub(super) fn reread(path: &Path, transport: &'static str) -> Reread {
     Ok(NewConfig { settings, map, obstacle: read.err().map(|error| error.to_string()) })
 }
 
-/// The key is not used by udp and udpu, but a damaged one must not wait for the day when it is.
+/// udp and udpu do not use the key, but a damaged key should be noticed before a switch to knet.
 fn check_key(map: &Map) -> Result<(), StartError> {
     if map.text("totem.transport").unwrap_or("knet") == "knet" {
         return Ok(());
@@ -214,7 +214,7 @@ pub fn check(map: &Map) -> Result<(), StartError> {
     check_key(map)?;
     let (settings, _) = settings_of(map)?;
     let state = open_state_dir(&settings)?;
-    // Others may check a configuration as well; what they may not write says nothing about the daemon.
+    // Other users may check a configuration too, and their lack of write access says nothing about the daemon's.
     if sys::namespace::effective_uid() == 0 {
         let path = settings.state_dir.clone();
         state.check().map_err(|source| StartError::StateFile { path, source })?;
@@ -228,7 +228,7 @@ pub fn check(map: &Map) -> Result<(), StartError> {
     Engine::new(config, copy, now()).map(drop).map_err(StartError::Services)
 }
 
-/// A service has no terminal, and which log is wanted is not known yet.
+/// Logs to syslog, because a service has no terminal and the configured log is not known yet.
 fn tell_system(error: &StartError) {
     if let Ok(mut logger) = Logger::start(LogConfig::system()) {
         logger.line(Level::Error, "MAIN", error.to_string());
@@ -238,7 +238,7 @@ fn tell_system(error: &StartError) {
 /// Builds the daemon. The caller starts it with [`Daemon::run`].
 ///
 /// # Errors
-/// Anything that keeps it from taking part in a cluster.
+/// Anything that prevents it from joining a cluster.
 pub fn start(options: Options) -> Result<Daemon, StartError> {
     let signals = SignalFd::new(&[
         sys::signal::SIGTERM,
@@ -353,7 +353,7 @@ fn assemble(
         logger.line(Level::Notice, "TOTEM", text);
     }
     let stored = state.ring_seq();
-    // Proves that the number can be stored before it is needed.
+    // Verify that the ring sequence can be stored before that becomes necessary.
     let path = settings.state_dir.clone();
     state.store_ring_seq(stored).map_err(|source| StartError::StateFile { path, source })?;
     let poller = Poller::new()?;

@@ -1,4 +1,4 @@
-//! What the statistics map shows, and its clearing.
+//! Refreshing and clearing the statistics map.
 
 use std::time::Duration;
 
@@ -8,11 +8,11 @@ use totem::Instant;
 use super::Daemon;
 use crate::stats;
 
-/// How often tracked statistics are compared with what they were; a turn of the loop comes at least every second.
+/// How often tracked statistics are checked for changes. The loop runs at least once a second.
 const TRACK_EVERY: Duration = Duration::from_millis(500);
 
 impl Daemon {
-    /// Fills the statistics map for a client that is about to look.
+    /// Fills the statistics map before a client reads it.
     pub(super) fn refresh_stats(&mut self, now: Instant) {
         self.stats_at = now;
         self.counters.connections = u64::try_from(self.servers.connections()).unwrap_or(u64::MAX);
@@ -27,14 +27,14 @@ impl Daemon {
         self.node.engine.set_stats(values);
     }
 
-    /// Looks for changes that clients want to hear of.
+    /// Checks for changes in tracked statistics.
     pub(super) fn watch_stats(&mut self, now: Instant) {
         if self.node.engine.tracks_stats() && now >= self.stats_at.after(TRACK_EVERY) {
             self.refresh_stats(now);
         }
     }
 
-    /// The name of the process while it is there for certain.
+    /// Records the client's process name while the process is sure to exist.
     pub(super) fn remember_client(&mut self, client: Client) {
         let found = self.servers.stats().find(|(other, ..)| *other == client);
         let Some((_, pid, _)) = found else { return };

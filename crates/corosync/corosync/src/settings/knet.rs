@@ -1,4 +1,4 @@
-//! Keys of the knet transport.
+//! The settings of the knet transport.
 
 use core::time::Duration;
 use std::collections::BTreeMap;
@@ -15,38 +15,38 @@ const DEFAULT_KEY_FILE: &str = "/etc/corosync/authkey";
 /// Defaults of corosync.conf(5).
 const PONG_COUNT: u32 = 2;
 const PING_PRECISION: u32 = 2048;
-/// Shortest time between two pings to a host for each node of the cluster, in ms: all together are answered on the side.
+/// The minimum ping interval per node in the cluster, in ms, so that answering all pings remains a small load.
 const PING_PER_NODE_MS: u32 = 15;
 const MTU_INTERVAL_S: u32 = 30;
-/// Node ids of knet have 16 bits.
+/// knet's node ids have 16 bits.
 const NODE_MAX: u32 = 65_535;
 const LINKS: u8 = knet::wire::LINKS_MAX;
 
-/// A local end of links.
+/// The local endpoint of a link.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct LinkSettings {
-    /// Own address and port; others listen on the same port.
+    /// The local address and port. The other nodes listen on the same port.
     pub local: SocketAddr,
     pub config: LinkConfig,
 }
 
-/// What the keys mean for knet.
+/// The knet settings derived from the keys.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct KnetSettings {
     pub policy: Policy,
     pub links: BTreeMap<u8, LinkSettings>,
     pub keys: Option<Keys>,
     pub compression: Option<Compression>,
-    /// 0: find out.
+    /// 0 enables path MTU discovery.
     pub fixed_mtu: usize,
     pub mtu_interval: Duration,
 }
 
 impl KnetSettings {
-    /// Works out the settings of the own node.
+    /// Derives the settings of the local node.
     ///
     /// # Errors
-    /// The first thing that is missing, contradictory or not available.
+    /// The first setting that is missing, contradictory or unsupported.
     pub fn from_map(map: &Map, own: &Node, nodes: &[Node], timing: &Timing) -> Result<Self, SettingsError> {
         if let Some(node) = nodes.iter().find(|node| node.id >= NODE_MAX) {
             return fail(format!(
@@ -75,7 +75,7 @@ impl KnetSettings {
         })
     }
 
-    /// What the core is told.
+    /// The configuration of the knet core.
     #[must_use]
     pub fn core_config(&self, own: u32, nodes: &[Node], block_unlisted: bool) -> knet::Config {
         let short = |id: u32| u16::try_from(id).unwrap_or(0);
@@ -99,7 +99,7 @@ impl KnetSettings {
         }
     }
 
-    /// Why a reload may not lead from these nodes to those: a working link keeps its addresses.
+    /// Why a reload from `old` to `next` is refused: the addresses of an existing link cannot change.
     pub(super) fn forbids(&self, old: &[Node], next: &Self, new: &[Node]) -> Option<String> {
         for (number, link) in &next.links {
             let moved = new.iter().find_map(|node| {
@@ -121,7 +121,7 @@ impl KnetSettings {
         (!stays).then(|| "A working interface needs to be available to corosync at all times".to_owned())
     }
 
-    /// Puts the effective values where clients look for them.
+    /// Publishes the effective values in the configuration map.
     pub(super) fn publish(&self, map: &mut Map) {
         let ms = |value: Duration| u32::try_from(value.as_millis()).unwrap_or(u32::MAX);
         for (number, link) in &self.links {
@@ -144,7 +144,7 @@ impl KnetSettings {
     }
 }
 
-/// Addresses of a node by link, as their keys name them.
+/// The keys of a node's addresses, by link.
 pub(super) fn address_keys(position: usize) -> impl Iterator<Item = (u8, String)> {
     (0..LINKS).map(move |link| (link, format!("nodelist.node.{position}.ring{link}_addr")))
 }
@@ -166,7 +166,7 @@ fn read_link(
     let port = map.number(&key("mcastport")).and_then(|port| u16::try_from(port).ok());
     let port = port.filter(|port| *port > 0).unwrap_or(DEFAULT_PORT + u16::from(number));
     let in_ms = |time: Duration| u32::try_from(time.as_millis()).unwrap_or(u32::MAX);
-    // Frequent pings do no harm, but the timeout is upstream's: a link with a longer round trip never comes up.
+    // Frequent pings are harmless, but the timeout is upstream's, because a link whose round trip exceeds it never comes up.
     let (token_ms, shortest_token_ms) = (in_ms(timing.token), in_ms(timing.shortest_token()));
     let pong_count = value("knet_pong_count").unwrap_or(PONG_COUNT);
     let nodes = u32::try_from(nodes).unwrap_or(u32::MAX);
@@ -189,7 +189,7 @@ fn read_link(
     })
 }
 
-/// Cipher, hash and key; `None` if nothing is protected.
+/// The cipher, hash and key; `None` if traffic is neither encrypted nor authenticated.
 fn read_keys(map: &Map) -> Result<Option<Keys>, SettingsError> {
     let model = map.text("totem.crypto_model").unwrap_or("nss");
     if !["nss", "openssl"].contains(&model) {
@@ -229,7 +229,7 @@ fn read_key(map: &Map) -> Result<Vec<u8>, SettingsError> {
     let read = std::fs::File::open(path).and_then(|file| {
         use std::io::Read as _;
         let mut bytes = Vec::new();
-        // The reference takes no more of a longer file either.
+        // Upstream also ignores the rest of a longer file.
         file.take(limit).read_to_end(&mut bytes)?;
         Ok(bytes)
     });
@@ -261,7 +261,7 @@ mod tests {
 
     proptest! {
         #![proptest_config(ProptestConfig::with_cases(64))]
-        /// A key file is taken as it is, the longest key's length of it, and refused with its size if it is too short.
+        /// A key file is used as it is, up to the maximum key length. One that is too short is refused with its size.
         #[test]
         fn any_key_file(len in 0..knet::KEY_MAX_BYTES + 100, seed: u8) {
             let path = std::env::temp_dir().join(format!("relevo-any-key-{}", std::process::id()));

@@ -1,4 +1,4 @@
-//! Which node of the node list this host is, and how its addresses are bound.
+//! Finding this host in the node list, and binding its addresses.
 
 use std::net::{IpAddr, SocketAddr};
 

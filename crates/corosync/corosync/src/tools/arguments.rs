@@ -1,16 +1,16 @@
-//! Options in the manner of getopt(3), with its messages.
+//! Option parsing with the behaviour and the messages of getopt(3).
 
 use std::ffi::OsString;
 
-/// Options in the order given, and the words that are none.
+/// The options in the order given, and the other arguments.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(super) struct Arguments {
     pub(super) options: Vec<(char, String)>,
     pub(super) words: Vec<String>,
 }
 
-/// Parses `words`. `short` is getopt's string (a colon after a letter that wants a value); `long`
-/// names stand for letters. The error is the line that getopt writes.
+/// Parses `words`. `short` is getopt's option string, in which a colon follows a letter that takes a value. `long` maps long
+/// names to letters.
 pub(super) fn parse(
     program: &str,
     words: &[OsString],
@@ -24,7 +24,7 @@ pub(super) fn parse(
             arguments.words.extend(words);
             break;
         }
-        // getopt(3), which knows no long options, takes the second dash for a letter.
+        // Without long options, getopt(3) treats the second dash as an option letter.
         if let Some(name) = word.strip_prefix("--").filter(|_| !long.is_empty()) {
             let (name, attached) = match name.split_once('=') {
                 Some((name, value)) => (name, Some(value.to_owned())),
@@ -82,7 +82,7 @@ fn wants_value(short: &str, letter: char) -> bool {
     short.split_once(letter).is_some_and(|(_, after)| after.starts_with(':'))
 }
 
-/// A long name, or an unambiguous start of one.
+/// Finds a long name, or an unambiguous prefix of one.
 fn find_long(program: &str, name: &str, long: &[(&str, char)]) -> Result<char, String> {
     if let Some((_, letter)) = long.iter().find(|(known, _)| *known == name) {
         return Ok(*letter);

@@ -1,4 +1,4 @@
-//! `corosync-blackbox`: the last lines of the engine's log out of its memory, whatever its settings are.
+//! `corosync-blackbox`: prints the most recent log lines from the daemon's memory, whatever the logging settings are.
 
 use std::ffi::OsString;
 use std::path::Path;
@@ -15,11 +15,11 @@ const USAGE: &str = "Usage: corosync-blackbox [-h]
 Has the engine write the last lines of its log into a file, and shows them.
 ";
 const STATE_DIRECTORY: &str = "/var/lib/corosync";
-/// Time for the engine to write the file.
+/// How long the daemon may take to write the file.
 const PATIENCE: Duration = Duration::from_secs(5);
 const PAUSE: Duration = Duration::from_millis(10);
 
-/// The program.
+/// The entry point.
 #[must_use]
 pub fn blackbox(args: Vec<OsString>) -> i32 {
     if let Some(word) = args.first() {

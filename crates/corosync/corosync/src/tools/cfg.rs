@@ -38,7 +38,7 @@ enum Action {
     Addresses(u32),
 }
 
-/// The program.
+/// The entry point.
 #[must_use]
 pub fn cfgtool(args: Vec<OsString>) -> i32 {
     let long = [
@@ -153,7 +153,7 @@ fn reload(cfg: &mut Cfg) -> i32 {
     }
 }
 
-/// What the daemon has to say of the reload that has just ended.
+/// The daemon's message about the reload that has just finished.
 fn said_of_reload(key: &str) -> Option<String> {
     let value = Cmap::open().ok()?.find(key).ok()??;
     value.as_str().map(str::to_owned)
@@ -163,7 +163,7 @@ fn shutdown(cfg: &mut Cfg, force: bool) -> i32 {
     sys::outln!("Shutting down corosync");
     let kind = if force { ShutdownKind::Regardless } else { ShutdownKind::Request };
     match cfg.try_shutdown(kind) {
-        // The engine may be gone before its answer is read.
+        // The daemon may exit before its response is read.
         Ok(()) | Err(Error::Disconnected) => EXIT_OK,
         Err(error) => {
             sys::errln!("Could not shutdown (error = {})", code(&error).0);
@@ -193,9 +193,9 @@ fn addresses(cfg: &mut Cfg, id: u32) -> i32 {
 struct StatusView {
     local: u32,
     transport: String,
-    /// How each link is carried; empty for udp and udpu.
+    /// The protocol of each link; empty for udp and udpu.
     link_transports: BTreeMap<u8, String>,
-    /// What is wrong with links, by node and link, where the engine knows it.
+    /// Why links are down, by node and link, as far as the daemon knows.
     faults: BTreeMap<(u32, u8), String>,
     nodes: Vec<(u32, Option<NodeStatus>)>,
 }
@@ -255,7 +255,7 @@ fn read_status(cfg: &mut Cfg) -> Result<StatusView, String> {
     Ok(StatusView { local, transport, link_transports, faults, nodes })
 }
 
-/// The engine's verdicts on links that are down. Only ours has them.
+/// The daemon's diagnosis of links that are down. Upstream's daemon does not provide this.
 fn read_faults() -> BTreeMap<(u32, u8), String> {
     let Ok(mut cmap) = Cmap::open_map(corosync_client::Map::Statistics) else { return BTreeMap::new() };
     let keys = cmap.keys("stats.knet.node").unwrap_or_default();
@@ -273,7 +273,7 @@ fn read_faults() -> BTreeMap<(u32, u8), String> {
 }
 
 impl StatusView {
-    /// What is wrong with a link, in brackets.
+    /// Why a link is down, in brackets.
     fn fault(&self, node: u32, link: u8) -> String {
         self.faults.get(&(node, link)).map_or_else(String::new, |text| format!(" ({text})"))
     }
@@ -287,7 +287,7 @@ fn print_nodes(view: &StatusView) {
         let remote = if status.remote { " remote" } else { "" };
         let external = if status.external { " external" } else { "" };
         let mut line = format!("nodeid: {} reachable{remote}{external}", status.node);
-        // Engines that know no versions of the protocol report none.
+        // A daemon without protocol versioning reports no version.
         if view.transport == "knet" && status.wire_max > 0 {
             let versions = (status.wire_min, status.wire_max, status.wire_version);
             line += &format!("   onwire (min/max/cur): {}, {}, {}", versions.0, versions.1, versions.2);
@@ -312,7 +312,7 @@ fn print_nodes(view: &StatusView) {
 }
 
 fn print_links(view: &StatusView, brief: bool) {
-    // Any other node's list shows which links there are; a node that is alone has one to itself.
+    // The status of any other node shows which links exist. A single node has only its loopback link.
     let other = view.nodes.iter().rfind(|(id, _)| *id != view.local);
     let most = if other.is_some() { usize::from(LINKS_MAX) } else { 1 };
     let Some((_, Some(shown))) = other.or(view.nodes.first()) else { return };

@@ -34,7 +34,7 @@ struct Options {
     words: Vec<String>,
 }
 
-/// The program.
+/// The entry point.
 #[must_use]
 pub fn cmapctl(args: Vec<OsString>) -> i32 {
     match parse(&args) {
@@ -130,7 +130,7 @@ fn run(options: &Options) -> Result<i32, String> {
         Action::Load(file) => load(&mut cmap, file)?,
         Action::Track { prefix } => return track_changes(&mut cmap, options, *prefix),
         Action::Clear(what) => {
-            // The reference ignores refusals here too.
+            // Upstream ignores errors here too.
             let _ = cmap.set(&format!("stats.clear.{what}"), &Value::U32(1));
         }
     }
@@ -162,7 +162,7 @@ fn print_prefixes(cmap: &mut Cmap, options: &Options) -> Result<i32, String> {
         for key in keys {
             match cmap.find(&key) {
                 Ok(Some(value)) => print_line(&line(&key, &value, options)),
-                // Deleted in between.
+                // The key has been deleted in the meantime.
                 Ok(None) => {}
                 Err(error) => sys::errln!("Can't get value of {key}. Error {}", code(&error).name()),
             }
@@ -171,7 +171,7 @@ fn print_prefixes(cmap: &mut Cmap, options: &Options) -> Result<i32, String> {
     Ok(if empty >= prefixes.len() { EXIT_FAILURE } else { EXIT_OK })
 }
 
-/// A key with its value as the reference prints it.
+/// A key and its value as upstream prints them.
 fn line(key: &str, value: &Value, options: &Options) -> Vec<u8> {
     let (kind, text) = match value {
         Value::I8(v) => ("i8", v.to_string()),

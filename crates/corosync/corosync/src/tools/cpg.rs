@@ -23,7 +23,7 @@ struct Format {
     escape: bool,
 }
 
-/// The program.
+/// The entry point.
 #[must_use]
 pub fn cpgtool(args: Vec<OsString>) -> i32 {
     let parsed = match arguments::parse(PROGRAM, &args, "hd:ne", &[]) {
@@ -74,7 +74,7 @@ pub fn cpgtool(args: Vec<OsString>) -> i32 {
     }
 }
 
-/// A group's name; bytes that are no printable ASCII as `\xNN`.
+/// A group's name, with bytes other than printable ASCII as `\xNN`.
 pub(super) fn printable(bytes: &[u8], escape: bool) -> Vec<u8> {
     let mut text = Vec::new();
     for byte in bytes {

@@ -34,7 +34,7 @@ struct Options {
     size: usize,
 }
 
-/// `None`: help is wanted.
+/// `None` if help was requested.
 fn parse(args: &[OsString]) -> Result<Option<Options>, String> {
     let long = [("key-file", 'k'), ("random-file", 'r'), ("less-secure", 'l'), ("size", 's'), ("help", 'h')];
     let parsed = arguments::parse(PROGRAM, args, "hlk:r:m:s:", &long)
@@ -58,7 +58,7 @@ fn parse(args: &[OsString]) -> Result<Option<Options>, String> {
     Ok(Some(options))
 }
 
-/// The program, with the words after its name.
+/// The entry point.
 #[must_use]
 pub fn main(args: Vec<OsString>) -> i32 {
     match parse(&args) {
@@ -103,7 +103,7 @@ fn read_random(source: &Path, size: usize) -> io::Result<Vec<u8>> {
     Ok(key)
 }
 
-/// A new file in place of an old one, readable by its owner alone from its first moment on.
+/// Replaces the file with a new one that is readable only by its owner from the start.
 fn store(path: &Path, key: &[u8]) -> io::Result<()> {
     if let Some(dir) = path.parent().filter(|_| path == Path::new(KEY_FILE)) {
         std::fs::create_dir_all(dir)?;

@@ -12,7 +12,7 @@ use super::{EXIT_FAILURE, EXIT_OK, arguments, code};
 
 const PROGRAM: &str = "corosync-quorumtool";
 const EXIT_NOT_QUORATE: i32 = 2;
-/// How long an event is awaited that the engine must send at once.
+/// The timeout for an event that the daemon sends immediately.
 const EVENT_TIMEOUT: Duration = Duration::from_secs(10);
 
 const USAGE: &str = "usage: 
@@ -65,7 +65,7 @@ struct Options {
     order: Order,
 }
 
-/// The program.
+/// The entry point.
 #[must_use]
 pub fn quorumtool(args: Vec<OsString>) -> i32 {
     let options = match parse(&args) {
@@ -99,7 +99,7 @@ pub fn quorumtool(args: Vec<OsString>) -> i32 {
     })
 }
 
-/// None: everything that was asked for has been printed.
+/// `None` if the help or the version has been printed.
 fn parse(args: &[OsString]) -> Result<Option<Options>, String> {
     let parsed = arguments::parse(PROGRAM, args, "VHaslpmfe:v:hin:o:", &[])
         .inspect_err(|_| sys::out!("{USAGE}"))
@@ -237,7 +237,7 @@ impl Session {
         }
     }
 
-    /// The node that formed the ring, which only votequorum tells.
+    /// The representative of the ring, which only votequorum reports.
     fn ring_node(&mut self, track: bool, timeout: Option<Duration>) -> Result<u32, String> {
         let Some(votequorum) = &mut self.votequorum else { return Ok(0) };
         if track {
@@ -362,7 +362,7 @@ impl Session {
         Ok(())
     }
 
-    /// The name in the node list, or that of the first address; with `-a` those of the further addresses too.
+    /// The name in the node list, or else that of the first address. `-a` adds the names of the other addresses.
     fn node_name(&mut self, id: u32, options: &Options) -> String {
         let mut names: Vec<String> = Vec::new();
         if !options.addresses {

@@ -31,14 +31,14 @@ pub(crate) struct Sockets {
     port: u16,
     nodes: BTreeMap<u32, IpAddr>,
     block_unlisted: bool,
-    /// Packets of this turn for each address, in order.
+    /// The packets of this loop iteration for each address, in order.
     outgoing: BTreeMap<SocketAddr, Vec<Bytes>>,
-    /// Addresses of `outgoing` that need not be asked for.
+    /// The addresses in `outgoing` that need not be probed.
     reached: BTreeSet<SocketAddr>,
-    /// The kernel cuts one large send into datagrams.
+    /// The kernel supports UDP segmentation offload.
     segments: bool,
     incoming: Datagrams,
-    /// A send or a receive was told of an error that the error queue knows more about.
+    /// A send or receive has returned an error whose details are in the error queue.
     has_errors: bool,
     send_failures: u32,
 }
@@ -104,13 +104,13 @@ impl Sockets {
         fds
     }
 
-    /// Failed sends since the last one that worked.
+    /// The number of failed sends since the last successful one.
     #[must_use]
     pub(crate) fn send_failures(&self) -> u32 {
         self.send_failures
     }
 
-    /// Takes one packet of the ring; it leaves with [`Sockets::flush`]. Multicasts leave before a token.
+    /// Queues a Totem packet for [`Sockets::flush`]. Multicast packets are sent before a token.
     pub(crate) fn send(&mut self, transmit: &Transmit, members: &BTreeSet<u32>) {
         let to_all = matches!(transmit.to, Destination::Members | Destination::Everybody);
         let targets: Vec<SocketAddr> = match (&self.group, transmit.to) {
@@ -137,8 +137,8 @@ impl Sockets {
         self.nodes.iter().filter(|(id, _)| **id != self.own).map(|(id, address)| (*id, *address))
     }
 
-    /// Sends what was taken. Whoever gets the token gets it last of all: the others must have the
-    /// messages before they get a token that counts them.
+    /// Sends the queued packets. The token goes last, because the other nodes must have the messages before they get a token
+    /// that counts them.
     pub(crate) fn flush(&mut self) {
         let has_token = |packets: &[Bytes]| packets.iter().any(|packet| totem::wire::is_token(packet));
         let group = self.group.as_ref().map(|group| group.address);
@@ -163,7 +163,7 @@ impl Sockets {
                 let socket = self.socket_for(to);
                 let mut result = sys::udp::send_segments(socket, to, size, &parts, is_reached);
                 if result == Err(sys::Errno::CONNREFUSED) {
-                    // The error of an earlier packet is reported here; these have not been sent.
+                    // This error belongs to an earlier packet; the current ones have not been sent.
                     self.has_errors = true;
                     result = sys::udp::send_segments(self.socket_for(to), to, size, &parts, is_reached);
                 }
@@ -171,7 +171,7 @@ impl Sockets {
                     Ok(()) => self.send_failures = 0,
                     Err(errno) => {
                         use sys::Errno;
-                        // Not on this path: one by one from now on.
+                        // This path does not support segmentation, so send packets individually from now on.
                         let never = [Errno::IO, Errno::INVAL, Errno::MSGSIZE, Errno::NOPROTOOPT];
                         self.segments &= !never.contains(&errno);
                         now.iter().for_each(|packet| self.send_one(to, packet, is_reached));
@@ -203,7 +203,7 @@ impl Sockets {
         }
     }
 
-    /// Takes what has arrived: a bounded number of packets, or all that waited during a pause.
+    /// Receives a bounded number of packets, or all that accumulated during a pause.
     pub(crate) fn receive(&mut self, everything: bool) -> Received {
         let mut received = Received::default();
         let mut tokens = Vec::new();
@@ -215,7 +215,7 @@ impl Sockets {
                 match incoming.receive(socket) {
                     Ok(()) => {}
                     Err(sys::Errno::INTR) => continue,
-                    // The error of an earlier send, of which the queue tells more.
+                    // The error of an earlier send. Its details are in the error queue.
                     Err(sys::Errno::CONNREFUSED) => {
                         *has_errors = true;
                         continue;
@@ -260,8 +260,7 @@ impl Sockets {
     }
 }
 
-/// How many packets from the first one on may leave with one call: all as long as the first, the last
-/// one perhaps shorter.
+/// How many leading packets can be sent in one call: all of the first one's length, except that the last may be shorter.
 fn run_length(packets: &[Bytes]) -> usize {
     let Some(size) = packets.first().map(|first| first.len()) else { return 0 };
     if size > SEGMENT_BYTES_MAX {
@@ -282,7 +281,7 @@ fn bind(address: SocketAddr) -> Result<UdpSocket, TransportError> {
     Ok(socket.into())
 }
 
-/// Older kernels deliver each datagram by itself.
+/// Enables UDP receive offload. Older kernels deliver each datagram separately.
 fn coalesce(socket: &Socket) {
     let _ = sys::udp::set_coalescing(socket);
 }

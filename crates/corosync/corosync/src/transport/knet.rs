@@ -1,4 +1,4 @@
-//! Knet over UDP: a socket for each local end, the core in between.
+//! The knet driver: a UDP socket for each local endpoint, around the knet core.
 
 mod stats;
 
@@ -18,15 +18,15 @@ use totem::{Instant, Level, Note, Transmit};
 use super::{BATCH, BATCH_AFTER_PAUSE, Received, TransportError, tune};
 use crate::settings::{KnetSettings, Settings, scoped};
 
-/// How long a full send buffer is waited for, once per batch.
+/// How long to wait for a full send buffer, once per batch.
 const FULL_WAIT: core::time::Duration = core::time::Duration::from_millis(2);
-/// A packet of this size leaves at once: it travels and is decrypted while the next one is being encrypted.
+/// A packet of this size is sent immediately, so that it is transmitted and decrypted while the next one is being encrypted.
 const PROMPT_BYTES: usize = 16 * 1024;
-/// Place of the destination in the header of a Totem packet.
+/// The position of the destination in the header of a Totem packet.
 const TARGET: core::ops::Range<usize> = 9..13;
-/// MTU that a loop-back reports.
+/// The MTU reported for the loopback link.
 const OWN_MTU: u32 = 65_536;
-/// Type of service "interactive" (RFC 1349 low delay), as the reference marks its traffic.
+/// The type of service "interactive" (RFC 1349 low delay), with which upstream marks its traffic.
 const TOS: u32 = 0x10;
 
 struct End {
@@ -40,7 +40,7 @@ pub(crate) struct Links {
     ends: BTreeMap<u8, End>,
     poller: Poller,
     incoming: Datagrams,
-    /// The system cuts a train of datagrams itself.
+    /// The kernel supports UDP segmentation offload.
     has_segments: bool,
     own: u32,
     keys: Option<Keys>,
@@ -86,7 +86,7 @@ impl Links {
         Ok(links)
     }
 
-    /// Opens and closes sockets until they are those of the settings.
+    /// Opens and closes sockets to match the settings.
     fn open_ends(&mut self, settings: &Settings, knet: &KnetSettings) -> Result<(), TransportError> {
         self.ends.retain(|number, end| knet.links.get(number).is_some_and(|link| link.local == end.local));
         for (number, link) in &knet.links {
@@ -152,10 +152,10 @@ impl Links {
 
     // ---- sending
 
-    /// Takes one packet of the ring; a large one leaves at once, others with [`Links::flush`], all in order.
-    /// Members and everybody are the same here: the reference sends to all hosts that it reaches, too.
+    /// Queues a Totem packet. A large one is sent immediately and the others by [`Links::flush`], all in order. As in
+    /// upstream, a multicast goes to all reachable hosts, not only to members.
     pub(crate) fn send(&mut self, now: Instant, transmit: &Transmit) {
-        // Without a way there is nobody who could miss the packet.
+        // If no link is up, no node can miss the packet.
         let _ = match transmit.to {
             totem::Destination::Node(id) => {
                 let mut bytes = transmit.bytes.to_vec();
@@ -174,8 +174,7 @@ impl Links {
         }
     }
 
-    /// Hands what the core wants to send to the system, in batches for each socket. What fails may make new
-    /// probes; that search is bounded.
+    /// Sends the core's packets, in batches for each socket. A failure may cause new MTU probes, whose number is bounded.
     pub(crate) fn flush(&mut self, now: Instant) {
         let mut held = None;
         loop {
@@ -231,7 +230,7 @@ impl Links {
                 Err(error) => error,
             };
             if train > 1 && error != Errno::AGAIN && error != Errno::NOBUFS {
-                // Alone it tells what is wrong: with this path, or with trains.
+                // Sending the packet by itself shows whether the path or the segmentation is at fault.
                 match sys::socket::send_batch(&end.socket, &[(next.to, next.bytes.as_ref())], next.is_reached)
                 {
                     Ok(_) => {
@@ -259,11 +258,11 @@ impl Links {
         }
     }
 
-    /// What the failure of a send means. The system tells the MTU in the error queue.
+    /// Handles a failed send. The kernel reports the MTU in the error queue.
     fn judge(&mut self, now: Instant, link: u8, error: Errno) -> SendFailure {
         match error {
             Errno::MSGSIZE => SendFailure::TooBig(self.take_errors(now, link)),
-            // The error of an earlier datagram, of which the queue tells more.
+            // The error of an earlier datagram. Its details are in the error queue.
             Errno::CONNREFUSED => {
                 self.take_errors(now, link);
                 SendFailure::Other
@@ -272,7 +271,7 @@ impl Links {
         }
     }
 
-    /// Empties the error queue of a link. Returns the MTU of the interface, if a datagram was larger, else 0.
+    /// Drains the error queue of a link. Returns the interface's MTU if a datagram exceeded it, and otherwise 0.
     fn take_errors(&mut self, now: Instant, link: u8) -> usize {
         let mut mtu = 0;
         for _ in 0..BATCH {
@@ -348,11 +347,11 @@ impl Links {
         self.take_news()
     }
 
-    /// What was learnt about other nodes.
+    /// What the core has learnt about other nodes.
     fn take_news(&mut self) -> Received {
         while let Some(event) = self.core.poll_event() {
             match event {
-                // The core has asked twice itself.
+                // The core has already confirmed this with a second probe.
                 Event::HostRefuses(host) => self.unreachable.extend([u32::from(host); 2]),
                 Event::HostReachable(_) => self.has_new_way = true,
                 Event::LinkUp { .. } | Event::LinkDown { .. } | Event::HostUnreachable(_) => {}
@@ -366,7 +365,7 @@ impl Links {
         }
     }
 
-    // ---- what others see
+    // ---- status
 
     pub(crate) fn status(&self, settings: &Settings, now: Instant) -> BTreeMap<u32, NodeLinks> {
         let mut nodes = BTreeMap::new();
@@ -401,8 +400,8 @@ impl Links {
     }
 }
 
-/// How many of the first datagrams the system can be given as one: to the same address, of the same size, the
-/// last one possibly shorter.
+/// How many leading datagrams can be sent as one: those to the same address and of the same size, except that the last may
+/// be shorter.
 fn train_length(run: &[knet::Transmit]) -> usize {
     let Some(first) = run.first() else { return 0 };
     let size = first.bytes.len();
@@ -437,9 +436,9 @@ fn bind(local: SocketAddr) -> Result<UdpSocket, TransportError> {
     }
     sys::socket::set_mtu_probing(&socket, ipv6).map_err(io::Error::from)?;
     sys::socket::set_receive_errors(&socket, ipv6).map_err(io::Error::from)?;
-    // A wish: without it datagrams come one by one.
+    // Optional: without it, datagrams arrive one by one.
     let _ = sys::udp::set_coalescing(&socket);
-    // A link whose interface is not there yet is a link that is down, not a reason to stay away.
+    // A link whose interface does not exist yet is down, which does not prevent the node from joining.
     let _ = sys::socket::set_free_bind(&socket, ipv6);
     socket.bind(&local.into()).map_err(|source| TransportError::Bind { address: local, source })?;
     Ok(socket.into())

@@ -1,4 +1,4 @@
-//! Load for tests of the ring: a group of processes, one on each node, that all send and all check what they get.
+//! Load for ring tests: a CPG group with one process on each node, all of which send and verify what they receive.
 //!
 //! `cpg_load GROUP MEMBERS MESSAGES LARGEST PAUSE_US` joins, waits until there are MEMBERS, sends MESSAGES of 10 to
 //! LARGEST bytes with a pause in between, and ends when the messages of all members have arrived. Each line of
@@ -77,7 +77,7 @@ fn size(node: u32, index: usize, largest: usize) -> usize {
     ((low + share * (high - low)).exp() as usize).clamp(SMALLEST, largest.max(SMALLEST))
 }
 
-/// A message that tells who sent it as which, and whose every byte can be checked.
+/// A message that identifies its sender and its index, and whose every byte can be verified.
 fn body(node: u32, index: u32, size: usize) -> Vec<u8> {
     let mut bytes: Vec<u8> = node.to_le_bytes().into_iter().chain(index.to_le_bytes()).collect();
     let mut state = node.wrapping_mul(31).wrapping_add(index) | 1;
@@ -102,7 +102,7 @@ impl Load {
         sys::poll::wait_one(self.cpg.fd(), Interest::READ, Some(wait))?;
         while let Some(event) = self.cpg.poll_event()? {
             if self.seen == self.total {
-                // What follows is the end of the others.
+                // Only the departures of the other members follow.
                 break;
             }
             match event {

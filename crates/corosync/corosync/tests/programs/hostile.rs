@@ -1,9 +1,9 @@
-//! A hostile host on the wire of a ring, for tests: records what the others send, then sends it again, cut short, with
-//! flipped bits, and forged, from their addresses.
+//! A hostile host for ring tests. It records the members' packets and replays them from their addresses, truncated, with
+//! flipped bits, and forged.
 //!
-//! `hostile RECORD_MS SEALED ADDRESS…` listens to all frames of its namespace for RECORD_MS or longer, says `recorded N`, waits
-//! for a line on its input, attacks the ADDRESSes (port 5405), and says what it sent. SEALED is 1 where the ring is
-//! encrypted: forgeries are then knet packets made with another key, else Totem packets. It ends by itself.
+//! `hostile RECORD_MS SEALED ADDRESS…` captures all frames in its namespace for at least RECORD_MS, prints `recorded N`,
+//! waits for a line on its input, attacks the ADDRESSes (port 5405), prints what it sent, and exits. SEALED is 1 for an
+//! encrypted ring: forgeries are then knet packets made with another key, and otherwise Totem packets.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::error::Error;
@@ -19,7 +19,7 @@ const PORT: u16 = 5405;
 /// All protocols, in network order (`ETH_P_ALL`).
 const EVERYTHING: i32 = 0x0300;
 const RECORDED_MAX: usize = 3000;
-/// On a busy machine recording goes on until there are so many frames, but not for ever.
+/// On a busy machine, recording continues for a limited time until there are this many frames.
 const RECORDED_MIN: usize = 400;
 const RECORD_LONGEST: Duration = Duration::from_secs(20);
 const SAMPLES_MAX: usize = 24;
@@ -36,7 +36,7 @@ struct Recorded {
     bytes: Vec<u8>,
 }
 
-/// A small generator; the same attack each time.
+/// A small deterministic random number generator.
 struct Dice(u64);
 
 impl Dice {
@@ -52,7 +52,7 @@ impl Dice {
     }
 }
 
-/// Sends from addresses that are not ours, at a bounded rate.
+/// Sends with spoofed source addresses, at a bounded rate.
 #[derive(Default)]
 struct Liar {
     sockets: BTreeMap<Ipv4Addr, Socket>,
@@ -78,7 +78,7 @@ impl Liar {
             }
         };
         let to: SockAddr = SocketAddr::new(IpAddr::V4(to), PORT).into();
-        // Refusals of the network are the attacker's own trouble.
+        // Send errors do not matter to the test.
         let _ = socket.send_to(bytes, &to);
         self.sent += 1;
         if self.sent.is_multiple_of(per_ms) {
@@ -114,7 +114,7 @@ fn main() -> Result<(), Box<dyn Error>> {
     Ok(())
 }
 
-/// UDP datagrams between the members, off the wire.
+/// Captures the UDP datagrams between the members.
 fn record(time: Duration, members: &[Ipv4Addr]) -> Result<Vec<Recorded>, Box<dyn Error>> {
     let mut socket = Socket::new(Domain::PACKET, Type::RAW, Some(Protocol::from(EVERYTHING)))?;
     socket.set_read_timeout(Some(Duration::from_millis(20)))?;
@@ -133,7 +133,7 @@ fn record(time: Duration, members: &[Ipv4Addr]) -> Result<Vec<Recorded>, Box<dyn
     Ok(recorded)
 }
 
-/// A whole UDP datagram for the ring's port in an Ethernet frame.
+/// Extracts a complete UDP datagram for the ring's port from an Ethernet frame.
 fn datagram(frame: &[u8]) -> Option<Recorded> {
     const ETHERNET: usize = 14;
     let field = |at: usize| Some(u16::from_be_bytes(*frame.get(at..)?.first_chunk::<2>()?));
@@ -147,7 +147,7 @@ fn datagram(frame: &[u8]) -> Option<Recorded> {
     Some(Recorded { from: address(26)?, to: address(30)?, bytes })
 }
 
-/// Packets of each length that was seen: cut at every length, and with single bits flipped.
+/// For each packet length seen, sends the packet truncated at every length and with single bits flipped.
 fn damage(liar: &mut Liar, recorded: &[Recorded]) -> Result<(), Box<dyn Error>> {
     let mut dice = Dice(0x9e37_79b9_7f4a_7c15);
     let mut lengths = BTreeSet::new();
@@ -188,7 +188,7 @@ fn forge(liar: &mut Liar, members: &[Ipv4Addr], sealed: bool) -> Result<(), Box<
     Ok(())
 }
 
-/// A packet of knet as the node would send it, with a leave of another node in it.
+/// A knet packet as the node would send it, containing another node's leave message.
 fn envelope(dice: &mut Dice, node: u16) -> Vec<u8> {
     let seq = u16::try_from(dice.below(65_536)).unwrap_or(0);
     let beat = Beat { link: 0, time: [0; 16], seq, timed: 1 };
@@ -219,7 +219,7 @@ fn envelope(dice: &mut Dice, node: u16) -> Vec<u8> {
     knet::wire::encode(Header { node, pads: [0; 2] }, &packet)
 }
 
-/// A Totem header and then anything.
+/// A Totem header followed by random bytes.
 fn nonsense(dice: &mut Dice, kind: u8) -> Vec<u8> {
     let len = dice.below(400);
     [&[0x70, 0xc0, 3, kind][..], &dice.bytes(len)].concat()

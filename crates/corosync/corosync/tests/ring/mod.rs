@@ -1,4 +1,4 @@
-//! Rings of our daemon and Debian's in network namespaces, with cables that can be cut.
+//! Rings of Relevo's and Debian's daemons in network namespaces, with links that can be cut.
 
 #![allow(dead_code, reason = "each test program uses its part")]
 
@@ -15,20 +15,20 @@ pub const OURS: &str = env!("CARGO_BIN_EXE_corosync");
 const REFERENCE: &str = "/usr/sbin/corosync";
 /// Sends and receives messages: `tests/programs/cpg_load.rs`.
 const LOAD: &str = env!("CARGO_BIN_EXE_cpg_load");
-/// Key file of each node at the start.
+/// The size of each node's initial key file.
 pub const KEY_BYTES: usize = 256;
 
-/// One ring at a time: what is measured must not depend on how many tests share the processors.
+/// One ring runs at a time, so that measurements do not depend on how many tests share the processors.
 static TURN: Mutex<()> = Mutex::new(());
 static NUMBER: AtomicU32 = AtomicU32::new(0);
 
-/// A ring with its hosts; taken down in the end.
+/// A ring with its hosts, which are removed when it is dropped.
 pub struct Ring {
-    /// A letter for each node: `o` runs our daemon, `d` Debian's.
+    /// A letter for each node: `o` runs Relevo's daemon and `d` runs Debian's.
     kinds: String,
     pub links: usize,
     pub totem: String,
-    /// Distinguishes the namespaces from those of others.
+    /// Distinguishes these namespaces from those of other tests.
     prefix: String,
     dir: PathBuf,
     hosts: BTreeMap<usize, Child>,
@@ -45,7 +45,7 @@ fn sh(line: &str) -> Result<(), String> {
     }
 }
 
-/// Why rings cannot be made here, if so.
+/// Why rings cannot be created on this machine, if that is the case.
 fn obstacle(kinds: &str) -> Option<String> {
     if kinds.contains('d') && !Path::new(REFERENCE).exists() {
         return Some("Debian's corosync is not installed".to_owned());
@@ -59,7 +59,7 @@ fn obstacle(kinds: &str) -> Option<String> {
 }
 
 impl Ring {
-    /// Hosts with their cables and configuration; no daemon runs yet. `None` when that cannot be done here.
+    /// Creates the hosts with their links and configuration, without starting a daemon. `None` if that is impossible here.
     pub fn new(kinds: &str, links: usize, totem: &str) -> Option<Self> {
         let turn = TURN.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some(obstacle) = obstacle(kinds) {
@@ -135,7 +135,7 @@ impl Ring {
         Ok(())
     }
 
-    /// A process that keeps the namespaces of a host.
+    /// Starts a process that holds the namespaces of a host.
     fn boot(&self, node: usize) -> Result<Child, String> {
         let dir = self.host_dir(node);
         let dir = dir.display();
@@ -158,7 +158,7 @@ impl Ring {
         if line == "ready\n" { Ok(child) } else { Err(format!("host {node} does not come up")) }
     }
 
-    /// Writes the configuration of all nodes as it is meant now.
+    /// Writes the current configuration to all nodes.
     pub fn configure(&self) {
         for node in self.nodes() {
             fs::write(self.host_dir(node).join("etc/corosync.conf"), self.configuration()).unwrap();
@@ -195,7 +195,7 @@ impl Ring {
         self.address(node, 0)
     }
 
-    /// A program on a host of its own at the switch, which sees all frames of the first link.
+    /// Runs a program on a separate host at the switch, which sees all frames of the first link.
     pub fn on_the_wire(&self, program: &Path) -> Command {
         let switch = format!("{}s", self.prefix);
         sh(&format!("ip -n {switch} addr replace 10.70.0.66/24 dev br0")).unwrap();
@@ -204,7 +204,7 @@ impl Ring {
         command
     }
 
-    /// The daemon of a node still runs.
+    /// Whether the daemon of a node is still running.
     pub fn is_alive(&mut self, node: usize) -> bool {
         self.daemons.get_mut(&node).is_some_and(|child| matches!(child.try_wait(), Ok(None)))
     }
@@ -225,14 +225,14 @@ impl Ring {
         command
     }
 
-    /// Runs a line in a shell of a host; its output.
+    /// Runs a shell command on a host and returns its output.
     pub fn shell(&self, node: usize, line: &str) -> String {
         let output =
             self.command(node, Path::new("/bin/sh")).args(["-c", &format!("{line} 2>&1")]).output().unwrap();
         String::from_utf8_lossy(&output.stdout).into_owned()
     }
 
-    /// A directory with all our tools, for a host.
+    /// A directory with all of Relevo's tools, for a host.
     pub fn own_tools(&self, node: usize) -> PathBuf {
         for name in ["quorumtool", "cfgtool", "cmapctl", "cpgtool", "keygen"] {
             self.tool(node, &format!("corosync-{name}"), "-h");
@@ -240,7 +240,7 @@ impl Ring {
         self.host_dir(node).join("bin")
     }
 
-    /// One of our tools on a host.
+    /// Runs one of Relevo's tools on a host.
     pub fn tool(&self, node: usize, name: &str, args: &str) -> String {
         let link = self.host_dir(node).join("bin").join(name);
         if !link.exists() {
@@ -266,7 +266,7 @@ impl Ring {
         self.wait_members(&all, &all)
     }
 
-    /// Ends a daemon without a word (SIGKILL).
+    /// Kills a daemon with SIGKILL.
     pub fn kill(&mut self, node: usize) {
         if let Some(mut child) = self.daemons.remove(&node) {
             child.kill().unwrap();
@@ -301,7 +301,7 @@ impl Ring {
         sh(&format!("ip -n {}s link set p{node}_{link} {state}", self.prefix)).unwrap();
     }
 
-    /// Lets a node lose this share of what arrives, in percent; 0 ends it.
+    /// Makes a node drop this percentage of incoming packets; 0 turns it off.
     pub fn set_loss(&self, node: usize, percent: u32) {
         let rule = format!(
             "nft add table inet loss && nft add chain inet loss in '{{ type filter hook input priority 0; }}' && \
@@ -312,7 +312,7 @@ impl Ring {
         assert!(text.is_empty(), "{line}: {text}");
     }
 
-    /// Throws away what a node sends over a link, or what arrives (`output`, `input`).
+    /// Drops a node's outgoing (`output`) or incoming (`input`) packets on a link.
     pub fn set_one_way(&self, node: usize, link: usize, direction: &str) {
         let (hook, iface) = if direction == "output" { ("output", "oif") } else { ("input", "iif") };
         let line = format!(
@@ -341,7 +341,7 @@ impl Ring {
 
     /// Starts the load program on all nodes.
     pub fn begin_load(&self, messages: usize, largest: usize, pause_us: u64) -> Load {
-        // A group of its own: the leave of an earlier load's member may come after the join of this one's.
+        // Each load has its own group, because a member of an earlier load may leave after a member of this one has joined.
         let group = format!("load{}", NUMBER.fetch_add(1, Ordering::Relaxed));
         let mut members = Vec::new();
         for node in self.nodes() {
@@ -359,7 +359,7 @@ impl Ring {
         Load { members, expected: messages * self.kinds.len() }
     }
 
-    /// All nodes send and all get the same in the same order.
+    /// All nodes send, and all receive the same messages in the same order.
     pub fn load(&self, messages: usize, largest: usize, pause_us: u64) {
         self.begin_load(messages, largest, pause_us).end(self);
     }

@@ -1,4 +1,4 @@
-//! The help text, as the manual page and the reference have it.
+//! The help text, as in upstream and its manual page.
 
 pub(super) const USAGE: &str = r#"
 usage:  corosync-cmapctl [-b] [-DdghsqTCt] [-p filename] [-m map] [params...]

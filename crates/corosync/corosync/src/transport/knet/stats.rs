@@ -1,4 +1,4 @@
-//! Statistics of links under the reference's keys (cmap_keys(7)).
+//! Link statistics under upstream's keys (cmap_keys(7)).
 
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
@@ -7,10 +7,10 @@ use corosync_core::Value;
 use knet::{Knet, LinkStats, LinkStatus};
 use totem::Instant;
 
-/// What the reference says of its loop-back link.
+/// The MTU that upstream reports for its loopback link.
 const LOOP_BACK_MTU: u32 = 65_535;
 
-/// Bytes of the UDP and IP headers are not counted, as in the reference.
+/// As in upstream, the bytes of UDP and IP headers are not counted.
 pub(super) fn add(core: &Knet, own: u32, values: &mut BTreeMap<String, Value>, now: Instant) {
     for status in core.links(now) {
         add_link(u32::from(status.host), &status, values);
@@ -102,12 +102,12 @@ fn counters(stats: &LinkStats) -> [(&'static str, u64); 22] {
             total([stats.rx_data_bytes, stats.rx_ping_bytes, stats.rx_pong_bytes, stats.rx_pmtu_bytes]),
         ),
         ("tx_total_errors", errors),
-        // The reference's name for what it sent again.
+        // Upstream's name for retransmissions.
         ("rx_total_retries", 0),
     ]
 }
 
-/// The reference lists a loop-back link of the own node, over which it sends to itself; here nothing needs to.
+/// Upstream lists a loopback link, over which a node sends to itself. Relevo needs no such link, and only reports it.
 fn add_own(own: u32, values: &mut BTreeMap<String, Value>) {
     let status = LinkStatus {
         host: 0,
@@ -149,7 +149,7 @@ fn add_handle(core: &Knet, values: &mut BTreeMap<String, Value>) {
         ("rx_crypt_time_max", stats.rx_crypt_time.max_ns),
         ("rx_crypt_time_ave", stats.rx_crypt_time.average_ns()),
         ("rx_crypt_packets", stats.rx_crypt_packets),
-        // Ours: what a stranger or a wrong key sends.
+        // Relevo only: packets from an unknown sender or with a wrong key.
         ("rx_refused_packets", stats.rx_refused_packets),
         ("rx_repeated_packets", stats.rx_repeated_packets),
     ] {
