@@ -19,7 +19,7 @@ use crate::ipc::Servers;
 use crate::log::Logger;
 use crate::settings::Settings;
 use crate::state_dir::StateDir;
-use crate::stats::{Counters, Misses};
+use crate::stats::{Counters, ScheduleMisses};
 use crate::transport::Transport;
 
 pub use background::{announce_ready, announce_service, background, is_background, withdraw_service};
@@ -52,14 +52,14 @@ struct NewConfig {
 }
 
 /// The new configuration, or why it cannot be used.
-type Reread = Result<NewConfig, StartError>;
+type Reloaded = Result<NewConfig, StartError>;
 
 /// Rereading the configuration may block on a disk or a name server, so it runs in its own thread.
 #[derive(Debug)]
 struct Reloader {
     wake: Arc<EventFd>,
-    sender: SyncSender<Reread>,
-    receiver: Receiver<Reread>,
+    sender: SyncSender<Reloaded>,
+    receiver: Receiver<Reloaded>,
 }
 
 /// The running daemon.
@@ -79,7 +79,7 @@ pub struct Daemon {
     /// When the statistics were last filled.
     stats_at: Instant,
     counters: Counters,
-    misses: Misses,
+    misses: ScheduleMisses,
     /// Names of the clients' processes.
     clients: BTreeMap<Client, String>,
     buffers: buffers::Buffers,

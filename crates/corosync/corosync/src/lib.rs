@@ -14,6 +14,7 @@ use std::ffi::OsString;
 use std::path::PathBuf;
 
 use daemon::{Exit, Options, StartError};
+use tools::UsageError;
 
 /// The upstream release whose behaviour this daemon implements.
 pub const VERSION: &str = "3.1.9";
@@ -42,16 +43,16 @@ struct CommandLine {
     version: bool,
 }
 
-fn parse_command_line(args: &[OsString]) -> Result<CommandLine, String> {
+fn parse_command_line(args: &[OsString]) -> Result<CommandLine, UsageError> {
     let config_file = std::env::var_os("COROSYNC_MAIN_CONFIG_FILE")
-        .map_or_else(|| PathBuf::from("/etc/corosync/corosync.conf"), PathBuf::from);
+        .map_or_else(|| PathBuf::from(corosync_conf::PATH), PathBuf::from);
     let mut line =
         CommandLine { options: Options { config_file, foreground: false }, test: false, version: false };
     let mut args = args.iter();
     while let Some(arg) = args.next() {
         let text = arg.to_string_lossy();
         let Some(flags) = text.strip_prefix('-') else {
-            return Err(format!("corosync: unexpected argument '{text}'"));
+            return Err(UsageError::UnexpectedArgument("corosync", text.into()));
         };
         for flag in flags.chars() {
             match flag {
@@ -59,12 +60,12 @@ fn parse_command_line(args: &[OsString]) -> Result<CommandLine, String> {
                 't' => line.test = true,
                 'v' => line.version = true,
                 'c' => {
-                    let path = args.next().ok_or("corosync: option requires an argument -- 'c'")?;
+                    let path = args.next().ok_or(UsageError::MissingValue("corosync", 'c'))?;
                     line.options.config_file = PathBuf::from(path);
                 }
                 // Upstream accepts and ignores these.
                 'p' | 'r' | 'P' => {}
-                other => return Err(format!("corosync: invalid option -- '{other}'")),
+                other => return Err(UsageError::InvalidOption("corosync", other)),
             }
         }
     }

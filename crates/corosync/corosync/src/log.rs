@@ -168,7 +168,7 @@ fn read_targets(map: &Map, prefix: &str, base: &Targets, foreground: bool) -> Ta
     }
 }
 
-enum Order {
+enum Command {
     Line { at_ns: u64, level: Level, subsystem: &'static str, text: String },
     Configure(Box<LogConfig>),
     Reopen,
@@ -179,7 +179,7 @@ enum Order {
 /// The sending side. It is cheap and never blocks.
 #[derive(Debug)]
 pub struct Logger {
-    orders: Option<Sender<Order>>,
+    commands: Option<Sender<Command>>,
     /// The number of queued commands. A bounded channel would allocate memory for all of them in advance.
     waiting: Arc<AtomicUsize>,
     thread: Option<JoinHandle<()>>,
@@ -193,24 +193,24 @@ impl Logger {
     /// # Errors
     /// When no thread can be started.
     pub fn start(config: LogConfig) -> std::io::Result<Self> {
-        let (orders, receiver) = channel();
+        let (commands, receiver) = channel();
         let waiting = Arc::new(AtomicUsize::new(0));
         let taken = Arc::clone(&waiting);
         let thread = std::thread::Builder::new()
             .name("logger".to_owned())
             .stack_size(THREAD_STACK_BYTES)
             .spawn(move || Writer::new(config).run(&receiver, &taken))?;
-        Ok(Self { orders: Some(orders), waiting, thread: Some(thread), dropped: 0, verbose: false })
+        Ok(Self { commands: Some(commands), waiting, thread: Some(thread), dropped: 0, verbose: false })
     }
 
-    fn order(&mut self, order: Order) {
-        let Some(orders) = &self.orders else { return };
+    fn command(&mut self, command: Command) {
+        let Some(commands) = &self.commands else { return };
         if self.waiting.load(Relaxed) >= QUEUE_LINES {
             self.dropped += 1;
         } else {
             self.waiting.fetch_add(1, Relaxed);
             // This fails only if the thread has ended, in which case nothing can be logged.
-            let _ = orders.send(order);
+            let _ = commands.send(command);
         }
     }
 
@@ -222,43 +222,43 @@ impl Logger {
         if self.dropped > 0 {
             let dropped = core::mem::take(&mut self.dropped);
             let text = format!("{dropped} log lines were dropped, the disk is too slow");
-            self.order(Order::Line {
+            self.command(Command::Line {
                 at_ns: sys::clock::realtime_ns(),
                 level: Level::Warning,
                 subsystem: "MAIN",
                 text,
             });
         }
-        self.order(Order::Line { at_ns: sys::clock::realtime_ns(), level, subsystem, text: text.into() });
+        self.command(Command::Line { at_ns: sys::clock::realtime_ns(), level, subsystem, text: text.into() });
     }
 
     /// Applies a new configuration.
     pub fn configure(&mut self, config: LogConfig) {
         self.verbose = config.default.debug || config.subsystems.values().any(|targets| targets.debug);
-        self.order(Order::Configure(Box::new(config)));
+        self.command(Command::Configure(Box::new(config)));
     }
 
     /// Closes the log file; the next line opens it again.
     pub fn reopen(&mut self) {
-        self.order(Order::Reopen);
+        self.command(Command::Reopen);
     }
 
     /// Writes the most recent lines to a new file in this directory, including those that no log target received.
     pub fn dump(&mut self, directory: &Path) {
-        self.order(Order::Dump(directory.to_path_buf()));
+        self.command(Command::Dump(directory.to_path_buf()));
     }
 
     /// Waits until everything is written.
     pub fn flush(&mut self) {
         let (done, wait) = sync_channel(1);
-        self.order(Order::Flush(done));
+        self.command(Command::Flush(done));
         let _ = wait.recv_timeout(std::time::Duration::from_secs(2));
     }
 }
 
 impl Drop for Logger {
     fn drop(&mut self) {
-        self.orders = None;
+        self.commands = None;
         if let Some(thread) = self.thread.take() {
             let _ = thread.join();
         }
@@ -287,22 +287,22 @@ impl Writer {
         Self { config, file: None, syslog: None, host, pid, zone, recent: VecDeque::new() }
     }
 
-    fn run(mut self, orders: &Receiver<Order>, waiting: &AtomicUsize) {
-        while let Ok(order) = orders.recv() {
+    fn run(mut self, commands: &Receiver<Command>, waiting: &AtomicUsize) {
+        while let Ok(command) = commands.recv() {
             waiting.fetch_sub(1, Relaxed);
-            match order {
-                Order::Line { at_ns, level, subsystem, text } => self.write(at_ns, level, subsystem, &text),
-                Order::Configure(config) => {
+            match command {
+                Command::Line { at_ns, level, subsystem, text } => self.write(at_ns, level, subsystem, &text),
+                Command::Configure(config) => {
                     self.config = *config;
                     self.file = None;
                     self.syslog = None;
                 }
-                Order::Reopen => self.file = None,
-                Order::Dump(directory) => {
+                Command::Reopen => self.file = None,
+                Command::Dump(directory) => {
                     // The client that asked for the dump notices that the file is missing.
                     let _ = self.write_recent(&directory);
                 }
-                Order::Flush(done) => {
+                Command::Flush(done) => {
                     let _ = done.send(());
                 }
             }
@@ -425,7 +425,7 @@ mod tests {
     }
 
     #[test]
-    fn lines_look_like_the_reference() {
+    fn lines_look_like_upstream() {
         let dir = std::env::temp_dir().join(format!("corosync-log-{}", std::process::id()));
         let path = dir.join("corosync.log");
         let entries = [

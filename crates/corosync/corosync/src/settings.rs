@@ -11,7 +11,7 @@ use corosync_core::Map;
 use totem::{Timing, TimingSettings};
 
 pub use self::knet::{KnetSettings, LinkSettings};
-use self::local::{find_own, refuse_loopback};
+use self::local::{find_local, refuse_loopback};
 pub use self::local::{interface_of, scoped};
 
 /// The default UDP port.
@@ -123,7 +123,7 @@ impl Settings {
         }
         let kind = map.text("totem.transport").unwrap_or("knet");
         let nodes = read_nodes(map, kind)?;
-        let position = find_own(&nodes, local, host_name, kind == "knet")?;
+        let position = find_local(&nodes, local, host_name, kind == "knet")?;
         let Some(own) = nodes.get(position).cloned() else {
             return fail("No nodelist defined or our node is not in the nodelist");
         };
@@ -446,7 +446,7 @@ mod tests {
     }
 
     #[test]
-    fn the_own_node_is_found_by_its_address() {
+    fn the_local_node_is_found_by_its_address() {
         let settings = Settings::from_map(&map(&[]), &local(2), "elsewhere").expect("valid");
         assert_eq!((settings.nodeid, settings.position), (2, 1));
         assert!(Settings::from_map(&map(&[]), &local(9), "n1").is_err());
@@ -482,7 +482,7 @@ mod tests {
     }
 
     #[test]
-    fn only_the_own_zone_of_link_local_addresses_counts() {
+    fn only_the_local_zone_of_link_local_addresses_counts() {
         let keys =
             [("nodelist.node.0.ring0_addr", "fe80::1%eth7"), ("nodelist.node.1.ring0_addr", "fe80::2%other")];
         let own: IpAddr = "fe80::1".parse().expect("an address");
@@ -519,7 +519,7 @@ mod tests {
     }
 
     #[test]
-    fn what_knet_cannot_do_is_refused_with_the_way_out() {
+    fn what_knet_cannot_do_is_refused_with_a_remedy() {
         let refused = |extra: &[(&str, &str)]| knet(extra).expect_err("refused").0;
         assert!(refused(&[("totem.interface.0.knet_transport", "sctp")]).contains("knet_transport: udp"));
         assert!(refused(&[("totem.knet_compression_model", "lzma")]).contains("zstd"));

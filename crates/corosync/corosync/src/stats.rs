@@ -17,9 +17,9 @@ pub struct Counters {
 
 /// Periods in which the process was not scheduled, the latest first.
 #[derive(Clone, Debug, Default)]
-pub struct Misses(VecDeque<(u64, f32)>);
+pub struct ScheduleMisses(VecDeque<(u64, f32)>);
 
-impl Misses {
+impl ScheduleMisses {
     /// As many as upstream keeps.
     const MAX: usize = 10;
 

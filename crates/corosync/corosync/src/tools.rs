@@ -8,6 +8,7 @@ mod cpg;
 mod keygen;
 mod quorum;
 
+pub(crate) use arguments::UsageError;
 pub use blackbox::blackbox;
 pub use cfg::cfgtool;
 pub use cmap::cmapctl;
@@ -24,6 +25,17 @@ const EXIT_FAILURE: i32 = 1;
 fn reason(error: &std::io::Error) -> String {
     let text = error.to_string();
     text.split_once(" (os error").map_or(text.clone(), |(words, _)| words.to_owned())
+}
+
+/// A failed request to the daemon. It is displayed as upstream's name for the status.
+#[derive(Debug, PartialEq, Eq, thiserror::Error)]
+#[error("{}", .0.name())]
+struct Failed(Status);
+
+impl From<Error> for Failed {
+    fn from(error: Error) -> Failed {
+        Failed(code(&error))
+    }
 }
 
 /// The code that upstream's libraries would return.

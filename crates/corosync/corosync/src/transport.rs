@@ -51,18 +51,18 @@ pub struct Received {
     /// Those among them for which the host itself reported it (ICMP port unreachable).
     pub hosts_up: Vec<u32>,
     /// A node has become reachable.
-    pub has_new_way: bool,
+    pub has_new_path: bool,
 }
 
 #[derive(Debug)]
-enum Carrier {
+enum Backend {
     Sockets(Box<Sockets>),
     Links(Box<Links>),
 }
 
 /// The transport of Totem packets.
 #[derive(Debug)]
-pub struct Transport(Carrier);
+pub struct Transport(Backend);
 
 impl Transport {
     /// Opens the sockets.
@@ -71,8 +71,8 @@ impl Transport {
     /// When an address cannot be bound or the group cannot be joined.
     pub fn open(settings: &Settings, interface_index: u32, now: Instant) -> Result<Self, TransportError> {
         Ok(Self(match &settings.transport {
-            Kind::Knet(knet) => Carrier::Links(Box::new(Links::open(settings, knet, now)?)),
-            _ => Carrier::Sockets(Box::new(Sockets::open(settings, interface_index)?)),
+            Kind::Knet(knet) => Backend::Links(Box::new(Links::open(settings, knet, now)?)),
+            _ => Backend::Sockets(Box::new(Sockets::open(settings, interface_index)?)),
         }))
     }
 
@@ -83,26 +83,26 @@ impl Transport {
     /// When a link cannot be opened. Everything else has been applied.
     pub fn reconfigure(&mut self, settings: &Settings, now: Instant) -> Result<bool, TransportError> {
         match (&mut self.0, &settings.transport) {
-            (Carrier::Links(links), Kind::Knet(knet)) => links.reconfigure(settings, knet, now),
-            (Carrier::Sockets(sockets), _) => {
+            (Backend::Links(links), Kind::Knet(knet)) => links.reconfigure(settings, knet, now),
+            (Backend::Sockets(sockets), _) => {
                 sockets.set_nodes(&settings.nodes, settings.block_unlisted);
                 Ok(false)
             }
             // The type of transport cannot change at run time.
-            (Carrier::Links(_), _) => Ok(false),
+            (Backend::Links(_), _) => Ok(false),
         }
     }
 
     /// Sends with the new key.
     pub fn activate_key(&mut self, now: Instant) {
-        if let Carrier::Links(links) = &mut self.0 {
+        if let Backend::Links(links) = &mut self.0 {
             links.activate_key(now);
         }
     }
 
     /// Forgets the old key.
     pub fn forget_old_key(&mut self) {
-        if let Carrier::Links(links) = &mut self.0 {
+        if let Backend::Links(links) = &mut self.0 {
             links.forget_old_key();
         }
     }
@@ -111,8 +111,8 @@ impl Transport {
     #[must_use]
     pub fn fds(&self) -> Vec<BorrowedFd<'_>> {
         match &self.0 {
-            Carrier::Sockets(sockets) => sockets.fds(),
-            Carrier::Links(links) => vec![links.fd()],
+            Backend::Sockets(sockets) => sockets.fds(),
+            Backend::Links(links) => vec![links.fd()],
         }
     }
 
@@ -120,32 +120,32 @@ impl Transport {
     #[must_use]
     pub fn send_failures(&self) -> u32 {
         match &self.0 {
-            Carrier::Sockets(sockets) => sockets.send_failures(),
-            Carrier::Links(links) => links.send_failures(),
+            Backend::Sockets(sockets) => sockets.send_failures(),
+            Backend::Links(links) => links.send_failures(),
         }
     }
 
     /// Sends one packet of the ring.
     pub fn send(&mut self, now: Instant, transmit: &Transmit, members: &BTreeSet<u32>) {
         match &mut self.0 {
-            Carrier::Sockets(sockets) => sockets.send(transmit, members),
-            Carrier::Links(links) => links.send(now, transmit),
+            Backend::Sockets(sockets) => sockets.send(transmit, members),
+            Backend::Links(links) => links.send(now, transmit),
         }
     }
 
     /// Must be called after the last [`Transport::send`] of a loop iteration.
     pub fn flush(&mut self, now: Instant) {
         match &mut self.0 {
-            Carrier::Sockets(sockets) => sockets.flush(),
-            Carrier::Links(links) => links.flush(now),
+            Backend::Sockets(sockets) => sockets.flush(),
+            Backend::Links(links) => links.flush(now),
         }
     }
 
     /// Receives a bounded number of packets, or all that accumulated during a pause.
     pub fn receive(&mut self, now: Instant, everything: bool) -> Received {
         match &mut self.0 {
-            Carrier::Sockets(sockets) => sockets.receive(everything),
-            Carrier::Links(links) => links.receive(now, everything),
+            Backend::Sockets(sockets) => sockets.receive(everything),
+            Backend::Links(links) => links.receive(now, everything),
         }
     }
 
@@ -153,24 +153,24 @@ impl Transport {
     #[must_use]
     pub fn next_deadline(&self) -> Option<Instant> {
         match &self.0 {
-            Carrier::Sockets(_) => None,
-            Carrier::Links(links) => links.next_deadline(),
+            Backend::Sockets(_) => None,
+            Backend::Links(links) => links.next_deadline(),
         }
     }
 
     /// Handles expired timers, and returns what was learnt about other nodes.
     pub fn handle_timeout(&mut self, now: Instant) -> Received {
         match &mut self.0 {
-            Carrier::Sockets(_) => Received::default(),
-            Carrier::Links(links) => links.handle_timeout(now),
+            Backend::Sockets(_) => Received::default(),
+            Backend::Links(links) => links.handle_timeout(now),
         }
     }
 
     /// Next line for the log.
     pub fn poll_note(&mut self) -> Option<Note> {
         match &mut self.0 {
-            Carrier::Sockets(_) => None,
-            Carrier::Links(links) => links.poll_note(),
+            Backend::Sockets(_) => None,
+            Backend::Links(links) => links.poll_note(),
         }
     }
 
@@ -178,21 +178,21 @@ impl Transport {
     #[must_use]
     pub fn links(&self, settings: &Settings, now: Instant) -> BTreeMap<u32, NodeLinks> {
         match &self.0 {
-            Carrier::Sockets(_) => plain_links(settings),
-            Carrier::Links(links) => links.status(settings, now),
+            Backend::Sockets(_) => plain_links(settings),
+            Backend::Links(links) => links.status(settings, now),
         }
     }
 
     /// Resets the link statistics.
     pub fn clear_stats(&mut self) {
-        if let Carrier::Links(links) = &mut self.0 {
+        if let Backend::Links(links) = &mut self.0 {
             links.clear_stats();
         }
     }
 
     /// Adds the statistics of the links (`stats.knet.*`).
     pub fn add_stats(&self, values: &mut BTreeMap<String, Value>, now: Instant) {
-        if let Carrier::Links(links) = &self.0 {
+        if let Backend::Links(links) = &self.0 {
             links.add_stats(values, now);
         }
     }

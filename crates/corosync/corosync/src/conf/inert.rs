@@ -69,7 +69,7 @@ const SWITCHES: &[Switch] = &[
 ];
 
 /// A warning for a switch with an unknown value.
-fn odd_switch(map: &Map, key: &str) -> Option<String> {
+fn unknown_switch_value(map: &Map, key: &str) -> Option<String> {
     let name = key.rsplit('.').next();
     let Switch { words, otherwise, .. } = SWITCHES.iter().find(|switch| Some(switch.name) == name)?;
     let value = map.text(key).filter(|value| !words.contains(value))?;
@@ -88,7 +88,7 @@ pub fn misleading_keys(map: &Map) -> Vec<String> {
         let key = keys.find(|key| fits(key) && asks(key) && !is_zero(key))?;
         Some(format!("{key} in corosync.conf has no effect: {}", inert.why))
     };
-    let switches = map.with_prefix("totem.").filter_map(|(key, _)| odd_switch(map, key));
+    let switches = map.with_prefix("totem.").filter_map(|(key, _)| unknown_switch_value(map, key));
     INERT.iter().filter_map(line).chain(switches).collect()
 }
 
@@ -161,7 +161,7 @@ mod tests {
     }
 
     #[test]
-    fn what_this_engine_lacks_is_said_if_it_was_asked_for() {
+    fn what_this_daemon_lacks_is_reported_if_it_was_asked_for() {
         let asked = "totem {\n heartbeat_failures_allowed: 3\n}\nsystem {\n qb_ipc_type: socket\n \
             move_to_root_cgroup: yes\n}\nnozzle {\n name: noz0\n}\nresources {\n watchdog_device: /dev/watchdog\n}\n";
         assert_eq!(notes(asked).len(), 5, "{:?}", notes(asked));

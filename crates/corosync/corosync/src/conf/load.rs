@@ -138,7 +138,9 @@ impl Target<'_> {
         let skip = matches!((path, name), ("totem.interface", "linknumber" | "ringnumber"))
             || (prefix == "logging" && matches!(name, "name" | "subsys"));
         let key = join(prefix, name);
-        let value = check(kind, &key, value).map_err(|problem| self.error(line, problem))?;
+        let value = check(kind, value).map_err(|problem| {
+            self.error(line, format!("Value of key \"{key}\" {problem}, but \"{value}\" was given"))
+        })?;
         if !skip {
             let bytes = value.bytes.clone();
             self.map.set_checked(&key, value.kind as u8, &bytes).map_err(|error| {
@@ -182,32 +184,33 @@ fn unknown(what: &str, name: &str, path: &str, near: Option<&str>) -> String {
     }
 }
 
-fn check(kind: Kind, key: &str, text: &str) -> Result<Value, String> {
+/// A value that its key does not accept.
+#[derive(Debug, thiserror::Error)]
+enum ValueError {
+    #[error("should be one of {}", .0.join(", "))]
+    NotAChoice(&'static [&'static str]),
+    #[error("is expected to be {}", match .0 {
+        ValueType::U8 => "integer in range (0..255)",
+        ValueType::U16 => "integer in range (0..65535)",
+        ValueType::U32 => "integer in range (0..4294967295)",
+        ValueType::I32 => "integer in range (-2147483648..2147483647)",
+        _ => "unsigned integer",
+    })]
+    NotANumber(ValueType),
+    #[error("is expected to be number (0..63) or symbolical dscp value")]
+    NotADscp,
+}
+
+fn check(kind: Kind, text: &str) -> Result<Value, ValueError> {
     match kind {
         Kind::Text | Kind::Flag => Ok(Value::string(text)),
         Kind::Word(words) if words.contains(&text) => Ok(Value::string(text)),
-        Kind::Word(words) => Err(format!(
-            "Value of key \"{key}\" should be one of {}, but \"{text}\" was given",
-            words.join(", ")
-        )),
-        Kind::Number(kind) => number(kind, text).ok_or_else(|| {
-            let range = match kind {
-                ValueType::U8 => "integer in range (0..255)",
-                ValueType::U16 => "integer in range (0..65535)",
-                ValueType::U32 => "integer in range (0..4294967295)",
-                ValueType::I32 => "integer in range (-2147483648..2147483647)",
-                _ => "unsigned integer",
-            };
-            format!("Value of key \"{key}\" is expected to be {range}, but \"{text}\" was given")
-        }),
+        Kind::Word(words) => Err(ValueError::NotAChoice(words)),
+        Kind::Number(kind) => number(kind, text).ok_or(ValueError::NotANumber(kind)),
         Kind::Dscp => {
             let named = DSCP_NAMES.iter().find(|(name, _)| *name == text).map(|(_, value)| *value);
             let value = named.or_else(|| text.parse().ok().filter(|value| *value <= 63u8));
-            value.map(Value::from).ok_or_else(|| {
-                format!(
-                    "Value of key \"{key}\" is expected to be number (0..63) or symbolical dscp value, but \"{text}\" was given"
-                )
-            })
+            value.map(Value::from).ok_or(ValueError::NotADscp)
         }
     }
 }
@@ -236,7 +239,7 @@ mod tests {
     }
 
     #[test]
-    fn keys_get_the_reference_names_and_types() {
+    fn keys_get_upstream_names_and_types() {
         let map = keys(
             "totem {\n version: 2\n transport: udpu\n interface {\n linknumber: 0\n mcastport: 5407\n }\n}\n\
              nodelist {\n node {\n ring0_addr: 10.0.0.1\n nodeid: 7\n }\n node {\n ring0_addr: b\n nodeid: 8\n }\n}\n\

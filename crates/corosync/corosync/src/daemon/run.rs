@@ -7,7 +7,7 @@ use sys::{Interest, Ready};
 use totem::{Instant, Level};
 
 use super::start::{TOKEN_RELOAD, TOKEN_RING, TOKEN_SERVERS, TOKEN_SIGNALS, reread};
-use super::{Daemon, Exit, Reread, now};
+use super::{Daemon, Exit, Reloaded, now};
 use crate::conf;
 use crate::ipc::ClientEvent;
 use crate::log::LogConfig;
@@ -21,12 +21,12 @@ const NANOS_PER_MS: u64 = 1_000_000;
 const LEAVE_LIMIT: Duration = Duration::from_millis(500);
 /// A configuration that is read within this time is applied immediately, because other nodes start to use new keys right
 /// away.
-const RELOAD_PATIENCE: Duration = Duration::from_millis(10);
+const RELOAD_WAIT: Duration = Duration::from_millis(10);
 /// CPG clients that are waiting for the token are served after this time even if it has not arrived.
-const TOKEN_PATIENCE: Duration = Duration::from_millis(5);
+const TOKEN_WAIT: Duration = Duration::from_millis(5);
 /// How many times the CPG clients are polled before the token is handled. Each poll takes a few dozen requests from each
 /// client.
-const LOOKS_PER_TOKEN: usize = 32;
+const POLLS_PER_TOKEN: usize = 32;
 
 impl Daemon {
     /// Runs until the daemon is told to exit.
@@ -41,13 +41,13 @@ impl Daemon {
             }
             self.turn(&ready);
         }
-        self.say_goodbye()
+        self.announce_leave()
     }
 
     fn next_timeout(&self) -> Duration {
         let deadlines = [self.node.poll_timeout(), self.transport.next_deadline(), self.leave_deadline()];
         let next = deadlines.into_iter().flatten().min();
-        let most = if self.cpg_waits_for_token { TOKEN_PATIENCE } else { WAIT_MAX };
+        let most = if self.cpg_waits_for_token { TOKEN_WAIT } else { WAIT_MAX };
         next.map_or(most, |at| at.since(now()).min(most))
     }
 
@@ -69,7 +69,7 @@ impl Daemon {
         }
         if self.transport.next_deadline().is_some_and(|at| at <= now) {
             let news = self.transport.handle_timeout(now);
-            self.take_news(now, &news);
+            self.take_peer_events(now, &news);
         }
         self.node.handle_timeout(now);
         self.node.set_lagging(self.servers.is_lagging());
@@ -122,14 +122,14 @@ impl Daemon {
             self.settle(now);
         }
         self.servers.wake_clients();
-        self.take_news(now, &received);
+        self.take_peer_events(now, &received);
     }
 
     /// Handles what the transport has learnt about other nodes.
-    fn take_news(&mut self, now: Instant, news: &Received) {
+    fn take_peer_events(&mut self, now: Instant, news: &Received) {
         news.hosts_up.iter().for_each(|node| self.node.ring.host_answers(*node));
         news.unreachable.iter().for_each(|node| self.node.ring.peer_unreachable(now, *node));
-        if news.has_new_way {
+        if news.has_new_path {
             self.node.ring.peer_reachable(now);
         }
     }
@@ -138,7 +138,7 @@ impl Daemon {
     /// allows, and they can read their events in the meantime.
     fn serve_before_token(&mut self, now: Instant) {
         self.servers.wake_clients();
-        for _ in 0..LOOKS_PER_TOKEN {
+        for _ in 0..POLLS_PER_TOKEN {
             if !self.node.ring.wants_more() {
                 break;
             }
@@ -264,19 +264,19 @@ impl Daemon {
         };
         if let Err(error) = std::thread::Builder::new().name("reload".to_owned()).spawn(work) {
             self.node.engine.apply_reload(Err(format!("cannot start a thread: {error}")));
-        } else if let Ok(outcome) = self.reloader.receiver.recv_timeout(RELOAD_PATIENCE) {
-            self.take_reread(outcome);
+        } else if let Ok(outcome) = self.reloader.receiver.recv_timeout(RELOAD_WAIT) {
+            self.finish_reread(outcome);
         }
     }
 
     fn finish_reload(&mut self) {
         self.reloader.wake.clear();
         while let Ok(outcome) = self.reloader.receiver.try_recv() {
-            self.take_reread(outcome);
+            self.finish_reread(outcome);
         }
     }
 
-    fn take_reread(&mut self, outcome: Reread) {
+    fn finish_reread(&mut self, outcome: Reloaded) {
         match outcome {
             Ok(mut new) => {
                 if let Some(obstacle) = new.obstacle {
@@ -288,13 +288,13 @@ impl Daemon {
                 for text in conf::misleading_keys(&new.map) {
                     self.logger.line(Level::Notice, "CFG", text);
                 }
-                self.take_over(new.map, new.settings, now());
+                self.apply_config(new.map, new.settings, now());
             }
             Err(error) => self.node.engine.apply_reload(Err(error.to_string())),
         }
     }
 
-    fn take_over(&mut self, mut map: Map, settings: Settings, now: Instant) {
+    fn apply_config(&mut self, mut map: Map, settings: Settings, now: Instant) {
         if let Some(problem) = self.settings.forbids(&settings) {
             self.node.engine.apply_reload(Err(problem));
             return;
@@ -352,7 +352,7 @@ impl Daemon {
         }
     }
 
-    fn say_goodbye(mut self) -> i32 {
+    fn announce_leave(mut self) -> i32 {
         let exit = self.exit.unwrap_or(Exit::Normal);
         let text = match exit {
             Exit::Normal => "Corosync Cluster Engine exiting normally".to_owned(),

@@ -11,13 +11,13 @@ use corosync_core::{Engine, Map, Service};
 use sys::{EventFd, Interest, Poller, SignalFd};
 use totem::{Level, Totem};
 
-use super::{Daemon, Exit, NewConfig, Reloader, Reread, now};
+use super::{Daemon, Exit, NewConfig, Reloaded, Reloader, now};
 use crate::conf;
 use crate::ipc::Servers;
 use crate::log::{LogConfig, Logger};
 use crate::settings::{Settings, SettingsError};
 use crate::state_dir::StateDir;
-use crate::stats::{Counters, Misses};
+use crate::stats::{Counters, ScheduleMisses};
 use crate::transport::{Transport, TransportError};
 
 /// The maximum size of a configuration file.
@@ -44,6 +44,8 @@ pub enum StartError {
     Conf(#[from] conf::ConfError),
     #[error(transparent)]
     Settings(#[from] SettingsError),
+    #[error("crypto_cipher, crypto_hash and secauth need transport knet; remove them for udp and udpu")]
+    CryptoNeedsKnet,
     #[error("{0}")]
     Services(String),
     #[error("Cannot use state directory {}: {source}", path.display())]
@@ -151,7 +153,7 @@ fn late_address(settings: &Settings) -> Option<String> {
 
 /// Reads the configuration for a running daemon. The transport cannot change, so the nodes are read for the running
 /// transport, whatever the file now says.
-pub(super) fn reread(path: &Path, transport: &'static str) -> Reread {
+pub(super) fn reread(path: &Path, transport: &'static str) -> Reloaded {
     let map = read_config(path)?;
     let read = settings_of(&map);
     let is_same = map.text("totem.transport").unwrap_or("knet") == transport;
@@ -180,8 +182,7 @@ fn check_key(map: &Map) -> Result<(), StartError> {
     let wants_crypto =
         wants("totem.crypto_cipher") || wants("totem.crypto_hash") || map.text("totem.secauth") == Some("on");
     if wants_crypto {
-        let text = "crypto_cipher, crypto_hash and secauth need transport knet; remove them for udp and udpu";
-        return Err(StartError::Services(text.to_owned()));
+        return Err(StartError::CryptoNeedsKnet);
     }
     let Some(file) = map.text("totem.keyfile") else { return Ok(()) };
     let path = PathBuf::from(file);
@@ -229,7 +230,7 @@ pub fn check(map: &Map) -> Result<(), StartError> {
 }
 
 /// Logs to syslog, because a service has no terminal and the configured log is not known yet.
-fn tell_system(error: &StartError) {
+fn log_to_syslog(error: &StartError) {
     if let Ok(mut logger) = Logger::start(LogConfig::system()) {
         logger.line(Level::Error, "MAIN", error.to_string());
     }
@@ -252,7 +253,7 @@ pub fn start(options: Options) -> Result<Daemon, StartError> {
         let log_config = LogConfig::from_map(&map, options.foreground);
         check_log_file(&log_config).map(|()| (map, log_config))
     });
-    let (mut map, log_config) = configured.inspect_err(tell_system)?;
+    let (mut map, log_config) = configured.inspect_err(log_to_syslog)?;
     let mut logger = Logger::start(LogConfig::early()).map_err(StartError::Logger)?;
     logger.configure(log_config);
     logger.line(Level::Notice, "MAIN", format!("Corosync Cluster Engine {} starting up", crate::VERSION));
@@ -301,7 +302,7 @@ impl Parts {
             stats_at: now(),
             buffers: super::buffers::Buffers::default(),
             counters: Counters::default(),
-            misses: Misses::default(),
+            misses: ScheduleMisses::default(),
             clients: BTreeMap::new(),
             leaving_since: None,
             exit: None,
@@ -317,7 +318,7 @@ fn assemble(
 ) -> Result<Parts, StartError> {
     check_key(map)?;
     let (settings, interface_index) = settings_of(map)?;
-    go_real_time(&settings, logger);
+    enable_real_time(&settings, logger);
     for text in conf::misleading_keys(map) {
         logger.line(Level::Notice, "MAIN", text);
     }
@@ -401,7 +402,7 @@ fn start_services(
 }
 
 /// Real-time scheduling and locked memory where the system permits them.
-fn go_real_time(settings: &Settings, logger: &mut Logger) {
+fn enable_real_time(settings: &Settings, logger: &mut Logger) {
     if let Err(error) = sys::memory::unlimited_memlock() {
         let text = format!("Could not increase RLIMIT_MEMLOCK, not locking memory: {error}");
         logger.line(Level::Warning, "MAIN", text);

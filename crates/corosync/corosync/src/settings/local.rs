@@ -9,7 +9,7 @@ use super::{Node, SettingsError, fail};
 
 /// The position of the local node: by name if its address is configured here, else by address. knet can bind an address
 /// that is not configured yet (DHCP, a slow bond), so with `may_be_late` the name alone is enough.
-pub(super) fn find_own(
+pub(super) fn find_local(
     nodes: &[Node],
     local: &[IpAddr],
     host_name: &str,

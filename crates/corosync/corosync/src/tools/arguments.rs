@@ -2,6 +2,23 @@
 
 use std::ffi::OsString;
 
+/// An invalid command line. The first field is the program's name.
+#[derive(Debug, PartialEq, Eq, thiserror::Error)]
+pub(crate) enum UsageError {
+    #[error("{0}: invalid option -- '{1}'")]
+    InvalidOption(&'static str, char),
+    #[error("{0}: option requires an argument -- '{1}'")]
+    MissingValue(&'static str, char),
+    #[error("{0}: unrecognized option '--{1}'")]
+    UnknownLongOption(&'static str, String),
+    #[error("{0}: option '--{1}' is ambiguous")]
+    AmbiguousLongOption(&'static str, String),
+    #[error("{0}: option '--{1}' requires an argument")]
+    MissingLongValue(&'static str, String),
+    #[error("{0}: unexpected argument '{1}'")]
+    UnexpectedArgument(&'static str, String),
+}
+
 /// The options in the order given, and the other arguments.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(super) struct Arguments {
@@ -12,11 +29,11 @@ pub(super) struct Arguments {
 /// Parses `words`. `short` is getopt's option string, in which a colon follows a letter that takes a value. `long` maps long
 /// names to letters.
 pub(super) fn parse(
-    program: &str,
+    program: &'static str,
     words: &[OsString],
     short: &str,
     long: &[(&str, char)],
-) -> Result<Arguments, String> {
+) -> Result<Arguments, UsageError> {
     let mut arguments = Arguments::default();
     let mut words = words.iter().map(|word| word.to_string_lossy().into_owned());
     while let Some(word) = words.next() {
@@ -34,7 +51,7 @@ pub(super) fn parse(
             let value = if wants_value(short, letter) {
                 attached
                     .or_else(|| words.next())
-                    .ok_or_else(|| format!("{program}: option '--{name}' requires an argument"))?
+                    .ok_or_else(|| UsageError::MissingLongValue(program, name.into()))?
             } else {
                 String::new()
             };
@@ -51,16 +68,16 @@ pub(super) fn parse(
 }
 
 fn take_letters(
-    program: &str,
+    program: &'static str,
     letters: &str,
     short: &str,
     words: &mut impl Iterator<Item = String>,
     arguments: &mut Arguments,
-) -> Result<(), String> {
+) -> Result<(), UsageError> {
     let mut rest = letters.chars();
     while let Some(letter) = rest.next() {
         if letter == ':' || !short.contains(letter) {
-            return Err(format!("{program}: invalid option -- '{letter}'"));
+            return Err(UsageError::InvalidOption(program, letter));
         }
         if !wants_value(short, letter) {
             arguments.options.push((letter, String::new()));
@@ -68,7 +85,7 @@ fn take_letters(
         }
         let attached = rest.as_str();
         let value = if attached.is_empty() {
-            words.next().ok_or_else(|| format!("{program}: option requires an argument -- '{letter}'"))?
+            words.next().ok_or(UsageError::MissingValue(program, letter))?
         } else {
             attached.to_owned()
         };
@@ -83,7 +100,7 @@ fn wants_value(short: &str, letter: char) -> bool {
 }
 
 /// Finds a long name, or an unambiguous prefix of one.
-fn find_long(program: &str, name: &str, long: &[(&str, char)]) -> Result<char, String> {
+fn find_long(program: &'static str, name: &str, long: &[(&str, char)]) -> Result<char, UsageError> {
     if let Some((_, letter)) = long.iter().find(|(known, _)| *known == name) {
         return Ok(*letter);
     }
@@ -91,8 +108,8 @@ fn find_long(program: &str, name: &str, long: &[(&str, char)]) -> Result<char, S
         long.iter().filter(|(known, _)| known.starts_with(name)).map(|(_, letter)| *letter).collect();
     match starts.as_slice() {
         [letter] => Ok(*letter),
-        [] => Err(format!("{program}: unrecognized option '--{name}'")),
-        _ => Err(format!("{program}: option '--{name}' is ambiguous")),
+        [] => Err(UsageError::UnknownLongOption(program, name.into())),
+        _ => Err(UsageError::AmbiguousLongOption(program, name.into())),
     }
 }
 
@@ -103,6 +120,7 @@ mod tests {
     fn run(words: &[&str]) -> Result<Arguments, String> {
         let words: Vec<OsString> = words.iter().map(OsString::from).collect();
         parse("p", &words, "sn:a:F", &[("status", 's'), ("address", 'a'), ("force", 'F')])
+            .map_err(|error| error.to_string())
     }
 
     #[test]
@@ -114,7 +132,7 @@ mod tests {
     }
 
     #[test]
-    fn mistakes_are_told_like_getopt_does() {
+    fn mistakes_are_reported_like_getopt_does() {
         assert_eq!(run(&["-x"]), Err("p: invalid option -- 'x'".to_owned()));
         assert_eq!(run(&["-n"]), Err("p: option requires an argument -- 'n'".to_owned()));
         assert_eq!(run(&["--nope"]), Err("p: unrecognized option '--nope'".to_owned()));

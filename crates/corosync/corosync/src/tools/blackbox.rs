@@ -16,8 +16,8 @@ Has the engine write the last lines of its log into a file, and shows them.
 ";
 const STATE_DIRECTORY: &str = "/var/lib/corosync";
 /// How long the daemon may take to write the file.
-const PATIENCE: Duration = Duration::from_secs(5);
-const PAUSE: Duration = Duration::from_millis(10);
+const DUMP_TIMEOUT: Duration = Duration::from_secs(5);
+const POLL_INTERVAL: Duration = Duration::from_millis(10);
 
 /// The entry point.
 #[must_use]
@@ -40,25 +40,32 @@ pub fn blackbox(args: Vec<OsString>) -> i32 {
     }
 }
 
-fn dump() -> Result<String, String> {
-    let failed = |error: corosync_client::Error| {
-        format!("no answer from corosync (error {}): is it running?", code(&error).0)
-    };
-    let mut cmap = Cmap::open().map_err(failed)?;
-    let directory = match cmap.find("system.state_dir").map_err(failed)? {
+#[derive(Debug, thiserror::Error)]
+enum DumpError {
+    #[error("no answer from corosync (error {}): is it running?", code(.0).0)]
+    Request(#[from] corosync_client::Error),
+    #[error("corosync has written nothing to {0}: is the disk full?")]
+    NotWritten(String),
+    #[error("{}: {}", .0.display(), .1)]
+    Read(std::path::PathBuf, std::io::Error),
+}
+
+fn dump() -> Result<String, DumpError> {
+    let mut cmap = Cmap::open()?;
+    let directory = match cmap.find("system.state_dir")? {
         Some(Value::String(directory)) => directory,
         _ => STATE_DIRECTORY.to_owned(),
     };
     let link = Path::new(&directory).join(DUMP);
     let before = std::fs::read_link(&link).ok();
     let now = sys::clock::realtime_ns().to_string();
-    cmap.set(corosync_core::DUMP_KEY, &Value::String(now)).map_err(failed)?;
-    let end = Instant::now() + PATIENCE;
+    cmap.set(corosync_core::DUMP_KEY, &Value::String(now))?;
+    let end = Instant::now() + DUMP_TIMEOUT;
     while std::fs::read_link(&link).ok() == before {
         if Instant::now() > end {
-            return Err(format!("corosync has written nothing to {directory}: is the disk full?"));
+            return Err(DumpError::NotWritten(directory));
         }
-        std::thread::sleep(PAUSE);
+        std::thread::sleep(POLL_INTERVAL);
     }
-    std::fs::read_to_string(&link).map_err(|error| format!("{}: {error}", link.display()))
+    std::fs::read_to_string(&link).map_err(|error| DumpError::Read(link, error))
 }

@@ -138,14 +138,14 @@ fn reload(cfg: &mut Cfg) -> i32 {
     match cfg.reload() {
         Ok(()) => {
             sys::outln!("Done");
-            if let Some(warning) = said_of_reload("config.reload_warning") {
+            if let Some(warning) = reload_message("config.reload_warning") {
                 sys::errln!("Warning: {warning}");
             }
             EXIT_OK
         }
         Err(error) => {
             sys::errln!("Could not reload configuration. Error {}", code(&error).name());
-            if let Some(reason) = said_of_reload("config.reload_error_message") {
+            if let Some(reason) = reload_message("config.reload_error_message") {
                 sys::errln!("{reason}");
             }
             code(&error).0
@@ -154,7 +154,7 @@ fn reload(cfg: &mut Cfg) -> i32 {
 }
 
 /// The daemon's message about the reload that has just finished.
-fn said_of_reload(key: &str) -> Option<String> {
+fn reload_message(key: &str) -> Option<String> {
     let value = Cmap::open().ok()?.find(key).ok()??;
     value.as_str().map(str::to_owned)
 }
@@ -214,9 +214,20 @@ fn status(cfg: &mut Cfg, print: impl Fn(&StatusView)) -> i32 {
     }
 }
 
-fn read_status(cfg: &mut Cfg) -> Result<StatusView, String> {
-    let mut cmap = Cmap::open()
-        .map_err(|error| format!("Could not initialize corosync cmap API error {}", code(&error).0))?;
+#[derive(Debug, thiserror::Error)]
+enum StatusError {
+    #[error("Could not initialize corosync cmap API error {}", code(.0).0)]
+    Cmap(Error),
+    #[error("Could not get the local node id, the error is: {}", code(.0).0)]
+    LocalNode(Error),
+    #[error("Could not get nodelist from cmap. error {}", code(.0).0)]
+    NodeList(Error),
+    #[error("No nodes found in nodelist")]
+    NoNodes,
+}
+
+fn read_status(cfg: &mut Cfg) -> Result<StatusView, StatusError> {
+    let mut cmap = Cmap::open().map_err(StatusError::Cmap)?;
     let mut text =
         |key: &str| cmap.find(key).ok().flatten().and_then(|value| value.as_str().map(str::to_owned));
     let transport = text("totem.transport").unwrap_or_else(|| "knet".to_owned());
@@ -227,19 +238,15 @@ fn read_status(cfg: &mut Cfg) -> Result<StatusView, String> {
             (link, name.unwrap_or_else(|| default.to_owned()))
         })
         .collect();
-    let local = cfg
-        .local_node()
-        .map_err(|error| format!("Could not get the local node id, the error is: {}", code(&error).0))?;
-    let keys = cmap
-        .keys("nodelist.node.")
-        .map_err(|error| format!("Could not get nodelist from cmap. error {}", code(&error).0))?;
+    let local = cfg.local_node().map_err(StatusError::LocalNode)?;
+    let keys = cmap.keys("nodelist.node.").map_err(StatusError::NodeList)?;
     let mut ids: Vec<u32> = Vec::new();
     for key in keys.iter().filter(|key| key.ends_with(".nodeid")) {
         let id = cmap.find(key).ok().flatten().and_then(|value| value.as_u64());
         ids.extend(id.and_then(|id| u32::try_from(id).ok()));
     }
     if ids.is_empty() {
-        return Err("No nodes found in nodelist".to_owned());
+        return Err(StatusError::NoNodes);
     }
     ids.sort_unstable();
     let mut nodes = Vec::new();

@@ -4,11 +4,11 @@ use std::ffi::OsString;
 use std::io::{Read as _, Write as _};
 use std::os::fd::AsFd;
 
-use corosync_client::{Cmap, CmapEvent, Map, Value, track};
+use corosync_client::{Cmap, CmapEvent, Map, Status, Value, track};
 use sys::{Interest, Poller};
 
 use super::cpg::printable;
-use super::{EXIT_FAILURE, EXIT_OK, arguments, code, reason};
+use super::{EXIT_FAILURE, EXIT_OK, Failed, arguments, code, reason};
 
 mod help;
 
@@ -34,6 +34,50 @@ struct Options {
     words: Vec<String>,
 }
 
+#[derive(Debug, thiserror::Error)]
+enum CmapError {
+    #[error(transparent)]
+    Usage(#[from] super::UsageError),
+    #[error("argument to -C should be 'knet', 'totem', 'ipc', 'schedmiss' or 'all'")]
+    InvalidStatistics,
+    #[error("invalid map name, must be 'default', 'icmap' or 'stats'")]
+    InvalidMap,
+    #[error("Expected key after options")]
+    MissingKey,
+    #[error("At least 3 parameters are expected for set")]
+    MissingValue,
+    #[error("Failed to initialize the cmap API. Error {0}")]
+    Open(Failed),
+    #[error("Failed to add tracking function. Error {0}")]
+    Track(Failed),
+    #[error("Dispatch error {0}")]
+    Dispatch(Failed),
+    #[error("Failed to initialize iteration. Error {0}")]
+    Iterate(Failed),
+    #[error("Can't get key {0}. Error {1}")]
+    Get(String, Failed),
+    #[error("Failed to set key {0}. Error {1}")]
+    Set(String, Failed),
+    #[error("Can't delete key {0}. Error {1}")]
+    Delete(String, Failed),
+    #[error("{text} is not valid {kind} type value")]
+    InvalidValue { text: String, kind: String },
+    #[error("{text} is not valid {kind} integer")]
+    OutOfRange { text: String, kind: String },
+    #[error("Unknown type {0}")]
+    UnknownType(String),
+    #[error("Both type and value for key {0} are required")]
+    IncompleteLine(String),
+    #[error("Can't read input: {0}")]
+    ReadInput(std::io::Error),
+    #[error("Can't open input file: {}", reason(.0))]
+    OpenInput(std::io::Error),
+    #[error("Couldn't open file.: {}", reason(.0))]
+    OpenScript(std::io::Error),
+    #[error("poll: {0}")]
+    Poll(#[from] sys::Errno),
+}
+
 /// The entry point.
 #[must_use]
 pub fn cmapctl(args: Vec<OsString>) -> i32 {
@@ -53,7 +97,7 @@ pub fn cmapctl(args: Vec<OsString>) -> i32 {
     }
 }
 
-fn parse(args: &[OsString]) -> Result<Option<Options>, String> {
+fn parse(args: &[OsString]) -> Result<Option<Options>, CmapError> {
     let parsed = arguments::parse(PROGRAM, args, "m:hqgsdDtTbp:C:", &[])?;
     let mut options = Options {
         action: Action::Print,
@@ -78,13 +122,12 @@ fn parse(args: &[OsString]) -> Result<Option<Options>, String> {
                 options.map = match value.as_str() {
                     "icmap" | "default" => Map::Configuration,
                     "stats" => Map::Statistics,
-                    _ => return Err("invalid map name, must be 'default', 'icmap' or 'stats'".to_owned()),
+                    _ => return Err(CmapError::InvalidMap),
                 }
             }
             _ => {
                 if !["knet", "totem", "ipc", "schedmiss", "all"].contains(&value.as_str()) {
-                    let text = "argument to -C should be 'knet', 'totem', 'ipc', 'schedmiss' or 'all'";
-                    return Err(text.to_owned());
+                    return Err(CmapError::InvalidStatistics);
                 }
                 options.map = Map::Statistics;
                 options.action = Action::Clear(value);
@@ -93,33 +136,31 @@ fn parse(args: &[OsString]) -> Result<Option<Options>, String> {
     }
     let needs_key = !matches!(options.action, Action::Print | Action::Load(_) | Action::Clear(_));
     if options.words.is_empty() && needs_key {
-        return Err("Expected key after options".to_owned());
+        return Err(CmapError::MissingKey);
     }
     Ok(Some(options))
 }
 
-fn run(options: &Options) -> Result<i32, String> {
-    let mut cmap = Cmap::open_map(options.map)
-        .map_err(|error| format!("Failed to initialize the cmap API. Error {}", code(&error).name()))?;
+fn run(options: &Options) -> Result<i32, CmapError> {
+    let mut cmap = Cmap::open_map(options.map).map_err(|error| CmapError::Open(error.into()))?;
     match &options.action {
         Action::Print => return print_prefixes(&mut cmap, options),
         Action::Get => {
             for key in &options.words {
-                let value = cmap.find(key).map_err(|error| cannot_get(key, code(&error).name()))?;
-                let value = value.ok_or_else(|| cannot_get(key, "CS_ERR_NOT_EXIST"))?;
+                let value = cmap.find(key).map_err(|error| CmapError::Get(key.clone(), error.into()))?;
+                let value = value.ok_or_else(|| CmapError::Get(key.clone(), Failed(Status::NOT_EXIST)))?;
                 print_line(&line(key, &value, options));
             }
         }
         Action::Set => {
             let [key, kind, value, ..] = options.words.as_slice() else {
-                return Err("At least 3 parameters are expected for set".to_owned());
+                return Err(CmapError::MissingValue);
             };
             set(&mut cmap, key, kind, value)?;
         }
         Action::Delete => {
             for key in &options.words {
-                cmap.delete(key)
-                    .map_err(|error| format!("Can't delete key {key}. Error {}", code(&error).name()))?;
+                cmap.delete(key).map_err(|error| CmapError::Delete(key.clone(), error.into()))?;
             }
         }
         Action::DeletePrefix => {
@@ -137,25 +178,17 @@ fn run(options: &Options) -> Result<i32, String> {
     Ok(EXIT_OK)
 }
 
-fn cannot_get(key: &str, error: &str) -> String {
-    format!("Can't get key {key}. Error {error}")
-}
-
-fn cannot_iterate(error: &corosync_client::Error) -> String {
-    format!("Failed to initialize iteration. Error {}", code(error).name())
-}
-
 fn print_line(text: &[u8]) {
     let mut out = std::io::stdout();
     let _ = out.write_all(text).and_then(|()| out.write_all(b"\n"));
 }
 
-fn print_prefixes(cmap: &mut Cmap, options: &Options) -> Result<i32, String> {
+fn print_prefixes(cmap: &mut Cmap, options: &Options) -> Result<i32, CmapError> {
     let all = [String::new()];
     let prefixes = if options.words.is_empty() { &all[..] } else { &options.words };
     let mut empty = 0;
     for prefix in prefixes {
-        let keys = cmap.keys(prefix).map_err(|error| cannot_iterate(&error))?;
+        let keys = cmap.keys(prefix).map_err(|error| CmapError::Iterate(error.into()))?;
         if keys.is_empty() {
             empty += 1;
         }
@@ -200,14 +233,14 @@ fn line(key: &str, value: &Value, options: &Options) -> Vec<u8> {
     if options.quiet { text.into_bytes() } else { format!("{key} ({kind}) = {text}").into_bytes() }
 }
 
-fn set(cmap: &mut Cmap, key: &str, kind: &str, text: &str) -> Result<(), String> {
+fn set(cmap: &mut Cmap, key: &str, kind: &str, text: &str) -> Result<(), CmapError> {
     let value = parse_value(kind, text)?;
-    cmap.set(key, &value).map_err(|error| format!("Failed to set key {key}. Error {}", code(&error).name()))
+    cmap.set(key, &value).map_err(|error| CmapError::Set(key.into(), error.into()))
 }
 
-fn parse_value(kind: &str, text: &str) -> Result<Value, String> {
-    let invalid = || format!("{text} is not valid {kind} type value");
-    let range = || format!("{text} is not valid {kind} integer");
+fn parse_value(kind: &str, text: &str) -> Result<Value, CmapError> {
+    let invalid = || CmapError::InvalidValue { text: text.into(), kind: kind.into() };
+    let range = || CmapError::OutOfRange { text: text.into(), kind: kind.into() };
     let signed = || text.parse::<i64>().map_err(|_| invalid());
     let unsigned = || text.parse::<u64>().map_err(|_| invalid());
     Ok(match kind {
@@ -223,21 +256,21 @@ fn parse_value(kind: &str, text: &str) -> Result<Value, String> {
         "dbl" => Value::Double(text.parse().map_err(|_| invalid())?),
         "str" => Value::String(text.to_owned()),
         "bin" => Value::Binary(read_bytes(text)?),
-        _ => return Err(format!("Unknown type {kind}")),
+        _ => return Err(CmapError::UnknownType(kind.into())),
     })
 }
 
-fn read_bytes(file: &str) -> Result<Vec<u8>, String> {
+fn read_bytes(file: &str) -> Result<Vec<u8>, CmapError> {
     if file == "-" {
         let mut bytes = Vec::new();
-        std::io::stdin().read_to_end(&mut bytes).map_err(|error| format!("Can't read input: {error}"))?;
+        std::io::stdin().read_to_end(&mut bytes).map_err(CmapError::ReadInput)?;
         return Ok(bytes);
     }
-    std::fs::read(file).map_err(|error| format!("Can't open input file: {}", reason(&error)))
+    std::fs::read(file).map_err(CmapError::OpenInput)
 }
 
-fn delete_prefix(cmap: &mut Cmap, prefix: &str) -> Result<(), String> {
-    for key in cmap.keys(prefix).map_err(|error| cannot_iterate(&error))? {
+fn delete_prefix(cmap: &mut Cmap, prefix: &str) -> Result<(), CmapError> {
+    for key in cmap.keys(prefix).map_err(|error| CmapError::Iterate(error.into()))? {
         if let Err(error) = cmap.delete(&key) {
             sys::errln!("Can't delete key {key}. Error {}", code(&error).name());
         }
@@ -246,9 +279,8 @@ fn delete_prefix(cmap: &mut Cmap, prefix: &str) -> Result<(), String> {
 }
 
 /// Lines `key type value`, `^key` (delete) and `^^prefix` (delete all under it).
-fn load(cmap: &mut Cmap, file: &str) -> Result<(), String> {
-    let text =
-        std::fs::read_to_string(file).map_err(|error| format!("Couldn't open file.: {}", reason(&error)))?;
+fn load(cmap: &mut Cmap, file: &str) -> Result<(), CmapError> {
+    let text = std::fs::read_to_string(file).map_err(CmapError::OpenScript)?;
     for line in text.lines().map(str::trim).filter(|line| !line.is_empty() && !line.starts_with('#')) {
         let mut words = line.split_whitespace();
         let Some(key) = words.next() else { continue };
@@ -260,7 +292,7 @@ fn load(cmap: &mut Cmap, file: &str) -> Result<(), String> {
             }
         } else {
             let (Some(kind), Some(value)) = (words.next(), words.next()) else {
-                return Err(format!("Both type and value for key {key} are required"));
+                return Err(CmapError::IncompleteLine(key.into()));
             };
             set(cmap, key, kind, value)?;
         }
@@ -268,31 +300,27 @@ fn load(cmap: &mut Cmap, file: &str) -> Result<(), String> {
     Ok(())
 }
 
-fn track_changes(cmap: &mut Cmap, options: &Options, prefix: bool) -> Result<i32, String> {
+fn track_changes(cmap: &mut Cmap, options: &Options, prefix: bool) -> Result<i32, CmapError> {
     let kinds = track::ADD | track::DELETE | track::MODIFY | if prefix { track::PREFIX } else { 0 };
     for key in &options.words {
-        cmap.track(key, kinds, 0)
-            .map_err(|error| format!("Failed to add tracking function. Error {}", code(&error).name()))?;
+        cmap.track(key, kinds, 0).map_err(|error| CmapError::Track(error.into()))?;
     }
     sys::outln!("Type \"q\" to finish");
-    let poller = Poller::new().map_err(|error| format!("poll: {error}"))?;
+    let poller = Poller::new()?;
     let stdin = std::io::stdin();
-    let failed = |error: sys::Errno| format!("poll: {error}");
-    poller.add(cmap.fd(), 0, Interest::READ).map_err(failed)?;
+    poller.add(cmap.fd(), 0, Interest::READ)?;
     // Files cannot be polled: they are always ready.
     let always_ready = poller.add(stdin.as_fd(), 1, Interest::READ).is_err();
     let mut ready = Vec::new();
     loop {
-        while let Some(event) =
-            cmap.poll_event().map_err(|error| format!("Dispatch error {}", code(&error).name()))?
-        {
+        while let Some(event) = cmap.poll_event().map_err(|error| CmapError::Dispatch(error.into()))? {
             print_event(&event, options);
         }
         if sys::console::is_closed() {
             return Ok(EXIT_OK);
         }
         if !always_ready {
-            poller.wait(&mut ready, None).map_err(failed)?;
+            poller.wait(&mut ready, None)?;
         }
         if always_ready || ready.iter().any(|event| event.token == 1) {
             let mut line = String::new();
@@ -322,12 +350,12 @@ fn print_event(event: &CmapEvent, options: &Options) {
 mod tests {
     use super::*;
 
-    fn options(args: &[&str]) -> Result<Option<Options>, String> {
+    fn options(args: &[&str]) -> Result<Option<Options>, CmapError> {
         parse(&args.iter().map(OsString::from).collect::<Vec<_>>())
     }
 
     #[test]
-    fn values_print_like_the_reference() {
+    fn values_print_like_upstream() {
         let plain = options(&["-b"]).expect("valid").expect("an action");
         let quiet = options(&["-q", "-g", "x"]).expect("valid").expect("an action");
         assert_eq!(line("a.b", &Value::U8(5), &plain), b"a.b (u8) = 5");
@@ -338,6 +366,7 @@ mod tests {
 
     #[test]
     fn values_out_of_range_are_refused() {
+        let parse_value = |kind, text| parse_value(kind, text).map_err(|error| error.to_string());
         assert_eq!(parse_value("u8", "256"), Err("256 is not valid u8 integer".to_owned()));
         assert_eq!(parse_value("i8", "-128"), Ok(Value::I8(-128)));
         assert_eq!(parse_value("u32", "x"), Err("x is not valid u32 type value".to_owned()));

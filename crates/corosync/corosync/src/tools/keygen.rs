@@ -28,6 +28,14 @@ const USAGE: &str = "Usage: corosync-keygen [-k <keyfile>] [-s size] [-m <random
      -h / --help -  Print basic usage.
 ";
 
+#[derive(Debug, thiserror::Error)]
+enum KeygenError {
+    #[error(transparent)]
+    Usage(#[from] super::UsageError),
+    #[error("{PROGRAM}: Unsupported key size (supported <{SIZE_MIN},{SIZE_MAX}>)")]
+    UnsupportedSize,
+}
+
 struct Options {
     key_file: PathBuf,
     random: PathBuf,
@@ -35,7 +43,7 @@ struct Options {
 }
 
 /// `None` if help was requested.
-fn parse(args: &[OsString]) -> Result<Option<Options>, String> {
+fn parse(args: &[OsString]) -> Result<Option<Options>, KeygenError> {
     let long = [("key-file", 'k'), ("random-file", 'r'), ("less-secure", 'l'), ("size", 's'), ("help", 'h')];
     let parsed = arguments::parse(PROGRAM, args, "hlk:r:m:s:", &long)
         .inspect_err(|_| sys::outln!("Error parsing command line options."))?;
@@ -48,9 +56,7 @@ fn parse(args: &[OsString]) -> Result<Option<Options>, String> {
             'r' | 'm' => options.random = PathBuf::from(value),
             's' => {
                 let size = value.parse().ok().filter(|size| (SIZE_MIN..=SIZE_MAX).contains(size));
-                options.size = size.ok_or_else(|| {
-                    format!("{PROGRAM}: Unsupported key size (supported <{SIZE_MIN},{SIZE_MAX}>)")
-                })?;
+                options.size = size.ok_or(KeygenError::UnsupportedSize)?;
             }
             _ => {}
         }

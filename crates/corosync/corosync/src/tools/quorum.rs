@@ -8,7 +8,7 @@ use std::time::Duration;
 use corosync_client::{Cfg, Cmap, NodeInfo, Quorum, QuorumEvent, VoteQuorum, VoteQuorumEvent, info_flags};
 use sys::Interest;
 
-use super::{EXIT_FAILURE, EXIT_OK, arguments, code};
+use super::{EXIT_FAILURE, EXIT_OK, Failed, arguments, code};
 
 const PROGRAM: &str = "corosync-quorumtool";
 const EXIT_NOT_QUORATE: i32 = 2;
@@ -65,6 +65,41 @@ struct Options {
     order: Order,
 }
 
+#[derive(Debug, thiserror::Error)]
+enum QuorumError {
+    #[error(transparent)]
+    Usage(#[from] super::UsageError),
+    #[error("New expected votes value was not valid, try a positive number")]
+    InvalidExpectedVotes,
+    #[error("New votes value was not valid, try a positive number or zero")]
+    InvalidVotes,
+    #[error("The nodeid was not valid, try a positive number")]
+    InvalidNodeId,
+    #[error("Invalid ordering option. valid orders are a(address), i(node ID) or n(name)")]
+    InvalidOrder,
+    /// Upstream has both spellings, and pcs recognises a stopped daemon by this one.
+    #[error("Cannot initialize {0} service")]
+    Initialize(&'static str),
+    #[error("Cannot initialise {0} service")]
+    Initialise(&'static str),
+    #[error("Unable to retrieve this_node_id")]
+    NoNodeId,
+    #[error("You cannot {0}, corosync is not using votequorum")]
+    NeedsVotequorum(&'static str),
+    #[error("Unable to {action}: {status}")]
+    Request { action: &'static str, status: Failed },
+    #[error("Unable to set votes {votes} for nodeid: {node}: {status}")]
+    SetVotes { votes: u32, node: u32, status: Failed },
+    #[error("Unable to dispatch quorum status: CS_ERR_TIMEOUT")]
+    Timeout,
+    #[error("Unable to dispatch quorum status: {0}")]
+    Poll(sys::Errno),
+}
+
+fn unable(action: &'static str) -> impl Fn(corosync_client::Error) -> QuorumError + Copy {
+    move |error| QuorumError::Request { action, status: error.into() }
+}
+
 /// The entry point.
 #[must_use]
 pub fn quorumtool(args: Vec<OsString>) -> i32 {
@@ -72,7 +107,7 @@ pub fn quorumtool(args: Vec<OsString>) -> i32 {
         Ok(Some(options)) => options,
         Ok(None) => return EXIT_OK,
         Err(problem) => {
-            sys::err!("{problem}");
+            sys::errln!("{problem}");
             return EXIT_FAILURE;
         }
     };
@@ -100,10 +135,9 @@ pub fn quorumtool(args: Vec<OsString>) -> i32 {
 }
 
 /// `None` if the help or the version has been printed.
-fn parse(args: &[OsString]) -> Result<Option<Options>, String> {
-    let parsed = arguments::parse(PROGRAM, args, "VHaslpmfe:v:hin:o:", &[])
-        .inspect_err(|_| sys::out!("{USAGE}"))
-        .map_err(|problem| format!("{problem}\n"))?;
+fn parse(args: &[OsString]) -> Result<Option<Options>, QuorumError> {
+    let parsed =
+        arguments::parse(PROGRAM, args, "VHaslpmfe:v:hin:o:", &[]).inspect_err(|_| sys::out!("{USAGE}"))?;
     let mut options = Options {
         action: Action::Status,
         node: None,
@@ -126,17 +160,15 @@ fn parse(args: &[OsString]) -> Result<Option<Options>, String> {
             'H' => options.hex = true,
             'p' => options.machine = true,
             'e' => {
-                let votes = number(1, int_max)
-                    .ok_or("New expected votes value was not valid, try a positive number\n")?;
+                let votes = number(1, int_max).ok_or(QuorumError::InvalidExpectedVotes)?;
                 options.action = Action::SetExpected(votes);
             }
             'v' => {
-                let votes = number(0, int_max)
-                    .ok_or("New votes value was not valid, try a positive number or zero\n")?;
+                let votes = number(0, int_max).ok_or(QuorumError::InvalidVotes)?;
                 options.action = Action::SetVotes(votes);
             }
             'n' => {
-                let id = number(1, u32::MAX).ok_or("The nodeid was not valid, try a positive number\n")?;
+                let id = number(1, u32::MAX).ok_or(QuorumError::InvalidNodeId)?;
                 options.node = Some(id);
             }
             'o' => {
@@ -144,11 +176,7 @@ fn parse(args: &[OsString]) -> Result<Option<Options>, String> {
                     "a" => Order::Address,
                     "i" => Order::Id,
                     "n" => Order::Name,
-                    _ => {
-                        let text =
-                            "Invalid ordering option. valid orders are a(address), i(node ID) or n(name)\n";
-                        return Err(text.to_owned());
-                    }
+                    _ => return Err(QuorumError::InvalidOrder),
                 }
             }
             'V' => {
@@ -181,19 +209,19 @@ struct Session {
 }
 
 /// Waits for one event.
-fn wait(fd: impl AsFd, timeout: Option<Duration>) -> Result<(), String> {
+fn wait(fd: impl AsFd, timeout: Option<Duration>) -> Result<(), QuorumError> {
     match sys::poll::wait_one(fd, Interest::READ, timeout) {
         Ok(Some(_)) => Ok(()),
-        Ok(None) => Err("Unable to dispatch quorum status: CS_ERR_TIMEOUT".to_owned()),
-        Err(error) => Err(format!("Unable to dispatch quorum status: {error}")),
+        Ok(None) => Err(QuorumError::Timeout),
+        Err(error) => Err(QuorumError::Poll(error)),
     }
 }
 
 impl Session {
-    fn open() -> Result<Self, String> {
-        let mut cmap = Cmap::open().map_err(|_| "Cannot initialize CMAP service")?;
-        let quorum = Quorum::open().map_err(|_| "Cannot initialize QUORUM service")?;
-        let cfg = Cfg::open().map_err(|_| "Cannot initialise CFG service")?;
+    fn open() -> Result<Self, QuorumError> {
+        let mut cmap = Cmap::open().map_err(|_| QuorumError::Initialize("CMAP"))?;
+        let quorum = Quorum::open().map_err(|_| QuorumError::Initialize("QUORUM"))?;
+        let cfg = Cfg::open().map_err(|_| QuorumError::Initialise("CFG"))?;
         let provider = if quorum.is_enabled() {
             cmap.find("quorum.provider").ok().flatten().and_then(|value| value.as_str().map(str::to_owned))
         } else {
@@ -201,19 +229,17 @@ impl Session {
         };
         let mut session = Self { cmap, quorum, cfg, votequorum: None, provider, local: 0 };
         if session.provider.as_deref() == Some("corosync_votequorum") {
-            let votequorum = VoteQuorum::open().map_err(|_| "Cannot initialise VOTEQUORUM service")?;
+            let votequorum = VoteQuorum::open().map_err(|_| QuorumError::Initialise("VOTEQUORUM"))?;
             session.votequorum = Some(votequorum);
             let id = session.cmap.find("runtime.votequorum.this_node_id").ok().flatten();
             let id = id.and_then(|value| value.as_u64()).and_then(|id| u32::try_from(id).ok());
-            session.local = id.ok_or("Unable to retrieve this_node_id")?;
+            session.local = id.ok_or(QuorumError::NoNodeId)?;
         }
         Ok(session)
     }
 
-    fn read_view(&mut self) -> Result<View, String> {
-        self.quorum
-            .track(true, false)
-            .map_err(|error| format!("Unable to start quorum status tracking: {}", code(&error).name()))?;
+    fn read_view(&mut self) -> Result<View, QuorumError> {
+        self.quorum.track(true, false).map_err(unable("start quorum status tracking"))?;
         let view = self.next_view(Some(EVENT_TIMEOUT))?;
         if let Err(error) = self.quorum.track_stop() {
             sys::errln!("Unable to stop quorum status tracking: {}", code(&error).name());
@@ -221,12 +247,9 @@ impl Session {
         Ok(view)
     }
 
-    fn next_view(&mut self, timeout: Option<Duration>) -> Result<View, String> {
+    fn next_view(&mut self, timeout: Option<Duration>) -> Result<View, QuorumError> {
         loop {
-            let event = self
-                .quorum
-                .poll_event()
-                .map_err(|error| format!("Unable to dispatch quorum status: {}", code(&error).name()))?;
+            let event = self.quorum.poll_event().map_err(unable("dispatch quorum status"))?;
             match event {
                 Some(QuorumEvent::State { quorate, ring_sequence, members }) => {
                     return Ok(View { quorate, ring_sequence, members });
@@ -238,17 +261,13 @@ impl Session {
     }
 
     /// The representative of the ring, which only votequorum reports.
-    fn ring_node(&mut self, track: bool, timeout: Option<Duration>) -> Result<u32, String> {
+    fn ring_node(&mut self, track: bool, timeout: Option<Duration>) -> Result<u32, QuorumError> {
         let Some(votequorum) = &mut self.votequorum else { return Ok(0) };
         if track {
-            votequorum.track(0, true, false).map_err(|error| {
-                format!("Unable to start votequorum status tracking: {}", code(&error).name())
-            })?;
+            votequorum.track(0, true, false).map_err(unable("start votequorum status tracking"))?;
         }
         loop {
-            let event = votequorum
-                .poll_event()
-                .map_err(|error| format!("Unable to dispatch votequorum status: {}", code(&error).name()))?;
+            let event = votequorum.poll_event().map_err(unable("dispatch votequorum status"))?;
             match event {
                 Some(VoteQuorumEvent::Nodes { ring, .. }) => return Ok(ring.node),
                 Some(_) => {}
@@ -257,25 +276,20 @@ impl Session {
         }
     }
 
-    fn show_status(&mut self, options: &Options) -> Result<i32, String> {
-        let quorate = self
-            .quorum
-            .is_quorate()
-            .map_err(|error| format!("Unable to get cluster quorate status: {}", code(&error).name()))?;
+    fn show_status(&mut self, options: &Options) -> Result<i32, QuorumError> {
+        let quorate = self.quorum.is_quorate().map_err(unable("get cluster quorate status"))?;
         let view = self.read_view()?;
         let ring_node = self.ring_node(true, Some(EVENT_TIMEOUT))?;
         self.print_status(options, &View { quorate, ..view }, ring_node)?;
         Ok(if quorate { EXIT_OK } else { EXIT_NOT_QUORATE })
     }
 
-    fn monitor(&mut self, options: &Options) -> Result<i32, String> {
+    fn monitor(&mut self, options: &Options) -> Result<i32, QuorumError> {
         if self.provider.is_none() {
             sys::outln!("\nQuorum is not configured - cannot monitor");
             return self.show_status(options);
         }
-        let failed = |error: corosync_client::Error| {
-            format!("Unable to start quorum status tracking: {}", code(&error).name())
-        };
+        let failed = unable("start quorum status tracking");
         self.quorum.track(false, true).map_err(failed)?;
         if let Some(votequorum) = &mut self.votequorum {
             votequorum.track(0, false, true).map_err(failed)?;
@@ -289,7 +303,7 @@ impl Session {
         Ok(EXIT_OK)
     }
 
-    fn print_status(&mut self, options: &Options, view: &View, ring_node: u32) -> Result<(), String> {
+    fn print_status(&mut self, options: &Options, view: &View, ring_node: u32) -> Result<(), QuorumError> {
         sys::outln!("Quorum information");
         sys::outln!("------------------");
         sys::outln!("Date:             {}", sys::clock::local_now().strftime("%a %b %e %H:%M:%S %Y"));
@@ -303,14 +317,12 @@ impl Session {
         };
         sys::outln!("Ring ID:          {ring_node:x}.{:x}", view.ring_sequence);
         sys::outln!("Quorate:          {}", if view.quorate { "Yes" } else { "No" });
-        let info = votequorum
-            .info(self.local)
-            .map_err(|error| format!("Unable to get node info: {}", code(&error).name()))?;
+        let info = votequorum.info(self.local).map_err(unable("get node info"))?;
         print_votes(&info);
         self.print_nodes(options, view)
     }
 
-    fn print_nodes(&mut self, options: &Options, view: &View) -> Result<(), String> {
+    fn print_nodes(&mut self, options: &Options, view: &View) -> Result<(), QuorumError> {
         let mut infos: BTreeMap<u32, NodeInfo> = BTreeMap::new();
         if let Some(votequorum) = &mut self.votequorum {
             for id in &view.members {
@@ -394,39 +406,35 @@ impl Session {
         name.as_str().filter(|name| !name.is_empty()).map(str::to_owned)
     }
 
-    fn set_votes(&mut self, node: Option<u32>, votes: u32) -> Result<i32, String> {
+    fn set_votes(&mut self, node: Option<u32>, votes: u32) -> Result<i32, QuorumError> {
         let node = node.unwrap_or(self.local);
         let Some(votequorum) = &mut self.votequorum else {
-            return Err("You cannot change node votes, corosync is not using votequorum".to_owned());
+            return Err(QuorumError::NeedsVotequorum("change node votes"));
         };
-        votequorum.set_votes(node, votes).map_err(|error| {
-            format!("Unable to set votes {votes} for nodeid: {node}: {}", code(&error).name())
+        votequorum.set_votes(node, votes).map_err(|error| QuorumError::SetVotes {
+            votes,
+            node,
+            status: error.into(),
         })?;
         Ok(EXIT_OK)
     }
 
-    fn set_expected(&mut self, votes: u32) -> Result<i32, String> {
+    fn set_expected(&mut self, votes: u32) -> Result<i32, QuorumError> {
         let Some(votequorum) = &mut self.votequorum else {
-            return Err("You cannot change expected votes, corosync is not using votequorum".to_owned());
+            return Err(QuorumError::NeedsVotequorum("change expected votes"));
         };
-        votequorum
-            .set_expected(votes)
-            .map_err(|error| format!("Unable to set expected votes: {}", code(&error).name()))?;
+        votequorum.set_expected(votes).map_err(unable("set expected votes"))?;
         Ok(EXIT_OK)
     }
 
-    fn unregister_device(&mut self) -> Result<i32, String> {
+    fn unregister_device(&mut self) -> Result<i32, QuorumError> {
         let local = self.local;
         let Some(votequorum) = &mut self.votequorum else {
-            return Err("You cannot unregister quorum device, corosync is not using votequorum".to_owned());
+            return Err(QuorumError::NeedsVotequorum("unregister quorum device"));
         };
-        let info = votequorum
-            .info(local)
-            .map_err(|error| format!("Unable to get quorum device info: {}", code(&error).name()))?;
+        let info = votequorum.info(local).map_err(unable("get quorum device info"))?;
         if info.flags & info_flags::DEVICE_REGISTERED != 0 {
-            votequorum
-                .device_unregister(&info.device_name)
-                .map_err(|error| format!("Unable to unregister quorum device: {}", code(&error).name()))?;
+            votequorum.device_unregister(&info.device_name).map_err(unable("unregister quorum device"))?;
         }
         Ok(EXIT_OK)
     }

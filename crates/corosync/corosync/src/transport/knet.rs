@@ -29,7 +29,7 @@ const OWN_MTU: u32 = 65_536;
 /// The type of service "interactive" (RFC 1349 low delay), with which upstream marks its traffic.
 const TOS: u32 = 0x10;
 
-struct End {
+struct Endpoint {
     local: SocketAddr,
     socket: UdpSocket,
 }
@@ -37,7 +37,7 @@ struct End {
 /// All links of this node.
 pub(crate) struct Links {
     core: Knet,
-    ends: BTreeMap<u8, End>,
+    ends: BTreeMap<u8, Endpoint>,
     poller: Poller,
     incoming: Datagrams,
     /// The kernel supports UDP segmentation offload.
@@ -47,7 +47,7 @@ pub(crate) struct Links {
     send_failures: u32,
     unreachable: Vec<u32>,
     hosts_up: Vec<u32>,
-    has_new_way: bool,
+    has_new_path: bool,
     notes: Vec<Note>,
 }
 
@@ -79,22 +79,22 @@ impl Links {
             send_failures: 0,
             unreachable: Vec::new(),
             hosts_up: Vec::new(),
-            has_new_way: false,
+            has_new_path: false,
             notes: Vec::new(),
         };
-        links.open_ends(settings, knet)?;
+        links.sync_endpoints(settings, knet)?;
         Ok(links)
     }
 
     /// Opens and closes sockets to match the settings.
-    fn open_ends(&mut self, settings: &Settings, knet: &KnetSettings) -> Result<(), TransportError> {
+    fn sync_endpoints(&mut self, settings: &Settings, knet: &KnetSettings) -> Result<(), TransportError> {
         self.ends.retain(|number, end| knet.links.get(number).is_some_and(|link| link.local == end.local));
         for (number, link) in &knet.links {
             if self.ends.contains_key(number) {
                 continue;
             }
             let zone = settings.zones.get(number).map(String::as_str);
-            let end = End { local: link.local, socket: bind(scoped(link.local, zone)?)? };
+            let end = Endpoint { local: link.local, socket: bind(scoped(link.local, zone)?)? };
             self.poller.add(&end.socket, u64::from(*number), Interest::READ).map_err(io::Error::from)?;
             let text = format!(
                 "Configured link number {number}: local addr: {}, port={}",
@@ -120,7 +120,7 @@ impl Links {
         }
         self.core
             .reconfigure(now, knet.core_config(settings.nodeid, &settings.nodes, settings.block_unlisted));
-        let opened = self.open_ends(settings, knet);
+        let opened = self.sync_endpoints(settings, knet);
         self.flush(now);
         opened.map(|()| has_new_key)
     }
@@ -204,7 +204,7 @@ impl Links {
         let mut may_wait = true;
         while let Some(next) = rest.first() {
             let Some(end) = self.ends.get(&first.link) else { return };
-            let train = if self.has_segments { train_length(rest) } else { 1 };
+            let train = if self.has_segments { segment_count(rest) } else { 1 };
             let outcome = if train > 1 {
                 let parts: Vec<IoSlice<'_>> =
                     rest.iter().take(train).map(|t| IoSlice::new(&t.bytes)).collect();
@@ -212,7 +212,7 @@ impl Links {
                 sys::udp::send_segments(&end.socket, next.to, size, &parts, next.is_reached).map(|()| train)
             } else {
                 let singles = (1..rest.len())
-                    .find(|at| self.has_segments && train_length(rest.get(*at..).unwrap_or_default()) > 1)
+                    .find(|at| self.has_segments && segment_count(rest.get(*at..).unwrap_or_default()) > 1)
                     .unwrap_or(rest.len());
                 let list: Vec<(SocketAddr, &[u8])> = rest
                     .iter()
@@ -249,7 +249,7 @@ impl Links {
             if matches!(error, Errno::INTR) {
                 continue;
             }
-            let failure = self.judge(now, first.link, error);
+            let failure = self.handle_send_error(now, first.link, error);
             self.core.handle_send_failure(now, next.host, next.link, next.content, failure);
             if error != Errno::MSGSIZE && error != Errno::CONNREFUSED {
                 self.send_failures = self.send_failures.saturating_add(1);
@@ -259,7 +259,7 @@ impl Links {
     }
 
     /// Handles a failed send. The kernel reports the MTU in the error queue.
-    fn judge(&mut self, now: Instant, link: u8, error: Errno) -> SendFailure {
+    fn handle_send_error(&mut self, now: Instant, link: u8, error: Errno) -> SendFailure {
         match error {
             Errno::MSGSIZE => SendFailure::TooBig(self.take_errors(now, link)),
             // The error of an earlier datagram. Its details are in the error queue.
@@ -304,7 +304,7 @@ impl Links {
             self.receive_from(now, number, limit);
         }
         self.flush(now);
-        let mut received = self.take_news();
+        let mut received = self.take_peer_events();
         let mut tokens = Vec::new();
         while let Some(delivery) = self.core.poll_deliver() {
             if !is_for(&delivery.bytes, self.own) {
@@ -344,16 +344,16 @@ impl Links {
     pub(crate) fn handle_timeout(&mut self, now: Instant) -> Received {
         self.core.handle_timeout(now);
         self.flush(now);
-        self.take_news()
+        self.take_peer_events()
     }
 
     /// What the core has learnt about other nodes.
-    fn take_news(&mut self) -> Received {
+    fn take_peer_events(&mut self) -> Received {
         while let Some(event) = self.core.poll_event() {
             match event {
                 // The core has already confirmed this with a second probe.
                 Event::HostRefuses(host) => self.unreachable.extend([u32::from(host); 2]),
-                Event::HostReachable(_) => self.has_new_way = true,
+                Event::HostReachable(_) => self.has_new_path = true,
                 Event::LinkUp { .. } | Event::LinkDown { .. } | Event::HostUnreachable(_) => {}
             }
         }
@@ -361,7 +361,7 @@ impl Links {
             packets: Vec::new(),
             unreachable: core::mem::take(&mut self.unreachable),
             hosts_up: core::mem::take(&mut self.hosts_up),
-            has_new_way: core::mem::take(&mut self.has_new_way),
+            has_new_path: core::mem::take(&mut self.has_new_path),
         }
     }
 
@@ -402,7 +402,7 @@ impl Links {
 
 /// How many leading datagrams can be sent as one: those to the same address and of the same size, except that the last may
 /// be shorter.
-fn train_length(run: &[knet::Transmit]) -> usize {
+fn segment_count(run: &[knet::Transmit]) -> usize {
     let Some(first) = run.first() else { return 0 };
     let size = first.bytes.len();
     let most = SEGMENTS_MAX.min(SEND_BYTES_MAX / size.max(1)).max(1);
@@ -449,7 +449,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn packets_for_others_are_told_by_their_target() {
+    fn packets_for_others_are_reported_by_their_target() {
         let mut packet = vec![0x70, 0xc0, 3, 0, 0, 1, 0, 0, 0, 2, 0, 0, 0, 0];
         assert!(is_for(&packet, 2));
         assert!(!is_for(&packet, 3));

@@ -37,9 +37,9 @@ struct Recorded {
 }
 
 /// A small deterministic random number generator.
-struct Dice(u64);
+struct Rng(u64);
 
-impl Dice {
+impl Rng {
     fn below(&mut self, limit: usize) -> usize {
         self.0 ^= self.0 << 13;
         self.0 ^= self.0 >> 7;
@@ -54,12 +54,12 @@ impl Dice {
 
 /// Sends with spoofed source addresses, at a bounded rate.
 #[derive(Default)]
-struct Liar {
+struct Spoofer {
     sockets: BTreeMap<Ipv4Addr, Socket>,
     sent: usize,
 }
 
-impl Liar {
+impl Spoofer {
     fn send(
         &mut self,
         from: Ipv4Addr,
@@ -98,19 +98,19 @@ fn main() -> Result<(), Box<dyn Error>> {
     println!("recorded {}", recorded.len());
     std::io::stdin().read_exact(&mut [0])?;
     let start = Instant::now();
-    let mut liar = Liar::default();
+    let mut spoofer = Spoofer::default();
     for _ in 0..ROUNDS {
         for packet in &recorded {
-            liar.send(packet.from, packet.to, &packet.bytes, SENDS_PER_MS)?;
+            spoofer.send(packet.from, packet.to, &packet.bytes, SENDS_PER_MS)?;
         }
     }
-    println!("replayed {} in {:?}", liar.sent, start.elapsed());
-    damage(&mut liar, &recorded)?;
-    println!("damaged: {} after {:?}", liar.sent, start.elapsed());
-    forge(&mut liar, &members, sealed == "1")?;
-    println!("forged: {} after {:?}", liar.sent, start.elapsed());
-    flood(&mut liar, &members)?;
-    println!("sent {} in {:?}", liar.sent, start.elapsed());
+    println!("replayed {} in {:?}", spoofer.sent, start.elapsed());
+    damage(&mut spoofer, &recorded)?;
+    println!("damaged: {} after {:?}", spoofer.sent, start.elapsed());
+    forge(&mut spoofer, &members, sealed == "1")?;
+    println!("forged: {} after {:?}", spoofer.sent, start.elapsed());
+    flood(&mut spoofer, &members)?;
+    println!("sent {} in {:?}", spoofer.sent, start.elapsed());
     Ok(())
 }
 
@@ -148,29 +148,29 @@ fn datagram(frame: &[u8]) -> Option<Recorded> {
 }
 
 /// For each packet length seen, sends the packet truncated at every length and with single bits flipped.
-fn damage(liar: &mut Liar, recorded: &[Recorded]) -> Result<(), Box<dyn Error>> {
-    let mut dice = Dice(0x9e37_79b9_7f4a_7c15);
+fn damage(spoofer: &mut Spoofer, recorded: &[Recorded]) -> Result<(), Box<dyn Error>> {
+    let mut rng = Rng(0x9e37_79b9_7f4a_7c15);
     let mut lengths = BTreeSet::new();
     let samples = recorded.iter().filter(|packet| lengths.insert(packet.bytes.len())).take(SAMPLES_MAX);
     for sample in samples {
         for len in 0..sample.bytes.len() {
             let cut = sample.bytes.get(..len).unwrap_or_default();
-            liar.send(sample.from, sample.to, cut, SENDS_PER_MS)?;
+            spoofer.send(sample.from, sample.to, cut, SENDS_PER_MS)?;
         }
         for _ in 0..FLIPS_PER_SAMPLE {
             let mut bytes = sample.bytes.clone();
-            let place = dice.below(bytes.len());
+            let place = rng.below(bytes.len());
             if let Some(byte) = bytes.get_mut(place) {
-                *byte ^= 1 << dice.below(8);
+                *byte ^= 1 << rng.below(8);
             }
-            liar.send(sample.from, sample.to, &bytes, SENDS_PER_MS)?;
+            spoofer.send(sample.from, sample.to, &bytes, SENDS_PER_MS)?;
         }
     }
     Ok(())
 }
 
-fn forge(liar: &mut Liar, members: &[Ipv4Addr], sealed: bool) -> Result<(), Box<dyn Error>> {
-    let mut dice = Dice(0x2545_f491_4f6c_dd1d);
+fn forge(spoofer: &mut Spoofer, members: &[Ipv4Addr], sealed: bool) -> Result<(), Box<dyn Error>> {
+    let mut rng = Rng(0x2545_f491_4f6c_dd1d);
     let keys = Keys { cipher: CipherKind::Aes256, hash: HashKind::Sha256, key: vec![0x55; 256] };
     let other_key = Crypto::new(&keys)?;
     for number in 0..FORGERIES {
@@ -178,19 +178,19 @@ fn forge(liar: &mut Liar, members: &[Ipv4Addr], sealed: bool) -> Result<(), Box<
             let to = members.get((index + 1) % members.len()).copied().unwrap_or(*from);
             let node = u16::try_from(index + 1)?;
             let bytes = match (sealed, number % 2) {
-                (true, 0) => other_key.seal([7; 16], &envelope(&mut dice, node)),
-                (true, _) => envelope(&mut dice, node),
-                (false, _) => nonsense(&mut dice, u8::try_from(number % 8)?),
+                (true, 0) => other_key.seal([7; 16], &envelope(&mut rng, node)),
+                (true, _) => envelope(&mut rng, node),
+                (false, _) => nonsense(&mut rng, u8::try_from(number % 8)?),
             };
-            liar.send(*from, to, &bytes, SENDS_PER_MS)?;
+            spoofer.send(*from, to, &bytes, SENDS_PER_MS)?;
         }
     }
     Ok(())
 }
 
 /// A knet packet as the node would send it, containing another node's leave message.
-fn envelope(dice: &mut Dice, node: u16) -> Vec<u8> {
-    let seq = u16::try_from(dice.below(65_536)).unwrap_or(0);
+fn envelope(rng: &mut Rng, node: u16) -> Vec<u8> {
+    let seq = u16::try_from(rng.below(65_536)).unwrap_or(0);
     let beat = Beat { link: 0, time: [0; 16], seq, timed: 1 };
     let leave = totem::wire::Packet::Join(totem::wire::Join {
         system_from: 1,
@@ -199,8 +199,8 @@ fn envelope(dice: &mut Dice, node: u16) -> Vec<u8> {
         failed: vec![1],
     });
     let leave = totem::wire::encode(totem::wire::Header::native(0, 0), &leave, &[]);
-    let fill = dice.bytes(1000);
-    let packet = match dice.below(5) {
+    let fill = rng.bytes(1000);
+    let packet = match rng.below(5) {
         0 => Packet::Ping(beat),
         1 => Packet::Pong(beat),
         2 => Packet::Probe { link: 0, size: [0xdc, 5], fill: &fill },
@@ -220,19 +220,19 @@ fn envelope(dice: &mut Dice, node: u16) -> Vec<u8> {
 }
 
 /// A Totem header followed by random bytes.
-fn nonsense(dice: &mut Dice, kind: u8) -> Vec<u8> {
-    let len = dice.below(400);
-    [&[0x70, 0xc0, 3, kind][..], &dice.bytes(len)].concat()
+fn nonsense(rng: &mut Rng, kind: u8) -> Vec<u8> {
+    let len = rng.below(400);
+    [&[0x70, 0xc0, 3, kind][..], &rng.bytes(len)].concat()
 }
 
-fn flood(liar: &mut Liar, members: &[Ipv4Addr]) -> Result<(), Box<dyn Error>> {
-    let mut dice = Dice(0xd1b5_4a32_d192_ed03);
-    let rubbish = dice.bytes(1400);
+fn flood(spoofer: &mut Spoofer, members: &[Ipv4Addr]) -> Result<(), Box<dyn Error>> {
+    let mut rng = Rng(0xd1b5_4a32_d192_ed03);
+    let rubbish = rng.bytes(1400);
     for number in 0..FLOOD {
         let from = members.get(number % members.len()).copied().unwrap_or(Ipv4Addr::LOCALHOST);
         let to = members.get((number + 1) % members.len()).copied().unwrap_or(Ipv4Addr::LOCALHOST);
-        let len = 1 + dice.below(rubbish.len());
-        liar.send(from, to, rubbish.get(..len).unwrap_or_default(), FLOODS_PER_MS)?;
+        let len = 1 + rng.below(rubbish.len());
+        spoofer.send(from, to, rubbish.get(..len).unwrap_or_default(), FLOODS_PER_MS)?;
     }
     Ok(())
 }

@@ -15,7 +15,7 @@ pub(super) fn add(core: &Knet, own: u32, values: &mut BTreeMap<String, Value>, n
     for status in core.links(now) {
         add_link(u32::from(status.host), &status, values);
     }
-    add_own(own, values);
+    add_loopback(own, values);
     add_handle(core, values);
 }
 
@@ -108,7 +108,7 @@ fn counters(stats: &LinkStats) -> [(&'static str, u64); 22] {
 }
 
 /// Upstream lists a loopback link, over which a node sends to itself. Relevo needs no such link, and only reports it.
-fn add_own(own: u32, values: &mut BTreeMap<String, Value>) {
+fn add_loopback(own: u32, values: &mut BTreeMap<String, Value>) {
     let status = LinkStatus {
         host: 0,
         link: 0,
