@@ -3,7 +3,7 @@
 
 use admin::booth::config::Booth;
 use corosync_conf::Section;
-use admin::model::quorum_state::QuorumState;
+use admin::quorum::state::QuorumState;
 use admin::sbd::config as sbd;
 use admin::remote::KnownHosts;
 use admin::rule;

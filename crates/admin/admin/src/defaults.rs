@@ -10,10 +10,10 @@ use xml::{Document, Element, NodeId};
 
 use crate::check::{Check, Force};
 use crate::export::NvSet;
-use crate::model::schema;
 use crate::report::common;
 use crate::resource::{MetaScope, unknown_meta};
 use crate::rule::{self, Allowed, Dates};
+use crate::schema;
 use crate::{Env, Error, Report, Reports, reports};
 
 reports! {

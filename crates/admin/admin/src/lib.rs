@@ -32,7 +32,6 @@ pub mod files;
 pub mod host;
 #[allow(clippy::disallowed_methods, reason = "a dry run has a copy in its place")]
 pub mod live;
-pub mod model;
 pub mod node;
 mod paths;
 pub mod pcsd;
@@ -48,6 +47,8 @@ pub mod report;
 pub mod resource;
 pub mod rule;
 pub mod sbd;
+pub mod schema;
+pub mod scsi;
 pub mod service;
 pub mod status;
 #[allow(clippy::disallowed_methods, reason = "a dry run has a copy in its place")]

@@ -220,15 +220,6 @@ fn collect(stream: Option<impl Read + Send + 'static>) -> std::thread::JoinHandl
     })
 }
 
-/// The same for a program whose failure ends the command: `what` failed, for the reason that the program gives.
-///
-/// # Errors
-/// As above, and when the program fails.
-pub fn must(name: &str, words: &[&str], what: &str) -> Result<String, Error> {
-    let ended = run(name, words)?;
-    if ended.code == 0 { Ok(ended.stdout) } else { Err(Error::failed(format!("{what}: {}", ended.said()))) }
-}
-
 /// Runs a program that must succeed, and returns its standard output.
 ///
 /// # Errors
@@ -268,8 +259,11 @@ mod tests {
     fn complaints_come_first_and_missing_programs_are_named() {
         let ended = run("sh", &["-c", "echo out; echo err >&2; exit 3"]).unwrap();
         assert_eq!((ended.code, ended.said()), (3, "err\nout".to_string()));
-        let failure = must("sh", &["-c", "echo no >&2; exit 1"], "It failed").unwrap_err();
-        assert_eq!(failure, Error::failed("It failed: no"));
+        let failure = |reason| ProgramReport::Failed { command: "sh".into(), reason };
+        assert_eq!(
+            stdout("sh", &["-c", "echo no >&2; exit 1"], failure),
+            Err(Error::failed(failure("no".into())))
+        );
         let text = run("relevo-no-such-program", &[]).unwrap_err().to_string();
         assert!(text.starts_with("relevo-no-such-program: "), "{text}");
         let late = run_within("sleep", &["100"], Duration::from_millis(20)).unwrap_err();

@@ -87,7 +87,7 @@ fn ask(options: &Options, words: &[String], context: &mut Context<'_>) -> Result
     let mut typed = options.typed();
     if words.get(1).is_some_and(|word| word == "auth") {
         // The daemon has no terminal to ask at.
-        let (user, password) =
+        let admin::host::Credentials { username: user, password } =
             crate::cmd::credentials(context).map_err(|_| "no user name and password".to_string())?;
         typed.retain(|option| !option.starts_with("-u") && !option.starts_with("-p"));
         typed.extend(["-u".to_string(), user, "-p".to_string(), password]);
@@ -155,7 +155,7 @@ fn authenticate(context: &mut Context<'_>, words: &[String]) -> Outcome {
     };
     let path =
         known_hosts().ok_or_else(|| Failure::error("there is no home directory to keep the token in"))?;
-    let (user, password) = crate::cmd::credentials(context)?;
+    let admin::host::Credentials { username: user, password } = crate::cmd::credentials(context)?;
     let host = Host { name: HERE.into(), address: HERE.into(), port, token: String::new() };
     let body = Body::Form(vec![("username".into(), user), ("password".into(), password)]);
     let timeout = Duration::from_secs(context.options.request_timeout_s());

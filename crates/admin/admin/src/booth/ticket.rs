@@ -25,6 +25,25 @@ reports! {
     }
 }
 
+/// Adds a ticket to the configuration.
+///
+/// # Errors
+/// When the ticket is invalid or exists, or the file cannot be changed.
+pub fn add(env: &mut Env<'_>, instance: &Instance, name: &str, options: &Pairs) -> Result<(), Error> {
+    let (mut booth, mut options) = (instance.read()?, options.clone());
+    if let Some(mode) = options.take("mode") {
+        options.set("mode", &mode.to_lowercase());
+    }
+    let mut issues = Reports(crate::constraint::ticket::invalid_name(name).into_iter().collect());
+    if booth.has_ticket(name) {
+        issues.push(Report::new(TicketReport::Exists { ticket_name: name.into() }));
+    }
+    check_options(&options, &mut issues);
+    env.settle(issues)?;
+    booth.add_ticket(name, &options.sorted());
+    instance.write(&booth.text())
+}
+
 fn check_options(options: &Pairs, issues: &mut Reports) {
     // A global option would apply to the whole file even here, so it cannot be forced.
     let force =

@@ -16,6 +16,7 @@ mod services;
 mod setup;
 mod startup;
 pub mod uidgid;
+mod verify;
 
 pub use config::{Config, ConfigUpdate, Options, generate_uuid, set_authkey, update_config};
 pub use destroy::{destroy_all, destroy_local};
@@ -32,6 +33,7 @@ pub use services::{Component, ServicesReport, Target, disable, enable, kill, sta
 pub(crate) use setup::KEY_BYTES;
 pub use setup::{Setup, setup, setup_file};
 pub use startup::Startup;
+pub use verify::verify;
 
 /// The items that occur more than once, each once and in ascending order.
 pub(crate) fn duplicates<S: AsRef<str>>(items: impl IntoIterator<Item = S>) -> Vec<String> {

@@ -5,8 +5,8 @@ use cib_model::{Pairs, role};
 use xml::Document;
 
 use super::{ROLES, invalid_choice, new_id, refuse_plain_duplicates, require_resource, require_score};
-use crate::model::schema;
 use crate::report::quoted_list;
+use crate::schema;
 use crate::{Env, Error, Report, reports};
 
 reports! {

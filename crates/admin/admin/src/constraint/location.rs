@@ -8,9 +8,9 @@ use super::{
     check_id, check_resource, duplicates, invalid_choice, refuse_duplicates, require_resource, require_score,
 };
 use crate::check::{Check, Force};
-use crate::model::{members, schema};
 use crate::report::{Common, common, quoted_list, strings};
 use crate::rule::{self, Allowed};
+use crate::schema;
 use crate::{Env, Error, ForceFlag, Report, Reports, reports};
 
 reports! {
@@ -119,7 +119,7 @@ fn write(env: &mut Env<'_>, target: &Target, all: &[NewLocation], checks_nodes: 
     env.change(|env, doc| {
         if checks_nodes {
             let mut known = nodes::names(doc);
-            known.extend(members::in_corosync_conf(&env.paths.corosync_conf).unwrap_or_default());
+            known.extend(crate::cluster::conf::members(env.paths).unwrap_or_default());
             let unknown = all.iter().filter(|new| !known.contains(&new.node));
             let unknown: Vec<Report> =
                 unknown.map(|new| common::unknown_node(doc, &new.node).forceable_if(true)).collect();

@@ -9,8 +9,8 @@ use xml::Document;
 use super::order::{Action, KINDS, refuse_same_group};
 use super::{ROLES, check_id, check_resource, duplicates, refuse_duplicates, ticket};
 use crate::check::{Check, Force};
-use crate::model::schema;
 use crate::report::{common, quoted_list};
+use crate::schema;
 use crate::values::is_boolean;
 use crate::{Env, Error, Report, Reports, reports};
 

@@ -8,7 +8,7 @@ use simulate::what_if::{Scenario, Trial};
 use xml::Document;
 
 use super::notes::{self, Event};
-use crate::model::quorum_state::QuorumState;
+use crate::quorum::state::QuorumState;
 use crate::store::{CLIENT, Store, StoreError};
 
 pub struct Copy<'a> {
@@ -202,7 +202,7 @@ impl<'a> Copy<'a> {
         }
         if !joining.is_empty() || events.contains(&Event::Quorum) {
             // Until a DC is chosen, the CIB knows nothing of the nodes that wait for the others.
-            let ring = QuorumState::here().unwrap_or_default();
+            let ring = QuorumState::local().unwrap_or_default();
             let is_waiting = |name: &String| ring.as_ref().is_some_and(|ring| ring.has(name));
             let away = cluster.nodes.iter().filter(|node| !node.online).map(|node| node.name.to_string());
             joining.extend(away.filter(is_waiting));
@@ -228,7 +228,7 @@ impl<'a> Copy<'a> {
 
 /// The engine here knows the votes.
 fn keeps_quorum(without: &[String]) -> bool {
-    QuorumState::here()
+    QuorumState::local()
         .unwrap_or_default()
         .is_none_or(|state| !state.is_lost_without(|node| without.contains(&node.name)))
 }

@@ -6,6 +6,7 @@ pub mod state;
 use cib_model::Pairs;
 use corosync_conf::Section;
 
+use self::state::QuorumState;
 use crate::check::{Check, Force};
 use crate::cluster::OptionReport;
 use crate::cluster::conf::{self, Apply};
@@ -97,4 +98,32 @@ pub fn set_expected_votes(env: &mut Env<'_>, votes: std::num::NonZeroU32) -> Res
     env.need_live()?;
     daemon_calls::expect_votes(votes.get())
         .map_err(|error| Error::failed(QuorumReport::ExpectedVotesRefused { reason: error.to_string() }))
+}
+
+/// Stops waiting for the nodes that have not joined since the cluster started (`wait_for_all`), and declares them fenced.
+///
+/// # Errors
+/// When the cluster is not waiting, or the risk is not confirmed.
+pub fn unblock(env: &mut Env<'_>) -> Result<(), Error> {
+    env.need_live()?;
+    let unknown = || Error::failed(QuorumReport::StatusUnknown);
+    let mut map = corosync_client::Cmap::open().map_err(|_| unknown())?;
+    let waits = map.find("runtime.votequorum.wait_for_all_status").map_err(|_| unknown())?;
+    if waits.and_then(|value| value.as_u64()) != Some(1) {
+        return Err(Error::failed(QuorumReport::NotWaiting));
+    }
+    let state = QuorumState::local().unwrap_or_default().ok_or_else(unknown)?;
+    let absent: Vec<String> = conf::members(env.paths)?.into_iter().filter(|name| !state.has(name)).collect();
+    if absent.is_empty() {
+        return Err(Error::failed(QuorumReport::NoUnjoinedNodes));
+    }
+    if !env.confirm(QuorumReport::UnblockRisk { node_list: absent.clone() })? {
+        return Ok(());
+    }
+    absent.iter().try_for_each(|node| crate::fencing::confirm_off(node))?;
+    daemon_calls::stop_waiting_for_all(&mut map)
+        .map_err(|error| Error::failed(QuorumReport::UnblockFailed { reason: error.to_string() }))?;
+    env.info(QuorumReport::Unblocked);
+    env.info(QuorumReport::WaitCanceled);
+    Ok(())
 }

@@ -11,7 +11,7 @@ use super::{
     self_validation, wait_for_state,
 };
 use crate::agent::{self, AgentReport, Library, Metadata};
-use crate::model::schema;
+use crate::schema;
 use crate::{Env, Error, Report, Reports, Wait, report::common, reports};
 
 reports! {

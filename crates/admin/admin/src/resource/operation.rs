@@ -6,7 +6,7 @@ use xml::{Document, NodeId};
 
 use super::ResourceReport;
 use crate::agent::{self, Library, Metadata, default_interval};
-use crate::model::schema;
+use crate::schema;
 use crate::values::seconds;
 use crate::{Env, Error, Report, Reports, Severity, report::common, reports};
 

@@ -17,7 +17,7 @@ use crate::remote::{self, Body, Host, Outcome, Remedy, RemoteReport, RequestRepo
 use crate::report::common::node_not_found;
 use crate::report::quoted_list;
 use crate::service::{Action, ServiceReport};
-use crate::{Env, Error, Paths, Report, Reports, reports};
+use crate::{Env, Error, Paths, Report, Reports, Severity, reports};
 
 /// The options that a user may set.
 const OPTIONS: &[&str] = &["SBD_DELAY_START", "SBD_STARTMODE", "SBD_TIMEOUT_ACTION", "SBD_WATCHDOG_TIMEOUT"];
@@ -313,6 +313,26 @@ pub fn enable(env: &mut Env<'_>, request: &Enable) -> Result<(), Error> {
     send_config(env, &hosts, &request.options_over(config::defaults()), request, Remedy::SbdIncomplete)?;
     change_property(env, &hosts, "remote/remove_stonith_watchdog_timeout")?;
     switch(env, &hosts, true)?.finish(Step::EnableSbd, Remedy::SbdIncomplete)?;
+    env.warn(SbdReport::RestartRequired);
+    Ok(())
+}
+
+/// Disables SBD on all nodes. It takes effect at the next start of the cluster.
+///
+/// # Errors
+/// When no means of fencing would be left (forceable), or a step fails on a host.
+pub fn disable(env: &mut Env<'_>) -> Result<(), Error> {
+    let hosts = conf::online_hosts(env, &conf::read(env.paths)?, Nameless::Omitted, Skip::Absent)?;
+    if let Ok(cib) = env.load() {
+        env.settle(crate::resource::fencing_left_without_sbd(&cib))?;
+    } else if let Ok(stored) = pacemaker_client::read_document(&env.paths.cib_dir.join("cib.xml")) {
+        // Only a warning, because a stopped cluster cannot be given another device first.
+        for issue in crate::resource::fencing_left_without_sbd(&stored).0 {
+            env.report(Report { severity: Severity::Warning, ..issue });
+        }
+    }
+    change_property(env, &hosts, "remote/set_stonith_watchdog_timeout_to_zero")?;
+    switch(env, &hosts, false)?.finish(Step::DisableSbd, Remedy::Repeat)?;
     env.warn(SbdReport::RestartRequired);
     Ok(())
 }

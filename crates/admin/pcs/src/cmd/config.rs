@@ -1,7 +1,7 @@
 //! `pcs config`: shows the whole configuration.
 
+use admin::cluster::conf;
 use admin::defaults::Section;
-use admin::model::members;
 use admin::rule::Dates;
 use cib_model::nodes;
 use xml::Document;
@@ -24,7 +24,7 @@ pub const COMMANDS: &[Command] = &[
         synopsis: "<votes>",
         about: "Tell the engine of this cluster how many votes to expect, until it is restarted.",
         options: &[],
-        run: expected_votes,
+        run: quorum::expected_votes,
     },
 ];
 
@@ -40,7 +40,7 @@ fn show(context: &mut Context<'_>, words: &[String]) -> Outcome {
     lines.extend(parts);
     if context.store.is_live() && !context.options.has("--corosync_conf") {
         // A user who cannot read these files still sees the rest.
-        lines.extend(super::cluster::uidgid::lines(&context.paths.uidgid_dir).unwrap_or_default());
+        lines.extend(super::cluster::uidgid::lines(&context.paths).unwrap_or_default());
     }
     if has_engine_conf(context) {
         let text = admin::files::read_text(&context.paths.corosync_conf).unwrap_or_default();
@@ -62,7 +62,7 @@ fn has_engine_conf(context: &Context<'_>) -> bool {
 
 /// The name in corosync.conf takes precedence, because the property is only a copy that may be stale.
 pub(super) fn cluster_name(context: &Context<'_>, doc: &Document) -> String {
-    let engine = members::conf_totem(&context.paths.corosync_conf, "cluster_name");
+    let engine = conf::read_lossy(&context.paths).and_then(|conf| conf.cluster_name().map(str::to_string));
     let copy = cib_model::properties::configured(doc, "cluster-name").map(str::to_string);
     if has_engine_conf(context) { engine.or(copy) } else { copy.or(engine) }.unwrap_or_default()
 }
@@ -80,7 +80,7 @@ pub(super) fn cib_lines(doc: &Document) -> Vec<String> {
 
 /// The nodes that Corosync and Pacemaker are configured with.
 pub(super) fn node_lines(context: &Context<'_>, doc: &Document) -> Vec<String> {
-    let engine = members::in_corosync_conf(&context.paths.corosync_conf).unwrap_or_default();
+    let engine = conf::members(&context.paths).unwrap_or_default();
     let mut lines = Vec::new();
     for (title, names) in [("Corosync Nodes:", engine), ("Pacemaker Nodes:", nodes::members(doc))] {
         lines.push(title.into());
@@ -104,18 +104,6 @@ fn parts(doc: &Document) -> [(&'static str, Vec<String>); 9] {
         ("", property::lines(doc)),
         ("Tags:", tag::lines(doc).into_iter().map(|line| format!(" {line}")).collect()),
     ]
-}
-
-fn expected_votes(context: &mut Context<'_>, words: &[String]) -> Outcome {
-    let [votes] = words else { return Err(Failure::USAGE) };
-    let number: u32 = votes.parse().ok().filter(|n| *n > 0).ok_or_else(|| {
-        Failure::issue(admin::Report::new(format!(
-            "'{votes}' is not a valid expected votes value, use a positive integer"
-        )))
-    })?;
-    context.need_live()?;
-    admin::daemon_calls::expect_votes(number)
-        .map_err(|e| Failure::Error(format!("Unable to set expected votes in corosync: {e}")))
 }
 
 #[cfg(test)]

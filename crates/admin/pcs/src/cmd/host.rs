@@ -1,15 +1,12 @@
-//! `pcs host`: exchange of tokens with other nodes' daemons.
+//! `pcs host`: authentication to the pcsd of other hosts.
 
-use std::collections::BTreeMap;
 use std::io::{BufRead, Write};
-use std::time::Duration;
 
-use admin::Report;
-use admin::model::members;
-use admin::remote::{Body, Call, Fleet, Host, KnownHosts, News, PORT, ReplyError};
+use admin::host::{self, Credentials};
+use admin::remote::{Host, PORT};
 
 use crate::context::Context;
-use crate::report::{Failure, Message, Outcome};
+use crate::report::{Failure, Outcome};
 use crate::router::Command;
 use crate::words::pairs;
 
@@ -32,128 +29,21 @@ pub const COMMANDS: &[Command] = &[
     },
 ];
 
-pub(super) fn load(context: &Context<'_>) -> Result<KnownHosts, Failure> {
-    KnownHosts::load(&context.paths.known_hosts).map_err(|e| Failure::Error(e.to_string()))
-}
-
-/// The refusal of a host without a token.
-pub(super) fn not_known(name: &str) -> Report {
-    Report::new(format!(
-        "Host '{name}' is not known to pcs, try to authenticate the host using 'pcs host auth {name}' command"
-    ))
-}
-
-/// Says that no hosts are known, to those who need them.
-pub(super) fn warn_if_missing(context: &mut Context<'_>) {
-    let path = context.paths.known_hosts.clone();
-    if let Err(error) = std::fs::metadata(&path) {
-        context.warn(format!("Unable to read the known-hosts file: {}", admin::files::reason(&error, &path)));
-    }
-}
-
-/// Opens the way to other nodes.
-pub(super) fn fleet() -> Result<Fleet, Failure> {
-    Fleet::new().map_err(|e| Failure::Error(format!("unable to start communication with nodes: {e}")))
-}
-
-pub(super) fn timeout(context: &Context<'_>) -> Duration {
-    Duration::from_secs(context.options.request_timeout_s())
-}
-
 fn auth(context: &mut Context<'_>, words: &[String]) -> Outcome {
     if words.is_empty() {
         return Err(Failure::usage("No host specified"));
     }
-    let wanted = parse(words)?;
-    if let Some(path) = context.options.value("--token").map(str::to_string) {
-        return super::daemon::with_token(context, wanted, &path);
+    let hosts = parse(words)?;
+    if let Some(path) = context.options.value("--token") {
+        let token = admin::pcsd::token_from_file(path.as_ref())?;
+        return Ok(host::auth_with_token(&mut context.env(), &hosts, &token)?);
     }
-    log_in(context, &wanted)
+    let credentials = credentials(context)?;
+    Ok(host::auth(&mut context.env(), &hosts, &credentials)?)
 }
 
-/// Gets new tokens for these hosts, with a user's name and password.
-pub(super) fn log_in(context: &mut Context<'_>, wanted: &[Host]) -> Outcome {
-    let mut known = load(context)?;
-    let (user, password) = credentials(context)?;
-    let form = vec![("username".to_string(), user), ("password".to_string(), password)];
-    let calls = wanted.iter().map(|host| Call {
-        host: host.clone(),
-        path: "remote/auth".into(),
-        body: Body::Form(form.clone()),
-        timeout: timeout(context),
-    });
-    let mut failed = false;
-    let mut new = Vec::new();
-    let calls = calls.collect();
-    call_each(context, calls, |context, name, reply| {
-        let Some(host) = wanted.iter().find(|host| host.name == name) else { return };
-        let message = match reply {
-            Ok(token) if !token.trim().is_empty() => {
-                new.push(Host { token: token.trim().to_string(), ..host.clone() });
-                Message::Info(format!("{}: Authorized", host.name))
-            }
-            Ok(_) => {
-                failed = true;
-                Message::Error(format!("{}: Username and/or password is incorrect", host.name))
-            }
-            Err(error @ ReplyError::Foreign { .. }) => {
-                failed = true;
-                Message::Error(error.to_string())
-            }
-            Err(_) => {
-                failed = true;
-                Message::Error(format!("Unable to communicate with {}", host.name))
-            }
-        };
-        context.message(message);
-    })?;
-    if !new.is_empty() {
-        known.hosts.extend(new.iter().map(|host| (host.name.clone(), host.clone())));
-        admin::host::save(&mut known, &context.paths.known_hosts)
-            .map_err(|e| Failure::Error(e.to_string()))?;
-        share(context, &known, &[])?;
-    }
-    if failed { Err(Failure::Exit(1)) } else { Ok(()) }
-}
-
-/// In a cluster, all its members learn the tokens, and forget those that are `gone`: any of them can be asked for the next
-/// command.
-pub(super) fn share(context: &mut Context<'_>, known: &KnownHosts, gone: &[String]) -> Outcome {
-    let Some(members) = members::in_corosync_conf(&context.paths.corosync_conf) else {
-        return Ok(());
-    };
-    let targets: Vec<Host> = members.iter().filter_map(|name| known.hosts.get(name)).cloned().collect();
-    let kept: Vec<Host> = known.hosts.values().filter(|host| !gone.contains(&host.name)).cloned().collect();
-    let body = known_hosts_body(known, &kept, gone);
-    let calls = targets.into_iter().map(|host| Call {
-        host,
-        path: "remote/known_hosts_change".into(),
-        body: body.clone(),
-        timeout: timeout(context),
-    });
-    let mut failed: Vec<String> =
-        members.iter().filter(|name| !known.hosts.contains_key(*name)).cloned().collect();
-    fleet()?.run(calls.collect(), |host, reply| {
-        if reply.is_err() {
-            failed.push(host.name.clone());
-        }
-    });
-    if !failed.is_empty() {
-        let list = admin::report::quoted_list(&failed);
-        let verb = if gone.is_empty() { "auth" } else { "deauth" };
-        context.warn(format!(
-            "Unable to synchronize and save known-hosts on nodes: {list}. Run 'pcs host {verb}' there."
-        ));
-    }
-    Ok(())
-}
-
-/// Form of `known_hosts_change`.
-pub(super) fn known_hosts_body(known: &KnownHosts, hosts: &[Host], gone: &[String]) -> Body {
-    let add: serde_json::Map<String, serde_json::Value> =
-        hosts.iter().map(|host| (host.name.clone(), known.entry(host))).collect();
-    let json = serde_json::json!({"known_hosts_add": add, "known_hosts_remove": gone});
-    Body::Form(vec![("data_json".into(), json.to_string())])
+fn deauth(context: &mut Context<'_>, words: &[String]) -> Outcome {
+    Ok(host::deauth(&mut context.env(), words)?)
 }
 
 /// Host names with their options.
@@ -207,16 +97,12 @@ fn split_address(text: &str) -> Result<(String, u16), Failure> {
     }
 }
 
-pub(crate) fn credentials(context: &mut Context<'_>) -> Result<(String, String), Failure> {
-    let user = match context.options.value("-u") {
-        Some(user) => user.to_string(),
-        None => ask("Username: ", true)?,
+/// From `-u` and `-p`, or else from the terminal.
+pub(crate) fn credentials(context: &Context<'_>) -> Result<Credentials, Failure> {
+    let get = |option, question, echo| {
+        context.options.value(option).map_or_else(|| ask(question, echo), |value| Ok(value.into()))
     };
-    let password = match context.options.value("-p") {
-        Some(password) => password.to_string(),
-        None => ask("Password: ", false)?,
-    };
-    Ok((user, password))
+    Ok(Credentials { username: get("-u", "Username: ", true)?, password: get("-p", "Password: ", false)? })
 }
 
 /// Asks on the terminal; a password is not shown while it is typed.
@@ -241,59 +127,6 @@ fn ask(question: &str, shown: bool) -> Result<String, Failure> {
         Ok(1..) => Ok(line.trim_end_matches(['\n', '\r']).to_string()),
         _ => Err(Failure::error("no input: give the name with -u and the password with -p")),
     }
-}
-
-fn deauth(context: &mut Context<'_>, words: &[String]) -> Outcome {
-    let known = load(context)?;
-    let missing: Vec<&String> = words.iter().filter(|w| !known.hosts.contains_key(*w)).collect();
-    if !missing.is_empty() {
-        let list = admin::report::quoted_list(missing);
-        return Err(Failure::Error(format!("Following hosts were not found: {list}")));
-    }
-    let gone: Vec<String> =
-        if words.is_empty() { known.hosts.keys().cloned().collect() } else { words.to_vec() };
-    let mut left = known.clone();
-    left.hosts.retain(|name, _| !gone.contains(name));
-    admin::host::save(&mut left, &context.paths.known_hosts).map_err(|e| Failure::Error(e.to_string()))?;
-    if gone.is_empty() { Ok(()) } else { share(context, &known, &gone) }
-}
-
-/// Makes the same call to several hosts; answers by name.
-pub(super) fn call_all(
-    context: &mut Context<'_>,
-    hosts: &[Host],
-    path: &str,
-    body: &Body,
-    timeout: Duration,
-    each: impl FnMut(&mut Context<'_>, &str, &Result<String, ReplyError>),
-) -> Result<BTreeMap<String, Result<String, ReplyError>>, Failure> {
-    let calls =
-        hosts.iter().map(|host| Call { host: host.clone(), path: path.into(), body: body.clone(), timeout });
-    call_each(context, calls.collect(), each)
-}
-
-/// Makes calls that may differ from host to host.
-pub(super) fn call_each(
-    context: &mut Context<'_>,
-    calls: Vec<Call>,
-    mut each: impl FnMut(&mut Context<'_>, &str, &Result<String, ReplyError>),
-) -> Result<BTreeMap<String, Result<String, ReplyError>>, Failure> {
-    let mut replies = BTreeMap::new();
-    let count = calls.len();
-    fleet()?.follow(calls, |news| match news {
-        News::Answer(host, reply) => {
-            each(context, &host.name, &reply);
-            replies.insert(host.name.clone(), reply);
-        }
-        News::Silence(names, time) => context.sink.status(Some(&silence(names, count, time))),
-    });
-    context.sink.status(None);
-    Ok(replies)
-}
-
-/// Whom a person waits for.
-fn silence(names: &[String], count: usize, time: Duration) -> String {
-    format!("{} s: {} of {count} have not answered yet: {}", time.as_secs(), names.len(), names.join(", "))
 }
 
 #[cfg(test)]

@@ -9,8 +9,8 @@ mod checkpoint;
 pub(crate) mod cluster;
 mod config;
 mod constraint;
-mod daemon;
 mod defaults;
+mod dr;
 mod element;
 mod fencing;
 mod host;
@@ -20,12 +20,12 @@ mod levels;
 mod node;
 mod node_config;
 mod operation;
+mod pcsd;
 mod property;
 mod puppet;
 mod qdevice;
 mod query;
 pub(crate) mod quorum;
-mod recovery;
 pub(crate) mod resource;
 mod sbd;
 mod scsi;
@@ -65,22 +65,20 @@ pub const TABLES: &[&[Command]] = &[
     property::COMMANDS,
     acl::COMMANDS,
     host::COMMANDS,
-    daemon::COMMANDS,
+    pcsd::COMMANDS,
     sbd::COMMANDS,
     crate::local::COMMANDS,
-    recovery::COMMANDS,
+    dr::COMMANDS,
     status::COMMANDS,
     config::COMMANDS,
     backup::COMMANDS,
     checkpoint::COMMANDS,
     quorum::COMMANDS,
-    quorum::device::COMMANDS,
     qdevice::COMMANDS,
     node::COMMANDS,
     alert::COMMANDS,
     tag::COMMANDS,
     booth::COMMANDS,
-    booth::running::COMMANDS,
     element::COMMANDS,
     query::COMMANDS,
 ];

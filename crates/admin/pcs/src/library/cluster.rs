@@ -2,7 +2,6 @@
 
 use std::time::Duration;
 
-use admin::model::members;
 use admin::remote::{Body, Fleet, KnownHosts};
 use serde::Deserialize;
 use serde_json::{Map, Value};
@@ -132,7 +131,7 @@ fn ask_status(session: &mut Session<'_>, _: Value) -> Answer {
 
 fn ask(session: &mut Session<'_>, Question { path, form, hosts }: &Question) -> Answer {
     let known = KnownHosts::load(&session.paths.known_hosts).map_err(|e| session.refuse(e.to_string()))?;
-    let members = || members::in_corosync_conf(&session.paths.corosync_conf).unwrap_or_default();
+    let members = || admin::cluster::conf::members(&session.paths).unwrap_or_default();
     let asked = hosts.clone().unwrap_or_else(members);
     let timeout = Duration::from_secs(session.request_timeout_s.unwrap_or(ASK_TIMEOUT_S));
     let body = Body::Form(form.clone().into_iter().collect());
@@ -276,7 +275,12 @@ arguments!(
 arguments!(SetProperties { cluster_properties: Options; force_flags: Vec<String> } |a|
     Line::to("property set").pairs(a.cluster_properties).force(a.force_flags));
 // The cluster's name in its properties comes from corosync.conf at the next start.
-arguments!(ForgetName {} | _a | Line::to("property unset").by(crate::cmd::cluster::naming::forget_name));
+arguments!(
+    ForgetName {}
+        | _a
+        | Line::to("property unset")
+            .by(|context, _| Ok(admin::cluster::remove_name_from_cib(&mut context.env())?))
+);
 
 fn switch(verb: &str, is_on: bool, wait: Wait) -> Line {
     Line::to(&format!("node {}{verb}", if is_on { "" } else { "un" })).wait(wait)

@@ -5,7 +5,7 @@ use serde_json::Value;
 use super::line::Line;
 use super::{Access, Answer, Arguments, Call, Session, arguments, change, data, read, text};
 use crate::cmd::booth;
-use crate::cmd::quorum::device::PRESENT;
+use crate::cmd::quorum::PRESENT;
 
 pub const CALLS: &[Call] = &[
     Call { name: "booth.get_config_and_authfile", access: Access::Read, run: data::<BoothFiles> },
@@ -23,7 +23,7 @@ pub const CALLS: &[Call] = &[
 ];
 
 arguments!(BoothFiles { ; instance_name: Option<String> } |a|
-    Line::to("booth config").by(booth::running::export).valued("--name", a.instance_name));
+    Line::to("booth config").by(booth::export).valued("--name", a.instance_name));
 arguments!(Clean { ticket_name: String } | a | Line::to("booth ticket cleanup").word(a.ticket_name));
 arguments!(CleanStale { ; instance_name: Option<String> } |a|
     Line::to("booth ticket cleanup").valued("--name", a.instance_name));

@@ -1,25 +1,18 @@
-//! `pcs cluster`: making, starting, stopping clusters; the configuration as a whole.
+//! `pcs cluster`: the table of commands.
 
-mod change;
-mod conf;
-mod editor;
-mod files;
+mod cib;
+pub(super) mod config;
 mod links;
-mod members;
-pub(crate) mod naming;
-pub(crate) mod push;
-pub(crate) mod remote;
-mod remote_host;
-mod rename;
-mod rules;
-pub(crate) mod services;
-pub(crate) mod setup;
-mod shown;
-pub(crate) mod spread;
-mod started;
+mod nodes;
+mod report;
+mod services;
+mod setup;
 pub(super) mod uidgid;
-mod verify;
 
+use admin::cluster::Startup;
+
+use crate::context::Context;
+use crate::report::Failure;
 use crate::router::Command;
 
 const LINK: &[&str] = &["--force", "--skip-offline"];
@@ -89,42 +82,42 @@ pub const COMMANDS: &[Command] = &[
         synopsis: "[-u <username>] [-p <password>]",
         about: "Authenticate to the nodes of the local cluster.",
         options: &["-u", "-p"],
-        run: files::auth,
+        run: services::auth,
     },
     Command {
         path: "cluster cib",
         synopsis: "[filename] [scope=<scope> | --config]",
         about: "Show the configuration and state as XML, or save it to a file.",
         options: &["--config", "-f"],
-        run: files::cib,
+        run: cib::show,
     },
     Command {
         path: "cluster cib-push",
         synopsis: "<filename> [--wait[=<n>]] [diff-against=<filename_original> | scope=<scope> | --config]",
         about: "Replace the configuration by that of a file, or apply what differs from another file.",
         options: &["--config", "--wait", "-f"],
-        run: files::cib_push,
+        run: cib::push,
     },
     Command {
         path: "cluster cib-upgrade",
         synopsis: "",
         about: "Bring the configuration to the newest schema.",
         options: &["-f"],
-        run: files::cib_upgrade,
+        run: cib::upgrade,
     },
     Command {
         path: "cluster corosync",
         synopsis: "[<node>]",
         about: "Show corosync.conf of this node, or of another.",
         options: &[],
-        run: files::corosync,
+        run: config::file,
     },
     Command {
         path: "cluster config show",
         synopsis: "[--output-format=text|cmd|json] [--corosync_conf=<file>]",
         about: "Show the settings of the engine, or with 'cmd' the command that makes such a cluster.",
         options: &["--output-format", "--corosync_conf"],
-        run: shown::config,
+        run: config::show,
     },
     Command {
         path: "cluster config update",
@@ -132,14 +125,14 @@ pub const COMMANDS: &[Command] = &[
                    [totem <totem options>] [--corosync_conf <path>]",
         about: "Change settings of the engine; an empty value removes one.",
         options: &["--corosync_conf"],
-        run: change::update,
+        run: config::update,
     },
     Command {
         path: "cluster config uuid generate",
         synopsis: "[--corosync_conf <path>] [--force]",
         about: "Give the cluster an identity of its own, with --force a new one.",
         options: &["--corosync_conf", "--force"],
-        run: change::uuid,
+        run: |context, _| Ok(admin::cluster::generate_uuid(&mut context.env())?),
     },
     Command {
         path: "cluster node add-guest",
@@ -147,49 +140,49 @@ pub const COMMANDS: &[Command] = &[
         about: "Make a resource a guest node: its host gets the cluster's key, and pacemaker_remote is started there. Options: \
                 remote-addr, remote-port, remote-connect-timeout.",
         options: NODE,
-        run: remote::add_guest,
+        run: nodes::add_guest,
     },
     Command {
         path: "cluster node add-remote",
         synopsis: "<node name> [<node address>] [<options>] [op <operation> <options>]... [meta <options>]",
         about: "Make a host a remote node: it gets the cluster's key, and pacemaker_remote is started there.",
         options: &["--force", "--no-default-ops", "--skip-offline", "--wait", "-f"],
-        run: remote::add_remote,
+        run: nodes::add_remote,
     },
     Command {
         path: "cluster node delete-guest",
         synopsis: "<node identifier>",
         about: "Make a guest node an ordinary resource again.",
         options: NODE,
-        run: remote::remove_guest,
+        run: nodes::remove_guest,
     },
     Command {
         path: "cluster node remove-guest",
         synopsis: "<node identifier>",
         about: "Same as 'pcs cluster node delete-guest'.",
         options: NODE,
-        run: remote::remove_guest,
+        run: nodes::remove_guest,
     },
     Command {
         path: "cluster node delete-remote",
         synopsis: "<node identifier> [--no-stop] [--future]",
         about: "Remove a remote node: its connection, its key and its service.",
         options: REMOTE_REMOVAL,
-        run: remote::remove_remote,
+        run: nodes::remove_remote,
     },
     Command {
         path: "cluster node remove-remote",
         synopsis: "<node identifier> [--no-stop] [--future]",
         about: "Same as 'pcs cluster node delete-remote'.",
         options: REMOTE_REMOVAL,
-        run: remote::remove_remote,
+        run: nodes::remove_remote,
     },
     Command {
         path: "cluster node rename-cib",
         synopsis: "<old name> <new name>",
         about: "Rename a node wherever the configuration names it.",
         options: &["--force", "-f"],
-        run: rename::in_cib,
+        run: nodes::rename_in_cib,
     },
     Command {
         path: "cluster node add",
@@ -198,35 +191,35 @@ pub const COMMANDS: &[Command] = &[
         about: "Add a node to the cluster, which may go on running. The node must be known ('pcs host auth'); without \
                 addr its known address is taken, else one is needed for each link.",
         options: &["--enable", "--force", "--no-watchdog-validation", "--skip-offline", "--start", "--wait"],
-        run: members::add,
+        run: nodes::add,
     },
     Command {
         path: "cluster node delete",
         synopsis: "<node name> [<node name>]...",
         about: "Remove nodes from the cluster and let them forget it.",
         options: &["--force", "--skip-offline"],
-        run: members::remove,
+        run: nodes::remove,
     },
     Command {
         path: "cluster node remove",
         synopsis: "<node name> [<node name>]...",
         about: "Same as 'pcs cluster node delete'.",
         options: &["--force", "--skip-offline"],
-        run: members::remove,
+        run: nodes::remove,
     },
     Command {
         path: "cluster node clear",
         synopsis: "<node name>",
         about: "Let the manager forget a node that has left the cluster for good and is still shown.",
         options: &["--force"],
-        run: members::clear,
+        run: nodes::clear,
     },
     Command {
         path: "cluster remove_nodes_from_cib",
         synopsis: "<node name>...",
         about: "Let the manager forget nodes that are no longer members; other nodes' pcs call it.",
         options: &[],
-        run: members::remove_from_cib,
+        run: nodes::remove_from_cib,
     },
     Command {
         path: "cluster link add",
@@ -263,7 +256,7 @@ pub const COMMANDS: &[Command] = &[
         about: "Give the cluster another name. It has to be stopped; volumes of GFS2 and DLM have its name on them and must \
                 be changed by hand.",
         options: &["--force", "--skip-offline"],
-        run: naming::cluster,
+        run: services::rename,
     },
     Command {
         path: "cluster node rename-corosync",
@@ -271,21 +264,21 @@ pub const COMMANDS: &[Command] = &[
         about: "Give a node another name in corosync.conf on all nodes. The cluster has to be stopped; once it runs, 'pcs \
                 cluster node rename-cib' changes what names the node.",
         options: &["--skip-offline"],
-        run: naming::node,
+        run: nodes::rename_in_corosync,
     },
     Command {
         path: "cluster edit",
         synopsis: "[scope=<scope> | --config] [--wait[=n]]",
         about: "Open the configuration in $EDITOR and take over what was changed.",
         options: &["--config", "--wait", "-f"],
-        run: editor::edit,
+        run: cib::edit,
     },
     Command {
         path: "cluster report",
         synopsis: "[--from \"YYYY-M-D H:M:S\" [--to \"YYYY-M-D H:M:S\"]] <dest> [--overwrite]",
         about: "Collect logs and configurations of all nodes into dest.tar.bz2, from the last day unless told otherwise.",
         options: &["--force", "--from", "--overwrite", "--to"],
-        run: editor::report,
+        run: report::report,
     },
     Command {
         path: "cluster uidgid",
@@ -320,28 +313,28 @@ pub const COMMANDS: &[Command] = &[
         synopsis: "",
         about: "Give the common configuration of this node to all others.",
         options: &[],
-        run: files::sync,
+        run: config::sync,
     },
     Command {
         path: "cluster sync corosync",
         synopsis: "",
         about: "Give corosync.conf of this node to all others.",
         options: &[],
-        run: files::sync,
+        run: config::sync,
     },
     Command {
         path: "cluster reload corosync",
         synopsis: "",
         about: "Let the engine read its configuration again.",
         options: &[],
-        run: files::reload,
+        run: |context, _| Ok(admin::cluster::conf::reload(&mut context.env())?),
     },
     Command {
         path: "cluster verify",
         synopsis: "[--full] [-f <filename>]",
         about: "Check the configuration for errors.",
         options: &["-f", "--full"],
-        run: verify::verify,
+        run: cib::verify,
     },
     Command {
         path: "cluster destroy",
@@ -351,3 +344,9 @@ pub const COMMANDS: &[Command] = &[
         run: services::destroy,
     },
 ];
+
+/// The meaning of `--enable`, `--start` and `--wait`.
+fn startup(context: &mut Context<'_>) -> Result<Startup, Failure> {
+    let wait = context.wait_limit()?;
+    Ok(Startup { enable: context.options.has("--enable"), start: context.options.has("--start"), wait })
+}

@@ -1,0 +1,61 @@
+//! Checking the whole configuration: what `crm_verify` finds, and further checks of fencing levels and bundles.
+
+use std::process::Command;
+
+use xml::Document;
+
+use crate::{Env, Error, Report, Reports, program, reports};
+
+const TOOL: &str = "crm_verify";
+/// The number of `-V` options for a verbose check.
+const VERBOSITY: usize = 2;
+
+reports! {
+    enum VerifyReport {
+        PartialCib = Other("The access rules show only a part of the configuration to this user, and a part cannot be checked"),
+        RunAsRoot = Other("Hint: as root: pcs cluster verify"),
+        Invalid { report: String, can_be_more_verbose: bool } =
+            InvalidCibContent("invalid cib:\n{report}{}", if *can_be_more_verbose { "\n\n\nUse --full for more details." } else { "" }),
+    }
+}
+
+/// # Errors
+/// Everything that is wrong with the configuration.
+pub fn verify(env: &mut Env<'_>, verbose: bool) -> Result<(), Error> {
+    let doc = env.load()?;
+    if env.store.is_live() && doc.attr(doc.root(), "epoch").is_none() {
+        return Err(env.fail([Report::new(VerifyReport::PartialCib), Report::info(VerifyReport::RunAsRoot)]));
+    }
+    let mut issues = Reports(pacemaker_findings(env, &doc, verbose)?.map(Report::new).into_iter().collect());
+    issues.extend(crate::fencing::level::verify(&doc).0);
+    issues.extend(crate::resource::bundle::all_unsupported(&doc).map(Report::new));
+    env.settle(issues)
+}
+
+/// If upstream's Pacemaker is installed, its own tool knows best what it accepts.
+fn pacemaker_findings(env: &Env<'_>, doc: &Document, verbose: bool) -> Result<Option<VerifyReport>, Error> {
+    if let Err(errors) = cib::schema::validate(doc) {
+        let report = errors.iter().map(ToString::to_string).collect::<Vec<_>>().join("\n");
+        return Ok(Some(VerifyReport::Invalid { report, can_be_more_verbose: false }));
+    }
+    let verbosity = if verbose { VERBOSITY } else { 0 };
+    if !program::is_foreign(TOOL) {
+        let found = crate::verify::of_conforming(doc, verbosity);
+        return Ok(found.verdict().map(|verdict| {
+            let report =
+                if verbose { format!("{}\n{verdict}", found.lines.join("\n")) } else { verdict.to_string() };
+            VerifyReport::Invalid { report, can_be_more_verbose: !verbose }
+        }));
+    }
+    let mut command = Command::new(TOOL);
+    command.args(std::iter::repeat_n("-V", verbosity)).arg("--live-check");
+    env.store.place().hand_on(&mut command);
+    let output = program::output(&mut command).map_err(|error| program::failed(TOOL, &error))?;
+    // The tool's advice names its own option.
+    let text = String::from_utf8_lossy(&output.stderr);
+    let (advice, lines): (Vec<&str>, Vec<&str>) =
+        text.trim().lines().partition(|line| line.contains("-V") && line.contains("more detail"));
+    let can_be_more_verbose = !advice.is_empty() && !verbose;
+    Ok((!output.status.success())
+        .then(|| VerifyReport::Invalid { report: lines.join("\n"), can_be_more_verbose }))
+}

@@ -1,0 +1,300 @@
+//! `pcs booth`.
+
+use admin::booth::{self, Instance, site, sync, ticket};
+use admin::report::strings;
+use admin::service::Action;
+
+use crate::context::Context;
+use crate::report::{Failure, Outcome};
+use crate::router::Command;
+use crate::words::{groups, joined, pairs};
+
+const NAME: &[&str] = &["--name"];
+const SHOWN: &str = "Show the tickets, the other daemons, and the one on this host.";
+const FILES: &[&str] = &["--booth-conf", "--booth-key", "--name"];
+const FORCED: &[&str] = &["--booth-conf", "--booth-key", "--force", "--name"];
+const REMOVAL: &[&str] = &["-f", "--force", "--future", "--name", "--no-stop"];
+
+pub const COMMANDS: &[Command] = &[
+    Command {
+        path: "booth setup",
+        synopsis: "sites <address> <address> [<address>...] [arbitrators <address>...] [--force]",
+        about: "Write a booth configuration for at least two sites, with a new key. The number of all peers must be odd.",
+        options: FORCED,
+        run: setup,
+    },
+    Command {
+        path: "booth destroy",
+        synopsis: "",
+        about: "Remove the booth configuration and its key from this node.",
+        options: &["--force", "--name"],
+        run: |context, _| with_instance(context, booth::destroy),
+    },
+    Command {
+        path: "booth config",
+        synopsis: "[<node>]",
+        about: "Show the booth configuration of this node, or of another host.",
+        options: &["--name"],
+        run: config,
+    },
+    Command {
+        path: "booth ticket add",
+        synopsis: "<ticket> [<name>=<value> ...]",
+        about: "Add a ticket to the configuration.",
+        options: FORCED,
+        run: ticket_add,
+    },
+    Command {
+        path: "booth ticket delete",
+        synopsis: "<ticket>",
+        about: "Remove a ticket from the configuration.",
+        options: FILES,
+        run: ticket_remove,
+    },
+    Command {
+        path: "booth ticket remove",
+        synopsis: "<ticket>",
+        about: "Same as 'pcs booth ticket delete'.",
+        options: FILES,
+        run: ticket_remove,
+    },
+    Command {
+        path: "booth create ip",
+        synopsis: "<address>",
+        about: "Let the cluster run booth with this address: a group of an address and the booth service.",
+        options: &["-f", "--force", "--name"],
+        run: create,
+    },
+    Command {
+        path: "booth delete",
+        synopsis: "[--no-stop] [--future]",
+        about: "Remove the resources that 'pcs booth create' made.",
+        options: REMOVAL,
+        run: remove,
+    },
+    Command {
+        path: "booth remove",
+        synopsis: "[--no-stop] [--future]",
+        about: "Same as 'pcs booth delete'.",
+        options: REMOVAL,
+        run: remove,
+    },
+    Command {
+        path: "booth restart",
+        synopsis: "",
+        about: "Restart the resources that run booth in this cluster.",
+        options: &["--force", "--name"],
+        run: |context, _| with_instance(context, site::restart),
+    },
+    Command {
+        path: "booth ticket grant",
+        synopsis: "<ticket> [<site address>]",
+        about: "Grant a ticket to a site, without an address to the local one. Take it from its holder first.",
+        options: NAME,
+        run: |context, words| set_granted(context, words, true),
+    },
+    Command {
+        path: "booth ticket revoke",
+        synopsis: "<ticket> [<site address>]",
+        about: "Take a ticket from a site, without an address from the local one.",
+        options: NAME,
+        run: |context, words| set_granted(context, words, false),
+    },
+    Command {
+        path: "booth ticket cleanup",
+        synopsis: "[<ticket>]",
+        about: "Let this cluster forget a ticket; without a name all that booth has made and that are in its configuration no more.",
+        options: NAME,
+        run: cleanup,
+    },
+    Command {
+        path: "booth ticket standby",
+        synopsis: "<ticket>",
+        about: "Stop in order what depends on a ticket in this cluster, before it is taken away.",
+        options: &[],
+        run: |context, words| set_standby(context, words, true),
+    },
+    Command {
+        path: "booth ticket unstandby",
+        synopsis: "<ticket>",
+        about: "End the standby of a ticket.",
+        options: &[],
+        run: |context, words| set_standby(context, words, false),
+    },
+    Command {
+        path: "booth sync",
+        synopsis: "[--skip-offline]",
+        about: "Give the booth configuration of this node to all nodes of the cluster.",
+        options: &["--booth-conf", "--booth-key", "--name", "--skip-offline"],
+        run: |context, _| with_instance(context, sync::sync),
+    },
+    Command {
+        path: "booth enable",
+        synopsis: "",
+        about: "Let booth start with this host: for arbitrators. In a cluster it is a resource.",
+        options: NAME,
+        run: |context, _| control(context, Action::Enable),
+    },
+    Command {
+        path: "booth disable",
+        synopsis: "",
+        about: "Do not let it start with this host.",
+        options: NAME,
+        run: |context, _| control(context, Action::Disable),
+    },
+    Command {
+        path: "booth start",
+        synopsis: "",
+        about: "Start booth on this host: for arbitrators.",
+        options: NAME,
+        run: |context, _| control(context, Action::Start),
+    },
+    Command {
+        path: "booth stop",
+        synopsis: "",
+        about: "Stop booth on this host.",
+        options: NAME,
+        run: |context, _| control(context, Action::Stop),
+    },
+    Command {
+        path: "booth pull",
+        synopsis: "<node>",
+        about: "Take over the booth configuration of another host.",
+        options: NAME,
+        run: pull,
+    },
+    Command { path: "booth status", synopsis: "", about: SHOWN, options: NAME, run: status },
+    Command { path: "status booth", synopsis: "", about: SHOWN, options: NAME, run: status },
+];
+
+/// The instance that `--name`, `--booth-conf` and `--booth-key` select.
+fn instance(context: &Context<'_>) -> Result<Instance, Failure> {
+    let installed = || Instance::new(&context.paths, context.options.value("--name"));
+    let (given, missing) = match (context.options.value("--booth-conf"), context.options.value("--booth-key"))
+    {
+        (Some(config), Some(key)) => return Ok(installed()?.in_files(config.into(), key.into())),
+        (None, None) => return Ok(installed()?),
+        (Some(_), None) => ("conf", "key"),
+        (None, Some(_)) => ("key", "conf"),
+    };
+    Err(Failure::Error(format!(
+        "When --booth-{given} is specified, --booth-{missing} must be specified as well"
+    )))
+}
+
+/// Runs an operation on the selected instance.
+fn with_instance<T>(
+    context: &mut Context<'_>,
+    operation: impl FnOnce(&mut admin::Env<'_>, &Instance) -> Result<T, admin::Error>,
+) -> Result<T, Failure> {
+    let instance = instance(context)?;
+    Ok(operation(&mut context.env(), &instance)?)
+}
+
+fn setup(context: &mut Context<'_>, words: &[String]) -> Outcome {
+    let (first, found) = groups(words, &["sites", "arbitrators"]);
+    let (sites, arbitrators) = (strings(joined(&found, "sites")), strings(joined(&found, "arbitrators")));
+    if !first.is_empty() || sites.is_empty() {
+        return Err(Failure::USAGE);
+    }
+    with_instance(context, |env, instance| booth::setup(env, instance, &sites, &arbitrators))
+}
+
+fn config(context: &mut Context<'_>, words: &[String]) -> Outcome {
+    let text = with_instance(context, |env, instance| match words {
+        [node] => Ok(sync::fetch(env, instance, node)?.config.data),
+        _ => Ok(instance.text()?),
+    })?;
+    context.output(text.trim_end());
+    Ok(())
+}
+
+/// The configuration with its key, for the API.
+pub(crate) fn export(context: &mut Context<'_>, _: &[String]) -> Outcome {
+    let export = with_instance(context, |env, instance| Ok(sync::export(env, instance)?))?;
+    context.output(serde_json::json!(export).to_string());
+    Ok(())
+}
+
+fn ticket_add(context: &mut Context<'_>, words: &[String]) -> Outcome {
+    let [name, options @ ..] = words else { return Err(Failure::USAGE) };
+    let options = pairs(options)?;
+    with_instance(context, |env, instance| ticket::add(env, instance, name, &options))
+}
+
+fn ticket_remove(context: &mut Context<'_>, words: &[String]) -> Outcome {
+    let [name] = words else { return Err(Failure::USAGE) };
+    Ok(ticket::remove(&instance(context)?, name)?)
+}
+
+fn set_granted(context: &mut Context<'_>, words: &[String], is_granted: bool) -> Outcome {
+    let ([name] | [name, _]) = words else { return Err(Failure::USAGE) };
+    with_instance(context, |env, instance| {
+        ticket::set_granted(env, instance, name, words.get(1).map(String::as_str), is_granted)
+    })
+}
+
+fn set_standby(context: &mut Context<'_>, words: &[String], is_standby: bool) -> Outcome {
+    let [name] = words else { return Err(Failure::USAGE) };
+    Ok(ticket::set_standby(&mut context.env(), name, is_standby)?)
+}
+
+fn cleanup(context: &mut Context<'_>, words: &[String]) -> Outcome {
+    match words {
+        [] => with_instance(context, ticket::cleanup_stale),
+        [name] => Ok(ticket::cleanup(&mut context.env(), name)?),
+        _ => Err(Failure::USAGE),
+    }
+}
+
+fn create(context: &mut Context<'_>, words: &[String]) -> Outcome {
+    let [address] = words else { return Err(Failure::USAGE) };
+    with_instance(context, |env, instance| site::create(env, instance, address))
+}
+
+fn remove(context: &mut Context<'_>, _: &[String]) -> Outcome {
+    if context.options.file().is_some() && context.options.has("--no-stop") {
+        return Err(Failure::usage("Only one of '--no-stop', '-f' can be used"));
+    }
+    let no_stop = super::resource::delete_request(context, &[]).no_stop;
+    with_instance(context, |env, instance| site::remove(env, instance, no_stop))
+}
+
+fn control(context: &mut Context<'_>, action: Action) -> Outcome {
+    with_instance(context, |env, instance| booth::control(env, instance, action))
+}
+
+fn pull(context: &mut Context<'_>, words: &[String]) -> Outcome {
+    let [node] = words else { return Err(Failure::USAGE) };
+    with_instance(context, |env, instance| sync::pull(env, instance, node))
+}
+
+fn status(context: &mut Context<'_>, _: &[String]) -> Outcome {
+    let booth::Status { daemon, tickets, peers } = with_instance(context, booth::status)?;
+    for (title, text) in [("TICKETS:", tickets), ("PEERS:", peers), ("DAEMON STATUS:", daemon)] {
+        if !text.is_empty() {
+            context.output(format!("{title}\n{text}"));
+        }
+    }
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::testing::{cib, run};
+
+    #[test]
+    fn a_site_goes_with_its_address() {
+        let doc = cib("<group id='G'><primitive id='I' class='ocf' provider='heartbeat' type='IPaddr2'/>\
+             <primitive id='B' class='ocf' provider='pacemaker' type='booth-site'><instance_attributes id='B-i'>\
+             <nvpair id='B-i-c' name='config' value='/etc/booth/booth.conf'/></instance_attributes></primitive></group>");
+        assert!(run(&doc, "booth delete --name=other").is_err());
+        let (doc, _) = run(&doc, "booth delete").unwrap();
+        assert!(cib_model::find::all(&doc).is_empty());
+    }
+
+    #[test]
+    fn a_configuration_file_needs_a_key_file() {
+        assert!(run(&cib(""), "booth ticket add A --booth-conf=/nowhere/a").is_err());
+    }
+}
