@@ -33,7 +33,7 @@ pub fn content<'a>(contents: &'a Contents, name: &str) -> Option<&'a [u8]> {
     contents.get(name).map(Vec::as_slice)
 }
 
-/// The corosync.conf of a pack that has been found good.
+/// The corosync.conf in an archive that has been validated.
 pub fn corosync_conf(packed: &[u8]) -> String {
     let contents = unpack(packed).unwrap_or_default();
     String::from_utf8_lossy(content(&contents, "corosync.conf").unwrap_or_default()).into_owned()

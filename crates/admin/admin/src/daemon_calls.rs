@@ -1,5 +1,5 @@
-//! What commands have the daemons of this node do at once, past the configuration. A dry run connects, as the real one has
-//! to, and gives no order.
+//! Direct requests to this node's daemons, as opposed to changes of the configuration. A dry run connects like a real run,
+//! but sends no request.
 
 use corosync_client::{Cfg, Cmap, VoteQuorum};
 use pacemaker_client::{
@@ -10,9 +10,9 @@ use xml::Document;
 
 use crate::dry_run::{Event, expect, instead, is_on};
 
-/// Name that this program gives the fencer.
+/// The client name given to the fencer.
 const FENCING_CLIENT: &str = "stonith_admin";
-/// Time for a fencing, and for each question to the fencer.
+/// The timeout of a fencing action and of each query to the fencer.
 const FENCING_TIMEOUT_S: u32 = 120;
 
 /// `action` is `reboot` or `off`.
@@ -55,7 +55,7 @@ pub fn forget_fencing(of: HistoryOf<'_>) -> Result<(), Error> {
     fencer.forget_history(of, FENCING_TIMEOUT_S)
 }
 
-/// What the manager remembers of resources and nodes.
+/// Connections to the daemons that hold resource history and fail counts.
 pub struct Memory {
     attributes: Attributes,
     controller: Controller,
@@ -69,7 +69,7 @@ impl Memory {
         })
     }
 
-    /// The failures of one operation, or of all.
+    /// Clears the failures of one operation, or of all.
     pub fn forget_failures(
         &mut self,
         history: &History,
@@ -77,14 +77,14 @@ impl Memory {
     ) -> Result<(), Error> {
         if instead(|| format!("The failures of {} on {} are forgotten.", history.resource.id, history.node)) {
             if operation.is_none() || history.has_failed(operation) {
-                expect(forgiven(history));
+                expect(cleaned_up(history));
             }
             return Ok(());
         }
         pacemaker_client::forget_failures(&mut self.attributes, &mut self.controller, history, operation)
     }
 
-    /// Fail counts alone, also those of which no history tells: of a resource or of all, on a node or on all.
+    /// Clears only fail counts, including those without a history entry: of one resource or all, on one node or all.
     pub fn forget_counts(
         &mut self,
         resource: Option<&str>,
@@ -103,18 +103,18 @@ impl Memory {
         if instead(|| {
             format!("All that is known of {} on {node} is forgotten, and found out anew.", resource.id)
         }) {
-            expect(forgiven(history));
+            expect(cleaned_up(history));
             return Ok(());
         }
         pacemaker_client::forget(&mut self.attributes, &mut self.controller, history)
     }
 
-    /// Of all resources, on one node or on all.
+    /// Clears the history of all resources, on one node or on all.
     pub fn forget_all(&mut self, node: Option<&str>) -> Result<(), Error> {
         let place = node.unwrap_or("all nodes");
         if instead(|| format!("All that is known of resources on {place} is forgotten, and found out anew."))
         {
-            expect(Event::Forgiven { resource: None, node: node.map(str::to_string) });
+            expect(Event::CleanedUp { resource: None, node: node.map(str::to_string) });
             return Ok(());
         }
         self.attributes.forget_failures(None, None, node)?;
@@ -129,13 +129,13 @@ impl Memory {
     }
 }
 
-fn forgiven(history: &History) -> Event {
-    // Instances of a clone have a number.
+fn cleaned_up(history: &History) -> Event {
+    // The id of a clone instance ends with its number.
     let resource = history.resource.id.split(':').next().map(str::to_string);
-    Event::Forgiven { resource, node: Some(history.node.clone()) }
+    Event::CleanedUp { resource, node: Some(history.node.clone()) }
 }
 
-/// Changes the CIB that a manager which does not run has left.
+/// Changes the stored CIB while Pacemaker is stopped.
 pub fn change_stored(cib: &mut Cib, before: &Document, after: &Document) -> Result<(), Error> {
     if instead(|| {
         crate::dry_run::lines::change("The stored CIB", Some(&before.to_pretty()), &after.to_pretty())
@@ -146,20 +146,20 @@ pub fn change_stored(cib: &mut Cib, before: &Document, after: &Document) -> Resu
 }
 
 pub fn reload_corosync() -> Result<(), corosync_client::Error> {
-    let mut engine = Cfg::open()?;
+    let mut corosync = Cfg::open()?;
     if instead(|| "corosync has all nodes read corosync.conf again.".into()) {
         return Ok(());
     }
-    engine.reload()
+    corosync.reload()
 }
 
 pub fn expect_votes(votes: u32) -> Result<(), corosync_client::Error> {
-    let mut engine = VoteQuorum::open()?;
+    let mut corosync = VoteQuorum::open()?;
     if !is_on() {
-        return engine.set_expected(votes);
+        return corosync.set_expected(votes);
     }
-    // The engine takes neither fewer votes than it has, nor so many that its quorum would go.
-    let here = engine.info(0)?;
+    // Corosync refuses fewer expected votes than it has, and so many that it would lose quorum.
+    let here = corosync.info(0)?;
     let (had_quorum, has_quorum) = (here.total_votes >= here.quorum, here.total_votes > votes / 2);
     if votes < here.total_votes || (had_quorum && !has_quorum) {
         return Err(corosync_client::Error::Status(corosync_client::Status::INVALID_PARAM));
@@ -170,10 +170,10 @@ pub fn expect_votes(votes: u32) -> Result<(), corosync_client::Error> {
     Ok(())
 }
 
-pub fn stop_waiting_for_all(engine: &mut Cmap) -> Result<(), corosync_client::Error> {
+pub fn stop_waiting_for_all(corosync: &mut Cmap) -> Result<(), corosync_client::Error> {
     if instead(|| "corosync stops waiting for the other nodes.".into()) {
         expect(Event::Quorum);
         return Ok(());
     }
-    engine.set("quorum.cancel_wait_for_all", &corosync_client::Value::U8(1))
+    corosync.set("quorum.cancel_wait_for_all", &corosync_client::Value::U8(1))
 }

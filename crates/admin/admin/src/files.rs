@@ -1,4 +1,4 @@
-//! Files of this node, written so that a full disk leaves no half of one. A dry run only finds out whether it could.
+//! Writing this node's files so that a full disk never leaves a partial one. A dry run only checks the permissions.
 
 use std::io::{self, Write};
 use std::os::unix::fs::DirBuilderExt;
@@ -65,18 +65,18 @@ pub fn read_text(path: impl AsRef<Path>) -> io::Result<String> {
         .map_err(|error| io::Error::new(io::ErrorKind::InvalidData, error))
 }
 
-/// Writes a file with these permissions in place of the old one.
+/// Atomically replaces a file with a new one that has these permissions.
 ///
 /// # Errors
-/// When the folder is missing, cannot be written, or is full; the old file is left alone then.
+/// When the directory is missing, read-only or full. The old file is then unchanged.
 pub fn replace(path: &Path, content: &[u8], permissions: u32) -> io::Result<()> {
     if dry_run::is_on() {
-        return may_change(path).map(|()| tell(path, content, permissions));
+        return may_change(path).map(|()| note_change(path, content, permissions));
     }
     sys::file::replace(path, content, permissions)
 }
 
-/// Writes a file that the command itself takes away again. A dry run does that too.
+/// Writes a temporary file that the command removes itself. A dry run writes it too.
 ///
 /// # Errors
 /// As [`replace`].
@@ -99,7 +99,7 @@ pub struct NewFile<'a> {
 /// The file that cannot be written, and why.
 pub fn replace_all(files: &[NewFile<'_>]) -> Result<(), FileReport> {
     if dry_run::is_on() {
-        files.iter().for_each(|file| tell(&file.path, file.content, file.permissions));
+        files.iter().for_each(|file| note_change(&file.path, file.content, file.permissions));
         return Ok(());
     }
     let stage = |file: &NewFile<'_>| {
@@ -115,10 +115,10 @@ pub fn replace_all(files: &[NewFile<'_>]) -> Result<(), FileReport> {
         .map_err(|(path, error)| FileReport::io(&error, &path))
 }
 
-/// Writes into a file that the user has named, which stays what it is: a link, a pipe, somebody else's.
+/// Overwrites a file that the user has named, in place, so that a link, a pipe or the owner is preserved.
 ///
 /// # Errors
-/// When it cannot be written. On a full disk it keeps what it had.
+/// When it cannot be written. On a full disk it keeps its old content.
 pub fn rewrite(path: &Path, content: &[u8]) -> io::Result<()> {
     if dry_run::is_on() {
         let allowed = match std::fs::metadata(path) {
@@ -126,14 +126,14 @@ pub fn rewrite(path: &Path, content: &[u8]) -> io::Result<()> {
             Ok(_) => access(path, Access::WRITE_OK).map_err(io::Error::from),
             Err(_) => may_change(path),
         };
-        return allowed.map(|()| tell(path, content, PUBLIC));
+        return allowed.map(|()| note_change(path, content, PUBLIC));
     }
     let mut file = std::fs::OpenOptions::new().write(true).create(true).truncate(false).open(path)?;
     if !file.metadata()?.is_file() {
         return file.write_all(content);
     }
     let length = content.len() as u64;
-    // Other errors say that this file system sets no room aside.
+    // Other errors mean that the file system does not support preallocation.
     if let Err(full @ (Errno::NOSPC | Errno::DQUOT)) = fallocate(&file, FallocateFlags::KEEP_SIZE, 0, length)
     {
         return Err(full.into());
@@ -143,31 +143,31 @@ pub fn rewrite(path: &Path, content: &[u8]) -> io::Result<()> {
 }
 
 /// # Errors
-/// When it is not there, or may not be removed.
+/// When it does not exist or cannot be removed.
 pub fn remove(path: &Path) -> io::Result<()> {
-    if is_only_told_removed(path)? { Ok(()) } else { std::fs::remove_file(path) }
+    if is_removal_skipped(path)? { Ok(()) } else { std::fs::remove_file(path) }
 }
 
-/// With all that is in it.
+/// Removes a directory with its contents.
 ///
 /// # Errors
 /// As [`remove`].
-pub fn remove_folder(path: &Path) -> io::Result<()> {
-    if is_only_told_removed(path)? { Ok(()) } else { std::fs::remove_dir_all(path) }
+pub fn remove_dir(path: &Path) -> io::Result<()> {
+    if is_removal_skipped(path)? { Ok(()) } else { std::fs::remove_dir_all(path) }
 }
 
-fn is_only_told_removed(path: &Path) -> io::Result<bool> {
+fn is_removal_skipped(path: &Path) -> io::Result<bool> {
     if dry_run::is_on() {
         std::fs::symlink_metadata(path).and_then(|_| may_change(path))?;
     }
     Ok(dry_run::instead(|| format!("{} is removed.", path.display())))
 }
 
-/// Makes a folder for its owner alone, unless it is there.
+/// Creates a directory that only its owner can access, unless it exists.
 ///
 /// # Errors
 /// When that is not allowed.
-pub fn make_own_folder(path: &Path) -> io::Result<()> {
+pub fn create_private_dir(path: &Path) -> io::Result<()> {
     if path.is_dir() || dry_run::instead(|| format!("The folder {} is made.", path.display())) {
         return Ok(());
     }
@@ -175,22 +175,22 @@ pub fn make_own_folder(path: &Path) -> io::Result<()> {
     std::fs::DirBuilder::new().mode(0o700).create(path)
 }
 
-/// Whether a file of this name may be made or removed.
+/// Checks that a file with this path can be created or removed.
 pub fn may_change(path: &Path) -> io::Result<()> {
     let folder = path.parent().filter(|folder| !folder.as_os_str().is_empty()).unwrap_or(Path::new("."));
     match access(folder, Access::WRITE_OK) {
-        // A step before this one may have been to make it.
-        Err(Errno::NOENT) if dry_run::has_left_out() => Ok(()),
+        // A skipped step may have been meant to create the directory.
+        Err(Errno::NOENT) if dry_run::has_skipped() => Ok(()),
         other => other.map_err(io::Error::from),
     }
 }
 
-/// Notes for a dry run what would become of a file. What not everybody may read is not shown.
-pub fn tell(path: &Path, content: &[u8], permissions: u32) {
+/// Records for a dry run how a file would change. The content of a file that is not world-readable is not shown.
+pub fn note_change(path: &Path, content: &[u8], permissions: u32) {
     let name = path.display().to_string();
     dry_run::note(match std::str::from_utf8(content) {
         Ok(new) if permissions == PUBLIC => {
-            // To read a pipe would take away what is in it.
+            // Reading a pipe would consume its content.
             let old = path.is_file().then(|| std::fs::read_to_string(path).ok()).flatten();
             lines::change(&name, old.as_deref(), new)
         }

@@ -100,7 +100,7 @@ pub fn auth(env: &mut Env<'_>, hosts: &[Host], credentials: &Credentials) -> Res
             env.info(HostReport::Authorized { node });
         }
         Ok(_) => env.report(Report::new(HostReport::IncorrectCredentials { node })),
-        Err(error @ ReplyError::Foreign { .. }) => env.report(Report::new(error.clone())),
+        Err(error @ ReplyError::InvalidResponse { .. }) => env.report(Report::new(error.clone())),
         Err(_) => env.report(Report::new(HostReport::Unreachable { node })),
     })?;
     let is_complete = new.len() == hosts.len();

@@ -10,12 +10,12 @@ pub struct Paths {
     pub pacemaker_authkey: PathBuf,
     pub known_hosts: PathBuf,
     pub cib_dir: PathBuf,
-    /// Who may talk to the engine: a file for each user or group.
+    /// The users and groups that may connect to Corosync, one file for each.
     pub uidgid_dir: PathBuf,
     pub booth_dir: PathBuf,
-    /// Certificates of the server of quorum devices, if this host is one.
+    /// The certificates of qnetd, if this host runs it.
     pub qnetd_certificates: PathBuf,
-    /// What a member shows to the server of its quorum device.
+    /// The certificates with which this node connects to qnetd.
     pub qdevice_certificates: PathBuf,
     pub sbd_settings: PathBuf,
     pub agents: AgentDirs,

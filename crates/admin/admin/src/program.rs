@@ -1,4 +1,4 @@
-//! Programs of other packages: called by name, with what they answered. A dry run starts only those that read.
+//! Running external programs. A dry run starts only those that are read-only.
 
 use std::io::{ErrorKind, Read};
 use std::os::unix::fs::MetadataExt;
@@ -12,7 +12,7 @@ use crate::dry_run;
 use crate::report::Kind;
 use crate::{Error, Report, reports};
 
-/// Programs that need not be there, and the packages that bring them.
+/// Optional programs, and the packages that provide them.
 const PACKAGES: &[(&str, &str)] = &[
     ("booth", "booth"),
     ("certutil", "libnss3-tools (Red Hat: nss-tools)"),
@@ -23,9 +23,9 @@ const PACKAGES: &[(&str, &str)] = &[
     ("sbd", "sbd"),
 ];
 
-/// Calls that change nothing: the program, and its words. `_` is any word; more words may follow the last one only if that is `…`.
-/// What is not here: `sbd query-watchdog`, which may restart the host.
-const READING: &[&str] = &[
+/// The read-only command lines. `_` is any argument, and a final `…` allows further arguments. `sbd query-watchdog` is not
+/// among them, because it may reset the host.
+const READ_ONLY: &[&str] = &[
     "booth list -c _",
     "booth peers -c _",
     "booth status -c _",
@@ -43,10 +43,10 @@ const READING: &[&str] = &[
     "systemctl is-enabled …",
 ];
 
-/// Longest time for a program: there are some that wait for ever for what never comes.
-const LIMIT: Duration = Duration::from_secs(60);
-/// Pause between two looks at a program that runs.
-const LOOK_INTERVAL: Duration = Duration::from_millis(5);
+/// The time limit for a program, because some wait forever.
+const TIMEOUT: Duration = Duration::from_secs(60);
+/// How often a running program is polled.
+const POLL_INTERVAL: Duration = Duration::from_millis(5);
 
 reports! {
     pub enum ProgramReport {
@@ -56,18 +56,18 @@ reports! {
     }
 }
 
-/// How a program ended.
+/// The result of a program.
 #[derive(Debug, Default, Clone, PartialEq, Eq)]
-pub struct Ended {
-    /// -1: by a signal.
+pub struct Finished {
+    /// -1 if a signal ended it.
     pub code: i32,
     pub stdout: String,
     pub stderr: String,
 }
 
-impl Ended {
-    /// What it said, its complaints first.
-    pub fn said(&self) -> String {
+impl Finished {
+    /// Its standard error followed by its standard output.
+    pub fn output(&self) -> String {
         let parts = [self.stderr.trim(), self.stdout.trim()];
         parts.into_iter().filter(|part| !part.is_empty()).collect::<Vec<_>>().join("\n")
     }
@@ -75,22 +75,22 @@ impl Ended {
 
 /// Whether a program can be called.
 pub fn is_installed(name: &str) -> bool {
-    place(name).is_some()
+    find_in_path(name).is_some()
 }
 
-/// Whether a program that we have as well is installed from another package.
+/// Whether the installed program of this name comes from another package instead of Relevo.
 pub fn is_foreign(name: &str) -> bool {
     let identity = |path: PathBuf| std::fs::metadata(path).ok().map(|file| (file.dev(), file.ino()));
-    place(name).is_some_and(|path| identity(path) != identity(sys::child::own_program()))
+    find_in_path(name).is_some_and(|path| identity(path) != identity(sys::child::own_program()))
 }
 
-fn place(name: &str) -> Option<PathBuf> {
+fn find_in_path(name: &str) -> Option<PathBuf> {
     let path = std::env::var_os("PATH").unwrap_or_default();
-    std::env::split_paths(&path).map(|folder| folder.join(name)).find(|path| path.is_file())
+    std::env::split_paths(&path).map(|directory| directory.join(name)).find(|path| path.is_file())
 }
 
-fn only_reads(words: &[String]) -> bool {
-    READING.iter().any(|known| {
+fn is_read_only(words: &[String]) -> bool {
+    READ_ONLY.iter().any(|known| {
         let start: Vec<&str> = known.trim_end_matches(" …").split(' ').collect();
         let is_long_enough =
             words.len() == start.len() || (words.len() > start.len() && known.ends_with('…'));
@@ -98,14 +98,14 @@ fn only_reads(words: &[String]) -> bool {
     })
 }
 
-/// Starts a program. `None`: this is a dry run, and the program might change something.
+/// Starts a program. Returns `None` in a dry run if the program might change something.
 ///
 /// # Errors
 /// When it cannot be started.
 pub fn start(command: &mut Command) -> std::io::Result<Option<Child>> {
     let words = std::iter::once(command.get_program()).chain(command.get_args());
     let words: Vec<String> = words.map(|word| word.to_string_lossy().into_owned()).collect();
-    if !dry_run::is_on() || only_reads(&words) {
+    if !dry_run::is_on() || is_read_only(&words) {
         return command.stdin(Stdio::null()).spawn().map(Some);
     }
     if !words.first().is_some_and(|name| is_installed(name)) {
@@ -115,7 +115,7 @@ pub fn start(command: &mut Command) -> std::io::Result<Option<Child>> {
     Ok(None)
 }
 
-/// Runs a program for as long as it takes. One that a dry run leaves out ends well and says nothing.
+/// Runs a program without a time limit. One that a dry run skips succeeds without output.
 ///
 /// # Errors
 /// When it cannot be started.
@@ -126,17 +126,7 @@ pub fn output(command: &mut Command) -> std::io::Result<Output> {
     }
 }
 
-/// What a verb of the service manager does to a service, as a dry run tells it.
-pub fn done(verb: &str, service: &str) -> String {
-    let ending = match verb {
-        "stop" => "ped",
-        "start" => "ed",
-        _ => "d",
-    };
-    format!("{service} is {verb}{ending}.")
-}
-
-/// Ends daemons by force: of those processes that this user may signal, whatever started them.
+/// Kills all processes with these names that this user may signal, however they were started.
 pub fn kill(names: &[&str]) {
     if dry_run::instead(|| format!("What runs of {} is killed.", simulate::what_if::list(names))) {
         return;
@@ -152,21 +142,21 @@ pub fn kill(names: &[&str]) {
             && pid != own
             && let Some(pid) = i32::try_from(pid).ok().and_then(rustix::process::Pid::from_raw)
         {
-            // It may have gone by itself.
+            // It may have exited in the meantime.
             let _ = rustix::process::kill_process(pid, rustix::process::Signal::KILL);
         }
     }
 }
 
-/// Runs a program to its end.
+/// Runs a program to completion.
 ///
 /// # Errors
-/// When it cannot be started; with its package when it is not installed.
-pub fn run(name: &str, words: &[&str]) -> Result<Ended, Error> {
-    run_within(name, words, LIMIT)
+/// When it cannot be started or exceeds the time limit. If it is not installed, the hint names its package.
+pub fn run(name: &str, words: &[&str]) -> Result<Finished, Error> {
+    run_within(name, words, TIMEOUT)
 }
 
-/// The failure for a program that is not there.
+/// The error for a program that is not installed.
 pub fn missing(name: &str) -> Error {
     match PACKAGES.iter().find(|(program, _)| *program == name) {
         Some((_, package)) => Error::Failed(
@@ -181,13 +171,13 @@ pub(crate) fn failed(name: &str, error: &std::io::Error) -> Error {
     Error::failed(ProgramReport::Failed { command: name.into(), reason: error.to_string() })
 }
 
-fn run_within(name: &str, words: &[&str], limit: Duration) -> Result<Ended, Error> {
+fn run_within(name: &str, words: &[&str], limit: Duration) -> Result<Finished, Error> {
     let fault = |error: std::io::Error| failed(name, &error);
     let mut command = Command::new(name);
     command.args(words).stdout(Stdio::piped()).stderr(Stdio::piped());
     let child = start(&mut command)
         .map_err(|error| if error.kind() == ErrorKind::NotFound { missing(name) } else { fault(error) })?;
-    let Some(mut child) = child else { return Ok(Ended::default()) };
+    let Some(mut child) = child else { return Ok(Finished::default()) };
     let (stdout, stderr) = (collect(child.stdout.take()), collect(child.stderr.take()));
     let begin = Instant::now();
     let status = loop {
@@ -195,21 +185,21 @@ fn run_within(name: &str, words: &[&str], limit: Duration) -> Result<Ended, Erro
             break status;
         }
         if begin.elapsed() > limit {
-            // It may have ended just now.
+            // It may have just exited.
             let _ = child.kill().and_then(|()| child.wait().map(drop));
             let command = [&[name], words].concat().join(" ");
             return Err(Error::failed(ProgramReport::TimedOut { command, timeout_s: limit.as_secs() }));
         }
-        std::thread::sleep(LOOK_INTERVAL);
+        std::thread::sleep(POLL_INTERVAL);
     };
-    // What cannot be read is not there.
+    // Unreadable output counts as empty.
     let text = |reader: std::thread::JoinHandle<Vec<u8>>| {
         String::from_utf8_lossy(&reader.join().unwrap_or_default()).into_owned()
     };
-    Ok(Ended { code: status.code().unwrap_or(-1), stdout: text(stdout), stderr: text(stderr) })
+    Ok(Finished { code: status.code().unwrap_or(-1), stdout: text(stdout), stderr: text(stderr) })
 }
 
-/// Reads a stream to its end, so that the program can go on writing.
+/// Drains a stream in a thread, so that the program never blocks on a full pipe.
 fn collect(stream: Option<impl Read + Send + 'static>) -> std::thread::JoinHandle<Vec<u8>> {
     std::thread::spawn(move || {
         let mut bytes = Vec::new();
@@ -229,8 +219,8 @@ pub fn stdout<K: Kind>(
     words: &[&str],
     failure: impl FnOnce(String) -> K,
 ) -> Result<String, Error> {
-    let ended = run(name, words)?;
-    if ended.code == 0 { Ok(ended.stdout) } else { Err(Error::failed(failure(ended.said()))) }
+    let finished = run(name, words)?;
+    if finished.code == 0 { Ok(finished.stdout) } else { Err(Error::failed(failure(finished.output()))) }
 }
 
 #[cfg(test)]
@@ -244,7 +234,7 @@ mod tests {
 
     #[test]
     fn only_listed_calls_count_as_reading() {
-        let reads = |line: &str| only_reads(&line.split(' ').map(str::to_string).collect::<Vec<_>>());
+        let reads = |line: &str| is_read_only(&line.split(' ').map(str::to_string).collect::<Vec<_>>());
         for line in ["sbd -d /dev/a list", "systemctl is-active a b", "corosync-cmapctl"] {
             assert!(reads(line), "{line}");
         }
@@ -256,9 +246,9 @@ mod tests {
     }
 
     #[test]
-    fn complaints_come_first_and_missing_programs_are_named() {
-        let ended = run("sh", &["-c", "echo out; echo err >&2; exit 3"]).unwrap();
-        assert_eq!((ended.code, ended.said()), (3, "err\nout".to_string()));
+    fn standard_error_comes_first_and_missing_programs_are_named() {
+        let finished = run("sh", &["-c", "echo out; echo err >&2; exit 3"]).unwrap();
+        assert_eq!((finished.code, finished.output()), (3, "err\nout".to_string()));
         let failure = |reason| ProgramReport::Failed { command: "sh".into(), reason };
         assert_eq!(
             stdout("sh", &["-c", "echo no >&2; exit 1"], failure),

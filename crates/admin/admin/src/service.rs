@@ -50,7 +50,7 @@ pub fn run(action: Action, service: &str) -> Result<(), Error> {
         if matches!(output.stdout.trim_ascii(), b"" | b"not-found") {
             return Err(failed(format!("there is no {service}.service")));
         }
-        dry_run::note(program::done(&action.to_string(), service));
+        dry_run::note(dry_run::calls::service_effect(&action.to_string(), service));
         match (action, service) {
             (Action::Start, "pacemaker") => dry_run::expect(Event::Joins(None)),
             (Action::Stop, "pacemaker" | "corosync") => dry_run::expect(Event::Leaves(None)),

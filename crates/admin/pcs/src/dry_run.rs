@@ -8,15 +8,15 @@ use admin::dry_run::{Copy, Step, instead, take};
 
 pub(crate) const OPTION: &str = "--dry-run";
 
-/// The command line without the option, if it is there. It counts also where another option would take it for its value:
-/// whoever has typed it expects that nothing happens.
+/// The command line without the option, if it has it. The option counts even where another option would take it as its
+/// value, because a user who types it expects that nothing is changed.
 pub(crate) fn without_option(words: &[String]) -> Option<Vec<String>> {
     let (options, rest) = words.split_at(words.iter().position(|word| word == "--").unwrap_or(words.len()));
     let kept = options.iter().filter(|word| *word != OPTION).chain(rest);
     options.iter().any(|word| word == OPTION).then(|| kept.cloned().collect())
 }
 
-/// Holds back what a command says: it believes that it does what it does not.
+/// Holds back a command's messages, which describe effects that do not take place.
 struct Held<'a> {
     sink: &'a mut dyn Sink,
     messages: Vec<Message>,
@@ -39,17 +39,17 @@ impl Sink for Held<'_> {
         self.sink.raw(bytes);
     }
 
-    /// Where a person would be asked, the answer is supposed to be yes.
+    /// Where the user would be asked, the answer is assumed to be yes.
     fn confirm(&mut self, risk: &str) -> Option<bool> {
         let is_asked = std::io::stdin().is_terminal() && std::io::stdout().is_terminal();
         (is_asked && instead(|| format!("You are asked first: {risk}."))).then_some(true)
     }
 }
 
-/// Runs a command without its effects, and tells them.
+/// Runs a command without its effects, and prints them.
 ///
 /// # Errors
-/// Those with which the command itself would end.
+/// Those with which the command itself would fail.
 pub(crate) fn run(context: &mut Context<'_>, words: &[String]) -> Outcome {
     let mut copy = Copy::of(&mut *context.store);
     let mut held = Held { sink: &mut *context.sink, messages: Vec::new() };
@@ -60,7 +60,7 @@ pub(crate) fn run(context: &mut Context<'_>, words: &[String]) -> Outcome {
     });
     let messages = held.messages;
     let has_ended = matches!(outcome, Ok(()) | Err(Failure::Exit(0)));
-    if !notes.has_left_out {
+    if !notes.has_skipped {
         messages.into_iter().for_each(|message| context.message(message));
         if has_ended {
             context.info("Dry run: this command changes nothing.");
@@ -81,7 +81,7 @@ pub(crate) fn run(context: &mut Context<'_>, words: &[String]) -> Outcome {
         (None, false) => "It would fail. Before that, this would happen:".to_string(),
     }];
     lines.extend(steps(&notes.steps));
-    lines.extend(copy.tell(&notes.events, context.paths.corosync_conf.exists()));
+    lines.extend(copy.describe(&notes.events, context.paths.corosync_conf.exists()));
     lines.push("Nothing was changed.".into());
     warnings.into_iter().for_each(|message| context.message(message));
     context.lines(&lines);

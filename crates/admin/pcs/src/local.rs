@@ -1,20 +1,20 @@
-//! Commands of users who are not root: the node daemon of this host runs them, with the rights that the user has in the
-//! cluster. It knows who asks by its socket; where that is not there, by a token from `pcs client local-auth`.
+//! Commands of non-root users. The local pcsd runs them with the user's permissions in the cluster. It identifies the user
+//! by its Unix socket or, if that is unavailable, by a token from `pcs client local-auth`.
 
 use std::path::PathBuf;
 use std::time::Duration;
 
 use admin::Paths;
-use admin::remote::{Body, Call, Fleet, Host, KnownHosts, PORT, ReplyError};
+use admin::remote::{Body, Call, Client, Host, KnownHosts, PORT, ReplyError};
 use serde_json::{Value, json};
 
 use crate::context::Context;
 use crate::options::Options;
-use crate::report::{Failure, Message, Outcome};
+use crate::report::{Failure, Outcome};
 use crate::router::Command;
 
-/// Commands that need more than their user has.
-const COMMANDS_OF_ROOT: &[&str] = &[
+/// The commands that need root.
+const ROOT_COMMANDS: &[&str] = &[
     "cluster auth",
     "cluster corosync",
     "cluster destroy",
@@ -38,10 +38,10 @@ const COMMANDS_OF_ROOT: &[&str] = &[
     "status status",
 ];
 
-/// The name under which this host's own daemon is known.
-const HERE: &str = "localhost";
-/// Longest time for a command of the daemon.
-const LIMIT: Duration = Duration::from_secs(60 * 60);
+/// The name of the local pcsd in the user's known-hosts file.
+const LOCALHOST: &str = "localhost";
+/// The timeout for a command that pcsd runs.
+const TIMEOUT: Duration = Duration::from_secs(60 * 60);
 
 pub const COMMANDS: &[Command] = &[Command {
     path: "client local-auth",
@@ -56,39 +56,37 @@ fn is_for_root(words: &[String]) -> bool {
         let path: Vec<&str> = path.split(' ').collect();
         words.len() >= path.len() && words.iter().zip(&path).all(|(word, known)| word == known)
     };
-    matches!(words, [only] if only == "status") || COMMANDS_OF_ROOT.iter().any(fits)
+    matches!(words, [only] if only == "status") || ROOT_COMMANDS.iter().any(fits)
 }
 
-/// Files of this user.
+/// This user's known-hosts file.
 fn known_hosts() -> Option<PathBuf> {
     std::env::var_os("HOME").map(|home| PathBuf::from(home).join(".pcs/known-hosts"))
 }
 
-/// Lets the daemon run a command, if this user cannot. Gives its exit status.
+/// Has pcsd run a command if this user cannot. Returns its exit status.
 pub fn delegate(options: &Options, words: &[String], context: &mut Context<'_>) -> Option<i32> {
     // A file that the user names is read with the user's own permissions.
     let is_local = ["--help", "-f", "--corosync_conf"].iter().any(|option| options.has(option));
     if rustix::process::geteuid().is_root() || !is_for_root(words) || is_local {
         return None;
     }
-    Some(match ask(options, words, context) {
-        Ok(status) => status,
-        Err(text) => {
-            context.message(Message::Error(text));
-            1
-        }
-    })
+    Some(run_in_pcsd(options, words, context).unwrap_or_else(|failure| crate::finish(context, failure)))
 }
 
-fn ask(options: &Options, words: &[String], context: &mut Context<'_>) -> Result<i32, String> {
+fn failure(error: impl std::fmt::Display) -> Failure {
+    Failure::Error(error.to_string())
+}
+
+fn run_in_pcsd(options: &Options, words: &[String], context: &mut Context<'_>) -> Result<i32, Failure> {
     if words.starts_with(&["config".to_string(), "restore".to_string()]) || options.has("--token") {
-        return Err("Run this command as root".into());
+        return Err(Failure::error("Run this command as root"));
     }
     let mut typed = options.typed();
     if words.get(1).is_some_and(|word| word == "auth") {
-        // The daemon has no terminal to ask at.
+        // pcsd has no terminal on which to ask.
         let admin::host::Credentials { username: user, password } =
-            crate::cmd::credentials(context).map_err(|_| "no user name and password".to_string())?;
+            crate::cmd::credentials(context).map_err(|_| Failure::error("no user name and password"))?;
         typed.retain(|option| !option.starts_with("-u") && !option.starts_with("-p"));
         typed.extend(["-u".to_string(), user, "-p".to_string(), password]);
     }
@@ -96,51 +94,51 @@ fn ask(options: &Options, words: &[String], context: &mut Context<'_>) -> Result
         ("command".to_string(), json!(words).to_string()),
         ("options".to_string(), json!(typed).to_string()),
     ];
-    let text = match admin::remote::client::ask_socket("run_pcs", &form, LIMIT) {
-        Some(text) => text?,
-        None => ask_port(form)?,
+    let text = match admin::remote::client::send_to_local("run_pcs", &form, TIMEOUT) {
+        Some(text) => text.map_err(failure)?,
+        None => send_with_token(form)?,
     };
     let answer: Value =
-        serde_json::from_str(&text).map_err(|_| "Unable to communicate with pcsd".to_string())?;
+        serde_json::from_str(&text).map_err(|_| Failure::error("Unable to communicate with pcsd"))?;
     match answer.get("status").and_then(Value::as_str) {
         Some("ok") => {}
-        Some("bad_command") => return Err("Command not allowed".into()),
-        Some("access_denied") => return Err("Access denied".into()),
-        _ => return Err("Unable to communicate with pcsd".into()),
+        Some("bad_command") => return Err(Failure::error("Command not allowed")),
+        Some("access_denied") => return Err(Failure::error("Access denied")),
+        _ => return Err(Failure::error("Unable to communicate with pcsd")),
     }
-    let said = |name: &str| {
+    let stream = |name: &str| {
         answer.pointer(&format!("/data/{name}")).and_then(Value::as_str).unwrap_or("").trim_end()
     };
-    if !said("stdout").is_empty() {
-        context.output(said("stdout"));
+    if !stream("stdout").is_empty() {
+        context.output(stream("stdout"));
     }
-    if !said("stderr").is_empty() {
-        context.info(said("stderr"));
+    if !stream("stderr").is_empty() {
+        context.info(stream("stderr"));
     }
     let code = answer.pointer("/data/code").and_then(Value::as_i64);
     Ok(code.and_then(|code| i32::try_from(code).ok()).unwrap_or(1))
 }
 
-fn ask_port(form: Vec<(String, String)>) -> Result<String, String> {
-    let known = known_hosts()
-        .map(|path| KnownHosts::load(&path))
-        .transpose()
-        .map_err(|e| e.to_string())?
-        .unwrap_or_default();
-    let call =
-        Call { host: known.find(HERE), path: "run_pcs".into(), body: Body::Form(form), timeout: LIMIT };
+fn send_with_token(form: Vec<(String, String)>) -> Result<String, Failure> {
+    let known =
+        known_hosts().map(|path| KnownHosts::load(&path)).transpose().map_err(failure)?.unwrap_or_default();
+    let call = Call {
+        host: known.find(LOCALHOST),
+        path: "run_pcs".into(),
+        body: Body::Form(form),
+        timeout: TIMEOUT,
+    };
     let mut reply = None;
-    Fleet::new().map_err(|e| e.to_string())?.run(vec![call], |_, answer| reply = Some(answer));
+    Client::new().map_err(failure)?.run(vec![call], |_, answer| reply = Some(answer));
     match reply {
         Some(Ok(text)) => Ok(text),
-        Some(Err(ReplyError::Unauthorized(_))) => Err(
+        Some(Err(ReplyError::Unauthorized(_))) => Err(Failure::error(
             "Unable to authenticate against the local pcsd. Run the same command as root or authenticate yourself to the \
-             local pcsd using command 'pcs client local-auth'"
-                .into(),
-        ),
-        Some(Err(ReplyError::Denied(_))) => Err("Permission denied".into()),
-        Some(Err(error)) => Err(error.to_string()),
-        None => Err("Unable to communicate with pcsd".into()),
+             local pcsd using command 'pcs client local-auth'",
+        )),
+        Some(Err(ReplyError::Denied(_))) => Err(Failure::error("Permission denied")),
+        Some(Err(error)) => Err(failure(error)),
+        None => Err(Failure::error("Unable to communicate with pcsd")),
     }
 }
 
@@ -156,30 +154,28 @@ fn authenticate(context: &mut Context<'_>, words: &[String]) -> Outcome {
     let path =
         known_hosts().ok_or_else(|| Failure::error("there is no home directory to keep the token in"))?;
     let admin::host::Credentials { username: user, password } = crate::cmd::credentials(context)?;
-    let host = Host { name: HERE.into(), address: HERE.into(), port, token: String::new() };
+    let host = Host { name: LOCALHOST.into(), address: LOCALHOST.into(), port, token: String::new() };
     let body = Body::Form(vec![("username".into(), user), ("password".into(), password)]);
     let timeout = Duration::from_secs(context.options.request_timeout_s());
     let call = Call { host: host.clone(), path: "remote/auth".into(), body, timeout };
     let mut reply = None;
-    Fleet::new()
-        .map_err(|e| Failure::Error(e.to_string()))?
-        .run(vec![call], |_, answer| reply = Some(answer));
+    Client::new().map_err(failure)?.run(vec![call], |_, answer| reply = Some(answer));
     let token = match reply {
         Some(Ok(token)) if !token.trim().is_empty() => token.trim().to_string(),
         Some(Err(error)) => return Err(Failure::Error(error.to_string())),
-        _ => return Err(Failure::Error(format!("{HERE}: Username and/or password is incorrect"))),
+        _ => return Err(Failure::Error(format!("{LOCALHOST}: Username and/or password is incorrect"))),
     };
-    context.info(format!("{HERE}: Authorized"));
+    context.info(format!("{LOCALHOST}: Authorized"));
     if let Some(folder) = path.parent() {
-        admin::files::make_own_folder(folder)
+        admin::files::create_private_dir(folder)
             .map_err(|error| Failure::Error(admin::files::reason(&error, folder)))?;
     }
-    let mut known = KnownHosts::load(&path).map_err(|e| Failure::Error(e.to_string()))?;
-    known.hosts.insert(HERE.into(), Host { token, ..host });
-    admin::host::save(&mut known, &path).map_err(|e| Failure::Error(e.to_string()))
+    let mut known = KnownHosts::load(&path).map_err(failure)?;
+    known.hosts.insert(LOCALHOST.into(), Host { token, ..host });
+    Ok(admin::host::save(&mut known, &path)?)
 }
 
-/// Files of a user who is not root, where they differ.
+/// The paths for this user: a non-root user has their own known-hosts file.
 pub fn paths() -> Paths {
     let mut paths = Paths::default();
     if let Some(own) = known_hosts().filter(|_| !rustix::process::geteuid().is_root()) {

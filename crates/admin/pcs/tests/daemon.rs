@@ -1,15 +1,15 @@
-//! The node daemon and the commands that it runs, asked over HTTPS on loopback and by its socket, with bodies as nodes, web
-//! interfaces and `pcs` send them. The daemon starts this very program for each command, so it has a main function of its own.
+//! Tests of pcsd and the commands that it runs, over HTTPS on loopback and over its Unix socket, with requests as nodes, web
+//! UIs and `pcs` send them. pcsd starts this very program for each command, so the test has its own main function.
 
 #![allow(clippy::unwrap_used, reason = "a test says what it expects by panicking")]
 #![allow(clippy::disallowed_methods, reason = "tests make their own files")]
 
-#[path = "daemon/many.rs"]
-mod many;
-#[path = "daemon/odd.rs"]
-mod odd;
-#[path = "daemon/stand_in.rs"]
-mod stand_in;
+#[path = "daemon/mock_pcsd.rs"]
+mod mock_pcsd;
+#[path = "daemon/parallel.rs"]
+mod parallel;
+#[path = "daemon/unusual_nodes.rs"]
+mod unusual_nodes;
 
 use std::io::{Read, Write};
 use std::os::unix::net::UnixStream;
@@ -18,7 +18,7 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 use admin::Paths;
-use admin::remote::{Body, Call, Fleet, Host, ReplyError};
+use admin::remote::{Body, Call, Client, Host, ReplyError};
 use base64::Engine;
 use pcsd::settings::{Places, Settings};
 use serde_json::{Value, json};
@@ -56,7 +56,7 @@ fn main() {
     };
     assert!((0..50).any(is_gone), "{} stays", desk.folder.display());
     println!("\ntest result: ok. {} passed; 0 failed; 0 ignored", TESTS.len());
-    // The daemon ends with this process.
+    // pcsd exits with this process.
     std::process::exit(0);
 }
 
@@ -90,21 +90,21 @@ const TESTS: &[(&str, Test)] = &[
     ("programs_of_this_host", programs_of_this_host),
     ("files_and_settings", files_and_settings),
     ("all_nodes_learn_the_tokens", all_nodes_learn_the_tokens),
-    ("many_nodes_are_called_side_by_side", many::nodes_are_called_side_by_side),
-    ("odd_clusters_are_changed_with_care", odd::all),
+    ("many_nodes_are_called_side_by_side", parallel::nodes_are_called_side_by_side),
+    ("odd_clusters_are_changed_with_care", unusual_nodes::all),
 ];
 
 struct Desk {
     folder: PathBuf,
     port: u16,
-    fleet: Fleet,
+    client: Client,
 }
 
 const CIB: &str = "<cib validate-with=\"pacemaker-3.9\" epoch=\"1\" num_updates=\"0\" admin_epoch=\"0\"><configuration><crm_config/>\
     <nodes><node id=\"1\" uname=\"n1\"/><node id=\"2\" uname=\"n2\"/></nodes><resources/><constraints/></configuration><status/></cib>";
 
 impl Desk {
-    /// A daemon with folders and a port of its own, on a configuration in a file.
+    /// Starts a pcsd with its own directories and port, on a CIB file.
     fn open() -> Desk {
         let folder = folder();
         std::fs::create_dir_all(&folder).unwrap();
@@ -128,14 +128,14 @@ impl Desk {
             tls12: true,
             notes: Vec::new(),
         };
-        // SAFETY: there is one thread yet.
+        // SAFETY: no other thread exists yet.
         #[allow(unsafe_code, reason = "the commands of the daemon learn by it where they work")]
         unsafe {
             std::env::set_var(CHILD, "1");
             std::env::set_var("CIB_file", folder.join("cib.xml"));
         }
         std::thread::spawn(move || pcsd::server::run(&settings).unwrap());
-        let desk = Desk { folder, port, fleet: Fleet::new().unwrap() };
+        let desk = Desk { folder, port, client: Client::new().unwrap() };
         let end = Instant::now() + Duration::from_secs(20);
         while desk.ask("remote/check_auth", Body::None, TOKEN).is_err() {
             assert!(Instant::now() < end, "the daemon does not answer");
@@ -149,7 +149,7 @@ impl Desk {
             Host { name: "n1".into(), address: "127.0.0.1".into(), port: self.port, token: token.into() };
         let call = Call { host, path: path.into(), body, timeout: Duration::from_secs(60) };
         let mut reply = None;
-        self.fleet.run(vec![call], |_, answer| reply = Some(answer));
+        self.client.run(vec![call], |_, answer| reply = Some(answer));
         reply.unwrap()
     }
 
@@ -177,7 +177,7 @@ impl Desk {
     }
 }
 
-/// The superuser in the name of a member of haclient.
+/// The superuser acting for a member of haclient.
 fn alice() -> String {
     let groups = base64::engine::general_purpose::STANDARD.encode("haclient");
     format!("{TOKEN}; CIB_user=alice; CIB_user_groups={groups}")
@@ -211,7 +211,7 @@ fn what_cannot_be_read_is_refused(desk: &Desk) {
     let answer: Value = serde_json::from_str(&ask("[]".into()).unwrap()).unwrap();
     assert_eq!(answer["report_list"][0]["message"]["code"], "COMMAND_INVALID_PAYLOAD");
     let large = format!("\"{}\"", "x".repeat(17 << 20));
-    // The daemon may close the connection while the rest is on its way.
+    // pcsd may close the connection while the rest is being sent.
     assert!(matches!(
         ask(large),
         Err(ReplyError::Status { status: 413, .. } | ReplyError::Unreachable { .. })
@@ -396,11 +396,11 @@ fn rights_hold_for_each_call(desk: &Desk) {
     }
     let large = "x".repeat(200 << 10);
     let answer = desk.ask("remote/check_auth", Body::Form(vec![("x".into(), large)]), &alice());
-    // The daemon may close the connection while the rest is on its way.
+    // pcsd may close the connection while the rest is being sent.
     assert!(matches!(answer, Err(ReplyError::Status { status: 413, .. } | ReplyError::Unreachable { .. })));
     settings("write");
     assert_eq!(enable(), "success");
-    // Access rules are another matter.
+    // ACLs are checked separately.
     assert_eq!(
         desk.form("remote/update_cluster_settings", &[("config[enable-acl]", "true")], &alice()).0,
         403
@@ -499,7 +499,7 @@ fn files_and_settings(desk: &Desk) {
     assert_eq!(desk.form("remote/no_such_call", &[], TOKEN).0, 404);
 }
 
-/// Automation writes the engine's settings first and then logs in at one of the nodes.
+/// Automation writes corosync.conf first and then authenticates on one of the nodes.
 fn all_nodes_learn_the_tokens(desk: &Desk) {
     let own = desk.folder.join("client");
     std::fs::create_dir_all(&own).unwrap();

@@ -1,4 +1,4 @@
-//! Hosts with which this node has exchanged tokens (`/var/lib/pcsd/known-hosts`).
+//! The known-hosts file: the addresses of other hosts and the tokens that they have issued.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -39,12 +39,12 @@ pub struct Host {
     pub name: String,
     pub address: String,
     pub port: u16,
-    /// Empty: not authenticated yet.
+    /// Empty until the host is authenticated.
     pub token: String,
 }
 
 impl Host {
-    /// A host that is not known: its name is its address.
+    /// An unknown host, whose name serves as its address.
     pub fn unknown(name: &str) -> Host {
         Host { name: name.into(), address: name.into(), port: PORT, token: String::new() }
     }
@@ -58,14 +58,15 @@ impl Host {
 /// The file.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct KnownHosts {
-    /// Counts up with every change: the newer file wins when nodes compare.
+    /// Incremented with every change. When nodes compare their files, the higher version wins.
     pub data_version: u64,
     pub hosts: BTreeMap<String, Host>,
-    /// The entries of hosts with several addresses. We call the first address; the others are kept for pcs, which tries them.
+    /// The `dest_list` of hosts with several addresses. Relevo uses the first address; the others are kept for upstream's
+    /// pcs, which tries them all.
     further: BTreeMap<String, Vec<Value>>,
 }
 
-/// Only version of the format.
+/// The only version of the format.
 const FORMAT_VERSION: u64 = 1;
 
 impl KnownHosts {
@@ -149,10 +150,10 @@ impl KnownHosts {
         hosts.into_iter().map(|host| (host.name.clone(), self.entry(host))).collect()
     }
 
-    /// What stands for a host in the file, and in calls.
+    /// A host's entry in the file and in requests.
     pub fn entry(&self, host: &Host) -> Value {
         let mut entry = host.to_json();
-        // A host that was given another address has only that.
+        // A host that has been given a new address loses its other ones.
         if let Some(all) = self.further.get(&host.name).filter(|all| all.first() == entry["dest_list"].get(0))
         {
             entry["dest_list"] = all.clone().into();

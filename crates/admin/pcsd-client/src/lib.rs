@@ -22,10 +22,9 @@ use tokio_rustls::TlsConnector;
 
 use crate::keys::VERIFIERS;
 
-/// Longest answer that is read, in bytes.
+/// The largest response that is read.
 const MAX_RESPONSE_BYTES: usize = 16 << 20;
-/// The part of a request's time after which a host that does not even take the connection is given up. It may need the rest
-/// for its answer.
+/// Connecting may take this fraction of a request's timeout. The rest is left for the response.
 const CONNECT_TIMEOUT_DIVISOR: u32 = 6;
 
 /// The default port of pcsd.
@@ -58,9 +57,9 @@ pub enum Error {
 #[derive(Debug, Clone)]
 pub struct Request {
     pub method: Method,
-    /// With its query, and without the slash before it.
+    /// Including the query, without the leading slash.
     pub path: String,
-    /// What the body is; empty when there is none.
+    /// Empty if there is no body.
     pub content_type: String,
     pub body: Bytes,
 }
@@ -80,17 +79,17 @@ impl Request {
         }
     }
 
-    /// Fields of a form.
+    /// A POST request with a form.
     pub fn form<T: AsRef<str>>(path: impl Into<String>, fields: &[(T, T)]) -> Request {
         let body = form_urlencoded::Serializer::new(String::new()).extend_pairs(fields).finish();
         Request::post(path, "application/x-www-form-urlencoded", body)
     }
 }
 
-/// Asks a host, and gives the status and the text of its answer. The cookies say who asks.
+/// Sends a request to a host, and returns the status and the body of the response. The cookies identify the caller.
 ///
 /// # Errors
-/// Why there is no answer.
+/// When there is no response.
 pub async fn send(
     address: &str,
     port: u16,
@@ -101,14 +100,14 @@ pub async fn send(
     send_on(&mut None, address, port, cookies, request, timeout).await
 }
 
-/// A connection that has served one request and can take the next.
+/// An idle connection that can be reused.
 #[derive(Debug)]
 pub struct Connection(hyper::client::conn::http1::SendRequest<Full<Bytes>>);
 
-/// The same on a connection to that host that is open, or else on a new one. After an answer it is left in `connection`.
+/// As [`send`], but reuses `connection` if it is open. After a response, `connection` holds the connection.
 ///
 /// # Errors
-/// Why there is no answer.
+/// When there is no response.
 pub async fn send_on(
     connection: &mut Option<Connection>,
     address: &str,
@@ -120,7 +119,7 @@ pub async fn send_on(
     let host =
         if address.contains(':') { format!("[{address}]:{port}") } else { format!("{address}:{port}") };
     let exchange = async {
-        // A connection has to have its turn to notice that the other end has closed it.
+        // The connection's task must run once to notice that the peer has closed it.
         tokio::task::yield_now().await;
         if let Some(mut open) = connection.take()
             && open.0.ready().await.is_ok()
@@ -139,7 +138,7 @@ pub async fn send_on(
     tokio::time::timeout(timeout, exchange).await.unwrap_or(Err(Error::Timeout(timeout)))
 }
 
-/// To the first of the host's addresses that answers.
+/// Connects to the first of the host's addresses that accepts.
 async fn connect(address: &str, port: u16) -> io::Result<TcpStream> {
     let name = address.to_string();
     let found = tokio::task::spawn_blocking(move || sys::names::address(&name)).await??;
@@ -150,10 +149,10 @@ async fn connect(address: &str, port: u16) -> io::Result<TcpStream> {
     TcpStream::connect(&*all).await
 }
 
-/// The only exchange of a connection, whatever that consists of.
+/// Sends a single request over any stream.
 ///
 /// # Errors
-/// Why there is no answer.
+/// When there is no response.
 pub async fn send_over(
     stream: impl AsyncRead + AsyncWrite + Send + Unpin + 'static,
     host: &str,
@@ -166,7 +165,7 @@ pub async fn send_over(
 impl Connection {
     async fn over(stream: impl AsyncRead + AsyncWrite + Send + Unpin + 'static) -> Result<Connection, Error> {
         let (sender, connection) = hyper::client::conn::http1::handshake(TokioIo::new(stream)).await?;
-        // It ends with the line; what is wrong with it shows there.
+        // The task ends with the connection, and its errors surface in the requests.
         tokio::spawn(async move {
             let _ = connection.await;
         });
@@ -199,7 +198,7 @@ impl Connection {
     }
 }
 
-/// Certificates of nodes are their own: hosts prove themselves by knowing the token that they gave out.
+/// Nodes have self-signed certificates. A host proves its identity by accepting the token that it issued.
 static CONNECTOR: LazyLock<Result<TlsConnector, rustls::Error>> = LazyLock::new(|| {
     let provider = Arc::new(rustls::crypto::ring::default_provider());
     let config = ClientConfig::builder_with_provider(provider).with_safe_default_protocol_versions();

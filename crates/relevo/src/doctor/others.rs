@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::time::Duration;
 
-use admin::remote::{Body, Call, Fleet, Host, KnownHosts, ReplyError};
+use admin::remote::{Body, Call, Client, Host, KnownHosts, ReplyError};
 use corosync_client::{Cfg, Cmap, Map};
 
 use super::{CONFIGURATION, Finding, Report};
@@ -58,12 +58,12 @@ pub(super) fn look(nodes: &[Node]) -> Vec<Finding> {
         };
         hosts.iter().map(call).collect()
     };
-    let fleet = match Fleet::new() {
-        Ok(fleet) => fleet,
+    let client = match Client::new() {
+        Ok(client) => client,
         Err(error) => return vec![Err((format!("no node can be asked: {error}"), "pcs status pcsd".into()))],
     };
     let begun_ms = now_ms();
-    fleet.run(calls(&hosts, "remote/relevo_doctor"), |host, reply| {
+    client.run(calls(&hosts, "remote/relevo_doctor"), |host, reply| {
         if matches!(reply, Err(ReplyError::Unreachable { .. })) {
             hosts.retain(|other| other.name != host.name);
         }
@@ -72,7 +72,7 @@ pub(super) fn look(nodes: &[Node]) -> Vec<Finding> {
             Err(error) => of_error(&host.name, &error).into_iter().collect(),
         });
     });
-    fleet.run(calls(&hosts, "remote/get_corosync_conf"), |host, reply| {
+    client.run(calls(&hosts, "remote/get_corosync_conf"), |host, reply| {
         if reply.is_ok_and(|text| text.trim() != ours.trim()) {
             told.entry(host.name.clone()).or_default().push(Err((
                 format!("its {CONFIGURATION} is another one than here"),
@@ -139,7 +139,7 @@ fn of_error(name: &str, error: &ReplyError) -> Option<Finding> {
             ("it does not accept this host's token".into(), format!("pcs host auth {name}"))
         }
         ReplyError::Status { .. } => (error.to_string(), format!("relevo doctor   (typed on {name})")),
-        ReplyError::Foreign { .. } => {
+        ReplyError::InvalidResponse { .. } => {
             (error.to_string(), format!("systemctl status pcsd   (typed on {name})"))
         }
     }))

@@ -1,6 +1,6 @@
-//! The configuration of booth: `key = value`; what follows a ticket belongs to it. (booth(8))
+//! Booth's configuration file: `key = value` lines, where the lines after a ticket belong to that ticket (booth(8)).
 
-/// Options of the whole file, wherever they stand.
+/// The options that apply to the whole file, wherever they appear.
 pub const GLOBAL_OPTIONS: &[&str] = &[
     "arbitrator",
     "arbitrator-group",
@@ -41,7 +41,7 @@ pub struct Booth {
 
 impl Booth {
     /// # Errors
-    /// The lines that cannot be understood.
+    /// The lines that cannot be parsed.
     pub fn parse(text: &str) -> Result<Booth, Vec<String>> {
         let mut booth = Booth::default();
         let mut wrong = Vec::new();
@@ -69,7 +69,7 @@ impl Booth {
         out
     }
 
-    /// Adds an option that may be there several times.
+    /// Adds an option that may be repeated.
     pub fn add(&mut self, key: &str, value: &str) {
         self.global.push((key.into(), value.into()));
     }
@@ -93,13 +93,13 @@ impl Booth {
     }
 }
 
-/// A value stands as it is where it would be read back as it is.
+/// A value is quoted only if it would not otherwise be read back unchanged.
 fn written(value: &str) -> String {
     let is_plain = !value.is_empty() && value == value.trim() && !value.contains(['"', '\'']);
     if is_plain { value.to_string() } else { quoted(value) }
 }
 
-/// What was read in quotes has one kind of them at most.
+/// A value that was read from a file contains at most one kind of quote.
 fn quoted(value: &str) -> String {
     let quote = if value.contains('"') { '\'' } else { '"' };
     format!("{quote}{value}{quote}")

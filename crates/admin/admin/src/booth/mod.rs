@@ -231,7 +231,7 @@ pub fn status(env: &mut Env<'_>, instance: &Instance) -> Result<Status, Error> {
             return Ok(finished.stdout);
         }
         let next = "pcs booth start (arbitrator), or pcs booth create ip <address> (cluster)";
-        Err(Error::Failed(Report::new(failure(finished.said())).try_next(next)))
+        Err(Error::Failed(Report::new(failure(finished.output())).try_next(next)))
     };
     Ok(Status {
         daemon: query("status", NOT_RUNNING, |reason| BoothReport::DaemonStatusFailed { reason })?,

@@ -92,7 +92,7 @@ pub(super) enum Purpose {
     Change,
 }
 
-/// Options of this kind.
+/// Starts a check of one type of options, with their names and characters.
 fn named<'a>(
     options: &'a Pairs,
     names: &[&str],
@@ -103,7 +103,7 @@ fn named<'a>(
     let mut check = Check::new(options, kind, issues);
     check.names(names, Force::No);
     for (name, _) in options.iter() {
-        // It would end the line, or the section.
+        // These characters would end the line or the section.
         let is_safe = |value: &str| !value.contains(['{', '}', '\n', '\r']);
         check.value(name, "a value without line breaks and curly brackets", Force::No, is_safe);
     }
@@ -116,7 +116,7 @@ pub(super) fn totem(options: &Pairs, purpose: Purpose, issues: &mut Reports) {
     TOTEM.iter().filter(|name| **name != "block_unlisted_ips").for_each(|name| check.not_negative(name));
 }
 
-/// `crypto` tells what is set already.
+/// `crypto` gives the current value of a crypto option.
 pub(super) fn knet<'a>(
     options: Transport<'a>,
     crypto: impl Fn(&str) -> Option<&'a str>,
@@ -165,7 +165,7 @@ pub(super) fn udp(options: Transport<'_>, purpose: Purpose, issues: &mut Reports
     }
 }
 
-/// Options of links, of which the nodes' addresses make `count`.
+/// Checks the options of links. `count` is the number of addresses per node.
 pub(super) fn links(links: &[Pairs], transport: &str, count: usize, issues: &mut Reports) {
     if transport == "knet" {
         for link in links {
@@ -191,7 +191,7 @@ fn in_range(check: &mut Check<'_>, name: &str, most: u64) {
     check.value(name, &format!("0..{most}"), Force::No, |value| number(value).is_some_and(|n| n <= most));
 }
 
-/// Options can be set only for links that the addresses make.
+/// Options can be set only for links on which the nodes have addresses.
 fn check_number(link: &Pairs, count: usize, issues: &mut Reports) {
     let last = MAX_LINKS as u64 - 1;
     let given = link.value("linknumber").filter(|text| number(text).is_some_and(|n| n <= last));
@@ -201,7 +201,7 @@ fn check_number(link: &Pairs, count: usize, issues: &mut Reports) {
     }
 }
 
-/// Options of a link over knet; its number cannot be changed.
+/// Checks the options of a knet link. Its number cannot be changed.
 pub(super) fn link_knet(link: &Pairs, purpose: Purpose, issues: &mut Reports) {
     let is_new = purpose == Purpose::NewCluster;
     let names: Vec<&str> = LINK_KNET.iter().copied().filter(|name| is_new || *name != "linknumber").collect();
@@ -241,7 +241,7 @@ pub(super) fn link_udp(link: &Pairs, purpose: Purpose, issues: &mut Reports) {
     }
 }
 
-/// Options that need or exclude each other, among all that a link is to have.
+/// Checks options that require or exclude each other. `link` has all the options that the link will have.
 pub(super) fn link_dependencies(link: &Pairs, is_knet: bool, issues: &mut Reports) {
     if is_knet {
         let mut check = Check::new(link, "link", issues);

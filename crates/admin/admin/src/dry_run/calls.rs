@@ -1,5 +1,5 @@
-//! Calls to nodes in a dry run. Those that only read are made. In place of any other the node is asked something harmless,
-//! which shows whether it answers and takes our token, and what the file is that would be replaced.
+//! Requests to other hosts in a dry run. Read-only requests are sent. Any other is replaced by a harmless one, which shows
+//! whether the host responds and accepts the token, and returns the file that would be replaced.
 
 use std::collections::BTreeMap;
 
@@ -8,10 +8,10 @@ use serde_json::{Map, Value, json};
 use super::lines::{change, secret};
 use super::notes::{self, Event, Step};
 use crate::Paths;
-use crate::remote::{Body, Call, News, Reply, ReplyError, answers};
+use crate::remote::{Body, Call, CallEvent, Reply, ReplyError, responses};
 
-/// Calls that change nothing.
-const READING: &[&str] = &[
+/// The read-only requests.
+const READ_ONLY: &[&str] = &[
     "remote/booth_get_config",
     "remote/check_auth",
     "remote/check_host",
@@ -24,7 +24,7 @@ const READING: &[&str] = &[
     "remote/status",
 ];
 
-/// Calls that do the same whatever is sent with them.
+/// The requests whose effect does not depend on their body.
 const PLAIN: &[(&str, &str)] = &[
     ("api/v1/cluster-property-remove-name/v1", "The old name of the cluster is taken out of the stored CIB."),
     ("api/v1/scsi-unfence-node-mpath/v1", "The new disks are opened to the node."),
@@ -56,19 +56,19 @@ const PLAIN: &[(&str, &str)] = &[
     ("remote/set_sync_options", "pcsd pauses its exchange of settings with the other nodes."),
 ];
 
-/// Stands for a token or a certificate that a node would give. It is base64.
-const NOT_GIVEN: &str = "bm90IGdpdmVu";
+/// Stands in for a token or a certificate that a host would return. It is valid base64.
+const PLACEHOLDER: &str = "bm90IGdpdmVu";
 
-/// Makes real calls, and tells what happens to them.
-pub type Make<'a> = &'a dyn Fn(Vec<Call>, &mut dyn FnMut(News<'_>));
+/// Sends real requests and passes on their events.
+pub type Make<'a> = &'a dyn Fn(Vec<Call>, &mut dyn FnMut(CallEvent<'_>));
 
-/// Takes the place of [`crate::remote::Fleet::follow`].
-pub fn follow(calls: Vec<Call>, make: Make<'_>, each: &mut dyn FnMut(News<'_>)) {
-    // Who has not logged in has no token to ask with; the log-in has shown that the node answers.
-    let harmless = calls.iter().filter(|call| call.host.token != NOT_GIVEN).map(harmless);
+/// Replaces [`crate::remote::Client::follow`].
+pub fn follow(calls: Vec<Call>, make: Make<'_>, each: &mut dyn FnMut(CallEvent<'_>)) {
+    // After a simulated login there is no real token, and the login has already shown that the host responds.
+    let harmless = calls.iter().filter(|call| call.host.token != PLACEHOLDER).map(harmless);
     let mut replies = BTreeMap::new();
-    make(harmless.collect(), &mut |news| match news {
-        News::Answer(host, reply) => drop(replies.insert(host.name.clone(), reply)),
+    make(harmless.collect(), &mut |event| match event {
+        CallEvent::Reply(host, reply) => drop(replies.insert(host.name.clone(), reply)),
         silence => each(silence),
     });
     let mut steps: Vec<Step> = Vec::new();
@@ -81,10 +81,10 @@ pub fn follow(calls: Vec<Call>, make: Make<'_>, each: &mut dyn FnMut(News<'_>)) 
                 None => steps.push(Step { hosts: vec![call.host.name.clone()], text }),
             }
         }
-        each(News::Answer(&call.host, reply));
+        each(CallEvent::Reply(&call.host, reply));
     }
     if !steps.is_empty() {
-        notes::leave_out(steps);
+        notes::skip(steps);
     }
 }
 
@@ -97,7 +97,7 @@ fn data(call: &Call) -> Value {
     serde_json::from_str(field(call, "data_json")).unwrap_or_default()
 }
 
-/// The only field of a restore. Readers of forms take none that is no text.
+/// Decodes the only field of a restore request. Form parsers accept only text.
 fn tarball(call: &Call) -> Vec<u8> {
     let Body::Text(_, form) = &call.body else { return Vec::new() };
     let encoded = form.trim_start_matches("tarball=").replace('+', " ");
@@ -109,18 +109,18 @@ fn tarball(call: &Call) -> Vec<u8> {
     bytes
 }
 
-fn only_reads(call: &Call) -> bool {
-    READING.contains(&call.path.split('?').next().unwrap_or_default())
+fn is_read_only(call: &Call) -> bool {
+    READ_ONLY.contains(&call.path.split('?').next().unwrap_or_default())
 }
 
-/// What is asked in place of a call.
+/// The harmless request that is sent instead.
 fn harmless(call: &Call) -> Call {
     let form = |fields: &[(&str, &str)]| {
         Body::Form(fields.iter().map(|(name, value)| (name.to_string(), value.to_string())).collect())
     };
     let (path, body) = match call.path.as_str() {
-        _ if only_reads(call) => return call.clone(),
-        // To ask for a watchdog may restart the host.
+        _ if is_read_only(call) => return call.clone(),
+        // Checking a watchdog may reset the host.
         "remote/check_sbd" => {
             ("check_sbd", form(&[("watchdog", ""), ("device_list", field(call, "device_list"))]))
         }
@@ -139,9 +139,9 @@ fn harmless(call: &Call) -> Call {
     Call { path: format!("remote/{path}"), body, ..call.clone() }
 }
 
-/// What a call would do, and what the node would answer. `reply` is that to the harmless call.
+/// What a request would do, and what the host would respond. `reply` is the response to the harmless request.
 fn pretend(call: &Call, reply: Reply) -> (Vec<String>, Reply) {
-    if only_reads(call) {
+    if is_read_only(call) {
         return (Vec::new(), reply);
     }
     if call.path == "remote/check_sbd" {
@@ -151,7 +151,7 @@ fn pretend(call: &Call, reply: Reply) -> (Vec<String>, Reply) {
     }
     let found = match reply {
         Ok(text) => Some(text),
-        // It has no such file.
+        // The host has no such file.
         Err(ReplyError::Status { status: 400, .. }) => None,
         Err(ReplyError::Unauthorized(_)) if call.path == "remote/auth" => None,
         Err(error) => return (Vec::new(), Err(error)),
@@ -171,7 +171,7 @@ fn is_engine_running(status: Option<&str>) -> bool {
         .is_ok_and(|state| state["node"]["corosync"] == true)
 }
 
-/// `found` is what the node has answered to the harmless call.
+/// `found` is the host's response to the harmless request.
 fn sentences(call: &Call, found: Option<&str>) -> Vec<String> {
     let (paths, data) = (Paths::default(), data(call));
     let text = |value: &Value| value.as_str().unwrap_or_default().to_string();
@@ -191,8 +191,7 @@ fn sentences(call: &Call, found: Option<&str>) -> Vec<String> {
                 .collect();
         }
         "remote/manage_services" => {
-            let told =
-                |action: &Value| crate::program::done(&text(&action["command"]), &text(&action["service"]));
+            let told = |action: &Value| service_effect(&text(&action["command"]), &text(&action["service"]));
             return entries().map(told).collect();
         }
         "remote/booth_set_config" => {
@@ -218,7 +217,7 @@ fn sentences(call: &Call, found: Option<&str>) -> Vec<String> {
         "remote/set_sbd_config" => {
             change(&paths.sbd_settings.display().to_string(), found, field(call, "config"))
         }
-        "remote/cluster_stop" => crate::program::done("stop", field(call, "component")),
+        "remote/cluster_stop" => service_effect("stop", field(call, "component")),
         "remote/known_hosts_change" if data["known_hosts_remove"].get(0).is_some() => {
             let names: Vec<String> =
                 data["known_hosts_remove"].as_array().into_iter().flatten().map(text).collect();
@@ -250,7 +249,17 @@ fn sentences(call: &Call, found: Option<&str>) -> Vec<String> {
     vec![one]
 }
 
-/// Where nodes keep the files of a kind.
+/// The sentence for an action of the service manager.
+pub(crate) fn service_effect(verb: &str, service: &str) -> String {
+    let ending = match verb {
+        "stop" => "ped",
+        "start" => "ed",
+        _ => "d",
+    };
+    format!("{service} is {verb}{ending}.")
+}
+
+/// The path of a type of file on a node.
 fn place(kind: &str) -> String {
     let paths = Paths::default();
     let path = match kind {
@@ -264,7 +273,7 @@ fn place(kind: &str) -> String {
     path.display().to_string()
 }
 
-/// What a node says when all has gone well.
+/// The response of a host that has succeeded.
 fn answer(call: &Call, found: Option<&str>) -> String {
     let each = |title: &str| {
         let data = data(call);
@@ -272,13 +281,13 @@ fn answer(call: &Call, found: Option<&str>) -> String {
         json!({ title: names.map(|name| (name.clone(), json!({"code": "success"}))).collect::<Map<_, _>>() })
     };
     let answer = match call.path.as_str() {
-        "remote/auth" | "remote/qdevice_net_sign_node_certificate" => return NOT_GIVEN.into(),
+        "remote/auth" | "remote/qdevice_net_sign_node_certificate" => return PLACEHOLDER.into(),
         "remote/config_restore" => return "Succeeded".into(),
         "remote/put_file" | "remote/remove_file" => each("files"),
         "remote/manage_services" => each("actions"),
         "remote/reload_corosync_conf" if is_engine_running(found) => json!({"code": "reloaded"}),
         "remote/reload_corosync_conf" => json!({"code": "not_running"}),
-        path => match answers::usual(path) {
+        path => match responses::success_text(path) {
             Some(text) => return text.into(),
             None => json!({"code": "success", "status": "success"}),
         },
@@ -294,7 +303,8 @@ mod tests {
     use super::*;
     use crate::remote::Host;
 
-    /// The calls that are really made for one to two nodes that answer like this, the replies, and the steps.
+    /// The requests that are really sent in place of one to two hosts that respond like this, with the replies and the
+    /// steps.
     fn tried(path: &str, body: Body, reply: Reply) -> (Vec<Call>, Vec<Reply>, Vec<Step>) {
         let call = |name| Call {
             host: Host::unknown(name),
@@ -303,13 +313,13 @@ mod tests {
             timeout: Duration::ZERO,
         };
         let (made, mut replies) = (RefCell::new(Vec::new()), Vec::new());
-        let make = |calls: Vec<Call>, each: &mut dyn FnMut(News<'_>)| {
-            calls.iter().for_each(|call| each(News::Answer(&call.host, reply.clone())));
+        let make = |calls: Vec<Call>, each: &mut dyn FnMut(CallEvent<'_>)| {
+            calls.iter().for_each(|call| each(CallEvent::Reply(&call.host, reply.clone())));
             made.borrow_mut().extend(calls);
         };
         let ((), notes) = notes::take(|| {
             follow(vec![call("n1"), call("n2")], &make, &mut |news| {
-                if let News::Answer(_, reply) = news {
+                if let CallEvent::Reply(_, reply) = news {
                     replies.push(reply);
                 }
             });

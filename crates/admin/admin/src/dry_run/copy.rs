@@ -1,4 +1,5 @@
-//! The CIB of a dry run: read from its place, changed in memory, and played by the scheduler where a command waits.
+//! The CIB of a dry run. It is read from the real store and changed in memory, and the scheduler simulates the cluster
+//! whenever a command waits.
 
 use cib::{Operation, Request};
 use cib_model::iso8601::Zone;
@@ -13,11 +14,11 @@ use crate::store::{CLIENT, Store, StoreError};
 
 pub struct Copy<'a> {
     real: &'a mut dyn Store,
-    /// As it was before the first change, and as the last one has left it.
+    /// The CIB before the first change and after the last one.
     changed: Option<(Document, Document)>,
-    /// From the first change on, for whoever may read all of the CIB.
+    /// Exists from the first change on, if the user may read the whole CIB.
     trial: Option<Trial>,
-    /// Whether any change was one, even if a later one took it back.
+    /// Whether any save changed something, even if a later one undid it.
     was_different: bool,
 }
 
@@ -46,7 +47,7 @@ fn section(cib: &Document, name: &str) -> String {
     cib.child(cib.root(), name).map(|found| cib.node_to_pretty(found)).unwrap_or_default()
 }
 
-/// The CIB as the manager would take it over: by the schema, and by the access rules for this user.
+/// The CIB as Pacemaker would accept it, after checks against the schema and this user's ACLs.
 fn accepted(before: &Document, after: &Document, is_live: bool) -> Result<Document, StoreError> {
     let own = rustix::process::geteuid();
     let user = match is_live && !own.is_root() {
@@ -57,7 +58,7 @@ fn accepted(before: &Document, after: &Document, is_live: bool) -> Result<Docume
     let groups = if user.is_empty() { String::new() } else { sys::accounts::groups_of(&user).join(" ") };
     let mut wanted = after.clone();
     if cib::schema::refuse_newer_words(before, after).is_err() {
-        // Where that fails, the check below says why.
+        // If this fails, the validation below gives the reason.
         let _ = cib::schema::upgrade(&mut wanted);
     }
     let request = Request {
@@ -90,14 +91,15 @@ impl Store for Copy<'_> {
     fn save(&mut self, before: &Document, after: &Document) -> Result<(), StoreError> {
         let is_whole = before.attr(before.root(), "epoch").is_some();
         let after = if is_whole { accepted(before, after, self.is_live())? } else { after.clone() };
-        notes::leave_out([]);
+        notes::skip([]);
         self.was_different |= section(before, "configuration") != section(&after, "configuration");
         let first = self.changed.take().map(|(first, _)| first);
         if first.is_none() {
             self.trial = trial_of(before.clone()).ok();
         }
         if let Some(trial) = &mut self.trial {
-            // What is under way already is no consequence of this command: the trial begins where that has ended.
+            // A transition that is already in progress is not a consequence of this command, so the simulation starts after
+            // it.
             let mut next = after.clone();
             let states = (next.child(next.root(), "status"), trial.cib().root_element().child("status"));
             if let (Some(own), Some(at_rest)) = states
@@ -125,7 +127,7 @@ impl Store for Copy<'_> {
                 .settle(Injections::default())
                 .map(drop)
                 .map_err(|error| StoreError::Unreadable(error.to_string())),
-            None if notes::has_left_out() => Ok(()),
+            None if notes::has_skipped() => Ok(()),
             None => self.real.wait_idle(limit_s),
         }
     }
@@ -136,8 +138,9 @@ impl<'a> Copy<'a> {
         Copy { real, changed: None, trial: None, was_different: false }
     }
 
-    /// How the configuration would change, and what resources would do. `is_member`: this host belongs to a cluster.
-    pub fn tell(mut self, events: &[Event], is_member: bool) -> Vec<String> {
+    /// Describes how the configuration would change and what resources would do. `is_member`: this host belongs to a
+    /// cluster.
+    pub fn describe(mut self, events: &[Event], is_member: bool) -> Vec<String> {
         let mut lines = Vec::new();
         if let Some((first, last)) = &self.changed {
             let [old, new] = [first, last].map(|cib| section(cib, "configuration"));
@@ -190,7 +193,7 @@ impl<'a> Copy<'a> {
                     cib.set_attr(cib.root(), "have-quorum", "1");
                     trial.replace(cib);
                 }
-                Event::Forgiven { resource, node } => trial.clear_failures(|id, name| {
+                Event::CleanedUp { resource, node } => trial.clear_failures(|id, name| {
                     resource.as_ref().is_none_or(|own| own == id)
                         && node.as_ref().is_none_or(|own| own == name)
                 }),
@@ -201,13 +204,14 @@ impl<'a> Copy<'a> {
             }
         }
         if !joining.is_empty() || events.contains(&Event::Quorum) {
-            // Until a DC is chosen, the CIB knows nothing of the nodes that wait for the others.
+            // Until a DC is elected, the CIB does not show the nodes that are waiting for the others.
             let ring = QuorumState::local().unwrap_or_default();
             let is_waiting = |name: &String| ring.as_ref().is_some_and(|ring| ring.has(name));
             let away = cluster.nodes.iter().filter(|node| !node.online).map(|node| node.name.to_string());
             joining.extend(away.filter(is_waiting));
         }
-        // Who has left is not lost when the rest is killed, and starts as a node of another cluster.
+        // A node that has left cleanly is not lost when its remaining processes are killed. If it starts again, that is in
+        // another cluster.
         joining.retain(|node| !leaving.contains(node));
         lost.retain(|node| is_known(node) && !leaving.contains(node));
         leaving.retain(is_known);
@@ -226,7 +230,7 @@ impl<'a> Copy<'a> {
     }
 }
 
-/// The engine here knows the votes.
+/// The local Corosync knows the votes.
 fn keeps_quorum(without: &[String]) -> bool {
     QuorumState::local()
         .unwrap_or_default()

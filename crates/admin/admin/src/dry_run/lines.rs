@@ -1,19 +1,19 @@
-//! How a file would change, without what is secret in it.
+//! The differences that a change makes to a file, with secrets masked.
 
 use base::HIDDEN_VALUE;
 use similar::TextDiff;
 
-/// Unchanged lines that are shown around changed ones.
+/// The number of unchanged lines shown around a change.
 const CONTEXT_LINES: usize = 2;
 
-/// A sentence about what has this name, and its changed lines. `old` is `None` when it is not there yet.
+/// A sentence about the named file, followed by its changed lines. `old` is `None` if it does not exist yet.
 pub fn change(name: &str, old: Option<&str>, new: &str) -> String {
     let verb = match old {
         Some(old) if old.trim_end() == new.trim_end() => return format!("{name} stays as it is."),
         Some(_) => "changes",
         None => "is made",
     };
-    // A last line without its end is no change that anybody wants to see.
+    // A missing final newline is not worth showing as a change.
     let whole = |text: &str| text.trim_end().lines().map(|line| format!("{line}\n")).collect::<String>();
     let (old, new) = (whole(old.unwrap_or_default()), whole(new));
     let lines = TextDiff::from_lines(&old, &new).unified_diff().context_radius(CONTEXT_LINES).to_string();
@@ -25,14 +25,14 @@ pub fn secret(name: &str) -> String {
     format!("{name} is written; what is in it is not shown.")
 }
 
-/// A line of the CIB or of corosync.conf without the value of a password or a key.
+/// A line of the CIB or of corosync.conf with the value of a password or key masked.
 fn masked(line: &str) -> String {
     if let Some((name, _)) = line.split_once(':')
         && name.trim_start_matches(['+', '-']).trim() == "key"
     {
         return format!("{name}: {HIDDEN_VALUE}");
     }
-    // Quotes inside of values are written as entities.
+    // Quotes inside values are written as entities.
     let attribute = |name: &str| {
         let (before, rest) = line.split_once(&format!(" {name}=\""))?;
         rest.split_once('"').map(|(value, after)| (before, value, after))

@@ -1,14 +1,14 @@
-//! `--dry-run`: the command itself runs, with all its checks, but what would change something is noted instead of done.
+//! Dry runs: an operation runs with all its checks, but each effect is recorded instead of performed.
 //!
-//! Commands have effects in these places alone; the crate's `clippy.toml` refuses any other way.
+//! Operations have effects only through these modules; `clippy.toml` forbids any other way.
 //!
 //! | effect | place | in a dry run |
 //! |---|---|---|
-//! | the CIB | [`crate::store`] | changed in a [`copy`], on which the scheduler plays |
-//! | files | [`crate::files`] | compared with what is there ([`lines`]) |
-//! | programs, services | [`crate::program`] | only those run that are listed as reading |
-//! | calls to nodes | [`crate::remote`] | only those are made that are listed as reading ([`calls`]) |
-//! | orders to the daemons | [`crate::daemon_calls`] | none is given |
+//! | the CIB | [`crate::store`] | changed in a [`copy`], on which the scheduler simulates the cluster |
+//! | files | [`crate::files`] | compared with the existing ones ([`lines`]) |
+//! | programs, services | [`crate::program`] | only read-only ones run |
+//! | requests to other hosts | [`crate::remote`] | only read-only ones are sent ([`calls`]) |
+//! | requests to the daemons | [`crate::daemon_calls`] | none is sent |
 
 pub mod calls;
 mod copy;
@@ -16,4 +16,4 @@ pub mod lines;
 mod notes;
 
 pub use copy::Copy;
-pub use notes::{Event, Notes, Step, expect, has_left_out, instead, is_on, note, postpone, take};
+pub use notes::{Event, Notes, Step, expect, has_skipped, instead, is_on, note, postpone, take};

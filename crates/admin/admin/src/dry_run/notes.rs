@@ -1,5 +1,5 @@
-//! What a dry run has left out. The notes belong to the thread of the command and not to its context: so no code can write a
-//! file or start a program without being asked, however deep below the command it is.
+//! The effects that a dry run has skipped. They are kept in a thread-local rather than in `Env`, so that no code, however
+//! deeply nested, can write a file or start a program without the check.
 
 use std::cell::RefCell;
 
@@ -8,29 +8,29 @@ use crate::Error;
 /// One thing that would be done.
 #[derive(Debug, PartialEq, Eq)]
 pub struct Step {
-    /// None: the host of the command.
+    /// Empty for the local host.
     pub hosts: Vec<String>,
     /// A sentence; the changed lines of a file may follow it.
     pub text: String,
 }
 
-/// What the scheduler would learn by other ways than the configuration. A node without a name is this one.
+/// What the scheduler would learn from sources other than the configuration. A node without a name is the local one.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Event {
     Joins(Option<String>),
-    /// In order.
+    /// A clean shutdown.
     Leaves(Option<String>),
-    /// Without a word.
+    /// An unclean exit.
     Lost(Option<String>),
-    /// Somebody vouches that it is off.
+    /// The user confirms that the node is powered off.
     Confirmed(String),
-    /// It has left any other cluster to be a member of this one.
+    /// The node has left any other cluster to join this one.
     Added(String),
-    /// The votes of the nodes that leave go with them.
+    /// The votes of the departing nodes are removed with them.
     FewerVotes,
     Quorum,
-    /// Errors are forgotten: of a primitive or of all, on a node or on all.
-    Forgiven {
+    /// Failures are cleaned up: of one primitive or all, on one node or all.
+    CleanedUp {
         resource: Option<String>,
         node: Option<String>,
     },
@@ -42,8 +42,8 @@ pub enum Event {
 pub struct Notes {
     pub steps: Vec<Step>,
     pub events: Vec<Event>,
-    /// Whether the command has come to an effect, a change of the CIB included.
-    pub has_left_out: bool,
+    /// Whether an effect has been skipped, including a change of the CIB.
+    pub has_skipped: bool,
     /// See [`postpone`].
     pub refusal: Option<Error>,
 }
@@ -52,7 +52,7 @@ thread_local! {
     static NOTES: RefCell<Option<Notes>> = const { RefCell::new(None) };
 }
 
-/// Does something as a dry run.
+/// Runs `work` as a dry run.
 pub fn take<T>(work: impl FnOnce() -> T) -> (T, Notes) {
     NOTES.set(Some(Notes::default()));
     let result = work();
@@ -67,30 +67,30 @@ pub fn is_on() -> bool {
     with(|_| ()).is_some()
 }
 
-/// Whether something was left out so far: what it would have made is missing then.
-pub fn has_left_out() -> bool {
-    with(|notes| notes.has_left_out).unwrap_or(false)
+/// Whether an effect has been skipped so far, in which case its results are missing.
+pub fn has_skipped() -> bool {
+    with(|notes| notes.has_skipped).unwrap_or(false)
 }
 
-pub fn leave_out(steps: impl IntoIterator<Item = Step>) {
+pub fn skip(steps: impl IntoIterator<Item = Step>) {
     with(|notes| {
-        notes.has_left_out = true;
+        notes.has_skipped = true;
         notes.steps.extend(steps);
     });
 }
 
-/// True in a dry run: the sentence is noted then, and what it says must not be done.
+/// True in a dry run. The sentence is then recorded, and the caller must not do what it describes.
 #[must_use]
 pub fn instead(sentence: impl FnOnce() -> String) -> bool {
     is_on().then(|| note(sentence())).is_some()
 }
 
-/// Notes what would be done on this host. Outside of a dry run nobody listens.
+/// Records what would be done on this host. Outside a dry run it does nothing.
 pub fn note(text: String) {
-    leave_out([Step { hosts: Vec::new(), text }]);
+    skip([Step { hosts: Vec::new(), text }]);
 }
 
-/// Notes what would follow from something that was left out.
+/// Records a consequence of a skipped effect.
 pub fn expect(event: Event) {
     with(|notes| {
         if !notes.events.contains(&event) {
@@ -99,10 +99,11 @@ pub fn expect(event: Event) {
     });
 }
 
-/// Lets a dry run go on past a refusal, and end with it: one wants to see a change before one stops the cluster for it.
+/// Lets a dry run continue after a refusal and fail with it at the end, so that the user can see a change before stopping
+/// the cluster for it.
 ///
 /// # Errors
-/// The refusal, at once, when this is no dry run.
+/// The refusal itself, unless this is a dry run.
 pub fn postpone(outcome: Result<(), Error>) -> Result<(), Error> {
     match outcome {
         Err(failure) if is_on() => {

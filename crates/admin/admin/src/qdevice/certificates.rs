@@ -28,7 +28,7 @@ pub(crate) fn exist(directory: &Path) -> bool {
 
 fn require(directory: &Path) -> Result<(), Error> {
     // A dry run may have skipped the step that creates them.
-    if exist(directory) || dry_run::has_left_out() {
+    if exist(directory) || dry_run::has_skipped() {
         Ok(())
     } else {
         Err(Error::failed(QdeviceReport::NotInitialized { model: MODEL }))
@@ -40,7 +40,7 @@ fn require(directory: &Path) -> Result<(), Error> {
 /// # Errors
 /// When it cannot be removed.
 pub fn destroy(directory: &Path) -> Result<(), Error> {
-    match files::remove_folder(directory) {
+    match files::remove_dir(directory) {
         Err(error) if error.kind() != std::io::ErrorKind::NotFound => {
             Err(Error::failed(QdeviceReport::DestroyFailed {
                 model: MODEL,
@@ -126,7 +126,7 @@ pub fn init_client(paths: &Paths, ca_certificate: &[u8]) -> Result<(), Error> {
         return Ok(());
     }
     let path = directory.join(CA_CERTIFICATE);
-    files::make_own_folder(directory)
+    files::create_private_dir(directory)
         .and_then(|()| files::replace(&path, ca_certificate, files::PUBLIC))
         .map_err(|error| Error::failed(INIT_FAILED(files::reason(&error, &path))))?;
     program::stdout(CLIENT_TOOL, &["-i", "-c", &path.to_string_lossy()], INIT_FAILED).map(drop)

@@ -106,7 +106,7 @@ fn query(arguments: &[&str]) -> Result<Option<String>, Error> {
     match finished.code {
         0 => Ok(Some(finished.stdout)),
         3 if finished.stderr.to_lowercase().contains("is qnetd running?") => Ok(None),
-        _ => Err(Error::failed(QdeviceReport::StatusFailed { model: MODEL, reason: finished.said() })),
+        _ => Err(Error::failed(QdeviceReport::StatusFailed { model: MODEL, reason: finished.output() })),
     }
 }
 

@@ -103,7 +103,7 @@ impl QuorumState {
                 device_votes += votes;
                 continue;
             }
-            // Between votes and name are the flags of a quorum device, or nothing.
+            // The flags of a quorum device may appear between the votes and the name.
             let is_local = words.last() == Some(&"(local)");
             let name = words.iter().rev().nth(usize::from(is_local))?;
             nodes.push(Voter { name: (*name).to_string(), votes, is_local });
@@ -115,7 +115,7 @@ impl QuorumState {
         self.nodes.iter().any(|node| node.name == name)
     }
 
-    /// Whether the others lose their quorum when these nodes leave. Where nobody stays, nobody loses anything.
+    /// Whether the remaining nodes lose quorum when these nodes leave. If none remain, nothing is lost.
     pub fn is_lost_without(&self, is_leaving: impl Fn(&Voter) -> bool) -> bool {
         let staying: Vec<&Voter> = self.nodes.iter().filter(|node| !is_leaving(node)).collect();
         let votes: u32 = staying.iter().map(|node| node.votes).sum();

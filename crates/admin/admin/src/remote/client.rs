@@ -1,4 +1,4 @@
-//! One call to many hosts at once, each with its own time limit.
+//! Sending requests to several hosts in parallel, each with its own timeout.
 
 use std::collections::BTreeMap;
 use std::sync::{LazyLock, Mutex, PoisonError};
@@ -7,16 +7,16 @@ use std::time::{Duration, Instant};
 use pcsd_client::{Connection, Request, send_on, send_over};
 use tokio::runtime::Runtime;
 
-use super::{Host, answers};
+use super::{Host, responses};
 
-/// What goes with a request.
+/// The body of a request.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Body {
     /// A GET.
     None,
     /// Fields of a form.
     Form(Vec<(String, String)>),
-    /// A text of this kind.
+    /// A content type and a text.
     Text(&'static str, String),
 }
 
@@ -30,7 +30,7 @@ pub struct Call {
     pub timeout: Duration,
 }
 
-/// Why there is no good answer.
+/// Why there is no usable response.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum ReplyError {
     #[error(
@@ -44,66 +44,66 @@ pub enum ReplyError {
     Denied(String),
     #[error("Error connecting to {node} - (HTTP error: {status})")]
     Status { node: String, status: u16, body: String },
-    /// It says that all is well, in words that no node daemon has for this call.
-    #[error("{node}: Invalid format of response ({path} was answered with '{said}')")]
-    Foreign { node: String, path: String, said: String },
+    /// The status is 200, but the body is not one that pcsd sends for this request.
+    #[error("{node}: Invalid format of response ({path} was answered with '{excerpt}')")]
+    InvalidResponse { node: String, path: String, excerpt: String },
 }
 
-/// Text of an answer with status 200 that fits its call.
+/// The body of a successful, valid response.
 pub type Reply = Result<String, ReplyError>;
 
-/// What happens to calls that were made together.
+/// An event while parallel requests are in progress.
 #[derive(Debug)]
-pub enum News<'a> {
-    Answer(&'a Host, Reply),
-    /// Told once a second: who has not answered yet, and for how long.
-    Silence(&'a [String], Duration),
+pub enum CallEvent<'a> {
+    Reply(&'a Host, Reply),
+    /// Sent once a second: the hosts that have not responded, and the elapsed time.
+    Pending(&'a [String], Duration),
 }
 
-const NEWS_INTERVAL: Duration = Duration::from_secs(1);
+const PROGRESS_INTERVAL: Duration = Duration::from_secs(1);
 
-/// How long a connection is kept for the next step of a command. A node daemon closes it after three times as long; a call
-/// that met it just then would be lost.
-const KEPT_FOR: Duration = Duration::from_secs(5);
+/// How long a connection is kept for an operation's next step. pcsd closes it after three times as long, and a request sent
+/// at that very moment would be lost.
+const KEEP_ALIVE: Duration = Duration::from_secs(5);
 
-/// Open connections by address and port, with the time of their last answer.
+/// The open connections by address and port, with the time of their last response.
 static CONNECTIONS: Mutex<BTreeMap<(String, u16), (Connection, Instant)>> = Mutex::new(BTreeMap::new());
-/// They live in it.
+/// The runtime that owns the connections.
 static RUNTIME: LazyLock<std::io::Result<Runtime>> =
     LazyLock::new(|| tokio::runtime::Builder::new_current_thread().enable_all().build());
 
-/// Makes calls to several hosts in parallel on the calling thread.
+/// Sends requests to several hosts in parallel, on the calling thread.
 #[derive(Debug)]
-pub struct Fleet {
+pub struct Client {
     runtime: &'static Runtime,
 }
 
-impl Fleet {
+impl Client {
     /// # Errors
     /// When the event loop cannot be created.
-    pub fn new() -> Result<Fleet, &'static std::io::Error> {
-        RUNTIME.as_ref().map(|runtime| Fleet { runtime })
+    pub fn new() -> Result<Client, &'static std::io::Error> {
+        RUNTIME.as_ref().map(|runtime| Client { runtime })
     }
 
-    /// Makes all calls at once; `each` gets the answers in the order in which they arrive.
+    /// Sends all requests at once. `each` gets the replies as they arrive.
     pub fn run(&self, calls: Vec<Call>, mut each: impl FnMut(&Host, Reply)) {
-        self.follow(calls, |news| {
-            if let News::Answer(host, reply) = news {
+        self.follow(calls, |event| {
+            if let CallEvent::Reply(host, reply) = event {
                 each(host, reply);
             }
         });
     }
 
-    /// The same for who wants to know how far it is.
-    pub fn follow(&self, calls: Vec<Call>, mut each: impl FnMut(News<'_>)) {
+    /// The same, with progress events.
+    pub fn follow(&self, calls: Vec<Call>, mut each: impl FnMut(CallEvent<'_>)) {
         if crate::dry_run::is_on() {
             return crate::dry_run::calls::follow(calls, &|calls, each| self.make(calls, each), &mut each);
         }
         self.make(calls, &mut each);
     }
 
-    fn make(&self, calls: Vec<Call>, each: &mut dyn FnMut(News<'_>)) {
-        let mut silent: Vec<String> = calls.iter().map(|call| call.host.name.clone()).collect();
+    fn make(&self, calls: Vec<Call>, each: &mut dyn FnMut(CallEvent<'_>)) {
+        let mut pending: Vec<String> = calls.iter().map(|call| call.host.name.clone()).collect();
         self.runtime.block_on(async {
             let begin = Instant::now();
             let mut tasks = tokio::task::JoinSet::new();
@@ -111,17 +111,17 @@ impl Fleet {
                 tasks.spawn(perform(call));
             }
             loop {
-                match tokio::time::timeout(NEWS_INTERVAL, tasks.join_next()).await {
+                match tokio::time::timeout(PROGRESS_INTERVAL, tasks.join_next()).await {
                     Ok(None) => break,
                     Ok(Some(done)) => {
                         if let Ok((host, reply)) = done {
-                            if let Some(place) = silent.iter().position(|name| *name == host.name) {
-                                silent.remove(place);
+                            if let Some(place) = pending.iter().position(|name| *name == host.name) {
+                                pending.remove(place);
                             }
-                            each(News::Answer(&host, reply));
+                            each(CallEvent::Reply(&host, reply));
                         }
                     }
-                    Err(_) => each(News::Silence(&silent, begin.elapsed())),
+                    Err(_) => each(CallEvent::Pending(&pending, begin.elapsed())),
                 }
             }
         });
@@ -130,7 +130,8 @@ impl Fleet {
 
 async fn perform(call: Call) -> (Host, Reply) {
     let Call { host, path, body, timeout } = call;
-    let cookies = if host.token.is_empty() { String::new() } else { cookies(&host.token, &path, own_user()) };
+    let cookies =
+        if host.token.is_empty() { String::new() } else { cookies(&host.token, &path, acting_user()) };
     let request = match body {
         Body::None => Request::get(path),
         Body::Form(fields) => Request::form(path, &fields),
@@ -140,45 +141,47 @@ async fn perform(call: Call) -> (Host, Reply) {
     let place = (host.address.clone(), host.port);
     let mut connection = connections()
         .remove(&place)
-        .filter(|(_, used)| used.elapsed() < KEPT_FOR)
+        .filter(|(_, used)| used.elapsed() < KEEP_ALIVE)
         .map(|(connection, _)| connection);
     let answer = send_on(&mut connection, &host.address, host.port, &cookies, &request, timeout).await;
-    // Who refuses a call may not have read all of it.
+    // A host that refuses a request may not have read all of it.
     if let (Some(connection), Ok((200..=299, _))) = (connection, &answer) {
         connections().insert(place, (connection, Instant::now()));
     }
     let reply = match answer {
-        Ok((status, body)) => judge(&host, &request.path, status, body),
+        Ok((status, body)) => classify(&host, &request.path, status, body),
         Err(cause) => Err(ReplyError::Unreachable { node: host.name.clone(), cause: cause.to_string() }),
     };
     (host, reply)
 }
 
-fn judge(host: &Host, path: &str, status: u16, body: String) -> Reply {
+fn classify(host: &Host, path: &str, status: u16, body: String) -> Reply {
     let node = host.name.clone();
     match status {
-        200..=299 if answers::fits(path, &body) => Ok(body),
-        200..=299 => Err(ReplyError::Foreign { node, path: path.into(), said: answers::beginning(&body) }),
+        200..=299 if responses::is_valid(path, &body) => Ok(body),
+        200..=299 => {
+            Err(ReplyError::InvalidResponse { node, path: path.into(), excerpt: responses::excerpt(&body) })
+        }
         401 => Err(ReplyError::Unauthorized(node)),
         403 => Err(ReplyError::Denied(node)),
         status => Err(ReplyError::Status { node, status, body }),
     }
 }
 
-/// Calls that only spread what was decided here, whoever decided it: other nodes take them from the superuser.
-const SPREADING: [&str; 2] = ["remote/known_hosts_change", "remote/set_configs"];
+/// Requests that only propagate a decision made on this node. They are sent as the superuser, whoever made the decision.
+const PROPAGATING: [&str; 2] = ["remote/known_hosts_change", "remote/set_configs"];
 
-/// For whom an administrator's program works: name and groups, as the node daemon that starts it says.
-fn own_user() -> Option<(String, String)> {
+/// The user and groups for whom this process acts, as set by the pcsd that started it.
+fn acting_user() -> Option<(String, String)> {
     let value = |name| std::env::var(name).ok().filter(|value| !value.trim().is_empty());
     let user = value("CIB_user").filter(|_| rustix::process::geteuid().is_root())?;
     Some((user, value("CIB_user_groups").unwrap_or_default()))
 }
 
-/// The token is the superuser's. Who is behind the call goes with it, so that the other node asks for that user's rights.
+/// The token is the superuser's. The acting user is sent with it, so that the other node checks that user's permissions.
 fn cookies(token: &str, path: &str, user: Option<(String, String)>) -> String {
     use base64::Engine as _;
-    let Some((user, groups)) = user.filter(|_| !SPREADING.contains(&path)) else {
+    let Some((user, groups)) = user.filter(|_| !PROPAGATING.contains(&path)) else {
         return format!("token={token}");
     };
     let user: String = user.chars().filter(|c| c.is_ascii_graphic() && *c != ';').collect();
@@ -186,32 +189,42 @@ fn cookies(token: &str, path: &str, user: Option<(String, String)>) -> String {
     format!("token={token};CIB_user={user};CIB_user_groups={groups}")
 }
 
-/// Where the node daemon of this host listens for its programs.
+/// The Unix socket of the local pcsd.
 const SOCKET: &str = "/run/pcsd.socket";
 
-/// Asks the node daemon of this host, which sees who asks. Nothing if it cannot be reached this way.
-pub fn ask_socket(path: &str, form: &[(String, String)], limit: Duration) -> Option<Result<String, String>> {
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().ok()?;
+/// Why the local pcsd gave no usable response.
+#[derive(Debug, thiserror::Error)]
+pub enum LocalError {
+    #[error("You are no member of the group haclient, whose members may use the cluster")]
+    NotInGroup,
+    #[error("Permission denied")]
+    Denied,
+    #[error("pcsd on this host answers with HTTP error {0}")]
+    Status(u16),
+    #[error("pcsd does not answer")]
+    Timeout,
+    #[error(transparent)]
+    Request(#[from] pcsd_client::Error),
+}
+
+/// Sends a request to the local pcsd, which identifies the caller by the socket. `None` if the socket is unavailable.
+pub fn send_to_local(
+    path: &str,
+    form: &[(String, String)],
+    limit: Duration,
+) -> Option<Result<String, LocalError>> {
     let request = Request::form(path, form);
-    runtime.block_on(async {
+    RUNTIME.as_ref().ok()?.block_on(async {
         let stream = tokio::net::UnixStream::connect(SOCKET).await.ok()?;
         let exchange = async {
-            let (status, text) =
-                send_over(stream, "localhost", "", &request).await.map_err(|error| error.to_string())?;
-            match status {
-                200..=399 => Ok(text),
-                401 => {
-                    Err("You are no member of the group haclient, whose members may use the cluster".into())
-                }
-                403 => Err("Permission denied".into()),
-                code => Err(format!("pcsd on this host answers with HTTP error {code}")),
+            match send_over(stream, "localhost", "", &request).await? {
+                (200..=399, text) => Ok(text),
+                (401, _) => Err(LocalError::NotInGroup),
+                (403, _) => Err(LocalError::Denied),
+                (status, _) => Err(LocalError::Status(status)),
             }
         };
-        Some(
-            tokio::time::timeout(limit, exchange)
-                .await
-                .unwrap_or_else(|_| Err("pcsd does not answer".into())),
-        )
+        Some(tokio::time::timeout(limit, exchange).await.unwrap_or(Err(LocalError::Timeout)))
     })
 }
 
@@ -220,7 +233,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_host_that_is_not_there_is_named() {
+    fn an_unreachable_host_is_named() {
         let host = Host { address: "127.0.0.1".into(), port: 1, ..Host::unknown("n1") };
         let call = Call {
             host,
@@ -229,14 +242,14 @@ mod tests {
             timeout: Duration::from_secs(5),
         };
         let mut replies = Vec::new();
-        Fleet::new().unwrap().run(vec![call], |host, reply| replies.push((host.name.clone(), reply)));
+        Client::new().unwrap().run(vec![call], |host, reply| replies.push((host.name.clone(), reply)));
         let (name, Err(error)) = &replies[0] else { panic!("answered") };
         assert_eq!(name, "n1");
         assert!(error.to_string().starts_with("Unable to connect to n1, check if pcsd is running there"));
     }
 
     #[test]
-    fn the_user_goes_with_the_call() {
+    fn the_user_is_sent_with_the_request() {
         let ana = || Some(("a;na".to_string(), "haclient ops".to_string()));
         assert_eq!(cookies("t1", "remote/cluster_stop", None), "token=t1");
         assert_eq!(
@@ -247,44 +260,44 @@ mod tests {
     }
 
     #[test]
-    fn who_answers_something_else_has_not_done_it() {
+    fn an_unexpected_body_is_a_failure() {
         let host = Host::unknown("n1");
         let path = "remote/set_corosync_conf";
-        assert_eq!(judge(&host, path, 200, "Succeeded".into()), Ok("Succeeded".into()));
-        let error = judge(&host, path, 200, "<html>\n<h1>It works!</h1>".into()).unwrap_err();
+        assert_eq!(classify(&host, path, 200, "Succeeded".into()), Ok("Succeeded".into()));
+        let error = classify(&host, path, 200, "<html>\n<h1>It works!</h1>".into()).unwrap_err();
         assert_eq!(
             error.to_string(),
             "n1: Invalid format of response (remote/set_corosync_conf was answered with '<html> <h1>It works!</h1>')"
         );
-        assert!(matches!(judge(&host, path, 302, "Succeeded".into()), Err(ReplyError::Status { .. })));
+        assert!(matches!(classify(&host, path, 302, "Succeeded".into()), Err(ReplyError::Status { .. })));
     }
 
     #[test]
-    fn a_host_that_hangs_is_given_up() {
+    fn a_host_that_hangs_times_out() {
         let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
         let port = listener.local_addr().unwrap().port();
         let host = Host { address: "127.0.0.1".into(), port, ..Host::unknown("n1") };
         let call = Call { host, path: "x".into(), body: Body::None, timeout: Duration::from_millis(200) };
         let mut errors = Vec::new();
-        Fleet::new().unwrap().run(vec![call], |_, reply| errors.push(reply.unwrap_err().to_string()));
+        Client::new().unwrap().run(vec![call], |_, reply| errors.push(reply.unwrap_err().to_string()));
         assert!(errors[0].contains("Operation timed out after 200 milliseconds"), "{errors:?}");
     }
 
     #[test]
-    fn who_waits_hears_for_whom() {
+    fn pending_hosts_are_reported() {
         let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
         let port = listener.local_addr().unwrap().port();
         let call = |name: &str, port| Call {
             host: Host { address: "127.0.0.1".into(), port, ..Host::unknown(name) },
             path: "x".into(),
             body: Body::None,
-            timeout: NEWS_INTERVAL * 3 / 2,
+            timeout: PROGRESS_INTERVAL * 3 / 2,
         };
         let mut heard = Vec::new();
-        Fleet::new().unwrap().follow(vec![call("gone", 1), call("silent", port)], |news| {
-            heard.push(match news {
-                News::Answer(host, reply) => format!("{} {}", host.name, reply.is_ok()),
-                News::Silence(names, time) => format!("{names:?} {}", time.as_secs()),
+        Client::new().unwrap().follow(vec![call("gone", 1), call("silent", port)], |event| {
+            heard.push(match event {
+                CallEvent::Reply(host, reply) => format!("{} {}", host.name, reply.is_ok()),
+                CallEvent::Pending(names, time) => format!("{names:?} {}", time.as_secs()),
             });
         });
         assert_eq!(heard, ["gone false", "[\"silent\"] 1", "silent false"]);

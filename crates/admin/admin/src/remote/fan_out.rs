@@ -5,7 +5,9 @@ use std::time::Duration;
 
 use serde_json::Value;
 
-use super::{Body, Call, Fleet, Host, News, Remedy, RemoteReport, Reply, ReplyError, RequestReport, Step};
+use super::{
+    Body, Call, CallEvent, Client, Host, Remedy, RemoteReport, Reply, ReplyError, RequestReport, Step,
+};
 use crate::report::Kind;
 use crate::{Env, Error, Report, Reports};
 
@@ -44,15 +46,15 @@ pub(crate) fn call_each(
     calls: Vec<Call>,
     mut each: impl FnMut(&mut Env<'_>, String, &Reply),
 ) -> Result<Replies, Error> {
-    let fleet =
-        Fleet::new().map_err(|error| Error::failed(RemoteReport::NoRuntime { reason: error.to_string() }))?;
+    let client = Client::new()
+        .map_err(|error| Error::failed(RemoteReport::NoRuntime { reason: error.to_string() }))?;
     let (total, mut replies) = (calls.len(), Replies::new());
-    fleet.follow(calls, |news| match news {
-        News::Answer(host, reply) => {
+    client.follow(calls, |event| match event {
+        CallEvent::Reply(host, reply) => {
             each(env, host.name.clone(), &reply);
             replies.insert(host.name.clone(), reply);
         }
-        News::Silence(pending, elapsed) => {
+        CallEvent::Pending(pending, elapsed) => {
             let state =
                 RemoteReport::Waiting { pending: pending.to_vec(), total, elapsed_s: elapsed.as_secs() };
             env.reporter.progress(Some(Report::info(state)));

@@ -1,8 +1,8 @@
-//! Calls to the node daemons of other nodes: pcsd's HTTPS on port 2224, as pcs 0.11 makes them.
+//! Requests to the pcsd of other hosts: HTTPS on port 2224, as pcs 0.11 sends them.
 //!
-//! Every call but the first carries the cookie `token=<token of the host>`. The certificate is not
-//! checked: hosts prove themselves by knowing the token that they gave out. Bodies of requests are
-//! forms (`application/x-www-form-urlencoded`); `data_json` is a form field with JSON.
+//! Every request but the first carries the cookie `token=<token of the host>`. The certificate is not verified: a host
+//! proves its identity by accepting the token that it issued. Request bodies are forms
+//! (`application/x-www-form-urlencoded`), in which `data_json` is a field that holds JSON.
 //!
 //! | call | parameters | answer |
 //! |---|---|---|
@@ -19,13 +19,13 @@
 //! | `GET /remote/get_corosync_conf` | | the file |
 //! | `GET /remote/get_quorum_info` | | output of `corosync-quorumtool -p -s` |
 
-pub mod answers;
 pub mod client;
 mod fan_out;
 mod report;
+pub mod responses;
 mod transfer;
 
-pub use client::{Body, Call, Fleet, News, Reply, ReplyError};
+pub use client::{Body, Call, CallEvent, Client, Reply, ReplyError};
 pub(crate) use fan_out::{
     Outcome, Skip, broadcast, broadcast_quietly, call_all, call_each, calls, fan_out, json, names, online,
     query_one, responding,

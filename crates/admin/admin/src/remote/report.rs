@@ -30,7 +30,7 @@ impl crate::report::Kind for ReplyError {
             ReplyError::Unauthorized(_) => Code::NodeCommunicationErrorNotAuthorized,
             ReplyError::Denied(_) => Code::NodeCommunicationErrorPermissionDenied,
             ReplyError::Status { .. } => Code::NodeCommunicationError,
-            ReplyError::Foreign { .. } => Code::InvalidResponseFormat,
+            ReplyError::InvalidResponse { .. } => Code::InvalidResponseFormat,
         }
     }
 
@@ -40,7 +40,7 @@ impl crate::report::Kind for ReplyError {
             ReplyError::Unauthorized(node) => (node, "HTTP error: 401".into()),
             ReplyError::Denied(node) => (node, "HTTP error: 403".into()),
             ReplyError::Status { node, status, .. } => (node, format!("HTTP error: {status}")),
-            ReplyError::Foreign { node, said, .. } => (node, said.clone()),
+            ReplyError::InvalidResponse { node, excerpt, .. } => (node, excerpt.clone()),
         };
         [("node".into(), node.as_str().into()), ("reason".into(), reason.into())].into_iter().collect()
     }

@@ -125,7 +125,7 @@ fn read_device(
 ) -> Option<String> {
     let reason = match program::run(PROGRAM, &["-d", device, command]) {
         Ok(finished) if finished.code == 0 => return Some(finished.stdout),
-        Ok(finished) => finished.said(),
+        Ok(finished) => finished.output(),
         Err(error) => error.to_string(),
     };
     env.warn(failure(device.into(), reason));
@@ -250,7 +250,7 @@ pub fn test_watchdog(env: &mut Env<'_>, watchdog: Option<&str>) -> Result<(), Er
         _ if finished.stdout.contains("Multiple watchdog devices discovered") => {
             Report::new(LocalSbdReport::SeveralWatchdogs).try_next("pcs stonith sbd watchdog list")
         }
-        _ => Report::new(LocalSbdReport::TestFailed { reason: finished.said() }),
+        _ => Report::new(LocalSbdReport::TestFailed { reason: finished.output() }),
     }))
 }
 

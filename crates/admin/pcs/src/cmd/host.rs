@@ -105,7 +105,7 @@ pub(crate) fn credentials(context: &Context<'_>) -> Result<Credentials, Failure>
     Ok(Credentials { username: get("-u", "Username: ", true)?, password: get("-p", "Password: ", false)? })
 }
 
-/// Asks on the terminal; a password is not shown while it is typed.
+/// Prompts on the terminal. A password is not echoed.
 fn ask(question: &str, shown: bool) -> Result<String, Failure> {
     use rustix::termios::{LocalModes, OptionalActions, isatty, tcgetattr, tcsetattr};
     let stdin = std::io::stdin();
@@ -113,7 +113,7 @@ fn ask(question: &str, shown: bool) -> Result<String, Failure> {
     if let Some(saved) = &saved {
         let mut quiet = saved.clone();
         quiet.local_modes.remove(LocalModes::ECHO);
-        // Before the question, and without throwing away what was typed ahead.
+        // Turn echo off before the prompt, without discarding input that was typed ahead.
         let _ = tcsetattr(&stdin, OptionalActions::Drain, &quiet);
     }
     let _ = write!(std::io::stdout(), "{question}").and_then(|()| std::io::stdout().flush());

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use admin::remote::{Body, Fleet, KnownHosts};
+use admin::remote::{Body, Client, KnownHosts};
 use serde::Deserialize;
 use serde_json::{Map, Value};
 
@@ -142,8 +142,8 @@ fn ask(session: &mut Session<'_>, Question { path, form, hosts }: &Question) -> 
         timeout,
     });
     let mut answers = Map::new();
-    let fleet = Fleet::new().map_err(|e| session.refuse(e.to_string()))?;
-    fleet.run(calls.collect(), |host, reply| {
+    let client = Client::new().map_err(|e| session.refuse(e.to_string()))?;
+    client.run(calls.collect(), |host, reply| {
         answers.insert(host.name.clone(), reply.ok().into());
     });
     Ok(Value::Object(answers))

@@ -39,7 +39,7 @@ pub(super) fn show(context: &mut Context<'_>, words: &[String]) -> Outcome {
             let is_new = !std::path::Path::new(path).exists();
             admin::files::rewrite(path.as_ref(), text.as_bytes()).map_err(|e| {
                 if is_new {
-                    // Half a configuration would be taken for one later.
+                    // A partial file could later be mistaken for a complete configuration.
                     let _ = admin::files::remove(path.as_ref());
                 }
                 Failure::Error(format!("Unable to write to file '{path}', {e}"))
@@ -100,7 +100,7 @@ pub(super) fn verify(context: &mut Context<'_>, words: &[String]) -> Outcome {
     Ok(admin::cluster::verify(&mut context.env(), verbose)?)
 }
 
-/// Opens the configuration in an editor and takes over what was changed.
+/// Opens the configuration in an editor and pushes the changes.
 #[allow(clippy::disallowed_methods, reason = "the file is this command's own, also in a dry run")]
 pub(super) fn edit(context: &mut Context<'_>, words: &[String]) -> Outcome {
     let editor = std::env::var("EDITOR").ok().filter(|editor| !editor.trim().is_empty());
@@ -119,14 +119,14 @@ pub(super) fn edit(context: &mut Context<'_>, words: &[String]) -> Outcome {
         let _ = std::fs::remove_file(&path);
         return Ok(());
     }
-    // Nobody likes to type it all again.
+    // Keep the file, so that the user need not repeat the edits.
     context.info(format!("Your changes are in {0}. To try again: pcs cluster cib-push {0}", path.display()));
     result
 }
 
 #[allow(clippy::disallowed_methods, reason = "a dry run needs the user's changes too")]
 fn edited(context: &mut Context<'_>, editor: &str, path: &Path, before: &str, words: &[String]) -> Outcome {
-    // The variable may have options in it.
+    // The variable may include options.
     let mut parts = editor.split_whitespace();
     let program = parts.next().unwrap_or(editor);
     Command::new(program)

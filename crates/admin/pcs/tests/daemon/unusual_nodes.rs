@@ -1,4 +1,4 @@
-//! Commands for all nodes, where something is not as usual: what pcs 0.12.3 refuses then, and what the nodes get.
+//! Commands for all nodes in unusual situations: what pcs 0.12.3 refuses, and what the nodes receive.
 
 use std::sync::{Arc, Mutex};
 
@@ -6,7 +6,7 @@ use admin::Paths;
 use admin::remote::{Host, KnownHosts};
 
 use crate::Desk;
-use crate::stand_in::{self, listen, usual};
+use crate::mock_pcsd::{self, listen, usual};
 
 const CONF: &str = "totem {\ncluster_name: c\ntransport: knet\n}\nnodelist {\n\
     node {\nring0_addr: 127.0.0.1\nname: n1\nnodeid: 1\n}\nnode {\nring0_addr: 127.0.0.2\nname: n2\nnodeid: 2\n}\n\
@@ -19,12 +19,12 @@ enum Mood {
     Well,
     Off,
     RefusesToken,
-    /// It fails the calls that have this in their names.
+    /// It fails the requests whose path contains this.
     Fails(&'static str),
 }
 use Mood::{Fails, Off, RefusesToken, Well};
 
-/// Calls that were carried out: node, call, and the values of its form.
+/// The requests that were served: node, request, and the values of its form.
 type Calls = Arc<Mutex<Vec<(String, String, String)>>>;
 
 struct Node {
@@ -33,7 +33,7 @@ struct Node {
     calls: Calls,
 }
 
-impl stand_in::Node for Node {
+impl mock_pcsd::Node for Node {
     fn accepts(&self) -> bool {
         self.mood != Off
     }
@@ -49,7 +49,7 @@ impl stand_in::Node for Node {
     }
 }
 
-/// The known hosts n1 to n4, and the files of the host that gives the commands.
+/// The known hosts n1 to n4, and the files of the host that runs the commands.
 struct Hosts {
     paths: Paths,
     calls: Calls,
@@ -83,7 +83,7 @@ impl Hosts {
         Hosts { paths, calls }
     }
 
-    /// Runs a command that is to end with this status and to say this.
+    /// Runs a command that must exit with this status and print this text.
     fn run(&self, line: &str, status: i32, told: &str) {
         self.calls.lock().unwrap().clear();
         let words: Vec<String> = line.split(' ').map(str::to_string).collect();
@@ -93,14 +93,14 @@ impl Hosts {
         assert!(ended == status && said.contains(told), "{line}\n{said}");
     }
 
-    /// The same for one that is refused before any node is changed.
+    /// The same for a command that must be refused before any node is changed.
     fn refused(&self, line: &str, told: &str) {
         self.run(line, 1, told);
         let calls = self.calls.lock().unwrap();
         assert!(calls.iter().all(|(_, call, _)| call.starts_with("check_")), "{line}\n{calls:?}");
     }
 
-    /// What a node got with a call of the last command.
+    /// What a node received in a request of the last command.
     fn got(&self, node: &str, call: &str) -> Option<String> {
         let calls = self.calls.lock().unwrap();
         calls.iter().find(|done| done.0 == node && done.1 == call).map(|done| done.2.clone())
@@ -162,12 +162,12 @@ fn no_node_is_passed_over_silently(desk: &Desk) {
     let pack = hosts.paths.cib_dir.join("pack.tar.bz2");
     std::fs::write(hosts.paths.cib_dir.join("cib.xml"), "<cib/>").unwrap();
     hosts.run(&format!("config backup {}", pack.display()), 0, "");
-    // It fails later, as these nodes do not tell which services run.
+    // It fails later, because these nodes do not report which services are running.
     hosts.run(&format!("config restore {}", pack.display()), 1, "those nodes were omitted");
     let hosts = Hosts::new(desk, "totem {\ncluster_name: c\n}\n", [Well; 4]);
     of_sbd.iter().for_each(|line| hosts.refused(line, "No nodes found in corosync.conf"));
 
-    // Who answers is not off.
+    // A node that responds is not offline.
     let hosts = Hosts::new(desk, CONF, [Well, Well, RefusesToken, Well]);
     for line in [ADD, "cluster authkey corosync", "cluster node remove n2"].iter().chain(&of_sbd) {
         hosts.refused(&format!("{line} --skip-offline"), "Unable to authenticate to n3");
@@ -226,7 +226,7 @@ fn all_nodes_know_the_same_hosts(desk: &Desk) {
     let at = |name: &str| format!("{name} addr=127.0.0.1:{}", known.find(name).port);
     hosts.run(&format!("host auth {} -u hacluster -p x", at("n2")), 0, "n2: Authorized");
     assert!(hosts.got("n2", "known_hosts_change").unwrap().contains("\"n1\""));
-    // The host is told the token afterwards.
+    // The host is given the token afterwards.
     let token = hosts.paths.known_hosts.with_file_name("token");
     std::fs::write(&token, "secret").unwrap();
     hosts.run(

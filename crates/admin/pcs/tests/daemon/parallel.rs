@@ -1,4 +1,5 @@
-//! Many nodes that answer a call only when all of them have got it: who asks node after node waits in vain.
+//! Many nodes that respond only once all of them have the request, so that a command which contacts them one by one times
+//! out.
 
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Barrier};
@@ -6,7 +7,7 @@ use std::sync::{Arc, Barrier};
 use admin::Paths;
 
 use crate::Desk;
-use crate::stand_in::{Node, listen, usual};
+use crate::mock_pcsd::{Node, listen, usual};
 
 const NODES: usize = 32;
 
@@ -53,7 +54,7 @@ pub fn nodes_are_called_side_by_side(desk: &Desk) {
     let conf = own.join("corosync.conf");
     let paths =
         Paths { corosync_conf: conf.clone(), known_hosts: own.join("known-hosts"), ..Paths::default() };
-    // Gives the number of calls for each node.
+    // Returns the number of requests per node.
     let rounds = |line: String| {
         let words: Vec<String> =
             format!("{line} --request-timeout=20").split(' ').map(str::to_string).collect();
@@ -64,7 +65,8 @@ pub fn nodes_are_called_side_by_side(desk: &Desk) {
     assert_eq!(rounds(format!("host auth{known} -u hacluster -p x")), 1);
     assert_eq!(rounds(format!("cluster setup c{members} --enable --start")), 8);
     rounds(format!("cluster setup c{members} --corosync_conf={}", conf.display()));
-    // The cluster is stopped: one node is asked to read the file, and the others at once whether they could.
+    // The cluster is stopped: one node is asked to reload, and then all others are asked in parallel whether they are
+    // running.
     assert_eq!(rounds("cluster config update totem token=4000".into()), 3);
     assert_eq!(nodes.reloads.load(Ordering::Relaxed), 1);
     let connections = nodes.connections.load(Ordering::Relaxed);

@@ -1,4 +1,4 @@
-//! What takes the place of a node's daemon: HTTPS on loopback, with answers that a test chooses.
+//! A mock pcsd: HTTPS on loopback, with responses that the test chooses.
 
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::{SocketAddr, TcpListener, TcpStream};
@@ -14,11 +14,11 @@ pub trait Node: Send + 'static {
     /// Whether a new connection is served.
     fn accepts(&self) -> bool;
 
-    /// Status and text for a call below `/remote/`, with the values of its form.
+    /// The status and body for a request below `/remote/`, given the values of its form.
     fn answer(&self, call: &str, form: &str) -> (u16, String);
 }
 
-/// What a node without a running cluster answers when all goes well.
+/// The successful responses of a node on which the cluster is stopped.
 pub fn usual(call: &str) -> String {
     let done = json!({"code": "success"});
     match call {
@@ -44,7 +44,7 @@ pub fn usual(call: &str) -> String {
     }
 }
 
-/// Lets a node answer until this process ends.
+/// Serves a mock node until this process exits.
 pub fn listen(desk: &Desk, node: impl Node) -> SocketAddr {
     let certificate = CertificateDer::from_pem_file(desk.folder.join("pcsd.crt")).unwrap();
     let key = PrivateKeyDer::from_pem_file(desk.folder.join("pcsd.key")).unwrap();
@@ -61,7 +61,7 @@ pub fn listen(desk: &Desk, node: impl Node) -> SocketAddr {
     address
 }
 
-/// Until the other end goes.
+/// Serves a connection until the peer closes it.
 fn serve(node: &impl Node, tls: Arc<rustls::ServerConfig>, stream: TcpStream) -> Option<()> {
     let mut stream =
         BufReader::new(rustls::StreamOwned::new(rustls::ServerConnection::new(tls).ok()?, stream));
