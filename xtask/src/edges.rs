@@ -18,7 +18,7 @@ const LAYERS: &[&[&str]] = &[
     &["simulate", "cluster-sim", "corosync", "pacemakerd"],
     &["snapshot", "scheduler-tests"],
     &["admin"],
-    &["web", "tools"],
+    &["api", "web", "tools"],
     &["pcsd"],
     &["pcs", "crm"],
     &["lab"],

@@ -137,11 +137,6 @@ impl Options {
         self.given.insert(name.to_string(), value.to_string());
     }
 
-    pub fn give_wait(&mut self, limit: Option<String>) {
-        self.give("--wait", "");
-        self.wait = limit;
-    }
-
     pub fn file(&self) -> Option<&str> {
         self.value("-f")
     }

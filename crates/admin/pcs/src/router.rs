@@ -174,14 +174,6 @@ pub fn command(path: &str) -> Option<&'static Command> {
     commands().find(|command| command.path == path)
 }
 
-/// Runs a command for a program, which needs no usage text.
-///
-/// # Errors
-/// The command's failure.
-pub fn call(context: &mut Context<'_>, command: &'static Command, words: &[String]) -> Outcome {
-    check_options(context, command)?;
-    run_command(context, command, words)
-}
 
 /// Whether this command line names a command that does not accept `-f`.
 pub fn refuses_file(arguments: &[String]) -> bool {

@@ -2,6 +2,7 @@
 
 pub mod device;
 pub mod state;
+pub mod tool;
 
 use cib_model::Pairs;
 use corosync_conf::Section;

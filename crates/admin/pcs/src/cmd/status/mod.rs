@@ -2,6 +2,7 @@
 
 use admin::cluster::conf;
 use admin::host::{self, PcsdStatus};
+use admin::quorum::tool::{self, ToolReport};
 use admin::status::{CorosyncNodes, FullStatus, overview, unpack};
 use admin::{Report, Wait};
 use base::nearest;
@@ -308,39 +309,26 @@ fn corosync_nodes(context: &mut Context<'_>) -> Result<Vec<String>, Failure> {
     Ok(vec!["Corosync Nodes:".into(), line("Online", &online), line("Offline", &offline)])
 }
 
-fn votes(context: &mut Context<'_>, words: &[String]) -> Outcome {
-    show_quorum_tool(context, words, "-p", |why| {
-        Failure::Error(format!("Unable to get quorum status: {why}"))
-    })
-}
-
-fn ring(context: &mut Context<'_>, words: &[String]) -> Outcome {
-    show_quorum_tool(context, words, "-l", |why| {
-        Failure::hinted("corosync not running", Some(format!("it failed with: {why}")))
-    })
-}
-
-fn show_quorum_tool(
-    context: &mut Context<'_>,
-    words: &[String],
-    option: &str,
-    failure: fn(&str) -> Failure,
-) -> Outcome {
-    if !words.is_empty() {
-        return Err(Failure::USAGE);
-    }
-    context.need_live()?;
-    let output = admin::program::output(std::process::Command::new("corosync-quorumtool").arg(option))
-        .map_err(|e| failure(&format!("corosync-quorumtool: {e}")))?;
-    let text = String::from_utf8_lossy(&output.stdout).into_owned();
-    // The tool exits with 2 if there is no quorum, which is a valid result.
-    if !matches!(output.status.code(), Some(0 | 2)) {
-        let why = String::from_utf8_lossy(&output.stderr).trim().to_string();
-        return Err(failure(&format!("{why}{}", text.trim())));
-    }
-    context.output(text.trim_end());
+fn votes(context: &mut Context<'_>, _: &[String]) -> Outcome {
+    let text = tool::status(&context.env())?;
+    context.output(text);
     Ok(())
 }
+
+fn ring(context: &mut Context<'_>, _: &[String]) -> Outcome {
+    let text = tool::members(&context.env()).map_err(|error| match &error {
+        admin::Error::Failed(report) => match report.kind() {
+            Some(ToolReport::Failed { reason }) => {
+                Failure::hinted("corosync not running", Some(format!("it failed with: {reason}")))
+            }
+            None => error.into(),
+        },
+        _ => error.into(),
+    })?;
+    context.output(text);
+    Ok(())
+}
+
 
 fn wait(context: &mut Context<'_>, words: &[String]) -> Outcome {
     context.need_live()?;

@@ -1,11 +1,10 @@
 //! Meta attributes that the cluster heeds, described as agents describe their parameters.
 
-use admin::agent::Parameter;
-use serde::Deserialize;
+use admin::Error;
+use admin::agent::{AgentReport, Parameter};
 use serde_json::{Value, json};
 
-use super::agents::parameter;
-use super::{Answer, Session, read};
+use crate::agents::parameter;
 
 /// Name, type, default and choices of an attribute, and what it is for.
 struct Row {
@@ -86,21 +85,13 @@ const OF_DEVICES: Row = Row {
     long: "What the device can do besides fencing, such as 'unfencing'.",
 };
 
-#[derive(Debug, Deserialize)]
-#[serde(deny_unknown_fields)]
-struct Kind {
-    resource_type: String,
-}
 
-pub(super) fn metadata(session: &mut Session<'_>, params: Value) -> Answer {
-    let Kind { resource_type } = read(session, params)?;
-    let more = match resource_type.as_str() {
+pub(crate) fn metadata(resource_type: &str) -> Result<Value, Error> {
+    let more = match resource_type {
         "primitive-meta" => None,
         "stonith-meta" => Some(&OF_DEVICES),
         other => {
-            let text =
-                format!("Agent '{other}' is not installed or does not provide valid metadata: Unknown agent");
-            return Err(session.refuse(text));
+            return Err(Error::failed(AgentReport::NoMetadata { agent: other.into(), reason: "Unknown agent".into() }));
         }
     };
     let described = OF_RESOURCES.iter().chain(more).map(|row| {

@@ -1,23 +1,35 @@
 //! `status.resources_status`: how resources stand, as data.
 
+use admin::status::FullStatus;
+use admin::{Env, Error, reports};
 use base::is_true;
 use serde_json::{Value, json};
-use xml::{Document, Element};
+use xml::Element;
 
-use super::line::Line;
-use super::report::Report;
-use super::{Access, Answer, Call, Session, read};
+use crate::calls;
 
-pub const CALLS: &[Call] = &[Call { name: "status.resources_status", access: Access::Read, run: resources }];
+reports! {
+    pub enum StatusReport {
+        MemberIdIsImplicit { bundle_id: String, bad_ids: Vec<String> } = ClusterStatusBundleMemberIdAsImplicit(
+            "Skipping bundle '{bundle_id}': resource {} has the same id as some of the implicit bundle resources",
+            admin::report::quoted_list(bad_ids)
+        ),
+        BadState { reason: String } =
+            BadClusterStateData("Cannot load cluster status, xml does not describe valid cluster status: {reason}"),
+    }
+}
 
-#[derive(Debug, serde::Deserialize)]
-#[serde(deny_unknown_fields)]
-struct Nothing {}
+calls! { env;
+    "status.full_cluster_status_plaintext": Read(; hide_inactive_resources: bool, verbose: bool) =>
+        admin::status::full(
+            env,
+            FullStatus { verbose, hide_inactive: hide_inactive_resources, ..FullStatus::default() },
+        ),
+    "status.resources_status": Read() => resources(env),
+}
 
-fn resources(session: &mut Session<'_>, params: Value) -> Answer {
-    let Nothing {} = read(session, params)?;
-    let text = session.run(Line::to("status xml"))?;
-    let state = Document::parse(&text).map_err(|error| session.refuse(error.to_string()))?;
+fn resources(env: &mut Env<'_>) -> Result<Value, Error> {
+    let state = admin::status::xml(env)?;
     let mut all = Vec::new();
     for resource in state.root_element().child("resources").into_iter().flat_map(|list| list.children()) {
         match resource.name() {
@@ -27,7 +39,7 @@ fn resources(session: &mut Session<'_>, params: Value) -> Answer {
             "bundle" => match bundle(resource) {
                 Ok(found) => all.push(found),
                 // The others are told all the same.
-                Err(text) => (session.tell)(Report::new("WARNING", text)),
+                Err(report) => env.warn(report),
             },
             _ => {}
         }
@@ -118,7 +130,7 @@ fn clone(element: Element<'_>) -> Value {
     })
 }
 
-fn bundle(element: Element<'_>) -> Result<Value, String> {
+fn bundle(element: Element<'_>) -> Result<Value, StatusReport> {
     let id = element.attr("id").unwrap_or_default();
     let kind = element.attr("type").unwrap_or_default();
     let is_unique = is(element, "unique");
@@ -127,12 +139,10 @@ fn bundle(element: Element<'_>) -> Result<Value, String> {
     };
     for ids in element.children_named("replica").map(ids) {
         if let Some(twice) = ids.iter().find(|one| ids.iter().filter(|other| other == one).count() > 1) {
-            return Err(format!(
-                "Skipping bundle '{id}': resource '{twice}' has the same id as some of the implicit bundle resources"
-            ));
+            return Err(StatusReport::MemberIdIsImplicit { bundle_id: id.into(), bad_ids: vec![twice.clone()] });
         }
     }
-    let replicas: Result<Vec<Value>, String> = element
+    let replicas: Result<Vec<Value>, StatusReport> = element
         .children_named("replica")
         .map(|replica| {
             let number = replica.attr("id").unwrap_or_default();
@@ -148,10 +158,8 @@ fn bundle(element: Element<'_>) -> Result<Value, String> {
             let remote = take(&|found| found == format!("{id}-{number}"), "ocf:pacemaker:remote");
             let address = take(&|found| found.starts_with(&format!("{id}-ip-")), "ocf:heartbeat:IPaddr2");
             let Some(container) = container else {
-                return Err(format!(
-                    "Cannot load cluster status, xml does not describe valid cluster status: Replica '{number}' of bundle '{id}' is \
-                     missing implicit container resource"
-                ));
+                let reason = format!("Replica '{number}' of bundle '{id}' is missing implicit container resource");
+                return Err(StatusReport::BadState { reason });
             };
             Ok(json!({
                 "replica_id": number,
