@@ -50,7 +50,8 @@ pub fn remove(env: &mut Env<'_>, ids: &[String], stop: bool) -> Result<(), Error
             Type::Constraint => constraint::delete(env, &ids)?,
             Type::Tag => tag::delete(env, &ids)?,
             Type::FenceDevice | Type::Resource => {
-                let no_stop = env.force.has(ForceFlag::Force) || (kind == Type::Resource && !stop && env.store.is_live());
+                let no_stop = env.force.has(ForceFlag::Force)
+                    || (kind == Type::Resource && !stop && env.store.is_live());
                 resource::delete(env, &Delete { ids, no_stop, ..Delete::default() })?;
             }
         }

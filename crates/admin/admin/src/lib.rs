@@ -21,9 +21,9 @@ pub mod constraint;
 #[allow(clippy::disallowed_methods, reason = "a dry run is asked here")]
 pub mod daemon_calls;
 pub mod defaults;
-pub mod element;
 pub mod dr;
 pub mod dry_run;
+pub mod element;
 mod env;
 mod error;
 pub mod export;

@@ -1,6 +1,8 @@
 //! Resource agents and fence agents.
 
-use admin::agent::{Action, AgentName, AgentReport, Library, Metadata, Parameter, STANDARDS, default_interval, report_guess};
+use admin::agent::{
+    Action, AgentName, AgentReport, Library, Metadata, Parameter, STANDARDS, default_interval, report_guess,
+};
 use admin::{Env, Error, Report, Severity};
 use serde::Deserialize;
 use serde_json::{Value, json};
@@ -61,7 +63,8 @@ fn of_standard(library: &Library, standard_provider: Option<&str>) -> Vec<String
         Some((class, "")) => name.class == class,
         Some((class, provider)) => name.class == class && name.provider.as_deref() == Some(provider),
     };
-    let mut kinds: Vec<String> = installed(library, false).into_iter().filter(is_wanted).map(|name| name.kind).collect();
+    let mut kinds: Vec<String> =
+        installed(library, false).into_iter().filter(is_wanted).map(|name| name.kind).collect();
     kinds.sort_by_key(|kind| kind.to_lowercase());
     kinds
 }

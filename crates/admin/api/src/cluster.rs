@@ -164,7 +164,12 @@ pub(crate) fn default_timeout_s(call: &str) -> Option<u64> {
 }
 
 /// Sends one request to the named hosts, or to all cluster nodes. A host that fails has no answer.
-fn ask(env: &mut Env<'_>, names: Option<Vec<String>>, path: &str, body: &Body) -> Result<BTreeMap<String, Option<String>>, Error> {
+fn ask(
+    env: &mut Env<'_>,
+    names: Option<Vec<String>>,
+    path: &str,
+    body: &Body,
+) -> Result<BTreeMap<String, Option<String>>, Error> {
     let names = names.unwrap_or_else(|| conf::members(env.paths).unwrap_or_default());
     let hosts = host::find_all(env.paths, &names)?;
     Ok(remote::query(env, &hosts, path, body)?.into_iter().map(|(node, reply)| (node, reply.ok())).collect())
@@ -179,7 +184,8 @@ mod tests {
     /// pcs-web-ui sends an empty value when the user has entered no timeout.
     #[test]
     fn an_empty_sbd_option_is_omitted() {
-        let options = serde_json::from_value(json!({"SBD_WATCHDOG_TIMEOUT": "", "SBD_STARTMODE": "clean"})).unwrap();
+        let options =
+            serde_json::from_value(json!({"SBD_WATCHDOG_TIMEOUT": "", "SBD_STARTMODE": "clean"})).unwrap();
         assert_eq!(without_empty_values(options).sorted(), [("SBD_STARTMODE", "clean")]);
     }
 }

@@ -105,7 +105,12 @@ fn assignment(role: String, subject: Subject, name: String) -> Assignment {
     Assignment { role, subject: Some(subject), name }
 }
 
-fn settings(target: Option<String>, description: Option<String>, options: Options, meta: Options) -> alert::Settings {
+fn settings(
+    target: Option<String>,
+    description: Option<String>,
+    options: Options,
+    meta: Options,
+) -> alert::Settings {
     alert::Settings { target, description, options: options.0, meta: meta.0 }
 }
 

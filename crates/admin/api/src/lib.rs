@@ -102,11 +102,20 @@ macro_rules! calls {
 use calls;
 
 fn serialize(result: Result<impl Serialize, Error>) -> Result<Value, Error> {
-    serde_json::to_value(result?).map_err(|error| Error::failed(ApiReport::InvalidResult { reason: error.to_string() }))
+    serde_json::to_value(result?)
+        .map_err(|error| Error::failed(ApiReport::InvalidResult { reason: error.to_string() }))
 }
 
-const TABLES: &[&[Entry]] =
-    &[agents::CALLS, cluster::CALLS, config::CALLS, constraints::CALLS, create::CALLS, quorum::CALLS, resources::CALLS, status::CALLS];
+const TABLES: &[&[Entry]] = &[
+    agents::CALLS,
+    cluster::CALLS,
+    config::CALLS,
+    constraints::CALLS,
+    create::CALLS,
+    quorum::CALLS,
+    resources::CALLS,
+    status::CALLS,
+];
 
 /// Names in the first version of the interface that do not follow from the others.
 const OLD_NAMES: &[(&str, &str)] = &[
@@ -166,10 +175,14 @@ pub fn call(env: &mut Env<'_>, call: Call) -> Result<Value, Error> {
     if !entry.access.is_granted(&call.allowed) {
         return Err(Error::failed(ApiReport::NotAuthorized));
     }
-    let given = call.request_timeout.and_then(|seconds| u64::try_from(seconds).ok()).filter(|seconds| *seconds > 0);
+    let given =
+        call.request_timeout.and_then(|seconds| u64::try_from(seconds).ok()).filter(|seconds| *seconds > 0);
     let request_timeout_s = given.or(cluster::default_timeout_s(entry.name)).unwrap_or(env.request_timeout_s);
     let mut reporter = WithoutHints(&mut *env.reporter);
-    (entry.run)(&mut Env { request_timeout_s, ..Env::new(env.paths, &mut *env.store, &mut reporter) }, call.params)
+    (entry.run)(
+        &mut Env { request_timeout_s, ..Env::new(env.paths, &mut *env.store, &mut reporter) },
+        call.params,
+    )
 }
 
 #[cfg(test)]

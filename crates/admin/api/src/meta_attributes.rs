@@ -85,13 +85,15 @@ const OF_DEVICES: Row = Row {
     long: "What the device can do besides fencing, such as 'unfencing'.",
 };
 
-
 pub(crate) fn metadata(resource_type: &str) -> Result<Value, Error> {
     let more = match resource_type {
         "primitive-meta" => None,
         "stonith-meta" => Some(&OF_DEVICES),
         other => {
-            return Err(Error::failed(AgentReport::NoMetadata { agent: other.into(), reason: "Unknown agent".into() }));
+            return Err(Error::failed(AgentReport::NoMetadata {
+                agent: other.into(),
+                reason: "Unknown agent".into(),
+            }));
         }
     };
     let described = OF_RESOURCES.iter().chain(more).map(|row| {

@@ -1,14 +1,14 @@
 //! Resources and fence devices.
 
 use admin::resource::{
-    self, Adjacent, Clear, Enable, Expiry, GroupAdd, Manage, Move, MoveAutoclean,
-    Restart, Tolerance, UpdateMeta,
+    self, Adjacent, Clear, Enable, Expiry, GroupAdd, Manage, Move, MoveAutoclean, Restart, Tolerance,
+    UpdateMeta,
 };
 use admin::{Env, Error};
 use serde_json::json;
 
-use crate::params::{Flags, Options, Override, Wait, non_empty};
 use crate::calls;
+use crate::params::{Flags, Options, Override, Wait, non_empty};
 
 calls! { env;
     "cib.element_description_get": Read(element_id: String) => resource::description(env, &element_id),
@@ -107,7 +107,13 @@ pub(crate) fn adjacent(id: Option<String>, put_after: bool) -> Option<Adjacent> 
     id.map(if put_after { Adjacent::After } else { Adjacent::Before })
 }
 
-fn moving(id: String, node: Option<String>, promoted_only: bool, lifetime: Option<String>, wait: Wait) -> Result<Move, Error> {
+fn moving(
+    id: String,
+    node: Option<String>,
+    promoted_only: bool,
+    lifetime: Option<String>,
+    wait: Wait,
+) -> Result<Move, Error> {
     // As on the command line, the `P` of an ISO 8601 duration is optional.
     let prefix = |text: &str| if text.starts_with(|c: char| c.is_ascii_digit()) { "P" } else { "" };
     let until = lifetime.map(|text| Expiry::after(&format!("{}{text}", prefix(&text)))).transpose()?;

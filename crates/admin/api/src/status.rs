@@ -139,7 +139,10 @@ fn bundle(element: Element<'_>) -> Result<Value, StatusReport> {
     };
     for ids in element.children_named("replica").map(ids) {
         if let Some(twice) = ids.iter().find(|one| ids.iter().filter(|other| other == one).count() > 1) {
-            return Err(StatusReport::MemberIdIsImplicit { bundle_id: id.into(), bad_ids: vec![twice.clone()] });
+            return Err(StatusReport::MemberIdIsImplicit {
+                bundle_id: id.into(),
+                bad_ids: vec![twice.clone()],
+            });
         }
     }
     let replicas: Result<Vec<Value>, StatusReport> = element
@@ -154,11 +157,13 @@ fn bundle(element: Element<'_>) -> Result<Value, StatusReport> {
                 };
                 parts.iter().position(own).map(|at| parts.remove(at))
             };
-            let container = take(&|found| found == format!("{id}-{kind}-{number}"), &format!("ocf:heartbeat:{kind}"));
+            let container =
+                take(&|found| found == format!("{id}-{kind}-{number}"), &format!("ocf:heartbeat:{kind}"));
             let remote = take(&|found| found == format!("{id}-{number}"), "ocf:pacemaker:remote");
             let address = take(&|found| found.starts_with(&format!("{id}-ip-")), "ocf:heartbeat:IPaddr2");
             let Some(container) = container else {
-                let reason = format!("Replica '{number}' of bundle '{id}' is missing implicit container resource");
+                let reason =
+                    format!("Replica '{number}' of bundle '{id}' is missing implicit container resource");
                 return Err(StatusReport::BadState { reason });
             };
             Ok(json!({

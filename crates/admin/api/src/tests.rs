@@ -1,7 +1,7 @@
 //! Calls with bodies as the web interface of pcs, its nodes and its command line send them.
 
-use admin::store::FileStore;
 use admin::Paths;
+use admin::store::FileStore;
 use pacemaker_client::Place;
 use serde_json::json;
 
@@ -33,13 +33,15 @@ impl Cluster {
              <resources>{resources}</resources><constraints/></configuration><status/></cib>"
         );
         std::fs::write(directory.join("cib.xml"), cib).unwrap();
-        let (corosync_conf, qdevice_certificates) = (directory.join("corosync.conf"), directory.join("nssdb"));
+        let (corosync_conf, qdevice_certificates) =
+            (directory.join("corosync.conf"), directory.join("nssdb"));
         Cluster { paths: Paths { corosync_conf, qdevice_certificates, ..Paths::default() }, directory }
     }
 
     /// The result, unless the call failed, and all reports in their serialised form.
     fn call(&self, name: &str, allowed: &[&str], params: Value) -> (Option<Value>, Vec<Value>) {
-        let (mut store, mut reports) = (FileStore::new(Place::File(self.directory.join("cib.xml"))), Vec::new());
+        let (mut store, mut reports) =
+            (FileStore::new(Place::File(self.directory.join("cib.xml"))), Vec::new());
         let (is_old, allowed) = (name.contains('/'), admin::report::strings(allowed));
         let request = Call { command: name.into(), is_old, params, request_timeout: None, allowed };
         let result = call(&mut Env::new(&self.paths, &mut store, &mut reports), request);
@@ -141,7 +143,11 @@ fn constraints_and_acls() {
     let set = json!({"resource_set_list": [{"ids": ["A", "B"], "options": {"sequential": "false"}}, {"ids": ["B"], "options": {}}],
         "constraint_options": {"score": "100"}, "resource_in_clone_alowed": false, "duplication_alowed": false});
     cluster.does("constraint-colocation-create-with-set/v1", set.clone());
-    cluster.refuses("constraint-colocation-create-with-set/v1", set, &[("DUPLICATE_CONSTRAINTS_EXIST", Some("FORCE"))]);
+    cluster.refuses(
+        "constraint-colocation-create-with-set/v1",
+        set,
+        &[("DUPLICATE_CONSTRAINTS_EXIST", Some("FORCE"))],
+    );
     let ticket = json!({"ticket_key": "T", "resource_id": "A", "options": {"rsc-role": "Started", "loss-policy": "stop"}});
     cluster.does("constraint-ticket-create/v1", ticket);
     let remove = json!({"ticket_key": "T", "resource_id": "A"});
@@ -220,7 +226,11 @@ fn agents_describe_themselves() {
     let all = cluster.does("resource-agent-get-agents-list/v1", json!({}));
     assert!(all["names"].as_array().unwrap().contains(&name));
     let missing = json!({"agent_name": {"standard": "ocf", "provider": "pacemaker", "type": "None"}});
-    cluster.refuses("resource-agent-get-agent-metadata/v1", missing, &[("UNABLE_TO_GET_AGENT_METADATA", None)]);
+    cluster.refuses(
+        "resource-agent-get-agent-metadata/v1",
+        missing,
+        &[("UNABLE_TO_GET_AGENT_METADATA", None)],
+    );
 }
 
 /// Each call stands for a command that there is: with arguments of the right kinds, none is without one.
@@ -278,7 +288,11 @@ fn meta_attributes_are_described() {
     assert!(resources.contains(&"target-role".into()) && !resources.contains(&"provides".into()));
     assert_eq!(devices.len(), resources.len() + 1);
     assert_eq!(json!(resources), json!(admin::resource::KNOWN_META), "described and known names must agree");
-    cluster.refuses("resource_agent.get_meta_attributes_metadata", json!({"resource_type": "x"}), &[("UNABLE_TO_GET_AGENT_METADATA", None)]);
+    cluster.refuses(
+        "resource_agent.get_meta_attributes_metadata",
+        json!({"resource_type": "x"}),
+        &[("UNABLE_TO_GET_AGENT_METADATA", None)],
+    );
 }
 
 /// pcs 0.11.5 refuses both calls with these codes.
@@ -301,7 +315,8 @@ fn allowing_one_error_does_not_override_a_later_one() {
 #[test]
 fn allowing_a_cloned_resource_does_not_allow_a_duplicate_constraint() {
     let cluster = Cluster::new("duplicate", &format!("<clone id='C'>{}</clone>", primitive("A")));
-    let ticket = json!({"ticket_key": "T", "resource_id": "A", "options": {}, "resource_in_clone_alowed": true});
+    let ticket =
+        json!({"ticket_key": "T", "resource_id": "A", "options": {}, "resource_in_clone_alowed": true});
     cluster.does("constraint.ticket.create", ticket.clone());
     cluster.refuses("constraint.ticket.create", ticket, &[("DUPLICATE_CONSTRAINTS_EXIST", Some("FORCE"))]);
 }
@@ -344,7 +359,10 @@ fn reports_carry_their_fields() {
 fn hints_are_not_sent() {
     let cluster = Cluster::new("hints", &primitive("A"));
     let single = json!({"resource_set_list": [{"ids": ["A"]}], "constraint_options": {}});
-    assert_eq!(cluster.call("constraint.order.create_with_set", ALLOWED, single), (Some(Value::Null), Vec::new()));
+    assert_eq!(
+        cluster.call("constraint.order.create_with_set", ALLOWED, single),
+        (Some(Value::Null), Vec::new())
+    );
 }
 
 #[test]

@@ -1,14 +1,11 @@
 //! What a command works with: its options, the CIB, the files of this node, and the receiver of its messages.
 
-use admin::store::{Store, StoreError};
-use admin::{Env, Force, ForceFlag, Paths, Reports, Wait};
+use admin::store::Store;
+use admin::{Env, Force, ForceFlag, Paths, Wait};
 use xml::Document;
 
 use crate::options::Options;
-use crate::report::{Failure, Kept, Message, Outcome, Sink};
-
-/// How often a change is made anew because others were faster.
-const OVERTAKEN_AT_MOST: usize = 20;
+use crate::report::{Failure, Message, Outcome, Sink};
 
 /// State of one command line.
 pub struct Context<'a> {
@@ -90,14 +87,6 @@ impl Context<'_> {
         self.options.force()
     }
 
-    /// Ends validation: see [`Env::settle`].
-    ///
-    /// # Errors
-    /// The issues that `--force` does not lift.
-    pub fn settle(&mut self, issues: Reports) -> Outcome {
-        Ok(self.env().settle(issues)?)
-    }
-
     /// Prints validation errors without the closing line, as some upstream commands do.
     ///
     /// # Errors
@@ -119,76 +108,11 @@ impl Context<'_> {
     }
 
     /// # Errors
-    /// When the cluster refuses the change.
-    pub fn save(&mut self, before: &Document, after: &Document) -> Outcome {
-        Ok(self.env().save(before, after)?)
-    }
-
-    /// Loads the configuration, lets `change` work on it, and saves it. Where somebody else has changed the same things
-    /// meanwhile, `change` works again on what they made of it.
-    ///
-    /// # Errors
-    /// Of reading, of `change` (nothing is saved then), or of saving.
-    pub fn change<T>(
-        &mut self,
-        mut change: impl FnMut(&mut Context<'_>, &mut Document) -> Result<T, Failure>,
-    ) -> Result<T, Failure> {
-        let epochs = |doc: &Document| cib::Version::of(doc.root_element()).epochs();
-        let mut before = self.load()?;
-        let mut after = before.clone();
-        let mut result = change(self, &mut after)?;
-        for _ in 0..OVERTAKEN_AT_MOST {
-            let Err(refused) = self.env().put(&before, &after) else { return Ok(result) };
-            // Without an answer it may have been made all the same.
-            let is_refused = !matches!(refused, StoreError::Unanswered(_));
-            let fresh = self.load().ok().filter(|fresh| is_refused && epochs(fresh) != epochs(&before));
-            let Some(fresh) = fresh else { return Err(store_failure(refused)) };
-            after = fresh.clone();
-            result = self.silently(|context| change(context, &mut after))?;
-            before = fresh;
-        }
-        self.save(&before, &after).map(|()| result)
-    }
-
-    /// Does something again whose messages have been shown. Those of a failure are new.
-    fn silently<T>(
-        &mut self,
-        work: impl FnOnce(&mut Context<'_>) -> Result<T, Failure>,
-    ) -> Result<T, Failure> {
-        let mut said = Kept::default();
-        let result = work(&mut Context {
-            options: self.options.clone(),
-            paths: self.paths.clone(),
-            store: Box::new(&mut *self.store),
-            sink: &mut said,
-            command: self.command,
-        });
-        if result.is_err() {
-            said.0.into_iter().for_each(|message| self.message(message));
-        }
-        result
-    }
-
-    /// # Errors
     /// When the command works on a file.
     pub fn need_live(&mut self) -> Outcome {
         Ok(self.env().need_live()?)
     }
 
-    /// See [`Env::confirm`].
-    ///
-    /// # Errors
-    /// Without `--yes` and without a terminal.
-    pub fn confirm(&mut self, risk: &str) -> Result<bool, Failure> {
-        Ok(self.env().confirm(risk.to_string())?)
-    }
-}
-
-fn store_failure(error: StoreError) -> Failure {
-    Failure::Error(error.to_string())
-}
-
-impl Context<'_> {
     /// Parses `--wait[=n]`.
     ///
     /// # Errors
@@ -202,27 +126,14 @@ impl Context<'_> {
         self.env().check_wait(wait)?;
         Ok(wait)
     }
-
-    /// Waits until the cluster is idle.
-    ///
-    /// # Errors
-    /// When the timeout expires first.
-    pub fn settle_wait(&mut self, wait: Wait) -> Outcome {
-        Ok(self.env().wait(wait)?)
-    }
-
-    /// Name of the node that this command runs on.
-    ///
-    /// # Errors
-    /// When the command works on a file or Pacemaker does not answer.
-    pub fn local_node(&mut self) -> Result<String, Failure> {
-        self.store.local_node().map_err(store_failure)
-    }
 }
 
 #[cfg(test)]
 mod tests {
+    use admin::store::StoreError;
+
     use super::*;
+    use crate::report::Kept;
     use crate::testing::{cib, dummy};
 
     /// A CIB that another client changes just before the first change is saved.
@@ -270,7 +181,7 @@ mod tests {
     }
 
     #[test]
-    fn a_change_is_made_anew_on_what_others_have_changed() {
+    fn a_change_is_repeated_after_a_concurrent_change() {
         let line = "resource group add G A";
         let (outcome, text, _) = change(&format!("<group id='G'>{}</group>{}", dummy("B"), dummy("A")), line);
         assert_eq!(outcome, Ok(()));

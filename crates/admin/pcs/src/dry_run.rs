@@ -69,12 +69,8 @@ pub(crate) fn run(context: &mut Context<'_>, words: &[String]) -> Outcome {
     }
     let (errors, warnings): (Vec<Message>, Vec<Message>) = messages
         .into_iter()
-        .filter(|message| match message {
-            Message::Info(text) => text.starts_with("Hint: "),
-            Message::Output(_) => false,
-            _ => true,
-        })
-        .partition(|message| matches!(message, Message::Error(_) | Message::Info(_) | Message::Hint(_)));
+        .filter(|message| !matches!(message, Message::Info(_) | Message::Output(_)))
+        .partition(|message| matches!(message, Message::Error(_) | Message::Hint(_)));
     let mut lines = vec![match (&notes.refusal, has_ended) {
         (Some(_), _) => "It would be refused now. Once that is mended, this would happen:".to_string(),
         (None, true) => "What would happen:".to_string(),

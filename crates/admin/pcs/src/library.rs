@@ -21,10 +21,11 @@ impl Reporter for Lines {
 }
 
 fn run(call: api::Call) -> Result<Value, admin::Error> {
-    let mut store: Box<dyn Store> = match Place::chosen(None).map_err(|error| StoreError::Unreadable(error.to_string()))? {
-        Place::Live => Box::new(LiveStore::default()),
-        place => Box::new(FileStore::new(place)),
-    };
+    let mut store: Box<dyn Store> =
+        match Place::chosen(None).map_err(|error| StoreError::Unreadable(error.to_string()))? {
+            Place::Live => Box::new(LiveStore::default()),
+            place => Box::new(FileStore::new(place)),
+        };
     api::call(&mut Env::new(&Paths::default(), &mut *store, &mut Lines), call)
 }
 

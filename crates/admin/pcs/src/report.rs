@@ -60,13 +60,6 @@ impl Console {
     }
 }
 
-/// How lines begin that name what was probably meant, what is missing, why something failed, or the command to try next.
-const HINTS: &[&str] = &["Hint: did you mean", "Hint: it failed", "Hint: missing", "Hint: try"];
-
-fn is_hint(line: &str) -> bool {
-    HINTS.iter().any(|start| line.starts_with(start))
-}
-
 /// Where a message is written.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Stream {
@@ -79,7 +72,6 @@ impl Message {
     pub fn written(self, for_people: bool) -> Option<(Stream, String)> {
         let (start, text) = match self {
             Message::Output(text) => return Some((Stream::Output, text)),
-            Message::Info(text) if !for_people && is_hint(&text) => return None,
             Message::Info(text) => ("", text),
             Message::Hint(_) if !for_people => return None,
             Message::Hint(text) => ("Hint: ", text),
@@ -87,22 +79,7 @@ impl Message {
             Message::Deprecation(text) => ("Deprecation Warning: ", text),
             Message::Error(text) => ("Error: ", text),
         };
-        let shown = text.split('\n').filter(|line| for_people || !is_hint(line));
-        Some((Stream::Error, format!("{start}{}", shown.collect::<Vec<_>>().join("\n"))))
-    }
-
-    /// The text alone, without what helps people; nothing when nothing else is in it.
-    pub fn text_for_programs(&self) -> Option<String> {
-        let (Message::Output(text)
-        | Message::Info(text)
-        | Message::Warning(text)
-        | Message::Deprecation(text)
-        | Message::Error(text)) = self
-        else {
-            return None;
-        };
-        let lines: Vec<&str> = text.split('\n').filter(|line| !is_hint(line)).collect();
-        (!lines.is_empty()).then(|| lines.join("\n"))
+        Some((Stream::Error, format!("{start}{text}")))
     }
 }
 
@@ -283,10 +260,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn hints_are_for_people() {
-        assert_eq!(Message::Info("Hint: did you mean 'a'?".into()).written(false), None);
-        let error = Message::Error("no 'b'\nHint: did you mean 'a'?".into());
-        assert_eq!(error.clone().written(false), Some((Stream::Error, "Error: no 'b'".into())));
-        assert!(error.written(true).is_some_and(|(_, text)| text.ends_with("'a'?")));
+    fn only_a_person_sees_hints() {
+        let hint = Message::Hint("did you mean 'a'?".into());
+        assert_eq!(hint.clone().written(false), None);
+        assert_eq!(hint.written(true), Some((Stream::Error, "Hint: did you mean 'a'?".into())));
+    }
+
+    #[test]
+    fn the_text_of_a_message_does_not_make_it_a_hint() {
+        let text = "the agent said:\nHint: try another port";
+        assert_eq!(Message::Info(text.into()).written(false), Some((Stream::Error, text.into())));
     }
 }

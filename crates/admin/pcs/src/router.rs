@@ -174,7 +174,6 @@ pub fn command(path: &str) -> Option<&'static Command> {
     commands().find(|command| command.path == path)
 }
 
-
 /// Whether this command line names a command that does not accept `-f`.
 pub fn refuses_file(arguments: &[String]) -> bool {
     let parsed = crate::options::split(arguments, &mut crate::report::Kept::default());

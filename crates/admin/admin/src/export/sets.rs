@@ -4,7 +4,7 @@ use cib_model::nvset::{self, by_id};
 use serde::Serialize;
 use xml::Element;
 
-use super::{Json, Object};
+use super::Object;
 use crate::rule::{self, Dates};
 
 /// The first line of a set: a title, its id and its other attributes.
@@ -85,32 +85,6 @@ impl<'a> NvSet<'a> {
 /// The attributes of an element, except its id.
 pub fn options(element: Element<'_>) -> Object<&str, &str> {
     element.attrs().filter(|(name, _)| *name != "id").collect()
-}
-
-/// A set as programs read it.
-pub fn json(set: Element<'_>) -> Json {
-    json_with(set, Dates::AsWritten)
-}
-
-/// The same for who wants to know which rules are in effect.
-pub fn json_with(set: Element<'_>, dates: Dates) -> Json {
-    let text = |element: Element<'_>, name: &str| Json::from(element.attr(name).unwrap_or_default());
-    let pairs = by_id(set);
-    let pair = |pair: Element<'_>| {
-        Json::map([("id", text(pair, "id")), ("name", text(pair, "name")), ("value", text(pair, "value"))])
-    };
-    Json::map([
-        ("id", text(set, "id")),
-        ("options", attributes(set)),
-        ("rule", set.child("rule").map_or(Json::Null, |rule| rule::json(rule, dates))),
-        ("nvpairs", Json::list(pairs.into_iter().map(pair))),
-    ])
-}
-
-/// Attributes of an element but its id.
-pub fn attributes(element: Element<'_>) -> Json {
-    let all = element.attrs().filter(|(name, _)| *name != "id");
-    Json::map(all.map(|(name, value)| (name, value.into())))
 }
 
 /// `name=value`, with each side quoted if it contains a space or `=`.

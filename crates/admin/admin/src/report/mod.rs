@@ -27,24 +27,10 @@ pub trait Kind: fmt::Display + fmt::Debug + Any + Send + Sync {
     fn payload(&self) -> Payload;
 }
 
-impl Kind for String {
-    fn code(&self) -> Code {
-        Code::Other
-    }
-
-    fn payload(&self) -> Payload {
-        Payload::new()
-    }
-}
-
-impl Kind for &'static str {
-    fn code(&self) -> Code {
-        Code::Other
-    }
-
-    fn payload(&self) -> Payload {
-        Payload::new()
-    }
+/// The value of one field in a payload.
+#[doc(hidden)]
+pub fn field(value: &impl serde::Serialize) -> serde_json::Value {
+    serde_json::to_value(value).unwrap_or_default()
 }
 
 /// Declares an enum of reports. Each variant has fields, a [`Code`] and an English text, written as the arguments of `format!`
@@ -88,7 +74,7 @@ macro_rules! reports {
             fn payload(&self) -> $crate::report::Payload {
                 match self {
                     $($name::$variant $({ $($field),* })? => $crate::report::Payload::from_iter([
-                        $($((stringify!($field).to_string(), serde_json::json!($field))),*)?
+                        $($((stringify!($field).to_string(), $crate::report::field($field))),*)?
                     ]),)*
                 }
             }

@@ -9,7 +9,7 @@ pub use check::{Allowed, RuleReport, check, read};
 use cib_model::{id, role};
 pub use export::Expression;
 pub use parse::{ParseError, parse};
-pub use text::{Dates, Effect, json, lines, meaning, string};
+pub use text::{Dates, Effect, lines, meaning, string};
 use xml::{Document, NodeId};
 
 /// `months=3`.

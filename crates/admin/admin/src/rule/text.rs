@@ -5,7 +5,7 @@ use cib_model::iso8601::Zone;
 use cib_model::role;
 use xml::Element;
 
-use crate::export::{Json, sets};
+use crate::export::sets;
 
 /// Whether a rule with a date in it is in effect now.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -148,46 +148,6 @@ pub fn meaning(part: Element<'_>) -> String {
         }
         _ => string(part),
     }
-}
-
-/// Attributes of a part of a rule as programs read them.
-fn options(part: Element<'_>) -> Json {
-    let Json::Map(mut all) = sets::attributes(part) else { return Json::Null };
-    for (_, value) in all.iter_mut().filter(|(name, _)| name == "role") {
-        if let Json::Text(given) = value {
-            *given = role::primary(given).into();
-        }
-    }
-    Json::Map(all)
-}
-
-/// A rule as programs read it.
-pub fn json(part: Element<'_>, dates: Dates) -> Json {
-    let kind = match part.name() {
-        "date_expression" => "DATE_EXPRESSION",
-        "op_expression" => "OP_EXPRESSION",
-        "rsc_expression" => "RSC_EXPRESSION",
-        "expression" => "EXPRESSION",
-        _ => "RULE",
-    };
-    let state = if kind == "RULE" { dates.effect(part) } else { Effect::Unknown };
-    let common = |name: &str| {
-        part.child(name).map_or(Json::Null, |inner| {
-            Json::map([("id", inner.attr("id").into()), ("options", sets::attributes(inner))])
-        })
-    };
-    let expressions: Vec<Json> =
-        if kind == "RULE" { part.children().map(|inner| json(inner, dates)).collect() } else { Vec::new() };
-    Json::map([
-        ("id", part.attr("id").unwrap_or_default().into()),
-        ("type", kind.into()),
-        ("in_effect", state.word().into()),
-        ("options", options(part)),
-        ("date_spec", common("date_spec")),
-        ("duration", common("duration")),
-        ("expressions", Json::List(expressions)),
-        ("as_string", string(part).as_str().into()),
-    ])
 }
 
 fn date(part: Element<'_>) -> String {

@@ -200,9 +200,6 @@ fn status(context: &mut Context<'_>, _: &[String]) -> Outcome {
     Ok(())
 }
 
-/// What is printed for a node that has its certificates.
-pub(crate) const PRESENT: &str = "certificate present";
-
 fn server_and_cluster<'a>(context: &Context<'_>, words: &'a [String]) -> Result<(&'a str, &'a str), Failure> {
     let [server, cluster] = words else {
         return Err(Failure::usage("Expected arguments: <qnetd_host> <cluster_name>"));
@@ -216,7 +213,7 @@ fn server_and_cluster<'a>(context: &Context<'_>, words: &'a [String]) -> Result<
 fn check_certificates(context: &mut Context<'_>, words: &[String]) -> Outcome {
     let (server, cluster) = server_and_cluster(context, words)?;
     let is_present = device::has_local_certificates(&mut context.env(), server, cluster)?;
-    context.output(if is_present { PRESENT } else { "certificate missing" });
+    context.output(if is_present { "certificate present" } else { "certificate missing" });
     Ok(())
 }
 

@@ -48,9 +48,15 @@ pub(super) fn kill(context: &mut Context<'_>, _: &[String]) -> Outcome {
     Ok(())
 }
 
+admin::reports! {
+    enum Risk {
+        Destroy = Other(
+            "This would kill all cluster processes and then PERMANENTLY remove cluster state and configuration"
+        ),
+    }
+}
+
 pub(super) fn destroy(context: &mut Context<'_>, words: &[String]) -> Outcome {
-    const RISK: &str =
-        "This would kill all cluster processes and then PERMANENTLY remove cluster state and configuration";
     if !words.is_empty() {
         return Err(Failure::USAGE);
     }
@@ -58,7 +64,7 @@ pub(super) fn destroy(context: &mut Context<'_>, words: &[String]) -> Outcome {
     // Only a user at a terminal is asked.
     if std::io::stdin().is_terminal() && std::io::stdout().is_terminal() {
         context.warn("It is recommended to run 'pcs cluster stop' before destroying the cluster.");
-        if !context.confirm(RISK)? {
+        if !context.env().confirm(Risk::Destroy)? {
             return Ok(());
         }
     }

@@ -25,7 +25,7 @@ use admin::resource::{self, Expected, OperationReport, SelfValidationReport};
 use admin::store::MemoryStore;
 use admin::{Env, Report, Wait};
 pub(crate) use create::new_primitive;
-pub(crate) use enable::{disable, enable, manage, unmanage};
+pub(crate) use enable::{disable, enable};
 pub(crate) use history::{cleanup, refresh};
 pub(crate) use meta::meta;
 pub(crate) use remove::delete_request;

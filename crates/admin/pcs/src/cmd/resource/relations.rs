@@ -11,6 +11,12 @@ use crate::context::Context;
 use crate::report::{Failure, Outcome};
 use admin::resource::missing;
 
+admin::reports! {
+    enum RelationsReport {
+        FenceDevice = CommandArgumentTypeMismatch("This command does not accept stonith resource."),
+    }
+}
+
 /// A resource, or a relation between resources.
 #[derive(Debug, Clone)]
 struct Entry {
@@ -250,7 +256,7 @@ pub(super) fn show(context: &mut Context<'_>, words: &[String]) -> Outcome {
         return context.plainly(Err(Failure::issue(missing(&doc, id, "resource"))));
     };
     if find::is_stonith(doc.element(node)) {
-        return Err(Failure::issue(Report::new("This command does not accept stonith resource.")));
+        return Err(Failure::issue(Report::new(RelationsReport::FenceDevice)));
     }
     let all = entries(&doc, id);
     let places = tree(&all, id);

@@ -1,10 +1,10 @@
 //! `pcs status`: the state of the cluster.
 
+use admin::Wait;
 use admin::cluster::conf;
 use admin::host::{self, PcsdStatus};
 use admin::quorum::tool::{self, ToolReport};
 use admin::status::{CorosyncNodes, FullStatus, overview, unpack};
-use admin::{Report, Wait};
 use base::nearest;
 use cib_model::find;
 use pacemaker_client::{Error, Overview};
@@ -211,10 +211,8 @@ fn named(overview: &Overview, id: &str) -> Result<Vec<String>, Failure> {
         return Ok(tag.children().filter_map(|member| member.attr("id").map(str::to_string)).collect());
     }
     let ids = find::resource_ids(&overview.cib);
-    let hint = nearest(id, ids.iter().map(String::as_str))
-        .map(|n| format!("\nHint: did you mean '{n}'?"))
-        .unwrap_or_default();
-    Err(Failure::Error(format!("resource or tag id '{id}' not found{hint}")))
+    let hint = nearest(id, ids.iter().map(String::as_str)).map(|near| format!("did you mean '{near}'?"));
+    Err(Failure::hinted(format!("resource or tag id '{id}' not found"), hint))
 }
 
 fn resources(context: &mut Context<'_>, words: &[String]) -> Outcome {
@@ -329,22 +327,14 @@ fn ring(context: &mut Context<'_>, _: &[String]) -> Outcome {
     Ok(())
 }
 
-
 fn wait(context: &mut Context<'_>, words: &[String]) -> Outcome {
     context.need_live()?;
     let limit = match words {
         [] => Wait::Forever,
-        [text] => match admin::values::seconds(text) {
-            Some(0) => Wait::Forever,
-            Some(s) => Wait::Seconds(s),
-            None => {
-                let text = format!("'{text}' is not a valid number of seconds to wait");
-                return Err(Failure::issue(Report::new(text)));
-            }
-        },
+        [text] => Wait::parse(text)?,
         _ => return Err(Failure::USAGE),
     };
-    context.settle_wait(limit)
+    Ok(context.env().wait(limit)?)
 }
 
 fn as_xml(context: &mut Context<'_>, _: &[String]) -> Outcome {
@@ -359,7 +349,7 @@ mod tests {
     use admin::store::FileStore;
 
     use super::*;
-    use crate::report::{Kept, Message};
+    use crate::report::Kept;
     use crate::testing::cib;
 
     /// What a command prints about a file with these nodes and this status.
@@ -412,6 +402,6 @@ mod tests {
             crate::router::run(&mut Context { options, paths, store, sink: &mut said, command: "" }, &words);
         std::fs::remove_file(&file).unwrap();
         assert_eq!(outcome, Ok(()));
-        said.0.iter().filter_map(Message::text_for_programs).collect()
+        said.0.into_iter().filter_map(|message| message.written(false)).map(|(_, text)| text).collect()
     }
 }
