@@ -6,7 +6,7 @@ use admin::rule::{self, Dates};
 use cib_model::nvset;
 use xml::{Document, Element};
 
-use super::puppet;
+use super::text_v011;
 use crate::context::Context;
 use crate::format::Format;
 use crate::report::{Failure, Outcome};
@@ -145,7 +145,7 @@ fn config(context: &mut Context<'_>, words: &[String], section: Section) -> Outc
     let with_expired = all || dates == Dates::AsWritten;
     let doc = context.load()?;
     let shown = match format {
-        Format::Text if context.is_v011() => puppet::defaults(&doc, section).join("\n"),
+        Format::Text if context.is_v011() => text_v011::defaults(&doc, section).join("\n"),
         Format::Text => lines(&doc, section, full, with_expired, dates).join("\n"),
         Format::Json => export::json_line(&defaults::config(&doc, section, with_expired, dates)),
         Format::Cmd => commands(&doc, section, with_expired),

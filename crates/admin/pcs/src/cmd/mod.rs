@@ -22,7 +22,6 @@ mod node_config;
 mod operation;
 mod pcsd;
 mod property;
-mod puppet;
 mod qdevice;
 mod query;
 mod quorum;
@@ -32,6 +31,7 @@ mod scsi;
 mod status;
 mod stonith;
 mod tag;
+mod text_v011;
 
 pub(crate) use host::credentials;
 

@@ -5,7 +5,7 @@ use admin::export::{sets, word};
 use cib_model::{nodes, nvset};
 use xml::Element;
 
-use super::puppet;
+use super::text_v011;
 use crate::context::Context;
 use crate::format::Format;
 use crate::report::{Failure, Outcome};
@@ -29,7 +29,7 @@ pub(super) fn show(context: &mut Context<'_>, words: &[String], kind: &str) -> O
         admin::node::warn_if_utilization_unused(&mut context.env(), &doc);
     }
     let output = match format {
-        Format::Text if context.is_v011() => puppet::of_nodes(&shown, kind, filter.as_deref()).join("\n"),
+        Format::Text if context.is_v011() => text_v011::of_nodes(&shown, kind, filter.as_deref()).join("\n"),
         Format::Text => shown
             .into_iter()
             .flat_map(|node| lines(node, kind, filter.as_deref()))

@@ -10,7 +10,7 @@ use cib_model::properties::{Property, Use, first_set};
 use cib_model::{Pairs, nvset};
 use xml::{Document, Element};
 
-use super::puppet;
+use super::text_v011;
 use crate::context::Context;
 use crate::format::Format;
 use crate::report::{Failure, Outcome};
@@ -93,7 +93,7 @@ fn config(context: &mut Context<'_>, words: &[String]) -> Outcome {
         Format::Text if !words.is_empty() || context.options.has("--all") => {
             with_defaults(set, words).join("\n")
         }
-        Format::Text if context.is_v011() => puppet::properties(set).join("\n"),
+        Format::Text if context.is_v011() => text_v011::properties(set).join("\n"),
         Format::Text => lines(&doc).join("\n"),
         Format::Json => export::json_line(&property::config(&doc)),
         Format::Cmd => {

@@ -2,11 +2,11 @@
 
 mod colocation;
 mod export;
-mod former;
 mod location;
 mod order;
 mod set;
 pub mod show;
+mod text_v011;
 mod ticket;
 
 use std::collections::BTreeSet;

@@ -6,7 +6,7 @@ use admin::rule::{self, Dates};
 use cib_model::constraint::{Constraint, Kind};
 use xml::Document;
 
-use super::{export, former};
+use super::{export, text_v011};
 use crate::context::Context;
 use crate::format::Format;
 use crate::report::{Failure, Outcome};
@@ -36,7 +36,7 @@ fn print(context: &mut Context<'_>, kinds: &[Kind]) -> Outcome {
     }
     let doc = context.load()?;
     let shown = match format {
-        Format::Text if context.is_v011() => former::lines(&doc, kinds, full, with_expired).join("\n"),
+        Format::Text if context.is_v011() => text_v011::lines(&doc, kinds, full, with_expired).join("\n"),
         Format::Text => lines(&doc, kinds, full, with_expired, Dates::Judged).join("\n"),
         Format::Json => json_indented(&admin::constraint::config(&doc, kinds, with_expired)),
         Format::Cmd => export::cmd(context, &doc, kinds, with_expired),
