@@ -209,12 +209,6 @@ fn config(context: &mut Context<'_>, words: &[String]) -> Outcome {
     Ok(())
 }
 
-/// The configuration with its key, for the API.
-pub(crate) fn export(context: &mut Context<'_>, _: &[String]) -> Outcome {
-    let export = with_instance(context, |env, instance| Ok(sync::export(env, instance)?))?;
-    context.output(serde_json::json!(export).to_string());
-    Ok(())
-}
 
 fn ticket_add(context: &mut Context<'_>, words: &[String]) -> Outcome {
     let [name, options @ ..] = words else { return Err(Failure::USAGE) };
