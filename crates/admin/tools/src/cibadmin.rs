@@ -7,9 +7,9 @@ use cib::{Operation, options as flags};
 use pacemaker_client::{Change, Cib, Error};
 use xml::Document;
 
-use crate::access::{self, Style};
 use crate::options::{Parsed, Tool, Value, opt, start};
 use crate::output::{answer, verbatim};
+use crate::show_access::{self, Style};
 use crate::{err, out, out_raw};
 
 const TOOL: Tool = Tool {
@@ -308,7 +308,7 @@ fn show_access(cib: &mut Cib, command: &str, parsed: &Parsed) -> ExitCode {
     };
     match cib.query(None, 0) {
         Ok(found) => {
-            match access::render(&found, user, style) {
+            match show_access::render(&found, user, style) {
                 Some(text) => out_raw(&text),
                 None => {
                     err(&format!(

@@ -8,7 +8,7 @@ use status::rule_state;
 use xml::{Document, NodeId};
 
 use crate::options::{Parsed, Tool, Value, opt, start};
-use crate::report::{self, command_line};
+use crate::xml_result::{self, command_line};
 use crate::{err, out, out_raw, session};
 
 const ISO8601: Tool = Tool {
@@ -79,7 +79,7 @@ struct Answer {
 
 impl Answer {
     fn new(parsed: &Parsed, command: &str) -> Self {
-        let doc = (parsed.value("output-as") == Some("xml")).then(|| report::open(command));
+        let doc = (parsed.value("output-as") == Some("xml")).then(|| xml_result::open(command));
         Self { doc, errors: Vec::new() }
     }
 
@@ -103,7 +103,7 @@ impl Answer {
 
     fn finish(self, status: ExitCode) -> ExitCode {
         if let Some((mut doc, _)) = self.doc {
-            report::close(&mut doc, status, self.errors.iter().map(String::as_str));
+            xml_result::close(&mut doc, status, self.errors.iter().map(String::as_str));
             out_raw(&doc.to_pretty());
         }
         status

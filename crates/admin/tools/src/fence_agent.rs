@@ -8,7 +8,7 @@ use pacemaker_client::FenceFailure;
 use sys::child::{ChildExit, Spawn};
 use xml::Document;
 
-use crate::child;
+use crate::agent_process;
 
 const DIRECTORY: &str = "/usr/sbin";
 /// The target used for validation. Whether options are valid does not depend on the node.
@@ -45,7 +45,7 @@ fn run(agent: &str, options: &[(String, String)], timeout: Duration) -> Result<S
     spawn.stdin = Some(input.into_bytes());
     // Metadata may be long.
     spawn.output_limit_bytes = 4 << 20;
-    let ended = child::run(&spawn, timeout).map_err(|_| FenceFailure::Failed)?;
+    let ended = agent_process::run(&spawn, timeout).map_err(|_| FenceFailure::Failed)?;
     let Some((exit, child)) = ended else { return Err(FenceFailure::TimedOut) };
     let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
     Ok(Said {
@@ -122,7 +122,7 @@ fn target_option(metadata: &Document) -> Option<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::child::TICK;
+    use crate::agent_process::TICK;
 
     #[test]
     fn a_name_is_no_path() {

@@ -5,30 +5,30 @@
 
 pub mod options;
 
-mod access;
+mod agent_process;
 mod attribute;
 mod bug_report;
-mod child;
 mod cibadmin;
 mod codes;
 mod dates;
-mod described;
-mod difference;
+mod diff;
 mod events;
 mod fence_agent;
+mod list_options;
 mod mon;
 mod node;
 mod output;
-mod report;
+mod relevo_status;
 mod resource;
 mod secret;
 pub mod session;
 mod shadow;
-mod state;
+mod show_access;
 mod stonith;
 mod ticket;
 mod verify;
 mod what_if;
+mod xml_result;
 
 use std::ffi::OsString;
 
@@ -50,7 +50,7 @@ pub const ENTRIES: &[(&str, Entry)] = &[
     ("crm_shadow", shadow::crm_shadow),
     ("crm_ticket", ticket::crm_ticket),
     ("attrd_updater", attribute::attrd_updater),
-    ("crm_diff", difference::crm_diff),
+    ("crm_diff", diff::crm_diff),
     ("crm_error", codes::main),
     ("crm_rule", dates::crm_rule),
     ("iso8601", dates::iso8601),
@@ -62,7 +62,7 @@ pub const ENTRIES: &[(&str, Entry)] = &[
 
 pub use events::main as events;
 use output::{err, out, out_raw};
-pub use state::main as status;
+pub use relevo_status::main as status;
 pub use what_if::{failover_time, what_if, why};
 
 /// Opens the CIB that the environment selects.

@@ -8,7 +8,7 @@ use lexopt::Arg;
 
 use base::ExitCode;
 
-use crate::{output, report};
+use crate::{output, xml_result};
 
 /// What an option takes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -257,7 +257,7 @@ fn line(option: &Opt) -> String {
 
 /// Parses the arguments and calls `run` with output in the requested format, or prints why the tool does not run.
 pub fn start(tool: &Tool, arguments: Vec<OsString>, run: impl FnOnce(&Parsed) -> ExitCode) -> i32 {
-    let command = report::command_line(tool.name, &arguments);
+    let command = xml_result::command_line(tool.name, &arguments);
     let parsed = match tool.parse(arguments) {
         Ok(parsed) => parsed,
         Err(Stop::Show(text)) => {

@@ -9,7 +9,7 @@ use base::ExitCode;
 use status::tree::{self, Item};
 use xml::{Document, NodeId};
 
-use crate::report;
+use crate::xml_result;
 
 #[derive(Default)]
 struct Output {
@@ -95,7 +95,7 @@ pub(crate) fn begin(
     let document = match format {
         None | Some("text") => None,
         Some("xml") => {
-            Some(Answer { doc: report::open(command).0, lines: String::new(), errors: Vec::new() })
+            Some(Answer { doc: xml_result::open(command).0, lines: String::new(), errors: Vec::new() })
         }
         Some(other) => {
             let text = format!("Invalid output format '{other}': use text or xml");
@@ -129,7 +129,7 @@ pub(crate) fn end(status: ExitCode) {
         let place = answer.doc.append_with(root, "output", &[("source", "stdout")]);
         answer.doc.append_text(place, answer.lines.trim_end_matches('\n'));
     }
-    report::close(&mut answer.doc, status, answer.errors.iter().map(String::as_str));
+    xml_result::close(&mut answer.doc, status, answer.errors.iter().map(String::as_str));
     out_raw(&with_blocks(answer.doc.to_pretty()));
 }
 

@@ -6,7 +6,7 @@ use base::ExitCode;
 use xml::Document;
 
 use crate::options::{Parsed, Tool, Value, opt, start};
-use crate::report::{self, command_line};
+use crate::xml_result::{self, command_line};
 use crate::{err, out_raw, session};
 
 const VERIFY: Tool = Tool {
@@ -91,8 +91,8 @@ fn verify(parsed: &Parsed, command: &str) -> ExitCode {
     }
     if parsed.value("output-as") == Some("xml") {
         let errors = found.lines.iter().map(String::as_str).chain(verdict);
-        let (mut result, _) = report::open(command);
-        report::close(&mut result, status, errors);
+        let (mut result, _) = xml_result::open(command);
+        xml_result::close(&mut result, status, errors);
         out_raw(&result.to_pretty());
         return status;
     }

@@ -12,7 +12,7 @@ use base::ExitCode;
 use regex_lite::Regex;
 
 use crate::options::{Parsed, Tool, Value, opt, start};
-use crate::{described, err, session};
+use crate::{err, list_options, session};
 use target::{Names, Target};
 
 pub use single::{crm_failcount, crm_master, crm_standby};
@@ -128,7 +128,7 @@ fn names<'a>(parsed: &'a Parsed, promotion: Option<&'a str>) -> Result<Names<'a>
 
 fn attribute(parsed: &Parsed) -> Result<(), ExitCode> {
     if parsed.has("list-options") {
-        return described::show(parsed, "crm_attribute", &["cluster"]);
+        return list_options::show(parsed, "crm_attribute", &["cluster"]);
     }
     let promotion = promotion(parsed)?;
     let names = names(parsed, promotion.as_deref())?;

@@ -6,7 +6,7 @@ use std::process::{Command, Stdio};
 
 use base::ExitCode;
 
-use super::shape::Shape;
+use super::settings::Shape;
 use crate::err;
 
 /// This environment variable marks the background process.

@@ -1,10 +1,10 @@
 //! `crm_mon`: the state of the cluster, once or continuously.
 
 mod background;
-mod listener;
+mod external_agent;
 mod pager;
 mod screen;
-mod shape;
+mod settings;
 
 use std::ffi::OsString;
 use std::io::IsTerminal;
@@ -18,8 +18,8 @@ use status::{Outside, Sections, tree};
 use crate::options::{Parsed, Tool, Value, opt, start};
 use crate::session;
 use crate::{err, out, out_raw};
-use listener::Listener;
-use shape::{Format, Shape};
+use external_agent::Listener;
+use settings::{Format, Shape};
 
 const TOOL: Tool = Tool {
     name: "crm_mon",
@@ -156,7 +156,7 @@ fn unreachable_cluster(shape: &Shape, command: &str, error: &Error) -> ExitCode 
     if shape.format == Format::Xml {
         let mut doc = xml_frame(shape, command);
         if !shape.old_xml {
-            crate::report::close(&mut doc, error.exit(), lines.iter().map(String::as_str));
+            crate::xml_result::close(&mut doc, error.exit(), lines.iter().map(String::as_str));
         }
         deliver(shape, &doc.to_pretty());
     }

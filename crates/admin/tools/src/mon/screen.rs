@@ -9,9 +9,9 @@ use crossterm::{cursor, event, execute, terminal};
 use pacemaker_client::{Cib, Error, Overview, Place};
 use xml::Document;
 
-use super::listener::Listener;
+use super::external_agent::Listener;
 use super::pager::Pager;
-use super::shape::Shape;
+use super::settings::Shape;
 use super::{deliver, render, say, unserved};
 
 /// The delay before reconnecting to Pacemaker.

@@ -15,7 +15,7 @@ use super::query::load;
 use super::{AGENT_COMMANDS, find_configured, pairs, time_limit, unpacked};
 use crate::options::Parsed;
 use crate::output::answer;
-use crate::{child, err, secret, session};
+use crate::{agent_process, err, secret, session};
 use admin::agent::raw::{LSB_ROOT, OCF_ROOT, ocf_command};
 
 const REASON: &str = "ocf-exit-reason:";
@@ -241,7 +241,7 @@ impl Call {
             "ocf" => self.set_environment(&mut agent, level, verbose),
             _ => {}
         }
-        match child::run(&as_spawn(&agent), self.limit) {
+        match agent_process::run(&as_spawn(&agent), self.limit) {
             Ok(Some((exit, child))) => {
                 let rc = if let ChildExit::Code(rc) = exit { rc } else { 1 };
                 let said = Said { stdout: child.stdout().to_vec(), stderr: child.stderr().to_vec() };

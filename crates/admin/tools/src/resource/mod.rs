@@ -26,7 +26,7 @@ use xml::{Document, Element, NodeId};
 
 use crate::options::{Parsed, Tool, Value, opt, start};
 use crate::session;
-use crate::{described, err};
+use crate::{err, list_options};
 
 const TOOL: Tool = Tool {
     name: "crm_resource",
@@ -182,7 +182,7 @@ fn run(parsed: &Parsed) -> ExitCode {
     {
         agents::run(parsed)
     } else if parsed.has("list-options") {
-        described::show(parsed, "crm_resource", &["primitive", "fencing"])
+        list_options::show(parsed, "crm_resource", &["primitive", "fencing"])
     } else if parsed.has("list") || parsed.has("list-raw") || parsed.has("list-cts") {
         query::list(parsed)
     } else if parsed.has("wait") {

@@ -12,7 +12,7 @@ use xml::{Document, NodeId};
 
 use crate::options::{Parsed, start};
 use crate::output::{self, Page, answer, err, out};
-use crate::{fence_agent, report, session};
+use crate::{fence_agent, session, xml_result};
 
 const NAME: &str = "stonith_admin";
 const DEFAULT_TIMEOUT_S: u32 = 120;
@@ -21,7 +21,7 @@ const ATTEMPTS: u32 = 10;
 const PAUSE: Duration = Duration::from_secs(2);
 
 pub fn main(arguments: Vec<OsString>) -> i32 {
-    let command = report::command_line(NAME, &arguments);
+    let command = xml_result::command_line(NAME, &arguments);
     start(&table::TOOL, arguments, |parsed| {
         if let Err((text, status)) = choose_format(&command, parsed) {
             err(&format!("{NAME}: {text}"));
