@@ -142,7 +142,11 @@ pub fn create_set(env: &mut Env<'_>, of: Section, new: &NewSet) -> Result<(), Er
             condition = rule::read(text, allowed, &mut found);
             schema::require(env, doc, schema::RULES, schema::UPGRADED)?;
         }
-        found.extend(check_names(of, condition.as_ref().is_some_and(rule::Condition::is_about_agents), meta));
+        found.extend(check_names(
+            of,
+            condition.as_ref().is_some_and(rule::Condition::selects_only_agents),
+            meta,
+        ));
         env.settle(found)?;
         let owner = section(doc, of.element());
         let set = match options.value("id") {

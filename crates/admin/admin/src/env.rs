@@ -220,7 +220,7 @@ impl<'a> Env<'a> {
     ///
     /// # Errors
     /// When the change is refused.
-    pub fn put(&mut self, before: &Document, after: &Document) -> Result<(), StoreError> {
+    fn put(&mut self, before: &Document, after: &Document) -> Result<(), StoreError> {
         self.store.save(before, after)?;
         if self.store.is_live() {
             let old = status::unserved(before);

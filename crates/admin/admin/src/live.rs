@@ -17,12 +17,12 @@ pub struct LiveStore {
 /// The interval between checks of whether the cluster is idle.
 const IDLE_POLL: Duration = Duration::from_millis(10);
 /// Consecutive idle checks that are required when messages may still be in flight to the DC.
-const BLIND_LOOKS: u32 = 30;
+const IDLE_CHECKS: u32 = 30;
 /// The same when the ring is flushed between checks. An agent's attribute update takes one rotation to reach the DC, and
 /// another to reach the CIB.
-const SURE_LOOKS: u32 = 3;
+const IDLE_CHECKS_WITH_FLUSH: u32 = 3;
 /// If a message takes longer than this, the ring is re-forming.
-const ROUND_LIMIT: Duration = Duration::from_secs(1);
+const FLUSH_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// A private process group. The ring orders the messages of all groups together, so when our own message is delivered, all
 /// earlier ones have been delivered too.
@@ -37,10 +37,10 @@ impl Echo {
         Some(Echo(cpg))
     }
 
-    fn go_round(mut self) -> Option<Echo> {
+    fn flush(mut self) -> Option<Echo> {
         self.0.mcast(Guarantee::Agreed, &[b"echo"]).ok()?;
         let start = Instant::now();
-        while start.elapsed() < ROUND_LIMIT {
+        while start.elapsed() < FLUSH_TIMEOUT {
             match self.0.poll_event().ok()? {
                 Some(CpgEvent::Message { .. }) => return Some(self),
                 Some(_) => {}
@@ -53,7 +53,7 @@ impl Echo {
 
 impl LiveStore {
     /// A Relevo DC is busy as soon as a change arrives. An upstream DC learns of it later, from another process.
-    fn is_led_by_ours(&mut self) -> bool {
+    fn is_dc_relevo(&mut self) -> bool {
         let Ok(options) = self.cib().and_then(|cib| cib.query(Some("crm_config"), 0)) else { return false };
         let version =
             options.root_element().descendants().find(|pair| pair.attr("name") == Some("dc-version"));
@@ -102,19 +102,19 @@ impl Store for LiveStore {
     fn wait_idle(&mut self, limit_s: Option<u64>) -> Result<(), StoreError> {
         let deadline = limit_s.map(|s| Instant::now() + Duration::from_secs(s));
         let mut controller = Controller::open("pcs", &Place::Live).map_err(unreadable)?;
-        let mut echo = self.is_led_by_ours().then(Echo::open).flatten();
+        let mut echo = self.is_dc_relevo().then(Echo::open).flatten();
         let mut quiet = 0;
         loop {
             let idle = controller.ping(None).map_err(unreadable)?.state == "S_IDLE";
             quiet = if idle { quiet + 1 } else { 0 };
-            if quiet >= if echo.is_some() { SURE_LOOKS } else { BLIND_LOOKS } {
+            if quiet >= if echo.is_some() { IDLE_CHECKS_WITH_FLUSH } else { IDLE_CHECKS } {
                 return Ok(());
             }
             if !idle && deadline.is_some_and(|d| Instant::now() >= d) {
                 return Err(StoreError::Timeout);
             }
             if idle {
-                echo = echo.and_then(Echo::go_round);
+                echo = echo.and_then(Echo::flush);
             }
             std::thread::sleep(IDLE_POLL);
         }

@@ -180,14 +180,14 @@ fn digest(command: &str, input: Option<&Document>) -> ExitCode {
         return ExitCode::USAGE;
     };
     if command == "md5-sum" {
-        tell_digest(&input.digest_on_disk());
+        print_digest(&input.digest_on_disk());
     } else {
-        tell_digest(&input.digest_filtered());
+        print_digest(&input.digest_filtered());
     }
     ExitCode::OK
 }
 
-fn tell_digest(digest: &str) {
+fn print_digest(digest: &str) {
     answer(
         || format!("{digest}\n"),
         |doc, root| {

@@ -84,7 +84,7 @@ impl Answer {
     }
 
     /// Adds a line, or an element with this text.
-    fn say(&mut self, element: &str, label: &str, value: &str) {
+    fn print(&mut self, element: &str, label: &str, value: &str) {
         match &mut self.doc {
             None => out(&format!("{label}: {value}")),
             Some((doc, root)) => {
@@ -119,7 +119,7 @@ pub fn iso8601(arguments: Vec<OsString>) -> i32 {
     let command = command_line("iso8601", &arguments);
     start(&ISO8601, arguments, |parsed| {
         let mut answer = Answer::new(parsed, &command);
-        let status = match understand(parsed, &mut answer) {
+        let status = match parse_argument(parsed, &mut answer) {
             Ok(status) => status,
             Err((what, text, cause)) => {
                 err(&format!("error: {cause}"));
@@ -132,9 +132,9 @@ pub fn iso8601(arguments: Vec<OsString>) -> i32 {
 }
 
 /// An argument that could not be parsed, and the reason.
-type Refusal = (&'static str, String, cib_model::iso8601::DateError);
+type ParseFailure = (&'static str, String, cib_model::iso8601::DateError);
 
-fn understand(parsed: &Parsed, answer: &mut Answer) -> Result<ExitCode, Refusal> {
+fn parse_argument(parsed: &Parsed, answer: &mut Answer) -> Result<ExitCode, ParseFailure> {
     let date = match parsed.last_of(&["now", "date"]) {
         Some("now") => Some(("Current date/time", now())),
         Some(_) => {
@@ -147,30 +147,30 @@ fn understand(parsed: &Parsed, answer: &mut Answer) -> Result<ExitCode, Refusal>
         None => None,
     };
     if let Some((label, time)) = date {
-        answer.say("date", label, &show(&time, parsed, parsed.has("local")));
+        answer.print("date", label, &show(&time, parsed, parsed.has("local")));
     }
     let mut length = None;
     if let Some(text) = parsed.value("duration") {
         let given = Duration::parse(text).map_err(|cause| ("duration", text.to_string(), cause))?;
-        answer.say("duration", "Duration", &given.to_string());
+        answer.print("duration", "Duration", &given.to_string());
         length = Some(given);
     }
     if let Some(text) = parsed.value("period") {
         let period = Period::parse(text, now()).map_err(|cause| ("interval", text.to_string(), cause))?;
-        say_period(&period, parsed, answer);
+        print_period(&period, parsed, answer);
     }
     let Some((_, time)) = date else { return Ok(ExitCode::OK) };
     let mut result = time;
     if let Some(length) = length {
         result = time.plus(&length);
-        answer.say("duration_ends", "Duration ends at", &show(&result, parsed, true));
+        answer.print("duration_ends", "Duration ends at", &show(&result, parsed, true));
     }
     let shown = show(&result, parsed, parsed.has("local"));
     let as_expected = parsed.value("expected").is_none_or(|text| text.eq_ignore_ascii_case(&shown));
     Ok(if as_expected { ExitCode::OK } else { ExitCode::ERROR })
 }
 
-fn say_period(period: &Period, parsed: &Parsed, answer: &mut Answer) {
+fn print_period(period: &Period, parsed: &Parsed, answer: &mut Answer) {
     let show = |time: &Time| show(time, parsed, parsed.has("local"));
     let (start, end) = (show(&period.start), show(&period.end));
     match &mut answer.doc {

@@ -98,7 +98,7 @@ fn apply(original: &mut Document, patch: &Document, as_cib: bool) -> Result<(), 
 }
 
 /// Adds a document to the output.
-fn tell(name: &str, doc: &Document) {
+fn print_document(name: &str, doc: &Document) {
     answer(
         || doc.to_pretty(),
         |answer, root| {
@@ -130,7 +130,7 @@ fn diff(parsed: &Parsed) -> Result<ExitCode, ExitCode> {
             err(&format!("crm_diff: Could not apply patch: {error}"));
             if error == CibError::DiffFailed { ExitCode::ERROR } else { error.exit() }
         })?;
-        tell("updated", &original);
+        print_document("updated", &original);
         return Ok(ExitCode::OK);
     }
     let Some(new) = read(parsed, "new", "new-string")? else {
@@ -140,7 +140,7 @@ fn diff(parsed: &Parsed) -> Result<ExitCode, ExitCode> {
     match patch(&original, new, parsed) {
         None => Ok(ExitCode::OK),
         Some(patch) => {
-            tell("patchset", &patch);
+            print_document("patchset", &patch);
             // A difference is not a failure, but scripts test the exit status.
             Ok(ExitCode::ERROR)
         }

@@ -32,13 +32,13 @@ fn find(agent: &str) -> Option<PathBuf> {
 }
 
 /// An agent's exit status and output.
-pub(crate) struct Said {
+pub(crate) struct AgentOutput {
     pub succeeded: bool,
     pub output: String,
     pub errors: String,
 }
 
-fn run(agent: &str, options: &[(String, String)], timeout: Duration) -> Result<Said, FenceFailure> {
+fn run(agent: &str, options: &[(String, String)], timeout: Duration) -> Result<AgentOutput, FenceFailure> {
     let program = find(agent).ok_or(FenceFailure::NoDevice)?;
     let input: String = options.iter().map(|(name, value)| format!("{name}={value}\n")).collect();
     let mut spawn = Spawn::new(program);
@@ -48,7 +48,7 @@ fn run(agent: &str, options: &[(String, String)], timeout: Duration) -> Result<S
     let ended = agent_process::run(&spawn, timeout).map_err(|_| FenceFailure::Failed)?;
     let Some((exit, child)) = ended else { return Err(FenceFailure::TimedOut) };
     let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
-    Ok(Said {
+    Ok(AgentOutput {
         succeeded: exit == ChildExit::Code(0),
         output: text(child.stdout()),
         errors: text(child.stderr()),
@@ -58,11 +58,11 @@ fn run(agent: &str, options: &[(String, String)], timeout: Duration) -> Result<S
 /// An agent's metadata as the cluster presents it: with start and stop actions, and with the options that the cluster
 /// supplies marked optional.
 pub(crate) fn metadata(agent: &str, timeout: Duration) -> Result<Document, FenceFailure> {
-    let said = run(agent, &[("action".to_string(), "metadata".to_string())], timeout)?;
-    if !said.succeeded {
+    let result = run(agent, &[("action".to_string(), "metadata".to_string())], timeout)?;
+    if !result.succeeded {
         return Err(FenceFailure::Failed);
     }
-    let mut doc = Document::parse(&said.output).map_err(|_| FenceFailure::Invalid)?;
+    let mut doc = Document::parse(&result.output).map_err(|_| FenceFailure::Invalid)?;
     let names: Vec<_> = doc
         .root_element()
         .descendants()
@@ -92,7 +92,7 @@ pub(crate) fn validate(
     agent: &str,
     options: &[(String, String)],
     timeout: Duration,
-) -> Result<Said, FenceFailure> {
+) -> Result<AgentOutput, FenceFailure> {
     let deadline = Instant::now() + timeout;
     let given = |name: &str| options.iter().rfind(|(n, _)| n == name).map(|(_, value)| value.as_str());
     let host_option = match given("pcmk_host_argument") {

@@ -29,7 +29,7 @@ struct Listed {
     is_advanced: bool,
     is_deprecated: bool,
     /// The option that replaces this one.
-    today: Option<String>,
+    replaced_by: Option<String>,
     /// Set by the cluster, not by users.
     is_generated: bool,
 }
@@ -64,7 +64,7 @@ fn cluster() -> List {
         choices: choices(property).collect(),
         is_advanced: property.is_advanced(),
         is_deprecated: property.whose == Use::Deprecated || property.today().is_some(),
-        today: property.today().map(str::to_string),
+        replaced_by: property.today().map(str::to_string),
         is_generated: property.is_read_only() && property.name != "cluster-name",
     };
     List {
@@ -202,8 +202,8 @@ impl Listed {
         let entry = doc.append_with(list, "parameter", &about);
         if self.is_deprecated {
             let place = doc.append(entry, "deprecated");
-            if let Some(today) = &self.today {
-                doc.append_with(place, "replaced-with", &[("name", today)]);
+            if let Some(name) = &self.replaced_by {
+                doc.append_with(place, "replaced-with", &[("name", name)]);
             }
         }
         describe(doc, entry, &self.long, &self.short);

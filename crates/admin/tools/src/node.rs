@@ -98,11 +98,11 @@ fn node(parsed: &Parsed) -> Result<(), ExitCode> {
             let info = controller.node_info(id).map_err(|e| not_connected(&e))?;
             let id = info.id.to_string();
             match command {
-                "cluster-id" => tell(&id, "node-info", &[("nodeid", &id)]),
-                "quorum" if info.quorate => tell("1", "cluster-info", &[("quorum", "true")]),
-                "quorum" => tell("0", "cluster-info", &[("quorum", "false")]),
+                "cluster-id" => print_value(&id, "node-info", &[("nodeid", &id)]),
+                "quorum" if info.quorate => print_value("1", "cluster-info", &[("quorum", "true")]),
+                "quorum" => print_value("0", "cluster-info", &[("quorum", "false")]),
                 _ => match info.name {
-                    Some(name) => tell(&name, "node-info", &[("nodeid", &id), ("uname", &name)]),
+                    Some(name) => print_value(&name, "node-info", &[("nodeid", &id), ("uname", &name)]),
                     None => {
                         err("Node is not known to cluster");
                         return Err(ExitCode::NOHOST);
@@ -115,7 +115,7 @@ fn node(parsed: &Parsed) -> Result<(), ExitCode> {
 }
 
 /// Outputs a value as text or as an XML element.
-fn tell(text: &str, element: &str, attributes: &[(&str, &str)]) {
+fn print_value(text: &str, element: &str, attributes: &[(&str, &str)]) {
     answer(
         || format!("{text}\n"),
         |doc, root| {
@@ -256,7 +256,7 @@ fn list_nodes(parsed: &Parsed, cib: &Document) {
 }
 
 /// A controller connection with the timeout that the user gave.
-fn patient(parsed: &Parsed) -> Result<Controller, ExitCode> {
+fn connect_with_timeout(parsed: &Parsed) -> Result<Controller, ExitCode> {
     let limit = parsed.time("timeout").map_err(|text| {
         err(&format!("crmadmin: {text}"));
         ExitCode::USAGE
@@ -267,7 +267,7 @@ fn patient(parsed: &Parsed) -> Result<Controller, ExitCode> {
 }
 
 /// Removed options of `crmadmin`, with their replacements.
-const GONE: &[(&str, &str)] = &[
+const REMOVED_OPTIONS: &[(&str, &str)] = &[
     ("election", "the nodes elect a coordinator when they need one"),
     ("kill", "use 'pcs cluster stop NODE', or 'systemctl stop pacemaker' there"),
     ("health", "use 'crm_mon -1' or 'pcs status'"),
@@ -275,12 +275,12 @@ const GONE: &[(&str, &str)] = &[
 
 fn admin(parsed: &Parsed) -> Result<(), ExitCode> {
     let quiet = parsed.has("quiet");
-    if let Some((name, way)) = GONE.iter().find(|(name, _)| parsed.has(name)) {
+    if let Some((name, way)) = REMOVED_OPTIONS.iter().find(|(name, _)| parsed.has(name)) {
         err(&format!("crmadmin: --{name} is not there any more: {way}"));
         return Err(ExitCode::UNIMPLEMENTED);
     }
     if parsed.has("dc_lookup") {
-        let info = patient(parsed)?.ping(None).map_err(|e| not_connected(&e))?;
+        let info = connect_with_timeout(parsed)?.ping(None).map_err(|e| not_connected(&e))?;
         match info.host {
             Some(host) if quiet => out(&host),
             Some(host) => out(&format!("Designated Controller is: {host}")),
@@ -292,7 +292,7 @@ fn admin(parsed: &Parsed) -> Result<(), ExitCode> {
         return Ok(());
     }
     if let Some(node) = parsed.value("status") {
-        let mut controller = patient(parsed)?;
+        let mut controller = connect_with_timeout(parsed)?;
         let nodes = controller.nodes().map_err(|e| not_connected(&e))?;
         let node = nodes.iter().find(|n| n.name.eq_ignore_ascii_case(node)).map_or(node, |n| &n.name);
         let info = controller.ping(Some(node)).map_err(|e| not_connected(&e))?;

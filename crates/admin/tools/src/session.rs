@@ -20,7 +20,7 @@ pub fn cluster(cib: &Document) -> Cluster {
 }
 
 /// Logs the scheduler's errors to standard error, for tools that do not otherwise unpack the CIB.
-pub fn tell_faults(cib: &Document) {
+pub fn log_errors(cib: &Document) {
     if logs_to_stderr() {
         cluster(cib);
     }

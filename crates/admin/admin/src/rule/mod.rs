@@ -32,9 +32,9 @@ pub enum Condition {
 
 impl Condition {
     /// Whether the condition consists only of resource expressions.
-    pub fn is_about_agents(&self) -> bool {
+    pub fn selects_only_agents(&self) -> bool {
         match self {
-            Condition::All(parts) | Condition::Any(parts) => parts.iter().all(Condition::is_about_agents),
+            Condition::All(parts) | Condition::Any(parts) => parts.iter().all(Condition::selects_only_agents),
             other => matches!(other, Condition::Resource { .. }),
         }
     }

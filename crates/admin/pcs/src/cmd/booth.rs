@@ -209,7 +209,6 @@ fn config(context: &mut Context<'_>, words: &[String]) -> Outcome {
     Ok(())
 }
 
-
 fn ticket_add(context: &mut Context<'_>, words: &[String]) -> Outcome {
     let [name, options @ ..] = words else { return Err(Failure::USAGE) };
     let options = pairs(options)?;

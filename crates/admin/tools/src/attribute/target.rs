@@ -161,7 +161,7 @@ impl Target<'_> {
             let pairs = self.chosen(before)?;
             for pair in &pairs {
                 let old = before.attr(*pair, "value").unwrap_or_default();
-                doc.set_attr(*pair, "value", &counted_up(old, value).unwrap_or_else(|| value.to_string()));
+                doc.set_attr(*pair, "value", &incremented(old, value).unwrap_or_else(|| value.to_string()));
             }
             match self.names {
                 Names::One(name) if pairs.is_empty() => self.insert(doc, before, name, value),
@@ -258,11 +258,11 @@ impl Target<'_> {
                 Ok(())
             },
         )?;
-        gone.iter().for_each(|what| self.say_deleted(what));
+        gone.iter().for_each(|what| self.print_deleted(what));
         Ok(())
     }
 
-    fn say_deleted(&self, what: &str) {
+    fn print_deleted(&self, what: &str) {
         let kind = if self.node.is_some() { "attribute" } else { "option" };
         answer(|| format!("Deleted {} {kind}: {what}\n", self.section), |_, _| {});
     }
@@ -294,7 +294,7 @@ impl Target<'_> {
 }
 
 /// The result of applying `value++` or `value+=N` to the current value, or `None` for any other text.
-fn counted_up(old: &str, text: &str) -> Option<String> {
+fn incremented(old: &str, text: &str) -> Option<String> {
     let score = |text: &str| i64::from(text.parse::<Score>().unwrap_or(Score::ZERO).value());
     let step = if text == "value++" { 1 } else { score(text.strip_prefix("value+=")?) };
     Some(Score::new(score(old) + step).value().to_string())
@@ -315,11 +315,11 @@ mod tests {
 
     #[test]
     fn values_count_up() {
-        assert_eq!(counted_up("5", "value++").as_deref(), Some("6"));
-        assert_eq!(counted_up("5", "value+=2").as_deref(), Some("7"));
-        assert_eq!(counted_up("999999", "value+=2").as_deref(), Some("1000000"));
-        assert_eq!(counted_up("INFINITY", "value+=-1").as_deref(), Some("999999"));
-        assert_eq!(counted_up("5", "value"), None);
-        assert_eq!(counted_up("5", "on"), None);
+        assert_eq!(incremented("5", "value++").as_deref(), Some("6"));
+        assert_eq!(incremented("5", "value+=2").as_deref(), Some("7"));
+        assert_eq!(incremented("999999", "value+=2").as_deref(), Some("1000000"));
+        assert_eq!(incremented("INFINITY", "value+=-1").as_deref(), Some("999999"));
+        assert_eq!(incremented("5", "value"), None);
+        assert_eq!(incremented("5", "on"), None);
     }
 }

@@ -12,12 +12,12 @@ use crate::err;
 /// This environment variable marks the background process.
 const MARK: &str = "RELEVO_MON_BACKGROUND";
 
-pub(super) fn is_there() -> bool {
+pub(super) fn is_background() -> bool {
     std::env::var_os(MARK).is_some()
 }
 
 /// Starts the process that keeps the output file up to date, and writes its PID file.
-pub(super) fn go(shape: &Shape, pid_file: Option<&str>, arguments: &[OsString]) -> ExitCode {
+pub(super) fn spawn(shape: &Shape, pid_file: Option<&str>, arguments: &[OsString]) -> ExitCode {
     if shape.file.is_none() {
         err("crm_mon: --daemonize needs a file to write to: name it with --output-to");
         return ExitCode::USAGE;

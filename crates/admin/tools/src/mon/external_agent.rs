@@ -50,36 +50,36 @@ impl Listener {
     }
 
     /// Handles a CIB change notification.
-    pub(super) fn hear(&mut self, notification: &Document) {
+    pub(super) fn on_change(&mut self, notification: &Document) {
         let known = self.results.get_or_insert_default();
         for facts in results(notification.root_element(), known) {
-            self.tell(&facts);
+            self.run_agent(&facts);
         }
     }
 
     /// Handles the current state. What the first refresh finds is never reported.
-    pub(super) fn see(&mut self, overview: &Overview) {
+    pub(super) fn on_refresh(&mut self, overview: &Overview) {
         let present: HashSet<Mark> = operations(overview.cib.root_element()).map(mark).collect();
         match &mut self.results {
             // Do not add new results: their notification may still arrive.
             Some(known) => known.retain(|mark| present.contains(mark)),
             None => self.results = Some(present),
         }
-        self.look_for_fencings(overview);
+        self.report_fencings(overview);
     }
 
     /// Reports new fencing events. They are not in the CIB, so they come from the fencing history.
-    fn look_for_fencings(&mut self, overview: &Overview) {
+    fn report_fencings(&mut self, overview: &Overview) {
         let Some(Ok(history)) = status::fencing::known(overview.fence_history("crm_mon")) else { return };
         let ended = || history.events().iter().filter(|event| !event.is_pending());
         let key = |event: &FenceEvent| (event.target.clone(), event.completed.0, event.completed.1);
         let Some(known) = self.fencings.replace(ended().map(key).collect()) else { return };
         for event in ended().filter(|event| !known.contains(&key(event))) {
-            self.tell(&fencing(event));
+            self.run_agent(&fencing(event));
         }
     }
 
-    fn tell(&mut self, facts: &Facts) {
+    fn run_agent(&mut self, facts: &Facts) {
         self.running.retain_mut(|child| matches!(child.try_wait(), Ok(None)));
         if self.running.len() >= RUNNING_MAX {
             err(&format!("crm_mon: {} does not keep up: an event is left out", self.program));
@@ -156,7 +156,7 @@ fn fencing(event: &FenceEvent) -> Facts {
 mod tests {
     use super::*;
 
-    fn told(ops: &str, known: &mut HashSet<Mark>) -> Vec<String> {
+    fn reported(ops: &str, known: &mut HashSet<Mark>) -> Vec<String> {
         let text =
             format!("<notify><cib_update_result><diff format='2'>{ops}</diff></cib_update_result></notify>");
         let notification = Document::parse(&text).unwrap();
@@ -186,9 +186,9 @@ mod tests {
         // The texts are upstream's, which scripts search for.
         let mut known = HashSet::new();
         assert_eq!(
-            told(&changes, &mut known),
+            reported(&changes, &mut known),
             ["nodo1 web start OK 0 0 0", "nodo1 web monitor error 1 0 0", "nodo1 db start Timed out 1 0 2"]
         );
-        assert!(told(&changes, &mut known).is_empty(), "a history that is written again is no news");
+        assert!(reported(&changes, &mut known).is_empty(), "a history that is written again is no news");
     }
 }

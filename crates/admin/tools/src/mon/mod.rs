@@ -110,10 +110,10 @@ fn run(parsed: &Parsed, command: &str, arguments: &[OsString]) -> ExitCode {
     };
     let listener = Listener::of(parsed);
     if parsed.has("daemonize") {
-        return if background::is_there() {
+        return if background::is_background() {
             screen::into_file(&shape, command, listener)
         } else {
-            background::go(&shape, parsed.value("pid-file"), arguments)
+            background::spawn(&shape, parsed.value("pid-file"), arguments)
         };
     }
     let file = parsed.value("xml-file");

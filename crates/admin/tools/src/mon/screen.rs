@@ -164,7 +164,7 @@ fn refresh<'a>(
     }
     let overview = overview.as_mut().ok_or(Error::NotConnected)?;
     if let Some(listener) = listener {
-        listener.see(overview);
+        listener.on_refresh(overview);
     }
     Ok(overview)
 }
@@ -175,16 +175,16 @@ fn changed(overview: Option<&mut Overview>, timeout: Duration, listener: &mut Op
         std::thread::sleep(timeout);
         return false;
     };
-    let mut hear = |change: &Document| {
+    let mut on_change = |change: &Document| {
         if let Some(listener) = listener {
-            listener.hear(change);
+            listener.on_change(change);
         }
     };
     match live.next_change(timeout) {
         Ok(Some(change)) => {
-            hear(&change);
+            on_change(&change);
             while let Ok(Some(change)) = live.next_change(Duration::ZERO) {
-                hear(&change);
+                on_change(&change);
             }
             true
         }

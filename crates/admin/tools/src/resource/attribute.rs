@@ -59,7 +59,7 @@ fn value(parsed: &Parsed) -> Result<&str, ExitCode> {
 /// Reads the CIB and finds the resource in it.
 fn load(id: &str) -> Result<(ClientStore, Document, NodeId), ExitCode> {
     let (store, doc) = open()?;
-    session::tell_faults(&doc);
+    session::log_errors(&doc);
     let node = find_configured(&doc, id)?;
     Ok((store, doc, node))
 }

@@ -103,7 +103,7 @@ fn run(words: &[&str], without_cib: bool) -> Result<(), Failure> {
     let peers = Peers::find()?;
     let (command, resource, parameter) = match words {
         [command, resource, parameter, ..] => (*command, *resource, *parameter),
-        _ => return peers.tell(&Delivery::All(Path::new(DIRECTORY))),
+        _ => return peers.distribute(&Delivery::All(Path::new(DIRECTORY))),
     };
     let secret = Secret::new(Path::new(DIRECTORY), resource, parameter)?;
     let cib = Parameter { resource, name: parameter, is_ignored: without_cib };
@@ -143,12 +143,12 @@ fn run(words: &[&str], without_cib: bool) -> Result<(), Failure> {
             // Update the CIB first: the resource cannot start if the value is in neither place.
             cib.set(&value)?;
             secret.remove()?;
-            peers.tell(&Delivery::Gone(&secret))
+            peers.distribute(&Delivery::Delete(&secret))
         }
         "delete" => {
             cib.delete()?;
             secret.remove()?;
-            peers.tell(&Delivery::Gone(&secret))
+            peers.distribute(&Delivery::Delete(&secret))
         }
         _ => {
             if !without_cib && cib.value()?.as_deref() != Some(MARK) {
@@ -168,7 +168,7 @@ fn run(words: &[&str], without_cib: bool) -> Result<(), Failure> {
 /// Every node has the secret before the configuration refers to it.
 fn keep(peers: &Peers, secret: &Secret, cib: &Parameter<'_>, value: &str) -> Result<(), Failure> {
     secret.write(value)?;
-    peers.tell(&Delivery::One(secret))?;
+    peers.distribute(&Delivery::One(secret))?;
     cib.set(MARK)
 }
 
@@ -195,8 +195,8 @@ impl Parameter<'_> {
         if self.is_ignored {
             return Ok(None);
         }
-        let (_, cib) = session::load_cib("cibsecret").map_err(said)?;
-        let node = resource::find(&cib, self.resource).map_err(said)?;
+        let (_, cib) = session::load_cib("cibsecret").map_err(already_printed)?;
+        let node = resource::find(&cib, self.resource).map_err(already_printed)?;
         Ok(attribute::parameter(&cib, node, self.name).map(str::to_owned))
     }
 
@@ -219,11 +219,11 @@ impl Parameter<'_> {
             return Ok(());
         }
         let given = options.iter().map(|(name, value)| (*name, Some((*value).to_owned()))).collect();
-        run(&Parsed { given, words: Vec::new() }, self.resource).map_err(said)
+        run(&Parsed { given, words: Vec::new() }, self.resource).map_err(already_printed)
     }
 }
 
 /// The error has already been printed.
-fn said(status: ExitCode) -> Failure {
+fn already_printed(status: ExitCode) -> Failure {
     ("the configuration was not changed".to_owned(), status)
 }

@@ -19,7 +19,7 @@ pub enum Delivery<'a> {
     /// Replace all their secrets by those of this node.
     All(&'a Path),
     One(&'a Secret),
-    Gone(&'a Secret),
+    Delete(&'a Secret),
 }
 
 /// The names of the other nodes, and whether each is a member now.
@@ -42,9 +42,9 @@ impl Peers {
 
     /// # Errors
     /// When the change failed on a member.
-    pub fn tell(&self, delivery: &Delivery<'_>) -> Result<(), Failure> {
+    pub fn distribute(&self, delivery: &Delivery<'_>) -> Result<(), Failure> {
         for (node, is_member) in &self.0 {
-            let Err(reason) = tell_one(node, delivery) else { continue };
+            let Err(reason) = distribute_to(node, delivery) else { continue };
             if *is_member {
                 let text = format!(
                     "node {node} has not got the change: {reason}; root needs an ssh key for it, then: cibsecret sync"
@@ -58,10 +58,10 @@ impl Peers {
     }
 }
 
-fn tell_one(node: &str, delivery: &Delivery<'_>) -> Result<(), String> {
+fn distribute_to(node: &str, delivery: &Delivery<'_>) -> Result<(), String> {
     let quoted = |path: &Path| format!("'{}'", path.display());
     match delivery {
-        Delivery::Gone(secret) => {
+        Delivery::Delete(secret) => {
             let [value, sum] = secret.paths();
             ssh(node, &format!("rm -f {} {}", quoted(&value), quoted(&sum)), Stdio::null())
         }

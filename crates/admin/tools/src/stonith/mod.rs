@@ -249,9 +249,9 @@ impl Job {
 
     fn validate(&self, agent: &str, device: Option<&str>) -> Result<ExitCode, ExitCode> {
         let timeout = Duration::from_secs(self.timeout_s.into());
-        let (status, said, errors) = match fence_agent::validate(agent, &self.options, timeout) {
-            Ok(said) if said.succeeded => (ExitCode::OK, said.output, said.errors),
-            Ok(said) => (ExitCode::ERROR, said.output, said.errors),
+        let (status, stdout, errors) = match fence_agent::validate(agent, &self.options, timeout) {
+            Ok(result) if result.succeeded => (ExitCode::OK, result.output, result.errors),
+            Ok(result) => (ExitCode::ERROR, result.output, result.errors),
             Err(pacemaker_client::FenceFailure::NoDevice) => {
                 (ExitCode::NOSUCH, String::new(), format!("Agent {agent} not found"))
             }
@@ -266,7 +266,7 @@ impl Job {
                 let on = device.map(|id| format!(" on {id}")).unwrap_or_default();
                 let verdict = if is_valid { "succeeded" } else { "failed" };
                 let mut text = format!("Validation of {agent}{on} {verdict}\n");
-                for part in [&said, &errors].into_iter().filter(|part| !part.is_empty()) {
+                for part in [&stdout, &errors].into_iter().filter(|part| !part.is_empty()) {
                     text.push_str(&format!("{part}\n"));
                 }
                 text
@@ -278,7 +278,7 @@ impl Job {
                     doc.set_attr(at, "device", device);
                 }
                 let command = doc.append_with(at, "command", &[("code", &status.0.to_string())]);
-                for (source, text) in [("stdout", &said), ("stderr", &errors)] {
+                for (source, text) in [("stdout", &stdout), ("stderr", &errors)] {
                     if !text.is_empty() {
                         let place = doc.append_with(command, "output", &[("source", source)]);
                         doc.append_text(place, text);
@@ -290,7 +290,7 @@ impl Job {
     }
 
     /// Connects for a fencing request, and waits for a fencer that is restarting.
-    fn patiently(&self) -> Result<Fencer, Error> {
+    fn connect_with_retries(&self) -> Result<Fencer, Error> {
         for _ in 1..ATTEMPTS {
             match Fencer::open(&self.client) {
                 // If Pacemaker is not running, no fencer will start.
@@ -309,7 +309,7 @@ impl Job {
             tolerance_s: self.tolerance_s,
             delay_s: self.delay_s,
         };
-        self.patiently().and_then(|mut fencer| fencer.fence(&order)).map_err(|error| {
+        self.connect_with_retries().and_then(|mut fencer| fencer.fence(&order)).map_err(|error| {
             let verb = if action == "on" { "unfence" } else { "fence" };
             err(&format!("{NAME}: Couldn't {verb} {target}: {}", error.explained()));
             error.exit()
