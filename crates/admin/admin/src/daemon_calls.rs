@@ -1,6 +1,7 @@
 //! Direct requests to this node's daemons, as opposed to changes of the configuration. A dry run connects like a real run,
 //! but sends no request.
 
+use base::NodeId;
 use corosync_client::{Cfg, Cmap, VoteQuorum};
 use pacemaker_client::{
     Attributes, Cib, Controller, Error, FailedOperation, FenceOrder, Fencer, History, HistoryOf, Place,
@@ -159,7 +160,7 @@ pub fn expect_votes(votes: u32) -> Result<(), corosync_client::Error> {
         return corosync.set_expected(votes);
     }
     // Corosync refuses fewer expected votes than it has, and so many that it would lose quorum.
-    let here = corosync.info(0)?;
+    let here = corosync.info(NodeId::NONE)?;
     let (had_quorum, has_quorum) = (here.total_votes >= here.quorum, here.total_votes > votes / 2);
     if votes < here.total_votes || (had_quorum && !has_quorum) {
         return Err(corosync_client::Error::Status(corosync_client::Status::INVALID_PARAM));

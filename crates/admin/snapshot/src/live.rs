@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use base::NodeId;
 use cib_model::iso8601::Zone;
 use corosync_client::info_flags::{
     ALLOW_DOWNSCALE, AUTO_TIE_BREAKER, LAST_MAN_STANDING, QUORATE, WAIT_FOR_ALL,
@@ -61,7 +62,7 @@ fn is_same_host(one: &str, other: &str) -> bool {
 fn own_votes() -> Option<corosync_client::NodeInfo> {
     let mut votes = corosync_client::VoteQuorum::open().ok()?;
     votes.set_retry(Duration::ZERO);
-    votes.info(0).ok()
+    votes.info(NodeId::NONE).ok()
 }
 
 fn votes_of(own: &corosync_client::NodeInfo) -> Votes {

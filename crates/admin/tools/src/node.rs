@@ -89,7 +89,7 @@ fn node(parsed: &Parsed) -> Result<(), ExitCode> {
         "remove" => remove(parsed, &mut controller),
         _ => {
             let id = match parsed.value("name-for-id") {
-                Some(text) => Some(text.parse::<u32>().map_err(|_| {
+                Some(text) => Some(text.parse::<base::NodeId>().map_err(|_| {
                     err(&format!("crm_node: Invalid ID: {text}"));
                     ExitCode(2)
                 })?),

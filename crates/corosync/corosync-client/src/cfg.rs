@@ -1,10 +1,13 @@
 //! The engine's own state and life cycle (`corosync-cfgtool(8)`).
 
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
+use std::os::fd::BorrowedFd;
+
+use base::NodeId;
+
 use crate::connection::Connection;
 use crate::error::Error;
 use crate::wire::{Reader, Writer};
-use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
-use std::os::fd::BorrowedFd;
 
 const MAX_INTERFACES: usize = 16;
 const NAME_BYTES: usize = 128;
@@ -40,7 +43,7 @@ pub struct LinkStatus {
 /// How this node reaches another one.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct NodeStatus {
-    pub node: u32,
+    pub node: NodeId,
     pub reachable: bool,
     pub remote: bool,
     pub external: bool,
@@ -93,8 +96,8 @@ impl Cfg {
     }
 
     /// `NOT_EXIST` for a node that is not known, `NOT_SUPPORTED` by transports without links.
-    pub fn node_status(&mut self, node: u32) -> Result<NodeStatus, Error> {
-        let answer = self.0.call(9, Writer::new(32).u32(16, node).u32(24, 1))?;
+    pub fn node_status(&mut self, node: NodeId) -> Result<NodeStatus, Error> {
+        let answer = self.0.call(9, Writer::new(32).node(16, node).u32(24, 1))?;
         parse_node_status(&answer)
     }
 
@@ -103,11 +106,11 @@ impl Cfg {
     }
 
     /// Has another node's engine end.
-    pub fn kill_node(&mut self, node: u32, reason: &str) -> Result<(), Error> {
+    pub fn kill_node(&mut self, node: NodeId, reason: &str) -> Result<(), Error> {
         if reason.len() > MAX_REASON_BYTES {
             return Err(Error::TooLong { what: "reason", limit: MAX_REASON_BYTES });
         }
-        let request = Writer::new(288).u32(16, node);
+        let request = Writer::new(288).node(16, node);
         let request = request.put(24, &(reason.len() as u16).to_ne_bytes()).put(26, reason.as_bytes());
         self.0.call(2, request).map(drop)
     }
@@ -126,14 +129,14 @@ impl Cfg {
     }
 
     /// Addresses of a node, one per link.
-    pub fn node_addresses(&mut self, node: u32) -> Result<Vec<IpAddr>, Error> {
-        let answer = self.0.call(5, Writer::new(24).u32(16, node))?;
+    pub fn node_addresses(&mut self, node: NodeId) -> Result<Vec<IpAddr>, Error> {
+        let answer = self.0.call(5, Writer::new(24).node(16, node))?;
         parse_addresses(&answer)
     }
 
-    pub fn local_node(&mut self) -> Result<u32, Error> {
+    pub fn local_node(&mut self) -> Result<NodeId, Error> {
         let answer = self.0.call(6, Writer::new(16))?;
-        Reader::new(&answer, "cfg local node").u32(24)
+        Reader::new(&answer, "cfg local node").node(24)
     }
 
     /// Has all nodes read their configuration files again.
@@ -202,7 +205,7 @@ fn parse_node_status(answer: &[u8]) -> Result<NodeStatus, Error> {
         }
     }
     Ok(NodeStatus {
-        node: reader.u32(28)?,
+        node: reader.node(28)?,
         reachable: reader.u8(32)? != 0,
         remote: reader.u8(33)? != 0,
         external: reader.u8(34)? != 0,
@@ -232,8 +235,9 @@ fn parse_addresses(answer: &[u8]) -> Result<Vec<IpAddr>, Error> {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use proptest::prelude::*;
+
+    use super::*;
 
     proptest! {
         #[test]

@@ -1,11 +1,14 @@
 //! Closed process groups: ordered messages between processes of the cluster (`cpg_overview(3)`).
 
+use std::collections::HashMap;
+use std::os::fd::BorrowedFd;
+
+use base::NodeId;
+
 use crate::RingId;
 use crate::connection::{Connection, MAX_REQUEST_BYTES};
 use crate::error::{Error, Status};
 use crate::wire::{Reader, Writer};
-use std::collections::HashMap;
-use std::os::fd::BorrowedFd;
 
 /// Longest group name in bytes.
 pub const MAX_NAME_BYTES: usize = 128;
@@ -83,7 +86,7 @@ impl Departure {
 /// A process in a group.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct CpgAddress {
-    pub node: u32,
+    pub node: NodeId,
     pub pid: u32,
     pub reason: Reason,
     /// More about [`Reason::NodeDown`].
@@ -95,7 +98,7 @@ pub struct CpgAddress {
 pub enum CpgEvent {
     Message {
         group: Vec<u8>,
-        node: u32,
+        node: NodeId,
         pid: u32,
         data: Vec<u8>,
     },
@@ -108,7 +111,7 @@ pub enum CpgEvent {
     /// The ring changed.
     Ring {
         ring: RingId,
-        members: Vec<u32>,
+        members: Vec<NodeId>,
     },
 }
 
@@ -123,9 +126,9 @@ impl CpgEvent {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Losses {
     /// They have left as a whole.
-    pub dead: Vec<u32>,
+    pub dead: Vec<NodeId>,
     /// Those of them whose engine alone is gone.
-    pub hosts_up: Vec<u32>,
+    pub hosts_up: Vec<NodeId>,
     /// They have left because this node stood still.
     pub after_pause: bool,
 }
@@ -156,7 +159,7 @@ pub enum Scope<'a> {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct CpgMember {
     pub group: Vec<u8>,
-    pub node: u32,
+    pub node: NodeId,
     pub pid: u32,
 }
 
@@ -164,7 +167,7 @@ pub struct CpgMember {
 #[derive(Debug)]
 pub struct Cpg {
     connection: Connection,
-    fragments: HashMap<(u32, u32), Vec<u8>>,
+    fragments: HashMap<(NodeId, u32), Vec<u8>>,
 }
 
 impl Cpg {
@@ -188,9 +191,9 @@ impl Cpg {
     }
 
     /// Node id of this node.
-    pub fn local_node(&mut self) -> Result<u32, Error> {
+    pub fn local_node(&mut self) -> Result<NodeId, Error> {
         let answer = self.connection.call(4, Writer::new(16))?;
-        Reader::new(&answer, "cpg local node").u32(24)
+        Reader::new(&answer, "cpg local node").node(24)
     }
 
     /// Joins a group. The name's bytes count, also a NUL at its end (Pacemaker's groups have one).
@@ -324,7 +327,7 @@ fn addresses(reader: Reader<'_>, at: usize, count: u32) -> Result<Vec<CpgAddress
         .map(|index| {
             let at = at + index * ADDRESS_BYTES;
             Ok(CpgAddress {
-                node: reader.u32(at)?,
+                node: reader.node(at)?,
                 pid: reader.u32(at + 8)?,
                 reason: Reason::from_raw(reader.u32(at + 16)?),
                 departure: Departure::from_raw(reader.u32(at + 20)?),
@@ -336,13 +339,13 @@ fn addresses(reader: Reader<'_>, at: usize, count: u32) -> Result<Vec<CpgAddress
 fn parse_member(answer: &[u8]) -> Result<CpgMember, Error> {
     let reader = Reader::new(answer, "cpg iteration");
     let at = 24 + NAME_FIELD_BYTES;
-    Ok(CpgMember { group: read_name(reader, 24)?, node: reader.u32(at)?, pid: reader.u32(at + 4)? })
+    Ok(CpgMember { group: read_name(reader, 24)?, node: reader.node(at)?, pid: reader.u32(at + 4)? })
 }
 
 fn decode(
     id: i32,
     bytes: &[u8],
-    fragments: &mut HashMap<(u32, u32), Vec<u8>>,
+    fragments: &mut HashMap<(NodeId, u32), Vec<u8>>,
 ) -> Result<Option<CpgEvent>, Error> {
     let reader = Reader::new(bytes, "a cpg event");
     match id {
@@ -359,13 +362,13 @@ fn decode(
         }
         5 => Ok(Some(CpgEvent::Message {
             group: read_name(reader, 24)?,
-            node: reader.u32(168)?,
+            node: reader.node(168)?,
             pid: reader.u32(176)?,
             data: reader.bytes(184, reader.u32(160)? as usize)?.to_vec(),
         })),
         13 => Ok(Some(CpgEvent::Ring {
-            ring: RingId { node: reader.u32(24)?, sequence: reader.u64(32)? },
-            members: reader.u32_list(44, reader.u32(40)?)?,
+            ring: RingId { node: reader.node(24)?, sequence: reader.u64(32)? },
+            members: reader.nodes(44, reader.u32(40)?)?,
         })),
         17 => assemble(reader, fragments),
         _ => Ok(None),
@@ -375,10 +378,10 @@ fn decode(
 /// Collects fragments per sender; a sender's fragments never mix with those of its next message.
 fn assemble(
     reader: Reader<'_>,
-    fragments: &mut HashMap<(u32, u32), Vec<u8>>,
+    fragments: &mut HashMap<(NodeId, u32), Vec<u8>>,
 ) -> Result<Option<CpgEvent>, Error> {
     let (total, length) = (reader.u32(160)? as usize, reader.u32(168)? as usize);
-    let sender = (reader.u32(176)?, reader.u32(184)?);
+    let sender = (reader.node(176)?, reader.u32(184)?);
     let kind = reader.u32(192)?;
     let data = reader.bytes(200, length)?;
     if kind == PARTIAL_FIRST {
@@ -402,8 +405,9 @@ fn assemble(
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use proptest::prelude::*;
+
+    use super::*;
 
     proptest! {
         #[test]
@@ -442,7 +446,10 @@ mod tests {
         assert_eq!(decode(17, &part(8, PARTIAL_FIRST, b"uvw"), &mut fragments).unwrap(), None);
         let done = decode(17, &part(7, PARTIAL_LAST, b"def"), &mut fragments).unwrap();
         let group = b"g".to_vec();
-        assert_eq!(done, Some(CpgEvent::Message { group, node: 1, pid: 7, data: b"abcdef".to_vec() }));
+        assert_eq!(
+            done,
+            Some(CpgEvent::Message { group, node: NodeId(1), pid: 7, data: b"abcdef".to_vec() })
+        );
         assert!(decode(17, &part(8, PARTIAL_CONTINUED, b"too long"), &mut fragments).is_err());
         assert_eq!(decode(17, &part(8, PARTIAL_LAST, b"xyz"), &mut fragments).unwrap(), None);
     }

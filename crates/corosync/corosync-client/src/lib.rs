@@ -3,6 +3,8 @@
 //! Each client is one connection. Calls block for a bounded time; events come through [`fd`](Cpg::fd) and
 //! `poll_event`, which never blocks. They work with the reference's engine and with ours.
 
+use base::NodeId;
+
 mod cfg;
 mod cmap;
 mod connection;
@@ -25,6 +27,6 @@ pub use votequorum::{NodeInfo, NodeState, VoteQuorum, VoteQuorumEvent, info_flag
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct RingId {
     /// Lowest node id of the ring.
-    pub node: u32,
+    pub node: NodeId,
     pub sequence: u64,
 }

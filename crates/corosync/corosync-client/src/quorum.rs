@@ -1,10 +1,13 @@
 //! Quorum: may this partition act, and who is in it (`quorum_overview(3)`).
 
+use std::os::fd::BorrowedFd;
+
+use base::NodeId;
+
 use crate::RingId;
 use crate::connection::Connection;
 use crate::error::Error;
 use crate::wire::{Reader, Writer};
-use std::os::fd::BorrowedFd;
 
 const TRACK_CURRENT: u32 = 1;
 const TRACK_CHANGES: u32 = 2;
@@ -14,11 +17,11 @@ const TRACK_STOP: u32 = 4;
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum QuorumEvent {
     /// Quorum and members (model 0).
-    State { quorate: bool, ring_sequence: u64, members: Vec<u32> },
+    State { quorate: bool, ring_sequence: u64, members: Vec<NodeId> },
     /// Quorum and members with the whole ring id (model 1).
-    Quorum { quorate: bool, ring: RingId, members: Vec<u32> },
+    Quorum { quorate: bool, ring: RingId, members: Vec<NodeId> },
     /// The ring's members changed (model 1); comes before the quorum is known.
-    Nodes { ring: RingId, members: Vec<u32>, joined: Vec<u32>, left: Vec<u32> },
+    Nodes { ring: RingId, members: Vec<NodeId>, joined: Vec<NodeId>, left: Vec<NodeId> },
 }
 
 /// A connection to the quorum service.
@@ -104,22 +107,22 @@ fn decode(id: i32, bytes: &[u8]) -> Result<Option<QuorumEvent>, Error> {
         3 => Ok(Some(QuorumEvent::State {
             quorate: reader.u32(24)? != 0,
             ring_sequence: reader.u64(32)?,
-            members: reader.u32_list(44, reader.u32(40)?)?,
+            members: reader.nodes(44, reader.u32(40)?)?,
         })),
         6 => Ok(Some(QuorumEvent::Quorum {
             quorate: reader.u32(24)? != 0,
-            ring: RingId { node: reader.u32(32)?, sequence: reader.u64(40)? },
-            members: reader.u32_list(52, reader.u32(48)?)?,
+            ring: RingId { node: reader.node(32)?, sequence: reader.u64(40)? },
+            members: reader.nodes(52, reader.u32(48)?)?,
         })),
         7 => {
             let (members, joined, left) = (reader.u32(40)?, reader.u32(48)?, reader.u32(56)?);
             let after_members = 60 + members as usize * 4;
             let after_joined = after_members + joined as usize * 4;
             Ok(Some(QuorumEvent::Nodes {
-                ring: RingId { node: reader.u32(24)?, sequence: reader.u64(32)? },
-                members: reader.u32_list(60, members)?,
-                joined: reader.u32_list(after_members, joined)?,
-                left: reader.u32_list(after_joined, left)?,
+                ring: RingId { node: reader.node(24)?, sequence: reader.u64(32)? },
+                members: reader.nodes(60, members)?,
+                joined: reader.nodes(after_members, joined)?,
+                left: reader.nodes(after_joined, left)?,
             }))
         }
         _ => Ok(None),
@@ -128,8 +131,9 @@ fn decode(id: i32, bytes: &[u8]) -> Result<Option<QuorumEvent>, Error> {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use proptest::prelude::*;
+
+    use super::*;
 
     proptest! {
         #[test]
@@ -142,10 +146,15 @@ mod tests {
     fn node_lists_are_told_apart() {
         let event = Writer::new(60).u32(24, 1).u64(32, 9).u32(40, 2).u32(48, 1).u32(56, 1);
         let event = event.put(60, &[1u32, 2, 2, 5].map(u32::to_ne_bytes).concat()).finish(7);
-        let ring = RingId { node: 1, sequence: 9 };
+        let ring = RingId { node: NodeId(1), sequence: 9 };
         assert_eq!(
             decode(7, &event).unwrap(),
-            Some(QuorumEvent::Nodes { ring, members: vec![1, 2], joined: vec![2], left: vec![5] })
+            Some(QuorumEvent::Nodes {
+                ring,
+                members: vec![NodeId(1), NodeId(2)],
+                joined: vec![NodeId(2)],
+                left: vec![NodeId(5)]
+            })
         );
     }
 }

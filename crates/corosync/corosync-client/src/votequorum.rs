@@ -1,10 +1,13 @@
 //! Votes behind the quorum (`votequorum_overview(3)`).
 
+use std::os::fd::BorrowedFd;
+
+use base::NodeId;
+
 use crate::RingId;
 use crate::connection::Connection;
 use crate::error::Error;
 use crate::wire::{Reader, Writer};
-use std::os::fd::BorrowedFd;
 
 /// Longest name of a quorum device, with its NUL.
 pub const MAX_DEVICE_NAME_BYTES: usize = 255;
@@ -46,7 +49,7 @@ impl NodeState {
 /// Votes as a node sees them.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct NodeInfo {
-    pub node: u32,
+    pub node: NodeId,
     pub state: NodeState,
     pub votes: u32,
     pub expected_votes: u32,
@@ -62,9 +65,9 @@ pub struct NodeInfo {
 /// Something changed. `context` is what was given to [`VoteQuorum::track`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum VoteQuorumEvent {
-    Quorum { quorate: bool, context: u64, nodes: Vec<(u32, NodeState)> },
+    Quorum { quorate: bool, context: u64, nodes: Vec<(NodeId, NodeState)> },
     ExpectedVotes { context: u64, expected: u32 },
-    Nodes { context: u64, ring: RingId, members: Vec<u32> },
+    Nodes { context: u64, ring: RingId, members: Vec<NodeId> },
 }
 
 /// A connection to the votequorum service.
@@ -86,8 +89,8 @@ impl VoteQuorum {
     }
 
     /// Votes of a node (0: this one). `NOT_EXIST` for an unknown node.
-    pub fn info(&mut self, node: u32) -> Result<NodeInfo, Error> {
-        let answer = self.0.call(0, Writer::new(24).u32(16, node))?;
+    pub fn info(&mut self, node: NodeId) -> Result<NodeInfo, Error> {
+        let answer = self.0.call(0, Writer::new(24).node(16, node))?;
         parse_info(&answer)
     }
 
@@ -95,8 +98,8 @@ impl VoteQuorum {
         self.0.call(1, Writer::new(24).u32(16, votes)).map(drop)
     }
 
-    pub fn set_votes(&mut self, node: u32, votes: u32) -> Result<(), Error> {
-        self.0.call(2, Writer::new(24).u32(16, votes).u32(20, node)).map(drop)
+    pub fn set_votes(&mut self, node: NodeId, votes: u32) -> Result<(), Error> {
+        self.0.call(2, Writer::new(24).u32(16, votes).node(20, node)).map(drop)
     }
 
     /// Asks for events: the present state if `current`, and one at each change if `changes`.
@@ -127,7 +130,7 @@ impl VoteQuorum {
     /// The device's sign of life: does it vote for this partition, whose ring this is?
     pub fn device_poll(&mut self, name: &str, cast_vote: bool, ring: RingId) -> Result<(), Error> {
         let request = Writer::new(296).put(16, device_name(name)?).u32(272, u32::from(cast_vote));
-        self.0.call(8, request.u32(280, ring.node).u64(288, ring.sequence)).map(drop)
+        self.0.call(8, request.node(280, ring.node).u64(288, ring.sequence)).map(drop)
     }
 
     pub fn device_master_wins(&mut self, name: &str, allow: bool) -> Result<(), Error> {
@@ -156,7 +159,7 @@ fn device_name(name: &str) -> Result<&[u8], Error> {
 fn parse_info(answer: &[u8]) -> Result<NodeInfo, Error> {
     let reader = Reader::new(answer, "votequorum information");
     Ok(NodeInfo {
-        node: reader.u32(24)?,
+        node: reader.node(24)?,
         state: NodeState::from_raw(reader.u32(28)?),
         votes: reader.u32(32)?,
         expected_votes: reader.u32(36)?,
@@ -175,7 +178,7 @@ fn decode(id: i32, bytes: &[u8]) -> Result<Option<VoteQuorumEvent>, Error> {
         3 => {
             let list = reader.u32_list(48, reader.u32(40)?.saturating_mul(2))?;
             let nodes = list.chunks_exact(2).filter_map(|pair| match pair {
-                [node, state] => Some((*node, NodeState::from_raw(*state))),
+                [node, state] => Some((NodeId(*node), NodeState::from_raw(*state))),
                 _ => None,
             });
             Ok(Some(VoteQuorumEvent::Quorum {
@@ -187,8 +190,8 @@ fn decode(id: i32, bytes: &[u8]) -> Result<Option<VoteQuorumEvent>, Error> {
         4 => Ok(Some(VoteQuorumEvent::ExpectedVotes { context: reader.u64(24)?, expected: reader.u32(32)? })),
         5 => Ok(Some(VoteQuorumEvent::Nodes {
             context: reader.u64(24)?,
-            ring: RingId { node: reader.u32(32)?, sequence: reader.u64(40)? },
-            members: reader.u32_list(56, reader.u32(48)?)?,
+            ring: RingId { node: reader.node(32)?, sequence: reader.u64(40)? },
+            members: reader.nodes(56, reader.u32(48)?)?,
         })),
         _ => Ok(None),
     }
@@ -196,8 +199,9 @@ fn decode(id: i32, bytes: &[u8]) -> Result<Option<VoteQuorumEvent>, Error> {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use proptest::prelude::*;
+
+    use super::*;
 
     proptest! {
         #[test]

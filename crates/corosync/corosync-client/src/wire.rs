@@ -1,5 +1,7 @@
 //! Fields at fixed places of a message.
 
+use base::NodeId;
+
 use crate::error::Error;
 
 /// Reads fields; every access is checked.
@@ -28,6 +30,14 @@ impl<'a> Reader<'a> {
 
     pub(crate) fn u32(self, at: usize) -> Result<u32, Error> {
         Ok(u32::from_ne_bytes(self.array(at)?))
+    }
+
+    pub(crate) fn node(self, at: usize) -> Result<NodeId, Error> {
+        self.u32(at).map(NodeId)
+    }
+
+    pub(crate) fn nodes(self, at: usize, count: u32) -> Result<Vec<NodeId>, Error> {
+        Ok(self.u32_list(at, count)?.into_iter().map(NodeId).collect())
     }
 
     pub(crate) fn i32(self, at: usize) -> Result<i32, Error> {
@@ -78,6 +88,10 @@ impl Writer {
 
     pub(crate) fn u32(self, at: usize, value: u32) -> Writer {
         self.put(at, &value.to_ne_bytes())
+    }
+
+    pub(crate) fn node(self, at: usize, node: NodeId) -> Writer {
+        self.u32(at, node.0)
     }
 
     pub(crate) fn u64(self, at: usize, value: u64) -> Writer {

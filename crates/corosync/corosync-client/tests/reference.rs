@@ -2,13 +2,15 @@
 
 #![allow(clippy::unwrap_used)]
 
+use std::path::Path;
+use std::process::{Child, Command, Stdio};
+use std::time::{Duration, Instant};
+
+use base::NodeId;
 use corosync_client::{
     Cfg, Cmap, Cpg, CpgEvent, Error, Guarantee, Map, NodeState, Quorum, QuorumEvent, Reason, Scope,
     ShutdownKind, Status, Value, VoteQuorum, VoteQuorumEvent, info_flags, track,
 };
-use std::path::Path;
-use std::process::{Child, Command, Stdio};
-use std::time::{Duration, Instant};
 use sys::namespace::{self, Kinds};
 
 const PROGRAM: &str = "/usr/sbin/corosync";
@@ -131,7 +133,7 @@ fn check_quorum() {
     until("quorum", || quorum.is_quorate().unwrap().then_some(()));
     quorum.track(true, true).unwrap();
     match until("a quorum event", || quorum.poll_event().unwrap()) {
-        QuorumEvent::State { quorate: true, members, .. } => assert_eq!(members, [7]),
+        QuorumEvent::State { quorate: true, members, .. } => assert_eq!(members, [7].map(NodeId)),
         other => panic!("{other:?}"),
     }
     quorum.track_stop().unwrap();
@@ -147,16 +149,16 @@ fn check_quorum() {
         else {
             panic!("{event:?}")
         };
-        assert_eq!((ring.node, members), (7, vec![7]));
+        assert_eq!((ring.node, members), (NodeId(7), vec![NodeId(7)]));
     }
 }
 
 fn check_votequorum() {
     let mut votes = VoteQuorum::open().unwrap();
-    let info = votes.info(0).unwrap();
-    assert_eq!((info.node, info.state, info.votes, info.quorum), (7, NodeState::Member, 1, 1));
+    let info = votes.info(NodeId(0)).unwrap();
+    assert_eq!((info.node, info.state, info.votes, info.quorum), (NodeId(7), NodeState::Member, 1, 1));
     assert_ne!(info.flags & info_flags::QUORATE, 0);
-    assert_eq!(votes.info(99).unwrap_err().status(), Some(Status::NOT_EXIST));
+    assert_eq!(votes.info(NodeId(99)).unwrap_err().status(), Some(Status::NOT_EXIST));
     votes.track(42, true, true).unwrap();
     let mut seen = Vec::new();
     until("votequorum events", || {
@@ -166,12 +168,11 @@ fn check_votequorum() {
     assert!(seen.contains(&VoteQuorumEvent::Quorum {
         quorate: true,
         context: 42,
-        nodes: vec![(7, NodeState::Member)]
+        nodes: vec![(NodeId(7), NodeState::Member)]
     }));
-    assert!(
-        seen.iter()
-            .any(|e| matches!(e, VoteQuorumEvent::Nodes { context: 42, members, .. } if members == &[7]))
-    );
+    assert!(seen.iter().any(
+        |e| matches!(e, VoteQuorumEvent::Nodes { context: 42, members, .. } if members == &[NodeId(7)])
+    ));
 }
 
 fn next(cpg: &mut Cpg) -> CpgEvent {
@@ -181,17 +182,17 @@ fn next(cpg: &mut Cpg) -> CpgEvent {
 fn check_cpg() {
     let (mut one, mut two) = (Cpg::open().unwrap(), Cpg::open().unwrap());
     let me = std::process::id();
-    assert_eq!(one.local_node().unwrap(), 7);
+    assert_eq!(one.local_node().unwrap(), NodeId(7));
     one.join(b"group\0", true).unwrap();
     let mut first = vec![next(&mut one), next(&mut one)];
     first.sort_by_key(|e| matches!(e, CpgEvent::Ring { .. }));
     assert!(
-        matches!(&first[1], CpgEvent::Ring { ring, members } if ring.node == 7 && members == &[7]),
+        matches!(&first[1], CpgEvent::Ring { ring, members } if ring.node == NodeId(7) && members == &[NodeId(7)]),
         "{first:?}"
     );
     let CpgEvent::Membership { group, members, left, joined } = &first[0] else { panic!("{first:?}") };
     assert_eq!((group.as_slice(), members.len(), left.len()), (&b"group\0"[..], 1, 0));
-    assert_eq!((joined[0].node, joined[0].pid, joined[0].reason), (7, me, Reason::Join));
+    assert_eq!((joined[0].node, joined[0].pid, joined[0].reason), (NodeId(7), me, Reason::Join));
     // The same process may not join a group twice on one connection.
     assert!(one.join(b"group\0", true).is_err());
     two.join(b"other", false).unwrap();
@@ -205,12 +206,12 @@ fn check_cpg() {
             Err(e) => panic!("{e}"),
         });
         let CpgEvent::Message { group, node, pid, data: got } = next(&mut one) else { panic!() };
-        assert_eq!((group.as_slice(), node, pid), (&b"group\0"[..], 7, me));
+        assert_eq!((group.as_slice(), node, pid), (&b"group\0"[..], NodeId(7), me));
         assert!(got == data, "{length}");
     }
     let listed = one.list(Scope::All).unwrap();
     assert_eq!(listed.len(), 2);
-    assert!(listed.iter().any(|m| m.group == b"other" && m.node == 7 && m.pid == me));
+    assert!(listed.iter().any(|m| m.group == b"other" && m.node == NodeId(7) && m.pid == me));
     assert_eq!(one.members(b"group\0").unwrap().len(), 1);
     assert_eq!(one.list(Scope::Group(b"other")).unwrap().len(), 1);
     two.leave(b"other").unwrap();
@@ -222,11 +223,11 @@ fn check_cpg() {
 
 fn check_cfg() {
     let mut cfg = Cfg::open().unwrap();
-    assert_eq!(cfg.local_node().unwrap(), 7);
-    assert_eq!(cfg.node_addresses(7).unwrap(), ["127.0.0.1".parse::<std::net::IpAddr>().unwrap()]);
+    assert_eq!(cfg.local_node().unwrap(), NodeId(7));
+    assert_eq!(cfg.node_addresses(NodeId(7)).unwrap(), ["127.0.0.1".parse::<std::net::IpAddr>().unwrap()]);
     let rings = cfg.ring_status().unwrap();
     assert!(rings[0].name.contains("127.0.0.1"), "{rings:?}");
-    assert_eq!(cfg.node_status(7).unwrap().node, 7);
+    assert_eq!(cfg.node_status(NodeId(7)).unwrap().node, NodeId(7));
     cfg.reload().unwrap();
     cfg.track().unwrap();
     // A tracker is asked before a polite shutdown and may refuse; the program then says so on standard error.
@@ -236,6 +237,6 @@ fn check_cfg() {
     cfg.reply_to_shutdown(false).unwrap();
     let said = asking.wait_with_output().unwrap();
     assert!(String::from_utf8_lossy(&said.stderr).contains("Could not shutdown"), "{said:?}");
-    assert_eq!(cfg.local_node().unwrap(), 7);
+    assert_eq!(cfg.local_node().unwrap(), NodeId(7));
     cfg.try_shutdown(ShutdownKind::Immediate).unwrap();
 }

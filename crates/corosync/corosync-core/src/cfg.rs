@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 use std::time::Duration;
 
+use base::NodeId;
 use totem::{Instant, Level};
 
 use crate::output::{Client, Ctx, Output};
@@ -94,7 +95,7 @@ struct Shutdown {
 #[derive(Debug, Default)]
 struct CryptoChange {
     /// Nodes that understand the new keys.
-    ready: BTreeSet<u32>,
+    ready: BTreeSet<NodeId>,
     /// Our transport understands them.
     is_prepared: bool,
     is_active: bool,
@@ -109,9 +110,9 @@ pub(crate) struct Cfg {
     shutdown: Option<Shutdown>,
     reload_asker: Option<Client>,
     /// Links to the configured nodes.
-    pub(crate) nodes: BTreeMap<u32, NodeLinks>,
+    pub(crate) nodes: BTreeMap<NodeId, NodeLinks>,
     /// Members of the current ring.
-    pub(crate) reachable: Vec<u32>,
+    pub(crate) reachable: Vec<NodeId>,
     change: CryptoChange,
 }
 
@@ -149,11 +150,11 @@ impl Cfg {
                 None => return Some(()),
             },
             4 => plain(13, self.reply(ctx, client, m.u32(16)?)),
-            5 => self.node_addresses(ctx.me, m.u32(16)?),
-            6 => Msg::response(12, 32, CsError::Ok).u32(24, ctx.me).done(),
+            5 => self.node_addresses(ctx.me, m.node(16)?),
+            6 => Msg::response(12, 32, CsError::Ok).node(24, ctx.me).done(),
             7 => {
                 self.reload_asker = Some(client);
-                let message = Msg::request(SERVICE | RELOAD, 32).u32(16, ctx.me).u64(24, client.conn);
+                let message = Msg::request(SERVICE | RELOAD, 32).node(16, ctx.me).u64(24, client.conn);
                 ctx.multicast(message.done());
                 return Some(());
             }
@@ -161,7 +162,7 @@ impl Cfg {
                 ctx.out.push_back(Output::ReopenLogs);
                 plain(15, CsError::Ok)
             }
-            9 => self.node_status(m.u32(16)?, m.u32(24)?),
+            9 => self.node_status(m.node(16)?, m.u32(24)?),
             10 => {
                 self.start_tracking(ctx, client);
                 plain(2, CsError::Ok)
@@ -181,11 +182,11 @@ impl Cfg {
         &mut self,
         ctx: &mut Ctx<'_>,
         function: u32,
-        sender: u32,
+        sender: NodeId,
         m: View<'_>,
     ) -> Option<()> {
         match function {
-            1 if m.u32(16)? == ctx.me => {
+            1 if m.node(16)? == ctx.me => {
                 let reason = m.text(32, 256)?;
                 ctx.log(Level::Notice, SUBSYSTEM, format!("Killed by node {sender} : {reason}"));
                 ctx.out.push_back(Output::Kill);
@@ -219,7 +220,7 @@ impl Cfg {
 
     // ---- links
 
-    fn ring_status(&self, me: u32) -> Vec<u8> {
+    fn ring_status(&self, me: NodeId) -> Vec<u8> {
         let mut response = Msg::response(0, RING_STATUS_SIZE, CsError::Ok);
         let Some(own) = self.nodes.get(&me) else { return response.done() };
         let count = u32::try_from(own.links.len()).unwrap_or(0);
@@ -238,11 +239,11 @@ impl Cfg {
     }
 
     /// A character for each node: n for the own one, else 1 for a link that is enabled, plus 2 when it works.
-    fn ring_text(&self, me: u32, number: u8) -> String {
+    fn ring_text(&self, me: NodeId, number: u8) -> String {
         if !self.has_ends() {
             return "OK".to_owned();
         }
-        let letter = |(id, node): (&u32, &NodeLinks)| match node.links.get(&number) {
+        let letter = |(id, node): (&NodeId, &NodeLinks)| match node.links.get(&number) {
             _ if *id == me => 'n',
             Some(link) if link.connected == Some(true) => '3',
             Some(_) => '1',
@@ -251,8 +252,8 @@ impl Cfg {
         self.nodes.iter().map(letter).collect()
     }
 
-    fn node_addresses(&self, me: u32, id: u32) -> Vec<u8> {
-        let id = if id == 0 { me } else { id };
+    fn node_addresses(&self, me: NodeId, id: NodeId) -> Vec<u8> {
+        let id = if id == NodeId::NONE { me } else { id };
         let is_known = self.reachable.contains(&id) || id == me;
         let Some(node) = self.nodes.get(&id).filter(|node| is_known && !node.links.is_empty()) else {
             return Msg::response(11, 32, CsError::NotExist).done();
@@ -272,7 +273,7 @@ impl Cfg {
         response.done()
     }
 
-    fn node_status(&self, id: u32, version: u32) -> Vec<u8> {
+    fn node_status(&self, id: NodeId, version: u32) -> Vec<u8> {
         /// Where link 0 starts, and the size of each.
         const LINK: usize = 24 + 16;
         const LINK_SIZE: usize = 520;
@@ -283,7 +284,7 @@ impl Cfg {
             return Msg::response(16, NODE_STATUS_SIZE, CsError::FailedOperation).done();
         }
         let is_member = self.reachable.contains(&id);
-        let mut response = Msg::response(16, NODE_STATUS_SIZE, CsError::Ok).u32(24, 1).u32(28, id);
+        let mut response = Msg::response(16, NODE_STATUS_SIZE, CsError::Ok).u32(24, 1).node(28, id);
         let Some(node) = self.nodes.get(&id) else { return response.u8(32, u8::from(is_member)).done() };
         response = response.u8(32, u8::from(node.reachable.unwrap_or(is_member)));
         for (number, link) in node.links.iter().filter(|(number, _)| usize::from(**number) < LINKS_MAX) {
@@ -314,7 +315,7 @@ impl Cfg {
         self.advance_change(ctx);
     }
 
-    fn crypto_phase(&mut self, ctx: &mut Ctx<'_>, sender: u32, phase: u32) {
+    fn crypto_phase(&mut self, ctx: &mut Ctx<'_>, sender: NodeId, phase: u32) {
         self.change.ready.insert(sender);
         if sender == ctx.me && self.change.is_prepared {
             ctx.log(Level::Debug, SUBSYSTEM, format!("Crypto reconfiguration phase {phase}"));

@@ -3,6 +3,7 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
+use base::NodeId;
 use totem::Level;
 
 use crate::map::{Change, Map, TRACK_ADD, TRACK_DELETE, TRACK_MODIFY, TRACK_PREFIX, is_read_only};
@@ -129,7 +130,7 @@ impl Cmap {
         }
     }
 
-    pub(crate) fn sync_init(&mut self, map: &Map, members: &[u32]) {
+    pub(crate) fn sync_init(&mut self, map: &Map, members: &[NodeId]) {
         self.own_version = map.number(CONFIG_VERSION).unwrap_or(0);
         self.highest_version = self.own_version;
         // The first ring may have others in it already.
@@ -170,7 +171,7 @@ impl Cmap {
         &mut self,
         ctx: &mut Ctx<'_>,
         function: u32,
-        sender: u32,
+        sender: NodeId,
         m: View<'_>,
     ) -> Option<()> {
         if function != 0 || m.u8(16)? > REASON_NEW_VERSION {

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
+use base::NodeId;
 use totem::{Configuration, Level, RingId};
 
 use crate::output::{Client, Ctx, Message};
@@ -37,7 +38,7 @@ type Group = Vec<u8>;
 /// A process in a group.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 struct Process {
-    node: u32,
+    node: NodeId,
     pid: u32,
 }
 
@@ -70,11 +71,11 @@ pub(crate) struct Cpg {
     clients: BTreeMap<Client, Connection>,
     /// Everybody in any group, in (node, pid) order.
     processes: BTreeSet<(Process, Group)>,
-    old_members: BTreeSet<u32>,
-    members: Vec<u32>,
-    left: Vec<u32>,
+    old_members: BTreeSet<NodeId>,
+    members: Vec<NodeId>,
+    left: Vec<NodeId>,
     /// Nodes whose engines have ended while their hosts go on, as far as any member knows.
-    hosts_up: BTreeSet<u32>,
+    hosts_up: BTreeSet<NodeId>,
     /// The others have left because they went on without this node.
     after_pause: bool,
     ring: RingId,
@@ -116,7 +117,7 @@ impl Cpg {
         self.after_pause |= configuration.after_pause;
     }
 
-    pub(crate) fn sync_init(&mut self, trans: &[u32], members: &[u32], ring: RingId) {
+    pub(crate) fn sync_init(&mut self, trans: &[NodeId], members: &[NodeId], ring: RingId) {
         self.members = members.to_vec();
         self.ring = ring;
         self.left = self.old_members.iter().copied().filter(|id| !trans.contains(id)).collect();
@@ -131,7 +132,7 @@ impl Cpg {
 
     fn update_agreement(&mut self) {
         // A node that left and is back has new processes, which are listed at the end of the synchronisation.
-        let is_current = |node: &u32| self.meanwhile.is_none() || !self.left.contains(node);
+        let is_current = |node: &NodeId| self.meanwhile.is_none() || !self.left.contains(node);
         let current = self.processes.iter().filter(|(process, _)| is_current(&process.node));
         self.agreement =
             Agreement::of(&self.members, current.map(|(process, group)| (process.node, &**group)));
@@ -162,7 +163,7 @@ impl Cpg {
         let end = 32 + 4 * usize::try_from(m.u32(24)?).ok()?.min(DOWNLIST_SIZE);
         if m.u32(end) == Some(HOSTS_UP_MARK) {
             let count = usize::try_from(m.u32(end + 4)?).ok()?.min(DOWNLIST_SIZE);
-            self.hosts_up.extend((0..count).map_while(|index| m.u32(end + 8 + 4 * index)));
+            self.hosts_up.extend((0..count).map_while(|index| m.node(end + 8 + 4 * index)));
         }
         Some(())
     }
@@ -242,7 +243,7 @@ impl Cpg {
         &mut self,
         ctx: &mut Ctx<'_>,
         function: u32,
-        sender: u32,
+        sender: NodeId,
         m: View<'_>,
     ) -> Option<()> {
         match function {
@@ -268,7 +269,7 @@ impl Cpg {
                 let head = Msg::head(5, 184, len)
                     .u32(16, CsError::Ok as u32)
                     .u32(160, length(len))
-                    .u32(168, sender)
+                    .u32(168, sender.0)
                     .u32(176, m.u32(160)?);
                 let group = name(m, 16)?;
                 let event = put_name(head, 24, &group).before(m, 184, len)?;
@@ -280,7 +281,7 @@ impl Cpg {
                     .u32(16, CsError::Ok as u32)
                     .u32(160, m.u32(152)?)
                     .u32(168, length(len))
-                    .u32(176, sender)
+                    .u32(176, sender.0)
                     .u32(184, m.u32(168)?)
                     .u32(192, m.u32(176)?);
                 let group = name(m, 16)?;
@@ -304,7 +305,7 @@ impl Cpg {
         }
     }
 
-    fn store_joinlist(&mut self, sender: u32, m: View<'_>) -> Option<()> {
+    fn store_joinlist(&mut self, sender: NodeId, m: View<'_>) -> Option<()> {
         let size = usize::try_from(m.u32(8)?).ok()?.min(m.len());
         let mut at = RESPONSE_HEADER;
         while at + JOINLIST_ENTRY <= size {
@@ -322,7 +323,7 @@ impl Cpg {
         }
     }
 
-    fn deliver_message(&self, ctx: &mut Ctx<'_>, sender: u32, group: &Group, event: Message) {
+    fn deliver_message(&self, ctx: &mut Ctx<'_>, sender: NodeId, group: &Group, event: Message) {
         let is_known = self.processes.iter().any(|(p, g)| p.node == sender && g == group);
         let mut last = None;
         for (client, connection) in &self.clients {
@@ -394,7 +395,7 @@ impl Cpg {
         let addresses = members.iter().chain(left).chain(joined);
         for (index, (process, reason)) in addresses.enumerate() {
             let at = 184 + 24 * index;
-            event = event.u32(at, process.node).u32(at + 8, process.pid).u32(at + 16, *reason);
+            event = event.node(at, process.node).u32(at + 8, process.pid).u32(at + 16, *reason);
             if *reason == REASON_NODE_DOWN {
                 event = event.u32(at + 20, self.hint(process.node));
             }
@@ -402,7 +403,7 @@ impl Cpg {
         put_name(event, 24, group).done()
     }
 
-    fn hint(&self, node: u32) -> u32 {
+    fn hint(&self, node: NodeId) -> u32 {
         match (self.after_pause, self.hosts_up.contains(&node)) {
             (true, _) => HINT_OWN_PAUSE,
             (false, true) => HINT_HOST_UP,
@@ -412,7 +413,7 @@ impl Cpg {
 
     fn totem_event(&self) -> Vec<u8> {
         Msg::response(13, 48 + 4 * self.old_members.len(), CsError::Ok)
-            .u32(24, self.ring.rep)
+            .node(24, self.ring.rep)
             .u64(32, self.ring.seq)
             .u32(40, length(self.old_members.len()))
             .ids(44, &self.old_members)

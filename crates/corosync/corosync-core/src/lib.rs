@@ -19,19 +19,18 @@ mod wire;
 
 use std::collections::{BTreeMap, VecDeque};
 
+use base::NodeId;
 use bytes::Bytes;
-use totem::{Configuration, Delivery, Event, Instant, Level, RingId};
-
 pub use cfg::{NodeLink, NodeLinks};
 pub use map::{KEY_MAX, KEY_MIN, Map, VALUE_MAX, Value, ValueType, check_key};
 pub use node::{Action, Node};
+use output::Ctx;
 pub use output::{Client, Counters, Message, Output, Service};
 pub use reload::{RELOAD_WARNING, config_prefixes};
 pub use short_timeouts::{Agreement, SHORT_TIMEOUTS_GROUP};
-pub use wire::CsError;
-
-use output::Ctx;
 use sync::{Step, Sync};
+use totem::{Configuration, Delivery, Event, Instant, Level, RingId};
+pub use wire::CsError;
 use wire::{Msg, RESPONSE_HEADER, View};
 
 /// Asynchronous requests that wait for the ring, over all clients, in bytes.
@@ -51,9 +50,9 @@ const FUNCTIONS: [(Service, u32); 5] = [
 #[derive(Clone, Debug, Default)]
 pub struct Config {
     /// Own node id.
-    pub nodeid: u32,
+    pub nodeid: NodeId,
     /// Links to the configured nodes, the own one included.
-    pub nodes: BTreeMap<u32, NodeLinks>,
+    pub nodes: BTreeMap<NodeId, NodeLinks>,
     /// What [`Output::StoreEvTracking`] stored last, else 0.
     pub stored_ev_tracking: u32,
 }
@@ -61,7 +60,7 @@ pub struct Config {
 /// All services of one node.
 #[derive(Debug)]
 pub struct Engine {
-    me: u32,
+    me: NodeId,
     now: Instant,
     map: Map,
     stats: Map,
@@ -72,7 +71,7 @@ pub struct Engine {
     quorum: quorum::Quorum,
     votequorum: Option<votequorum::VoteQuorum>,
     out: VecDeque<Output>,
-    members: Vec<u32>,
+    members: Vec<NodeId>,
     /// A barrier waits for the quorum device.
     holds_barrier: bool,
     backlogged: bool,
@@ -153,7 +152,7 @@ impl Engine {
     }
 
     /// What the links are like now, for clients that are about to ask.
-    pub fn set_links(&mut self, nodes: BTreeMap<u32, NodeLinks>) {
+    pub fn set_links(&mut self, nodes: BTreeMap<NodeId, NodeLinks>) {
         self.cfg.nodes = nodes;
     }
 
@@ -176,7 +175,7 @@ impl Engine {
 
     /// Members of the last configuration.
     #[must_use]
-    pub fn members(&self) -> &[u32] {
+    pub fn members(&self) -> &[NodeId] {
         &self.members
     }
 
@@ -243,7 +242,7 @@ impl Engine {
         }
     }
 
-    fn record_joined(&mut self, id: u32) {
+    fn record_joined(&mut self, id: NodeId) {
         let prefix = format!("runtime.members.{id}");
         let count_key = format!("{prefix}.join_count");
         let count = self.map.u32(&count_key).unwrap_or(0);
@@ -253,7 +252,7 @@ impl Engine {
         self.map.set(&format!("{prefix}.status"), "joined");
     }
 
-    fn start_services(&mut self, trans: &[u32], members: &[u32], ring: RingId) {
+    fn start_services(&mut self, trans: &[NodeId], members: &[NodeId], ring: RingId) {
         self.cmap.sync_init(&self.map, members);
         self.cpg.sync_init(trans, members, ring);
         self.quorum.sync_init(&mut ctx!(self), trans, members, ring);
@@ -278,7 +277,7 @@ impl Engine {
         }
     }
 
-    fn take_executive(&mut self, sender: u32, m: View<'_>) -> Option<()> {
+    fn take_executive(&mut self, sender: NodeId, m: View<'_>) -> Option<()> {
         let id = m.u32(0)?;
         let (number, function) = (id >> 16, id & 0xffff);
         if let Some((_, received)) = self.counters.get_mut(&(number, function)) {

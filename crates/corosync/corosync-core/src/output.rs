@@ -2,6 +2,7 @@
 
 use std::collections::VecDeque;
 
+use base::NodeId;
 use bytes::Bytes;
 use totem::{Instant, Level, RingId};
 
@@ -141,7 +142,7 @@ pub enum Output {
 
 /// Everything that a service may touch besides its own state.
 pub(crate) struct Ctx<'a> {
-    pub(crate) me: u32,
+    pub(crate) me: NodeId,
     pub(crate) now: Instant,
     pub(crate) map: &'a mut Map,
     pub(crate) out: &'a mut VecDeque<Output>,

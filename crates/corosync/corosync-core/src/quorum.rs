@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use base::NodeId;
 use totem::{Level, RingId};
 
 use crate::output::{Client, Ctx};
@@ -26,12 +27,12 @@ pub(crate) struct Quorum {
     has_provider: bool,
     quorate: bool,
     /// Members and ring of the last verdict.
-    view: Vec<u32>,
+    view: Vec<NodeId>,
     view_ring: RingId,
-    members: Vec<u32>,
-    old_members: BTreeSet<u32>,
-    joined: Vec<u32>,
-    left: Vec<u32>,
+    members: Vec<NodeId>,
+    old_members: BTreeSet<NodeId>,
+    joined: Vec<NodeId>,
+    left: Vec<NodeId>,
     sync_ring: RingId,
 }
 
@@ -53,7 +54,7 @@ impl Quorum {
     }
 
     /// The provider's verdict.
-    pub(crate) fn set_quorum(&mut self, ctx: &mut Ctx<'_>, members: &[u32], quorate: bool, ring: RingId) {
+    pub(crate) fn set_quorum(&mut self, ctx: &mut Ctx<'_>, members: &[NodeId], quorate: bool, ring: RingId) {
         if quorate && !self.quorate {
             let text = "This node is within the primary component and will provide service.";
             ctx.log(Level::Notice, SUBSYSTEM, text);
@@ -70,12 +71,18 @@ impl Quorum {
         }
     }
 
-    pub(crate) fn sync_init(&mut self, ctx: &mut Ctx<'_>, trans: &[u32], members: &[u32], ring: RingId) {
+    pub(crate) fn sync_init(
+        &mut self,
+        ctx: &mut Ctx<'_>,
+        trans: &[NodeId],
+        members: &[NodeId],
+        ring: RingId,
+    ) {
         self.members = members.to_vec();
         self.sync_ring = ring;
-        let stays = |id: &u32| trans.contains(id) && members.contains(id);
+        let stays = |id: &NodeId| trans.contains(id) && members.contains(id);
         self.left = self.old_members.iter().copied().filter(|id| !stays(id)).collect();
-        let is_new = |id: &u32| !self.old_members.contains(id) || self.left.contains(id);
+        let is_new = |id: &NodeId| !self.old_members.contains(id) || self.left.contains(id);
         self.joined = members.iter().copied().filter(is_new).collect();
         log_list(ctx, "Sync members", members);
         if !self.joined.is_empty() {
@@ -143,7 +150,7 @@ impl Quorum {
         let quorate = u32::from(self.quorate);
         if model == 1 {
             let message =
-                Msg::response(6, 56 + ids, CsError::Ok).u32(24, quorate).u32(32, self.view_ring.rep);
+                Msg::response(6, 56 + ids, CsError::Ok).u32(24, quorate).node(32, self.view_ring.rep);
             return message.u64(40, self.view_ring.seq).u32(48, count).ids(52, &self.view).done();
         }
         let message = Msg::response(3, 48 + ids, CsError::Ok).u32(24, quorate).u64(32, self.view_ring.seq);
@@ -151,11 +158,11 @@ impl Quorum {
     }
 
     fn node_list_event(&self, with_changes: bool) -> Vec<u8> {
-        let (joined, left): (&[u32], &[u32]) =
+        let (joined, left): (&[NodeId], &[NodeId]) =
             if with_changes { (&self.joined, &self.left) } else { (&[], &[]) };
-        let all: Vec<u32> = [&self.members, joined, left].concat();
+        let all: Vec<NodeId> = [&self.members, joined, left].concat();
         Msg::response(7, 64 + 4 * all.len(), CsError::Ok)
-            .u32(24, self.sync_ring.rep)
+            .node(24, self.sync_ring.rep)
             .u64(32, self.sync_ring.seq)
             .u32(40, length(self.members.len()))
             .u32(48, length(joined.len()))
@@ -165,7 +172,7 @@ impl Quorum {
     }
 }
 
-fn log_list(ctx: &mut Ctx<'_>, label: &str, ids: &[u32]) {
+fn log_list(ctx: &mut Ctx<'_>, label: &str, ids: &[NodeId]) {
     let list: String = ids.iter().map(|id| format!(" {id}")).collect();
     ctx.log(Level::Notice, SUBSYSTEM, format!("{label}[{}]:{list}", ids.len()));
 }

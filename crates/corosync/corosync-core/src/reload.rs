@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use base::NodeId;
 use totem::Level;
 
 use crate::map::{Map, Value};
@@ -49,7 +50,7 @@ pub fn config_prefixes() -> &'static [&'static str] {
 
 impl Engine {
     /// Ends a reload: the keys of the new file, or why it cannot be used.
-    pub fn apply_reload(&mut self, outcome: Result<(Map, BTreeMap<u32, NodeLinks>), String>) {
+    pub fn apply_reload(&mut self, outcome: Result<(Map, BTreeMap<NodeId, NodeLinks>), String>) {
         self.map.remove("config.reload_error_message");
         self.map.remove(RELOAD_WARNING);
         self.map.set("config.totemconfig_reload_in_progress", 1u8);

@@ -7,6 +7,8 @@
 
 use std::collections::BTreeSet;
 
+use base::NodeId;
+
 /// Name of the process group, with the final NUL that Pacemaker's group names have.
 pub const SHORT_TIMEOUTS_GROUP: &[u8] = b"relevo-short-timeouts\0";
 
@@ -25,7 +27,7 @@ pub enum Agreement {
 
 impl Agreement {
     /// `processes` has the node and the group of each process.
-    pub(crate) fn of<'a>(members: &[u32], processes: impl Iterator<Item = (u32, &'a [u8])>) -> Self {
+    pub(crate) fn of<'a>(members: &[NodeId], processes: impl Iterator<Item = (NodeId, &'a [u8])>) -> Self {
         let mut requesting = BTreeSet::new();
         let mut has_other_clients = false;
         for (node, group) in processes {
@@ -51,11 +53,12 @@ mod tests {
 
     #[test]
     fn every_member_must_ask_and_nothing_else_may_use_the_ring() {
-        let of = |processes: &[(u32, &[u8])]| Agreement::of(&[1, 2], processes.iter().copied());
-        let (one, two) = ((1, SHORT_TIMEOUTS_GROUP), (2, SHORT_TIMEOUTS_GROUP));
+        let of =
+            |processes: &[(NodeId, &[u8])]| Agreement::of(&[NodeId(1), NodeId(2)], processes.iter().copied());
+        let (one, two) = ((NodeId(1), SHORT_TIMEOUTS_GROUP), (NodeId(2), SHORT_TIMEOUTS_GROUP));
         assert_eq!(of(&[]), Agreement::NotRequested);
-        assert_eq!(of(&[one, (2, b"crmd\0")]), Agreement::NotRequested);
-        assert_eq!(of(&[one, two, (2, b"crmd\0")]), Agreement::Agreed);
-        assert_eq!(of(&[one, two, (2, b"dlm:controld\0")]), Agreement::OtherClients);
+        assert_eq!(of(&[one, (NodeId(2), b"crmd\0")]), Agreement::NotRequested);
+        assert_eq!(of(&[one, two, (NodeId(2), b"crmd\0")]), Agreement::Agreed);
+        assert_eq!(of(&[one, two, (NodeId(2), b"dlm:controld\0")]), Agreement::OtherClients);
     }
 }

@@ -3,6 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use base::NodeId;
 use totem::RingId;
 
 use crate::output::Service;
@@ -33,9 +34,9 @@ pub(crate) struct Sync {
     rounds: Option<usize>,
     ring: RingId,
     /// Each member of the new ring, with how many rounds it has sent everything for.
-    members: BTreeMap<u32, usize>,
+    members: BTreeMap<NodeId, usize>,
     /// Members that come with us from the last configuration that was synchronised.
-    trans: BTreeSet<u32>,
+    trans: BTreeSet<NodeId>,
     unfinished: bool,
     /// Those whose states are not complete yet.
     services: BTreeMap<u32, Option<Service>>,
@@ -47,8 +48,8 @@ impl Sync {
     /// The transitional configuration. Whoever is missing from one since the last completed
     /// synchronisation counts as gone, even if it has come back in between; but nobody leaves himself,
     /// although the very first transitional configuration has no member at all.
-    pub(crate) fn save_transitional(&mut self, me: u32, members: &[u32]) {
-        let members: BTreeSet<u32> = members.iter().copied().collect();
+    pub(crate) fn save_transitional(&mut self, me: NodeId, members: &[NodeId]) {
+        let members: BTreeSet<NodeId> = members.iter().copied().collect();
         self.trans = if self.unfinished {
             self.trans.intersection(&members).copied().chain([me]).collect()
         } else {
@@ -59,7 +60,7 @@ impl Sync {
     }
 
     /// Starts for a new configuration; returns the message to send.
-    pub(crate) fn start(&mut self, members: &[u32], ring: RingId) -> Vec<u8> {
+    pub(crate) fn start(&mut self, members: &[NodeId], ring: RingId) -> Vec<u8> {
         self.ring = ring;
         self.members = members.iter().map(|id| (*id, 0)).collect();
         self.services = Service::ALL
@@ -70,7 +71,7 @@ impl Sync {
         self.rounds = Some(0);
         self.sent = 0;
         let ids: Vec<u32> = self.services.keys().copied().collect();
-        self.ring_header(SERVICE_BUILD, SERVICE_BUILD_SIZE).u32(32, length(ids.len())).ids(40, &ids).done()
+        self.ring_header(SERVICE_BUILD, SERVICE_BUILD_SIZE).u32(32, length(ids.len())).words(40, ids).done()
     }
 
     /// Sends the states of all services at once, after the list, instead of one when that of the one before is complete.
@@ -81,7 +82,7 @@ impl Sync {
     }
 
     /// Members of the new configuration that were in the old one.
-    pub(crate) fn trans(&self) -> Vec<u32> {
+    pub(crate) fn trans(&self) -> Vec<NodeId> {
         self.members.keys().copied().filter(|id| self.trans.contains(id)).collect()
     }
 
@@ -95,7 +96,7 @@ impl Sync {
 
     fn ring_header(&self, id: u32, size: usize) -> Msg {
         // The ring id is packed here: u32 and u64 without a hole.
-        Msg::request(id, size).u32(16, self.ring.rep).u64(20, self.ring.seq)
+        Msg::request(id, size).node(16, self.ring.rep).u64(20, self.ring.seq)
     }
 
     pub(crate) fn barrier_message(&self) -> Vec<u8> {
@@ -103,12 +104,12 @@ impl Sync {
     }
 
     /// A message of the group `sync`; the steps are to be done in order.
-    pub(crate) fn deliver(&mut self, sender: u32, m: View<'_>) -> Vec<Step> {
+    pub(crate) fn deliver(&mut self, sender: NodeId, m: View<'_>) -> Vec<Step> {
         self.try_deliver(sender, m).unwrap_or_default()
     }
 
-    fn try_deliver(&mut self, sender: u32, m: View<'_>) -> Option<Vec<Step>> {
-        let ring = RingId { rep: m.u32(16)?, seq: m.u64(20)? };
+    fn try_deliver(&mut self, sender: NodeId, m: View<'_>) -> Option<Vec<Step>> {
+        let ring = RingId { rep: m.node(16)?, seq: m.u64(20)? };
         if ring != self.ring {
             return None;
         }

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use base::NodeId;
 use totem::{Instant, Level, RingId};
 
 use crate::map::Map;
@@ -20,9 +21,9 @@ mod vqsim;
 const SUBSYSTEM: &str = "VOTEQ";
 const SERVICE: u32 = 5 << 16;
 /// Node id under which the quorum device's votes travel.
-const DEVICE: u32 = 0;
+const DEVICE: NodeId = NodeId::NONE;
 /// Lowest and highest member of a partition that was never quorate: it cannot win a tie.
-const NOBODY: u32 = 0;
+const NOBODY: NodeId = NodeId::NONE;
 const NAME_FIELD: usize = 255;
 /// Votes told while the configuration is being read that wait for the end of that.
 const POSTPONED_MAX: usize = 256;
@@ -62,7 +63,7 @@ enum TieBreaker {
     None,
     Lowest,
     Highest,
-    List(Vec<u32>),
+    List(Vec<NodeId>),
 }
 
 impl TieBreaker {
@@ -98,7 +99,7 @@ struct Options {
 #[derive(Clone, Copy, Debug)]
 struct Reconfigure {
     param: u8,
-    id: u32,
+    id: NodeId,
     value: u32,
 }
 
@@ -111,9 +112,9 @@ struct Tracker {
 /// State of the service.
 #[derive(Clone, Debug)]
 pub(crate) struct VoteQuorum {
-    me: u32,
+    me: NodeId,
     options: Options,
-    nodes: BTreeMap<u32, Node>,
+    nodes: BTreeMap<NodeId, Node>,
     device: Node,
     device_name: String,
     registering: Option<Client>,
@@ -122,10 +123,10 @@ pub(crate) struct VoteQuorum {
     wfa_status: bool,
     ev_barrier: u32,
     ev_tracking_barrier: u32,
-    lowest: u32,
-    highest: u32,
-    members: Vec<u32>,
-    previous_members: Vec<u32>,
+    lowest: NodeId,
+    highest: NodeId,
+    members: Vec<NodeId>,
+    previous_members: Vec<NodeId>,
     ring: RingId,
     syncing: bool,
     waits_for_device: bool,
@@ -168,7 +169,7 @@ impl VoteQuorum {
         };
         let own = Node { state: NodeState::Member, votes: 1, expected: 0, flags: FLAG_FIRST };
         service.nodes.insert(ctx.me, own);
-        ctx.map.set("runtime.votequorum.this_node_id", ctx.me);
+        ctx.map.set("runtime.votequorum.this_node_id", ctx.me.0);
         service.read_startup_config(ctx)?;
         let mut silent = Quorum::new(true);
         service.recalculate(ctx, &mut silent, false, false);
@@ -197,7 +198,7 @@ impl VoteQuorum {
         }
     }
 
-    fn member_nodes(&self) -> impl Iterator<Item = (&u32, &Node)> {
+    fn member_nodes(&self) -> impl Iterator<Item = (&NodeId, &Node)> {
         self.nodes.iter().filter(|(_, node)| node.state == NodeState::Member)
     }
 
@@ -212,8 +213,8 @@ impl VoteQuorum {
         ctx.multicast(nodeinfo(DEVICE, self.device));
     }
 
-    fn send_reconfigure(&self, ctx: &mut Ctx<'_>, param: u8, node: u32, value: u32) {
-        let message = Msg::request(SERVICE | 1, 32).u32(16, node).u32(20, value).u8(24, param);
+    fn send_reconfigure(&self, ctx: &mut Ctx<'_>, param: u8, node: NodeId, value: u32) {
+        let message = Msg::request(SERVICE | 1, 32).node(16, node).u32(20, value).u8(24, param);
         ctx.multicast(message.done());
     }
 
@@ -237,7 +238,7 @@ impl VoteQuorum {
         ctx: &mut Ctx<'_>,
         quorum: &mut Quorum,
         function: u32,
-        sender: u32,
+        sender: NodeId,
         m: View<'_>,
     ) -> Option<()> {
         match function {
@@ -248,10 +249,10 @@ impl VoteQuorum {
                     expected: m.u32(24)?,
                     flags: m.u32(28)?,
                 };
-                self.take_nodeinfo(ctx, quorum, sender, m.u32(16)?, info);
+                self.take_nodeinfo(ctx, quorum, sender, m.node(16)?, info);
             }
             1 => {
-                let told = Reconfigure { param: m.u8(24)?, id: m.u32(16)?, value: m.u32(20)? };
+                let told = Reconfigure { param: m.u8(24)?, id: m.node(16)?, value: m.u32(20)? };
                 if !self.postpones(told) {
                     self.take_reconfigure(ctx, quorum, told);
                 }
@@ -275,7 +276,14 @@ impl VoteQuorum {
         Some(())
     }
 
-    fn take_nodeinfo(&mut self, ctx: &mut Ctx<'_>, quorum: &mut Quorum, sender: u32, id: u32, info: Node) {
+    fn take_nodeinfo(
+        &mut self,
+        ctx: &mut Ctx<'_>,
+        quorum: &mut Quorum,
+        sender: NodeId,
+        id: NodeId,
+        info: Node,
+    ) {
         if id == DEVICE {
             self.take_device_info(ctx, quorum, sender, info.votes);
             return;
@@ -322,7 +330,7 @@ impl VoteQuorum {
         }
     }
 
-    fn take_device_info(&mut self, ctx: &mut Ctx<'_>, quorum: &mut Quorum, sender: u32, votes: u32) {
+    fn take_device_info(&mut self, ctx: &mut Ctx<'_>, quorum: &mut Quorum, sender: NodeId, votes: u32) {
         let sender_flags = self.nodes.get(&sender).map_or(0, |node| node.flags);
         let old = self.device.votes;
         if !self.is_quorate && sender_flags & FLAG_QUORATE != 0 {
@@ -336,7 +344,7 @@ impl VoteQuorum {
     }
 
     /// Votes of a node, or of the quorum device.
-    fn votes_of(&mut self, id: u32) -> Option<&mut u32> {
+    fn votes_of(&mut self, id: NodeId) -> Option<&mut u32> {
         if id == DEVICE {
             return Some(&mut self.device.votes);
         }
@@ -372,7 +380,7 @@ impl VoteQuorum {
         }
     }
 
-    fn take_device_registration(&mut self, ctx: &mut Ctx<'_>, operation: u32, sender: u32, name: &str) {
+    fn take_device_registration(&mut self, ctx: &mut Ctx<'_>, operation: u32, sender: NodeId, name: &str) {
         if operation == 0 {
             let in_use = self.member_nodes().any(|(_, node)| node.flags & FLAG_DEVICE_REGISTERED != 0);
             if !in_use {
@@ -515,14 +523,14 @@ impl VoteQuorum {
     }
 
     fn update_extremes(&mut self, map: &mut Map) {
-        let ids: BTreeSet<u32> = self.member_nodes().map(|(id, _)| *id).chain([self.me]).collect();
+        let ids: BTreeSet<NodeId> = self.member_nodes().map(|(id, _)| *id).chain([self.me]).collect();
         self.lowest = ids.first().copied().unwrap_or(self.me);
         self.highest = ids.last().copied().unwrap_or(self.me);
-        map.set("runtime.votequorum.lowest_node_id", self.lowest);
-        map.set("runtime.votequorum.highest_node_id", self.highest);
+        map.set("runtime.votequorum.lowest_node_id", self.lowest.0);
+        map.set("runtime.votequorum.highest_node_id", self.highest.0);
     }
 
-    fn is_member(&self, id: u32) -> bool {
+    fn is_member(&self, id: NodeId) -> bool {
         self.member_nodes().any(|(member, _)| *member == id)
     }
 
@@ -565,7 +573,7 @@ impl VoteQuorum {
 
     // ---- synchronisation
 
-    pub(crate) fn sync_init(&mut self, ctx: &mut Ctx<'_>, members: &[u32], ring: RingId) {
+    pub(crate) fn sync_init(&mut self, ctx: &mut Ctx<'_>, members: &[NodeId], ring: RingId) {
         self.syncing = true;
         self.waits_for_device = false;
         if members.len() > 1 {
@@ -658,9 +666,9 @@ impl VoteQuorum {
     }
 }
 
-fn nodeinfo(id: u32, node: Node) -> Vec<u8> {
+fn nodeinfo(id: NodeId, node: Node) -> Vec<u8> {
     Msg::request(SERVICE, 32)
-        .u32(16, id)
+        .node(16, id)
         .u32(20, node.votes)
         .u32(24, node.expected)
         .u32(28, node.flags)

@@ -1,5 +1,6 @@
 //! Messages as the C structures lay them out: fields at fixed offsets, everything zero between them.
 
+use base::NodeId;
 use bytes::Bytes;
 use totem::ByteOrder;
 
@@ -59,12 +60,20 @@ impl Msg {
         self.put(offset, &value.to_ne_bytes())
     }
 
-    /// A list of u32.
-    pub(crate) fn ids<'a>(mut self, offset: usize, ids: impl IntoIterator<Item = &'a u32>) -> Self {
-        for (index, id) in ids.into_iter().enumerate() {
-            self = self.u32(offset + 4 * index, *id);
-        }
-        self
+    pub(crate) fn node(self, offset: usize, node: NodeId) -> Self {
+        self.u32(offset, node.0)
+    }
+
+    /// Writes consecutive 32-bit values.
+    pub(crate) fn words(self, offset: usize, words: impl IntoIterator<Item = u32>) -> Self {
+        words
+            .into_iter()
+            .enumerate()
+            .fold(self, |message, (index, word)| message.u32(offset + 4 * index, word))
+    }
+
+    pub(crate) fn ids<'a>(self, offset: usize, ids: impl IntoIterator<Item = &'a NodeId>) -> Self {
+        self.words(offset, ids.into_iter().map(|id| id.0))
     }
 
     pub(crate) fn done(self) -> Vec<u8> {
@@ -129,6 +138,10 @@ impl<'a> View<'a> {
 
     pub(crate) fn u32(&self, offset: usize) -> Option<u32> {
         self.chunk(offset).map(|bytes| self.order.u32(bytes))
+    }
+
+    pub(crate) fn node(&self, offset: usize) -> Option<NodeId> {
+        self.u32(offset).map(NodeId)
     }
 
     pub(crate) fn u64(&self, offset: usize) -> Option<u64> {

@@ -3,6 +3,7 @@
 
 use std::collections::BTreeMap;
 
+use base::NodeId;
 use bytes::Bytes;
 use corosync_core::{Config, Engine, Map, Output};
 use totem::wire::{self, Packet};
@@ -40,7 +41,7 @@ fn engine() -> Engine {
     map.set("nodelist.local_node_pos", 0u32);
     map.set("nodelist.node.0.nodeid", 1u32);
     map.set("nodelist.node.1.nodeid", 2u32);
-    Engine::new(Config { nodeid: 1, ..Config::default() }, map, Instant(0)).unwrap()
+    Engine::new(Config { nodeid: NodeId(1), ..Config::default() }, map, Instant(0)).unwrap()
 }
 
 #[test]

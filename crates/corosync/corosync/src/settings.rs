@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 use std::path::PathBuf;
 
+use base::NodeId;
 use corosync_core::Map;
 use totem::{Timing, TimingSettings};
 
@@ -74,7 +75,7 @@ impl Transport {
 /// A configured node.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Node {
-    pub id: u32,
+    pub id: NodeId,
     /// Address on the lowest link.
     pub address: IpAddr,
     /// Addresses by link; only knet has more than one.
@@ -85,7 +86,7 @@ pub struct Node {
 /// The settings derived from a configuration.
 #[derive(Clone, Debug)]
 pub struct Settings {
-    pub nodeid: u32,
+    pub nodeid: NodeId,
     /// The index of the local node in the node list.
     pub position: u32,
     pub address: IpAddr,
@@ -191,7 +192,7 @@ impl Settings {
 
     /// The ids of the nodes that may join; empty if unlisted nodes are accepted.
     #[must_use]
-    pub fn known_nodes(&self) -> BTreeSet<u32> {
+    pub fn known_nodes(&self) -> BTreeSet<NodeId> {
         if self.block_unlisted { self.nodes.iter().map(|node| node.id).collect() } else { BTreeSet::new() }
     }
 
@@ -200,7 +201,7 @@ impl Settings {
         map.set("nodelist.local_node_pos", self.position);
         for (position, node) in self.nodes.iter().enumerate() {
             // Clients expect the id here even if it was generated.
-            map.set(&format!("nodelist.node.{position}.nodeid"), node.id);
+            map.set(&format!("nodelist.node.{position}.nodeid"), node.id.0);
         }
         if let Transport::Knet(knet) = &self.transport {
             knet.publish(map);
@@ -307,7 +308,7 @@ fn read_nodes(map: &Map, transport: &str) -> Result<Vec<Node>, SettingsError> {
         };
         let id = match map.u32(&key("nodeid")) {
             Some(0) => return fail("A node has nodeid 0, which is reserved"),
-            Some(id) => id,
+            Some(id) => NodeId(id),
             None if transport == "knet" => {
                 return fail(format!(
                     "Knet requires an explicit nodeid to be specified for address '{address}'."
@@ -343,12 +344,12 @@ fn check_families(first: Option<&Node>, node: &Node) -> Result<(), SettingsError
 }
 
 /// A node id generated from an IPv4 address.
-fn id_of(address: IpAddr, map: &Map) -> Result<u32, SettingsError> {
+fn id_of(address: IpAddr, map: &Map) -> Result<NodeId, SettingsError> {
     let IpAddr::V4(address) = address else {
         return fail("An IPV6 network requires that a node ID be specified.");
     };
     let id = u32::from(address);
-    Ok(if map.text("totem.clear_node_high_bit") == Some("yes") { id & 0x7fff_ffff } else { id })
+    Ok(NodeId(if map.text("totem.clear_node_high_bit") == Some("yes") { id & 0x7fff_ffff } else { id }))
 }
 
 /// Selects the address of a host that `ip_version` allows or prefers.
@@ -448,7 +449,7 @@ mod tests {
     #[test]
     fn the_local_node_is_found_by_its_address() {
         let settings = Settings::from_map(&map(&[]), &local(2), "elsewhere").expect("valid");
-        assert_eq!((settings.nodeid, settings.position), (2, 1));
+        assert_eq!((settings.nodeid, settings.position), (NodeId(2), 1));
         assert!(Settings::from_map(&map(&[]), &local(9), "n1").is_err());
     }
 
@@ -463,7 +464,7 @@ mod tests {
         let own = |host: &str| {
             Settings::from_map(&map(&[("totem.transport", "knet")]), &[], host).map(|s| s.nodeid)
         };
-        assert_eq!((own("n2.example.com"), own("n2")), (Ok(2), Ok(2)));
+        assert_eq!((own("n2.example.com"), own("n2")), (Ok(NodeId(2)), Ok(NodeId(2))));
         assert!(own("elsewhere").is_err());
     }
 
@@ -477,7 +478,7 @@ mod tests {
             };
             let text = with("10.0.0.2").expect_err("the peer cannot reach it").0;
             assert!(text.contains("127.0.1.1") && text.contains("loopback"), "{text}");
-            assert_eq!(with("127.0.1.2").expect("valid").nodeid, 1);
+            assert_eq!(with("127.0.1.2").expect("valid").nodeid, NodeId(1));
         }
     }
 
@@ -513,7 +514,7 @@ mod tests {
         let ends: Vec<String> = knet.links.values().map(|link| link.local.to_string()).collect();
         assert_eq!(ends, ["10.0.0.1:5405", "10.1.0.1:5406"]);
         assert_eq!(settings.net_mtu, 65_536);
-        let core = knet.core_config(1, &settings.nodes, true);
+        let core = knet.core_config(NodeId(1), &settings.nodes, true);
         assert_eq!(core.hosts.len(), 1);
         assert_eq!(core.hosts[&2][&1].to_string(), "10.1.0.2:5406");
     }

@@ -4,11 +4,13 @@ use std::io::{self, Write as _};
 use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::{Path, PathBuf};
 
+use base::NodeId;
+
 /// The state directory of one node.
 #[derive(Clone, Debug)]
 pub struct StateDir {
     path: PathBuf,
-    nodeid: u32,
+    nodeid: NodeId,
 }
 
 impl StateDir {
@@ -16,7 +18,7 @@ impl StateDir {
     ///
     /// # Errors
     /// When it is not a directory.
-    pub fn open(path: &Path, nodeid: u32) -> io::Result<Self> {
+    pub fn open(path: &Path, nodeid: NodeId) -> io::Result<Self> {
         let meta = std::fs::metadata(path)?;
         if !meta.is_dir() {
             return Err(io::Error::from(io::ErrorKind::NotADirectory));
@@ -89,8 +91,9 @@ fn overwrite(path: &Path, bytes: &[u8], mode: u32, durable: bool) -> io::Result<
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use proptest::prelude::*;
+
+    use super::*;
 
     /// `tests/stored` in the crate relevo has files that an earlier release wrote.
     #[test]
@@ -98,14 +101,14 @@ mod tests {
         let stored = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../relevo/tests/stored/corosync");
         let map = crate::daemon::read_config(&stored.join("corosync.conf")).expect("valid");
         assert_eq!(map.text("nodelist.node.1.name"), Some("nodo2.example.com"));
-        assert!(StateDir::open(&stored, 1).expect("exists").ring_seq() > 0);
+        assert!(StateDir::open(&stored, NodeId(1)).expect("exists").ring_seq() > 0);
     }
 
     #[test]
     fn numbers_survive() {
         let dir = std::env::temp_dir().join(format!("corosync-state-{}", std::process::id()));
         std::fs::create_dir_all(&dir).expect("a directory");
-        let state = StateDir::open(&dir, 3).expect("exists");
+        let state = StateDir::open(&dir, NodeId(3)).expect("exists");
         assert_eq!(state.ring_seq(), 0);
         state.store_ring_seq(0x1234).expect("writable");
         state.store_ev_tracking(7).expect("writable");
@@ -123,7 +126,7 @@ mod tests {
         fn any_file(bytes in proptest::collection::vec(any::<u8>(), 0..12), seq: u64, barrier: u32) {
             let dir = std::env::temp_dir().join(format!("corosync-state-any-{}", std::process::id()));
             std::fs::create_dir_all(&dir).expect("a directory");
-            let state = StateDir::open(&dir, 9).expect("exists");
+            let state = StateDir::open(&dir, NodeId(9)).expect("exists");
             for name in ["ringid_9", "ev_tracking"] {
                 std::fs::write(dir.join(name), &bytes).expect("writable");
             }

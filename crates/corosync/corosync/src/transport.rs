@@ -8,14 +8,15 @@ use std::io;
 use std::net::SocketAddr;
 use std::os::fd::BorrowedFd;
 
+use base::NodeId;
 use bytes::Bytes;
 use corosync_core::{NodeLink, NodeLinks, Value};
+use datagram::Sockets;
+use knet::Links;
 use socket2::Socket;
 use totem::{Instant, Note, Transmit};
 
 use crate::settings::{Settings, Transport as Kind};
-use datagram::Sockets;
-use knet::Links;
 
 /// Receive and send buffers, in bytes.
 const SOCKET_BUFFER_BYTES: i32 = 8 * 1024 * 1024;
@@ -47,9 +48,9 @@ pub struct Received {
     /// Packets in the order in which they are to be handled: tokens after everything else.
     pub packets: Vec<Bytes>,
     /// Nodes whose port is closed. A node that is listed twice is certain to be down.
-    pub unreachable: Vec<u32>,
+    pub unreachable: Vec<NodeId>,
     /// Those among them for which the host itself reported it (ICMP port unreachable).
-    pub hosts_up: Vec<u32>,
+    pub hosts_up: Vec<NodeId>,
     /// A node has become reachable.
     pub has_new_path: bool,
 }
@@ -126,7 +127,7 @@ impl Transport {
     }
 
     /// Sends one packet of the ring.
-    pub fn send(&mut self, now: Instant, transmit: &Transmit, members: &BTreeSet<u32>) {
+    pub fn send(&mut self, now: Instant, transmit: &Transmit, members: &BTreeSet<NodeId>) {
         match &mut self.0 {
             Backend::Sockets(sockets) => sockets.send(transmit, members),
             Backend::Links(links) => links.send(now, transmit),
@@ -176,7 +177,7 @@ impl Transport {
 
     /// The links to all nodes as clients see them.
     #[must_use]
-    pub fn links(&self, settings: &Settings, now: Instant) -> BTreeMap<u32, NodeLinks> {
+    pub fn links(&self, settings: &Settings, now: Instant) -> BTreeMap<NodeId, NodeLinks> {
         match &self.0 {
             Backend::Sockets(_) => plain_links(settings),
             Backend::Links(links) => links.status(settings, now),
@@ -199,7 +200,7 @@ impl Transport {
 }
 
 /// udp and udpu have no link state, so the membership determines what is connected.
-fn plain_links(settings: &Settings) -> BTreeMap<u32, NodeLinks> {
+fn plain_links(settings: &Settings) -> BTreeMap<NodeId, NodeLinks> {
     let links = settings.nodes.iter().map(|node| {
         let link = NodeLink { address: node.address, source: None, connected: None, mtu: settings.net_mtu };
         (node.id, NodeLinks { reachable: None, links: [(0, link)].into() })

@@ -7,9 +7,10 @@
 //!
 //! Before there is a ring, joins tell the same: a field of their header has no meaning for the reference.
 
+use core::time::Duration;
 use std::collections::BTreeSet;
 
-use core::time::Duration;
+use base::NodeId;
 
 use crate::detection::JOINS_MISSED_MIN;
 use crate::pack::write_group_header;
@@ -39,13 +40,13 @@ const COMMIT_SHARE: u32 = 2;
 #[derive(Debug, Default)]
 pub(crate) struct Kin {
     /// Members of this ring that have announced themselves.
-    announced: BTreeSet<u32>,
+    announced: BTreeSet<NodeId>,
     /// All members have.
     complete: bool,
     /// Members of the last ring that was complete, as far as they have stayed with us since.
-    known: BTreeSet<u32>,
+    known: BTreeSet<NodeId>,
     /// Nodes whose last join was marked.
-    marked: BTreeSet<u32>,
+    marked: BTreeSet<NodeId>,
 }
 
 /// The version, then the sender's longest stall in ms (little-endian).
@@ -78,7 +79,7 @@ impl Totem {
     }
 
     /// What a join tells about its sender.
-    pub(crate) fn note_join(&mut self, sender: u32, mark: u8) {
+    pub(crate) fn note_join(&mut self, sender: NodeId, mark: u8) {
         if mark == JOIN_MARK {
             self.kin.marked.insert(sender);
         } else {
@@ -88,11 +89,11 @@ impl Totem {
     }
 
     /// True if the last join of this node was one of our kind.
-    pub(crate) fn is_marked(&self, node: u32) -> bool {
+    pub(crate) fn is_marked(&self, node: NodeId) -> bool {
         self.kin.marked.contains(&node)
     }
 
-    pub(crate) fn take_announcement(&mut self, node: u32, payload: &[u8]) {
+    pub(crate) fn take_announcement(&mut self, node: NodeId, payload: &[u8]) {
         if let Some(stall_ms) = payload.get(1..).and_then(<[u8]>::first_chunk) {
             let stall = Duration::from_millis(u64::from(u32::from_le_bytes(*stall_ms)));
             self.stalls.of_members.insert(node, stall);
@@ -166,8 +167,9 @@ impl Totem {
         self.are_kin(&self.proc)
     }
 
-    pub(crate) fn are_kin(&self, nodes: &BTreeSet<u32>) -> bool {
-        let is_kin = |id: &u32| *id == self.me || self.kin.known.contains(id) || self.kin.marked.contains(id);
+    pub(crate) fn are_kin(&self, nodes: &BTreeSet<NodeId>) -> bool {
+        let is_kin =
+            |id: &NodeId| *id == self.me || self.kin.known.contains(id) || self.kin.marked.contains(id);
         self.config.announce && nodes.iter().all(is_kin)
     }
 }

@@ -3,6 +3,8 @@
 use core::time::Duration;
 use std::collections::BTreeSet;
 
+use base::NodeId;
+
 /// Shortest value that any timeout may have, in ms.
 pub const TIMEOUT_MIN_MS: u32 = 30;
 /// Shortest hold time, in ms: what follows from the shortest retransmit time.
@@ -204,7 +206,7 @@ fn times_1_2(value_ms: u32) -> u32 {
 #[derive(Clone, Debug)]
 pub struct Config {
     /// Own node id, not 0.
-    pub nodeid: u32,
+    pub nodeid: NodeId,
     pub timing: Timing,
     /// Largest packet in bytes (totem.netmtu).
     pub net_mtu: usize,
@@ -225,7 +227,7 @@ pub struct Config {
     pub fail_recv_const: u32,
     pub cancel_token_hold_on_retransmit: bool,
     /// Nodes that may take part; packets that name others are dropped. Empty: anybody.
-    pub known_nodes: BTreeSet<u32>,
+    pub known_nodes: BTreeSet<NodeId>,
     /// Seed of the generator for the random delay of joins.
     pub seed: u64,
 }
@@ -233,7 +235,7 @@ pub struct Config {
 impl Config {
     /// A configuration with the default constants.
     #[must_use]
-    pub fn new(nodeid: u32, timing: Timing) -> Self {
+    pub fn new(nodeid: NodeId, timing: Timing) -> Self {
         Self {
             nodeid,
             timing,
@@ -249,7 +251,7 @@ impl Config {
             fail_recv_const: 2500,
             cancel_token_hold_on_retransmit: false,
             known_nodes: BTreeSet::new(),
-            seed: u64::from(nodeid),
+            seed: u64::from(nodeid.0),
         }
     }
 }

@@ -8,6 +8,8 @@
 use core::time::Duration;
 use std::collections::BTreeMap;
 
+use base::NodeId;
+
 use crate::event::Level;
 use crate::state::{State, Totem};
 use crate::time::Instant;
@@ -46,7 +48,7 @@ pub struct Timeouts {
 pub(crate) struct Detector {
     allows_short: bool,
     /// When each candidate for the next ring was last known to be alive.
-    heard: BTreeMap<u32, Instant>,
+    heard: BTreeMap<NodeId, Instant>,
     /// When the current attempt to reach consensus began.
     round_began: Instant,
 }
@@ -123,7 +125,7 @@ impl Totem {
     }
 
     /// Records a packet from a node that is a member or a candidate.
-    pub(crate) fn note_heard(&mut self, node: u32) {
+    pub(crate) fn note_heard(&mut self, node: NodeId) {
         if self.proc.contains(&node) {
             self.detector.heard.insert(node, self.now);
         }

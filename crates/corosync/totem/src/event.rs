@@ -2,6 +2,7 @@
 
 use core::time::Duration;
 
+use base::NodeId;
 use bytes::Bytes;
 
 use crate::RingId;
@@ -11,7 +12,7 @@ use crate::wire::ByteOrder;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Destination {
     /// One node.
-    Node(u32),
+    Node(NodeId),
     /// The members of the ring ([`crate::Totem::ring_members`]); a multicast transport may send to all.
     Members,
     /// Every configured node and whoever listens.
@@ -33,14 +34,14 @@ pub struct Transmit {
 pub struct Configuration {
     /// True: the members that come with us from the old ring. False: the new ring.
     pub transitional: bool,
-    pub members: Vec<u32>,
-    pub left: Vec<u32>,
-    pub joined: Vec<u32>,
+    pub members: Vec<NodeId>,
+    pub left: Vec<NodeId>,
+    pub joined: Vec<NodeId>,
     pub ring: RingId,
     /// All members are of our kind: what the reference's do not understand may be sent.
     pub among_kin: bool,
     /// Those of `left` whose engines have ended while their hosts go on: with a word, or the hosts say so.
-    pub hosts_up: Vec<u32>,
+    pub hosts_up: Vec<NodeId>,
     /// The others have left because they went on without this process: it stood still, or heard nothing, for longer than
     /// they wait.
     pub after_pause: bool,
@@ -49,7 +50,7 @@ pub struct Configuration {
 /// A message in agreed order.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Delivery {
-    pub nodeid: u32,
+    pub nodeid: NodeId,
     /// Byte order of the sender, for the integers in the payload.
     pub order: ByteOrder,
     pub group: Bytes,

@@ -5,6 +5,8 @@
 //! is sent), [`Totem::poll_event`], [`Totem::poll_transmit`], [`Totem::poll_note`],
 //! [`Totem::poll_timeout`]. It owns no socket, no clock and no thread.
 
+use base::NodeId;
+
 mod capability;
 mod config;
 mod detection;
@@ -36,7 +38,7 @@ pub use wire::ByteOrder;
 /// Identity of a ring: the node that formed it and a sequence number that never repeats for it.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct RingId {
-    pub rep: u32,
+    pub rep: NodeId,
     pub seq: u64,
 }
 

@@ -3,13 +3,14 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use crate::RingId;
-use crate::capability;
+use base::NodeId;
+
 use crate::event::Level;
 use crate::queue::before;
 use crate::state::{OldRing, State, Totem};
 use crate::timer::Timer;
 use crate::wire::{CommitEntry, CommitToken, Header, Join, MergeDetect, Packet};
+use crate::{RingId, capability};
 
 /// The smaller side of a split ends its wait for the others so much earlier than the larger one, as a share of it.
 const EARLIER_SHARE: u32 = 4;
@@ -56,7 +57,7 @@ impl Totem {
     }
 
     /// Members that the next ring would have.
-    fn candidates(&self) -> BTreeSet<u32> {
+    fn candidates(&self) -> BTreeSet<NodeId> {
         self.proc.difference(&self.failed).copied().collect()
     }
 
@@ -91,7 +92,7 @@ impl Totem {
     }
 
     pub(crate) fn send_leave(&mut self) {
-        let mut failed: Vec<u32> = self.failed.iter().copied().filter(|id| *id != self.me).collect();
+        let mut failed: Vec<NodeId> = self.failed.iter().copied().filter(|id| *id != self.me).collect();
         failed.push(self.me);
         let join = Join {
             system_from: self.me,
@@ -101,7 +102,7 @@ impl Totem {
         };
         self.stats.memb_join_tx += 1;
         self.note(Level::Debug, "sending join/leave message".to_owned());
-        self.broadcast(Header::native(0, 0), &Packet::Join(join));
+        self.broadcast(Header::native(NodeId::NONE, 0), &Packet::Join(join));
         self.timers.stop_all();
     }
 
@@ -150,7 +151,7 @@ impl Totem {
             self.restart_token_timer();
             return;
         }
-        let silent: Vec<u32> = self.candidates().difference(&self.consensus).copied().collect();
+        let silent: Vec<NodeId> = self.candidates().difference(&self.consensus).copied().collect();
         self.note(Level::Debug, format!("No consensus from {silent:?}, taking them for failed."));
         self.failed.extend(silent);
         self.enter_gather("consensus timeout");
@@ -188,7 +189,7 @@ impl Totem {
     }
 
     /// A message of another ring, sent by `from`.
-    pub(crate) fn handle_foreign(&mut self, ring: RingId, from: u32, what: &str) {
+    pub(crate) fn handle_foreign(&mut self, ring: RingId, from: NodeId, what: &str) {
         if ring == self.ring {
             return;
         }
@@ -221,9 +222,9 @@ impl Totem {
         self.handle_foreign(merge.ring, merge.system_from, "merge");
     }
 
-    pub(crate) fn handle_join(&mut self, sender: u32, join: &Join) {
+    pub(crate) fn handle_join(&mut self, sender: NodeId, join: &Join) {
         self.ring_seq_max = self.ring_seq_max.max(join.ring_seq);
-        if let (0, Some(leaver)) = (sender, join.failed.last()) {
+        if let (NodeId::NONE, Some(leaver)) = (sender, join.failed.last()) {
             self.note(Level::Debug, format!("Received LEAVE message from {leaver}"));
             self.leaving.insert(*leaver);
         }
@@ -251,15 +252,15 @@ impl Totem {
     }
 
     /// Takes over what a join says; true if that made us enter GATHER or COMMIT.
-    fn merge_join(&mut self, sender: u32, join: &Join) -> bool {
-        let proc: BTreeSet<u32> = join.proc.iter().copied().collect();
-        let failed: BTreeSet<u32> = join.failed.iter().copied().collect();
+    fn merge_join(&mut self, sender: NodeId, join: &Join) -> bool {
+        let proc: BTreeSet<NodeId> = join.proc.iter().copied().collect();
+        let failed: BTreeSet<NodeId> = join.failed.iter().copied().collect();
         let from = join.system_from;
         if failed.contains(&self.me) && join.ring_seq >= self.old_ring.seq {
             self.accusers.insert(from);
         }
         if proc == self.proc && failed == self.failed {
-            if sender != 0 {
+            if sender != NodeId::NONE {
                 self.consensus.insert(from);
                 self.update_consensus_timer();
             }
@@ -283,7 +284,7 @@ impl Totem {
         }
         self.enter_gather("merge during join");
         // It has said already what we say now, and one of our kind says it again only after a pause.
-        if sender != 0
+        if sender != NodeId::NONE
             && self.config.announce
             && self.is_marked(from)
             && proc == self.proc
@@ -298,7 +299,7 @@ impl Totem {
 
     /// Whether a node that is not in our ring may have called us failed before it could hear us again. One of our kind says
     /// it again if it is meant; the reference expects to be believed at once.
-    fn may_be_old(&self, from: u32, failed: &BTreeSet<u32>) -> bool {
+    fn may_be_old(&self, from: NodeId, failed: &BTreeSet<NodeId>) -> bool {
         self.state == State::Gather
             && failed.contains(&self.me)
             && !self.memb.is_empty()
@@ -410,7 +411,7 @@ impl Totem {
         self.note(Level::Debug, "got commit token".to_owned());
         let count = token.members.len();
         let index = usize::try_from(token.memb_index).unwrap_or(usize::MAX);
-        let ids: Vec<u32> = token.members.iter().map(|(id, _)| *id).collect();
+        let ids: Vec<NodeId> = token.members.iter().map(|(id, _)| *id).collect();
         if !ids.is_sorted_by(|a, b| a < b) || ids.first() != Some(&token.ring.rep) {
             self.stats.rx_msg_dropped += 1;
             return;
@@ -419,7 +420,7 @@ impl Totem {
             State::Operational => {}
             State::Gather => {
                 let is_mine = token.members.get(index).is_some_and(|(id, _)| *id == self.me);
-                let agreed: BTreeSet<u32> = ids.into_iter().collect();
+                let agreed: BTreeSet<NodeId> = ids.into_iter().collect();
                 if is_mine && agreed == self.candidates() && token.ring.seq > self.ring.seq {
                     self.enter_commit(token);
                 }

@@ -1,5 +1,7 @@
 //! OPERATIONAL: installing a ring and delivering in order.
 
+use base::NodeId;
+
 use crate::event::{Configuration, Level};
 use crate::queue::{SortQueue, WINDOW};
 use crate::state::{Raw, State, Totem};
@@ -71,7 +73,7 @@ impl Totem {
 
     /// The others have had a ring without us since we were together, and may have taken over what runs here: we stood
     /// still, or heard nothing from them for a while. They come from that ring now, so we have left the old one alone.
-    fn was_passed_over(&self, left: &[u32]) -> bool {
+    fn was_passed_over(&self, left: &[NodeId]) -> bool {
         let is_smaller_side = 2 * self.trans.len() <= self.memb.len();
         let are_back = left.iter().any(|id| self.new_memb.contains(id));
         let has_paused = self.trans.len() <= 1 && self.has_just_stood_still();
@@ -99,12 +101,12 @@ impl Totem {
         self.last_released = self.recovery_high;
     }
 
-    fn note_membership(&mut self, joined: &[u32], left: &[u32]) {
-        let list = |label: &str, ids: &[u32]| {
+    fn note_membership(&mut self, joined: &[NodeId], left: &[NodeId]) {
+        let list = |label: &str, ids: &[NodeId]| {
             if ids.is_empty() {
                 return String::new();
             }
-            let ids: Vec<String> = ids.iter().map(u32::to_string).collect();
+            let ids: Vec<String> = ids.iter().map(NodeId::to_string).collect();
             format!(" {label}: {}", ids.join(" "))
         };
         self.note(Level::Debug, "entering OPERATIONAL state.".to_owned());
@@ -115,7 +117,7 @@ impl Totem {
             list("left", left)
         );
         self.note(Level::Notice, text);
-        let lost: Vec<u32> = left.iter().copied().filter(|id| !self.leaving.contains(id)).collect();
+        let lost: Vec<NodeId> = left.iter().copied().filter(|id| !self.leaving.contains(id)).collect();
         if !lost.is_empty() {
             let text = format!("Failed to receive the leave message.{}", list("failed", &lost));
             self.note(Level::Notice, text);
@@ -159,10 +161,10 @@ mod tests {
     use crate::{Config, Event, Timing, TimingSettings};
 
     /// What a node of a ring of three hears when it goes from there to `new` together with `trans`.
-    fn departure(trans: &[u32], new: &[u32]) -> Configuration {
+    fn departure(trans: &[NodeId], new: &[NodeId]) -> Configuration {
         let timing = Timing::derive(&TimingSettings::default(), 3).expect("the defaults are valid");
-        let mut ring = Totem::new(Config::new(1, timing), 0, Instant(1_000_000_000));
-        ring.memb = [1, 2, 3].into();
+        let mut ring = Totem::new(Config::new(NodeId(1), timing), 0, Instant(1_000_000_000));
+        ring.memb = [1, 2, 3].map(NodeId).into();
         ring.trans = trans.iter().copied().collect();
         ring.new_memb = new.iter().copied().collect();
         ring.ring.seq += 4;
@@ -175,10 +177,18 @@ mod tests {
 
     #[test]
     fn who_comes_back_to_others_that_went_on_without_it_is_told() {
-        assert!(departure(&[1], &[1, 2, 3]).after_pause, "the others had a ring of their own");
-        assert!(departure(&[1], &[1, 2]).after_pause);
-        assert!(!departure(&[1], &[1]).after_pause, "nobody is there: it is cut off");
-        assert!(!departure(&[1, 2], &[1, 2, 3]).after_pause, "the third one is the one that was away");
-        assert!(!departure(&[1, 2, 3], &[1, 2, 3]).after_pause);
+        assert!(
+            departure(&[NodeId(1)], &[NodeId(1), NodeId(2), NodeId(3)]).after_pause,
+            "the others had a ring of their own"
+        );
+        assert!(departure(&[NodeId(1)], &[NodeId(1), NodeId(2)]).after_pause);
+        assert!(!departure(&[NodeId(1)], &[NodeId(1)]).after_pause, "nobody is there: it is cut off");
+        assert!(
+            !departure(&[NodeId(1), NodeId(2)], &[NodeId(1), NodeId(2), NodeId(3)]).after_pause,
+            "the third one is the one that was away"
+        );
+        assert!(
+            !departure(&[NodeId(1), NodeId(2), NodeId(3)], &[NodeId(1), NodeId(2), NodeId(3)]).after_pause
+        );
     }
 }

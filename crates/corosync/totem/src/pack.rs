@@ -7,6 +7,7 @@
 use core::ops::Range;
 use std::collections::BTreeMap;
 
+use base::NodeId;
 use bytes::Bytes;
 
 use crate::wire::{ByteOrder, DecodeError, MCAST_HEADER_LEN, Reader, Writer};
@@ -218,12 +219,12 @@ struct Assembly {
 /// Puts the fragments of every sender together again.
 #[derive(Debug, Default)]
 pub(crate) struct Assembler {
-    senders: BTreeMap<u32, Assembly>,
+    senders: BTreeMap<NodeId, Assembly>,
 }
 
 impl Assembler {
     /// Forgets what a node has sent so far.
-    pub(crate) fn forget(&mut self, node: u32) {
+    pub(crate) fn forget(&mut self, node: NodeId) {
         self.senders.remove(&node);
     }
 
@@ -231,7 +232,7 @@ impl Assembler {
     /// the body.
     pub(crate) fn add(
         &mut self,
-        sender: u32,
+        sender: NodeId,
         body: &Bytes,
         order: ByteOrder,
     ) -> Result<Vec<Bytes>, DecodeError> {
@@ -341,13 +342,16 @@ pub fn split_groups(message: &[u8], order: ByteOrder) -> Result<(Vec<&[u8]>, &[u
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use proptest::prelude::*;
+
+    use super::*;
 
     fn deliver(assembler: &mut Assembler, bodies: &[Body]) -> Vec<Bytes> {
         let bodies = bodies.iter().map(|body| Bytes::copy_from_slice(&body[MCAST_HEADER_LEN..]));
         bodies
-            .flat_map(|body| assembler.add(7, &body, ByteOrder::NATIVE).expect("own packets are well formed"))
+            .flat_map(|body| {
+                assembler.add(NodeId(7), &body, ByteOrder::NATIVE).expect("own packets are well formed")
+            })
             .collect()
     }
 
@@ -425,7 +429,7 @@ mod tests {
         fn arbitrary_bytes_never_panic(bytes in proptest::collection::vec(any::<u8>(), 0..200)) {
             let mut assembler = Assembler::default();
             for order in [ByteOrder::Little, ByteOrder::Big] {
-                let _ = assembler.add(1, &Bytes::copy_from_slice(&bytes), order);
+                let _ = assembler.add(NodeId(1), &Bytes::copy_from_slice(&bytes), order);
                 let parts = group_and_body(&bytes, order);
                 match split_groups(&bytes, order) {
                     Ok((groups, body)) => {

@@ -2,6 +2,8 @@
 
 use std::collections::BTreeSet;
 
+use base::NodeId;
+
 use crate::event::Level;
 use crate::queue::{SortQueue, WINDOW, before};
 use crate::state::{State, Totem};
@@ -22,7 +24,7 @@ impl Totem {
         self.retrans_queue.clear();
         self.last_token_seq = u32::MAX;
         self.last_seq = 0;
-        let from_old_ring: Vec<(u32, CommitEntry)> = token
+        let from_old_ring: Vec<(NodeId, CommitEntry)> = token
             .members
             .iter()
             .filter(|(id, entry)| self.memb.contains(id) && entry.ring == self.old_ring)
@@ -51,7 +53,7 @@ impl Totem {
     }
 
     /// Everybody queues all that somebody may lack; duplicates are dropped by the receivers.
-    fn queue_old_messages(&mut self, entries: &[(u32, CommitEntry)]) {
+    fn queue_old_messages(&mut self, entries: &[(NodeId, CommitEntry)]) {
         let Some(old) = self.old else { return };
         let mut low = old.high_seq;
         for (_, entry) in entries {
@@ -147,7 +149,7 @@ impl Totem {
     }
 
     /// Members of a set that another one lacks, in ascending order.
-    pub(crate) fn difference(a: &BTreeSet<u32>, b: &BTreeSet<u32>) -> Vec<u32> {
+    pub(crate) fn difference(a: &BTreeSet<NodeId>, b: &BTreeSet<NodeId>) -> Vec<NodeId> {
         a.difference(b).copied().collect()
     }
 }

@@ -5,6 +5,8 @@
 use core::time::Duration;
 use std::collections::BTreeMap;
 
+use base::NodeId;
+
 use crate::capability::{GROUP, announcement};
 use crate::state::{State, Totem};
 
@@ -16,7 +18,7 @@ pub(crate) struct Stalls {
     pub(crate) own: Duration,
     /// The value of `own` that the other members have been sent.
     pub(crate) announced: Duration,
-    pub(crate) of_members: BTreeMap<u32, Duration>,
+    pub(crate) of_members: BTreeMap<NodeId, Duration>,
 }
 
 impl Totem {
@@ -40,7 +42,7 @@ impl Totem {
 
     /// The longest stall that each Relevo member has seen since its start or since its statistics were cleared; zero if
     /// there was none of at least 100 ms.
-    pub fn longest_stalls(&self) -> impl Iterator<Item = (u32, Duration)> {
+    pub fn longest_stalls(&self) -> impl Iterator<Item = (NodeId, Duration)> {
         let others = self.stalls.of_members.iter().filter(|(node, _)| **node != self.me);
         others.map(|(node, stall)| (*node, *stall)).chain([(self.me, self.stalls.own)])
     }

@@ -3,6 +3,7 @@
 use core::time::Duration;
 use std::collections::{BTreeSet, VecDeque};
 
+use base::NodeId;
 use bytes::{Buf as _, Bytes};
 
 use crate::RingId;
@@ -57,7 +58,7 @@ pub(crate) enum Raw {
 #[derive(Debug)]
 pub struct Totem {
     pub(crate) config: Config,
-    pub(crate) me: u32,
+    pub(crate) me: NodeId,
     pub(crate) now: Instant,
     pub(crate) state: State,
     pub(crate) timers: Timers,
@@ -66,20 +67,20 @@ pub struct Totem {
     pub(crate) ring_seq_max: u64,
     pub(crate) old: Option<OldRing>,
 
-    pub(crate) proc: BTreeSet<u32>,
-    pub(crate) failed: BTreeSet<u32>,
-    pub(crate) consensus: BTreeSet<u32>,
-    pub(crate) memb: BTreeSet<u32>,
-    pub(crate) new_memb: BTreeSet<u32>,
-    pub(crate) trans: BTreeSet<u32>,
-    pub(crate) deliver_from: BTreeSet<u32>,
-    pub(crate) leaving: BTreeSet<u32>,
+    pub(crate) proc: BTreeSet<NodeId>,
+    pub(crate) failed: BTreeSet<NodeId>,
+    pub(crate) consensus: BTreeSet<NodeId>,
+    pub(crate) memb: BTreeSet<NodeId>,
+    pub(crate) new_memb: BTreeSet<NodeId>,
+    pub(crate) trans: BTreeSet<NodeId>,
+    pub(crate) deliver_from: BTreeSet<NodeId>,
+    pub(crate) leaving: BTreeSet<NodeId>,
     /// Who has taken us for lost since our last ring.
-    pub(crate) accusers: BTreeSet<u32>,
+    pub(crate) accusers: BTreeSet<NodeId>,
     /// Who wants to join the ring that is being formed without them.
-    pub(crate) callers: BTreeSet<u32>,
+    pub(crate) callers: BTreeSet<NodeId>,
     /// Nodes whose hosts have said that nobody listens on their port.
-    pub(crate) refusing: BTreeSet<u32>,
+    pub(crate) refusing: BTreeSet<NodeId>,
     /// When we left the last ring to look for members of the next one.
     pub(crate) gather_since: Instant,
     pub(crate) started_at: Instant,
@@ -87,7 +88,7 @@ pub struct Totem {
     pub(crate) last_arrival: Instant,
     pub(crate) failed_to_receive: bool,
 
-    pub(crate) next_hop: u32,
+    pub(crate) next_hop: NodeId,
     pub(crate) originated_token: bool,
     pub(crate) token_copy: Option<Bytes>,
 
@@ -153,7 +154,7 @@ pub struct Totem {
     pub(crate) unrest: Unrest,
     pub(crate) detector: Detector,
     pub(crate) stalls: Stalls,
-    probe: Option<(u32, Instant)>,
+    probe: Option<(NodeId, Instant)>,
     random: u64,
 }
 
@@ -327,7 +328,7 @@ impl Totem {
     /// Rubbish that happens to look like a packet must not make us wait for nodes that do not exist.
     fn names_known_nodes(&self, packet: &Packet) -> bool {
         let known = &self.config.known_nodes;
-        let is_known = |id: &u32| known.is_empty() || known.contains(id);
+        let is_known = |id: &NodeId| known.is_empty() || known.contains(id);
         match packet {
             Packet::Mcast(mcast) => is_known(&mcast.system_from),
             Packet::MergeDetect(merge) => is_known(&merge.system_from),
@@ -358,7 +359,7 @@ impl Totem {
             Packet::Join(join) => {
                 self.stats.memb_join_rx += 1;
                 if !stale {
-                    if header.nodeid != 0 {
+                    if header.nodeid != NodeId::NONE {
                         self.note_join(join.system_from, header.encapsulated);
                         self.note_caller(header.encapsulated, &join);
                     }
@@ -416,7 +417,7 @@ impl Totem {
 
     /// The host of `node` says that nobody listens on its port (ICMP port unreachable). One report
     /// is a suspicion and sends a probe; the second one makes the membership change at once.
-    pub fn peer_unreachable(&mut self, now: Instant, node: u32) {
+    pub fn peer_unreachable(&mut self, now: Instant, node: NodeId) {
         self.now = now;
         let relevant = match self.state {
             State::Gather => {
@@ -445,13 +446,13 @@ impl Totem {
 
     /// A host answers that nobody listens on its port (ICMP port unreachable): the engine there has ended, the host
     /// goes on. To be called before [`Totem::peer_unreachable`], which is also for hosts that cannot be reached.
-    pub fn host_answers(&mut self, node: u32) {
+    pub fn host_answers(&mut self, node: NodeId) {
         if self.memb.contains(&node) {
             self.refusing.insert(node);
         }
     }
 
-    pub(crate) fn is_host_up(&self, node: u32) -> bool {
+    pub(crate) fn is_host_up(&self, node: NodeId) -> bool {
         self.refusing.contains(&node) || self.leaving.contains(&node)
     }
 
@@ -461,7 +462,7 @@ impl Totem {
         self.call_out();
     }
 
-    fn accuse(&mut self, node: u32) {
+    fn accuse(&mut self, node: NodeId) {
         let text =
             format!("Node {node} is gone: its host answers that nobody listens; forming new configuration.");
         self.note(Level::Notice, text);
@@ -564,7 +565,7 @@ impl Totem {
     }
 
     /// Nodes that may take part from now on; empty: anybody.
-    pub fn set_known_nodes(&mut self, nodes: BTreeSet<u32>) {
+    pub fn set_known_nodes(&mut self, nodes: BTreeSet<NodeId>) {
         self.config.known_nodes = nodes;
     }
 
@@ -664,7 +665,7 @@ impl Totem {
 
     /// Members of the ring that packets to [`Destination::Members`] go to, the own node included.
     #[must_use]
-    pub fn ring_members(&self) -> &BTreeSet<u32> {
+    pub fn ring_members(&self) -> &BTreeSet<NodeId> {
         match self.state {
             State::Gather | State::Operational => &self.memb,
             State::Commit | State::Recovery => &self.new_memb,
@@ -697,7 +698,7 @@ impl Totem {
 
     /// Own node id.
     #[must_use]
-    pub fn nodeid(&self) -> u32 {
+    pub fn nodeid(&self) -> NodeId {
         self.me
     }
 
@@ -717,23 +718,23 @@ impl Totem {
     /// To all others; our own copy comes back through the loop-back where it has a meaning.
     pub(crate) fn broadcast(&mut self, header: Header, packet: &Packet) {
         let bytes = Bytes::from(wire::encode(header, packet, &[]));
-        if matches!(packet, Packet::Join(_)) && header.nodeid != 0 {
+        if matches!(packet, Packet::Join(_)) && header.nodeid != NodeId::NONE {
             self.loopback.push_back(bytes.clone());
         }
         self.transmits.push_back(Transmit { to: Destination::Everybody, bytes, is_reached: false });
     }
 
-    pub(crate) fn unicast(&mut self, node: u32, packet: &Packet) {
+    pub(crate) fn unicast(&mut self, node: NodeId, packet: &Packet) {
         let bytes = wire::encode(self.native_header(), packet, &[]).into();
         self.unicast_bytes(node, bytes);
     }
 
-    pub(crate) fn unicast_bytes(&mut self, node: u32, bytes: Bytes) {
+    pub(crate) fn unicast_bytes(&mut self, node: NodeId, bytes: Bytes) {
         self.pass_on(node, bytes, false);
     }
 
     /// See [`Transmit::is_reached`].
-    pub(crate) fn pass_on(&mut self, node: u32, bytes: Bytes, is_reached: bool) {
+    pub(crate) fn pass_on(&mut self, node: NodeId, bytes: Bytes, is_reached: bool) {
         if node == self.me {
             self.loopback.push_back(bytes);
         } else {

@@ -1,7 +1,9 @@
 //! The rotating token: total order, retransmission, flow control, holding.
 
-use bytes::Bytes;
 use core::time::Duration;
+
+use base::NodeId;
+use bytes::Bytes;
 
 use crate::RingId;
 use crate::event::Level;
@@ -174,7 +176,7 @@ impl Totem {
             self.held = false;
         }
         self.update_token_aru(&mut token);
-        if token.aru == previous_aru && token.aru_addr != 0 {
+        if token.aru == previous_aru && token.aru_addr != NodeId::NONE {
             self.aru_count += 1;
         } else {
             self.aru_count = 0;
@@ -403,7 +405,7 @@ impl Totem {
                 seq: token.seq,
                 this_seqno: self.global_seqno,
                 ring: self.ring,
-                node_id: 0,
+                node_id: NodeId::NONE,
                 guarantee: 0,
             };
             self.global_seqno = self.global_seqno.wrapping_add(1);
@@ -440,10 +442,10 @@ impl Totem {
     }
 
     fn update_token_aru(&mut self, token: &mut OrfToken) {
-        let mine = token.aru_addr == self.me || token.aru_addr == 0;
+        let mine = token.aru_addr == self.me || token.aru_addr == NodeId::NONE;
         if before(self.aru, token.aru) || mine {
             token.aru = self.aru;
-            token.aru_addr = if token.aru == token.seq { 0 } else { self.me };
+            token.aru_addr = if token.aru == token.seq { NodeId::NONE } else { self.me };
         }
     }
 
@@ -522,7 +524,7 @@ mod tests {
     fn resting() -> (Totem, Instant) {
         let timing = Timing::derive(&TimingSettings::default(), 1).expect("the defaults are valid");
         let mut now = Instant(1_000_000_000);
-        let mut ring = Totem::new(Config::new(1, timing), 0, now);
+        let mut ring = Totem::new(Config::new(NodeId(1), timing), 0, now);
         while !ring.held {
             drain(&mut ring);
             now = now.max(ring.poll_timeout().expect("a ring always waits for something"));

@@ -7,6 +7,8 @@
 
 use core::time::Duration;
 
+use base::NodeId;
+
 use crate::state::{State, Totem};
 use crate::time::Instant;
 
@@ -68,7 +70,7 @@ mod tests {
     fn a_ring_that_breaks_again_and_again_is_given_more_time() {
         let timing = Timing::derive(&TimingSettings::default(), 5).expect("the defaults are valid");
         let mut at = Instant(1_000_000_000);
-        let mut ring = Totem::new(Config::new(1, timing.clone()), 0, at);
+        let mut ring = Totem::new(Config::new(NodeId(1), timing.clone()), 0, at);
         ring.allow_short_timeouts(true);
         let usual = timing.shortest_token();
         assert_eq!(ring.token_timeout(), usual);

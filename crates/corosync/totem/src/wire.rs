@@ -3,6 +3,8 @@
 //! Layouts are those of corosync 3.x (protocol version 3). Integers are in the byte order of the
 //! sender; the magic tells which one. Everything we send is in the native order.
 
+use base::NodeId;
+
 use crate::RingId;
 
 /// Bytes of the header that starts every packet.
@@ -84,16 +86,16 @@ pub struct Header {
     pub order: ByteOrder,
     pub encapsulated: u8,
     /// Sender; 0 only in a leave.
-    pub nodeid: u32,
+    pub nodeid: NodeId,
     /// Destination over knet; udp and udpu leave rubbish here.
-    pub target: u32,
+    pub target: NodeId,
 }
 
 impl Header {
     /// A header of our own.
     #[must_use]
-    pub fn native(nodeid: u32, encapsulated: u8) -> Self {
-        Self { order: ByteOrder::NATIVE, encapsulated, nodeid, target: 0 }
+    pub fn native(nodeid: NodeId, encapsulated: u8) -> Self {
+        Self { order: ByteOrder::NATIVE, encapsulated, nodeid, target: NodeId::NONE }
     }
 }
 
@@ -103,7 +105,7 @@ pub struct OrfToken {
     pub seq: u32,
     pub token_seq: u32,
     pub aru: u32,
-    pub aru_addr: u32,
+    pub aru_addr: NodeId,
     pub ring: RingId,
     pub backlog: u32,
     pub fcc: u32,
@@ -114,28 +116,28 @@ pub struct OrfToken {
 /// The fixed part of an mcast; its body starts at [`MCAST_HEADER_LEN`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Mcast {
-    pub system_from: u32,
+    pub system_from: NodeId,
     pub seq: u32,
     pub this_seqno: u32,
     pub ring: RingId,
-    pub node_id: u32,
+    pub node_id: NodeId,
     pub guarantee: u32,
 }
 
 /// "Here is another ring."
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct MergeDetect {
-    pub system_from: u32,
+    pub system_from: NodeId,
     pub ring: RingId,
 }
 
 /// A proposal of a membership, or a leave when the header's node id is 0.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Join {
-    pub system_from: u32,
+    pub system_from: NodeId,
     pub ring_seq: u64,
-    pub proc: Vec<u32>,
-    pub failed: Vec<u32>,
+    pub proc: Vec<NodeId>,
+    pub failed: Vec<NodeId>,
 }
 
 /// What one member tells the others of its old ring.
@@ -155,7 +157,7 @@ pub struct CommitToken {
     pub retrans_flg: u32,
     pub memb_index: u32,
     /// Members in ascending order, each with its entry (filled as the token passes).
-    pub members: Vec<(u32, CommitEntry)>,
+    pub members: Vec<(NodeId, CommitEntry)>,
 }
 
 /// A decoded packet.
@@ -205,12 +207,16 @@ impl<'a> Reader<'a> {
         Ok(self.order.u32(self.take()?))
     }
 
+    fn node(&mut self) -> Result<NodeId, DecodeError> {
+        self.u32().map(NodeId)
+    }
+
     pub(crate) fn u64(&mut self) -> Result<u64, DecodeError> {
         Ok(self.order.u64(self.take()?))
     }
 
     fn ring(&mut self) -> Result<RingId, DecodeError> {
-        Ok(RingId { rep: self.u32()?, seq: self.u64()? })
+        Ok(RingId { rep: self.node()?, seq: self.u64()? })
     }
 
     fn count(&mut self, max: usize) -> Result<usize, DecodeError> {
@@ -237,7 +243,7 @@ pub fn decode(bytes: &[u8]) -> Result<(Header, Packet), DecodeError> {
     let packet = match kind {
         0 => Packet::OrfToken(decode_orf(&mut r)?),
         1 => Packet::Mcast(decode_mcast(&mut r)?),
-        2 => Packet::MergeDetect(MergeDetect { system_from: r.u32()?, ring: r.ring()? }),
+        2 => Packet::MergeDetect(MergeDetect { system_from: r.node()?, ring: r.ring()? }),
         3 => Packet::Join(decode_join(&mut r)?),
         4 => Packet::CommitToken(decode_commit(&mut r)?),
         5 => Packet::HoldCancel(r.ring()?),
@@ -259,7 +265,7 @@ fn decode_header(bytes: &[u8]) -> Result<(Header, u8), DecodeError> {
         return Err(DecodeError::Version(version));
     }
     let kind = r.u8()?;
-    let header = Header { order, encapsulated: r.u8()?, nodeid: r.u32()?, target: r.u32()? };
+    let header = Header { order, encapsulated: r.u8()?, nodeid: r.node()?, target: r.node()? };
     Ok((header, kind))
 }
 
@@ -268,7 +274,7 @@ fn decode_orf(r: &mut Reader<'_>) -> Result<OrfToken, DecodeError> {
         seq: r.u32()?,
         token_seq: r.u32()?,
         aru: r.u32()?,
-        aru_addr: r.u32()?,
+        aru_addr: r.node()?,
         ring: r.ring()?,
         backlog: r.u32()?,
         fcc: r.u32()?,
@@ -283,21 +289,21 @@ fn decode_orf(r: &mut Reader<'_>) -> Result<OrfToken, DecodeError> {
 
 fn decode_mcast(r: &mut Reader<'_>) -> Result<Mcast, DecodeError> {
     Ok(Mcast {
-        system_from: r.u32()?,
+        system_from: r.node()?,
         seq: r.u32()?,
         this_seqno: r.u32()?,
         ring: r.ring()?,
-        node_id: r.u32()?,
+        node_id: r.node()?,
         guarantee: r.u32()?,
     })
 }
 
 fn decode_join(r: &mut Reader<'_>) -> Result<Join, DecodeError> {
-    let system_from = r.u32()?;
+    let system_from = r.node()?;
     let proc_count = r.count(NODES_MAX)?;
     let failed_count = r.count(NODES_MAX)?;
     let ring_seq = r.u64()?;
-    let mut ids = |count| (0..count).map(|_| r.u32()).collect::<Result<Vec<_>, _>>();
+    let mut ids = |count| (0..count).map(|_| r.node()).collect::<Result<Vec<_>, _>>();
     Ok(Join { system_from, ring_seq, proc: ids(proc_count)?, failed: ids(failed_count)? })
 }
 
@@ -310,7 +316,7 @@ fn decode_commit(r: &mut Reader<'_>) -> Result<CommitToken, DecodeError> {
     if usize::try_from(memb_index).map_err(|_| DecodeError::Count)? > count {
         return Err(DecodeError::Count);
     }
-    let ids = (0..count).map(|_| r.u32()).collect::<Result<Vec<_>, _>>()?;
+    let ids = (0..count).map(|_| r.node()).collect::<Result<Vec<_>, _>>()?;
     let mut members = Vec::with_capacity(count);
     for id in ids {
         let entry =
@@ -357,7 +363,7 @@ impl Writer {
     }
 
     fn ring(&mut self, ring: RingId) {
-        self.u32(ring.rep);
+        self.u32(ring.rep.0);
         self.u64(ring.seq);
     }
 
@@ -365,9 +371,9 @@ impl Writer {
         self.u32(u32::try_from(count).unwrap_or(u32::MAX));
     }
 
-    fn ids(&mut self, ids: &[u32]) {
+    fn ids(&mut self, ids: &[NodeId]) {
         for id in ids {
-            self.u32(*id);
+            self.u32(id.0);
         }
     }
 }
@@ -398,17 +404,17 @@ fn encode_into(bytes: &mut Vec<u8>, header: Header, packet: &Packet) {
     w.u8(VERSION);
     w.u8(kind(packet));
     w.u8(header.encapsulated);
-    w.u32(header.nodeid);
-    w.u32(header.target);
+    w.u32(header.nodeid.0);
+    w.u32(header.target.0);
     match packet {
         Packet::OrfToken(token) => encode_orf(&mut w, token),
         Packet::Mcast(mcast) => encode_mcast(&mut w, mcast),
         Packet::MergeDetect(merge) => {
-            w.u32(merge.system_from);
+            w.u32(merge.system_from.0);
             w.ring(merge.ring);
         }
         Packet::Join(join) => {
-            w.u32(join.system_from);
+            w.u32(join.system_from.0);
             w.count(join.proc.len());
             w.count(join.failed.len());
             w.u64(join.ring_seq);
@@ -436,7 +442,7 @@ fn encode_orf(w: &mut Writer, token: &OrfToken) {
     w.u32(token.seq);
     w.u32(token.token_seq);
     w.u32(token.aru);
-    w.u32(token.aru_addr);
+    w.u32(token.aru_addr.0);
     w.ring(token.ring);
     w.u32(token.backlog);
     w.u32(token.fcc);
@@ -449,11 +455,11 @@ fn encode_orf(w: &mut Writer, token: &OrfToken) {
 }
 
 fn encode_mcast(w: &mut Writer, mcast: &Mcast) {
-    w.u32(mcast.system_from);
+    w.u32(mcast.system_from.0);
     w.u32(mcast.seq);
     w.u32(mcast.this_seqno);
     w.ring(mcast.ring);
-    w.u32(mcast.node_id);
+    w.u32(mcast.node_id.0);
     w.u32(mcast.guarantee);
 }
 
@@ -464,7 +470,7 @@ fn encode_commit(w: &mut Writer, token: &CommitToken) {
     w.u32(token.memb_index);
     w.count(token.members.len());
     for (id, _) in &token.members {
-        w.u32(*id);
+        w.u32(id.0);
     }
     for (_, entry) in &token.members {
         w.ring(entry.ring);
@@ -476,8 +482,9 @@ fn encode_commit(w: &mut Writer, token: &CommitToken) {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use proptest::prelude::*;
+
+    use super::*;
 
     proptest! {
         #[test]

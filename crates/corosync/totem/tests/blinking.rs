@@ -3,6 +3,7 @@
 
 use std::time::Duration;
 
+use base::NodeId;
 use totem::Instant;
 
 mod net;
@@ -21,7 +22,7 @@ struct Blinks {
 
 /// For how long some node that has its cable believed in a ring with quorum while most others had gone on without it.
 fn worst(seed: u64, blinks: &Blinks) -> (Duration, String) {
-    let all: Vec<u32> = (1..=NODES).collect();
+    let all: Vec<NodeId> = (1..=NODES).map(NodeId).collect();
     let mut net = Net::new();
     for id in &all {
         net.start(*id, NODES, true);
@@ -41,10 +42,10 @@ fn worst(seed: u64, blinks: &Blinks) -> (Duration, String) {
     for step in 0..12 {
         let is_cut = step % 2 == 0 && step < 10;
         if is_cut {
-            net.cut.insert(victim);
-            net.lossy.insert(1 + victim % NODES, blinks.lost_percent);
+            net.cut.insert(NodeId(victim));
+            net.lossy.insert(NodeId(1 + victim % NODES), blinks.lost_percent);
         } else {
-            net.cut.remove(&victim);
+            net.cut.remove(&NodeId(victim));
         }
         let (least, more) = if is_cut { blinks.cut_ms } else { blinks.up_ms };
         end = end.after(Duration::from_millis(least + below(more)));
@@ -53,7 +54,7 @@ fn worst(seed: u64, blinks: &Blinks) -> (Duration, String) {
             let most = usize::try_from(NODES / 2 + 1).unwrap();
             let is_double = net.rings.iter().any(|(id, (own, _))| {
                 let without = net.rings.values().filter(|(ring, _)| ring.len() >= most && !ring.contains(id));
-                *id != victim && own.len() >= most && without.count() >= most
+                *id != NodeId(victim) && own.len() >= most && without.count() >= most
             });
             since = if is_double { since.or(Some(net.now)) } else { None };
             if let Some(at) = since.filter(|at| net.now.since(*at) > longest) {

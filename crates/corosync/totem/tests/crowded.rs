@@ -4,6 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
 
+use base::NodeId;
 use bytes::Bytes;
 use totem::{Config, Destination, Event, Instant, State, Timing, TimingSettings, Totem};
 
@@ -22,7 +23,7 @@ struct Cost {
 
 struct Node {
     ring: Totem,
-    members: Vec<u32>,
+    members: Vec<NodeId>,
     inbox: VecDeque<(Instant, Bytes)>,
     /// It has a processor until then.
     busy_until: Instant,
@@ -40,7 +41,7 @@ struct Machine {
     cost: Cost,
     /// When each processor is free.
     processors: Vec<Instant>,
-    nodes: BTreeMap<u32, Node>,
+    nodes: BTreeMap<NodeId, Node>,
     size: u32,
     installed: usize,
 }
@@ -51,9 +52,9 @@ impl Machine {
         Self { cost, processors, nodes: BTreeMap::new(), size, installed: 0 }
     }
 
-    fn start(&mut self, id: u32, now: Instant) {
+    fn start(&mut self, id: NodeId, now: Instant) {
         let timing = Timing::derive(&TimingSettings::default(), self.size as usize).unwrap();
-        let known_nodes: BTreeSet<u32> = (1..=self.size).collect();
+        let known_nodes: BTreeSet<NodeId> = (1..=self.size).map(NodeId).collect();
         let mut ring = Totem::new(Config { known_nodes, ..Config::new(id, timing) }, 0, now);
         ring.allow_short_timeouts(true);
         self.nodes.insert(id, Node { ring, members: Vec::new(), inbox: VecDeque::new(), busy_until: now });
@@ -74,7 +75,7 @@ impl Machine {
     }
 
     /// One turn of a daemon; how long it took.
-    fn turn(&mut self, id: u32, now: Instant) -> Duration {
+    fn turn(&mut self, id: NodeId, now: Instant) -> Duration {
         let node = self.nodes.get_mut(&id).unwrap();
         let mut cost_us = self.cost.turn_us;
         let pause = node.ring.handle_wakeup(now);
@@ -92,7 +93,7 @@ impl Machine {
             node.ring.handle_timeout(now);
             self.installed += drain(node, &mut outgoing);
         }
-        let others = || (1..=self.size).filter(|to| *to != id);
+        let others = || (1..=self.size).map(NodeId).filter(|to| *to != id);
         let mut copies = Vec::new();
         for (to, bytes) in outgoing {
             match to {
@@ -118,7 +119,7 @@ impl Machine {
     }
 
     fn is_whole(&self) -> bool {
-        let all: Vec<u32> = (1..=self.size).collect();
+        let all: Vec<NodeId> = (1..=self.size).map(NodeId).collect();
         let is_in = |node: &Node| node.ring.state() == State::Operational && node.members == all;
         self.nodes.len() == all.len() && self.nodes.values().all(is_in)
     }
@@ -127,7 +128,7 @@ impl Machine {
     fn form(&mut self, gap_us: u64) -> Duration {
         let mut now = START;
         for id in 1..=self.size {
-            self.start(id, now);
+            self.start(NodeId(id), now);
             now = now.after(Duration::from_micros(gap_us));
             self.run_until(now);
         }

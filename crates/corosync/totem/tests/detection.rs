@@ -3,6 +3,7 @@
 
 use std::time::Duration;
 
+use base::NodeId;
 use totem::{TimeoutSource, TimingSettings};
 
 mod net;
@@ -17,7 +18,7 @@ const TRIO_MS: u64 = 3_650;
 fn ring(running: u32, listed: u32, timing: TimingSettings) -> Net {
     let mut net = Net::new();
     (net.allows_short, net.timing) = (false, timing);
-    let all: Vec<u32> = (1..=running).collect();
+    let all: Vec<NodeId> = (1..=running).map(NodeId).collect();
     all.iter().for_each(|id| net.start(*id, listed, true));
     wait(&mut net, 15_000);
     assert!(net.is_whole(&all));
@@ -29,7 +30,7 @@ fn wait(net: &mut Net, ms: u64) {
 }
 
 /// Runs for `ms` and returns after how long `observer` first had a ring without `node`.
-fn removed_after(net: &mut Net, observer: u32, node: u32, ms: u64) -> Option<u64> {
+fn removed_after(net: &mut Net, observer: NodeId, node: NodeId, ms: u64) -> Option<u64> {
     (10..=ms).step_by(10).find(|_| {
         wait(net, 10);
         !net.rings[&observer].0.contains(&node)
@@ -37,7 +38,7 @@ fn removed_after(net: &mut Net, observer: u32, node: u32, ms: u64) -> Option<u64
 }
 
 /// Cuts `node` off for `ms`; `observer` must keep it as a member during that time and afterwards.
-fn survives(net: &mut Net, observer: u32, node: u32, ms: u64) {
+fn survives(net: &mut Net, observer: NodeId, node: NodeId, ms: u64) {
     net.cut.insert(node);
     assert_eq!(removed_after(net, observer, node, ms), None, "node {node} was removed");
     net.cut.remove(&node);
@@ -48,9 +49,9 @@ fn survives(net: &mut Net, observer: u32, node: u32, ms: u64) {
 fn the_default_is_upstreams_token_timeout_without_the_consensus_timeout() {
     for (silent, observer) in [(1, 2), (2, 1)] {
         let mut net = ring(2, 2, TimingSettings::default());
-        survives(&mut net, observer, silent, PAIR_MS);
-        net.cut.insert(silent);
-        let after_ms = removed_after(&mut net, observer, silent, 10_000).unwrap();
+        survives(&mut net, NodeId(observer), NodeId(silent), PAIR_MS);
+        net.cut.insert(NodeId(silent));
+        let after_ms = removed_after(&mut net, NodeId(observer), NodeId(silent), 10_000).unwrap();
         assert!((PAIR_MS..=PAIR_MS + 300).contains(&after_ms), "{after_ms} ms");
     }
 }
@@ -60,10 +61,10 @@ fn a_node_that_joins_does_not_eject_a_stalled_member() {
     let long = TimingSettings { token_ms: Some(30_000), ..TimingSettings::default() };
     for (timing, token_ms) in [(TimingSettings::default(), TRIO_MS), (long, 30_000)] {
         let mut net = ring(2, 3, timing);
-        net.cut.insert(2);
-        net.start(3, 3, true);
-        survives(&mut net, 1, 2, token_ms);
-        assert!(net.is_whole(&[1, 2, 3]));
+        net.cut.insert(NodeId(2));
+        net.start(NodeId(3), 3, true);
+        survives(&mut net, NodeId(1), NodeId(2), token_ms);
+        assert!(net.is_whole(&[NodeId(1), NodeId(2), NodeId(3)]));
     }
 }
 
@@ -72,10 +73,10 @@ fn a_stall_while_another_node_is_being_removed_is_tolerated() {
     for delay_ms in (1_000..4_200).step_by(130) {
         for (observer, stalled) in [(1, 2), (2, 1)] {
             let mut net = ring(3, 3, TimingSettings::default());
-            net.cut.insert(3);
+            net.cut.insert(NodeId(3));
             wait(&mut net, delay_ms);
-            survives(&mut net, observer, stalled, TRIO_MS - 100);
-            assert!(net.is_whole(&[1, 2]), "{delay_ms} ms: {:?}", net.rings);
+            survives(&mut net, NodeId(observer), NodeId(stalled), TRIO_MS - 100);
+            assert!(net.is_whole(&[NodeId(1), NodeId(2)]), "{delay_ms} ms: {:?}", net.rings);
         }
     }
 }
@@ -85,8 +86,8 @@ fn a_configured_consensus_timeout_is_waited_for_in_full() {
     let timing =
         TimingSettings { token_ms: Some(1_000), consensus_ms: Some(5_000), ..TimingSettings::default() };
     let mut net = ring(2, 2, timing);
-    net.cut.insert(2);
-    let after_ms = removed_after(&mut net, 1, 2, 10_000).unwrap();
+    net.cut.insert(NodeId(2));
+    let after_ms = removed_after(&mut net, NodeId(1), NodeId(2), 10_000).unwrap();
     assert!((5_900..=6_100).contains(&after_ms), "{after_ms} ms");
 }
 
@@ -98,33 +99,34 @@ fn the_short_timeouts_apply_only_while_they_are_permitted() {
     let mut net = ring(2, 2, TimingSettings::default());
     allow(&mut net, true);
     wait(&mut net, 100);
-    assert_eq!(net.nodes[&1].timeouts().source, TimeoutSource::Short);
+    assert_eq!(net.nodes[&NodeId(1)].timeouts().source, TimeoutSource::Short);
     // Withdrawn while the token is already late.
-    net.cut.insert(2);
+    net.cut.insert(NodeId(2));
     wait(&mut net, 300);
     allow(&mut net, false);
-    survives(&mut net, 1, 2, PAIR_MS - 300);
+    survives(&mut net, NodeId(1), NodeId(2), PAIR_MS - 300);
     allow(&mut net, true);
     wait(&mut net, 100);
-    net.cut.insert(2);
-    assert!(removed_after(&mut net, 1, 2, 800).is_some());
+    net.cut.insert(NodeId(2));
+    assert!(removed_after(&mut net, NodeId(1), NodeId(2), 800).is_some());
 }
 
 #[test]
 fn a_configured_token_overrides_the_short_timeouts() {
     let mut net = ring(2, 2, TimingSettings { token_ms: Some(2_000), ..TimingSettings::default() });
     net.nodes.values_mut().for_each(|node| node.allow_short_timeouts(true));
-    assert_eq!(net.nodes[&1].timeouts().source, TimeoutSource::Configured);
-    survives(&mut net, 1, 2, 2_000);
+    assert_eq!(net.nodes[&NodeId(1)].timeouts().source, TimeoutSource::Configured);
+    survives(&mut net, NodeId(1), NodeId(2), 2_000);
 }
 
 #[test]
 fn every_member_knows_the_longest_stall_of_each() {
     let mut net = ring(3, 3, TimingSettings::default());
-    let stalls =
-        |net: &Net| net.nodes[&1].longest_stalls().map(|(_, stall)| stall.as_millis()).collect::<Vec<_>>();
+    let stalls = |net: &Net| {
+        net.nodes[&NodeId(1)].longest_stalls().map(|(_, stall)| stall.as_millis()).collect::<Vec<_>>()
+    };
     assert_eq!(stalls(&net), [0, 0, 0]);
-    survives(&mut net, 1, 3, 1_200);
+    survives(&mut net, NodeId(1), NodeId(3), 1_200);
     assert!(stalls(&net).iter().all(|ms| (1_100..1_300).contains(ms)), "{:?}", stalls(&net));
     net.nodes.values_mut().for_each(totem::Totem::clear_stats);
     wait(&mut net, 200);

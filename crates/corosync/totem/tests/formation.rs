@@ -3,6 +3,7 @@
 
 use std::time::Duration;
 
+use base::NodeId;
 use proptest::prelude::*;
 
 mod net;
@@ -10,9 +11,9 @@ mod net;
 use net::{Net, START};
 
 /// Starts nodes at these times after the first one. Time from the start of the last one until all are in one ring.
-fn form(order: &[(u32, u64)], announce: bool) -> (Duration, Net) {
+fn form(order: &[(NodeId, u64)], announce: bool) -> (Duration, Net) {
     let mut net = Net::new();
-    let mut ids: Vec<u32> = order.iter().map(|(id, _)| *id).collect();
+    let mut ids: Vec<NodeId> = order.iter().map(|(id, _)| *id).collect();
     let listed = order.len() as u32;
     let mut last = START;
     for (id, after_us) in order {
@@ -30,7 +31,7 @@ fn form(order: &[(u32, u64)], announce: bool) -> (Duration, Net) {
 
 #[test]
 fn nodes_started_within_milliseconds_form_one_ring_at_once() {
-    let order: Vec<(u32, u64)> = (1..=8).map(|id| (id, u64::from(id) * 4000)).collect();
+    let order: Vec<(NodeId, u64)> = (1..=8).map(|id| (NodeId(id), u64::from(id) * 4000)).collect();
     let (time, net) = form(&order, true);
     assert!(time < Duration::from_millis(30), "{time:?}");
     assert!(net.rings.values().all(|(_, count)| *count == 1), "{:?}", net.rings);
@@ -38,7 +39,7 @@ fn nodes_started_within_milliseconds_form_one_ring_at_once() {
 
 #[test]
 fn who_waits_for_others_does_not_tell_of_each_that_comes() {
-    let order: Vec<(u32, u64)> = (1..=16).map(|id| (id, u64::from(id) * 500)).collect();
+    let order: Vec<(NodeId, u64)> = (1..=16).map(|id| (NodeId(id), u64::from(id) * 500)).collect();
     let (_, net) = form(&order, true);
     let joins: Vec<u64> = net.nodes.values().map(|node| node.stats().memb_join_tx).collect();
     assert!(joins.iter().all(|count| *count <= 3), "{joins:?}");
@@ -47,7 +48,7 @@ fn who_waits_for_others_does_not_tell_of_each_that_comes() {
 #[test]
 fn two_nodes_need_no_join_twice() {
     for gap_us in (0..3_000).step_by(50) {
-        for order in [[(1, 0), (2, gap_us)], [(2, 0), (1, gap_us)]] {
+        for order in [[(NodeId(1), 0), (NodeId(2), gap_us)], [(NodeId(2), 0), (NodeId(1), gap_us)]] {
             let (time, _) = form(&order, true);
             assert!(time < Duration::from_millis(8), "{order:?}: {time:?}");
         }
@@ -57,22 +58,22 @@ fn two_nodes_need_no_join_twice() {
 #[test]
 fn who_is_alone_waits_a_moment_only() {
     let mut net = Net::new();
-    net.start(2, 3, true);
+    net.start(NodeId(2), 3, true);
     net.run_until(START.after(Duration::from_millis(40)));
-    assert!(net.is_whole(&[2]));
+    assert!(net.is_whole(&[NodeId(2)]));
     let mut net = Net::new();
-    net.start(2, 3, false);
+    net.start(NodeId(2), 3, false);
     net.run_until(START.after(Duration::from_millis(1)));
-    assert!(net.is_whole(&[2]), "a node that does not speak of itself does as the reference");
+    assert!(net.is_whole(&[NodeId(2)]), "a node that does not speak of itself does as the reference");
 }
 
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(500))]
     #[test]
     fn whoever_comes_when_is_in_soon(gaps_us in proptest::collection::vec(0u64..60_000, 1..9), seed in any::<u64>()) {
-        let mut order: Vec<(u32, u64)> = Vec::new();
+        let mut order: Vec<(NodeId, u64)> = Vec::new();
         let mut at_us = 0;
-        let mut ids: Vec<u32> = (1..=gaps_us.len() as u32).collect();
+        let mut ids: Vec<NodeId> = (1..=gaps_us.len() as u32).map(NodeId).collect();
         let mut random = seed;
         for gap_us in gaps_us {
             at_us += gap_us;

@@ -3,6 +3,7 @@
 
 use std::time::Duration;
 
+use base::NodeId;
 use totem::{Instant, TimingSettings};
 
 mod net;
@@ -18,7 +19,7 @@ fn begin(seed: u64) -> Instant {
 #[test]
 fn a_ring_is_formed_in_a_moment() {
     const SEEDS: u32 = 40;
-    let all: Vec<u32> = (1..=8).collect();
+    let all: Vec<NodeId> = (1..=8).map(NodeId).collect();
     let mut total = Duration::ZERO;
     for seed in 0..SEEDS {
         let mut net = Net::new();
@@ -43,7 +44,7 @@ fn a_ring_is_formed_in_a_moment() {
 /// In how many of some runs a ring of three that is busy for a while breaks, when the third one loses packets. The
 /// others are of our kind or do as the reference.
 fn broken(own_kind: [bool; 3], runs: u64) -> usize {
-    let all = [1, 2, 3];
+    let all = [1, 2, 3].map(NodeId);
     let breaks = |seed: &u64| {
         let mut net = Net::new();
         net.timing = TimingSettings { token_ms: Some(1000), ..TimingSettings::default() };
@@ -54,7 +55,7 @@ fn broken(own_kind: [bool; 3], runs: u64) -> usize {
         net.run_until(net.now.after(Duration::from_secs(12)));
         assert!(net.is_whole(&all));
         let before = net.rings.clone();
-        net.lossy.insert(3, LOST_PERCENT);
+        net.lossy.insert(NodeId(3), LOST_PERCENT);
         let end = net.now.after(Duration::from_secs(20));
         while net.now < end {
             all.iter().for_each(|id| net.send(*id, 700));

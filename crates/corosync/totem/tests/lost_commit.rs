@@ -3,6 +3,7 @@
 
 use std::time::Duration;
 
+use base::NodeId;
 use totem::{Instant, State};
 
 mod net;
@@ -14,7 +15,7 @@ const NODES: u32 = 5;
 /// A node is lost; another one goes so long after the first of the others has begun to commit to a ring. Time from then
 /// until the rest is together.
 fn goes_while_others_commit(second: u32, after: Duration) -> Duration {
-    let all: Vec<u32> = (1..=NODES).collect();
+    let all: Vec<NodeId> = (1..=NODES).map(NodeId).collect();
     let mut net = Net::new();
     for id in &all {
         net.start(*id, NODES, true);
@@ -22,8 +23,9 @@ fn goes_while_others_commit(second: u32, after: Duration) -> Duration {
     net.run_until(START.after(Duration::from_secs(15)));
     assert!(net.is_whole(&all));
     let first = 1 + second % NODES;
-    net.cut.insert(first);
-    let rest: Vec<u32> = all.into_iter().filter(|id| *id != first && *id != second).collect();
+    net.cut.insert(NodeId(first));
+    let rest: Vec<NodeId> =
+        all.into_iter().filter(|id| *id != NodeId(first) && *id != NodeId(second)).collect();
     let is_forming = |net: &Net| rest.iter().any(|id| matches!(net.nodes[id].state(), State::Commit));
     let limit: Instant = net.now.after(Duration::from_secs(5));
     while !is_forming(&net) {
@@ -31,7 +33,7 @@ fn goes_while_others_commit(second: u32, after: Duration) -> Duration {
         net.run_until(net.now.after(Duration::from_micros(20)));
     }
     net.run_until(net.now.after(after));
-    net.cut.insert(second);
+    net.cut.insert(NodeId(second));
     let gone_at = net.now;
     while !net.is_whole(&rest) {
         assert!(net.now < limit, "no ring of the rest: {:?}", net.rings);

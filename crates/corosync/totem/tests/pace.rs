@@ -3,6 +3,8 @@
 
 use std::time::Duration;
 
+use base::NodeId;
+
 mod net;
 
 use net::{Net, START};
@@ -11,18 +13,18 @@ use net::{Net, START};
 fn visits(every_us: u64) -> u64 {
     let mut net = Net::new();
     net.jitter_us = 1;
-    net.start(1, 2, true);
-    net.start(2, 2, true);
+    net.start(NodeId(1), 2, true);
+    net.start(NodeId(2), 2, true);
     net.run_until(START.after(Duration::from_secs(1)));
-    assert!(net.is_whole(&[1, 2]));
-    let before = net.nodes[&1].stats().orf_token_rx;
+    assert!(net.is_whole(&[NodeId(1), NodeId(2)]));
+    let before = net.nodes[&NodeId(1)].stats().orf_token_rx;
     let end = net.now.after(Duration::from_secs(1));
     while net.now < end {
-        net.send(1, 1000);
-        net.send(2, 1000);
+        net.send(NodeId(1), 1000);
+        net.send(NodeId(2), 1000);
         net.run_until(net.now.after(Duration::from_micros(every_us)));
     }
-    net.nodes[&1].stats().orf_token_rx - before
+    net.nodes[&NodeId(1)].stats().orf_token_rx - before
 }
 
 #[test]

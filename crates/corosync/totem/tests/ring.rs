@@ -4,41 +4,42 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use base::NodeId;
 use totem::{Config, Destination, Event, Instant, State, Timing, TimingSettings, Totem};
 
 const LATENCY: Duration = Duration::from_micros(200);
 
 #[derive(Default)]
 struct Log {
-    messages: Vec<(u32, Vec<u8>)>,
-    members: Vec<u32>,
+    messages: Vec<(NodeId, Vec<u8>)>,
+    members: Vec<NodeId>,
     configurations: usize,
     /// Of those who left last: whose hosts go on, and whether they left because of an own pause.
-    hosts_up: Vec<u32>,
+    hosts_up: Vec<NodeId>,
     after_pause: bool,
 }
 
 /// Sender, receiver, bytes.
-type InFlight = (u32, u32, bytes::Bytes);
+type InFlight = (NodeId, NodeId, bytes::Bytes);
 
 struct Net {
     now: Instant,
-    nodes: BTreeMap<u32, Totem>,
-    logs: BTreeMap<u32, Log>,
-    stored: BTreeMap<u32, u64>,
+    nodes: BTreeMap<NodeId, Totem>,
+    logs: BTreeMap<NodeId, Log>,
+    stored: BTreeMap<NodeId, u64>,
     in_flight: BTreeMap<(Instant, u64), InFlight>,
     sent: u64,
-    cut: BTreeSet<(u32, u32)>,
+    cut: BTreeSet<(NodeId, NodeId)>,
     /// What was sent over cut links: hosts keep it until they know the address behind the link again.
     kept: Vec<InFlight>,
-    refusing: BTreeSet<u32>,
+    refusing: BTreeSet<NodeId>,
     lose_every: u64,
     /// Who stands still, and what has come for it meanwhile.
-    asleep: BTreeMap<u32, Vec<bytes::Bytes>>,
+    asleep: BTreeMap<NodeId, Vec<bytes::Bytes>>,
 }
 
 impl Net {
-    fn new(ids: &[u32]) -> Self {
+    fn new(ids: &[NodeId]) -> Self {
         let mut net = Self {
             now: Instant(1_000_000_000),
             nodes: BTreeMap::new(),
@@ -58,7 +59,7 @@ impl Net {
         net
     }
 
-    fn start(&mut self, id: u32, nodes: usize) {
+    fn start(&mut self, id: NodeId, nodes: usize) {
         let timing = Timing::derive(&TimingSettings::default(), nodes).unwrap();
         let stored = self.stored.get(&id).copied().unwrap_or(0);
         let mut node = Totem::new(Config::new(id, timing), stored, self.now);
@@ -68,8 +69,8 @@ impl Net {
         self.drain(id);
     }
 
-    fn drain(&mut self, id: u32) {
-        let all: Vec<u32> = self.nodes.keys().copied().collect();
+    fn drain(&mut self, id: NodeId) {
+        let all: Vec<NodeId> = self.nodes.keys().copied().collect();
         let node = self.nodes.get_mut(&id).unwrap();
         if let Some(seq) = node.poll_persist() {
             self.stored.insert(id, seq);
@@ -93,7 +94,7 @@ impl Net {
         }
         let mut unreachable = Vec::new();
         while let Some(transmit) = node.poll_transmit() {
-            let targets: Vec<u32> = match transmit.to {
+            let targets: Vec<NodeId> = match transmit.to {
                 Destination::Node(target) => vec![target],
                 Destination::Members => node.ring_members().iter().copied().collect(),
                 Destination::Everybody => all.clone(),
@@ -151,7 +152,7 @@ impl Net {
                 }
                 continue;
             }
-            let due: Vec<u32> = awake()
+            let due: Vec<NodeId> = awake()
                 .filter(|(_, node)| node.poll_timeout().is_some_and(|at| at <= self.now))
                 .map(|(id, _)| *id)
                 .collect();
@@ -166,7 +167,7 @@ impl Net {
     }
 
     /// One turn of a node that stood still, with everything that has come meanwhile.
-    fn wake(&mut self, id: u32) {
+    fn wake(&mut self, id: NodeId) {
         let packets = self.asleep.remove(&id).unwrap();
         self.nodes.get_mut(&id).unwrap().handle_wakeup(self.now);
         let (tokens, others): (Vec<_>, Vec<_>) =
@@ -180,8 +181,8 @@ impl Net {
     }
 
     /// A node and the others lose each other.
-    fn cut_off(&mut self, id: u32) {
-        let others: Vec<u32> = self.nodes.keys().copied().filter(|other| *other != id).collect();
+    fn cut_off(&mut self, id: NodeId) {
+        let others: Vec<NodeId> = self.nodes.keys().copied().filter(|other| *other != id).collect();
         self.cut.extend(others.into_iter().flat_map(|other| [(id, other), (other, id)]));
     }
 
@@ -194,19 +195,19 @@ impl Net {
         }
     }
 
-    fn send(&mut self, id: u32, payload: &[u8]) {
+    fn send(&mut self, id: NodeId, payload: &[u8]) {
         self.nodes.get_mut(&id).unwrap().send(self.now, b"a", &[payload]).unwrap();
         self.drain(id);
     }
 
-    fn assert_members(&self, ids: &[u32]) {
+    fn assert_members(&self, ids: &[NodeId]) {
         for id in ids {
             assert_eq!(self.nodes[id].state(), State::Operational, "node {id}");
             assert_eq!(self.logs[id].members, ids, "node {id}");
         }
     }
 
-    fn assert_same_messages(&self, ids: &[u32], count: usize) {
+    fn assert_same_messages(&self, ids: &[NodeId], count: usize) {
         for id in ids {
             assert_eq!(self.logs[id].messages.len(), count, "node {id}");
             assert_eq!(self.logs[id].messages, self.logs[&ids[0]].messages, "node {id}");
@@ -216,17 +217,17 @@ impl Net {
 
 #[test]
 fn one_node_forms_a_ring_alone() {
-    let mut net = Net::new(&[1]);
+    let mut net = Net::new(&[NodeId(1)]);
     net.run(Duration::from_millis(100));
-    net.assert_members(&[1]);
-    net.send(1, b"hello");
+    net.assert_members(&[NodeId(1)]);
+    net.send(NodeId(1), b"hello");
     net.run(Duration::from_millis(200));
-    net.assert_same_messages(&[1], 1);
+    net.assert_same_messages(&[NodeId(1)], 1);
 }
 
 #[test]
 fn five_nodes_agree_on_one_order() {
-    let ids = [1, 2, 3, 4, 5];
+    let ids = [1, 2, 3, 4, 5].map(NodeId);
     let mut net = Net::new(&ids);
     net.run(Duration::from_millis(1500));
     net.assert_members(&ids);
@@ -242,7 +243,7 @@ fn five_nodes_agree_on_one_order() {
 
 #[test]
 fn lost_packets_are_repeated() {
-    let ids = [1, 2, 3];
+    let ids = [1, 2, 3].map(NodeId);
     let mut net = Net::new(&ids);
     net.run(Duration::from_millis(1500));
     net.lose_every = 23;
@@ -260,17 +261,17 @@ fn lost_packets_are_repeated() {
 
 #[test]
 fn a_silent_node_is_out_within_a_second_and_comes_back() {
-    let mut net = Net::new(&[1, 2, 3]);
+    let mut net = Net::new(&[NodeId(1), NodeId(2), NodeId(3)]);
     net.run(Duration::from_millis(1500));
     for other in [1, 2] {
-        net.cut.extend([(3, other), (other, 3)]);
+        net.cut.extend([(NodeId(3), NodeId(other)), (NodeId(other), NodeId(3))]);
     }
     net.run(Duration::from_millis(800));
-    net.assert_members(&[1, 2]);
-    net.assert_members(&[3]);
+    net.assert_members(&[NodeId(1), NodeId(2)]);
+    net.assert_members(&[NodeId(3)]);
     net.cut.clear();
     net.run(Duration::from_millis(1500));
-    net.assert_members(&[1, 2, 3]);
+    net.assert_members(&[NodeId(1), NodeId(2), NodeId(3)]);
 }
 
 /// Among them are accusations of a time when nobody was heard: they are not true any more. One ring takes the node in;
@@ -278,11 +279,11 @@ fn a_silent_node_is_out_within_a_second_and_comes_back() {
 #[test]
 fn old_packets_start_no_quarrel_when_a_cable_is_back() {
     for cut_ms in (600..1_400).step_by(10) {
-        let ids = [1, 2, 3, 4];
+        let ids = [1, 2, 3, 4].map(NodeId);
         let mut net = Net::new(&ids);
         net.run(Duration::from_millis(1500));
         for other in [1, 3, 4] {
-            net.cut.extend([(2, other), (other, 2)]);
+            net.cut.extend([(NodeId(2), NodeId(other)), (NodeId(other), NodeId(2))]);
         }
         net.run(Duration::from_millis(cut_ms));
         let before = ids.map(|id| net.logs[&id].configurations);
@@ -298,13 +299,13 @@ fn old_packets_start_no_quarrel_when_a_cable_is_back() {
 #[test]
 fn a_refusing_host_is_out_at_once() {
     for dead in [1, 2] {
-        let mut net = Net::new(&[1, 2]);
+        let mut net = Net::new(&[NodeId(1), NodeId(2)]);
         net.run(Duration::from_millis(1500));
-        net.nodes.remove(&dead);
-        net.refusing.insert(dead);
+        net.nodes.remove(&NodeId(dead));
+        net.refusing.insert(NodeId(dead));
         net.run(Duration::from_millis(320));
-        net.assert_members(&[3 - dead]);
-        assert_eq!(net.logs[&(3 - dead)].hosts_up, [dead]);
+        net.assert_members(&[NodeId(3 - dead)]);
+        assert_eq!(net.logs[&NodeId(3 - dead)].hosts_up, [NodeId(dead)]);
     }
 }
 
@@ -312,54 +313,54 @@ fn a_refusing_host_is_out_at_once() {
 #[test]
 fn a_host_whose_engine_is_back_soon_counts_as_up() {
     for back_after_us in (0..4_000).step_by(100) {
-        let mut net = Net::new(&[1, 2, 3]);
+        let mut net = Net::new(&[NodeId(1), NodeId(2), NodeId(3)]);
         net.run(Duration::from_millis(1500));
-        net.nodes.remove(&1);
-        net.refusing.insert(1);
+        net.nodes.remove(&NodeId(1));
+        net.refusing.insert(NodeId(1));
         while !net.nodes.values().any(|node| node.state() == State::Gather) {
             net.run(Duration::from_micros(100));
         }
         net.run(Duration::from_micros(back_after_us));
-        net.refusing.remove(&1);
-        net.start(1, 3);
+        net.refusing.remove(&NodeId(1));
+        net.start(NodeId(1), 3);
         net.run(Duration::from_millis(1500));
-        net.assert_members(&[1, 2, 3]);
-        let told = [2, 3].map(|id| net.logs[&id].hosts_up.as_slice());
-        assert!(told.contains(&[1].as_slice()), "back after {back_after_us} µs: {told:?}");
+        net.assert_members(&[NodeId(1), NodeId(2), NodeId(3)]);
+        let told = [2, 3].map(|id| net.logs[&NodeId(id)].hosts_up.as_slice());
+        assert!(told.contains(&[NodeId(1)].as_slice()), "back after {back_after_us} µs: {told:?}");
     }
 }
 
 #[test]
 fn a_host_without_power_does_not_count_as_up() {
-    let mut net = Net::new(&[1, 2, 3]);
+    let mut net = Net::new(&[NodeId(1), NodeId(2), NodeId(3)]);
     net.run(Duration::from_millis(1500));
-    net.nodes.remove(&2);
+    net.nodes.remove(&NodeId(2));
     net.run(Duration::from_millis(1500));
-    net.assert_members(&[1, 3]);
-    assert!(net.logs[&1].hosts_up.is_empty() && net.logs[&3].hosts_up.is_empty());
+    net.assert_members(&[NodeId(1), NodeId(3)]);
+    assert!(net.logs[&NodeId(1)].hosts_up.is_empty() && net.logs[&NodeId(3)].hosts_up.is_empty());
 }
 
 /// Everybody else has a ring without it by then; they hear of it at once, not when its own token is missed.
 #[test]
 fn who_stood_still_for_long_is_back_at_once_and_knows_why() {
-    let mut net = Net::new(&[1, 2, 3]);
+    let mut net = Net::new(&[NodeId(1), NodeId(2), NodeId(3)]);
     net.run(Duration::from_millis(1500));
-    let mut paused = net.nodes.remove(&3).unwrap();
+    let mut paused = net.nodes.remove(&NodeId(3)).unwrap();
     net.run(Duration::from_millis(3000));
-    net.assert_members(&[1, 2]);
+    net.assert_members(&[NodeId(1), NodeId(2)]);
     assert!(paused.handle_wakeup(net.now).is_some());
     paused.handle_timeout(net.now);
-    net.nodes.insert(3, paused);
-    net.drain(3);
+    net.nodes.insert(NodeId(3), paused);
+    net.drain(NodeId(3));
     net.run(Duration::from_millis(20));
-    net.assert_members(&[1, 2, 3]);
-    assert!(net.logs[&3].after_pause && !net.logs[&1].after_pause);
+    net.assert_members(&[NodeId(1), NodeId(2), NodeId(3)]);
+    assert!(net.logs[&NodeId(3)].after_pause && !net.logs[&NodeId(1)].after_pause);
 }
 
 #[test]
 fn who_stands_still_together_stays_together() {
     for skew_ms in [0, 1, 30, 200] {
-        let ids = [1, 2, 3];
+        let ids = [1, 2, 3].map(NodeId);
         let mut net = Net::new(&ids);
         net.run(Duration::from_millis(1500));
         let before = ids.map(|id| net.logs[&id].configurations);
@@ -378,121 +379,128 @@ fn who_stands_still_together_stays_together() {
 /// Its first join was lost, since the way to the others was not open yet; they tell it when that has changed.
 #[test]
 fn who_is_called_repeats_its_join() {
-    let mut net = Net::new(&[1, 2]);
+    let mut net = Net::new(&[NodeId(1), NodeId(2)]);
     net.run(Duration::from_millis(1500));
-    net.asleep.insert(2, Vec::new());
+    net.asleep.insert(NodeId(2), Vec::new());
     net.run(Duration::from_millis(3000));
-    net.cut_off(2);
-    net.wake(2);
+    net.cut_off(NodeId(2));
+    net.wake(NodeId(2));
     net.run(Duration::from_millis(2));
-    assert_eq!(net.nodes[&2].state(), State::Gather);
+    assert_eq!(net.nodes[&NodeId(2)].state(), State::Gather);
     net.cut.clear();
     let now = net.now;
-    net.nodes.get_mut(&1).unwrap().peer_reachable(now);
-    net.drain(1);
+    net.nodes.get_mut(&NodeId(1)).unwrap().peer_reachable(now);
+    net.drain(NodeId(1));
     net.run(Duration::from_millis(6));
-    net.assert_members(&[1, 2]);
+    net.assert_members(&[NodeId(1), NodeId(2)]);
 }
 
 #[test]
 fn a_leave_is_immediate() {
-    let mut net = Net::new(&[1, 2, 3]);
+    let mut net = Net::new(&[NodeId(1), NodeId(2), NodeId(3)]);
     net.run(Duration::from_millis(1500));
     let now = net.now;
-    net.nodes.get_mut(&2).unwrap().leave(now);
-    net.drain(2);
-    net.nodes.remove(&2);
+    net.nodes.get_mut(&NodeId(2)).unwrap().leave(now);
+    net.drain(NodeId(2));
+    net.nodes.remove(&NodeId(2));
     net.run(Duration::from_millis(50));
-    net.assert_members(&[1, 3]);
+    net.assert_members(&[NodeId(1), NodeId(3)]);
 }
 
 #[test]
 fn a_restarted_node_never_reuses_a_ring() {
-    let mut net = Net::new(&[1, 2]);
+    let mut net = Net::new(&[NodeId(1), NodeId(2)]);
     net.run(Duration::from_millis(1500));
-    let before = net.nodes[&1].ring();
-    net.nodes.remove(&1);
-    net.start(1, 2);
+    let before = net.nodes[&NodeId(1)].ring();
+    net.nodes.remove(&NodeId(1));
+    net.start(NodeId(1), 2);
     net.run(Duration::from_millis(2500));
-    net.assert_members(&[1, 2]);
-    assert!(net.nodes[&1].ring() > before);
+    net.assert_members(&[NodeId(1), NodeId(2)]);
+    assert!(net.nodes[&NodeId(1)].ring() > before);
 }
 
 #[test]
 fn an_own_pause_accuses_nobody() {
-    let mut net = Net::new(&[1, 2]);
+    let mut net = Net::new(&[NodeId(1), NodeId(2)]);
     net.run(Duration::from_millis(1500));
-    let configurations = net.logs[&1].configurations;
+    let configurations = net.logs[&NodeId(1)].configurations;
     // Node 1 stands still for 350 ms; then everything that is due is handed in at one time.
-    let mut paused = net.nodes.remove(&1).unwrap();
+    let mut paused = net.nodes.remove(&NodeId(1)).unwrap();
     net.run(Duration::from_millis(350));
     assert!(paused.handle_wakeup(net.now).is_some());
     paused.handle_timeout(net.now);
-    net.nodes.insert(1, paused);
-    net.drain(1);
+    net.nodes.insert(NodeId(1), paused);
+    net.drain(NodeId(1));
     net.run(Duration::from_millis(1000));
-    net.assert_members(&[1, 2]);
-    assert_eq!(net.logs[&1].configurations, configurations);
+    net.assert_members(&[NodeId(1), NodeId(2)]);
+    assert_eq!(net.logs[&NodeId(1)].configurations, configurations);
 }
 
 #[test]
 fn messages_that_some_lack_are_recovered() {
-    let mut net = Net::new(&[1, 2, 3]);
+    let mut net = Net::new(&[NodeId(1), NodeId(2), NodeId(3)]);
     net.run(Duration::from_millis(1500));
     // Node 3 hears node 1 no more, node 2 does; then node 1 dies before it can repeat anything.
-    net.cut.insert((1, 3));
+    net.cut.insert((NodeId(1), NodeId(3)));
     for _ in 0..5 {
-        net.send(1, b"precious");
+        net.send(NodeId(1), b"precious");
     }
     net.run(Duration::from_millis(4));
-    net.nodes.remove(&1);
+    net.nodes.remove(&NodeId(1));
     net.run(Duration::from_millis(1500));
-    net.assert_members(&[2, 3]);
-    net.assert_same_messages(&[2, 3], net.logs[&2].messages.len());
-    assert_eq!(net.logs[&2].messages.len(), 5);
+    net.assert_members(&[NodeId(2), NodeId(3)]);
+    net.assert_same_messages(&[NodeId(2), NodeId(3)], net.logs[&NodeId(2)].messages.len());
+    assert_eq!(net.logs[&NodeId(2)].messages.len(), 5);
 }
 
 /// The token comes to node 2 first, which has what node 1 asks for, and is not heard there.
 #[test]
 fn who_does_not_hear_its_neighbour_gets_its_messages_from_others() {
-    let mut net = Net::new(&[1, 2, 3]);
+    let mut net = Net::new(&[NodeId(1), NodeId(2), NodeId(3)]);
     net.run(Duration::from_millis(1500));
-    let configurations = net.logs[&1].configurations;
-    net.cut.insert((2, 1));
-    net.send(2, b"one");
+    let configurations = net.logs[&NodeId(1)].configurations;
+    net.cut.insert((NodeId(2), NodeId(1)));
+    net.send(NodeId(2), b"one");
     net.run(Duration::from_millis(200));
-    net.send(2, b"two");
+    net.send(NodeId(2), b"two");
     net.run(Duration::from_millis(200));
-    net.assert_same_messages(&[1, 2, 3], 2);
-    assert_eq!(net.logs[&1].configurations, configurations);
+    net.assert_same_messages(&[NodeId(1), NodeId(2), NodeId(3)], 2);
+    assert_eq!(net.logs[&NodeId(1)].configurations, configurations);
 }
 
 #[test]
 fn packets_of_unknown_nodes_change_nothing() {
-    let mut net = Net::new(&[1, 2]);
+    let mut net = Net::new(&[NodeId(1), NodeId(2)]);
     net.run(Duration::from_millis(1500));
-    let ring = net.nodes[&1].ring();
+    let ring = net.nodes[&NodeId(1)].ring();
     let known = BTreeSet::from([1, 2]);
-    let node = net.nodes.get_mut(&1).unwrap();
-    node.set_known_nodes(known);
-    let join = totem::wire::Join { system_from: 2, ring_seq: 99, proc: vec![1, 2, 77], failed: vec![] };
-    let merge = totem::wire::MergeDetect { system_from: 77, ring: totem::RingId { rep: 77, seq: 5 } };
+    let node = net.nodes.get_mut(&NodeId(1)).unwrap();
+    node.set_known_nodes(known.into_iter().map(NodeId).collect());
+    let join = totem::wire::Join {
+        system_from: NodeId(2),
+        ring_seq: 99,
+        proc: vec![NodeId(1), NodeId(2), NodeId(77)],
+        failed: vec![],
+    };
+    let merge =
+        totem::wire::MergeDetect { system_from: NodeId(77), ring: totem::RingId { rep: NodeId(77), seq: 5 } };
     for packet in [totem::wire::Packet::Join(join), totem::wire::Packet::MergeDetect(merge)] {
-        let bytes = totem::wire::encode(totem::wire::Header::native(2, 0), &packet, &[]);
+        let bytes = totem::wire::encode(totem::wire::Header::native(NodeId(2), 0), &packet, &[]);
         node.handle_packet(net.now, &bytes.into());
     }
     net.run(Duration::from_millis(500));
-    assert_eq!(net.nodes[&1].ring(), ring);
+    assert_eq!(net.nodes[&NodeId(1)].ring(), ring);
 }
 
 mod fuzz {
-    use super::*;
     use proptest::prelude::*;
     use totem::RingId;
     use totem::wire::{CommitEntry, CommitToken, Header, Join, Mcast, MergeDetect, OrfToken, Packet, encode};
 
-    fn node() -> impl Strategy<Value = u32> {
-        prop_oneof![1u32..4, any::<u32>()]
+    use super::*;
+
+    fn node() -> impl Strategy<Value = NodeId> {
+        prop_oneof![1u32..4, any::<u32>()].prop_map(NodeId)
     }
 
     fn number() -> impl Strategy<Value = u32> {
@@ -502,7 +510,7 @@ mod fuzz {
     /// Mostly the ring that the member is in.
     fn ring() -> impl Strategy<Value = RingId> {
         let other = (node(), prop_oneof![0u64..40, any::<u64>()]).prop_map(|(rep, seq)| RingId { rep, seq });
-        prop_oneof![Just(RingId { rep: 1, seq: 9 }), Just(RingId { rep: 1, seq: 5 }), other]
+        prop_oneof![Just(RingId { rep: NodeId(1), seq: 9 }), Just(RingId { rep: NodeId(1), seq: 5 }), other]
     }
 
     fn packet() -> impl Strategy<Value = Packet> {
@@ -527,7 +535,7 @@ mod fuzz {
             seq,
             this_seqno: 0,
             ring,
-            node_id: 0,
+            node_id: NodeId(0),
             guarantee: 0,
         });
         let join = (node(), any::<u64>(), ids(), ids())
@@ -564,14 +572,14 @@ mod fuzz {
             packets in proptest::collection::vec(
                 (packet(), node(), 0u8..3, proptest::collection::vec(any::<u8>(), 0..40), 0u64..400), 1..40),
         ) {
-            let mut net = Net::new(&[1, 2]);
+            let mut net = Net::new(&[NodeId(1), NodeId(2)]);
             net.run(Duration::from_millis(300));
             for (packet, from, encapsulated, body, pause_ms) in packets {
                 let body: &[u8] = if matches!(packet, Packet::Mcast(_)) { &body } else { &[] };
                 let bytes = encode(Header::native(from, encapsulated), &packet, body);
                 let now = net.now;
-                net.nodes.get_mut(&1).unwrap().handle_packet(now, &bytes.into());
-                net.drain(1);
+                net.nodes.get_mut(&NodeId(1)).unwrap().handle_packet(now, &bytes.into());
+                net.drain(NodeId(1));
                 net.run(Duration::from_millis(pause_ms));
             }
         }

@@ -1,5 +1,6 @@
 //! Clients of a node that wait: for their change to be where no fault can take it away, or for copies to be equal.
 
+use base::NodeId;
 use xml::Document;
 
 use crate::message::{AGAIN, HOLD};
@@ -181,7 +182,7 @@ mod tests {
 
     fn replica() -> Replica {
         let state = State { cib: crate::empty_cib(), standing: Standing::default(), base: None };
-        Replica::new(1, "n1", &[(1, "n1".into()), (2, "n2".into())], "life", state)
+        Replica::new(NodeId(1), "n1", &[(NodeId(1), "n1".into()), (NodeId(2), "n2".into())], "life", state)
     }
 
     /// A node without quorum: only its own disk counts.
@@ -236,13 +237,13 @@ mod tests {
     fn the_last_change_of_a_term_is_not_confirmed_by_the_own_disk() {
         let (mut answers, mut replica) = (Answers::default(), replica());
         let moment = Moment { written: "", expects_copy: false, dc: None };
-        replica.handle_members(&[1, 2]);
-        replica.handle_members(&[1]);
-        replica.handle_members(&[1, 2]);
-        let question = replica.ask_for_copy("n1", Some(&[1, 2].into()));
+        replica.handle_members(&[NodeId(1), NodeId(2)]);
+        replica.handle_members(&[NodeId(1)]);
+        replica.handle_members(&[NodeId(1), NodeId(2)]);
+        let question = replica.ask_for_copy("n1", Some(&[1, 2].map(NodeId).into()));
         let mut messages = vec![(1, question)];
         while let Some((from, message)) = messages.pop() {
-            for event in replica.deliver(from, "n1", &message, &moment) {
+            for event in replica.deliver(NodeId(from), "n1", &message, &moment) {
                 match event {
                     Event::Send { message, .. } => messages.push((1, message)),
                     Event::Save => {
@@ -257,21 +258,21 @@ mod tests {
         assert!(replica.is_in_term());
         answers.made(0, change(), (0, 9), 1);
         assert!(answers.poll(&at(1, 1, &replica)).is_none(), "the others may not have it");
-        replica.handle_members(&[1]);
+        replica.handle_members(&[NodeId(1)]);
         assert!(answers.poll(&at(2, 1, &replica)).is_none());
     }
 
     #[test]
     fn overtaken_changes_are_made_again() {
         let (mut answers, mut replica) = (Answers::default(), replica());
-        replica.handle_members(&[1, 2]);
+        replica.handle_members(&[NodeId(1), NodeId(2)]);
         answers.made(0, change(), (0, 1), 1);
         answers.overtaken(5);
         assert!(
             answers.poll(&Situation { is_quorate: true, ..at(6, 1, &replica) }).is_none(),
             "the copies differ"
         );
-        replica.handle_members(&[1]);
+        replica.handle_members(&[NodeId(1)]);
         let turn = answers.poll(&Situation { is_quorate: true, ..at(7, 1, &replica) });
         let Some(Turn::Send(change)) = turn else { panic!("it waits") };
         assert!(change.root_element().attr(AGAIN).is_some() && change.root_element().attr(HOLD).is_some());

@@ -3,6 +3,7 @@
 
 use std::collections::BTreeSet;
 
+use base::NodeId;
 use xml::{Document, Element};
 
 use crate::acl::User;
@@ -84,9 +85,9 @@ pub(crate) fn ask_for_copy(
     asker: &str,
     call: u64,
     source: &str,
-    takers: &BTreeSet<u32>,
+    takers: &BTreeSet<NodeId>,
 ) -> Document {
-    let takers: Vec<String> = takers.iter().map(u32::to_string).collect();
+    let takers: Vec<String> = takers.iter().map(NodeId::to_string).collect();
     let attributes = [
         ("cib_op", "cib_sync"),
         ("cib_clientid", asker),
@@ -105,7 +106,7 @@ pub(crate) fn copy_request(message: Element<'_>) -> String {
 }
 
 /// Who is to take a copy that is asked for; `None` when a real Pacemaker asks.
-pub(crate) fn takers(request: Element<'_>) -> Option<BTreeSet<u32>> {
+pub(crate) fn takers(request: Element<'_>) -> Option<BTreeSet<NodeId>> {
     Some(request.attr(TAKERS)?.split(' ').filter_map(|id| id.parse().ok()).collect())
 }
 

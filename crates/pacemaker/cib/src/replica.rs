@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Deref;
 use std::sync::Arc;
 
-use base::CibError;
+use base::{CibError, NodeId};
 use xml::{Changes, Document, Element};
 
 use crate::apart::meet;
@@ -67,7 +67,7 @@ pub enum Event {
     /// [`Replica::state`] is to be written to disk, then [`Replica::tell_kept`] to be sent to all.
     Save,
     /// A node's whole copy came by, as we had asked.
-    Copy(u32),
+    Copy(NodeId),
     /// To one node's CIB manager, or to all.
     Send {
         to: Option<String>,
@@ -117,9 +117,9 @@ struct Asked {
 /// The copy. It reads as the document that it holds.
 #[derive(Debug)]
 pub struct Replica {
-    id: u32,
+    id: NodeId,
     name: String,
-    names: BTreeMap<u32, String>,
+    names: BTreeMap<NodeId, String>,
     cib: Document,
     standing: Standing,
     base: Option<Arc<Document>>,
@@ -142,8 +142,8 @@ impl Deref for Replica {
 impl Replica {
     /// The copy of a node, as it was on its disk; `nodes` are the configured ones, `life` is something that no other run of
     /// a manager has.
-    pub fn new(id: u32, name: &str, nodes: &[(u32, String)], life: &str, state: State) -> Replica {
-        let mut names: BTreeMap<u32, String> = nodes.iter().cloned().collect();
+    pub fn new(id: NodeId, name: &str, nodes: &[(NodeId, String)], life: &str, state: State) -> Replica {
+        let mut names: BTreeMap<NodeId, String> = nodes.iter().cloned().collect();
         names.insert(id, name.to_string());
         Replica {
             id,
@@ -179,7 +179,7 @@ impl Replica {
     }
 
     /// Nodes with a CIB manager in the group.
-    pub fn members(&self) -> &BTreeSet<u32> {
+    pub fn members(&self) -> &BTreeSet<NodeId> {
         self.terms.members()
     }
 
@@ -194,13 +194,19 @@ impl Replica {
     }
 
     /// The members of the group have changed, at this place in the order of messages.
-    pub fn handle_members(&mut self, nodes: &[u32]) {
+    pub fn handle_members(&mut self, nodes: &[NodeId]) {
         self.terms.handle_members(nodes);
         self.transfers.handle_members(self.terms.members());
     }
 
     /// A message of the group.
-    pub fn deliver(&mut self, from: u32, name: &str, message: &Document, moment: &Moment<'_>) -> Vec<Event> {
+    pub fn deliver(
+        &mut self,
+        from: NodeId,
+        name: &str,
+        message: &Document,
+        moment: &Moment<'_>,
+    ) -> Vec<Event> {
         if !name.is_empty() && self.names.get(&from).is_none_or(|known| known != name) {
             self.names.insert(from, name.to_string());
         }
@@ -220,7 +226,7 @@ impl Replica {
     }
 
     /// A node was asked for its copy, here and now in the order of all changes.
-    fn begin_copy(&mut self, from: u32, request: Element<'_>, moment: &Moment<'_>) -> Vec<Event> {
+    fn begin_copy(&mut self, from: NodeId, request: Element<'_>, moment: &Moment<'_>) -> Vec<Event> {
         let source = request.attr("cib_host").filter(|host| !host.is_empty()).or(moment.dc);
         let id = source.and_then(|source| self.names.iter().find(|(_, name)| *name == source));
         let Some(id) = id.map(|(id, _)| *id) else { return Vec::new() };
@@ -235,7 +241,7 @@ impl Replica {
     }
 
     /// A node's copy has come: what has happened since it was taken happens again on top of it.
-    fn take_copy(&mut self, from: u32, message: &Document, moment: &Moment<'_>) -> Vec<Event> {
+    fn take_copy(&mut self, from: NodeId, message: &Document, moment: &Moment<'_>) -> Vec<Event> {
         let root = message.root_element();
         let transfer = self.transfers.finish(from, &message::copy_request(root));
         let Some(copy) = calldata(root).filter(|copy| copy.name() == "cib") else { return Vec::new() };
@@ -279,7 +285,7 @@ impl Replica {
 
     /// A copy was to take the place of ours, which has changes that a quorum made later. Clients were told that those are
     /// done, so all nodes get ours, whoever decided otherwise.
-    fn keep_ours(&mut self, from: u32) -> Vec<Event> {
+    fn keep_ours(&mut self, from: NodeId) -> Vec<Event> {
         let (name, Standing { term, made, .. }) =
             (self.names.get(&from).map_or("", String::as_str), self.standing);
         let text = format!(
@@ -299,7 +305,7 @@ impl Replica {
         is_expected || message::is_correction(message) || Version::of(copy) >= own
     }
 
-    fn adopt(&mut self, from: u32, cib: Document, standing: Standing) -> Vec<Event> {
+    fn adopt(&mut self, from: NodeId, cib: Document, standing: Standing) -> Vec<Event> {
         let mut events = Vec::new();
         let promised = self.standing.promised.max(standing.promised);
         let mut standing = Standing { promised, ..standing };
@@ -416,7 +422,7 @@ impl Replica {
         std::mem::replace(&mut self.standing, nothing) != nothing
     }
 
-    fn notice(&mut self, from: u32, notice: Element<'_>) -> Vec<Event> {
+    fn notice(&mut self, from: NodeId, notice: Element<'_>) -> Vec<Event> {
         if let Some(kept) = notice.attr(KEPT).and_then(Kept::parse) {
             return self.hear(from, kept);
         }
@@ -449,7 +455,7 @@ impl Replica {
         vec![Event::Save]
     }
 
-    fn hear(&mut self, from: u32, kept: Kept) -> Vec<Event> {
+    fn hear(&mut self, from: NodeId, kept: Kept) -> Vec<Event> {
         let Some(term) = self.terms.hear(from, kept) else { return Vec::new() };
         if term <= self.standing.term {
             // A newer copy has come since the term was proposed.
@@ -469,7 +475,7 @@ impl Replica {
     }
 
     /// A message that makes nodes take the copy of `source`: these, or all that have had the same copy last.
-    pub fn ask_for_copy(&mut self, source: &str, takers: Option<&BTreeSet<u32>>) -> Document {
+    pub fn ask_for_copy(&mut self, source: &str, takers: Option<&BTreeSet<NodeId>>) -> Document {
         self.copies_asked += 1;
         let takers = takers.unwrap_or(self.transfers.equal());
         message::ask_for_copy(&self.name, &self.life, self.copies_asked, source, takers)
@@ -481,7 +487,7 @@ impl Replica {
         message::ping(&self.name, self.asked.number)
     }
 
-    fn answer_ping(&mut self, from: u32, ping: Element<'_>) -> Vec<Event> {
+    fn answer_ping(&mut self, from: NodeId, ping: Element<'_>) -> Vec<Event> {
         let number = ping.attr("cib_ping_id").unwrap_or("");
         if from == self.id {
             // At this place in the order all copies are equal, unless one is being handed round.
@@ -497,7 +503,7 @@ impl Replica {
     /// A node has told the digest of its copy. If it is not ours, everybody gets the one with more changes: the other has
     /// missed some. Where a real Pacemaker takes part it is always the DC's, as there, since tools can change the copy
     /// of one node only.
-    fn compare(&mut self, from: u32, pong: Element<'_>) -> Vec<Event> {
+    fn compare(&mut self, from: NodeId, pong: Element<'_>) -> Vec<Event> {
         let Some(theirs) = message::digest_in(pong) else { return Vec::new() };
         let is_answer = theirs.number == self.asked.number.to_string();
         let differs = |ours: &mut String| is_answer && *ours != theirs.digest;

@@ -4,6 +4,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use base::NodeId;
+
 use crate::standing::Epochs;
 
 /// What a node has on its disk, as it said last.
@@ -50,11 +52,11 @@ enum Phase {
 #[derive(Debug)]
 pub struct Terms {
     configured: usize,
-    members: BTreeSet<u32>,
+    members: BTreeSet<NodeId>,
     phase: Phase,
     /// Our wish for a term is on its way to the group.
     is_asked: bool,
-    kept: BTreeMap<u32, Kept>,
+    kept: BTreeMap<NodeId, Kept>,
     highest_promise: u64,
 }
 
@@ -69,7 +71,7 @@ impl Terms {
         self.highest_promise
     }
 
-    pub fn members(&self) -> &BTreeSet<u32> {
+    pub fn members(&self) -> &BTreeSet<NodeId> {
         &self.members
     }
 
@@ -78,7 +80,7 @@ impl Terms {
     }
 
     /// The group has these members now.
-    pub fn handle_members(&mut self, nodes: &[u32]) {
+    pub fn handle_members(&mut self, nodes: &[NodeId]) {
         let before = std::mem::replace(&mut self.members, nodes.iter().copied().collect());
         if before != self.members {
             self.phase = Phase::Open;
@@ -140,7 +142,7 @@ impl Terms {
     }
 
     /// A node says what it has on its disk. Gives the term that begins with this.
-    pub fn hear(&mut self, node: u32, kept: Kept) -> Option<u64> {
+    pub fn hear(&mut self, node: NodeId, kept: Kept) -> Option<u64> {
         self.highest_promise = self.highest_promise.max(kept.promised);
         if self.members.contains(&node) {
             self.kept.insert(node, kept);
@@ -182,30 +184,30 @@ mod tests {
     #[test]
     fn a_term_begins_when_more_than_half_have_agreed() {
         let mut terms = Terms::new(3);
-        terms.handle_members(&[1, 2]);
+        terms.handle_members(&[NodeId(1), NodeId(2)]);
         terms.propose(4);
-        assert_eq!(terms.hear(1, kept(4, 7)), None);
-        assert_eq!(terms.hear(3, kept(4, 7)), None, "not a member");
-        assert_eq!(terms.hear(2, kept(3, 7)), None, "agreed to an older one");
+        assert_eq!(terms.hear(NodeId(1), kept(4, 7)), None);
+        assert_eq!(terms.hear(NodeId(3), kept(4, 7)), None, "not a member");
+        assert_eq!(terms.hear(NodeId(2), kept(3, 7)), None, "agreed to an older one");
         assert!(!terms.is_kept((0, 7)));
-        assert_eq!(terms.hear(2, kept(4, 7)), Some(4));
+        assert_eq!(terms.hear(NodeId(2), kept(4, 7)), Some(4));
         assert!(!terms.is_kept((0, 7)), "a copy of an older term may have other changes");
         for node in [1, 2] {
             assert!(!terms.is_kept((0, 7)));
-            terms.hear(node, Kept { term: 4, ..kept(4, 7) });
+            terms.hear(NodeId(node), Kept { term: 4, ..kept(4, 7) });
         }
         assert!(terms.is_kept((0, 7)) && !terms.is_kept((0, 8)));
-        terms.handle_members(&[1]);
+        terms.handle_members(&[NodeId(1)]);
         assert!(terms.begun().is_none() && !terms.is_kept((0, 7)));
     }
 
     #[test]
     fn a_newer_promise_ends_a_proposal() {
         let mut terms = Terms::new(3);
-        terms.handle_members(&[1, 2]);
+        terms.handle_members(&[NodeId(1), NodeId(2)]);
         terms.propose(4);
-        terms.hear(1, kept(4, 7));
-        assert_eq!(terms.hear(2, kept(9, 7)), None);
+        terms.hear(NodeId(1), kept(4, 7));
+        assert_eq!(terms.hear(NodeId(2), kept(9, 7)), None);
         assert!(terms.is_open());
         assert_eq!(terms.highest_promise(), 9);
     }
@@ -213,12 +215,12 @@ mod tests {
     #[test]
     fn a_minor_quorum_needs_all_who_are_there() {
         let mut terms = Terms::new(4);
-        terms.handle_members(&[1, 2]);
+        terms.handle_members(&[NodeId(1), NodeId(2)]);
         assert!(!terms.has_majority());
         terms.begin_minor();
-        terms.hear(1, kept(0, 5));
+        terms.hear(NodeId(1), kept(0, 5));
         assert!(!terms.is_kept((0, 5)));
-        terms.hear(2, kept(0, 5));
+        terms.hear(NodeId(2), kept(0, 5));
         assert!(terms.is_kept((0, 5)));
     }
 

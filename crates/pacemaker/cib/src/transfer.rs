@@ -7,6 +7,7 @@
 
 use std::collections::BTreeSet;
 
+use base::NodeId;
 use xml::Document;
 
 use crate::Outcome;
@@ -22,19 +23,19 @@ pub const MAX_NOTED: usize = 4096;
 #[derive(Debug)]
 pub struct Transfers<M> {
     open: Vec<Transfer<M>>,
-    members: BTreeSet<u32>,
+    members: BTreeSet<NodeId>,
     /// Members that have had the same copy since the last transfer.
-    equal: BTreeSet<u32>,
+    equal: BTreeSet<NodeId>,
 }
 
 /// A copy on its way.
 #[derive(Debug, PartialEq, Eq)]
 pub struct Transfer<M> {
-    source: u32,
+    source: NodeId,
     /// The request that the copy answers. A node that came in between has not seen it.
     request: String,
     /// Who is to take it, besides the source: nodes whose own copies were compared with it.
-    takers: BTreeSet<u32>,
+    takers: BTreeSet<NodeId>,
     /// The changes to make again on top of the copy, oldest first.
     pub noted: Vec<M>,
     /// How our own copy stood when the other one was taken.
@@ -44,7 +45,7 @@ pub struct Transfer<M> {
 }
 
 impl<M> Transfer<M> {
-    pub fn is_for(&self, node: u32) -> bool {
+    pub fn is_for(&self, node: NodeId) -> bool {
         self.takers.contains(&node)
     }
 }
@@ -57,7 +58,7 @@ impl<M> Default for Transfers<M> {
 
 impl<M: Clone> Transfers<M> {
     /// The group has these members now.
-    pub fn handle_members(&mut self, members: &BTreeSet<u32>) {
+    pub fn handle_members(&mut self, members: &BTreeSet<NodeId>) {
         self.members.clone_from(members);
         self.open.retain(|open| members.contains(&open.source));
         let takers = self.open.iter_mut().map(|open| &mut open.takers);
@@ -73,7 +74,7 @@ impl<M: Clone> Transfers<M> {
     }
 
     /// Who had the same copy last.
-    pub fn equal(&self) -> &BTreeSet<u32> {
+    pub fn equal(&self) -> &BTreeSet<NodeId> {
         &self.equal
     }
 
@@ -87,7 +88,7 @@ impl<M: Clone> Transfers<M> {
     }
 
     /// `source` was asked for its copy; ours stands like this.
-    pub fn begin(&mut self, source: u32, request: String, mut takers: BTreeSet<u32>, own: Standing) {
+    pub fn begin(&mut self, source: NodeId, request: String, mut takers: BTreeSet<NodeId>, own: Standing) {
         takers.insert(source);
         takers.retain(|node| self.members.contains(node));
         self.open.push(Transfer { source, request, takers, noted: Vec::new(), own, is_void: false });
@@ -104,7 +105,7 @@ impl<M: Clone> Transfers<M> {
     }
 
     /// The copy of `source` came by. `None` when nobody can use it: it was not asked for since we are here, or it is void.
-    pub fn finish(&mut self, source: u32, request: &str) -> Option<Transfer<M>> {
+    pub fn finish(&mut self, source: NodeId, request: &str) -> Option<Transfer<M>> {
         let at = self.open.iter().position(|open| open.source == source && open.request == request)?;
         let transfer = self.open.remove(at);
         if transfer.is_void {
@@ -160,59 +161,59 @@ mod tests {
 
     fn transfers<M: Clone>(members: u32) -> Transfers<M> {
         let mut transfers = Transfers::default();
-        transfers.handle_members(&(1..=members).collect());
+        transfers.handle_members(&(1..=members).map(NodeId).collect());
         transfers
     }
 
     #[test]
     fn changes_between_request_and_copy_are_made_again() {
-        let mut transfers = transfers(3);
+        let mut transfers = transfers(NodeId(3).0);
         transfers.note(&"too early");
-        transfers.begin(2, "q".into(), BTreeSet::new(), Standing::default());
+        transfers.begin(NodeId(2), "q".into(), BTreeSet::new(), Standing::default());
         transfers.note(&"a");
-        transfers.begin(2, "r".into(), BTreeSet::new(), Standing::default());
-        transfers.begin(3, "q".into(), BTreeSet::new(), Standing::default());
+        transfers.begin(NodeId(2), "r".into(), BTreeSet::new(), Standing::default());
+        transfers.begin(NodeId(3), "q".into(), BTreeSet::new(), Standing::default());
         transfers.note(&"b");
-        assert_eq!(transfers.finish(2, "p"), None, "it was asked for before we were here");
-        assert_eq!(transfers.finish(2, "q").unwrap().noted, ["a", "b"]);
-        assert_eq!(transfers.finish(2, "r").unwrap().noted, ["b"]);
-        assert_eq!(transfers.finish(3, "q").unwrap().noted, ["b"]);
+        assert_eq!(transfers.finish(NodeId(2), "p"), None, "it was asked for before we were here");
+        assert_eq!(transfers.finish(NodeId(2), "q").unwrap().noted, ["a", "b"]);
+        assert_eq!(transfers.finish(NodeId(2), "r").unwrap().noted, ["b"]);
+        assert_eq!(transfers.finish(NodeId(3), "q").unwrap().noted, ["b"]);
     }
 
     #[test]
     fn what_a_node_sent_before_it_took_another_copy_is_of_no_use() {
-        let mut transfers = transfers::<()>(3);
-        transfers.begin(1, "q".into(), BTreeSet::from([2, 3]), Standing::default());
-        transfers.begin(2, "q".into(), BTreeSet::from([1]), Standing::default());
-        assert!(transfers.finish(2, "q").is_some());
-        assert_eq!(transfers.finish(1, "q"), None);
+        let mut transfers = transfers::<()>(NodeId(3).0);
+        transfers.begin(NodeId(1), "q".into(), BTreeSet::from([NodeId(2), NodeId(3)]), Standing::default());
+        transfers.begin(NodeId(2), "q".into(), BTreeSet::from([NodeId(1)]), Standing::default());
+        assert!(transfers.finish(NodeId(2), "q").is_some());
+        assert_eq!(transfers.finish(NodeId(1), "q"), None);
         assert!(!transfers.is_in_step() && !transfers.is_any_open());
     }
 
     #[test]
     fn a_copy_brings_those_into_step_who_take_it_and_stayed() {
-        let mut transfers = transfers::<()>(2);
+        let mut transfers = transfers::<()>(NodeId(2).0);
         assert!(!transfers.is_in_step());
-        transfers.begin(1, "q".into(), BTreeSet::from([2]), Standing::default());
-        assert!(transfers.finish(1, "q").unwrap().is_for(2) && transfers.is_in_step());
-        transfers.begin(1, "q".into(), BTreeSet::from([2]), Standing::default());
-        transfers.handle_members(&BTreeSet::from([1, 3]));
-        transfers.handle_members(&BTreeSet::from([1, 2, 3]));
-        assert!(!transfers.finish(1, "q").unwrap().is_for(2), "it was away");
+        transfers.begin(NodeId(1), "q".into(), BTreeSet::from([NodeId(2)]), Standing::default());
+        assert!(transfers.finish(NodeId(1), "q").unwrap().is_for(NodeId(2)) && transfers.is_in_step());
+        transfers.begin(NodeId(1), "q".into(), BTreeSet::from([NodeId(2)]), Standing::default());
+        transfers.handle_members(&BTreeSet::from([NodeId(1), NodeId(3)]));
+        transfers.handle_members(&BTreeSet::from([NodeId(1), NodeId(2), NodeId(3)]));
+        assert!(!transfers.finish(NodeId(1), "q").unwrap().is_for(NodeId(2)), "it was away");
         assert!(!transfers.is_in_step());
     }
 
     #[test]
     fn transfers_end_with_their_source_and_do_not_grow_for_ever() {
-        let mut transfers = transfers(2);
-        transfers.begin(1, "q".into(), BTreeSet::new(), Standing::default());
-        transfers.begin(2, "q".into(), BTreeSet::new(), Standing::default());
-        transfers.handle_members(&BTreeSet::from([2]));
-        assert_eq!(transfers.finish(1, "q"), None);
+        let mut transfers = transfers(NodeId(2).0);
+        transfers.begin(NodeId(1), "q".into(), BTreeSet::new(), Standing::default());
+        transfers.begin(NodeId(2), "q".into(), BTreeSet::new(), Standing::default());
+        transfers.handle_members(&BTreeSet::from([NodeId(2)]));
+        assert_eq!(transfers.finish(NodeId(1), "q"), None);
         for _ in 0..=MAX_NOTED {
             transfers.note(&());
         }
-        assert_eq!(transfers.finish(2, "q"), None);
+        assert_eq!(transfers.finish(NodeId(2), "q"), None);
         assert!(!transfers.is_any_open());
     }
 }

@@ -1,6 +1,6 @@
 //! Alerts: which programs are called for an event, and what they are told (`<alerts>` of the configuration).
 
-use base::Task;
+use base::{NodeId, Task};
 use cib_model::nvset::{NvSet, SetKind, sets};
 use cib_model::rules::{RuleInput, unpack_table};
 use cib_model::text::Table;
@@ -210,7 +210,7 @@ impl Event {
     }
 
     /// A node is in the membership, or is not any more.
-    pub fn node(name: &str, id: u32, is_member: bool) -> Event {
+    pub fn node(name: &str, id: NodeId, is_member: bool) -> Event {
         let state = if is_member { "member" } else { "lost" };
         Event::new(Kind::Node, &[("node", name), ("nodeid", &id.to_string()), ("desc", state)])
     }
@@ -286,7 +286,7 @@ mod tests {
     #[test]
     fn each_hears_of_what_it_has_selected() {
         let events = [
-            Event::node("n1", 1, false),
+            Event::node("n1", NodeId(1), false),
             Event::fencing("n1", "off", 0),
             Event::attribute("n1", "1", "pingd", "0"),
             Event::attribute("n1", "1", "other", "0"),
@@ -303,7 +303,7 @@ mod tests {
     fn the_program_finds_the_event_in_its_environment() {
         let moment =
             Moment { epoch_s: 17, microseconds: 1_234, print: &|format| Some(format.replace("%s", "17")) };
-        let environment = alerts()[1].environment(&Event::node("n2", 2, true), 3, "2.1.5", &moment);
+        let environment = alerts()[1].environment(&Event::node("n2", NodeId(2), true), 3, "2.1.5", &moment);
         let value =
             |name: &str| environment.iter().find(|(known, _)| known == name).map(|(_, value)| value.as_str());
         for (name, expected) in [

@@ -8,7 +8,7 @@
 
 use std::collections::BTreeSet;
 
-use base::{OpStatus, Task};
+use base::{NodeId, OpStatus, Task};
 use cib_model::nvset::{NvPair, SetKind, append_pair, pairs_below};
 use xml::{Document, Element};
 
@@ -33,14 +33,14 @@ const STOP_ALL: [(&str, &str); 5] = [
 #[derive(Debug)]
 pub(crate) struct Eviction {
     decision: u32,
-    node: u32,
+    node: NodeId,
     resources: BTreeSet<String>,
 }
 
 impl Controller {
     /// To be called before [`Controller::handle_processes`]: these nodes are leaving the ring because nobody listens
     /// on their engine's port any more. Their hosts say so, so what they ran goes on running there.
-    pub fn note_hosts_that_answer(&mut self, nodes: &[u32]) {
+    pub fn note_hosts_that_answer(&mut self, nodes: &[NodeId]) {
         for id in nodes {
             self.peers.entry(*id).is_host_up = true;
         }
@@ -92,7 +92,7 @@ impl Controller {
 
     /// A node says that it stood still: it stops at once what runs elsewhere by now. It joins after that, so that its
     /// history tells how that ended.
-    pub(crate) fn evict(&mut self, env: &Env<'_>, node: u32) {
+    pub(crate) fn evict(&mut self, env: &Env<'_>, node: NodeId) {
         let resources = taken_over(env.cib, node);
         if resources.is_empty() || self.is_evicting() {
             return;
@@ -155,7 +155,7 @@ impl Controller {
 }
 
 /// The CIB as if there were only this node, and nothing should run.
-fn with_everything_stopped(mut view: Document, node: u32) -> Document {
+fn with_everything_stopped(mut view: Document, node: NodeId) -> Document {
     set_options(&mut view, &STOP_ALL);
     show_only(&mut view, &[node]);
     // A shutdown request or a fail count could keep a stop from being tried. Maintenance mode still holds.
@@ -184,8 +184,8 @@ pub(crate) fn set_options(view: &mut Document, values: &[(&str, &str)]) {
 }
 
 /// These nodes take part, and nothing is known of others.
-pub(crate) fn show_only(view: &mut Document, nodes: &[u32]) {
-    let ids: Vec<String> = nodes.iter().map(u32::to_string).collect();
+pub(crate) fn show_only(view: &mut Document, nodes: &[NodeId]) {
+    let ids: Vec<String> = nodes.iter().map(NodeId::to_string).collect();
     let Some(status) = view.child(view.root(), "status") else { return };
     for state in view.child_elements(status) {
         if view.name(state) != "node_state" {
@@ -204,7 +204,7 @@ pub(crate) fn show_only(view: &mut Document, nodes: &[u32]) {
 }
 
 /// Resources that may run once and that run both on `node` and elsewhere, as far as the CIB knows.
-fn taken_over(cib: &Document, node: u32) -> BTreeSet<String> {
+fn taken_over(cib: &Document, node: NodeId) -> BTreeSet<String> {
     let id = node.to_string();
     let states =
         cib.root_element().child("status").into_iter().flat_map(|status| status.children_named("node_state"));

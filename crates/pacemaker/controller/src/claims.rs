@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use base::NodeId;
 use cib::{Claim, Standing, Version};
 use xml::{Document, Element};
 
@@ -33,16 +34,16 @@ fn told_foreign(state: Element<'_>) -> Option<&str> {
 #[derive(Debug, Default)]
 pub(crate) struct Claims {
     /// Nodes that joined us and whose copies have not been compared with ours yet.
-    heard: BTreeMap<u32, Claim>,
+    heard: BTreeMap<NodeId, Claim>,
     /// Nodes with a real Pacemaker among those that joined us, and the feature sets that they speak.
-    foreign: BTreeMap<u32, String>,
+    foreign: BTreeMap<NodeId, String>,
     /// The DC runs a real Pacemaker, which speaks this feature set.
     foreign_leader: Option<String>,
 }
 
 impl Claims {
     /// The node is asked anew what it has.
-    pub fn forget(&mut self, id: u32) {
+    pub fn forget(&mut self, id: NodeId) {
         self.heard.remove(&id);
     }
 }
@@ -55,7 +56,7 @@ impl Controller {
 
     /// Nodes whose copies have been compared with ours: that which goes on may take the place of theirs. Who has only told what
     /// it has may have the better one, while the answer of another node is still waited for.
-    pub fn compared_nodes(&self) -> BTreeSet<u32> {
+    pub fn compared_nodes(&self) -> BTreeSet<NodeId> {
         let is_known = |peer: &&Peer| {
             !matches!(peer.join, Join::None | Join::Offered) && !self.claims.heard.contains_key(&peer.id)
         };
@@ -64,7 +65,7 @@ impl Controller {
 
     /// Whether it is for us to begin a new term of the CIB. `members` are those of the CIB's group: what we know must
     /// be of the same moment, or a node that was just cut off would think that it has quorum.
-    pub fn may_begin_term(&self, members: &BTreeSet<u32>) -> bool {
+    pub fn may_begin_term(&self, members: &BTreeSet<NodeId>) -> bool {
         let is_known = self.membership_wait_ms.is_none()
             && self.peers.running().map(|peer| peer.id).eq(members.iter().copied());
         self.role == Role::Leader && is_known && self.quorate
@@ -88,7 +89,7 @@ impl Controller {
     /// The real Pacemakers among the members, and the feature sets that they speak. If one of them leads, it is the DC alone:
     /// none of them is older, or that one would lead.
     pub fn foreign_members<'a>(&'a self, cib: &'a Document) -> Vec<(&'a str, &'a str)> {
-        let known: Vec<(u32, &str)> = if self.role == Role::Leader {
+        let known: Vec<(NodeId, &str)> = if self.role == Role::Leader {
             self.claims.foreign.iter().map(|(id, set)| (*id, set.as_str())).collect()
         } else if self.is_led_by_foreign() {
             self.dc.zip(self.claims.foreign_leader.as_deref()).into_iter().collect()
@@ -118,7 +119,7 @@ impl Controller {
     }
 
     /// A node wants to join and says what it has.
-    pub(crate) fn note_claim(&mut self, from: u32, request: Element<'_>) {
+    pub(crate) fn note_claim(&mut self, from: NodeId, request: Element<'_>) {
         let standing = request.attr(cib::message::STANDING).and_then(Standing::parse);
         if standing.is_none() {
             let feature_set = request.attr("crm_feature_set").unwrap_or("").to_string();
@@ -166,7 +167,7 @@ impl Controller {
     ///
     /// It may be worse than what that node promised when it joined: where partitions meet, another copy can have
     /// reached it in between. The promised one is nowhere then, so the node is asked again what it has.
-    pub fn handle_copy(&mut self, env: &Env<'_>, from: u32) {
+    pub fn handle_copy(&mut self, env: &Env<'_>, from: NodeId) {
         if self.sync_wait.take_if(|wait| wait.node == from).is_none() {
             return;
         }

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeSet, VecDeque};
 
+use base::NodeId;
 use cib::{Operation, options};
 use cib_model::ClusterOptions;
 use cib_model::iso8601::{Moment, Zone};
@@ -49,11 +50,11 @@ const DEFAULT_RECHECK_MS: u64 = 15 * 60_000;
 /// Fixed facts of this node and cluster.
 #[derive(Debug, Clone)]
 pub struct Config {
-    pub id: u32,
+    pub id: NodeId,
     pub name: String,
     pub cluster_name: String,
     /// Ids and names of the configured nodes.
-    pub nodes: Vec<(u32, String)>,
+    pub nodes: Vec<(NodeId, String)>,
     /// Text for `dc-version`.
     pub version: String,
     /// Identifies this controller's transitions (a random UUID).
@@ -152,7 +153,7 @@ pub enum Role {
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct SyncWait {
     /// Who said that it has it.
-    pub node: u32,
+    pub node: NodeId,
     pub until_ms: u64,
 }
 
@@ -161,7 +162,7 @@ pub(crate) struct SyncWait {
 pub struct Controller {
     pub(crate) config: Config,
     pub(crate) role: Role,
-    pub(crate) dc: Option<u32>,
+    pub(crate) dc: Option<NodeId>,
     pub(crate) peers: Peers,
     pub(crate) election: Election,
     pub(crate) messages: Messages,
@@ -313,7 +314,7 @@ impl Controller {
     }
 
     /// Whether a node has asked to leave, or was told to.
-    pub fn is_expected_to_go(&self, env: &Env<'_>, id: u32) -> bool {
+    pub fn is_expected_to_go(&self, env: &Env<'_>, id: NodeId) -> bool {
         self.peers.0.get(&id).is_some_and(|peer| peer.is_leaving) || may_go(env.cib, id)
     }
 
@@ -346,7 +347,7 @@ impl Controller {
     }
 
     /// The configured nodes are others now.
-    pub fn know_nodes(&mut self, nodes: &[(u32, String)]) {
+    pub fn know_nodes(&mut self, nodes: &[(NodeId, String)]) {
         self.config.nodes = nodes.to_vec();
         for (id, name) in nodes {
             self.peers.set_name(*id, name);
@@ -354,7 +355,7 @@ impl Controller {
     }
 
     /// The engine's membership. Nodes that are not listed are gone.
-    pub fn handle_membership(&mut self, env: &Env<'_>, members: &[u32], quorate: bool) {
+    pub fn handle_membership(&mut self, env: &Env<'_>, members: &[NodeId], quorate: bool) {
         let quorum_changed = self.quorate != quorate;
         self.quorate = quorate;
         for id in members {
@@ -379,7 +380,7 @@ impl Controller {
             (true, true) => {
                 self.quorum_gained(env);
                 self.end_withdrawal(env);
-                let is_here = |id: &u32| self.peers.0.get(id).is_some_and(|peer| peer.is_running);
+                let is_here = |id: &NodeId| self.peers.0.get(id).is_some_and(|peer| peer.is_running);
                 if self.role == Role::Leader && !members.iter().all(is_here) {
                     self.membership_wait_ms.get_or_insert(env.now_ms + REUNION_WAIT_MS);
                 }
@@ -391,7 +392,7 @@ impl Controller {
                 self.write_root(env, &[("have-quorum", if quorate { "1" } else { "0" })]);
                 self.request_decision("quorum changed");
             }
-            let others: Vec<u32> = changed.into_iter().filter(|id| *id != self.config.id).collect();
+            let others: Vec<NodeId> = changed.into_iter().filter(|id| *id != self.config.id).collect();
             let known = self.without_unseen(env, &others);
             if !others.is_empty() {
                 self.write_node_states(env, &known, "peer_update_callback");
@@ -402,7 +403,7 @@ impl Controller {
     }
 
     /// The controllers in our process group; `dead` are those whose whole node has left.
-    pub fn handle_processes(&mut self, env: &Env<'_>, running: &[u32], dead: &[u32]) {
+    pub fn handle_processes(&mut self, env: &Env<'_>, running: &[NodeId], dead: &[NodeId]) {
         let (mut joined, mut left) = (Vec::new(), Vec::new());
         let mut is_any_silent = false;
         for id in running {
@@ -450,7 +451,7 @@ impl Controller {
         self.progress(env);
     }
 
-    fn peers_left(&mut self, env: &Env<'_>, left: &[u32]) {
+    fn peers_left(&mut self, env: &Env<'_>, left: &[NodeId]) {
         if left.is_empty() {
             return;
         }
@@ -734,7 +735,7 @@ impl Controller {
         self.change_cib(Operation::Modify, Some("cib"), 0, Some(root));
     }
 
-    pub(crate) fn write_node_states(&mut self, env: &Env<'_>, ids: &[u32], origin: &str) {
+    pub(crate) fn write_node_states(&mut self, env: &Env<'_>, ids: &[NodeId], origin: &str) {
         if ids.is_empty() {
             return;
         }
@@ -767,7 +768,7 @@ impl Controller {
 }
 
 /// Whether the CIB says that a node was told to leave.
-fn may_go(cib: &Document, id: u32) -> bool {
+fn may_go(cib: &Document, id: NodeId) -> bool {
     let id = id.to_string();
     let status = cib.root_element().child("status");
     let mut states = status.into_iter().flat_map(|status| status.children_named("node_state"));

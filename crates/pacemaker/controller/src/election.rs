@@ -6,6 +6,8 @@
 use std::cmp::Ordering;
 use std::collections::BTreeSet;
 
+use base::NodeId;
+
 /// Default of `election-timeout`, in ms.
 pub const ROUND_TIMEOUT_MS: u64 = 120_000;
 /// The wait for a candidate doubles each time that it was in vain, at most so many times.
@@ -21,7 +23,7 @@ pub struct Age {
 /// A vote as it came in.
 #[derive(Debug, Clone)]
 pub(crate) struct Vote<'a> {
-    pub from_id: u32,
+    pub from_id: NodeId,
     pub from_name: &'a str,
     pub feature_set: &'a str,
     pub age: Age,
@@ -46,9 +48,9 @@ pub(crate) struct Election {
     deadline_ms: Option<u64>,
     /// Our age, as we said it first since there was a DC.
     age: Option<Age>,
-    agreed: BTreeSet<u32>,
+    agreed: BTreeSet<NodeId>,
     /// Whom we sent a no-vote since there was a DC.
-    conceded: BTreeSet<u32>,
+    conceded: BTreeSet<NodeId>,
     /// How often nobody had become the DC when we stopped waiting, since there was one.
     in_vain: u32,
 }
@@ -103,16 +105,16 @@ impl Election {
     }
 
     /// We send a no-vote: the voter may lead us, and a later vote of ours does not take that back.
-    pub fn concede(&mut self, to_id: u32) {
+    pub fn concede(&mut self, to_id: NodeId) {
         self.conceded.insert(to_id);
     }
 
-    pub fn has_conceded(&self, to_id: u32) -> bool {
+    pub fn has_conceded(&self, to_id: NodeId) -> bool {
         self.conceded.contains(&to_id)
     }
 
     /// What we agreed to with a node ends with its controller.
-    pub fn forget(&mut self, id: u32) {
+    pub fn forget(&mut self, id: NodeId) {
         self.conceded.remove(&id);
     }
 
@@ -121,14 +123,14 @@ impl Election {
     }
 
     /// Notes a no-vote for one of our rounds.
-    pub fn no_vote(&mut self, from_id: u32, round: u32) {
+    pub fn no_vote(&mut self, from_id: NodeId, round: u32) {
         if self.is_running() && round == self.round {
             self.agreed.insert(from_id);
         }
     }
 
     /// Whether all of these (not counting ourselves) have agreed to our round.
-    pub fn is_won(&self, peers: impl IntoIterator<Item = u32>) -> bool {
+    pub fn is_won(&self, peers: impl IntoIterator<Item = NodeId>) -> bool {
         self.is_running() && peers.into_iter().all(|peer| self.agreed.contains(&peer))
     }
 
@@ -158,7 +160,7 @@ mod tests {
 
     fn vote(name: &str, set: &str, seconds: u64) -> Verdict {
         let vote = Vote {
-            from_id: 2,
+            from_id: NodeId(2),
             from_name: name,
             feature_set: set,
             age: Age { seconds, nanoseconds: 0 },
@@ -182,13 +184,13 @@ mod tests {
         let mut election = Election::default();
         let round = election.start(0);
         assert!(election.is_won([]));
-        assert!(!election.is_won([2, 3]));
-        election.no_vote(2, round);
-        election.no_vote(3, round + 1);
-        assert!(!election.is_won([2, 3]));
-        election.no_vote(3, round);
-        assert!(election.is_won([2, 3]));
+        assert!(!election.is_won([2, 3].map(NodeId)));
+        election.no_vote(NodeId(2), round);
+        election.no_vote(NodeId(3), round + 1);
+        assert!(!election.is_won([2, 3].map(NodeId)));
+        election.no_vote(NodeId(3), round);
+        assert!(election.is_won([2, 3].map(NodeId)));
         election.start(10);
-        assert!(!election.is_won([2]));
+        assert!(!election.is_won([2].map(NodeId)));
     }
 }

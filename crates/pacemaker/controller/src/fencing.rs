@@ -4,7 +4,7 @@
 
 use std::collections::BTreeMap;
 
-use base::Task;
+use base::{NodeId, Task};
 use cib::{Operation, options};
 use cib_model::ClusterOptions;
 use xml::{Document, Element};
@@ -153,7 +153,7 @@ mod tests {
     fn scheduling_waits_for_the_attributes_of_an_unfencing() {
         let (name, cluster_name, version, uuid) = ("n1".into(), "one".into(), "test".into(), "uuid".into());
         let mut controller =
-            Controller::new(Config { id: 1, name, cluster_name, nodes: Vec::new(), version, uuid });
+            Controller::new(Config { id: NodeId(1), name, cluster_name, nodes: Vec::new(), version, uuid });
         let cib = cib::empty_cib();
         controller.handle_fenced(&Env::at_rest(&cib, 1), 7, "n1", Fencing::Unfenced);
         for name in ["#digests-secure", "#node-unfenced", "#digests-all"] {

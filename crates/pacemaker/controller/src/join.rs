@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use base::is_true;
+use base::{NodeId, is_true};
 use cib::{Operation, options};
 use cib_model::FIRST_SET;
 use cib_model::nvset::{NvPair, NvSet, SetKind, append_pair, own_pairs};
@@ -29,15 +29,15 @@ impl Controller {
         let states =
             env.cib.root_element().child("status").into_iter().flat_map(|s| s.children_named("node_state"));
         let with = states.filter(|state| state.child("transient_attributes").is_some());
-        let ids = with.filter_map(|state| state.attr("id")?.parse::<u32>().ok());
-        let is_absent = |id: &u32| self.peers.0.get(id).is_some_and(|peer| !peer.is_running);
-        let absent: Vec<u32> = ids.filter(is_absent).collect();
+        let ids = with.filter_map(|state| state.attr("id")?.parse::<NodeId>().ok());
+        let is_absent = |id: &NodeId| self.peers.0.get(id).is_some_and(|peer| !peer.is_running);
+        let absent: Vec<NodeId> = ids.filter(is_absent).collect();
         self.forget_attributes_of(&absent);
     }
 
     /// Deletes the transient attributes of these nodes, also those that are only on their way into the CIB. A node whose
     /// daemon is restarting keeps them.
-    pub(crate) fn forget_attributes_of(&mut self, absent: &[u32]) {
+    pub(crate) fn forget_attributes_of(&mut self, absent: &[NodeId]) {
         for id in absent {
             if self.peers.0.get(id).is_some_and(Peer::is_restarting) {
                 continue;
@@ -57,29 +57,29 @@ impl Controller {
     }
 
     /// Nodes that the CIB shows as active and that are not.
-    pub(crate) fn lost_nodes(&self, env: &Env<'_>) -> Vec<u32> {
+    pub(crate) fn lost_nodes(&self, env: &Env<'_>) -> Vec<NodeId> {
         let states =
             env.cib.root_element().child("status").into_iter().flat_map(|s| s.children_named("node_state"));
         let active =
             states.filter(|state| state.attr("crmd") == Some("online") || pending::is_in_ring(*state));
-        let ids = active.filter_map(|state| state.attr("id")?.parse::<u32>().ok());
+        let ids = active.filter_map(|state| state.attr("id")?.parse::<NodeId>().ok());
         ids.filter(|id| self.peers.0.get(id).is_some_and(|peer| !peer.is_running)).collect()
     }
 
     /// Without those that were lost before the CIB said anything of them. Nobody knows what they run: with a state that says
     /// no more than that they are gone, they would count as stopped in good order. Without one it is for `startup-fencing`.
-    pub(crate) fn without_unseen(&self, env: &Env<'_>, ids: &[u32]) -> Vec<u32> {
+    pub(crate) fn without_unseen(&self, env: &Env<'_>, ids: &[NodeId]) -> Vec<NodeId> {
         let states =
             env.cib.root_element().child("status").into_iter().flat_map(|s| s.children_named("node_state"));
-        let seen: BTreeSet<u32> = states.filter_map(|state| state.attr("id")?.parse().ok()).collect();
+        let seen: BTreeSet<NodeId> = states.filter_map(|state| state.attr("id")?.parse().ok()).collect();
         let is_lost = |peer: &Peer| !peer.is_running && !peer.is_leaving;
-        let is_unseen = |id: &u32| !seen.contains(id) && self.peers.0.get(id).is_some_and(is_lost);
+        let is_unseen = |id: &NodeId| !seen.contains(id) && self.peers.0.get(id).is_some_and(is_lost);
         ids.iter().copied().filter(|id| !is_unseen(id)).collect()
     }
 
     /// Nodes that take part according to the CIB and that do not, or the other way round: a DC that decided on that would
     /// have somebody fenced who is well, or itself.
-    pub(crate) fn wrong_node_states(&self, env: &Env<'_>) -> Vec<u32> {
+    pub(crate) fn wrong_node_states(&self, env: &Env<'_>) -> Vec<NodeId> {
         let states =
             env.cib.root_element().child("status").into_iter().flat_map(|s| s.children_named("node_state"));
         let wrong = states.filter_map(|state| {
@@ -159,7 +159,7 @@ impl Controller {
         }
     }
 
-    pub(crate) fn offer(&mut self, env: &Env<'_>, id: u32) {
+    pub(crate) fn offer(&mut self, env: &Env<'_>, id: NodeId) {
         self.claims.forget(id);
         let Some(peer) = self.peers.0.get_mut(&id) else { return };
         peer.join = Join::Offered;
@@ -204,7 +204,7 @@ impl Controller {
     pub fn handle_message(
         &mut self,
         env: &Env<'_>,
-        from: u32,
+        from: NodeId,
         name: &str,
         message: &Document,
         history: &Document,
@@ -217,7 +217,7 @@ impl Controller {
             "vote" => self.receive_vote(env, from, name, root),
             "no-vote" => {
                 let number = |attr: &str| root.attr(attr).and_then(|text| text.parse::<u32>().ok());
-                if number("election-owner") == Some(self.config.id) {
+                if number("election-owner").map(NodeId) == Some(self.config.id) {
                     self.election.no_vote(from, number("election-id").unwrap_or(0));
                     self.check_election(env);
                 }
@@ -242,11 +242,11 @@ impl Controller {
         self.progress(env);
     }
 
-    fn has_not_joined(&self, id: u32) -> bool {
+    fn has_not_joined(&self, id: NodeId) -> bool {
         self.peers.0.get(&id).is_some_and(|peer| peer.join == Join::None)
     }
 
-    fn receive_offer(&mut self, env: &Env<'_>, from: u32, message: Element<'_>) {
+    fn receive_offer(&mut self, env: &Env<'_>, from: NodeId, message: Element<'_>) {
         if from != self.config.id && self.role == Role::Leader {
             // Two DCs met (a healed partition): the vote decides.
             self.start_election(env);
@@ -282,7 +282,7 @@ impl Controller {
         self.send_to_dc(env, "join_request", "join_query_callback", &join_id, &tuple);
     }
 
-    fn receive_request(&mut self, env: &Env<'_>, from: u32, message: Element<'_>) {
+    fn receive_request(&mut self, env: &Env<'_>, from: NodeId, message: Element<'_>) {
         if message.attr("join_id") != Some(self.join_id.to_string().as_str()) {
             return;
         }
@@ -329,7 +329,7 @@ impl Controller {
     }
 
     pub(crate) fn finish_sync(&mut self, env: &Env<'_>) {
-        let ready: Vec<u32> =
+        let ready: Vec<NodeId> =
             self.peers.running().filter(|peer| peer.join == Join::Requested).map(|peer| peer.id).collect();
         if ready.is_empty() {
             return;
@@ -353,12 +353,12 @@ impl Controller {
     /// At a cluster's first start its CIB gets all nodes of `corosync.conf`: one that has not come yet may run something and be
     /// out of reach, and `startup-fencing` is for it. Later the file that this controller knows may be older than the CIB, and
     /// name nodes that were removed.
-    fn enter_unseen(&mut self, env: &Env<'_>, joined: &[u32]) {
+    fn enter_unseen(&mut self, env: &Env<'_>, joined: &[NodeId]) {
         let nodes = env.cib.root_element().path(&["configuration", "nodes"]);
         if nodes.is_some_and(|nodes| nodes.children().next().is_some()) {
             return;
         }
-        let unseen: Vec<(u32, String)> = self
+        let unseen: Vec<(NodeId, String)> = self
             .config
             .nodes
             .iter()
@@ -368,7 +368,7 @@ impl Controller {
         unseen.iter().for_each(|(id, name)| self.enter_node(*id, name));
     }
 
-    pub(crate) fn enter_node(&mut self, id: u32, name: &str) {
+    pub(crate) fn enter_node(&mut self, id: NodeId, name: &str) {
         let mut node = Document::new("node");
         let root = node.root();
         node.set_attr(root, "id", &id.to_string());
@@ -376,7 +376,7 @@ impl Controller {
         self.change_cib(Operation::Modify, Some("nodes"), options::CAN_CREATE, Some(node));
     }
 
-    fn receive_ack(&mut self, env: &Env<'_>, from: u32, message: Element<'_>, history: &Document) {
+    fn receive_ack(&mut self, env: &Env<'_>, from: NodeId, message: Element<'_>, history: &Document) {
         if self.dc != Some(from) {
             return;
         }
@@ -413,7 +413,7 @@ impl Controller {
         }
     }
 
-    fn receive_confirm(&mut self, env: &Env<'_>, from: u32, message: Element<'_>) {
+    fn receive_confirm(&mut self, env: &Env<'_>, from: NodeId, message: Element<'_>) {
         if message.attr("join_id") != Some(self.join_id.to_string().as_str()) {
             return;
         }
@@ -445,7 +445,7 @@ impl Controller {
     /// `join-integration-timeout` has expired. The join goes on without the nodes that have not answered their offer;
     /// they are pending until they announce themselves again.
     pub(crate) fn join_expired(&mut self, env: &Env<'_>) {
-        let silent: Vec<u32> =
+        let silent: Vec<NodeId> =
             self.peers.running().filter(|peer| peer.join == Join::Offered).map(|peer| peer.id).collect();
         if self.role != Role::Leader || silent.is_empty() {
             return;
@@ -520,7 +520,7 @@ mod tests {
         .unwrap();
         let (name, cluster_name, version, uuid) = ("n1".into(), "one".into(), "test".into(), "uuid".into());
         let mut controller =
-            Controller::new(Config { id: 1, name, cluster_name, nodes: Vec::new(), version, uuid });
+            Controller::new(Config { id: NodeId(1), name, cluster_name, nodes: Vec::new(), version, uuid });
         controller.set_watchdog(true);
         assert!(controller.is_claimed_by_another(&Env::at_rest(&cib, 1)));
         controller.write_cluster_facts(&Env::at_rest(&cib, 1));
@@ -540,10 +540,10 @@ mod tests {
     /// that this one is down, which would mean that nothing does.
     #[test]
     fn who_was_lost_before_it_was_known_has_no_state() {
-        let nodes = vec![(1, "n1".to_string()), (2, "n2".to_string())];
+        let nodes = vec![(NodeId(1), "n1".to_string()), (NodeId(2), "n2".to_string())];
         let (version, uuid) = ("test".to_string(), "uuid".to_string());
         let mut controller = Controller::new(Config {
-            id: 2,
+            id: NodeId(2),
             name: "n2".into(),
             cluster_name: "two".into(),
             nodes,
@@ -552,11 +552,11 @@ mod tests {
         });
         let cib = cib::empty_cib();
         let env = Env::at_rest(&cib, 1);
-        controller.handle_membership(&env, &[1, 2], true);
-        controller.handle_processes(&env, &[1, 2], &[]);
+        controller.handle_membership(&env, &[NodeId(1), NodeId(2)], true);
+        controller.handle_processes(&env, &[NodeId(1), NodeId(2)], &[]);
         controller.handle_timeout(&Env { now_ms: 30_000, ..env });
-        controller.handle_processes(&env, &[2], &[1]);
-        controller.handle_membership(&env, &[2], true);
+        controller.handle_processes(&env, &[NodeId(2)], &[NodeId(1)]);
+        controller.handle_membership(&env, &[NodeId(2)], true);
         assert_eq!(controller.role(), Role::Leader);
         let said: Vec<String> = std::iter::from_fn(|| controller.poll_output())
             .filter_map(|output| match output {

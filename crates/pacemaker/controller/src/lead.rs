@@ -1,5 +1,6 @@
 //! Who leads: looking for a DC, votes, taking over and giving way.
 
+use base::NodeId;
 use xml::Element;
 
 use crate::apart::STOOD_STILL;
@@ -56,8 +57,8 @@ impl Controller {
         }
     }
 
-    pub(crate) fn peers_joined(&mut self, env: &Env<'_>, joined: &[u32]) {
-        let others: Vec<u32> = joined.iter().copied().filter(|id| *id != self.config.id).collect();
+    pub(crate) fn peers_joined(&mut self, env: &Env<'_>, joined: &[NodeId]) {
+        let others: Vec<NodeId> = joined.iter().copied().filter(|id| *id != self.config.id).collect();
         if others.is_empty() {
             return;
         }
@@ -111,7 +112,7 @@ impl Controller {
 
     pub(crate) fn check_election(&mut self, env: &Env<'_>) {
         let own = self.config.id;
-        let others: Vec<u32> = self.peers.running().map(|peer| peer.id).filter(|id| *id != own).collect();
+        let others: Vec<NodeId> = self.peers.running().map(|peer| peer.id).filter(|id| *id != own).collect();
         if self.election.is_won(others) {
             self.election.stop();
             self.take_over(env);
@@ -126,7 +127,7 @@ impl Controller {
         self.take_over(env);
     }
 
-    pub(crate) fn receive_vote(&mut self, env: &Env<'_>, from: u32, name: &str, message: Element<'_>) {
+    pub(crate) fn receive_vote(&mut self, env: &Env<'_>, from: NodeId, name: &str, message: Element<'_>) {
         if from == self.config.id || self.role == Role::Starting {
             return;
         }
@@ -219,13 +220,13 @@ impl Controller {
             peer.join = Join::None;
         }
         // Who was lost while nobody led must be known to be lost before the first decision.
-        let lost: Vec<u32> = self.lost_nodes(env);
+        let lost: Vec<NodeId> = self.lost_nodes(env);
         if !lost.is_empty() {
             self.write_node_states(env, &lost, "do_dc_takeover");
         }
         self.forget_attributes_of_absent(env);
         self.note_recent_fencings(env);
-        let running: Vec<u32> = self.peers.running().map(|peer| peer.id).collect();
+        let running: Vec<NodeId> = self.peers.running().map(|peer| peer.id).collect();
         for id in running {
             self.offer(env, id);
         }

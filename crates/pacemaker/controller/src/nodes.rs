@@ -1,13 +1,14 @@
 //! Keeps the CIB's node entries in step with Corosync when node ids or names change, for example after `corosync.conf`
 //! was rewritten or a saved configuration was loaded into a new cluster.
 
+use base::NodeId;
 use cib::{Operation, options};
 use xml::{Document, Element};
 
 use crate::core::{Controller, Env};
 
 /// The id and name of each cluster node in `<nodes>` or `<status>`. Remote nodes have no numeric id.
-fn entries<'a>(section: Option<Element<'a>>) -> Vec<(u32, &'a str)> {
+fn entries<'a>(section: Option<Element<'a>>) -> Vec<(NodeId, &'a str)> {
     let is_remote = |entry: &Element<'_>| {
         entry.attr("type") == Some("remote") || entry.attr("remote_node") == Some("true")
     };
@@ -17,8 +18,8 @@ fn entries<'a>(section: Option<Element<'a>>) -> Vec<(u32, &'a str)> {
 
 impl Controller {
     /// Corosync's nodes. A running node outranks the node list, which may be older.
-    fn current_nodes(&self) -> Vec<(u32, String)> {
-        let mut nodes: Vec<(u32, String)> =
+    fn current_nodes(&self) -> Vec<(NodeId, String)> {
+        let mut nodes: Vec<(NodeId, String)> =
             self.peers.running().map(|peer| (peer.id, peer.name.clone())).collect();
         for (id, name) in &self.config.nodes {
             if !nodes.iter().any(|(known_id, known)| known_id == id || known.eq_ignore_ascii_case(name)) {
@@ -36,7 +37,7 @@ impl Controller {
         let (configured, states) =
             (entries(root.path(&["configuration", "nodes"])), entries(root.child("status")));
         let current = self.current_nodes();
-        let has_other_id = |(id, name): &&(u32, &str)| {
+        let has_other_id = |(id, name): &&(NodeId, &str)| {
             let is_current = current.iter().any(|(own, known)| own == id && known.eq_ignore_ascii_case(name));
             !is_current && current.iter().any(|(_, known)| known.eq_ignore_ascii_case(name))
         };
@@ -53,8 +54,9 @@ impl Controller {
             }
         }
         for (id, name) in &current {
-            let is_renamed = |(old_id, old): &&(u32, &str)| old_id == id && old != name;
-            let is_renumbered = |(old_id, old): &&(u32, &str)| old_id != id && old.eq_ignore_ascii_case(name);
+            let is_renamed = |(old_id, old): &&(NodeId, &str)| old_id == id && old != name;
+            let is_renumbered =
+                |(old_id, old): &&(NodeId, &str)| old_id != id && old.eq_ignore_ascii_case(name);
             if configured.iter().any(|entry| is_renamed(&entry) || is_renumbered(&entry)) {
                 self.enter_node(*id, name);
                 has_changed = true;

@@ -2,6 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use base::NodeId;
+
 use crate::throttle::Throttle;
 use crate::tie::Tie;
 
@@ -30,7 +32,7 @@ impl Join {
 /// One node.
 #[derive(Debug, Clone, Default)]
 pub struct Peer {
-    pub id: u32,
+    pub id: NodeId,
     pub name: String,
     /// In the engine's membership.
     pub is_member: bool,
@@ -59,15 +61,15 @@ impl Peer {
 }
 
 #[derive(Debug, Default)]
-pub(crate) struct Peers(pub BTreeMap<u32, Peer>);
+pub(crate) struct Peers(pub BTreeMap<NodeId, Peer>);
 
 impl Peers {
-    pub fn entry(&mut self, id: u32) -> &mut Peer {
+    pub fn entry(&mut self, id: NodeId) -> &mut Peer {
         self.0.entry(id).or_insert_with(|| Peer { id, ..Peer::default() })
     }
 
     /// Names a node. An absent node of the same name is the same host under a former id, and is forgotten.
-    pub fn set_name(&mut self, id: u32, name: &str) {
+    pub fn set_name(&mut self, id: NodeId, name: &str) {
         if self.entry(id).name != name {
             self.0
                 .retain(|_, peer| peer.is_running || peer.is_member || !peer.name.eq_ignore_ascii_case(name));

@@ -3,6 +3,7 @@
 //! The scheduler counts that time from the attribute `in_ccm` of the node's state, and reads "true" as 1970. Pacemaker 2.1.5
 //! reads a time there as "false". So we write a time only where it is needed.
 
+use base::NodeId;
 use xml::Element;
 
 use crate::core::{Controller, Env};
@@ -31,11 +32,11 @@ impl Controller {
     /// Corosync members whose Pacemaker has not started, and that have no `<node_state>` yet. Without one, startup
     /// fencing would take them for unseen. Just after quorum was gained they stay unseen, which defers the transition:
     /// their Pacemaker may be about to report running resources.
-    pub(crate) fn unrecorded_pending_nodes(&self, env: &Env<'_>) -> Vec<u32> {
+    pub(crate) fn unrecorded_pending_nodes(&self, env: &Env<'_>) -> Vec<NodeId> {
         if !self.quorate || self.quorum.grace_ms(env.now_ms).is_some() {
             return Vec::new();
         }
-        let has_state = |id: u32| {
+        let has_state = |id: NodeId| {
             let mut states = env.cib.root_element().child("status").into_iter().flat_map(Element::children);
             states.any(|state| state.attr("id").and_then(|id| id.parse().ok()) == Some(id))
         };

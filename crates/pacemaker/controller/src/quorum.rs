@@ -1,5 +1,6 @@
 //! The controller's reactions to gaining and losing quorum, apart from stopping resources (`withdrawal.rs`).
 
+use base::NodeId;
 use cib_model::ClusterOptions;
 use xml::Document;
 
@@ -65,7 +66,8 @@ impl Controller {
 
     /// Whether a transition has to wait for the end of the grace period; if so, the scheduler runs again then.
     pub(crate) fn defers_fencing(&mut self, env: &Env<'_>, graph: &Graph) -> bool {
-        let is_absent = |(id, _): &(u32, String)| !self.peers.0.get(id).is_some_and(|peer| peer.is_running);
+        let is_absent =
+            |(id, _): &(NodeId, String)| !self.peers.0.get(id).is_some_and(|peer| peer.is_running);
         let until_ms = self.quorum.grace_ms(env.now_ms);
         self.quorum.deferred_until_ms =
             until_ms.filter(|_| self.config.nodes.iter().any(is_absent) && graph.fences());

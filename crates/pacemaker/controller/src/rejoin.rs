@@ -1,5 +1,7 @@
 //! The CIB was replaced beneath the cluster: everybody says again what it knows.
 
+use base::NodeId;
+
 use crate::core::{Controller, Env, Role};
 use crate::peers::Join;
 
@@ -17,7 +19,7 @@ impl Controller {
         self.lay_claim(env);
         self.forget_attributes_of_absent(env);
         // Who is still joining has not confirmed yet and will do so on top of the new copy.
-        let confirmed: Vec<u32> =
+        let confirmed: Vec<NodeId> =
             self.peers.running().filter(|peer| peer.join == Join::Confirmed).map(|peer| peer.id).collect();
         for id in confirmed {
             self.offer(env, id);

@@ -1,5 +1,6 @@
 //! Leaving in order: resources move away first, then the node goes.
 
+use base::NodeId;
 use cib::{Operation, options};
 use xml::Document;
 
@@ -74,7 +75,7 @@ impl Controller {
         self.shutting_down
     }
 
-    pub(crate) fn peer_wants_shutdown(&mut self, env: &Env<'_>, id: u32) {
+    pub(crate) fn peer_wants_shutdown(&mut self, env: &Env<'_>, id: NodeId) {
         // It is leaving only when it may go: until then its resources run there, and it can be lost with them.
         let node = self.peers.entry(id).name.clone();
         self.log(&format!("{node} wants to leave: moving its resources"));

@@ -2,6 +2,7 @@
 //!
 //! Every node reports its maximum and its load level to the DC in upstream's `throttle` message.
 
+use base::NodeId;
 use executor::Operation;
 use xml::Element;
 
@@ -91,14 +92,14 @@ impl Controller {
         self.outputs.push_back(Output::Send { host: Some(dc), message });
     }
 
-    pub(crate) fn receive_throttle(&mut self, from: u32, message: Element<'_>) {
+    pub(crate) fn receive_throttle(&mut self, from: NodeId, message: Element<'_>) {
         let mode = message.attr(MODE).and_then(|text| text.parse().ok());
         if let Some((mode, maximum)) = mode.zip(message.attr(MAXIMUM).and_then(|text| text.parse().ok())) {
             self.note_throttle(from, Throttle { load: Load::from_wire(mode), maximum });
         }
     }
 
-    fn note_throttle(&mut self, id: u32, throttle: Throttle) {
+    fn note_throttle(&mut self, id: NodeId, throttle: Throttle) {
         let peer = self.peers.entry(id);
         peer.throttle = Some(throttle);
         self.graphs.iter_mut().for_each(|graph| graph.slots.set_job_limit(&peer.name, throttle.job_limit()));

@@ -10,6 +10,7 @@
 
 use std::collections::{BTreeSet, VecDeque};
 
+use base::NodeId;
 use serde::{Deserialize, Serialize};
 use xml::{Document, Element};
 
@@ -98,7 +99,7 @@ impl Controller {
     }
 
     /// The other one, if the cluster has two nodes.
-    fn other_of_two(&self) -> Option<u32> {
+    fn other_of_two(&self) -> Option<NodeId> {
         let [one, two] = self.config.nodes.as_slice() else { return None };
         Some(if self.config.id == one.0 { two.0 } else { one.0 })
     }
@@ -111,7 +112,7 @@ impl Controller {
         }
     }
 
-    pub(crate) fn set_turns(&mut self, node: u32, turns: Option<Tie>) {
+    pub(crate) fn set_turns(&mut self, node: NodeId, turns: Option<Tie>) {
         let peer = self.peers.entry(node);
         if peer.tie != turns {
             peer.tie = turns;
@@ -121,7 +122,7 @@ impl Controller {
 
     /// The engine's word on its members. Both nodes lose each other with the same ring, so their turns begin together, however
     /// long each of them takes to decide. What was known then counts: from then on each knows less of the other.
-    pub(crate) fn begin_or_end_turns(&mut self, env: &Env<'_>, members: &[u32]) {
+    pub(crate) fn begin_or_end_turns(&mut self, env: &Env<'_>, members: &[NodeId]) {
         let Some(other) = self.other_of_two() else { return };
         let Some(peer) = self.peers.0.get(&other) else { return };
         match (peer.is_member, members.contains(&other)) {
@@ -131,7 +132,7 @@ impl Controller {
         }
     }
 
-    fn begin_turns(&mut self, env: &Env<'_>, other: u32) {
+    fn begin_turns(&mut self, env: &Env<'_>, other: NodeId) {
         let own = self.config.id;
         let is_first = own < other;
         let untold = self.untold.resources(env.now_ms);
@@ -170,7 +171,7 @@ impl Controller {
 
 /// It never happens that nobody has to wait: what a node knows of the other one, that one knows as
 /// well, and counts for some time longer. So whoever finds more on the other one is found to have less by it.
-fn has_to_wait(cib: &Document, untold: &BTreeSet<&str>, own: u32, other: u32, is_first: bool) -> bool {
+fn has_to_wait(cib: &Document, untold: &BTreeSet<&str>, own: NodeId, other: NodeId, is_first: bool) -> bool {
     let mut here = running(cib, own);
     here.extend(untold);
     let there = running(cib, other).len();
@@ -178,7 +179,7 @@ fn has_to_wait(cib: &Document, untold: &BTreeSet<&str>, own: u32, other: u32, is
 }
 
 /// Resources that run on a node, fence devices aside.
-fn running(cib: &Document, node: u32) -> BTreeSet<&str> {
+fn running(cib: &Document, node: NodeId) -> BTreeSet<&str> {
     let id = node.to_string();
     let states = cib.root_element().child("status").into_iter().flat_map(Element::children);
     let lists = states
@@ -240,7 +241,7 @@ mod tests {
                  op-status='0' last-rc-change='{at_s}'/></lrm_resource>"
             )
         };
-        let of = |id: u32, count: usize, stopped: usize| {
+        let of = |id: NodeId, count: usize, stopped: usize| {
             let running = (0..count).map(|number| op(number, "start", 10));
             let stopped = (0..stopped).map(|number| op(100 + number, "stop", 100));
             // Nodes that have just joined have looked for everything, and found nothing.
@@ -254,13 +255,18 @@ mod tests {
                 "<node_state id='{id}'><lrm><lrm_resources>{all}{device}</lrm_resources></lrm></node_state>"
             )
         };
-        let text = format!("<cib><status>{}{}</status></cib>", of(1, first, 0), of(2, second, stopped));
+        let text = format!(
+            "<cib><status>{}{}</status></cib>",
+            of(NodeId(1), first, 0),
+            of(NodeId(2), second, stopped)
+        );
         Document::parse(&text).unwrap()
     }
 
-    fn waits(cib: &Document, own: u32, untold: &[String]) -> i64 {
-        let (is_first, untold) = (own == 1, untold.iter().map(String::as_str).collect());
-        Tie { since_ms: 0, is_first, waits: has_to_wait(cib, &untold, own, 3 - own, is_first) }.delay_s(0)
+    fn waits(cib: &Document, own: NodeId, untold: &[String]) -> i64 {
+        let (is_first, untold) = (own == NodeId(1), untold.iter().map(String::as_str).collect());
+        Tie { since_ms: 0, is_first, waits: has_to_wait(cib, &untold, own, NodeId(3 - own.0), is_first) }
+            .delay_s(0)
     }
 
     /// Devices refuse after any time, and the orders are given again: those of the two nodes stay apart by more than a
@@ -286,13 +292,13 @@ mod tests {
         }
     }
 
-    fn controller(id: u32) -> Controller {
-        let name = |id: u32| format!("n{id}");
+    fn controller(id: NodeId) -> Controller {
+        let name = |id: NodeId| format!("n{id}");
         Controller::new(crate::core::Config {
             id,
             name: name(id),
             cluster_name: "c".into(),
-            nodes: vec![(1, name(1)), (2, name(2))],
+            nodes: vec![(NodeId(1), name(NodeId(1))), (NodeId(2), name(NodeId(2)))],
             version: "1".into(),
             uuid: "u".into(),
         })
@@ -318,7 +324,7 @@ mod tests {
 
     /// When a controller that wants to fence the other node at this time has it done, in ms.
     fn shot_ms(controller: &mut Controller, cib: &Document, asked_ms: u64) -> u64 {
-        let target = format!("n{}", 3 - controller.config.id);
+        let target = format!("n{}", 3 - controller.config.id.0);
         let delay_s = controller.tie_delay_s(&env(cib, asked_ms), &target, "reboot");
         asked_ms + 1_000 * u64::try_from(delay_s).unwrap()
     }
@@ -329,9 +335,9 @@ mod tests {
         let cib = cib(1, 0, 0);
         for late_ms in (0..30_000).step_by(700) {
             let [one, two] = [(1, 50), (2, late_ms)].map(|(id, asked_ms)| {
-                let mut controller = controller(id);
-                controller.handle_membership(&env(&cib, 0), &[1, 2], true);
-                controller.handle_membership(&env(&cib, 1_000), &[id], true);
+                let mut controller = controller(NodeId(id));
+                controller.handle_membership(&env(&cib, 0), &[NodeId(1), NodeId(2)], true);
+                controller.handle_membership(&env(&cib, 1_000), &[NodeId(id)], true);
                 shot_ms(&mut controller, &cib, 1_000 + asked_ms)
             });
             assert!(one.abs_diff(two) >= TURN_MS - LATE_MS, "{late_ms}: {one} {two}");
@@ -341,21 +347,21 @@ mod tests {
     #[test]
     fn who_is_started_again_goes_on_with_its_turns() {
         let cib = cib(1, 0, 0);
-        let mut before = controller(1);
-        before.handle_membership(&env(&cib, 0), &[1, 2], true);
-        before.handle_membership(&env(&cib, 1_000), &[1], true);
+        let mut before = controller(NodeId(1));
+        before.handle_membership(&env(&cib, 0), &[NodeId(1), NodeId(2)], true);
+        before.handle_membership(&env(&cib, 1_000), &[NodeId(1)], true);
         let kept = std::iter::from_fn(|| before.poll_output()).find_map(|output| match output {
             Output::KeepTurns(turns) => turns,
             _ => None,
         });
         for asked_ms in (2_000..30_000).step_by(900) {
-            let mut after = controller(1);
+            let mut after = controller(NodeId(1));
             after.take_turns(asked_ms, kept.unwrap());
-            after.handle_membership(&env(&cib, asked_ms), &[1], true);
+            after.handle_membership(&env(&cib, asked_ms), &[NodeId(1)], true);
             assert_eq!(shot_ms(&mut after, &cib, asked_ms), shot_ms(&mut before, &cib, asked_ms));
             // Seen again, and lost again.
-            after.handle_membership(&env(&cib, asked_ms), &[1, 2], true);
-            after.handle_membership(&env(&cib, asked_ms), &[1], true);
+            after.handle_membership(&env(&cib, asked_ms), &[NodeId(1), NodeId(2)], true);
+            after.handle_membership(&env(&cib, asked_ms), &[NodeId(1)], true);
             assert_eq!(shot_ms(&mut after, &cib, asked_ms), asked_ms + TURN_MS);
         }
     }
@@ -366,12 +372,12 @@ mod tests {
         for (lost_ms, load) in (0..20_000).step_by(1_900).flat_map(|at| [(at, [1, 0]), (at, [0, 1])]) {
             let cib = cib(load[0], load[1], 0);
             for back in [1, 2] {
-                let mut stays = controller(3 - back);
-                stays.handle_membership(&env(&cib, 0), &[1, 2], true);
-                stays.handle_membership(&env(&cib, lost_ms), &[3 - back], true);
-                let (mut returns, nothing) = (controller(back), self::cib(0, 0, 0));
+                let mut stays = controller(NodeId(3 - back));
+                stays.handle_membership(&env(&cib, 0), &[NodeId(1), NodeId(2)], true);
+                stays.handle_membership(&env(&cib, lost_ms), &[NodeId(3 - back)], true);
+                let (mut returns, nothing) = (controller(NodeId(back)), self::cib(0, 0, 0));
                 returns.note_ring(lost_ms);
-                returns.handle_membership(&env(&nothing, lost_ms + 3_000), &[back], true);
+                returns.handle_membership(&env(&nothing, lost_ms + 3_000), &[NodeId(back)], true);
                 for asked_ms in (lost_ms + 3_000..lost_ms + 40_000).step_by(700) {
                     let shot = shot_ms(&mut returns, &nothing, asked_ms);
                     let others =
@@ -401,7 +407,11 @@ mod tests {
             [(1, 0, [5, 0]), (0, 1, [0, 10]), (0, 0, [5, 0]), (3, 3, [5, 0]), (2, 3, [0, 10])]
         {
             let cib = cib(first, second, 0);
-            assert_eq!([waits(&cib, 1, &[]), waits(&cib, 2, &[])], expected, "{first} {second}");
+            assert_eq!(
+                [waits(&cib, NodeId(1), &[]), waits(&cib, NodeId(2), &[])],
+                expected,
+                "{first} {second}"
+            );
         }
     }
 
@@ -413,7 +423,7 @@ mod tests {
         {
             let (before, after) = (cib(first, second + stopped, 0), cib(first, second, stopped));
             let untold: Vec<String> = (0..stopped).map(|number| format!("r{}", 100 + number)).collect();
-            let ends = [waits(&before, 1, &[]), waits(&after, 2, &untold)];
+            let ends = [waits(&before, NodeId(1), &[]), waits(&after, NodeId(2), &untold)];
             assert_ne!(ends[0], ends[1], "{first} {second} {stopped}");
         }
     }

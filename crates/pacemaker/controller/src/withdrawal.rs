@@ -8,7 +8,7 @@
 //! A node that stood still while the others went on has had no quorum either, and hears of that when it is among them
 //! again. It stops at once what they can have started, and does not wait until their DC has time for it.
 
-use base::{OpStatus, Task};
+use base::{NodeId, OpStatus, Task};
 use cib_model::ClusterOptions;
 use xml::{Document, Element};
 
@@ -83,7 +83,7 @@ impl Controller {
     pub(crate) fn view_of_withdrawal(&self, decision: u32, cib: &Document) -> Option<Document> {
         self.withdrawal.decision.filter(|asked| *asked == decision)?;
         let was_here = |peer: &&Peer| peer.is_member && (!self.quorate || peer.id == self.config.id);
-        let members: Vec<u32> = self.peers.0.values().filter(was_here).map(|peer| peer.id).collect();
+        let members: Vec<NodeId> = self.peers.0.values().filter(was_here).map(|peer| peer.id).collect();
         let mut view = cib.clone();
         let root = view.root();
         view.set_attr(root, "have-quorum", "0");

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
+use base::NodeId;
 use xml::{Document, Element};
 
 use crate::abilities::Abilities;
@@ -22,11 +23,11 @@ use crate::topology::Topology;
 /// Fixed facts of this node.
 #[derive(Debug, Clone)]
 pub struct Config {
-    pub id: u32,
+    pub id: NodeId,
     pub name: String,
     pub pid: u32,
     /// Ids and names of the configured nodes.
-    pub nodes: Vec<(u32, String)>,
+    pub nodes: Vec<(NodeId, String)>,
     /// For ids and random delays.
     pub seed: u64,
 }
@@ -103,14 +104,14 @@ pub enum Output {
 pub struct Fencer {
     pub(crate) config: Config,
     pub(crate) dice: Dice,
-    pub(crate) names: BTreeMap<u32, String>,
+    pub(crate) names: BTreeMap<NodeId, String>,
     /// Nodes with a fencer.
-    pub(crate) members: BTreeSet<u32>,
+    pub(crate) members: BTreeSet<NodeId>,
     lives: Lives,
     /// When this fencer joined the others for the first time, in ms.
     born_ms: Option<u64>,
     /// When the nodes that are gone left, in seconds since 1970.
-    pub(crate) left_s: BTreeMap<u32, i64>,
+    pub(crate) left_s: BTreeMap<NodeId, i64>,
     pub(crate) settings: Settings,
     pub(crate) devices: BTreeMap<String, Device>,
     pub(crate) topology: Topology,
@@ -180,7 +181,7 @@ impl Fencer {
     }
 
     /// The nodes that have a fencer now.
-    pub fn handle_members(&mut self, now: Now, ids: &[u32]) {
+    pub fn handle_members(&mut self, now: Now, ids: &[NodeId]) {
         let had = std::mem::replace(&mut self.members, ids.iter().copied().collect());
         let is_first = had.is_empty();
         ids.iter().filter(|id| !had.contains(id)).for_each(|id| self.lives.node_came(*id, now.ms));
@@ -205,7 +206,7 @@ impl Fencer {
     }
 
     /// A message of a node's fencer, ours included.
-    pub fn handle_peer(&mut self, now: Now, id: u32, name: &str, message: Document) {
+    pub fn handle_peer(&mut self, now: Now, id: NodeId, name: &str, message: Document) {
         if !name.is_empty() {
             self.names.insert(id, name.to_string());
         }
@@ -331,11 +332,11 @@ impl Fencer {
         self.members.iter().any(|id| self.is_named(*id, node))
     }
 
-    fn is_named(&self, id: u32, node: &str) -> bool {
+    fn is_named(&self, id: NodeId, node: &str) -> bool {
         self.names.get(&id).is_some_and(|name| name.eq_ignore_ascii_case(node))
     }
 
-    fn ids_of(&self, node: &str) -> impl Iterator<Item = u32> {
+    fn ids_of(&self, node: &str) -> impl Iterator<Item = NodeId> {
         self.names.iter().filter(move |(_, name)| name.eq_ignore_ascii_case(node)).map(|(id, _)| *id)
     }
 
@@ -359,7 +360,7 @@ impl Fencer {
 
     /// A node's name; some clients give its number instead.
     pub(crate) fn node_name(&self, text: &str, call_options: u32) -> String {
-        let known = text.parse::<u32>().ok().filter(|_| call_options & options::NODE_ID != 0);
+        let known = text.parse::<NodeId>().ok().filter(|_| call_options & options::NODE_ID != 0);
         let by_name = || self.names.values().find(|name| name.eq_ignore_ascii_case(text));
         known.and_then(|id| self.names.get(&id)).or_else(by_name).cloned().unwrap_or_else(|| text.to_string())
     }

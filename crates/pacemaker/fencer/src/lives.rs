@@ -2,8 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use crate::message::command;
+use base::NodeId;
 use xml::{Document, Element};
+
+use crate::message::command;
 
 /// Attribute of the greeting with which a fencer joins the others: for how many ms it has run. Pacemaker's own fencer does
 /// not send it, and does not read it.
@@ -19,7 +21,7 @@ struct Life {
 
 /// Nodes that have left again are in it as well.
 #[derive(Debug, Default)]
-pub struct Lives(BTreeMap<u32, Life>);
+pub struct Lives(BTreeMap<NodeId, Life>);
 
 pub fn greeting(age_ms: u64) -> Document {
     let mut message = command("poke", 0, 0);
@@ -29,25 +31,25 @@ pub fn greeting(age_ms: u64) -> Document {
 }
 
 impl Lives {
-    pub fn node_came(&mut self, id: u32, now_ms: u64) {
+    pub fn node_came(&mut self, id: NodeId, now_ms: u64) {
         self.0.insert(id, Life { came_ms: now_ms, born_ms: None });
     }
 
     /// A greeting that was long on its way makes a node younger than it is. That does no harm: what was done to a node
     /// before it began to run counts for less.
-    pub fn greeted(&mut self, id: u32, now_ms: u64, greeting: Element<'_>) {
+    pub fn greeted(&mut self, id: NodeId, now_ms: u64, greeting: Element<'_>) {
         let age_ms = greeting.attr(AGE).and_then(|text| text.parse::<u64>().ok());
         if let Some(life) = self.0.get_mut(&id) {
             life.born_ms = age_ms.map(|age_ms| now_ms.saturating_sub(age_ms));
         }
     }
 
-    pub fn has_come_since(&self, id: u32, ms: u64) -> bool {
+    pub fn has_come_since(&self, id: NodeId, ms: u64) -> bool {
         self.0.get(&id).is_some_and(|life| life.came_ms > ms)
     }
 
     /// Whether a node has begun to run after a moment, or may have: one that does not say since when it runs counts as new.
-    pub fn may_be_born_since(&self, id: u32, ms: u64) -> bool {
+    pub fn may_be_born_since(&self, id: NodeId, ms: u64) -> bool {
         self.0
             .get(&id)
             .is_some_and(|life| life.came_ms > ms && life.born_ms.is_none_or(|born_ms| born_ms > ms))

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use base::NodeId;
 use xml::{Document, Element};
 
 use crate::core::{Fencer, Level, Now};
@@ -289,7 +290,7 @@ impl Fencer {
             return Some(Outcome::success());
         }
         // Who is to be fenced does not conduct it, if anybody else is there.
-        let is_other = |id: &&u32| **id != self.config.id;
+        let is_other = |id: &&NodeId| **id != self.config.id;
         let other = self.members.iter().find(is_other).and_then(|id| self.names.get(id)).cloned();
         match other.filter(|_| self.is_own(&target)) {
             Some(other) => {

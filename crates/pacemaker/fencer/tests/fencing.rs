@@ -2,6 +2,7 @@
 
 mod common;
 
+use base::NodeId;
 use common::{Cluster, name};
 use fencer::{End, Run, Status, Trust};
 
@@ -19,12 +20,12 @@ fn target(run: &Run) -> &str {
 fn a_lost_node_is_fenced_at_once_and_all_hear_it() {
     let mut c = Cluster::new(3, ends(0, 300));
     c.configure(&[("f", HOSTS)], "");
-    c.lose(1);
-    c.fence(2, "dc", "n1", "reboot", 60);
+    c.lose(NodeId(1));
+    c.fence(NodeId(2), "dc", "n1", "reboot", 60);
     c.run(299);
-    assert!(c.heard(2, "n1").is_empty(), "a yes before the agent ended");
+    assert!(c.heard(NodeId(2), "n1").is_empty(), "a yes before the agent ended");
     c.run(1);
-    assert_eq!((c.heard(2, "n1"), c.heard(3, "n1")), (vec![true], vec![true]));
+    assert_eq!((c.heard(NodeId(2), "n1"), c.heard(NodeId(3), "n1")), (vec![true], vec![true]));
     assert_eq!(c.ended.iter().filter(|(.., run, _)| run.action == "reboot").count(), 1);
 }
 
@@ -40,13 +41,13 @@ fn agents_that_fail_hang_or_are_missing_confirm_nothing() {
         let played = end.clone();
         let mut c = Cluster::new(2, Box::new(move |_, _| played.clone().map(|end| (end, after_ms))));
         c.configure(&[("f", HOSTS)], "");
-        c.lose(1);
-        c.fence(2, "dc", "n1", "off", 10);
+        c.lose(NodeId(1));
+        c.fence(NodeId(2), "dc", "n1", "off", 10);
         c.run(60_000);
-        assert_eq!(c.heard(2, "n1"), [false], "{end:?}");
-        let text = c.nodes[&2].concluded[0].1.outcome.text();
+        assert_eq!(c.heard(NodeId(2), "n1"), [false], "{end:?}");
+        let text = c.nodes[&NodeId(2)].concluded[0].1.outcome.text();
         assert!(text.contains(reason), "{text}");
-        let (_, answer) = c.nodes[&2].answers.iter().rfind(|(client, _)| client == "dc-2").unwrap();
+        let (_, answer) = c.nodes[&NodeId(2)].answers.iter().rfind(|(client, _)| client == "dc-2").unwrap();
         assert_ne!(answer.root_element().attr("st_rc"), Some("0"));
     }
 }
@@ -61,11 +62,11 @@ fn an_action_that_switches_nothing_off_confirms_nothing() {
     ] {
         let mut c = Cluster::new(2, ends(0, 50));
         c.configure(&[("f", &[("pcmk_host_list", "n1 n2"), (option, word)])], "");
-        c.lose(1);
-        c.fence(2, "dc", "n1", action, 60);
+        c.lose(NodeId(1));
+        c.fence(NodeId(2), "dc", "n1", action, 60);
         c.run(60_000);
-        assert_eq!(c.heard(2, "n1"), [false], "{option}={word}");
-        let text = c.nodes[&2].concluded[0].1.outcome.text();
+        assert_eq!(c.heard(NodeId(2), "n1"), [false], "{option}={word}");
+        let text = c.nodes[&NodeId(2)].concluded[0].1.outcome.text();
         assert!(text.contains(&format!("pcs stonith update f {option}={action}")), "{text}");
     }
 }
@@ -74,10 +75,10 @@ fn an_action_that_switches_nothing_off_confirms_nothing() {
 fn a_device_that_is_too_slow_is_named_with_what_helps() {
     let mut c = Cluster::new(2, Box::new(|_, _| None));
     c.configure(&[("f", &[("pcmk_host_list", "n1 n2"), ("pcmk_reboot_timeout", "4s")])], "");
-    c.lose(1);
-    c.fence(2, "dc", "n1", "reboot", 60);
+    c.lose(NodeId(1));
+    c.fence(NodeId(2), "dc", "n1", "reboot", 60);
     c.run(60_000);
-    let text = c.nodes[&2].concluded[0].1.outcome.text();
+    let text = c.nodes[&NodeId(2)].concluded[0].1.outcome.text();
     assert!(text.contains("f on n2 did not answer in time"), "{text}");
     assert!(text.contains("pcs stonith update f pcmk_reboot_timeout="), "{text}");
 }
@@ -87,8 +88,8 @@ fn a_device_that_is_too_slow_is_named_with_what_helps() {
 fn an_agent_that_takes_the_number_of_the_node_gets_it() {
     let mut c = Cluster::new(3, ends(0, 100));
     c.configure(&[("f", &[("pcmk_host_list", "n1 remote")])], "");
-    c.lose(1);
-    ["n1", "remote"].iter().for_each(|node| c.fence(2, "dc", node, "off", 60));
+    c.lose(NodeId(1));
+    ["n1", "remote"].iter().for_each(|node| c.fence(NodeId(2), "dc", node, "off", 60));
     c.run(2_000);
     let number = |node: &str| {
         let (.., run, _) = c.ended.iter().find(|(.., run, _)| target(run) == node).unwrap();
@@ -103,9 +104,9 @@ fn a_reboot_in_two_parts_ends_as_a_reboot() {
     let levels = "<fencing-level id='l' target='n1' index='1' devices='a,b'/>";
     let mut c = Cluster::new(1, ends(0, 100));
     c.configure(&[("a", HOSTS), ("b", HOSTS)], levels);
-    c.fence(1, "admin", "n1", "reboot", 60);
+    c.fence(NodeId(1), "admin", "n1", "reboot", 60);
     c.run(2_000);
-    let ends: Vec<&str> = c.nodes[&1].concluded.iter().map(|(_, end)| end.action.as_str()).collect();
+    let ends: Vec<&str> = c.nodes[&NodeId(1)].concluded.iter().map(|(_, end)| end.action.as_str()).collect();
     assert_eq!(ends, ["reboot"]);
 }
 
@@ -121,11 +122,11 @@ fn failing_devices_are_tried_again_after_a_pause() {
         let mut c = Cluster::new(1, ends(1, 20));
         c.configure(&[("a", HOSTS), ("b", HOSTS), ("c", HOSTS)], "");
         c.printed = "the plug is jammed".into();
-        c.fence(1, client, "n3", "off", timeout_s);
+        c.fence(NodeId(1), client, "n3", "off", timeout_s);
         c.run(takes_ms - 1);
-        assert!(c.nodes[&1].concluded.is_empty(), "{client} {timeout_s}");
+        assert!(c.nodes[&NodeId(1)].concluded.is_empty(), "{client} {timeout_s}");
         c.run(1);
-        let outcome = &c.nodes[&1].concluded[0].1.outcome;
+        let outcome = &c.nodes[&NodeId(1)].concluded[0].1.outcome;
         assert!(outcome.status == status && !outcome.is_success(), "{client} {timeout_s}: {outcome:?}");
         assert!(outcome.text().contains("the plug is jammed"), "{outcome:?}");
     }
@@ -135,16 +136,16 @@ fn failing_devices_are_tried_again_after_a_pause() {
 fn who_survives_its_fencing_tells_the_others() {
     let mut c = Cluster::new(2, ends(0, 100));
     c.configure(&[("f", HOSTS)], "");
-    c.fence(2, "admin", "n1", "reboot", 60);
+    c.fence(NodeId(2), "admin", "n1", "reboot", 60);
     c.run(1_000);
-    assert!(c.history(2).to_text().contains("relevo-survived"), "{}", c.history(2).to_text());
+    assert!(c.history(NodeId(2)).to_text().contains("relevo-survived"), "{}", c.history(NodeId(2)).to_text());
     // Who is gone says nothing.
     let mut c = Cluster::new(2, ends(0, 100));
     c.configure(&[("f", HOSTS)], "");
-    c.lose(1);
-    c.fence(2, "admin", "n1", "reboot", 60);
+    c.lose(NodeId(1));
+    c.fence(NodeId(2), "admin", "n1", "reboot", 60);
     c.run(1_000);
-    assert!(!c.history(2).to_text().contains("relevo-survived"));
+    assert!(!c.history(NodeId(2)).to_text().contains("relevo-survived"));
 }
 
 /// The answer to the executor's request, as it asks for the start of a device.
@@ -238,16 +239,16 @@ fn a_look_at_plugs_is_in_nobodys_way() {
     let mut c = cluster(None);
     start_device(&mut c, MAP);
     c.run(4_200);
-    let (_, answer) = c.nodes[&1].answers.iter().rfind(|(client, _)| client == "execd").unwrap();
+    let (_, answer) = c.nodes[&NodeId(1)].answers.iter().rfind(|(client, _)| client == "execd").unwrap();
     let answer = answer.to_text();
     assert!(answer.contains("rc-code=\"0\"") && answer.contains("st_device_action=\"monitor\""), "{answer}");
 
     let mut c = cluster(None);
     start_device(&mut c, MAP);
-    c.lose(2);
-    c.fence(1, "dc", "n2", "reboot", 60);
+    c.lose(NodeId(2));
+    c.fence(NodeId(1), "dc", "n2", "reboot", 60);
     c.run(150);
-    assert_eq!(c.heard(1, "n2"), [true], "the fencing has waited for a list");
+    assert_eq!(c.heard(NodeId(1), "n2"), [true], "the fencing has waited for a list");
 }
 
 #[test]
@@ -255,22 +256,22 @@ fn what_agents_print_spoils_no_message() {
     let mut c = Cluster::new(2, ends(1, 50));
     c.printed = (0..40_000u32).filter_map(|code| char::from_u32(code % 300)).collect();
     c.configure(&[("f", HOSTS)], "");
-    c.lose(1);
-    c.fence(2, "dc", "n1", "off", 60);
+    c.lose(NodeId(1));
+    c.fence(NodeId(2), "dc", "n1", "off", 60);
     c.run(3_000);
-    assert_eq!(c.heard(2, "n1"), [false]);
-    assert!(c.nodes[&2].log.iter().all(|line| line.len() < 2_000));
+    assert_eq!(c.heard(NodeId(2), "n1"), [false]);
+    assert!(c.nodes[&NodeId(2)].log.iter().all(|line| line.len() < 2_000));
 }
 
 #[test]
 fn nobody_fences_himself_while_others_can() {
     let mut c = Cluster::new(2, ends(0, 100));
     c.configure(&[("f", HOSTS)], "");
-    c.fence(1, "admin", "n1", "reboot", 60);
+    c.fence(NodeId(1), "admin", "n1", "reboot", 60);
     c.run(1_000);
-    let workers: Vec<u32> =
+    let workers: Vec<NodeId> =
         c.ended.iter().filter(|(.., run, _)| target(run) == "n1").map(|(_, id, ..)| *id).collect();
-    assert_eq!((workers, c.heard(2, "n1")), (vec![2], vec![true]));
+    assert_eq!((workers, c.heard(NodeId(2), "n1")), (vec![NodeId(2)], vec![true]));
 }
 
 #[test]
@@ -280,8 +281,8 @@ fn the_next_level_is_tried_and_a_reboot_across_devices_is_off_then_on() {
     let play = |_: &str, run: &Run| Some((End::Exited(i32::from(run.device.as_deref() == Some("bad"))), 50));
     let mut c = Cluster::new(2, Box::new(play));
     c.configure(&[("bad", HOSTS), ("p1", HOSTS), ("p2", HOSTS)], levels);
-    c.lose(1);
-    c.fence(2, "dc", "n1", "reboot", 60);
+    c.lose(NodeId(1));
+    c.fence(NodeId(2), "dc", "n1", "reboot", 60);
     c.run(10_000);
     let done: Vec<String> = c
         .ended
@@ -290,8 +291,8 @@ fn the_next_level_is_tried_and_a_reboot_across_devices_is_off_then_on() {
         .map(|(.., run, _)| format!("{} {}", run.device.as_deref().unwrap_or(""), run.action))
         .collect();
     assert_eq!(done, ["bad reboot", "bad reboot", "p1 off", "p2 off", "p1 on", "p2 on"]);
-    assert_eq!(c.heard(2, "n1"), [true]);
-    assert_eq!(c.nodes[&2].concluded[0].1.action, "reboot");
+    assert_eq!(c.heard(NodeId(2), "n1"), [true]);
+    assert_eq!(c.nodes[&NodeId(2)].concluded[0].1.action, "reboot");
 }
 
 /// Half of a level is not enough: a host with two power supplies runs on the other one.
@@ -301,24 +302,24 @@ fn a_level_of_which_one_device_fails_confirms_nothing() {
     let play = |_: &str, run: &Run| Some((End::Exited(i32::from(run.device.as_deref() == Some("p2"))), 50));
     let mut c = Cluster::new(2, Box::new(play));
     c.configure(&[("p1", HOSTS), ("p2", HOSTS)], level);
-    c.lose(1);
-    c.fence(2, "dc", "n1", "reboot", 60);
+    c.lose(NodeId(1));
+    c.fence(NodeId(2), "dc", "n1", "reboot", 60);
     c.run(600_000);
-    assert_eq!(c.heard(2, "n1"), [false]);
+    assert_eq!(c.heard(NodeId(2), "n1"), [false]);
 }
 
 #[test]
 fn equal_requests_are_one_fencing() {
     let mut c = Cluster::new(3, ends(0, 500));
     c.configure(&[("f", HOSTS)], "");
-    c.lose(3);
-    c.fence(1, "a", "n3", "off", 60);
+    c.lose(NodeId(3));
+    c.fence(NodeId(1), "a", "n3", "off", 60);
     c.run(100);
-    c.fence(2, "b", "n3", "off", 60);
+    c.fence(NodeId(2), "b", "n3", "off", 60);
     c.run(5_000);
     assert_eq!(c.ended.iter().filter(|(.., run, _)| run.action == "off").count(), 1);
     for (node, client) in [(1, "a-1"), (2, "b-2")] {
-        let answers = &c.nodes[&node].answers;
+        let answers = &c.nodes[&NodeId(node)].answers;
         let (_, answer) = answers.iter().rfind(|(id, _)| id == client).unwrap();
         assert_eq!(answer.root_element().attr("rc-code"), Some("0"), "{client}");
     }
@@ -329,16 +330,16 @@ fn equal_requests_are_one_fencing() {
 fn a_target_that_was_back_meanwhile_is_fenced_anew() {
     let mut c = Cluster::new(3, ends(0, 5_000));
     c.configure(&[("f", &[("pcmk_host_list", "n1 n2 n3"), ("pcmk_action_limit", "-1")])], "");
-    c.lose(3);
-    c.fence(1, "a", "n3", "off", 60);
+    c.lose(NodeId(3));
+    c.fence(NodeId(1), "a", "n3", "off", 60);
     c.run(1_000);
-    c.join(3);
+    c.join(NodeId(3));
     c.run(1_000);
-    c.lose(3);
-    c.fence(2, "b", "n3", "off", 60);
+    c.lose(NodeId(3));
+    c.fence(NodeId(2), "b", "n3", "off", 60);
     c.run(20_000);
     assert_eq!(c.ended.iter().filter(|(.., run, _)| run.action == "off").count(), 2);
-    let (at_ms, _) = c.nodes[&2].concluded.iter().find(|(_, c)| c.client_name == "b").unwrap();
+    let (at_ms, _) = c.nodes[&NodeId(2)].concluded.iter().find(|(_, c)| c.client_name == "b").unwrap();
     assert!(*at_ms >= 2_000 + 5_000, "told by the end of the first: {at_ms}");
 }
 
@@ -348,16 +349,16 @@ fn a_target_that_was_back_meanwhile_is_fenced_anew() {
 fn who_is_back_in_its_old_life_when_the_device_acts_is_fenced_once() {
     let mut c = Cluster::new(3, ends(0, 5_000));
     c.configure(&[("f", HOSTS)], "");
-    c.lose(3);
-    c.fence(1, "dc", "n3", "reboot", 60);
+    c.lose(NodeId(3));
+    c.fence(NodeId(1), "dc", "n3", "reboot", 60);
     c.run(1_000);
-    c.rejoin(3);
+    c.rejoin(NodeId(3));
     c.run(1_000);
-    c.lose(3);
-    c.fence(1, "dc", "n3", "reboot", 60);
+    c.lose(NodeId(3));
+    c.fence(NodeId(1), "dc", "n3", "reboot", 60);
     c.run(4_000);
-    assert_eq!(c.heard(1, "n3"), [true, true]);
-    c.join(3);
+    assert_eq!(c.heard(NodeId(1), "n3"), [true, true]);
+    c.join(NodeId(3));
     c.run(60_000);
     assert_eq!(c.ended.iter().filter(|(.., run, _)| run.action == "reboot").count(), 1);
 }
@@ -367,15 +368,15 @@ fn who_is_back_in_its_old_life_when_the_device_acts_is_fenced_once() {
 fn who_is_lost_in_its_next_life_is_fenced_anew() {
     let mut c = Cluster::new(3, ends(0, 5_000));
     c.configure(&[("f", HOSTS)], "");
-    c.lose(3);
-    c.fence(1, "dc", "n3", "reboot", 60);
+    c.lose(NodeId(3));
+    c.fence(NodeId(1), "dc", "n3", "reboot", 60);
     c.run(1_000);
-    c.join(3);
+    c.join(NodeId(3));
     c.run(1_000);
-    c.lose(3);
-    c.fence(1, "dc", "n3", "reboot", 60);
+    c.lose(NodeId(3));
+    c.fence(NodeId(1), "dc", "n3", "reboot", 60);
     c.run(4_000);
-    let (_, first) = &c.nodes[&1].concluded[0];
+    let (_, first) = &c.nodes[&NodeId(1)].concluded[0];
     assert!(first.is_outdated, "the end of the first fencing does not prove that the second life has ended");
     c.run(60_000);
     assert_eq!(c.ended.iter().filter(|(.., run, _)| run.action == "reboot").count(), 2);
@@ -387,13 +388,13 @@ fn who_is_lost_in_its_next_life_is_fenced_anew() {
 fn a_node_that_is_back_before_its_fencing_is_over_is_left_alone() {
     let mut c = Cluster::new(3, ends(0, 8_000));
     c.configure(&[("f", HOSTS)], "");
-    c.lose(1);
-    c.fence(2, "dc", "n1", "reboot", 60);
+    c.lose(NodeId(1));
+    c.fence(NodeId(2), "dc", "n1", "reboot", 60);
     c.run(3_000);
-    c.join(1);
+    c.join(NodeId(1));
     c.run(20_000);
     for node in 1..=3 {
-        let all = &c.nodes[&node].concluded;
+        let all = &c.nodes[&NodeId(node)].concluded;
         assert!(
             !all.is_empty() && all.iter().all(|(_, conclusion)| conclusion.is_outdated),
             "n{node}: {all:?}"
@@ -406,40 +407,42 @@ fn what_a_lost_node_was_to_do_is_done_by_another() {
     let play = |node: &str, _: &Run| Some((End::Exited(0), if node == "n1" { 50_000 } else { 100 }));
     let mut c = Cluster::new(3, Box::new(play));
     c.configure(&[("f", HOSTS)], "");
-    c.lose(3);
-    c.fence(2, "dc", "n3", "off", 60);
+    c.lose(NodeId(3));
+    c.fence(NodeId(2), "dc", "n3", "off", 60);
     c.run(500);
-    if c.heard(2, "n3").is_empty() {
-        c.lose(1);
+    if c.heard(NodeId(2), "n3").is_empty() {
+        c.lose(NodeId(1));
         c.run(1_000);
     }
-    assert_eq!(c.heard(2, "n3"), [true]);
+    assert_eq!(c.heard(NodeId(2), "n3"), [true]);
 }
 
 #[test]
 fn without_a_device_the_answer_is_no_at_once() {
     let mut c = Cluster::new(2, ends(0, 0));
     c.configure(&[("f", &[("pcmk_host_map", "n2:1;nx:2;n1")])], "");
-    assert!(c.logged(2, "'n1' is not NODE:PLUG") && c.logged(2, "names nx, which is no node"));
-    c.lose(1);
-    c.fence(2, "dc", "n1", "off", 60);
+    assert!(
+        c.logged(NodeId(2), "'n1' is not NODE:PLUG") && c.logged(NodeId(2), "names nx, which is no node")
+    );
+    c.lose(NodeId(1));
+    c.fence(NodeId(2), "dc", "n1", "off", 60);
     c.run(1);
-    assert_eq!(c.heard(2, "n1"), [false]);
-    assert!(c.nodes[&2].concluded[0].1.outcome.text().contains("pcs stonith config"));
+    assert_eq!(c.heard(NodeId(2), "n1"), [false]);
+    assert!(c.nodes[&NodeId(2)].concluded[0].1.outcome.text().contains("pcs stonith config"));
 }
 
 #[test]
 fn a_human_may_confirm() {
     let mut c = Cluster::new(2, ends(1, 0));
-    c.lose(1);
+    c.lose(NodeId(1));
     let text = "<stonith_command st_op='st_fence' st_callid='1' st_callopt='8' st_timeout='60'><st_calldata>\
                 <x st_target='n1' st_device_action='off'/></st_calldata></stonith_command>";
     let now = c.now();
     let message = xml::Document::parse(text).unwrap();
-    c.nodes.get_mut(&2).unwrap().core.handle_client(now, "a", "stonith_admin", Trust::Full, message);
+    c.nodes.get_mut(&NodeId(2)).unwrap().core.handle_client(now, "a", "stonith_admin", Trust::Full, message);
     c.settle();
-    assert_eq!(c.nodes[&2].concluded[0].1.delegate.as_deref(), Some("a human"));
-    assert_eq!(c.heard(2, "n1"), [true]);
+    assert_eq!(c.nodes[&NodeId(2)].concluded[0].1.delegate.as_deref(), Some("a human"));
+    assert_eq!(c.heard(NodeId(2), "n1"), [true]);
 }
 
 /// Agents that end as they like, nodes that vanish, requests that cross: each "fenced" that anybody hears was preceded by
@@ -469,15 +472,15 @@ fn a_yes_is_always_true() {
         let level = "<fencing-level id='l' target='n1' index='1' devices='a,b'/>\
                      <fencing-level id='m' target='n1' index='2' devices='b'/>";
         c.configure(&[("a", all), ("b", all)], if dice(2) == 0 { level } else { "" });
-        c.lose(1);
+        c.lose(NodeId(1));
         let begin_ms = c.now_ms;
         for step in 0..8 {
             let on = 2 + dice(3) as u32;
             match dice(5) {
-                0 if c.alive.len() > 2 && c.alive.contains(&on) => c.lose(on),
-                1..=3 if c.alive.contains(&on) => {
+                0 if c.alive.len() > 2 && c.alive.contains(&NodeId(on)) => c.lose(NodeId(on)),
+                1..=3 if c.alive.contains(&NodeId(on)) => {
                     let action = if dice(2) == 0 { "off" } else { "reboot" };
-                    c.fence(on, &format!("c{step}"), "n1", action, 1 + dice(8));
+                    c.fence(NodeId(on), &format!("c{step}"), "n1", action, 1 + dice(8));
                 }
                 _ => {}
             }
@@ -486,7 +489,7 @@ fn a_yes_is_always_true() {
         c.run(600_000);
         for id in c.alive.clone() {
             for (heard_ms, conclusion) in &c.nodes[&id].concluded {
-                let isolates = |(at, _, run, end): &(u64, u32, Run, End)| {
+                let isolates = |(at, _, run, end): &(u64, NodeId, Run, End)| {
                     *at >= begin_ms
                         && at <= heard_ms
                         && *end == End::Exited(0)
@@ -554,12 +557,12 @@ fn damaged_messages_are_survived() {
                 }
             }
             let (on, now) = (1 + dice(3) as u32, c.now());
-            let core = &mut c.nodes.get_mut(&on).unwrap().core;
+            let core = &mut c.nodes.get_mut(&NodeId(on)).unwrap().core;
             if dice(2) == 0 {
                 let trust = [Trust::Asks(Default::default()), Trust::Fences, Trust::Full][dice(3)].clone();
                 core.handle_client(now, "c", "x.1", trust, message);
             } else {
-                core.handle_peer(now, 3, "n3", message);
+                core.handle_peer(now, NodeId(3), "n3", message);
             }
             c.run(dice(3_000) as u64);
         }
@@ -574,10 +577,10 @@ fn the_history_says_how_far_the_fencing_of_a_lost_node_is() {
     c.configure(&[("f", HOSTS)], "");
     c.run(8_000);
     let lost_s = (c.now_ms / 1000).to_string();
-    c.lose(1);
-    c.fence(2, "dc", "n1", "off", 60);
+    c.lose(NodeId(1));
+    c.fence(NodeId(2), "dc", "n1", "off", 60);
     let entry = |c: &mut Cluster| {
-        let history = c.history(2);
+        let history = c.history(NodeId(2));
         let place = history.root_element().descendants().find(|entry| entry.name() == "st_execute").unwrap();
         [fencer::wait::SINCE, fencer::wait::DEVICE, fencer::wait::NODE]
             .map(|name| place.attr(name).map(str::to_string))
@@ -586,7 +589,7 @@ fn the_history_says_how_far_the_fencing_of_a_lost_node_is() {
     assert_eq!(entry(&mut c), [Some(lost_s.clone()), Some("f".into()), Some("n2".into())]);
     c.run(60_000);
     assert_eq!(entry(&mut c), [Some(lost_s), None, None]);
-    c.join(1);
+    c.join(NodeId(1));
     assert_eq!(entry(&mut c), [None, None, None]);
 }
 
@@ -600,10 +603,10 @@ fn a_device_that_is_for_nobody_says_why() {
         let mut c = Cluster::new(2, ends(code, 50));
         c.printed = printed.into();
         c.configure(&[("f", &[("ip", "1.2.3.4")])], "");
-        c.lose(1);
-        c.fence(2, "dc", "n1", "off", 60);
+        c.lose(NodeId(1));
+        c.fence(NodeId(2), "dc", "n1", "off", 60);
         c.run(60_000);
-        let text = c.nodes[&2].concluded[0].1.outcome.text();
+        let text = c.nodes[&NodeId(2)].concluded[0].1.outcome.text();
         assert!(text.contains(expected) && (code == 0 || text.contains(printed)), "{text}");
     }
 }
@@ -613,18 +616,18 @@ fn a_device_that_is_for_nobody_says_why() {
 fn who_is_back_before_the_shot_is_spared() {
     let mut c = Cluster::new(2, ends(0, 100));
     c.configure(&[("f", &[("pcmk_host_list", "n1 n2"), ("pcmk_delay_base", "10s")])], "");
-    c.lose(1);
-    c.fence(2, "dc", "n1", "reboot", 60);
+    c.lose(NodeId(1));
+    c.fence(NodeId(2), "dc", "n1", "reboot", 60);
     c.run(3_000);
-    c.join(1);
+    c.join(NodeId(1));
     c.run(1_000);
-    assert_eq!(c.heard(2, "n1"), [false]);
+    assert_eq!(c.heard(NodeId(2), "n1"), [false]);
     c.run(60_000);
     assert!(c.ended.iter().all(|(.., run, _)| run.action != "reboot"));
     // Who is there and is to be fenced all the same is fenced.
-    c.fence(2, "admin", "n1", "reboot", 60);
+    c.fence(NodeId(2), "admin", "n1", "reboot", 60);
     c.run(20_000);
-    assert_eq!(c.heard(2, "n1"), [false, true]);
+    assert_eq!(c.heard(NodeId(2), "n1"), [false, true]);
 }
 
 #[test]
@@ -633,12 +636,12 @@ fn who_is_back_before_the_second_try_is_spared() {
     for back_after_ms in [50, 150] {
         let mut c = Cluster::new(2, ends(1, 100));
         c.configure(&[("f", HOSTS)], "");
-        c.lose(1);
-        c.fence(2, "dc", "n1", "reboot", 60);
+        c.lose(NodeId(1));
+        c.fence(NodeId(2), "dc", "n1", "reboot", 60);
         c.run(back_after_ms);
-        c.join(1);
+        c.join(NodeId(1));
         c.run(60_000);
-        assert_eq!(c.heard(2, "n1"), [false]);
+        assert_eq!(c.heard(NodeId(2), "n1"), [false]);
         assert_eq!(c.ended.iter().filter(|(.., run, _)| run.action == "reboot").count(), 1);
     }
 }
@@ -648,8 +651,8 @@ fn who_is_back_before_the_second_try_is_spared() {
 fn who_wakes_up_after_its_turn_waits_anew() {
     let mut c = Cluster::new(2, ends(0, 100));
     c.configure(&[("f", &[("pcmk_host_list", "n1 n2"), ("pcmk_delay_base", "5s")])], "");
-    c.lose(1);
-    c.fence(2, "dc", "n1", "reboot", 60);
+    c.lose(NodeId(1));
+    c.fence(NodeId(2), "dc", "n1", "reboot", 60);
     c.run(1_000);
     c.now_ms += 8_000;
     c.run(4_000);
@@ -664,12 +667,12 @@ fn who_wakes_up_after_its_turn_waits_anew() {
 fn who_is_back_before_anybody_has_answered_is_spared() {
     let mut c = Cluster::new(2, ends(0, 100));
     c.configure(&[("f", HOSTS)], "");
-    c.lose(2);
-    c.ask_to_fence(1, "dc", "n2", "reboot", 60);
+    c.lose(NodeId(2));
+    c.ask_to_fence(NodeId(1), "dc", "n2", "reboot", 60);
     c.now_ms += 50;
-    c.join(2);
+    c.join(NodeId(2));
     c.run(60_000);
-    assert_eq!(c.heard(1, "n2"), [false]);
+    assert_eq!(c.heard(NodeId(1), "n2"), [false]);
     assert!(c.ended.iter().all(|(.., run, _)| run.action != "reboot"));
 }
 
@@ -677,21 +680,21 @@ fn who_is_back_before_anybody_has_answered_is_spared() {
 #[test]
 fn a_confirmation_by_hand_counts_on_all_nodes() {
     let mut c = Cluster::new(3, ends(1, 20));
-    c.lose(3);
+    c.lose(NodeId(3));
     c.run(5_000);
-    c.join(3);
+    c.join(NodeId(3));
     c.run(5_000);
-    c.lose(3);
+    c.lose(NodeId(3));
     let text = format!(
         "<stonith_command t='stonith-ng' st_op='st_fence' st_callid='5' st_callopt='{}'><st_calldata>\
          <x st_target='n3' st_device_action='off'/></st_calldata></stonith_command>",
         fencer::options::MANUAL_ACK
     );
     let (now, message) = (c.now(), xml::Document::parse(&text).unwrap());
-    c.nodes.get_mut(&1).unwrap().core.handle_client(now, "admin", "admin", Trust::Full, message);
+    c.nodes.get_mut(&NodeId(1)).unwrap().core.handle_client(now, "admin", "admin", Trust::Full, message);
     c.run(100);
     for node in [1, 2] {
-        let (_, end) = &c.nodes[&node].concluded[0];
+        let (_, end) = &c.nodes[&NodeId(node)].concluded[0];
         assert!(end.outcome.is_success() && !end.is_outdated, "on n{node}");
     }
 }

@@ -4,6 +4,7 @@
 
 mod common;
 
+use base::NodeId;
 use common::Cluster;
 use fencer::{Configuration, End, Registration};
 
@@ -24,16 +25,16 @@ fn unfence(devices: [&str; 3]) -> (Vec<bool>, Vec<String>) {
         for device in [Registration { unfences: false, ..device.clone() }, device] {
             let (now, configuration) =
                 (c.now(), Configuration { devices: vec![device], ..Configuration::default() });
-            c.nodes.get_mut(&node).unwrap().core.handle_configuration(now, configuration);
+            c.nodes.get_mut(&NodeId(node)).unwrap().core.handle_configuration(now, configuration);
         }
     }
     c.run(200);
     // A device that has answered lately is preferred, and the first node answers first.
     c.ask_as_executor("st_execute", &format!("<x st_device_id='{}' st_device_action='list'/>", devices[0]));
-    c.fence(1, "dc", "n4", "on", 60);
+    c.fence(NodeId(1), "dc", "n4", "on", 60);
     c.run(10_000);
     let done = c.ended.iter().filter(|(.., run, end)| run.action == "on" && *end == End::Exited(0));
-    (c.heard(1, "n4"), done.filter_map(|(.., run, _)| run.device.clone()).collect())
+    (c.heard(NodeId(1), "n4"), done.filter_map(|(.., run, _)| run.device.clone()).collect())
 }
 
 #[test]

@@ -2,6 +2,7 @@
 
 use std::time::{Duration, Instant};
 
+use base::NodeId;
 use xml::Document;
 
 use crate::cib::Cib;
@@ -16,7 +17,7 @@ const CALL_TIMEOUT: Duration = Duration::from_secs(30);
 /// The local node as the controller knows it.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct NodeInfo {
-    pub id: u32,
+    pub id: NodeId,
     pub name: Option<String>,
     pub uuid: Option<String>,
     pub state: Option<String>,
@@ -100,7 +101,7 @@ impl Controller {
     ///
     /// # Errors
     /// Of the connection.
-    pub fn node_info(&mut self, id: Option<u32>) -> Result<NodeInfo, Error> {
+    pub fn node_info(&mut self, id: Option<NodeId>) -> Result<NodeInfo, Error> {
         let mut request = self.message("node-info", None, None, Some("crmd"));
         if let Some(id) = id {
             let root = request.root();
@@ -111,7 +112,7 @@ impl Controller {
         let text = |name: &str| data.and_then(|d| d.attr(name)).map(str::to_string);
         let yes = |name: &str| text(name).is_some_and(|v| v == "true" || v == "1");
         Ok(NodeInfo {
-            id: text("id").and_then(|v| v.parse().ok()).unwrap_or(0),
+            id: text("id").and_then(|v| v.parse().ok()).unwrap_or(NodeId::NONE),
             name: text("uname"),
             uuid: text("id"),
             state: text("crmd"),

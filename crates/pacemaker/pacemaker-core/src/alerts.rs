@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use base::NodeId;
 use controller::alerts::{Alert, Event};
 
 use crate::core::Manager;
@@ -14,7 +15,7 @@ pub(crate) struct Alerts {
     /// Calls so far.
     count: u64,
     /// Nodes that were members when somebody was last told.
-    members: BTreeSet<u32>,
+    members: BTreeSet<NodeId>,
 }
 
 impl Manager {
@@ -28,10 +29,11 @@ impl Manager {
     }
 
     /// The membership has changed, or is known for the first time.
-    pub(crate) fn alert_members(&mut self, members: &[u32]) {
+    pub(crate) fn alert_members(&mut self, members: &[NodeId]) {
         // The first membership arrives before the first turn has read the alerts.
         self.follow_configuration();
-        let members: BTreeSet<u32> = members.iter().copied().filter(|id| *id != self.identity.id).collect();
+        let members: BTreeSet<NodeId> =
+            members.iter().copied().filter(|id| *id != self.identity.id).collect();
         let old = std::mem::replace(&mut self.alerts.members, members.clone());
         for id in old.symmetric_difference(&members) {
             let name = self.controller.peers().find(|peer| peer.id == *id).map(|peer| peer.name.clone());

@@ -1,5 +1,6 @@
 //! Messages between controllers and requests of clients to the controller.
 
+use base::NodeId;
 use cib::{Operation as CibOperation, options};
 use cib_model::nvset::{NvPair, SetKind, append_pair, pairs_below};
 use controller::message::{body, response, response_as};
@@ -72,7 +73,7 @@ impl Manager {
     }
 
     /// A message of a controller, ours included.
-    pub(crate) fn controller_message(&mut self, node: u32, from: &str, mut message: Document) {
+    pub(crate) fn controller_message(&mut self, node: NodeId, from: &str, mut message: Document) {
         // Upstream leaves it to the receiver to name the sender.
         let top = message.root();
         if !from.is_empty() {
@@ -160,10 +161,11 @@ impl Manager {
     }
 
     fn answer_node_info(&mut self, request: Element<'_>) {
-        let id = request.attr("id").and_then(|text| text.parse::<u32>().ok()).filter(|id| *id > 0);
+        let id =
+            request.attr("id").and_then(|text| text.parse::<NodeId>().ok()).filter(|id| *id != NodeId::NONE);
         let name = request.attr("uname").map(str::to_string);
         let own = id.is_none() && name.is_none();
-        let wanted = id.unwrap_or(if own { self.identity.id } else { 0 });
+        let wanted = id.unwrap_or(if own { self.identity.id } else { NodeId::NONE });
         let mut content = Document::new("node");
         let root = content.root();
         content.set_attr(root, "crm_subsystem", "crmd");

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use base::CibError;
+use base::{CibError, NodeId};
 use cib::{Event, Kept, Situation, Turn};
 use cib_model::iso8601::Zone;
 use controller::Env;
@@ -17,7 +17,7 @@ const LOG_NAME: &str = "pacemaker-based";
 
 impl Manager {
     /// A message of the CIB's process group.
-    pub(crate) fn cib_message(&mut self, node: u32, from: &str, message: Document) {
+    pub(crate) fn cib_message(&mut self, node: NodeId, from: &str, message: Document) {
         let written = self.written_now();
         let dc = self.controller.dc_name().map(str::to_string);
         let expects_copy = self.controller.expects_copy();
@@ -169,7 +169,7 @@ impl Manager {
     }
 
     /// These nodes, or all that have the same copy, shall have the whole CIB of `source`.
-    pub(crate) fn ask_for_cib(&mut self, source: &str, takers: Option<&BTreeSet<u32>>) {
+    pub(crate) fn ask_for_cib(&mut self, source: &str, takers: Option<&BTreeSet<NodeId>>) {
         let message = self.cib.ask_for_copy(source, takers);
         self.send(Group::Cib, None, message.to_text());
     }

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::net::IpAddr;
 
 use attributes::Attributes;
+use base::NodeId;
 use cib_model::iso8601::Zone;
 use controller::{Age, Controller, Env};
 use event_log::Event;
@@ -47,10 +48,10 @@ impl Now {
 /// This node and the configured nodes.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Identity {
-    pub id: u32,
+    pub id: NodeId,
     pub name: String,
     pub cluster_name: String,
-    pub nodes: Vec<(u32, String)>,
+    pub nodes: Vec<(NodeId, String)>,
 }
 
 /// Facts that do not change while the manager runs.
@@ -283,12 +284,12 @@ impl Manager {
         self.controller.handle_clock_set(&env!(self));
     }
 
-    pub(crate) fn know_nodes(&mut self, nodes: &[(u32, String)]) {
+    pub(crate) fn know_nodes(&mut self, nodes: &[(NodeId, String)]) {
         self.identity.nodes = nodes.to_vec();
         self.controller.know_nodes(nodes);
     }
 
-    pub(crate) fn handle_membership(&mut self, now: Now, members: &[u32], quorate: bool) {
+    pub(crate) fn handle_membership(&mut self, now: Now, members: &[NodeId], quorate: bool) {
         self.begin(now);
         if quorate != self.controller.is_quorate() {
             self.note(Event::Quorum { has: quorate });
@@ -322,7 +323,7 @@ impl Manager {
         &mut self,
         now: Now,
         group: Group,
-        node: u32,
+        node: NodeId,
         from: &str,
         message: Document,
     ) {

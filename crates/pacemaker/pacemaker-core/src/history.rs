@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use base::NodeId;
 use xml::{Document, Element};
 
 use crate::core::{Identity, Manager};
@@ -9,7 +10,7 @@ use crate::core::{Identity, Manager};
 /// The content of `<lrm>`. Each resource has a document of its own, so a result costs the same however many there are.
 #[derive(Debug)]
 pub(crate) struct History {
-    node: u32,
+    node: NodeId,
     resources: BTreeMap<String, Document>,
     /// Elements of the documents that results were merged into.
     #[cfg(test)]
@@ -17,7 +18,7 @@ pub(crate) struct History {
 }
 
 impl History {
-    pub fn new(node: u32) -> History {
+    pub fn new(node: NodeId) -> History {
         History {
             node,
             resources: BTreeMap::new(),
@@ -138,7 +139,7 @@ mod tests {
 
     #[test]
     fn results_replace_those_of_the_same_name() {
-        let mut history = History::new(7);
+        let mut history = History::new(NodeId(7));
         for (resource, key, rc) in [
             ("b", "b_last_0", "0"),
             ("a", "a_last_0", "7"),
@@ -161,7 +162,7 @@ mod tests {
     #[test]
     fn a_result_costs_the_same_among_many_resources() {
         let work = |resources: usize| {
-            let mut history = History::new(1);
+            let mut history = History::new(NodeId(1));
             for number in 0..resources {
                 history.keep(entry(&format!("r{number}"), "last_0", "0"));
             }

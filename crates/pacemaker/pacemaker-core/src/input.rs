@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::net::IpAddr;
 
+use base::NodeId;
 use cib::Kept;
 use controller::Tie;
 use executor::{Agent, Finish, Stamp};
@@ -47,10 +48,10 @@ pub enum Input {
     },
     Request(Request),
     /// The configured nodes are others now.
-    Nodes(Vec<(u32, String)>),
+    Nodes(Vec<(NodeId, String)>),
     /// The engine's word on its members and quorum.
     Membership {
-        members: Vec<u32>,
+        members: Vec<NodeId>,
         quorate: bool,
     },
     /// The members of a process group have changed.
@@ -61,7 +62,7 @@ pub enum Input {
     /// A message of a process group that is for this node. All nodes get those for everybody in the same order.
     Message {
         group: Group,
-        node: u32,
+        node: NodeId,
         from: String,
         #[serde(with = "text")]
         content: Document,

@@ -2,6 +2,7 @@
 
 use std::collections::VecDeque;
 
+use base::NodeId;
 use controller::Tie;
 use controller::alerts::{Alert, Event};
 use executor::{Agent, Operation};
@@ -31,11 +32,11 @@ impl Group {
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Members {
     /// Nodes with a process in the group now.
-    pub nodes: Vec<u32>,
+    pub nodes: Vec<NodeId>,
     /// Nodes that have left as a whole.
-    pub dead: Vec<u32>,
+    pub dead: Vec<NodeId>,
     /// Those of them whose engine alone is gone.
-    pub hosts_up: Vec<u32>,
+    pub hosts_up: Vec<NodeId>,
     /// They have left because this node stood still.
     pub after_pause: bool,
 }

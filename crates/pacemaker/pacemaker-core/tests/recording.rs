@@ -5,6 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use base::NodeId;
 use cib_model::iso8601::Zone;
 use controller::Age;
 use executor::{Agent, Finish, FinishStatus, OwnAgents};
@@ -22,8 +23,8 @@ fn now(ms: u64) -> Now {
 
 /// The first of two nodes, with these resources.
 fn parts(resources: &str) -> (Identity, Config, cib::State) {
-    let nodes = vec![(1, "n1".to_string()), (2, "n2".to_string())];
-    let identity = Identity { id: 1, name: "n1".into(), cluster_name: "c".into(), nodes };
+    let nodes = vec![(NodeId(1), "n1".to_string()), (NodeId(2), "n2".to_string())];
+    let identity = Identity { id: NodeId(1), name: "n1".into(), cluster_name: "c".into(), nodes };
     let config = Config {
         uuid: "life".into(),
         pid: 1,
@@ -85,7 +86,7 @@ impl Played {
 
     fn says(&mut self, ms: u64, group: Group, text: &str) {
         let content = Document::parse(text).unwrap();
-        self.hear(ms, Input::Message { group, node: 2, from: "n2".into(), content });
+        self.hear(ms, Input::Message { group, node: NodeId(2), from: "n2".into(), content });
     }
 }
 
@@ -160,7 +161,7 @@ fn a_recording_that_cannot_be_played_says_where_and_why() {
 #[test]
 fn what_the_manager_does_otherwise_is_found() {
     let mut played = Played::new();
-    played.hear(10, Input::Membership { members: vec![1], quorate: true });
+    played.hear(10, Input::Membership { members: vec![NodeId(1)], quorate: true });
     let lines: Vec<&str> = played.text.lines().collect();
     let line = lines.iter().position(|line| line.starts_with("{\"wish\"")).unwrap();
     // The manager of then wanted something else, wanted more, and wanted less than that of today.

@@ -4,6 +4,7 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
+use base::NodeId;
 use cib::{Operation, options};
 use cib_model::iso8601::Zone;
 use controller::Age;
@@ -27,8 +28,12 @@ struct Node(Manager);
 
 impl Node {
     fn new() -> Node {
-        let identity =
-            Identity { id: 1, name: "n1".into(), cluster_name: "c".into(), nodes: vec![(1, "n1".into())] };
+        let identity = Identity {
+            id: NodeId(1),
+            name: "n1".into(),
+            cluster_name: "c".into(),
+            nodes: vec![(NodeId(1), "n1".into())],
+        };
         let config = Config {
             uuid: "life".into(),
             pid: 1,
@@ -45,7 +50,7 @@ impl Node {
         node.handle(Input::Start);
         node.handle(Input::Members {
             group: Group::Cib,
-            members: Members { nodes: vec![1], ..Members::default() },
+            members: Members { nodes: vec![NodeId(1)], ..Members::default() },
         });
         node.handle(Input::Timeout);
         for service in [Service::CibReadWrite, Service::Fencer] {
@@ -65,7 +70,12 @@ impl Node {
                 match output {
                     Output::Send { group, to: None, text } => {
                         let content = Document::parse(&text).unwrap();
-                        inputs.push_back(Input::Message { group, node: 1, from: "n1".into(), content });
+                        inputs.push_back(Input::Message {
+                            group,
+                            node: NodeId(1),
+                            from: "n1".into(),
+                            content,
+                        });
                     }
                     Output::RunFenceAgent(order) => {
                         let (end, output) = (fencer::End::Exited(0), "<resource-agent/>".into());
@@ -136,8 +146,12 @@ fn the_list_of_fence_devices_has_only_what_the_user_may_read() {
 fn a_vote_for_the_attribute_writer_is_answered() {
     let content =
         Document::parse("<r crm_task='vote' election-owner='2' election-id='7' version='3.16.2'/>").unwrap();
-    let outputs =
-        Node::new().handle(Input::Message { group: Group::Attributes, node: 2, from: "n2".into(), content });
+    let outputs = Node::new().handle(Input::Message {
+        group: Group::Attributes,
+        node: NodeId(2),
+        from: "n2".into(),
+        content,
+    });
     let [Output::Send { group: Group::Attributes, to: Some(to), text }] = outputs.as_slice() else {
         panic!("{outputs:?}")
     };

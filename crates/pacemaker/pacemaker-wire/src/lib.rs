@@ -3,6 +3,7 @@
 
 use std::io::{Read, Write};
 
+use base::NodeId;
 use bzip2::Compression;
 use bzip2::read::BzDecoder;
 use bzip2::write::BzEncoder;
@@ -42,9 +43,9 @@ pub enum FrameError {
 /// A message between nodes.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PeerMessage {
-    pub to_id: u32,
+    pub to_id: NodeId,
     pub to_name: String,
-    pub from_id: u32,
+    pub from_id: NodeId,
     pub from_pid: u32,
     pub from_name: String,
     /// Kind of the daemon: 3 cib, 4 crmd, 5 attrd, 9 fencer.
@@ -86,7 +87,7 @@ impl PeerMessage {
         put_u32(&mut frame, 8, (PEER_HEADER_BYTES + plain_bytes) as u32);
         put_u32(&mut frame, 16, 1);
         put_u32(&mut frame, 24, self.message_id);
-        put_u32(&mut frame, 32, self.to_id);
+        put_u32(&mut frame, 32, self.to_id.0);
         put_u32(&mut frame, 44, self.kind as u32);
         put_u32(&mut frame, 48, self.to_name.len() as u32);
         put_name(&mut frame, 52, &self.to_name);
@@ -114,9 +115,9 @@ impl PeerMessage {
             text_of(&decompress(packed)?)?
         };
         Ok(PeerMessage {
-            to_id: at(32)?,
+            to_id: NodeId(at(32)?),
             to_name: name(52)?,
-            from_id: at(308)?,
+            from_id: NodeId(at(308)?),
             from_pid: at(312)?,
             from_name: name(328)?,
             kind: at(320)? as i32,
@@ -201,9 +202,9 @@ mod tests {
 
     fn message(text: String) -> PeerMessage {
         PeerMessage {
-            to_id: 0,
+            to_id: NodeId::NONE,
             to_name: "nodo2".into(),
-            from_id: 0,
+            from_id: NodeId::NONE,
             from_pid: 233,
             from_name: "nodo1".into(),
             kind: 9,

@@ -5,6 +5,7 @@ use std::collections::VecDeque;
 use std::os::fd::BorrowedFd;
 use std::time::Duration;
 
+use base::NodeId;
 use corosync_client::{Cpg, CpgEvent, Error, Guarantee, Losses};
 use pacemaker_core::{Group, Members};
 use pacemaker_wire::PeerMessage;
@@ -39,13 +40,13 @@ pub struct Member {
 #[derive(Debug)]
 pub enum BusEvent {
     Message {
-        node: u32,
+        node: NodeId,
         message: PeerMessage,
     },
     Members(Members),
     /// A message that cannot be read.
     Garbled {
-        node: u32,
+        node: NodeId,
         reason: String,
     },
 }
@@ -73,9 +74,9 @@ impl Member {
         }
         self.counter = self.counter.wrapping_add(1);
         let message = PeerMessage {
-            to_id: 0,
+            to_id: NodeId::NONE,
             to_name: to.unwrap_or("").to_string(),
-            from_id: 0,
+            from_id: NodeId::NONE,
             from_pid: std::process::id(),
             from_name: self.own_name.clone(),
             kind: facts(self.group).1,
@@ -154,11 +155,15 @@ mod tests {
 
     #[test]
     fn what_follows_a_change_of_the_ring_is_not_left_behind() {
-        let ring = || CpgEvent::Ring { ring: RingId { node: 1, sequence: 4 }, members: vec![1, 2] };
-        let message = CpgEvent::Message { group: b"cib\0".to_vec(), node: 2, pid: 5, data: vec![1, 2, 3] };
+        let ring = || CpgEvent::Ring {
+            ring: RingId { node: NodeId(1), sequence: 4 },
+            members: vec![NodeId(1), NodeId(2)],
+        };
+        let message =
+            CpgEvent::Message { group: b"cib\0".to_vec(), node: NodeId(2), pid: 5, data: vec![1, 2, 3] };
         let mut waiting = VecDeque::from([ring(), ring(), message, ring()]);
         let first = next(|| Ok(waiting.pop_front())).unwrap();
-        assert!(matches!(first, Some(BusEvent::Garbled { node: 2, .. })), "{first:?}");
+        assert!(matches!(first, Some(BusEvent::Garbled { node: NodeId(2), .. })), "{first:?}");
         assert!(next(|| Ok(waiting.pop_front())).unwrap().is_none());
         assert!(waiting.is_empty(), "the ring's event was left");
     }

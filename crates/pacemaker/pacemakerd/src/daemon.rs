@@ -6,6 +6,7 @@ use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
 
+use base::NodeId;
 use cib::message::GROUPS;
 use cib_model::iso8601::Zone;
 use controller::Age;
@@ -452,7 +453,7 @@ impl Daemon {
     }
 
     /// Once, as soon as somebody else is there.
-    fn ask_what_was_missed(&mut self, members: &[u32]) {
+    fn ask_what_was_missed(&mut self, members: &[NodeId]) {
         let other = members.iter().find(|id| **id != self.identity.id);
         if let Some((other, gap)) = other.and_then(|id| Some((*id, self.missed.take()?))) {
             self.send(Group::Manager, None, gap.question(other).to_text());
@@ -468,7 +469,7 @@ impl Daemon {
     }
 
     /// Gives a message of a group to the manager.
-    fn hand_over(&mut self, group: Group, node: u32, from: String, mut content: Document) {
+    fn hand_over(&mut self, group: Group, node: NodeId, from: String, mut content: Document) {
         if group == Group::Cib
             && let Some(user) = self.manager.asks_groups_of(&content)
         {

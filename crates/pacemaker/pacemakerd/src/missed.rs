@@ -4,6 +4,7 @@ use std::fs::File;
 use std::io::{BufRead, BufReader, Seek, SeekFrom};
 use std::path::Path;
 
+use base::NodeId;
 use event_log::{Entry, Event};
 use xml::{Document, Element};
 
@@ -26,7 +27,7 @@ impl Gap {
     }
 
     /// The question, to the node with this id.
-    pub fn question(self, node: u32) -> Document {
+    pub fn question(self, node: NodeId) -> Document {
         let mut message = Document::new(TASK);
         let root = message.root();
         message.set_attr(root, "crm_task", TASK);
@@ -37,9 +38,9 @@ impl Gap {
     }
 
     /// What a question to the node `own` asks for.
-    fn asked(message: Element<'_>, own: u32) -> Option<Gap> {
+    fn asked(message: Element<'_>, own: NodeId) -> Option<Gap> {
         let number = |name: &str| message.attr(name)?.parse::<i64>().ok();
-        let is_own = number("node") == Some(i64::from(own));
+        let is_own = number("node") == Some(i64::from(own.0));
         is_own.then_some(Gap { since_ms: number("since_ms")?, until_ms: number("until_ms")? })
     }
 }
@@ -53,7 +54,7 @@ pub enum Told {
 }
 
 /// Reads a message; nothing if it is of another kind or not for this node.
-pub fn read(message: Element<'_>, own: u32, file: &Path) -> Option<Told> {
+pub fn read(message: Element<'_>, own: NodeId, file: &Path) -> Option<Told> {
     if message.attr("crm_task") != Some(TASK) {
         return None;
     }
@@ -107,20 +108,24 @@ mod tests {
         std::fs::write(&file, all.concat()).unwrap();
         assert_eq!(Gap::before(99, &file), Gap { since_ms: 50, until_ms: 99 });
 
-        let question = Gap { since_ms: 10, until_ms: 50 }.question(3);
+        let question = Gap { since_ms: 10, until_ms: 50 }.question(NodeId(3));
         let sent = Document::parse(&question.to_text()).unwrap();
         assert!(
-            matches!(read(sent.root_element(), 4, &file), Some(Told::Entries(none)) if none.is_empty()),
+            matches!(read(sent.root_element(), NodeId(4), &file), Some(Told::Entries(none)) if none.is_empty()),
             "it is for another node"
         );
-        let Some(Told::Answer(answer)) = read(sent.root_element(), 3, &file) else { panic!("no answer") };
+        let Some(Told::Answer(answer)) = read(sent.root_element(), NodeId(3), &file) else {
+            panic!("no answer")
+        };
         let sent = Document::parse(&answer).unwrap();
-        let Some(Told::Entries(entries)) = read(sent.root_element(), 1, &file) else { panic!("no entries") };
+        let Some(Told::Entries(entries)) = read(sent.root_element(), NodeId(1), &file) else {
+            panic!("no entries")
+        };
         let told: Vec<(i64, bool)> = entries.iter().map(|entry| (entry.at_ms, entry.is_late)).collect();
         assert_eq!(told, [(20, true), (40, true)]);
         assert_eq!(entries[0].event, Event::Left { node: "<n2>\"".into() });
         let other = Document::parse("<x crm_task='quit'/>").unwrap();
-        assert!(read(other.root_element(), 1, &file).is_none());
+        assert!(read(other.root_element(), NodeId(1), &file).is_none());
         std::fs::remove_file(&file).unwrap();
     }
 }

@@ -4,6 +4,7 @@ use std::net::IpAddr;
 use std::path::Path;
 use std::time::SystemTime;
 
+use base::NodeId;
 use corosync_client::{Cfg, Cmap, Error};
 use pacemaker_core::{Identity, Input};
 
@@ -22,7 +23,7 @@ const LEARN_AFTER_MS: u64 = 300;
 ///
 /// # Errors
 /// When the engine does not answer.
-pub fn identity(local_id: u32) -> Result<Identity, Error> {
+pub fn identity(local_id: NodeId) -> Result<Identity, Error> {
     let mut cmap = Cmap::open()?;
     let mut text = |key: &str| -> Result<Option<String>, Error> {
         Ok(cmap.find(key)?.and_then(|value| value.as_str().map(str::to_string)))
@@ -44,6 +45,7 @@ pub fn identity(local_id: u32) -> Result<Identity, Error> {
             None => text("ring0_addr")?.filter(|addr| addr.parse::<std::net::IpAddr>().is_err()),
         };
         let id = u32::try_from(id).unwrap_or(0);
+        let id = NodeId(id);
         let name = name.unwrap_or_else(|| if id == local_id { host_name() } else { format!("node{id}") });
         nodes.push((id, name));
     }
@@ -53,7 +55,7 @@ pub fn identity(local_id: u32) -> Result<Identity, Error> {
 
 /// Since when the engine's present ring has stood, in ms of the monotonic clock: the engine stores the ring's number as it
 /// forms it, ours and the reference's alike.
-pub fn ring_since_ms(id: u32, now_ms: u64) -> Option<u64> {
+pub fn ring_since_ms(id: NodeId, now_ms: u64) -> Option<u64> {
     let configured = Cmap::open().and_then(|mut cmap| cmap.find("system.state_dir")).ok().flatten();
     let directory = configured.as_ref().and_then(|value| value.as_str()).unwrap_or(STATE_DIRECTORY);
     let formed =
@@ -89,8 +91,8 @@ fn configured_addresses(index: usize) -> Vec<IpAddr> {
 impl Daemon {
     /// The membership has changed: nodes may have been added to the cluster, or taken out of it. To ask the engine takes
     /// longer than a decision about a lost node, so it is done afterwards, unless somebody unknown is there.
-    pub(crate) fn note_members(&mut self, members: &[u32]) {
-        let is_known = |id: &u32| self.identity.nodes.iter().any(|(known, _)| known == id);
+    pub(crate) fn note_members(&mut self, members: &[NodeId]) {
+        let is_known = |id: &NodeId| self.identity.nodes.iter().any(|(known, _)| known == id);
         if members.iter().all(is_known) {
             self.learn_at_ms = Some(sys::clock::monotonic_ms() + LEARN_AFTER_MS);
         } else {

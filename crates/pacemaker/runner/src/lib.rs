@@ -12,7 +12,7 @@ use std::net::IpAddr;
 use std::path::Path;
 
 use agents::installed::prefers_packaged;
-use base::Task;
+use base::{NodeId, Task};
 use executor::{Finish, FinishStatus, Operation, OwnAgents};
 use sys::child::{Child, ChildExit};
 use sys::poll::{Interest, Poller};
@@ -67,7 +67,7 @@ impl Runner {
     }
 
     /// Whether each of these nodes has an address here.
-    pub fn knows_all(&self, nodes: &[(u32, String)]) -> bool {
+    pub fn knows_all(&self, nodes: &[(NodeId, String)]) -> bool {
         nodes.iter().all(|(_, name)| self.nodes.iter().any(|(_, known)| known == name))
     }
 

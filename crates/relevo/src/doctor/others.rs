@@ -6,6 +6,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use admin::remote::{Body, Call, Client, Host, KnownHosts, ReplyError};
+use base::NodeId;
 use corosync_client::{Cfg, Cmap, Map};
 
 use super::{CONFIGURATION, Finding, Report};
@@ -19,7 +20,7 @@ const PACKET_MIN: u64 = 1_200;
 
 /// A node of `corosync.conf`.
 pub(super) struct Node {
-    id: u32,
+    id: NodeId,
     name: String,
 }
 

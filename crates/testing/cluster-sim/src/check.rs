@@ -2,13 +2,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use base::NodeId;
 use totem::{Configuration, RingId};
 
 use crate::node::Seen;
 use crate::options::{Options, QuorumKind};
 
 /// A message: sender and its number.
-type Message = (u32, u64);
+type Message = (NodeId, u64);
 
 /// One life of a node in one ring.
 #[derive(Debug, Default)]
@@ -18,29 +19,29 @@ struct Stay {
     /// Delivered after it.
     transitional: Vec<Message>,
     /// Who went on together with us, and whereto.
-    left_with: Option<(Vec<u32>, RingId)>,
+    left_with: Option<(Vec<NodeId>, RingId)>,
 }
 
 /// Everything that the nodes have seen so far.
 #[derive(Debug, Default)]
 pub(crate) struct Checker {
-    members: BTreeMap<RingId, Vec<u32>>,
-    stays: BTreeMap<(RingId, u32), Stay>,
-    current: BTreeMap<u32, RingId>,
+    members: BTreeMap<RingId, Vec<NodeId>>,
+    stays: BTreeMap<(RingId, NodeId), Stay>,
+    current: BTreeMap<NodeId, RingId>,
     /// Ring of the sender when a message was handed in.
     sent_in: BTreeMap<Message, RingId>,
     /// Highest number delivered, by receiver and sender; a restart of either forgets.
-    last: BTreeMap<(u32, u32), u64>,
+    last: BTreeMap<(NodeId, NodeId), u64>,
     /// The same, while both have been together without a break: nothing in between may be missing.
-    company: BTreeMap<(u32, u32), u64>,
-    in_transition: BTreeSet<u32>,
+    company: BTreeMap<(NodeId, NodeId), u64>,
+    in_transition: BTreeSet<NodeId>,
     pub(crate) deliveries: u64,
     pub(crate) configurations: u64,
 }
 
 impl Checker {
     /// A node has started: it remembers nothing. What it had sent before may be lost, but nothing after that.
-    pub(crate) fn started(&mut self, node: u32, sent: u64) {
+    pub(crate) fn started(&mut self, node: NodeId, sent: u64) {
         self.company.retain(|(receiver, _), _| *receiver != node);
         self.company.insert((node, node), sent);
         self.current.remove(&node);
@@ -48,14 +49,14 @@ impl Checker {
         self.last.retain(|(receiver, _), _| *receiver != node);
     }
 
-    pub(crate) fn sent(&mut self, node: u32, number: u64) {
+    pub(crate) fn sent(&mut self, node: NodeId, number: u64) {
         if let Some(ring) = self.current.get(&node) {
             self.sent_in.insert((node, number), *ring);
         }
     }
 
     /// Something happened at a node.
-    pub(crate) fn seen(&mut self, node: u32, seen: Seen) -> Result<(), String> {
+    pub(crate) fn seen(&mut self, node: NodeId, seen: Seen) -> Result<(), String> {
         match seen {
             Seen::Message { sender, number, intact: true } => self.message(node, sender, number),
             Seen::Message { sender, number, .. } => {
@@ -67,7 +68,7 @@ impl Checker {
         }
     }
 
-    fn message(&mut self, node: u32, sender: u32, number: u64) -> Result<(), String> {
+    fn message(&mut self, node: NodeId, sender: NodeId, number: u64) -> Result<(), String> {
         self.deliveries += 1;
         let last = self.last.entry((node, sender)).or_insert(0);
         if number <= *last {
@@ -92,7 +93,7 @@ impl Checker {
         Ok(())
     }
 
-    fn configuration(&mut self, node: u32, configuration: Configuration) -> Result<(), String> {
+    fn configuration(&mut self, node: NodeId, configuration: Configuration) -> Result<(), String> {
         if configuration.transitional {
             let with = &configuration.members;
             self.company.retain(|(receiver, sender), _| *receiver != node || with.contains(sender));
@@ -134,10 +135,13 @@ impl Checker {
     }
 
     /// A node has left a ring: compare with all who were in it.
-    fn check_stay(&self, node: u32, ring: RingId) -> Result<(), String> {
+    fn check_stay(&self, node: NodeId, ring: RingId) -> Result<(), String> {
         let Some(own) = self.stays.get(&(ring, node)) else { return Ok(()) };
         let own_regular = self.of_ring(ring, &own.regular);
-        let others = self.stays.range((ring, 0)..=(ring, u32::MAX)).filter(|((_, id), _)| *id != node);
+        let others = self
+            .stays
+            .range((ring, NodeId::NONE)..=(ring, NodeId(u32::MAX)))
+            .filter(|((_, id), _)| *id != node);
         for ((_, other), stay) in others {
             let regular = self.of_ring(ring, &stay.regular);
             if !own_regular.starts_with(&regular) && !regular.starts_with(&own_regular) {
@@ -159,7 +163,7 @@ impl Checker {
 
     /// All is quiet and everybody is in one ring: what was sent since nodes are together has reached everybody, and
     /// all have delivered this ring's messages in one order.
-    pub(crate) fn check_rest(&self, sent: &BTreeMap<u32, u64>) -> Result<(), String> {
+    pub(crate) fn check_rest(&self, sent: &BTreeMap<NodeId, u64>) -> Result<(), String> {
         for ((node, sender), number) in &self.company {
             let newest = sent.get(sender).copied().unwrap_or(0);
             if *number != newest {
@@ -180,7 +184,7 @@ impl Checker {
     }
 
     /// Who goes on together has delivered the same (virtual synchrony).
-    fn check_same(&self, ring: RingId, a: (u32, &Stay), b: (u32, &Stay)) -> Result<(), String> {
+    fn check_same(&self, ring: RingId, a: (NodeId, &Stay), b: (NodeId, &Stay)) -> Result<(), String> {
         let all =
             |stay: &Stay| self.of_ring(ring, &[stay.regular.clone(), stay.transitional.clone()].concat());
         let (own, other) = (all(a.1), all(b.1));
@@ -200,8 +204,8 @@ impl Checker {
 /// A quorate partition must have the votes for it.
 pub(crate) fn check_quorum(
     options: &Options,
-    node: u32,
-    members: &[u32],
+    node: NodeId,
+    members: &[NodeId],
     quorate: bool,
 ) -> Result<(), String> {
     // Before its first configuration a node speaks for nobody.
@@ -228,10 +232,10 @@ mod tests {
     use super::*;
 
     fn ring(seq: u64) -> RingId {
-        RingId { rep: 1, seq }
+        RingId { rep: NodeId(1), seq }
     }
 
-    fn configuration(seq: u64, transitional: bool, members: &[u32]) -> Seen {
+    fn configuration(seq: u64, transitional: bool, members: &[NodeId]) -> Seen {
         let members = members.to_vec();
         let (left, joined) = (Vec::new(), Vec::new());
         Seen::Configuration(Configuration {
@@ -244,97 +248,137 @@ mod tests {
         })
     }
 
-    fn message(sender: u32, number: u64) -> Seen {
+    fn message(sender: NodeId, number: u64) -> Seen {
         Seen::Message { sender, number, intact: true }
     }
 
     /// Nodes 1 and 2 in one ring; node 1 has handed in four messages, node 2 two.
     fn together() -> Checker {
         let mut checker = Checker::default();
-        for node in [1, 2] {
+        for node in [1, 2].map(NodeId) {
             checker.started(node, 0);
-            checker.seen(node, configuration(4, false, &[1, 2])).expect("good");
+            checker.seen(node, configuration(4, false, &[NodeId(1), NodeId(2)])).expect("good");
         }
-        (1..=4).for_each(|number| checker.sent(1, number));
-        (1..=2).for_each(|number| checker.sent(2, number));
+        (1..=4).for_each(|number| checker.sent(NodeId(1), number));
+        (1..=2).for_each(|number| checker.sent(NodeId(2), number));
         checker
     }
 
     /// Plays events of nodes; the error of the first that is refused.
-    fn play(checker: &mut Checker, events: &[(u32, Seen)]) -> Result<(), String> {
+    fn play(checker: &mut Checker, events: &[(NodeId, Seen)]) -> Result<(), String> {
         events.iter().try_for_each(|(node, seen)| checker.seen(*node, seen.clone()))
     }
 
-    fn refused(events: &[(u32, Seen)]) -> String {
+    fn refused(events: &[(NodeId, Seen)]) -> String {
         play(&mut together(), events).expect_err("one of the events is wrong")
     }
 
-    fn sent() -> BTreeMap<u32, u64> {
-        [(1, 4), (2, 2)].into()
+    fn sent() -> BTreeMap<NodeId, u64> {
+        [(NodeId(1), 4), (NodeId(2), 2)].into()
     }
 
     #[test]
     fn a_good_history_passes() {
         let mut checker = together();
-        for node in [1, 2] {
-            let seen =
-                [message(1, 1), message(2, 1), message(1, 2), message(1, 3), message(2, 2), message(1, 4)];
+        for node in [1, 2].map(NodeId) {
+            let seen = [
+                message(NodeId(1), 1),
+                message(NodeId(2), 1),
+                message(NodeId(1), 2),
+                message(NodeId(1), 3),
+                message(NodeId(2), 2),
+                message(NodeId(1), 4),
+            ];
             play(&mut checker, &seen.map(|seen| (node, seen))).expect("the same order at both");
         }
         checker.check_rest(&sent()).expect("everything has arrived");
-        for node in [1, 2] {
-            let change = [configuration(8, true, &[1, 2]), configuration(8, false, &[1, 2, 3])];
+        for node in [1, 2].map(NodeId) {
+            let change = [
+                configuration(8, true, &[NodeId(1), NodeId(2)]),
+                configuration(8, false, &[NodeId(1), NodeId(2), NodeId(3)]),
+            ];
             play(&mut checker, &change.map(|seen| (node, seen))).expect("they go on together");
         }
     }
 
     #[test]
     fn messages_twice_missing_or_spoilt() {
-        assert!(refused(&[(2, message(1, 1)), (2, message(1, 1))]).contains("after its message"));
-        assert!(refused(&[(2, message(1, 1)), (2, message(1, 3))]).contains("although it stayed"));
-        let own = refused(&[(1, message(1, 2))]);
+        assert!(
+            refused(&[(NodeId(2), message(NodeId(1), 1)), (NodeId(2), message(NodeId(1), 1))])
+                .contains("after its message")
+        );
+        assert!(
+            refused(&[(NodeId(2), message(NodeId(1), 1)), (NodeId(2), message(NodeId(1), 3))])
+                .contains("although it stayed")
+        );
+        let own = refused(&[(NodeId(1), message(NodeId(1), 2))]);
         assert!(own.contains("although it stayed"), "a sender hears its first message: {own}");
-        let spoilt = Seen::Message { sender: 1, number: 1, intact: false };
-        assert!(refused(&[(2, spoilt)]).contains("spoilt"));
+        let spoilt = Seen::Message { sender: NodeId(1), number: 1, intact: false };
+        assert!(refused(&[(NodeId(2), spoilt)]).contains("spoilt"));
         let mut checker = Checker::default();
-        assert!(play(&mut checker, &[(1, message(2, 1))]).is_err(), "a message before any configuration");
+        assert!(
+            play(&mut checker, &[(NodeId(1), message(NodeId(2), 1))]).is_err(),
+            "a message before any configuration"
+        );
     }
 
     #[test]
     fn orders_that_differ_and_synchrony_that_breaks() {
-        let leave =
-            |node| [(node, configuration(8, true, &[1, 2])), (node, configuration(8, false, &[1, 2]))];
-        let one = [(1, message(1, 1)), (1, message(2, 1))];
-        let other = [(2, message(2, 1)), (2, message(1, 1))];
-        let text = refused(&[one.as_slice(), &other, &leave(1), &leave(2)].concat());
+        let leave = |node| {
+            [
+                (node, configuration(8, true, &[NodeId(1), NodeId(2)])),
+                (node, configuration(8, false, &[NodeId(1), NodeId(2)])),
+            ]
+        };
+        let one = [(NodeId(1), message(NodeId(1), 1)), (NodeId(1), message(NodeId(2), 1))];
+        let other = [(NodeId(2), message(NodeId(2), 1)), (NodeId(2), message(NodeId(1), 1))];
+        let text = refused(&[one.as_slice(), &other, &leave(NodeId(1)), &leave(NodeId(2))].concat());
         assert!(text.contains("different orders"), "{text}");
-        let text = refused(&[one.as_slice(), &leave(1), &other[..1], &leave(2)].concat());
+        let text = refused(&[one.as_slice(), &leave(NodeId(1)), &other[..1], &leave(NodeId(2))].concat());
         assert!(text.contains("different orders"), "{text}");
-        let text = refused(&[one.as_slice(), &leave(1), &leave(2)].concat());
+        let text = refused(&[one.as_slice(), &leave(NodeId(1)), &leave(NodeId(2))].concat());
         assert!(text.contains("left ring"), "{text}");
     }
 
     #[test]
     fn rings_that_are_not_what_their_number_says() {
-        assert!(refused(&[(1, configuration(8, false, &[2]))]).contains("without itself"));
-        let two = [(1, configuration(8, false, &[1, 2])), (2, configuration(8, false, &[2, 3]))];
+        assert!(refused(&[(NodeId(1), configuration(8, false, &[NodeId(2)]))]).contains("without itself"));
+        let two = [
+            (NodeId(1), configuration(8, false, &[NodeId(1), NodeId(2)])),
+            (NodeId(2), configuration(8, false, &[NodeId(2), NodeId(3)])),
+        ];
         assert!(refused(&two).contains("has members"));
-        assert!(refused(&[(1, configuration(4, false, &[1, 2]))]).contains("twice"));
-        assert!(refused(&[(1, configuration(3, false, &[1, 2]))]).contains("not higher"));
+        assert!(refused(&[(NodeId(1), configuration(4, false, &[NodeId(1), NodeId(2)]))]).contains("twice"));
+        assert!(
+            refused(&[(NodeId(1), configuration(3, false, &[NodeId(1), NodeId(2)]))]).contains("not higher")
+        );
     }
 
     #[test]
     fn what_never_arrives() {
-        let all = [message(1, 1), message(2, 1), message(1, 2), message(1, 3), message(2, 2), message(1, 4)];
+        let all = [
+            message(NodeId(1), 1),
+            message(NodeId(2), 1),
+            message(NodeId(1), 2),
+            message(NodeId(1), 3),
+            message(NodeId(2), 2),
+            message(NodeId(1), 4),
+        ];
         let mut checker = together();
-        play(&mut checker, &all.clone().map(|seen| (1, seen))).expect("good");
-        play(&mut checker, &all.clone().map(|seen| (2, seen))[..5]).expect("good so far");
+        play(&mut checker, &all.clone().map(|seen| (NodeId(1), seen))).expect("good");
+        play(&mut checker, &all.clone().map(|seen| (NodeId(2), seen))[..5]).expect("good so far");
         assert!(checker.check_rest(&sent()).is_err_and(|text| text.contains("message 3 of node 1")));
         let mut checker = together();
-        play(&mut checker, &all.clone().map(|seen| (1, seen))).expect("good");
-        let swapped =
-            [message(2, 1), message(1, 1), message(1, 2), message(1, 3), message(2, 2), message(1, 4)];
-        play(&mut checker, &swapped.map(|seen| (2, seen))).expect("seen only when compared");
+        play(&mut checker, &all.clone().map(|seen| (NodeId(1), seen))).expect("good");
+        let swapped = [
+            message(NodeId(2), 1),
+            message(NodeId(1), 1),
+            message(NodeId(1), 2),
+            message(NodeId(1), 3),
+            message(NodeId(2), 2),
+            message(NodeId(1), 4),
+        ];
+        play(&mut checker, &swapped.map(|seen| (NodeId(2), seen))).expect("seen only when compared");
         assert!(checker.check_rest(&sent()).is_err_and(|text| text.contains("differently")));
     }
 
@@ -345,10 +389,30 @@ mod tests {
             options.quorum = quorum;
             options
         };
-        assert!(check_quorum(&options(5, QuorumKind::Majority), 1, &[1, 2, 3], true).is_ok());
-        assert!(check_quorum(&options(5, QuorumKind::Majority), 1, &[1, 2], true).is_err());
-        assert!(check_quorum(&options(4, QuorumKind::WaitForAll), 1, &[1, 2], true).is_err());
-        assert!(check_quorum(&options(4, QuorumKind::WaitForAll), 1, &[1, 2], false).is_ok());
-        assert!(check_quorum(&options(6, QuorumKind::TieBreaker), 1, &[1, 2], true).is_err());
+        assert!(
+            check_quorum(
+                &options(5, QuorumKind::Majority),
+                NodeId(1),
+                &[NodeId(1), NodeId(2), NodeId(3)],
+                true
+            )
+            .is_ok()
+        );
+        assert!(
+            check_quorum(&options(5, QuorumKind::Majority), NodeId(1), &[NodeId(1), NodeId(2)], true)
+                .is_err()
+        );
+        assert!(
+            check_quorum(&options(4, QuorumKind::WaitForAll), NodeId(1), &[NodeId(1), NodeId(2)], true)
+                .is_err()
+        );
+        assert!(
+            check_quorum(&options(4, QuorumKind::WaitForAll), NodeId(1), &[NodeId(1), NodeId(2)], false)
+                .is_ok()
+        );
+        assert!(
+            check_quorum(&options(6, QuorumKind::TieBreaker), NodeId(1), &[NodeId(1), NodeId(2)], true)
+                .is_err()
+        );
     }
 }

@@ -15,14 +15,14 @@ mod parting;
 mod random;
 mod world;
 
+use std::time::Duration;
+
+use base::NodeId;
 pub use cluster::{
     Broken, ClusterReport, Load, Played, STATEFUL_SEEDS, play_scenario, record_cluster, run_cluster, run_tie,
 };
 pub use options::{Options, QuorumKind};
 pub use parting::{Parting, part};
-
-use std::time::Duration;
-
 use random::Random;
 use world::World;
 
@@ -61,6 +61,11 @@ pub fn run(seed: u64) -> Result<Report, Failure> {
 pub fn replay(seed: u64) -> (Result<Report, Failure>, Vec<String>) {
     let (outcome, trace) = run_world(seed, Some(Vec::new()));
     (outcome, trace.unwrap_or_default())
+}
+
+/// The ids of a cluster of `count` nodes.
+pub fn node_ids(count: u32) -> impl Iterator<Item = NodeId> + Clone {
+    (1..=count).map(NodeId)
 }
 
 /// Runs one ring on starved machines for a time: nobody may leave it.

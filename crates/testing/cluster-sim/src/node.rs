@@ -1,9 +1,11 @@
 //! One simulated host: the ring, the services, one application in a group, and what survives a crash.
 
+use base::NodeId;
 use bytes::Bytes;
 use corosync_core::{Action, Client, Engine, Map, Output, Service};
 use totem::{Configuration, Destination, Event, Instant, RingId, State, Totem, Transmit};
 
+use crate::node_ids;
 use crate::options::{Options, QuorumKind};
 
 /// The application's connection.
@@ -14,7 +16,7 @@ const BODY_MIN_BYTES: usize = 16;
 
 /// A packet on its way out.
 pub(crate) struct Outgoing {
-    pub(crate) to: Vec<u32>,
+    pub(crate) to: Vec<NodeId>,
     pub(crate) bytes: Bytes,
 }
 
@@ -24,7 +26,7 @@ pub(crate) enum Seen {
     Configuration(Configuration),
     /// A message of an application: sender and its number, and whether all of it is as it was sent.
     Message {
-        sender: u32,
+        sender: NodeId,
         number: u64,
         intact: bool,
     },
@@ -34,21 +36,21 @@ pub(crate) enum Seen {
 
 /// A running node.
 pub(crate) struct Node {
-    pub(crate) id: u32,
+    pub(crate) id: NodeId,
     pub(crate) core: corosync_core::Node,
     /// Processes of the group as the last configuration change told the application.
-    pub(crate) group: Vec<u32>,
+    pub(crate) group: Vec<NodeId>,
     pub(crate) joined: bool,
     pub(crate) stopped: bool,
     /// What the services have told other clients than [`APP`].
     pub(crate) told: Vec<(Client, Vec<u8>)>,
 }
 
-fn map_of(id: u32, options: &Options) -> Map {
+fn map_of(id: NodeId, options: &Options) -> Map {
     let mut map = Map::default();
     map.set("quorum.provider", "corosync_votequorum");
-    for (position, node) in (1..=options.nodes).enumerate() {
-        map.set(&format!("nodelist.node.{position}.nodeid"), node);
+    for (position, node) in node_ids(options.nodes).enumerate() {
+        map.set(&format!("nodelist.node.{position}.nodeid"), node.0);
         if node == id {
             map.set("nodelist.local_node_pos", u32::try_from(position).unwrap_or(0));
         }
@@ -73,7 +75,7 @@ fn map_of(id: u32, options: &Options) -> Map {
 impl Node {
     /// A node that starts now, with what its disk holds.
     pub(crate) fn start(
-        id: u32,
+        id: NodeId,
         options: &Options,
         stored_ring_seq: u64,
         now: Instant,
@@ -84,7 +86,7 @@ impl Node {
         let engine = Engine::new(config, map_of(id, options), now)?;
         let mut rules = totem::Config::new(id, timing);
         rules.announce = !options.strangers.contains(&id);
-        rules.known_nodes = (1..=options.nodes).collect();
+        rules.known_nodes = node_ids(options.nodes).collect();
         let mut ring = Totem::new(rules, stored_ring_seq, now);
         ring.allow_short_timeouts(options.short_timeouts);
         let mut node = Self {
@@ -108,7 +110,7 @@ impl Node {
         let mut request = header(0, 168);
         put(&mut request, 16, &3u32.to_ne_bytes());
         put(&mut request, 24, GROUP);
-        put(&mut request, 152, &self.id.to_ne_bytes());
+        put(&mut request, 152, &self.id.0.to_ne_bytes());
         self.core.engine.handle_request(now, APP, &request.into());
     }
 
@@ -117,7 +119,7 @@ impl Node {
         let body = size.max(BODY_MIN_BYTES);
         let mut request = header(2, 40 + body);
         put(&mut request, 32, &u32::try_from(body).unwrap_or(0).to_ne_bytes());
-        put(&mut request, 40, &self.id.to_ne_bytes());
+        put(&mut request, 40, &self.id.0.to_ne_bytes());
         put(&mut request, 44, &number.to_ne_bytes());
         put(&mut request, 52, &u32::try_from(body).unwrap_or(0).to_ne_bytes());
         put(&mut request, 40 + BODY_MIN_BYTES, &filling(number, body));
@@ -136,7 +138,7 @@ impl Node {
     pub(crate) fn settle(
         &mut self,
         now: Instant,
-        all: &[u32],
+        all: &[NodeId],
         stored: &mut u64,
         seen: &mut dyn FnMut(Seen),
     ) -> Vec<Outgoing> {
@@ -158,7 +160,7 @@ impl Node {
         }
     }
 
-    fn address(&self, transmit: Transmit, all: &[u32]) -> Outgoing {
+    fn address(&self, transmit: Transmit, all: &[NodeId]) -> Outgoing {
         let to = match transmit.to {
             Destination::Node(node) => vec![node],
             Destination::Members => self.core.ring.ring_members().iter().copied().collect(),
@@ -185,7 +187,7 @@ impl Node {
             return;
         }
         let count = usize::try_from(word(160).unwrap_or(0)).unwrap_or(0);
-        self.group = (0..count).filter_map(|index| word(184 + 24 * index)).collect();
+        self.group = (0..count).filter_map(|index| word(184 + 24 * index)).map(NodeId).collect();
     }
 }
 
@@ -199,7 +201,7 @@ fn note_event(event: &Event, seen: &mut dyn FnMut(Seen)) {
             let sender = payload.get(184..).and_then(|body| body.first_chunk::<4>());
             let number = payload.get(188..).and_then(|body| body.first_chunk::<8>());
             if let (true, Some(sender), Some(number)) = (is_mcast, sender, number) {
-                let (sender, number) = (u32::from_ne_bytes(*sender), u64::from_ne_bytes(*number));
+                let (sender, number) = (NodeId(u32::from_ne_bytes(*sender)), u64::from_ne_bytes(*number));
                 let intact =
                     sender == delivery.nodeid && is_intact(number, payload.get(184..).unwrap_or_default());
                 seen(Seen::Message { sender, number, intact });

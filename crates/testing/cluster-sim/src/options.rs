@@ -3,8 +3,10 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use base::NodeId;
 use totem::TimingSettings;
 
+use crate::node_ids;
 use crate::random::Random;
 
 /// Token timeout of the reference when its configuration is silent.
@@ -25,7 +27,7 @@ pub enum QuorumKind {
 pub struct Options {
     pub nodes: u32,
     /// Nodes that keep to the reference's rules: its default times, and no word about what they are.
-    pub strangers: BTreeSet<u32>,
+    pub strangers: BTreeSet<NodeId>,
     pub quorum: QuorumKind,
     /// Token timeout in the configuration, if it is not silent.
     pub token_ms: Option<u32>,
@@ -57,7 +59,7 @@ impl Options {
         let most = if random.chance(150) { 32 } else { 6 };
         let nodes = u32::try_from(1 + random.below(most)).unwrap_or(1);
         let mixed = random.chance(300);
-        let strangers = (1..=nodes).filter(|_| mixed && random.chance(500)).collect();
+        let strangers = node_ids(nodes).filter(|_| mixed && random.chance(500)).collect();
         // Many nodes send as much together as a few.
         let crowd = u64::from(nodes.div_ceil(6));
         let kinds = [
@@ -147,7 +149,7 @@ impl Options {
         }
     }
 
-    pub(crate) fn timing_settings(&self, node: u32) -> TimingSettings {
+    pub(crate) fn timing_settings(&self, node: NodeId) -> TimingSettings {
         // What a stranger has by default must be written out for our own code.
         let default = self.strangers.contains(&node).then_some(REFERENCE_TOKEN_MS);
         TimingSettings {

@@ -27,7 +27,7 @@ pub struct Parting {
 /// What kept one side from noticing.
 pub fn part(seed: u64, nodes: u32) -> Result<Parting, String> {
     let mut random = Random::new(seed);
-    let victim = 1 + u32::try_from(random.below(u64::from(nodes))).unwrap_or(0);
+    let victim = random.node(nodes);
     let until_cut = random.micros(500_000, 1_500_000);
     // Some clusters have nothing to say, others talk all the time.
     let message_gap_us = *random.pick(&[10_000, 200_000, 5_000_000]).unwrap_or(&50_000);

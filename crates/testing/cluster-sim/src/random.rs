@@ -2,6 +2,8 @@
 
 use std::time::Duration;
 
+use base::NodeId;
+
 /// The generator.
 #[derive(Clone, Debug)]
 pub(crate) struct Random(u64);
@@ -32,6 +34,11 @@ impl Random {
     /// A duration between two, in microseconds.
     pub(crate) fn micros(&mut self, from: u64, to: u64) -> Duration {
         Duration::from_micros(from + self.below(to.saturating_sub(from) + 1))
+    }
+
+    /// One of the ids of a cluster of `count` nodes.
+    pub(crate) fn node(&mut self, count: u32) -> NodeId {
+        NodeId(1 + u32::try_from(self.below(u64::from(count))).unwrap_or(0))
     }
 
     pub(crate) fn pick<'a, T>(&mut self, items: &'a [T]) -> Option<&'a T> {

@@ -3,11 +3,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use base::NodeId;
 use bytes::Bytes;
 use totem::Instant;
 
 use crate::check::{Checker, check_quorum};
 use crate::node::{Node, Outgoing, Seen};
+use crate::node_ids;
 use crate::options::Options;
 use crate::random::Random;
 
@@ -20,21 +22,21 @@ const PAUSE: u64 = 7;
 /// Something that will happen.
 pub(crate) enum Future {
     Packet {
-        from: u32,
-        to: u32,
+        from: NodeId,
+        to: NodeId,
         bytes: Bytes,
     },
     /// ICMP port unreachable for a packet that `node` has sent to `peer`.
     Unreachable {
-        node: u32,
-        peer: u32,
+        node: NodeId,
+        peer: NodeId,
     },
-    Resume(u32),
-    Start(u32),
+    Resume(NodeId),
+    Start(NodeId),
     /// The first start of a node, unless its host has lost power by then.
-    Boot(u32),
+    Boot(NodeId),
     Fault,
-    Message(u32),
+    Message(NodeId),
 }
 
 /// One cluster in virtual time.
@@ -44,20 +46,20 @@ pub(crate) struct World {
     pub(crate) now: Instant,
     futures: BTreeMap<(Instant, u64), Future>,
     count: u64,
-    pub(crate) nodes: BTreeMap<u32, Node>,
-    stored: BTreeMap<u32, u64>,
+    pub(crate) nodes: BTreeMap<NodeId, Node>,
+    stored: BTreeMap<NodeId, u64>,
     /// When each node has stored that last: with its present ring.
-    pub(crate) ring_since: BTreeMap<u32, Instant>,
-    pub(crate) paused: BTreeMap<u32, Vec<Bytes>>,
+    pub(crate) ring_since: BTreeMap<NodeId, Instant>,
+    pub(crate) paused: BTreeMap<NodeId, Vec<Bytes>>,
     /// Direction of links that carry nothing.
-    pub(crate) cut: BTreeSet<(u32, u32)>,
+    pub(crate) cut: BTreeSet<(NodeId, NodeId)>,
     /// Hosts without power: they do not even answer that nobody listens.
-    pub(crate) dark: BTreeSet<u32>,
+    pub(crate) dark: BTreeSet<NodeId>,
     calm: bool,
     /// In a steady run: all have been together once.
     formed: bool,
     pub(crate) checker: Checker,
-    numbers: BTreeMap<u32, u64>,
+    numbers: BTreeMap<NodeId, u64>,
     pub(crate) steps: u64,
     pub(crate) faults: u64,
     /// Lines for a person who replays a run, with the time in µs.
@@ -86,7 +88,7 @@ impl World {
             faults: 0,
             trace: None,
         };
-        for id in 1..=world.options.nodes {
+        for id in node_ids(world.options.nodes) {
             let after = world.random.micros(0, 500_000);
             world.plan(after, Future::Boot(id));
             world.plan_message(id);
@@ -105,13 +107,13 @@ impl World {
         self.plan(after, Future::Fault);
     }
 
-    fn plan_message(&mut self, id: u32) {
+    fn plan_message(&mut self, id: NodeId) {
         let after = self.random.micros(100, 2 * self.options.message_gap_us);
         self.plan(after, Future::Message(id));
     }
 
-    fn all(&self) -> Vec<u32> {
-        (1..=self.options.nodes).collect()
+    fn all(&self) -> Vec<NodeId> {
+        node_ids(self.options.nodes).collect()
     }
 
     /// Lets time pass up to `end`, or until `done`.
@@ -180,7 +182,7 @@ impl World {
         }
     }
 
-    pub(crate) fn start(&mut self, id: u32) -> Result<(), String> {
+    pub(crate) fn start(&mut self, id: NodeId) -> Result<(), String> {
         if self.nodes.contains_key(&id) {
             return Ok(());
         }
@@ -192,7 +194,7 @@ impl World {
         self.settle(id)
     }
 
-    fn message(&mut self, id: u32) -> Result<(), String> {
+    fn message(&mut self, id: NodeId) -> Result<(), String> {
         let now = self.now;
         if !self.calm {
             self.plan_message(id);
@@ -215,7 +217,7 @@ impl World {
         self.settle(id)
     }
 
-    fn arrive(&mut self, from: u32, to: u32, bytes: Bytes) -> Result<(), String> {
+    fn arrive(&mut self, from: NodeId, to: NodeId, bytes: Bytes) -> Result<(), String> {
         if self.cut.contains(&(from, to)) {
             return Ok(());
         }
@@ -234,7 +236,7 @@ impl World {
     }
 
     /// One turn of a node's loop.
-    fn wake(&mut self, id: u32, packets: &[Bytes]) -> Result<(), String> {
+    fn wake(&mut self, id: NodeId, packets: &[Bytes]) -> Result<(), String> {
         let now = self.now;
         let Some(node) = self.nodes.get_mut(&id) else { return Ok(()) };
         node.core.ring.handle_wakeup(now);
@@ -252,7 +254,7 @@ impl World {
         self.settle(id)
     }
 
-    pub(crate) fn settle(&mut self, id: u32) -> Result<(), String> {
+    pub(crate) fn settle(&mut self, id: NodeId) -> Result<(), String> {
         let all = self.all();
         let now = self.now;
         let Some(node) = self.nodes.get_mut(&id) else { return Ok(()) };
@@ -292,7 +294,7 @@ impl World {
         Ok(())
     }
 
-    fn transmit(&mut self, from: u32, outgoing: Vec<Outgoing>) {
+    fn transmit(&mut self, from: NodeId, outgoing: Vec<Outgoing>) {
         for packet in outgoing {
             for to in packet.to {
                 self.carry(from, to, &packet.bytes);
@@ -300,7 +302,7 @@ impl World {
         }
     }
 
-    fn carry(&mut self, from: u32, to: u32, bytes: &Bytes) {
+    fn carry(&mut self, from: NodeId, to: NodeId, bytes: &Bytes) {
         if self.cut.contains(&(from, to)) {
             return;
         }
@@ -350,7 +352,7 @@ impl World {
     /// Two sides that do not hear each other.
     fn split(&mut self) {
         let all = self.all();
-        let side: BTreeSet<u32> = all.iter().copied().filter(|_| self.random.chance(500)).collect();
+        let side: BTreeSet<NodeId> = all.iter().copied().filter(|_| self.random.chance(500)).collect();
         self.cut.clear();
         for a in &all {
             for b in &all {
@@ -362,13 +364,13 @@ impl World {
     }
 
     /// A node's cable is gone.
-    pub(crate) fn cut_off(&mut self, id: u32) {
+    pub(crate) fn cut_off(&mut self, id: NodeId) {
         for other in self.all().into_iter().filter(|other| *other != id) {
             self.cut.extend([(id, other), (other, id)]);
         }
     }
 
-    fn crash(&mut self, id: u32) {
+    fn crash(&mut self, id: NodeId) {
         self.nodes.remove(&id);
         self.paused.remove(&id);
         if self.random.chance(500) {
@@ -378,7 +380,7 @@ impl World {
         self.plan(after, Future::Start(id));
     }
 
-    fn leave(&mut self, id: u32) {
+    fn leave(&mut self, id: NodeId) {
         if self.paused.contains_key(&id) {
             return;
         }
@@ -395,7 +397,7 @@ impl World {
         self.plan(after, Future::Start(id));
     }
 
-    fn pause(&mut self, id: u32) {
+    fn pause(&mut self, id: NodeId) {
         let longest = match self.random.below(2) {
             _ if self.options.steady => 150_000,
             0 => 400_000,
@@ -436,13 +438,13 @@ impl World {
     /// What must hold when everything has settled.
     pub(crate) fn check_end(&self) -> Result<(), String> {
         self.checker.check_rest(&self.numbers)?;
-        let joined: BTreeSet<u32> =
+        let joined: BTreeSet<NodeId> =
             self.nodes.values().filter(|node| node.joined).map(|node| node.id).collect();
         for node in self.nodes.values() {
             if !node.core.engine.is_quorate() {
                 return Err(format!("node {} is not quorate although all nodes are there", node.id));
             }
-            let group: BTreeSet<u32> = node.group.iter().copied().collect();
+            let group: BTreeSet<NodeId> = node.group.iter().copied().collect();
             if node.joined && group != joined {
                 return Err(format!("node {} sees {group:?} in the group of {joined:?}", node.id));
             }

@@ -125,7 +125,7 @@ fn flood(size: u64, millis: u64, members: u64, per_second: u64) -> Result<(), Er
             if let CpgEvent::Message { node, pid, data, .. } = event
                 && data.len() == message.len()
             {
-                check(next.entry((node, pid)).or_insert_with(|| number(&data)), &data);
+                check(next.entry((node.0, pid)).or_insert_with(|| number(&data)), &data);
                 counted += 1;
             }
         }

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use base::NodeId;
 use corosync_client::{Cfg, Cmap, Quorum, QuorumEvent, VoteQuorum, info_flags};
 use sys::poll::Interest;
 
@@ -32,7 +33,7 @@ pub(crate) fn means_stopped(text: &str) -> bool {
     text.trim_start().starts_with("Cannot initialize")
 }
 
-fn members(quorum: &mut Quorum) -> Result<(bool, Vec<u32>), corosync_client::Error> {
+fn members(quorum: &mut Quorum) -> Result<(bool, Vec<NodeId>), corosync_client::Error> {
     quorum.track(true, false)?;
     loop {
         match quorum.poll_event()? {
@@ -48,10 +49,10 @@ fn members(quorum: &mut Quorum) -> Result<(bool, Vec<u32>), corosync_client::Err
 }
 
 /// The name in the node list, or else that of the node's first address.
-fn node_name(map: &mut Cmap, id: u32) -> Result<String, corosync_client::Error> {
+fn node_name(map: &mut Cmap, id: NodeId) -> Result<String, corosync_client::Error> {
     for key in map.keys("nodelist.node.")? {
         if let Some(node) = key.strip_suffix(".nodeid")
-            && map.find(&key)?.and_then(|value| value.as_u64()) == Some(id.into())
+            && map.find(&key)?.and_then(|value| value.as_u64()) == Some(id.0.into())
             && let Some(name) = map.find(&format!("{node}.name"))?.as_ref().and_then(|name| name.as_str())
         {
             return Ok(name.into());
@@ -72,7 +73,7 @@ impl QuorumState {
         let (Ok(mut map), Ok(mut quorum)) = (Cmap::open(), Quorum::open()) else { return Ok(None) };
         let (is_quorate, members) = members(&mut quorum)?;
         let mut votequorum = VoteQuorum::open()?;
-        let local = votequorum.info(0)?;
+        let local = votequorum.info(NodeId::NONE)?;
         let mut nodes = Vec::new();
         for id in members {
             nodes.push(Voter {

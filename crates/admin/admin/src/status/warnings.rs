@@ -2,10 +2,10 @@
 
 use std::collections::BTreeSet;
 
-use base::is_true;
-use cib_model::find;
+use base::{NodeId, is_true};
 use cib_model::iso8601::Zone;
 use cib_model::nvset::{self, NvPair, SetKind};
+use cib_model::{find, properties};
 use pacemaker_client::LostChanges;
 use scheduler::{Cluster, Level};
 use simulate::why::ReasonKind;
@@ -18,7 +18,6 @@ use crate::cluster::conf;
 use crate::constraint::moved_resources;
 use crate::report::quoted_list;
 use crate::resource::bundle;
-use cib_model::properties;
 
 /// Fence agents whose only method is `cycle`.
 const ALWAYS_CYCLING: &[&str] = &["fence_sbd", "fence_heuristics_ping"];
@@ -171,7 +170,7 @@ fn lost_changes(lost: &LostChanges) -> String {
 /// Warns if the quorum device does not vote for this node, which would cost quorum at the next node failure.
 fn silent_device(env: &Env<'_>) -> Option<String> {
     conf::read(env.paths).ok()?.quorum_device()?;
-    let votes = corosync_client::VoteQuorum::open().ok()?.info(0).ok()?;
+    let votes = corosync_client::VoteQuorum::open().ok()?.info(NodeId::NONE).ok()?;
     (votes.flags & corosync_client::info_flags::DEVICE_CAST_VOTE == 0)
         .then(|| "The quorum device does not vote for this node. Next: pcs quorum device status".to_string())
 }

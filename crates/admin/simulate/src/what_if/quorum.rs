@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use base::NodeId;
 use scheduler::Cluster;
 
 /// Whether quorum is kept when the nodes with these ids are lost; `None` if Corosync does not answer.
@@ -11,10 +12,10 @@ pub type LiveQuorum<'a> = &'a dyn Fn(&[u32]) -> Option<bool>;
 pub fn live_quorum(lost: &[u32]) -> Option<bool> {
     let mut votes = corosync_client::VoteQuorum::open().ok()?;
     votes.set_retry(Duration::ZERO);
-    let here = votes.info(0).ok()?;
+    let here = votes.info(NodeId::NONE).ok()?;
     let mut left = here.total_votes;
     for node in lost {
-        let node = votes.info(*node).ok()?;
+        let node = votes.info(base::NodeId(*node)).ok()?;
         let is_member = node.state == corosync_client::NodeState::Member;
         left = left.saturating_sub(if is_member { node.votes } else { 0 });
     }

@@ -2,6 +2,8 @@
 
 use std::collections::VecDeque;
 
+use base::NodeId;
+
 use super::{
     Connection, Cpg, Group, MEMBERS_MAX, Phase, Process, REASON_JOIN, REASON_LEAVE, SERVICE,
     membership_message, name, put_name,
@@ -25,7 +27,7 @@ impl Cpg {
             1 => plain(1, self.leave_request(ctx, client)),
             2 => return self.mcast(ctx, client, m).map(drop),
             3 => self.membership(&name(m, 16)?),
-            4 => Msg::response(7, 32, CsError::Ok).u32(24, ctx.me).done(),
+            4 => Msg::response(7, 32, CsError::Ok).node(24, ctx.me).done(),
             5 => {
                 let kind = m.u32(152)?;
                 // Clients leave the name undefined where it has no meaning.
@@ -102,7 +104,7 @@ impl Cpg {
         let message = Msg::head(SERVICE | 3, 184, len)
             .u32(152, length(len))
             .u32(160, connection.pid)
-            .u32(168, ctx.me)
+            .node(168, ctx.me)
             .u64(176, client.conn);
         ctx.multicast(put_name(message, 16, &connection.group).before(m, 40, len)?);
         Some(CsError::Ok)
@@ -126,7 +128,7 @@ impl Cpg {
             .u32(160, len)
             .u32(168, connection.pid)
             .u32(176, kind)
-            .u32(184, ctx.me)
+            .node(184, ctx.me)
             .u64(192, client.conn);
         ctx.multicast(put_name(message, 16, &connection.group).before(m, 56, data_len)?);
         Some(CsError::Ok)
@@ -143,7 +145,7 @@ impl Cpg {
         let mut response = Msg::response(3, 9248, CsError::Ok).u32(24, length(members.len()));
         for (index, process) in members.iter().enumerate() {
             let at = 32 + 24 * index;
-            response = response.u32(at, process.node).u32(at + 8, process.pid);
+            response = response.node(at, process.node).u32(at + 8, process.pid);
         }
         response.done()
     }
@@ -159,7 +161,7 @@ impl Cpg {
         let mut items: VecDeque<(Group, Process)> = VecDeque::new();
         for name in names {
             if kind == ITERATE_NAMES {
-                items.push_back((name.clone(), Process { node: 0, pid: 0 }));
+                items.push_back((name.clone(), Process { node: NodeId::NONE, pid: 0 }));
             } else if kind != ITERATE_ONE_GROUP || name == group {
                 let members = self.processes.iter().filter(|(_, g)| g == name);
                 items.extend(members.map(|(process, name)| (name.clone(), *process)));
@@ -183,7 +185,7 @@ impl Cpg {
         let Some((group, process)) = items.pop_front() else {
             return Msg::response(10, SIZE, CsError::NoSections).done();
         };
-        let response = Msg::response(10, SIZE, CsError::Ok).u32(160, process.node).u32(164, process.pid);
+        let response = Msg::response(10, SIZE, CsError::Ok).node(160, process.node).u32(164, process.pid);
         put_name(response, 24, &group).done()
     }
 }

@@ -1,5 +1,6 @@
 //! Options of votequorum out of the configuration map, at the start and after a reload.
 
+use base::NodeId;
 use totem::Level;
 
 use super::{
@@ -295,8 +296,8 @@ fn parse_tie_breaker(ctx: &mut Ctx<'_>, text: &str) -> TieBreaker {
         "highest" => return TieBreaker::Highest,
         _ => {}
     }
-    let ids: Vec<u32> =
-        text.split_whitespace().map_while(|id| id.parse().ok()).filter(|id| *id > 0).collect();
+    let ids: Vec<NodeId> =
+        text.split_whitespace().map_while(|id| id.parse().ok()).filter(|id| *id != NodeId::NONE).collect();
     if ids.is_empty() {
         let text = "auto_tie_breaker_nodes is not valid. It must be 'lowest', 'highest' or a space-separated list of node IDs. auto_tie_breaker is disabled";
         ctx.log(Level::Warning, SUBSYSTEM, text);
@@ -316,7 +317,7 @@ mod tests {
 
     fn read(text: &str) -> (TieBreaker, usize) {
         let (mut map, mut out) = (Map::default(), VecDeque::new());
-        let mut ctx = Ctx { me: 1, now: Instant(0), map: &mut map, out: &mut out };
+        let mut ctx = Ctx { me: NodeId(1), now: Instant(0), map: &mut map, out: &mut out };
         let tie_breaker = parse_tie_breaker(&mut ctx, text);
         (tie_breaker, out.len())
     }
@@ -330,7 +331,7 @@ mod tests {
             rest in prop_oneof![Just(String::new()), "[a-z,-][0-9a-z]{0,4}( [0-9]{1,3})?".prop_map(|it| it)],
         ) {
             let words: Vec<String> = ids.iter().map(u32::to_string).chain([rest]).collect();
-            let real: Vec<u32> = ids.into_iter().filter(|id| *id != 0).collect();
+            let real: Vec<NodeId> = ids.into_iter().filter(|id| *id != 0).map(NodeId).collect();
             let expected = if real.is_empty() { (TieBreaker::None, 1) } else { (TieBreaker::List(real), 0) };
             prop_assert_eq!(read(&words.join(&gap)), expected);
         }
@@ -342,7 +343,7 @@ mod tests {
                 (TieBreaker::None, warnings) => prop_assert_eq!(warnings, 1),
                 (TieBreaker::List(ids), warnings) => {
                     prop_assert_eq!(warnings, 0);
-                    prop_assert!(!ids.is_empty() && ids.iter().all(|id| *id > 0 && text.contains(&id.to_string())));
+                    prop_assert!(!ids.is_empty() && ids.iter().all(|id| *id > NodeId::NONE && text.contains(&id.to_string())));
                 }
                 (TieBreaker::Lowest, _) => prop_assert_eq!(text, "lowest"),
                 (TieBreaker::Highest, _) => prop_assert_eq!(text, "highest"),

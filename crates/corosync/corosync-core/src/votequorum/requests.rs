@@ -2,6 +2,8 @@
 
 use std::time::Duration;
 
+use base::NodeId;
+
 use super::{
     DEVICE, FLAG_DEVICE_ALIVE, FLAG_DEVICE_CAST_VOTE, FLAG_DEVICE_MASTER_WINS, FLAG_DEVICE_REGISTERED,
     NAME_FIELD, PARAM_EXPECTED, PARAM_VOTES, SERVICE, TieBreaker, Tracker, VoteQuorum,
@@ -39,12 +41,12 @@ impl VoteQuorum {
         let id = m.u32(0)?;
         let error = match id {
             0 => {
-                let response = self.info(m.u32(16)?);
+                let response = self.info(m.node(16)?);
                 ctx.respond(client, response);
                 return Some(());
             }
             1 => self.set_expected(ctx, m.u32(16)?),
-            2 => self.set_node_votes(ctx, m.u32(16)?, m.u32(20)?),
+            2 => self.set_node_votes(ctx, m.u32(16)?, m.node(20)?),
             3 => self.track_start(ctx, client, m.u64(16)?, m.u32(24)?),
             4 => match self.trackers.get_mut(&client) {
                 Some(tracker) if tracker.tracks => {
@@ -71,7 +73,7 @@ impl VoteQuorum {
         Some(())
     }
 
-    fn info(&self, id: u32) -> Vec<u8> {
+    fn info(&self, id: NodeId) -> Vec<u8> {
         const SIZE: usize = 320;
         let id = if id == DEVICE { self.me } else { id };
         let Some(node) = self.nodes.get(&id) else {
@@ -87,7 +89,7 @@ impl VoteQuorum {
             total = total.saturating_add(self.device.votes);
         }
         let words = [
-            id,
+            id.0,
             node.state as u32,
             node.votes,
             node.expected,
@@ -98,7 +100,7 @@ impl VoteQuorum {
             self.device.votes,
         ];
         let name = self.device_name.as_bytes();
-        Msg::response(1, SIZE, CsError::Ok).ids(24, &words).put(60, name).done()
+        Msg::response(1, SIZE, CsError::Ok).words(24, words).put(60, name).done()
     }
 
     fn info_flags(&self, node_flags: u32) -> u32 {
@@ -130,7 +132,7 @@ impl VoteQuorum {
         CsError::Ok
     }
 
-    fn set_node_votes(&mut self, ctx: &mut Ctx<'_>, votes: u32, id: u32) -> CsError {
+    fn set_node_votes(&mut self, ctx: &mut Ctx<'_>, votes: u32, id: NodeId) -> CsError {
         let Some(place) = self.votes_of(id) else { return CsError::NameNotFound };
         let saved = core::mem::replace(place, votes);
         let (needed, total) = self.calculate(true, 0, self.options.allow_downscale);
@@ -215,7 +217,7 @@ impl VoteQuorum {
         if self.own().flags & FLAG_DEVICE_REGISTERED == 0 {
             return Some(CsError::NotExist);
         }
-        if (ring_node, ring_seq) != (self.ring.rep, self.ring.seq) {
+        if (NodeId(ring_node), ring_seq) != (self.ring.rep, self.ring.seq) {
             // A verdict about an older membership.
             return Some(CsError::MessageError);
         }
@@ -279,23 +281,23 @@ impl VoteQuorum {
     fn quorum_event(&self, context: u64) -> Vec<u8> {
         let mut words: Vec<u32> = Vec::new();
         for (id, node) in &self.nodes {
-            words.extend([*id, node.state as u32]);
+            words.extend([id.0, node.state as u32]);
         }
         if self.own().flags & FLAG_DEVICE_REGISTERED != 0 {
-            words.extend([DEVICE, self.device.state as u32]);
+            words.extend([DEVICE.0, self.device.state as u32]);
         }
         Msg::response(3, 48 + 4 * words.len(), CsError::Ok)
             .u32(24, u32::from(self.is_quorate))
             .u64(32, context)
             .u32(40, length(words.len() / 2))
-            .ids(48, &words)
+            .words(48, words)
             .done()
     }
 
     fn nodes_event(&self, context: u64) -> Vec<u8> {
         Msg::response(5, 56 + 4 * self.members.len(), CsError::Ok)
             .u64(24, context)
-            .u32(32, self.ring.rep)
+            .node(32, self.ring.rep)
             .u64(40, self.ring.seq)
             .u32(48, length(self.members.len()))
             .ids(56, &self.members)

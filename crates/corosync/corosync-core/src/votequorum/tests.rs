@@ -7,7 +7,7 @@ use super::*;
 use crate::output::{Message, Service};
 
 const CLIENT: Client = Client { service: Service::Votequorum, conn: 1 };
-const RING: RingId = RingId { rep: 1, seq: 8 };
+const RING: RingId = RingId { rep: NodeId(1), seq: 8 };
 
 /// Node 1 of a cluster of three, all of them members.
 struct One {
@@ -46,7 +46,7 @@ fn with_device(options: &[&str], votes: Option<u32>) -> Map {
 }
 
 fn start(map: &mut Map, out: &mut VecDeque<Output>, stored_barrier: u32) -> Result<VoteQuorum, String> {
-    VoteQuorum::new(&mut Ctx { me: 1, now: Instant(0), map, out }, stored_barrier)
+    VoteQuorum::new(&mut Ctx { me: NodeId(1), now: Instant(0), map, out }, stored_barrier)
 }
 
 impl One {
@@ -59,28 +59,28 @@ impl One {
         let service = start(&mut map, &mut out, stored_barrier).expect("a valid configuration");
         let mut one = Self { map, out, quorum: Quorum::new(true), service };
         one.service.ring = RingId { seq: RING.seq - 4, ..RING };
-        one.merge(&[1, 2, 3]);
+        one.merge(&[NodeId(1), NodeId(2), NodeId(3)]);
         one
     }
 
     /// A ring of these nodes comes next, and they are those that are left.
-    fn ring(&mut self, members: &[u32]) {
+    fn ring(&mut self, members: &[NodeId]) {
         let ring = RingId { seq: self.service.ring.seq + 4, ..RING };
         self.act(|service, ctx, _| service.sync_init(ctx, members, ring));
         self.act(VoteQuorum::sync_activate);
     }
 
     /// … and they tell of themselves.
-    fn merge(&mut self, members: &[u32]) {
+    fn merge(&mut self, members: &[NodeId]) {
         let ring = RingId { seq: self.service.ring.seq + 4, ..RING };
         self.act(|service, ctx, _| service.sync_init(ctx, members, ring));
-        for id in members.iter().filter(|id| **id != 1) {
+        for id in members.iter().filter(|id| **id != NodeId(1)) {
             self.tell(*id, *id, member(1));
         }
         self.act(VoteQuorum::sync_activate);
     }
 
-    fn reconfigure(&mut self, param: u8, id: u32, value: u32) {
+    fn reconfigure(&mut self, param: u8, id: NodeId, value: u32) {
         self.act(|service, ctx, quorum| {
             service.take_reconfigure(ctx, quorum, Reconfigure { param, id, value });
         });
@@ -93,7 +93,7 @@ impl One {
 
     fn wait(&mut self) {
         let now = self.service.deadline().expect("something is awaited");
-        let mut ctx = Ctx { me: 1, now, map: &mut self.map, out: &mut self.out };
+        let mut ctx = Ctx { me: NodeId(1), now, map: &mut self.map, out: &mut self.out };
         self.service.timeout(&mut ctx, &mut self.quorum);
     }
 
@@ -114,11 +114,11 @@ impl One {
     }
 
     fn act<T>(&mut self, act: impl FnOnce(&mut VoteQuorum, &mut Ctx<'_>, &mut Quorum) -> T) -> T {
-        let mut ctx = Ctx { me: 1, now: Instant(0), map: &mut self.map, out: &mut self.out };
+        let mut ctx = Ctx { me: NodeId(1), now: Instant(0), map: &mut self.map, out: &mut self.out };
         act(&mut self.service, &mut ctx, &mut self.quorum)
     }
 
-    fn tell(&mut self, sender: u32, id: u32, node: Node) {
+    fn tell(&mut self, sender: NodeId, id: NodeId, node: Node) {
         let bytes = nodeinfo(id, node).into();
         let view = View::native(&bytes);
         self.act(|service, ctx, quorum| service.deliver(ctx, quorum, 0, sender, view)).expect("whole");
@@ -137,7 +137,7 @@ impl One {
                     let bytes = message.to_vec().into();
                     let view = View::native(&bytes);
                     let function = view.u32(0).expect("a header") & 0xffff;
-                    self.act(|service, ctx, quorum| service.deliver(ctx, quorum, function, 1, view));
+                    self.act(|service, ctx, quorum| service.deliver(ctx, quorum, function, NodeId(1), view));
                 }
                 Output::Respond { bytes, .. } => {
                     error = View::native(&bytes.into()).u32(16).expect("a header");
@@ -155,7 +155,7 @@ impl One {
     }
 
     fn poll(&mut self, seq: u64, vote: u32) -> u32 {
-        self.ask(Msg::request(8, 296).put(16, b"dev").u32(272, vote).u32(280, RING.rep).u64(288, seq))
+        self.ask(Msg::request(8, 296).put(16, b"dev").u32(272, vote).u32(280, RING.rep.0).u64(288, seq))
     }
 }
 
@@ -173,7 +173,7 @@ fn expected_votes_are_tracked_where_that_is_asked_for() {
 fn the_last_man_stands_only_among_equals() {
     let mut one = One::new(&["quorum.last_man_standing"], 0);
     assert!(one.service.options.last_man_standing);
-    one.tell(2, 2, Node { votes: 2, expected: 4, ..Node::default() });
+    one.tell(NodeId(2), NodeId(2), Node { votes: 2, expected: 4, ..Node::default() });
     assert!(!one.service.options.last_man_standing);
     assert_eq!(one.service.last_man_deadline, None);
 }
@@ -190,9 +190,9 @@ fn votes_that_would_take_quorum_away_are_refused() {
     let votes = |id, votes| Msg::request(2, 24).u32(16, votes).u32(20, id);
     assert_eq!(one.ask(votes(9, 1)), CsError::NameNotFound as u32);
     assert_eq!(one.ask(votes(2, 0)), CsError::InvalidParam as u32, "two votes of five");
-    assert_eq!(one.service.nodes[&2].votes, 1);
+    assert_eq!(one.service.nodes[&NodeId(2)].votes, 1);
     assert_eq!(one.ask(votes(2, 3)), CsError::Ok as u32);
-    assert_eq!(one.service.nodes[&2].votes, 3);
+    assert_eq!(one.service.nodes[&NodeId(2)].votes, 3);
 }
 
 /// message_handler_req_lib_votequorum_qdevice_register, _poll, qdevice_timer_fn and _unregister.
@@ -214,7 +214,7 @@ fn the_device_votes_while_it_is_heard() {
     assert_eq!(one.poll(RING.seq, 1), CsError::Ok as u32);
     assert_eq!(one.service.calculate(true, 0, false).1, 5);
     let late = one.service.device_deadline.expect("the next poll is awaited");
-    let mut ctx = Ctx { me: 1, now: late, map: &mut one.map, out: &mut one.out };
+    let mut ctx = Ctx { me: NodeId(1), now: late, map: &mut one.map, out: &mut one.out };
     one.service.timeout(&mut ctx, &mut one.quorum);
     assert_eq!(one.service.calculate(true, 0, false).1, 3, "lost");
     assert_eq!(one.ask(name(6, b"other")), CsError::InvalidParam as u32);
@@ -227,13 +227,13 @@ fn the_device_votes_while_it_is_heard() {
 fn the_most_votes_of_the_device_count_unless_the_quorate_side_knows_better() {
     let mut one = One::new(&[], 0);
     let votes = |votes| Node { votes, ..Node::default() };
-    one.tell(2, DEVICE, votes(2));
+    one.tell(NodeId(2), DEVICE, votes(2));
     assert_eq!((one.service.device.votes, one.service.own().expected), (2, 5));
-    one.tell(2, DEVICE, votes(1));
+    one.tell(NodeId(2), DEVICE, votes(1));
     assert_eq!(one.service.device.votes, 2);
     one.service.is_quorate = false;
-    one.service.nodes.entry(2).or_default().flags |= FLAG_QUORATE;
-    one.tell(2, DEVICE, votes(1));
+    one.service.nodes.entry(NodeId(2)).or_default().flags |= FLAG_QUORATE;
+    one.tell(NodeId(2), DEVICE, votes(1));
     assert_eq!(one.service.device.votes, 1);
 }
 
@@ -253,7 +253,7 @@ fn a_device_of_another_name_than_the_others_is_refused() {
 fn the_devices_master_wins_alone() {
     let mut one = One::new(&[], 0);
     assert!(one.service.is_quorate);
-    one.act(|service, ctx, _| service.sync_init(ctx, &[1], RingId { rep: 1, seq: 12 }));
+    one.act(|service, ctx, _| service.sync_init(ctx, &[NodeId(1)], RingId { rep: NodeId(1), seq: 12 }));
     one.act(VoteQuorum::sync_activate);
     one.service.set_flag(FLAG_DEVICE_MASTER_WINS | FLAG_DEVICE_CAST_VOTE, true);
     one.act(|service, ctx, quorum| service.recalculate(ctx, quorum, false, false));
@@ -270,11 +270,11 @@ fn a_window_opens_at_the_quorum_with_the_tie_breaker() {
     let mut map = three(&["quorum.last_man_standing", "quorum.auto_tie_breaker"]);
     map.set("nodelist.node.3.nodeid", 4u32);
     let mut one = One::of(map, 0);
-    assert_eq!((one.service.quorum, one.service.is_quorate, one.service.lowest), (3, true, 1));
-    one.ring(&[1]);
+    assert_eq!((one.service.quorum, one.service.is_quorate, one.service.lowest), (3, true, NodeId(1)));
+    one.ring(&[NodeId(1)]);
     one.wait();
     assert_eq!((one.service.last_man_deadline, one.service.is_quorate), (None, false));
-    one.merge(&[1, 2, 3]);
+    one.merge(&[NodeId(1), NodeId(2), NodeId(3)]);
     one.wait();
     assert_eq!((one.service.own().expected, one.service.quorum), (3, 2));
 }
@@ -283,9 +283,9 @@ fn a_window_opens_at_the_quorum_with_the_tie_breaker() {
 #[test]
 fn the_window_closes_where_votes_differ() {
     let mut one = One::new(&["quorum.last_man_standing"], 0);
-    one.ring(&[1, 2]);
+    one.ring(&[NodeId(1), NodeId(2)]);
     assert!(one.service.last_man_deadline.is_some());
-    one.tell(2, 2, member(2));
+    one.tell(NodeId(2), NodeId(2), member(2));
     assert_eq!(one.service.last_man_deadline, None);
 }
 
@@ -295,10 +295,10 @@ fn the_device_is_one_of_those_who_stand() {
     let mut map = three(&["quorum.last_man_standing"]);
     map.set("nodelist.node.3.nodeid", 4u32);
     let mut one = One::of(map, 0);
-    one.merge(&[1, 2, 3, 4]);
-    one.tell(2, DEVICE, member(1));
+    one.merge(&[NodeId(1), NodeId(2), NodeId(3), NodeId(4)]);
+    one.tell(NodeId(2), DEVICE, member(1));
     assert_eq!((one.service.own().expected, one.service.quorum), (5, 3));
-    one.ring(&[1, 2, 3]);
+    one.ring(&[NodeId(1), NodeId(2), NodeId(3)]);
     one.wait();
     assert_eq!(one.service.own().expected, 4, "three nodes and the device");
 }
@@ -309,21 +309,21 @@ fn the_device_is_one_of_those_who_stand() {
 fn what_is_told_at_run_time_may_lower_the_quorum() {
     let mut one = One::new(&[], 0);
     for (expected, quorum) in [(5, 3), (3, 2)] {
-        one.reconfigure(PARAM_EXPECTED, 1, expected);
+        one.reconfigure(PARAM_EXPECTED, NodeId(1), expected);
         assert_eq!((one.service.own().expected, one.service.quorum), (expected, quorum));
     }
     let mut tracked = One::new(&["quorum.expected_votes_tracking"], 0);
-    tracked.reconfigure(PARAM_EXPECTED, 1, 7);
-    tracked.reconfigure(PARAM_EXPECTED, 1, 3);
-    assert_eq!((tracked.service.own().expected, tracked.service.nodes[&2].expected), (7, 3));
+    tracked.reconfigure(PARAM_EXPECTED, NodeId(1), 7);
+    tracked.reconfigure(PARAM_EXPECTED, NodeId(1), 3);
+    assert_eq!((tracked.service.own().expected, tracked.service.nodes[&NodeId(2)].expected), (7, 3));
     assert_eq!((tracked.service.quorum, tracked.service.ev_barrier), (4, 3));
 
     // The quorum of a partition that has lost the one who expected more sinks with the next votes.
     let mut one = One::new(&[], 0);
-    one.tell(3, 3, Node { votes: 1, expected: 7, flags: FLAG_QUORATE, ..Node::default() });
-    one.ring(&[1, 2]);
+    one.tell(NodeId(3), NodeId(3), Node { votes: 1, expected: 7, flags: FLAG_QUORATE, ..Node::default() });
+    one.ring(&[NodeId(1), NodeId(2)]);
     assert_eq!(one.service.quorum, 4);
-    one.reconfigure(PARAM_VOTES, 2, 1);
+    one.reconfigure(PARAM_VOTES, NodeId(2), 1);
     assert_eq!(one.service.quorum, 2);
 }
 
@@ -334,7 +334,7 @@ fn waiting_for_all_can_be_cancelled() {
     map.set("nodelist.node.3.nodeid", 4u32);
     let mut one = One::of(map, 0);
     assert_eq!((one.service.wfa_status, one.service.is_quorate), (true, false));
-    one.reconfigure(PARAM_CANCEL_WFA, 1, 0);
+    one.reconfigure(PARAM_CANCEL_WFA, NodeId(1), 0);
     assert_eq!((one.service.wfa_status, one.service.is_quorate), (false, true));
 }
 
@@ -343,12 +343,12 @@ fn waiting_for_all_can_be_cancelled() {
 #[test]
 fn the_quorum_follows_those_who_leave_with_a_word() {
     let mut one = One::new(&["quorum.allow_downscale"], 0);
-    one.merge(&[1, 2, 3, 4, 5]);
+    one.merge(&[NodeId(1), NodeId(2), NodeId(3), NodeId(4), NodeId(5)]);
     assert_eq!((one.service.own().expected, one.service.quorum, one.service.ev_barrier), (5, 3, 3));
     for (id, expected, quorum) in [(5, 4, 3), (4, 3, 2), (3, 2, 2)] {
         let flags = FLAG_LEAVING | FLAG_QUORATE;
-        one.tell(id, id, Node { flags, expected: 5, ..member(1) });
-        assert_eq!(one.service.nodes[&id].state, NodeState::Leaving);
+        one.tell(NodeId(id), NodeId(id), Node { flags, expected: 5, ..member(1) });
+        assert_eq!(one.service.nodes[&NodeId(id)].state, NodeState::Leaving);
         assert_eq!((one.service.own().expected, one.service.quorum), (expected, quorum), "without {id}");
     }
 }
@@ -372,11 +372,11 @@ fn the_devices_name_is_kept_while_somebody_has_it() {
     let mut one = One::new(&[], 0);
     let name = |id| Msg::request(id, 272).put(16, b"dev");
     one.ask(name(5));
-    one.tell(2, 2, Node { flags: FLAG_DEVICE_REGISTERED, ..member(1) });
+    one.tell(NodeId(2), NodeId(2), Node { flags: FLAG_DEVICE_REGISTERED, ..member(1) });
     one.ask(name(6));
     assert_eq!(one.service.device_name, "dev");
     one.ask(name(5));
-    one.tell(2, 2, member(1));
+    one.tell(NodeId(2), NodeId(2), member(1));
     one.ask(name(6));
     assert_eq!(one.service.device_name, "");
 }
@@ -386,14 +386,14 @@ fn the_devices_name_is_kept_while_somebody_has_it() {
 fn a_new_ring_waits_for_the_device() {
     let mut one = One::of(with_device(&[], Some(1)), 0);
     one.ask(Msg::request(5, 272).put(16, b"dev"));
-    one.ring(&[1, 2]);
+    one.ring(&[NodeId(1), NodeId(2)]);
     assert!(one.service.sync_may_end(), "it has not been heard yet");
     one.poll(one.service.ring.seq, 1);
-    one.ring(&[1]);
+    one.ring(&[NodeId(1)]);
     assert!(!one.service.sync_may_end());
     one.poll(one.service.ring.seq, 1);
     assert!(one.service.sync_may_end());
-    one.ring(&[1, 2]);
+    one.ring(&[NodeId(1), NodeId(2)]);
     assert!(!one.service.sync_may_end());
     one.wait();
     assert!(one.service.sync_may_end(), "it was waited for long enough");
@@ -403,7 +403,7 @@ fn a_new_ring_waits_for_the_device() {
 #[test]
 fn the_devices_master_must_have_its_vote() {
     let mut one = One::new(&[], 0);
-    one.ring(&[1]);
+    one.ring(&[NodeId(1)]);
     one.service.options.device_master_wins = true;
     for (flags, wins) in [
         (FLAG_DEVICE_MASTER_WINS, false),
@@ -525,7 +525,7 @@ fn a_reload_with_an_even_number_of_nodes_brings_the_tie_breaker_back() {
 #[test]
 fn the_highest_expectation_is_told() {
     let mut one = One::new(&[], 0);
-    one.tell(2, 2, Node { expected: 6, flags: FLAG_QUORATE, ..member(1) });
+    one.tell(NodeId(2), NodeId(2), Node { expected: 6, flags: FLAG_QUORATE, ..member(1) });
     let bytes = Msg::request(0, 24).u32(16, 1).done().into();
     one.out.clear();
     one.act(|service, ctx, _| service.request(ctx, CLIENT, View::native(&bytes)));

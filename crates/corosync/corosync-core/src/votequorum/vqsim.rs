@@ -7,6 +7,7 @@ use std::fmt::Write as _;
 use std::process::Command;
 use std::time::Duration;
 
+use base::NodeId;
 use bytes::Bytes;
 use totem::{Instant, RingId};
 
@@ -163,7 +164,7 @@ struct Ours {
 
 impl Ours {
     fn with(&mut self, me: u32, now: Instant, act: impl FnOnce(&mut VoteQuorum, &mut Ctx<'_>, &mut Quorum)) {
-        let mut ctx = Ctx { me, now, map: &mut self.map, out: &mut self.out };
+        let mut ctx = Ctx { me: NodeId(me), now, map: &mut self.map, out: &mut self.out };
         act(&mut self.service, &mut ctx, &mut self.quorum);
     }
 }
@@ -201,10 +202,10 @@ impl Stage {
 
     fn create(&mut self, script: &Script, partition: usize, id: u32) {
         let (mut map, mut out) = (script.map(id), VecDeque::new());
-        let mut ctx = Ctx { me: id, now: self.now, map: &mut map, out: &mut out };
+        let mut ctx = Ctx { me: NodeId(id), now: self.now, map: &mut map, out: &mut out };
         let mut service = VoteQuorum::new(&mut ctx, 0).expect("a valid configuration");
         service.announce(&mut ctx);
-        service.sync_init(&mut ctx, &[id], RingId { rep: id, seq: 1 });
+        service.sync_init(&mut ctx, &[NodeId(id)], RingId { rep: NodeId(id), seq: 1 });
         let quorum = Quorum::new(true);
         let node = Ours { service, quorum, map, out, read: 0, activations: 1, has_sent: false };
         self.nodes.insert(id, node);
@@ -218,12 +219,18 @@ impl Stage {
         partition.seq += 4;
         partition.messages.clear();
         for id in &partition.members {
-            let ring = RingId { rep: partition.members[0], seq: partition.seq };
+            let ring = RingId { rep: NodeId(partition.members[0]), seq: partition.seq };
             let node = self.nodes.get_mut(id).expect("a running node");
             node.read = 0;
             node.activations += 1;
             node.has_sent = false;
-            node.with(*id, now, |service, ctx, _| service.sync_init(ctx, &partition.members, ring));
+            node.with(*id, now, |service, ctx, _| {
+                service.sync_init(
+                    ctx,
+                    &partition.members.iter().copied().map(NodeId).collect::<Vec<_>>(),
+                    ring,
+                )
+            });
         }
     }
 
@@ -273,7 +280,7 @@ impl Stage {
             let m = View::native(bytes);
             let function = m.u32(0).expect("a header") & 0xffff;
             node.with(id, now, |service, ctx, quorum| {
-                service.deliver(ctx, quorum, function, *sender, m).expect("our own message");
+                service.deliver(ctx, quorum, function, NodeId(*sender), m).expect("our own message");
             });
         }
         true
@@ -325,7 +332,14 @@ impl Stage {
                 let service = &self.nodes[id].service;
                 let mut members = service.members.clone();
                 members.sort_unstable();
-                verdicts.insert(*id, Verdict { partition: number, quorate: service.is_quorate(), members });
+                verdicts.insert(
+                    *id,
+                    Verdict {
+                        partition: number,
+                        quorate: service.is_quorate(),
+                        members: members.iter().map(|id| id.0).collect(),
+                    },
+                );
             }
         }
         verdicts

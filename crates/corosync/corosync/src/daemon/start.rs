@@ -338,7 +338,7 @@ fn assemble(
         ),
     }
     settings.publish(map);
-    let seed = sys::clock::realtime_ns() ^ u64::from(settings.nodeid);
+    let seed = sys::clock::realtime_ns() ^ u64::from(settings.nodeid.0);
     let ring_config = settings.ring_config(map, seed);
     let engine = start_services(core::mem::take(map), &settings, &transport, &state, logger)?;
     let mut services = vec![Service::Cmap, Service::Cfg, Service::Cpg, Service::Quorum];

@@ -4,6 +4,7 @@ use core::time::Duration;
 use std::collections::BTreeMap;
 use std::net::{IpAddr, SocketAddr};
 
+use base::NodeId;
 use corosync_core::Map;
 use knet::{CipherKind, Compression, HashKind, Keys, LinkConfig, Method, Policy};
 use totem::Timing;
@@ -48,7 +49,7 @@ impl KnetSettings {
     /// # Errors
     /// The first setting that is missing, contradictory or unsupported.
     pub fn from_map(map: &Map, own: &Node, nodes: &[Node], timing: &Timing) -> Result<Self, SettingsError> {
-        if let Some(node) = nodes.iter().find(|node| node.id >= NODE_MAX) {
+        if let Some(node) = nodes.iter().find(|node| node.id.0 >= NODE_MAX) {
             return fail(format!(
                 "Knet requires nodeid to be less than {NODE_MAX}, but there is {}.",
                 node.id
@@ -77,8 +78,8 @@ impl KnetSettings {
 
     /// The configuration of the knet core.
     #[must_use]
-    pub fn core_config(&self, own: u32, nodes: &[Node], block_unlisted: bool) -> knet::Config {
-        let short = |id: u32| u16::try_from(id).unwrap_or(0);
+    pub fn core_config(&self, own: NodeId, nodes: &[Node], block_unlisted: bool) -> knet::Config {
+        let short = |id: NodeId| u16::try_from(id.0).unwrap_or(0);
         let mut hosts = BTreeMap::new();
         for node in nodes.iter().filter(|node| node.id != own) {
             let ends = node.links.iter().filter_map(|(number, address)| {
@@ -256,8 +257,9 @@ fn read_compression(map: &Map) -> Result<Option<Compression>, SettingsError> {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use proptest::prelude::*;
+
+    use super::*;
 
     proptest! {
         #![proptest_config(ProptestConfig::with_cases(64))]

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::ffi::OsString;
 
+use base::NodeId;
 use corosync_client::{Cfg, Cmap, Error, NodeStatus, ShutdownKind, Status};
 
 use super::{EXIT_FAILURE, EXIT_OK, arguments, code};
@@ -33,9 +34,9 @@ enum Action {
     Nodes,
     Reload,
     ReopenLogs,
-    Kill(u32),
+    Kill(NodeId),
     Shutdown,
-    Addresses(u32),
+    Addresses(NodeId),
 }
 
 /// The entry point.
@@ -63,7 +64,7 @@ pub fn cfgtool(args: Vec<OsString>) -> i32 {
     let mut action = Action::Usage;
     let (mut brief, mut force) = (false, false);
     for (letter, value) in parsed.options {
-        let node = || value.parse::<u32>().ok().filter(|id| *id > 0);
+        let node = || value.parse::<NodeId>().ok().filter(|id| *id != NodeId::NONE);
         match letter {
             's' => action = Action::Links,
             'n' => action = Action::Nodes,
@@ -175,7 +176,7 @@ fn shutdown(cfg: &mut Cfg, force: bool) -> i32 {
     }
 }
 
-fn addresses(cfg: &mut Cfg, id: u32) -> i32 {
+fn addresses(cfg: &mut Cfg, id: NodeId) -> i32 {
     match cfg.node_addresses(id) {
         Ok(addresses) => {
             let list: Vec<String> = addresses.iter().map(ToString::to_string).collect();
@@ -191,13 +192,13 @@ fn addresses(cfg: &mut Cfg, id: u32) -> i32 {
 
 /// What `-s` and `-n` show.
 struct StatusView {
-    local: u32,
+    local: NodeId,
     transport: String,
     /// The protocol of each link; empty for udp and udpu.
     link_transports: BTreeMap<u8, String>,
     /// Why links are down, by node and link, as far as the daemon knows.
-    faults: BTreeMap<(u32, u8), String>,
-    nodes: Vec<(u32, Option<NodeStatus>)>,
+    faults: BTreeMap<(NodeId, u8), String>,
+    nodes: Vec<(NodeId, Option<NodeStatus>)>,
 }
 
 fn status(cfg: &mut Cfg, print: impl Fn(&StatusView)) -> i32 {
@@ -240,10 +241,10 @@ fn read_status(cfg: &mut Cfg) -> Result<StatusView, StatusError> {
         .collect();
     let local = cfg.local_node().map_err(StatusError::LocalNode)?;
     let keys = cmap.keys("nodelist.node.").map_err(StatusError::NodeList)?;
-    let mut ids: Vec<u32> = Vec::new();
+    let mut ids: Vec<NodeId> = Vec::new();
     for key in keys.iter().filter(|key| key.ends_with(".nodeid")) {
         let id = cmap.find(key).ok().flatten().and_then(|value| value.as_u64());
-        ids.extend(id.and_then(|id| u32::try_from(id).ok()));
+        ids.extend(id.and_then(|id| u32::try_from(id).ok()).map(NodeId));
     }
     if ids.is_empty() {
         return Err(StatusError::NoNodes);
@@ -263,7 +264,7 @@ fn read_status(cfg: &mut Cfg) -> Result<StatusView, StatusError> {
 }
 
 /// The daemon's diagnosis of links that are down. Upstream's daemon does not provide this.
-fn read_faults() -> BTreeMap<(u32, u8), String> {
+fn read_faults() -> BTreeMap<(NodeId, u8), String> {
     let Ok(mut cmap) = Cmap::open_map(corosync_client::Map::Statistics) else { return BTreeMap::new() };
     let keys = cmap.keys("stats.knet.node").unwrap_or_default();
     let mut faults = BTreeMap::new();
@@ -281,7 +282,7 @@ fn read_faults() -> BTreeMap<(u32, u8), String> {
 
 impl StatusView {
     /// Why a link is down, in brackets.
-    fn fault(&self, node: u32, link: u8) -> String {
+    fn fault(&self, node: NodeId, link: u8) -> String {
         self.faults.get(&(node, link)).map_or_else(String::new, |text| format!(" ({text})"))
     }
 }

@@ -5,6 +5,7 @@ use std::ffi::OsString;
 use std::os::fd::AsFd;
 use std::time::Duration;
 
+use base::NodeId;
 use corosync_client::{Cfg, Cmap, NodeInfo, Quorum, QuorumEvent, VoteQuorum, VoteQuorumEvent, info_flags};
 use sys::Interest;
 
@@ -57,7 +58,7 @@ enum Action {
 
 struct Options {
     action: Action,
-    node: Option<u32>,
+    node: Option<NodeId>,
     hex: bool,
     addresses: bool,
     all_addresses: bool,
@@ -89,7 +90,7 @@ enum QuorumError {
     #[error("Unable to {action}: {status}")]
     Request { action: &'static str, status: Failed },
     #[error("Unable to set votes {votes} for nodeid: {node}: {status}")]
-    SetVotes { votes: u32, node: u32, status: Failed },
+    SetVotes { votes: u32, node: NodeId, status: Failed },
     #[error("Unable to dispatch quorum status: CS_ERR_TIMEOUT")]
     Timeout,
     #[error("Unable to dispatch quorum status: {0}")]
@@ -169,7 +170,7 @@ fn parse(args: &[OsString]) -> Result<Option<Options>, QuorumError> {
             }
             'n' => {
                 let id = number(1, u32::MAX).ok_or(QuorumError::InvalidNodeId)?;
-                options.node = Some(id);
+                options.node = Some(NodeId(id));
             }
             'o' => {
                 options.order = match value.as_str() {
@@ -196,7 +197,7 @@ fn parse(args: &[OsString]) -> Result<Option<Options>, QuorumError> {
 struct View {
     quorate: bool,
     ring_sequence: u64,
-    members: Vec<u32>,
+    members: Vec<NodeId>,
 }
 
 struct Session {
@@ -205,7 +206,7 @@ struct Session {
     cfg: Cfg,
     votequorum: Option<VoteQuorum>,
     provider: Option<String>,
-    local: u32,
+    local: NodeId,
 }
 
 /// Waits for one event.
@@ -227,13 +228,13 @@ impl Session {
         } else {
             None
         };
-        let mut session = Self { cmap, quorum, cfg, votequorum: None, provider, local: 0 };
+        let mut session = Self { cmap, quorum, cfg, votequorum: None, provider, local: NodeId::NONE };
         if session.provider.as_deref() == Some("corosync_votequorum") {
             let votequorum = VoteQuorum::open().map_err(|_| QuorumError::Initialise("VOTEQUORUM"))?;
             session.votequorum = Some(votequorum);
             let id = session.cmap.find("runtime.votequorum.this_node_id").ok().flatten();
             let id = id.and_then(|value| value.as_u64()).and_then(|id| u32::try_from(id).ok());
-            session.local = id.ok_or(QuorumError::NoNodeId)?;
+            session.local = id.map(NodeId).ok_or(QuorumError::NoNodeId)?;
         }
         Ok(session)
     }
@@ -261,8 +262,8 @@ impl Session {
     }
 
     /// The representative of the ring, which only votequorum reports.
-    fn ring_node(&mut self, track: bool, timeout: Option<Duration>) -> Result<u32, QuorumError> {
-        let Some(votequorum) = &mut self.votequorum else { return Ok(0) };
+    fn ring_node(&mut self, track: bool, timeout: Option<Duration>) -> Result<NodeId, QuorumError> {
+        let Some(votequorum) = &mut self.votequorum else { return Ok(NodeId::NONE) };
         if track {
             votequorum.track(0, true, false).map_err(unable("start votequorum status tracking"))?;
         }
@@ -303,7 +304,7 @@ impl Session {
         Ok(EXIT_OK)
     }
 
-    fn print_status(&mut self, options: &Options, view: &View, ring_node: u32) -> Result<(), QuorumError> {
+    fn print_status(&mut self, options: &Options, view: &View, ring_node: NodeId) -> Result<(), QuorumError> {
         sys::outln!("Quorum information");
         sys::outln!("------------------");
         sys::outln!("Date:             {}", sys::clock::local_now().strftime("%a %b %e %H:%M:%S %Y"));
@@ -323,7 +324,7 @@ impl Session {
     }
 
     fn print_nodes(&mut self, options: &Options, view: &View) -> Result<(), QuorumError> {
-        let mut infos: BTreeMap<u32, NodeInfo> = BTreeMap::new();
+        let mut infos: BTreeMap<NodeId, NodeInfo> = BTreeMap::new();
         if let Some(votequorum) = &mut self.votequorum {
             for id in &view.members {
                 match votequorum.info(*id) {
@@ -335,7 +336,7 @@ impl Session {
             }
         }
         let has_device = infos.values().any(|info| info.flags & info_flags::DEVICE_REGISTERED != 0);
-        let mut rows: Vec<(u32, String)> = Vec::new();
+        let mut rows: Vec<(NodeId, String)> = Vec::new();
         for id in &view.members {
             rows.push((*id, self.node_name(*id, options)));
         }
@@ -375,7 +376,7 @@ impl Session {
     }
 
     /// The name in the node list, or else that of the first address. `-a` adds the names of the other addresses.
-    fn node_name(&mut self, id: u32, options: &Options) -> String {
+    fn node_name(&mut self, id: NodeId, options: &Options) -> String {
         let mut names: Vec<String> = Vec::new();
         if !options.addresses {
             names.extend(self.listed_name(id));
@@ -396,17 +397,17 @@ impl Session {
         names.join(", ")
     }
 
-    fn listed_name(&mut self, id: u32) -> Option<String> {
+    fn listed_name(&mut self, id: NodeId) -> Option<String> {
         let keys = self.cmap.keys("nodelist.node.").ok()?;
         let own = keys.iter().filter(|key| key.ends_with(".nodeid")).find(|key| {
             let value = self.cmap.find(key).ok().flatten();
-            value.and_then(|value| value.as_u64()) == Some(u64::from(id))
+            value.and_then(|value| value.as_u64()) == Some(u64::from(id.0))
         })?;
         let name = self.cmap.find(&own.replace(".nodeid", ".name")).ok().flatten()?;
         name.as_str().filter(|name| !name.is_empty()).map(str::to_owned)
     }
 
-    fn set_votes(&mut self, node: Option<u32>, votes: u32) -> Result<i32, QuorumError> {
+    fn set_votes(&mut self, node: Option<NodeId>, votes: u32) -> Result<i32, QuorumError> {
         let node = node.unwrap_or(self.local);
         let Some(votequorum) = &mut self.votequorum else {
             return Err(QuorumError::NeedsVotequorum("change node votes"));
@@ -440,11 +441,11 @@ impl Session {
     }
 }
 
-fn id_text(id: u32, hex: bool) -> String {
+fn id_text(id: NodeId, hex: bool) -> String {
     if hex { format!("0x{id:08x}") } else { id.to_string() }
 }
 
-fn id_column(id: u32, hex: bool) -> String {
+fn id_column(id: NodeId, hex: bool) -> String {
     if hex { format!("0x{id:08x} ") } else { format!("{id:>10} ") }
 }
 
@@ -488,5 +489,5 @@ fn print_device(options: &Options, own: Option<&NodeInfo>) {
     let casts = own.flags & info_flags::DEVICE_CAST_VOTE != 0;
     let votes = if casts { own.device_votes } else { 0 };
     let note = if casts { String::new() } else { format!(" (votes {})", own.device_votes) };
-    sys::outln!("{}{votes:>10}            {}{note}", id_column(0, options.hex), own.device_name);
+    sys::outln!("{}{votes:>10}            {}{note}", id_column(NodeId::NONE, options.hex), own.device_name);
 }

@@ -5,6 +5,7 @@ use std::io::{self, IoSlice};
 use std::net::{IpAddr, SocketAddr, UdpSocket};
 use std::os::fd::{AsFd, BorrowedFd};
 
+use base::NodeId;
 use bytes::Bytes;
 use socket2::{Domain, Protocol, Socket, Type};
 use sys::socket::Multicast;
@@ -27,9 +28,9 @@ struct Group {
 pub(crate) struct Sockets {
     unicast: UdpSocket,
     group: Option<Group>,
-    own: u32,
+    own: NodeId,
     port: u16,
-    nodes: BTreeMap<u32, IpAddr>,
+    nodes: BTreeMap<NodeId, IpAddr>,
     block_unlisted: bool,
     /// The packets of this loop iteration for each address, in order.
     outgoing: BTreeMap<SocketAddr, Vec<Bytes>>,
@@ -111,7 +112,7 @@ impl Sockets {
     }
 
     /// Queues a Totem packet for [`Sockets::flush`]. Multicast packets are sent before a token.
-    pub(crate) fn send(&mut self, transmit: &Transmit, members: &BTreeSet<u32>) {
+    pub(crate) fn send(&mut self, transmit: &Transmit, members: &BTreeSet<NodeId>) {
         let to_all = matches!(transmit.to, Destination::Members | Destination::Everybody);
         let targets: Vec<SocketAddr> = match (&self.group, transmit.to) {
             (Some(group), _) if to_all => vec![group.address],
@@ -133,7 +134,7 @@ impl Sockets {
         SocketAddr::new(ip, self.port)
     }
 
-    fn others(&self) -> impl Iterator<Item = (u32, IpAddr)> {
+    fn others(&self) -> impl Iterator<Item = (NodeId, IpAddr)> {
         self.nodes.iter().filter(|(id, _)| **id != self.own).map(|(id, address)| (*id, *address))
     }
 
@@ -246,7 +247,7 @@ impl Sockets {
         received
     }
 
-    fn take_errors(&self) -> Vec<u32> {
+    fn take_errors(&self) -> Vec<NodeId> {
         let mut nodes = Vec::new();
         for _ in 0..BATCH {
             let Ok(Some(error)) = sys::socket::next_queued_error(&self.unicast) else { break };

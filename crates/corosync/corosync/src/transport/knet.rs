@@ -4,10 +4,10 @@ mod stats;
 
 use std::collections::BTreeMap;
 use std::io::{self, IoSlice};
-use std::net::SocketAddr;
-use std::net::UdpSocket;
+use std::net::{SocketAddr, UdpSocket};
 use std::os::fd::{AsFd as _, BorrowedFd};
 
+use base::NodeId;
 use corosync_core::{NodeLink, NodeLinks, Value};
 use knet::{Content, Destination, Event, Keys, Knet, SendFailure};
 use socket2::{Domain, Protocol, Socket, Type};
@@ -42,11 +42,11 @@ pub(crate) struct Links {
     incoming: Datagrams,
     /// The kernel supports UDP segmentation offload.
     has_segments: bool,
-    own: u32,
+    own: NodeId,
     keys: Option<Keys>,
     send_failures: u32,
-    unreachable: Vec<u32>,
-    hosts_up: Vec<u32>,
+    unreachable: Vec<NodeId>,
+    hosts_up: Vec<NodeId>,
     has_new_path: bool,
     notes: Vec<Note>,
 }
@@ -160,9 +160,9 @@ impl Links {
             totem::Destination::Node(id) => {
                 let mut bytes = transmit.bytes.to_vec();
                 if let Some(target) = bytes.get_mut(TARGET) {
-                    target.copy_from_slice(&id.to_ne_bytes());
+                    target.copy_from_slice(&id.0.to_ne_bytes());
                 }
-                let host = u16::try_from(id).unwrap_or(0);
+                let host = u16::try_from(id.0).unwrap_or(0);
                 self.core.send(now, Destination::Host(host), &bytes)
             }
             totem::Destination::Members | totem::Destination::Everybody => {
@@ -287,7 +287,7 @@ impl Links {
             let host =
                 self.core.links(now).into_iter().find(|status| status.link == link && status.peer == to);
             if let Some(status) = host {
-                self.hosts_up.push(u32::from(status.host));
+                self.hosts_up.push(NodeId(status.host.into()));
                 let content = Content::Beat;
                 self.core.handle_send_failure(now, status.host, link, content, SendFailure::Refused);
             }
@@ -352,7 +352,7 @@ impl Links {
         while let Some(event) = self.core.poll_event() {
             match event {
                 // The core has already confirmed this with a second probe.
-                Event::HostRefuses(host) => self.unreachable.extend([u32::from(host); 2]),
+                Event::HostRefuses(host) => self.unreachable.extend([NodeId(host.into()); 2]),
                 Event::HostReachable(_) => self.has_new_path = true,
                 Event::LinkUp { .. } | Event::LinkDown { .. } | Event::HostUnreachable(_) => {}
             }
@@ -367,11 +367,11 @@ impl Links {
 
     // ---- status
 
-    pub(crate) fn status(&self, settings: &Settings, now: Instant) -> BTreeMap<u32, NodeLinks> {
+    pub(crate) fn status(&self, settings: &Settings, now: Instant) -> BTreeMap<NodeId, NodeLinks> {
         let mut nodes = BTreeMap::new();
         for status in self.core.links(now) {
             let Some(end) = self.ends.get(&status.link) else { continue };
-            let node: &mut NodeLinks = nodes.entry(u32::from(status.host)).or_default();
+            let node: &mut NodeLinks = nodes.entry(NodeId(status.host.into())).or_default();
             node.reachable = Some(self.core.is_reachable(status.host));
             let link = NodeLink {
                 address: status.peer.ip(),
@@ -414,13 +414,13 @@ fn segment_count(run: &[knet::Transmit]) -> usize {
 }
 
 /// True unless a Totem packet names another node as its destination.
-fn is_for(packet: &[u8], own: u32) -> bool {
+fn is_for(packet: &[u8], own: NodeId) -> bool {
     let Some(target) = packet.get(TARGET).and_then(|bytes| bytes.first_chunk::<4>()) else { return true };
     let target = match packet.first() {
         Some(0x70) => u32::from_le_bytes(*target),
         _ => u32::from_be_bytes(*target),
     };
-    target == 0 || target == own
+    target == 0 || target == own.0
 }
 
 fn bind(local: SocketAddr) -> Result<UdpSocket, TransportError> {
@@ -451,11 +451,11 @@ mod tests {
     #[test]
     fn packets_for_others_are_reported_by_their_target() {
         let mut packet = vec![0x70, 0xc0, 3, 0, 0, 1, 0, 0, 0, 2, 0, 0, 0, 0];
-        assert!(is_for(&packet, 2));
-        assert!(!is_for(&packet, 3));
+        assert!(is_for(&packet, NodeId(2)));
+        assert!(!is_for(&packet, NodeId(3)));
         packet[9] = 0;
-        assert!(is_for(&packet, 3));
-        assert!(is_for(&[0xc0, 0x70, 3, 0, 0, 1, 0, 0, 0, 0, 0, 0, 2], 2));
-        assert!(is_for(&[1, 2, 3], 2));
+        assert!(is_for(&packet, NodeId(3)));
+        assert!(is_for(&[0xc0, 0x70, 3, 0, 0, 1, 0, 0, 0, 0, 0, 0, 2], NodeId(2)));
+        assert!(is_for(&[1, 2, 3], NodeId(2)));
     }
 }

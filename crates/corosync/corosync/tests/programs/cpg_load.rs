@@ -43,7 +43,7 @@ fn main() -> Result<(), Box<dyn Error>> {
         check(end, "the members")?;
     }
     for index in 0..messages {
-        let body = body(node, u32::try_from(index)?, size(node, index, largest));
+        let body = body(node.0, u32::try_from(index)?, size(node.0, index, largest));
         while !load.send(&body)? {
             load.pump(Duration::from_millis(1))?;
             check(end, "room in the queue")?;
@@ -106,7 +106,7 @@ impl Load {
                 break;
             }
             match event {
-                CpgEvent::Message { node, data, .. } => self.take(node, &data)?,
+                CpgEvent::Message { node, data, .. } => self.take(node.0, &data)?,
                 CpgEvent::Membership { members, .. } => {
                     self.present = members.len();
                     if self.started {

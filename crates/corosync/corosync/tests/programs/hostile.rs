@@ -11,6 +11,7 @@ use std::io::{ErrorKind, Read as _};
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::time::{Duration, Instant};
 
+use base::NodeId;
 use knet::wire::{Beat, Data, Header, Packet};
 use knet::{CipherKind, Crypto, HashKind, Keys};
 use socket2::{Domain, Protocol, SockAddr, Socket, Type};
@@ -193,12 +194,12 @@ fn envelope(rng: &mut Rng, node: u16) -> Vec<u8> {
     let seq = u16::try_from(rng.below(65_536)).unwrap_or(0);
     let beat = Beat { link: 0, time: [0; 16], seq, timed: 1 };
     let leave = totem::wire::Packet::Join(totem::wire::Join {
-        system_from: 1,
+        system_from: NodeId(1),
         ring_seq: 1 << 40,
-        proc: vec![2, 3],
-        failed: vec![1],
+        proc: vec![NodeId(2), NodeId(3)],
+        failed: vec![NodeId(1)],
     });
-    let leave = totem::wire::encode(totem::wire::Header::native(0, 0), &leave, &[]);
+    let leave = totem::wire::encode(totem::wire::Header::native(NodeId(0), 0), &leave, &[]);
     let fill = rng.bytes(1000);
     let packet = match rng.below(5) {
         0 => Packet::Ping(beat),

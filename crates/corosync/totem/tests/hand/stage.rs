@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use base::NodeId;
 use totem::wire::{
     CommitEntry, CommitToken, ENCAPSULATED, Header, Join, Mcast, NOT_ENCAPSULATED, OrfToken, Packet, decode,
     encode,
@@ -10,10 +11,10 @@ use totem::{
     Config, Configuration, Destination, Event, Instant, RingId, State, Timing, TimingSettings, Totem,
 };
 
-pub const ME: u32 = 2;
+pub const ME: NodeId = NodeId(2);
 /// The first ring of a test, and the number of the one after it.
-pub const OLD: RingId = RingId { rep: 1, seq: 8 };
-pub const NEXT: RingId = RingId { rep: 1, seq: 12 };
+pub const OLD: RingId = RingId { rep: NodeId(1), seq: 8 };
+pub const NEXT: RingId = RingId { rep: NodeId(1), seq: 12 };
 pub const FAIL_RECV: u32 = 10;
 
 /// The member, and what it has sent and handed out.
@@ -31,7 +32,7 @@ impl Hand {
         Self::of(ME)
     }
 
-    pub fn of(me: u32) -> Self {
+    pub fn of(me: NodeId) -> Self {
         let timing = Timing::derive(&TimingSettings::default(), 3).unwrap();
         let config = Config {
             announce: false,
@@ -67,7 +68,7 @@ impl Hand {
         }
     }
 
-    pub fn get(&mut self, from: u32, encapsulated: u8, packet: &Packet, body: &[u8]) {
+    pub fn get(&mut self, from: NodeId, encapsulated: u8, packet: &Packet, body: &[u8]) {
         let bytes = encode(Header::native(from, encapsulated), packet, body);
         self.node.handle_packet(self.now, &bytes.into());
         self.settle();
@@ -83,14 +84,14 @@ impl Hand {
         }
     }
 
-    pub fn join(&mut self, from: u32, ring_seq: u64, proc: &[u32], failed: &[u32]) {
+    pub fn join(&mut self, from: NodeId, ring_seq: u64, proc: &[NodeId], failed: &[NodeId]) {
         let join = Join { system_from: from, ring_seq, proc: proc.to_vec(), failed: failed.to_vec() };
         self.get(from, 0, &Packet::Join(join), &[]);
     }
 
     /// Everybody in `members` says, and says again, that these are all.
-    pub fn agree(&mut self, ring_seq: u64, members: &[u32], failed: &[u32]) {
-        let proc: Vec<u32> = [members, failed].concat();
+    pub fn agree(&mut self, ring_seq: u64, members: &[NodeId], failed: &[NodeId]) {
+        let proc: Vec<NodeId> = [members, failed].concat();
         let me = self.node.nodeid();
         for _ in 0..2 {
             for peer in members.iter().filter(|id| **id != me) {
@@ -117,11 +118,11 @@ impl Hand {
     }
 
     pub fn commit(&mut self, token: &CommitToken) {
-        self.get(1, 0, &Packet::CommitToken(token.clone()), &[]);
+        self.get(NodeId(1), 0, &Packet::CommitToken(token.clone()), &[]);
     }
 
     /// The commit token of the representative goes round once; what the member wrote into it.
-    pub fn first_round(&mut self, ring: RingId, members: &[(u32, CommitEntry)]) -> CommitEntry {
+    pub fn first_round(&mut self, ring: RingId, members: &[(NodeId, CommitEntry)]) -> CommitEntry {
         self.sent.clear();
         self.commit(&commit_token(ring, members, 1));
         assert_eq!(self.node.state(), State::Commit);
@@ -131,7 +132,7 @@ impl Hand {
     }
 
     /// … and a second time, with everybody's entry in it.
-    pub fn second_round(&mut self, ring: RingId, members: &[(u32, CommitEntry)]) {
+    pub fn second_round(&mut self, ring: RingId, members: &[(NodeId, CommitEntry)]) {
         let count = u32::try_from(members.len()).unwrap();
         self.commit(&commit_token(ring, members, count));
         assert_eq!(self.node.state(), State::Recovery);
@@ -139,7 +140,7 @@ impl Hand {
     }
 
     pub fn token(&self, ring: RingId, seq: u32, aru: u32) -> OrfToken {
-        let aru_addr = if aru == seq { 0 } else { 3 };
+        let aru_addr = if aru == seq { NodeId::NONE } else { NodeId(3) };
         OrfToken {
             seq,
             token_seq: self.token_seq,
@@ -156,22 +157,22 @@ impl Hand {
     /// The token visits the member; as it goes on.
     pub fn visit(&mut self, token: &OrfToken) -> Option<OrfToken> {
         self.sent.clear();
-        self.get(1, 0, &Packet::OrfToken(token.clone()), &[]);
+        self.get(NodeId(1), 0, &Packet::OrfToken(token.clone()), &[]);
         self.token_seq = token.token_seq.wrapping_add(3);
         let orf =
             |packet: &Packet| if let Packet::OrfToken(token) = packet { Some(token.clone()) } else { None };
         self.sent.iter().find_map(|(_, packet)| orf(packet))
     }
 
-    pub fn mcast(&mut self, ring: RingId, from: u32, seq: u32) {
+    pub fn mcast(&mut self, ring: RingId, from: NodeId, seq: u32) {
         let (packet, body) = message(ring, from, seq);
         self.get(from, NOT_ENCAPSULATED, &packet, &body);
     }
 
     /// A message of an old ring, sent again in a new one.
-    pub fn recovered(&mut self, ring: RingId, from: u32, seq: u32, old: (RingId, u32, u32)) {
-        let (packet, body) = message(old.0, old.1, old.2);
-        let inner = encode(Header::native(old.1, NOT_ENCAPSULATED), &packet, &body);
+    pub fn recovered(&mut self, ring: RingId, from: NodeId, seq: u32, old: (RingId, u32, u32)) {
+        let (packet, body) = message(old.0, NodeId(old.1), old.2);
+        let inner = encode(Header::native(NodeId(old.1), NOT_ENCAPSULATED), &packet, &body);
         self.get(from, ENCAPSULATED, &message(ring, from, seq).0, &inner);
     }
 
@@ -187,8 +188,8 @@ impl Hand {
     /// A member of the ring [`OLD`] with nodes 1 and 3.
     pub fn in_ring() -> Self {
         let mut hand = Self::new();
-        hand.agree(4, &[1, 2, 3], &[]);
-        let members = [1, 2, 3].map(|id| (id, alone(id)));
+        hand.agree(4, &[NodeId(1), NodeId(2), NodeId(3)], &[]);
+        let members = [1, 2, 3].map(NodeId).map(|id| (id, alone(id)));
         hand.first_round(OLD, &members);
         hand.second_round(OLD, &members);
         hand.install(OLD, 0);
@@ -207,7 +208,7 @@ impl Hand {
     }
 
     /// Members of the regular configurations that were handed out.
-    pub fn memberships(&self) -> Vec<Vec<u32>> {
+    pub fn memberships(&self) -> Vec<Vec<NodeId>> {
         let members = |event: &Event| match event {
             Event::Configuration(it) if !it.transitional => Some(it.members.clone()),
             _ => None,
@@ -225,7 +226,7 @@ impl Hand {
 }
 
 /// The entry of a node that was alone before and had nothing to send.
-pub fn alone(id: u32) -> CommitEntry {
+pub fn alone(id: NodeId) -> CommitEntry {
     CommitEntry { ring: RingId { rep: id, seq: 1 }, aru: 0, high_delivered: 0, received_flg: 1 }
 }
 
@@ -234,16 +235,16 @@ pub fn old(aru: u32) -> CommitEntry {
     CommitEntry { ring: OLD, aru, high_delivered: aru, received_flg: 1 }
 }
 
-pub fn commit_token(ring: RingId, members: &[(u32, CommitEntry)], memb_index: u32) -> CommitToken {
+pub fn commit_token(ring: RingId, members: &[(NodeId, CommitEntry)], memb_index: u32) -> CommitToken {
     CommitToken { token_seq: memb_index, ring, retrans_flg: 0, memb_index, members: members.to_vec() }
 }
 
 /// A whole message whose payload is its sequence number.
-pub fn message(ring: RingId, from: u32, seq: u32) -> (Packet, Vec<u8>) {
+pub fn message(ring: RingId, from: NodeId, seq: u32) -> (Packet, Vec<u8>) {
     // A group of one letter, and the payload; before it what totempg adds for one whole message.
     let text = [&1u16.to_ne_bytes()[..], &1u16.to_ne_bytes(), b"g", &[u8::try_from(seq).unwrap()]].concat();
     let head =
         [&[0u8; 6][..], &1u16.to_ne_bytes(), &u16::try_from(text.len()).unwrap().to_ne_bytes()].concat();
-    let mcast = Mcast { system_from: from, seq, this_seqno: 0, ring, node_id: 0, guarantee: 0 };
+    let mcast = Mcast { system_from: from, seq, this_seqno: 0, ring, node_id: NodeId(0), guarantee: 0 };
     (Packet::Mcast(mcast), [head, text].concat())
 }

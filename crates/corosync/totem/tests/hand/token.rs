@@ -1,6 +1,7 @@
 //! What a visit of the token may send, repeats and asks for (`exec/totemsrp.c` of the reference: fcc_calculate,
 //! orf_token_rtr, orf_token_mcast, message_handler_orf_token).
 
+use base::NodeId;
 use totem::wire::{Mcast, NOT_ENCAPSULATED, OrfToken, Packet};
 use totem::{RingId, State};
 
@@ -60,11 +61,11 @@ fn who_has_less_waiting_than_others_gets_less() {
 
 #[test]
 fn what_was_asked_for_is_repeated_within_the_window() {
-    let other = RingId { rep: 1, seq: 4 };
+    let other = RingId { rep: NodeId(1), seq: 4 };
     let rtr = vec![(OLD, 2), (other, 1), (OLD, 9), (OLD, 3)];
     let ring = || {
         let mut hand = Hand::in_ring();
-        (1..=3).for_each(|seq| hand.mcast(OLD, 1, seq));
+        (1..=3).for_each(|seq| hand.mcast(OLD, NodeId(1), seq));
         hand.queue(5);
         hand
     };
@@ -80,8 +81,8 @@ fn what_was_asked_for_is_repeated_within_the_window() {
 #[test]
 fn a_hole_is_asked_for_once_when_it_was_found_twice() {
     let mut hand = Hand::in_ring();
-    hand.mcast(OLD, 1, 1);
-    hand.mcast(OLD, 1, 3);
+    hand.mcast(OLD, NodeId(1), 1);
+    hand.mcast(OLD, NodeId(1), 3);
     assert_eq!(hand.visit_with(3, 1, |token| token).rtr, []);
     assert_eq!(hand.visit_with(3, 1, |token| token).rtr, [(OLD, 2)]);
     let asked = |token| OrfToken { rtr: vec![(OLD, 2)], ..token };
@@ -122,15 +123,16 @@ fn progress_makes_the_visits_without_it_count_anew() {
             hand.visit(&OrfToken { aru_addr: ME, ..hand.token(OLD, 5, aru) });
             assert_eq!(hand.node.state(), State::Operational, "at {aru}");
         }
-        hand.mcast(OLD, 1, aru + 1);
+        hand.mcast(OLD, NodeId(1), aru + 1);
     }
 }
 
 #[test]
 fn a_message_without_content_is_none() {
     let mut hand = Hand::in_ring();
-    let empty = Mcast { system_from: 1, seq: 1, this_seqno: 0, ring: OLD, node_id: 0, guarantee: 0 };
-    hand.get(1, NOT_ENCAPSULATED, &Packet::Mcast(empty), &[]);
-    hand.mcast(OLD, 1, 1);
+    let empty =
+        Mcast { system_from: NodeId(1), seq: 1, this_seqno: 0, ring: OLD, node_id: NodeId(0), guarantee: 0 };
+    hand.get(NodeId(1), NOT_ENCAPSULATED, &Packet::Mcast(empty), &[]);
+    hand.mcast(OLD, NodeId(1), 1);
     assert_eq!(hand.messages(), [1]);
 }

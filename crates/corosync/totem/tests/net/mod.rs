@@ -4,6 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use base::NodeId;
 use bytes::Bytes;
 use totem::{Config, Destination, Event, Instant, State, Timing, TimingSettings, Totem};
 
@@ -13,19 +14,19 @@ const JITTER_US: u64 = 400;
 pub const START: Instant = Instant(1_000_000_000);
 
 /// For whom, and what.
-type Packet = (u32, Bytes);
+type Packet = (NodeId, Bytes);
 
 pub struct Net {
     pub now: Instant,
-    pub nodes: BTreeMap<u32, Totem>,
+    pub nodes: BTreeMap<NodeId, Totem>,
     /// Members of the last configuration, and how many configurations there were.
-    pub rings: BTreeMap<u32, (Vec<u32>, usize)>,
+    pub rings: BTreeMap<NodeId, (Vec<NodeId>, usize)>,
     wire: BTreeMap<(Instant, u64), Packet>,
     sent: u64,
     /// Nodes whose cables are cut.
-    pub cut: BTreeSet<u32>,
+    pub cut: BTreeSet<NodeId>,
     /// Nodes of whose packets so many of a hundred are lost, each way.
-    pub lossy: BTreeMap<u32, u64>,
+    pub lossy: BTreeMap<NodeId, u64>,
     /// What the configuration says about time.
     pub timing: TimingSettings,
     /// Nodes that are started from now on may use the short timeouts.
@@ -50,9 +51,9 @@ impl Net {
         }
     }
 
-    pub fn start(&mut self, id: u32, listed: u32, announce: bool) {
+    pub fn start(&mut self, id: NodeId, listed: u32, announce: bool) {
         let timing = Timing::derive(&self.timing, listed as usize).unwrap();
-        let known_nodes: BTreeSet<u32> = (1..=listed).collect();
+        let known_nodes: BTreeSet<NodeId> = (1..=listed).map(NodeId).collect();
         let config = Config { known_nodes, announce, ..Config::new(id, timing) };
         let mut node = Totem::new(config, 0, self.now);
         node.allow_short_timeouts(self.allows_short);
@@ -61,7 +62,7 @@ impl Net {
         self.drain(id);
     }
 
-    fn drain(&mut self, id: u32) {
+    fn drain(&mut self, id: NodeId) {
         let node = self.nodes.get_mut(&id).unwrap();
         while node.poll_persist().is_some() || node.poll_note().is_some() {}
         while let Some(event) = node.poll_event() {
@@ -75,7 +76,7 @@ impl Net {
         }
         while let Some(transmit) = node.poll_transmit() {
             let all = self.rings.keys().copied().filter(|to| *to != id);
-            let to: Vec<u32> = match transmit.to {
+            let to: Vec<NodeId> = match transmit.to {
                 Destination::Node(to) => vec![to],
                 Destination::Members => node.ring_members().iter().copied().filter(|to| *to != id).collect(),
                 Destination::Everybody => all.collect(),
@@ -127,13 +128,13 @@ impl Net {
     }
 
     /// Queues a message of so many bytes; a full queue takes none.
-    pub fn send(&mut self, id: u32, bytes: usize) {
+    pub fn send(&mut self, id: NodeId, bytes: usize) {
         let now = self.now;
         let _ = self.nodes.get_mut(&id).unwrap().send(now, b"a", &[&vec![0; bytes]]);
         self.drain(id);
     }
 
-    pub fn is_whole(&self, ids: &[u32]) -> bool {
+    pub fn is_whole(&self, ids: &[NodeId]) -> bool {
         ids.iter().all(|id| self.nodes[id].state() == State::Operational && self.rings[id].0 == ids)
     }
 }

@@ -1,23 +1,24 @@
 //! Groups of replicas without controllers: messages in one order for each part of the cluster.
 
+use base::NodeId;
+
 use super::*;
-use crate::Claim;
-use crate::options;
+use crate::{Claim, options};
 
 const NOW: &str = "Sat Dec 19 01:00:00 2026";
 
 /// Nodes whose managers hear each other, and what is on each node's disk.
 struct Cluster {
-    nodes: BTreeMap<u32, Replica>,
-    disks: BTreeMap<u32, State>,
-    parts: Vec<Vec<u32>>,
-    held: Vec<(u32, Document)>,
+    nodes: BTreeMap<NodeId, Replica>,
+    disks: BTreeMap<NodeId, State>,
+    parts: Vec<Vec<NodeId>>,
+    held: Vec<(NodeId, Document)>,
     log: Vec<String>,
-    lost: Vec<(u32, Box<Lost>)>,
+    lost: Vec<(NodeId, Box<Lost>)>,
 }
 
-fn names(size: u32) -> Vec<(u32, String)> {
-    (1..=size).map(|id| (id, format!("n{id}"))).collect()
+fn names(size: u32) -> Vec<(NodeId, String)> {
+    (1..=size).map(NodeId).map(|id| (id, format!("n{id}"))).collect()
 }
 
 impl Cluster {
@@ -25,17 +26,18 @@ impl Cluster {
         let standing = Standing { is_known: true, ..Standing::default() };
         let fresh = State { cib: crate::empty_cib(), standing, base: None };
         let nodes = (1..=size)
+            .map(NodeId)
             .map(|id| (id, Replica::new(id, &format!("n{id}"), &names(size), "life", fresh.clone())))
             .collect();
-        let disks = (1..=size).map(|id| (id, fresh.clone())).collect();
+        let disks = (1..=size).map(NodeId).map(|id| (id, fresh.clone())).collect();
         let mut cluster =
             Cluster { nodes, disks, parts: Vec::new(), held: Vec::new(), log: Vec::new(), lost: Vec::new() };
-        cluster.join(&[&(1..=size).collect::<Vec<u32>>()]);
+        cluster.join(&[&(1..=size).map(NodeId).collect::<Vec<NodeId>>()]);
         cluster
     }
 
     /// The cluster falls into these parts; the rest is off.
-    fn split(&mut self, parts: &[&[u32]]) {
+    fn split(&mut self, parts: &[&[NodeId]]) {
         self.parts = parts.iter().map(|part| part.to_vec()).collect();
         for part in self.parts.clone() {
             for id in &part {
@@ -45,10 +47,10 @@ impl Cluster {
     }
 
     /// As [`Cluster::split`], then each part goes on with the best copy that is in it, as a DC sees to.
-    fn join(&mut self, parts: &[&[u32]]) {
+    fn join(&mut self, parts: &[&[NodeId]]) {
         self.split(parts);
         for part in self.parts.clone() {
-            let claim = |id: &u32| Claim {
+            let claim = |id: &NodeId| Claim {
                 version: Version::of(self.nodes[id].root_element()),
                 standing: Some(self.nodes[id].standing()),
             };
@@ -62,7 +64,7 @@ impl Cluster {
     }
 
     /// The first node of a part that has quorum leads it into a new term.
-    fn begin_term(&mut self, leader: u32) {
+    fn begin_term(&mut self, leader: NodeId) {
         for _ in 0..3 {
             let wish = self.nodes.get_mut(&leader).unwrap().ask_for_term(false);
             if let Some(wish) = wish {
@@ -72,7 +74,7 @@ impl Cluster {
     }
 
     /// A message, and all that follows from it, to all nodes of the sender's part. Gives the answer to its client.
-    fn send(&mut self, from: u32, message: &Document) -> Option<Option<CibError>> {
+    fn send(&mut self, from: NodeId, message: &Document) -> Option<Option<CibError>> {
         let part = self.parts.iter().find(|part| part.contains(&from)).unwrap().clone();
         let moment = Moment { written: NOW, expects_copy: true, dc: None };
         let (mut answer, mut next) = (None, Vec::new());
@@ -101,7 +103,7 @@ impl Cluster {
     }
 
     /// A client of a node sets an option.
-    fn set(&mut self, at: u32, option: &str) -> Option<Option<CibError>> {
+    fn set(&mut self, at: NodeId, option: &str) -> Option<Option<CibError>> {
         let text = format!(
             "<crm_config><cluster_property_set id='s'><nvpair id='s-{option}' name='{option}' value='{at}'/>\
              </cluster_property_set></crm_config>"
@@ -117,14 +119,14 @@ impl Cluster {
         self.send(at, &change)
     }
 
-    fn reboot(&mut self, id: u32) {
+    fn reboot(&mut self, id: NodeId) {
         let mut state = self.disks[&id].clone();
         state.cib = crate::without_status(state.cib);
         let size = self.nodes.len() as u32;
         self.nodes.insert(id, Replica::new(id, &format!("n{id}"), &names(size), "next life", state));
     }
 
-    fn has(&self, at: u32, option: &str) -> bool {
+    fn has(&self, at: NodeId, option: &str) -> bool {
         self.nodes[&at].find_id(self.nodes[&at].root(), &format!("s-{option}")).is_some()
     }
 
@@ -137,21 +139,21 @@ impl Cluster {
 #[test]
 fn a_majority_wins_over_many_changes_of_a_minority() {
     let mut cluster = Cluster::new(3);
-    cluster.begin_term(1);
-    assert_eq!(cluster.set(1, "all"), Some(None));
-    assert!(cluster.nodes[&1].is_kept(cluster.nodes[&1].epochs()));
-    cluster.split(&[&[1, 2], &[3]]);
-    cluster.begin_term(1);
-    cluster.set(2, "majority");
+    cluster.begin_term(NodeId(1));
+    assert_eq!(cluster.set(NodeId(1), "all"), Some(None));
+    assert!(cluster.nodes[&NodeId(1)].is_kept(cluster.nodes[&NodeId(1)].epochs()));
+    cluster.split(&[&[NodeId(1), NodeId(2)], &[NodeId(3)]]);
+    cluster.begin_term(NodeId(1));
+    cluster.set(NodeId(2), "majority");
     for n in 0..50 {
-        cluster.set(3, &format!("minority-{n}"));
+        cluster.set(NodeId(3), &format!("minority-{n}"));
     }
-    assert!(!cluster.nodes[&3].is_kept(cluster.nodes[&3].epochs()));
-    cluster.join(&[&[3, 1, 2]]);
+    assert!(!cluster.nodes[&NodeId(3)].is_kept(cluster.nodes[&NodeId(3)].epochs()));
+    cluster.join(&[&[NodeId(3), NodeId(1), NodeId(2)]]);
     cluster.check_equal();
-    assert!(cluster.has(3, "majority") && !cluster.has(3, "minority-1"));
+    assert!(cluster.has(NodeId(3), "majority") && !cluster.has(NodeId(3), "minority-1"));
     // What gave way is told once, with what both had started from.
-    let [(3, lost)] = cluster.lost.as_slice() else { panic!("{:?}", cluster.lost) };
+    let [(NodeId(3), lost)] = cluster.lost.as_slice() else { panic!("{:?}", cluster.lost) };
     assert!(lost.ours.to_text().contains("minority-49") && lost.base.to_text().contains("s-all"));
     assert!(!lost.base.to_text().contains("minority"));
 }
@@ -160,37 +162,37 @@ fn a_majority_wins_over_many_changes_of_a_minority() {
 #[test]
 fn what_a_quorum_has_made_gives_way_to_no_older_copy() {
     let mut cluster = Cluster::new(3);
-    cluster.begin_term(1);
-    cluster.split(&[&[1, 2], &[3]]);
-    cluster.begin_term(1);
-    assert_eq!(cluster.set(2, "majority"), Some(None));
+    cluster.begin_term(NodeId(1));
+    cluster.split(&[&[NodeId(1), NodeId(2)], &[NodeId(3)]]);
+    cluster.begin_term(NodeId(1));
+    assert_eq!(cluster.set(NodeId(2), "majority"), Some(None));
     for n in 0..50 {
-        cluster.set(3, &format!("minority-{n}"));
+        cluster.set(NodeId(3), &format!("minority-{n}"));
     }
-    cluster.split(&[&[3, 1, 2]]);
-    let takers = BTreeSet::from([1, 2, 3]);
-    let question = cluster.nodes.get_mut(&3).unwrap().ask_for_copy("n3", Some(&takers));
-    cluster.send(3, &question);
+    cluster.split(&[&[NodeId(3), NodeId(1), NodeId(2)]]);
+    let takers = BTreeSet::from([1, 2, 3].map(NodeId));
+    let question = cluster.nodes.get_mut(&NodeId(3)).unwrap().ask_for_copy("n3", Some(&takers));
+    cluster.send(NodeId(3), &question);
     assert!(cluster.log.iter().any(|line| line.starts_with("BROKEN INVARIANT")), "{:?}", cluster.log);
     cluster.check_equal();
-    assert!(cluster.has(3, "majority") && !cluster.has(1, "minority-1"));
+    assert!(cluster.has(NodeId(3), "majority") && !cluster.has(NodeId(1), "minority-1"));
 }
 
 #[test]
 fn a_minority_that_was_off_in_between_still_gives_way_and_is_told_of() {
     let mut cluster = Cluster::new(3);
-    cluster.begin_term(1);
-    cluster.split(&[&[1, 2], &[3]]);
-    cluster.begin_term(1);
-    cluster.set(1, "majority");
-    cluster.set(3, "minority-1");
-    cluster.set(3, "minority-2");
-    (1..=3).for_each(|id| cluster.reboot(id));
-    cluster.split(&[&[3]]);
-    cluster.set(3, "minority-3");
-    cluster.join(&[&[1, 2, 3]]);
+    cluster.begin_term(NodeId(1));
+    cluster.split(&[&[NodeId(1), NodeId(2)], &[NodeId(3)]]);
+    cluster.begin_term(NodeId(1));
+    cluster.set(NodeId(1), "majority");
+    cluster.set(NodeId(3), "minority-1");
+    cluster.set(NodeId(3), "minority-2");
+    (1..=3).map(NodeId).for_each(|id| cluster.reboot(id));
+    cluster.split(&[&[NodeId(3)]]);
+    cluster.set(NodeId(3), "minority-3");
+    cluster.join(&[&[NodeId(1), NodeId(2), NodeId(3)]]);
     cluster.check_equal();
-    assert!(cluster.has(1, "majority") && !cluster.has(1, "minority-1"));
+    assert!(cluster.has(NodeId(1), "majority") && !cluster.has(NodeId(1), "minority-1"));
     assert!(cluster.lost[0].1.ours.to_text().contains("minority-3"));
     assert!(!cluster.lost[0].1.base.to_text().contains("minority-1"));
 }
@@ -198,31 +200,31 @@ fn a_minority_that_was_off_in_between_still_gives_way_and_is_told_of() {
 #[test]
 fn without_quorum_anywhere_nothing_is_lost_when_all_meet() {
     let mut cluster = Cluster::new(3);
-    cluster.begin_term(1);
-    cluster.set(1, "all");
-    (1..=3).for_each(|id| cluster.reboot(id));
-    cluster.split(&[&[3]]);
-    cluster.set(3, "alone");
-    cluster.join(&[&[1, 2, 3]]);
+    cluster.begin_term(NodeId(1));
+    cluster.set(NodeId(1), "all");
+    (1..=3).map(NodeId).for_each(|id| cluster.reboot(id));
+    cluster.split(&[&[NodeId(3)]]);
+    cluster.set(NodeId(3), "alone");
+    cluster.join(&[&[NodeId(1), NodeId(2), NodeId(3)]]);
     cluster.check_equal();
-    assert!(cluster.has(1, "all") && cluster.has(1, "alone"));
+    assert!(cluster.has(NodeId(1), "all") && cluster.has(NodeId(1), "alone"));
     assert!(cluster.lost.is_empty());
 }
 
 #[test]
 fn a_change_waits_until_all_have_one_copy() {
     let mut cluster = Cluster::new(3);
-    cluster.begin_term(1);
-    cluster.split(&[&[1, 2], &[3]]);
-    cluster.set(3, "minority");
-    cluster.split(&[&[1, 2, 3]]);
-    assert_eq!(cluster.set(3, "early"), None, "neither done nor refused");
-    assert!(!cluster.has(1, "early") && !cluster.has(3, "early"));
-    cluster.join(&[&[1, 2, 3]]);
+    cluster.begin_term(NodeId(1));
+    cluster.split(&[&[NodeId(1), NodeId(2)], &[NodeId(3)]]);
+    cluster.set(NodeId(3), "minority");
+    cluster.split(&[&[NodeId(1), NodeId(2), NodeId(3)]]);
+    assert_eq!(cluster.set(NodeId(3), "early"), None, "neither done nor refused");
+    assert!(!cluster.has(NodeId(1), "early") && !cluster.has(NodeId(3), "early"));
+    cluster.join(&[&[NodeId(1), NodeId(2), NodeId(3)]]);
     let held = std::mem::take(&mut cluster.held);
     assert_eq!(held.len(), 1);
     assert_eq!(cluster.send(held[0].0, &held[0].1), Some(None));
-    assert!(cluster.has(1, "early"));
+    assert!(cluster.has(NodeId(1), "early"));
     cluster.check_equal();
 }
 
@@ -233,19 +235,19 @@ fn a_difference_is_found_and_healed() {
         if is_mixed {
             cluster.nodes.values_mut().for_each(|node| assert!(node.follow_foreign()));
         }
-        cluster.set(1, "all");
-        let ping = cluster.nodes.get_mut(&1).unwrap().ping();
-        cluster.send(1, &ping);
+        cluster.set(NodeId(1), "all");
+        let ping = cluster.nodes.get_mut(&NodeId(1)).unwrap().ping();
+        cluster.send(NodeId(1), &ping);
         assert!(cluster.log.is_empty(), "{:?}", cluster.log);
-        let damaged = &mut cluster.nodes.get_mut(&2).unwrap().cib;
+        let damaged = &mut cluster.nodes.get_mut(&NodeId(2)).unwrap().cib;
         let set = damaged.find_id(damaged.root(), "s-all").unwrap();
         damaged.set_attr(set, "value", "wrong");
         let root = damaged.root();
         damaged.set_attr(root, "epoch", epoch);
-        let ping = cluster.nodes.get_mut(&1).unwrap().ping();
-        cluster.send(1, &ping);
+        let ping = cluster.nodes.get_mut(&NodeId(1)).unwrap().ping();
+        cluster.send(NodeId(1), &ping);
         cluster.check_equal();
-        let cib = &cluster.nodes[&3];
+        let cib = &cluster.nodes[&NodeId(3)];
         let value = cib.find_id(cib.root(), "s-all").and_then(|set| cib.attr(set, "value"));
         assert_eq!(value, Some(goes_on), "{:?}", cluster.log);
         assert!(cluster.log[0].contains("0.1.0") && cluster.log[0].contains(&format!("n2: 0.{epoch}.0")));
@@ -272,13 +274,13 @@ fn what_a_majority_keeps_is_never_lost() {
             match below(4) {
                 0 => {
                     let (mut one, mut two) = (Vec::new(), Vec::new());
-                    for id in 1..=size {
+                    for id in (1..=size).map(NodeId) {
                         if below(3) == 0 {
                             cluster.reboot(id);
                         }
                         [&mut one, &mut two][below(2) as usize].push(id);
                     }
-                    let parts: Vec<&[u32]> =
+                    let parts: Vec<&[NodeId]> =
                         [&one[..], &two[..]].into_iter().filter(|part| !part.is_empty()).collect();
                     cluster.join(&parts);
                     let larger = if one.len() > two.len() { &one } else { &two };
@@ -288,16 +290,17 @@ fn what_a_majority_keeps_is_never_lost() {
                 }
                 _ => {
                     let (at, option) = (1 + below(u64::from(size)) as u32, format!("o{step}"));
-                    let done = cluster.set(at, &option) == Some(None);
-                    if done && cluster.nodes[&at].is_kept(cluster.nodes[&at].epochs()) {
+                    let done = cluster.set(NodeId(at), &option) == Some(None);
+                    if done && cluster.nodes[&NodeId(at)].is_kept(cluster.nodes[&NodeId(at)].epochs()) {
                         answered.push(option);
                     }
                 }
             }
         }
-        cluster.join(&[&(1..=size).collect::<Vec<u32>>()]);
+        cluster.join(&[&(1..=size).map(NodeId).collect::<Vec<NodeId>>()]);
         cluster.check_equal();
-        let missing: Vec<&String> = answered.iter().filter(|option| !cluster.has(1, option)).collect();
+        let missing: Vec<&String> =
+            answered.iter().filter(|option| !cluster.has(NodeId(1), option)).collect();
         assert!(missing.is_empty(), "seed {seed}: {missing:?}");
     }
 }

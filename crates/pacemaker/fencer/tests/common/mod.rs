@@ -8,6 +8,7 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
+use base::NodeId;
 use fencer::{
     Conclusion, Config, Configuration, End, Ended, Fencer, Level, Now, Output, Parameters, Registration, Run,
     Trust,
@@ -32,14 +33,14 @@ pub struct Node {
 }
 
 impl Node {
-    fn new(id: u32, all: &[(u32, String)]) -> Node {
+    fn new(id: NodeId, all: &[(NodeId, String)]) -> Node {
         Node {
             core: Fencer::new(Config {
                 id,
                 name: name(id),
                 pid: 7,
                 nodes: all.to_vec(),
-                seed: u64::from(id),
+                seed: u64::from(id.0),
             }),
             concluded: Vec::new(),
             answers: Vec::new(),
@@ -51,14 +52,14 @@ impl Node {
 
 pub struct Cluster {
     pub now_ms: u64,
-    pub nodes: BTreeMap<u32, Node>,
-    pub alive: BTreeSet<u32>,
-    ring: VecDeque<(u32, Option<String>, Document)>,
+    pub nodes: BTreeMap<NodeId, Node>,
+    pub alive: BTreeSet<NodeId>,
+    ring: VecDeque<(NodeId, Option<String>, Document)>,
     play: Play,
     /// What agents print on both outputs.
     pub printed: String,
     /// Agents that ended: time, node, device, action, target, end.
-    pub ended: Vec<(u64, u32, Run, End)>,
+    pub ended: Vec<(u64, NodeId, Run, End)>,
     pub killed: usize,
 }
 
@@ -69,18 +70,18 @@ fn on_the_wire(message: &Document) -> Document {
     Document::parse(&text).unwrap()
 }
 
-pub fn name(id: u32) -> String {
+pub fn name(id: NodeId) -> String {
     format!("n{id}")
 }
 
 impl Cluster {
     pub fn new(count: u32, play: Play) -> Cluster {
-        let all: Vec<(u32, String)> = (1..=count).map(|id| (id, name(id))).collect();
-        let nodes = (1..=count).map(|id| (id, Node::new(id, &all))).collect();
+        let all: Vec<(NodeId, String)> = (1..=count).map(NodeId).map(|id| (id, name(id))).collect();
+        let nodes = (1..=count).map(NodeId).map(|id| (id, Node::new(id, &all))).collect();
         let mut cluster = Cluster {
             now_ms: 1_000,
             nodes,
-            alive: (1..=count).collect(),
+            alive: (1..=count).map(NodeId).collect(),
             ring: VecDeque::new(),
             play,
             printed: String::new(),
@@ -96,7 +97,7 @@ impl Cluster {
     }
 
     fn members(&mut self) {
-        let (now, ids): (Now, Vec<u32>) = (self.now(), self.alive.iter().copied().collect());
+        let (now, ids): (Now, Vec<NodeId>) = (self.now(), self.alive.iter().copied().collect());
         for id in &ids {
             self.nodes.get_mut(id).unwrap().core.handle_members(now, &ids);
         }
@@ -132,13 +133,13 @@ impl Cluster {
     }
 
     /// A client of a node wants another one fenced.
-    pub fn fence(&mut self, on: u32, client: &str, target: &str, action: &str, timeout_s: u64) {
+    pub fn fence(&mut self, on: NodeId, client: &str, target: &str, action: &str, timeout_s: u64) {
         self.ask_to_fence(on, client, target, action, timeout_s);
         self.settle();
     }
 
     /// The same while no message gets through.
-    pub fn ask_to_fence(&mut self, on: u32, client: &str, target: &str, action: &str, timeout_s: u64) {
+    pub fn ask_to_fence(&mut self, on: NodeId, client: &str, target: &str, action: &str, timeout_s: u64) {
         let text = format!(
             "<stonith_command t='stonith-ng' st_op='st_fence' st_callid='5' st_callopt='0' st_timeout='{timeout_s}'>\
              <st_calldata><x st_target='{target}' st_device_action='{action}'/></st_calldata></stonith_command>"
@@ -155,10 +156,10 @@ impl Cluster {
              </st_calldata></stonith_command>"
         );
         let (now, message) = (self.now(), Document::parse(&text).unwrap());
-        let core = &mut self.nodes.get_mut(&1).unwrap().core;
+        let core = &mut self.nodes.get_mut(&NodeId(1)).unwrap().core;
         core.handle_client(now, "execd", "pacemaker-execd.7", Trust::Full, message);
         self.run(1_000);
-        let answers = &self.nodes[&1].answers;
+        let answers = &self.nodes[&NodeId(1)].answers;
         answers
             .iter()
             .rfind(|(client, _)| client == "execd")
@@ -166,7 +167,7 @@ impl Cluster {
     }
 
     /// What a client reads of the history.
-    pub fn history(&mut self, on: u32) -> Document {
+    pub fn history(&mut self, on: NodeId) -> Document {
         let text = "<stonith_command t='stonith-ng' st_op='st_fence_history' st_callid='6' st_callopt='0'/>";
         let (now, message) = (self.now(), Document::parse(text).unwrap());
         self.nodes.get_mut(&on).unwrap().core.handle_client(now, "reader", "reader", Trust::Full, message);
@@ -174,7 +175,7 @@ impl Cluster {
         self.nodes[&on].answers.iter().rfind(|(client, _)| client == "reader").unwrap().1.clone()
     }
 
-    pub fn lose(&mut self, id: u32) {
+    pub fn lose(&mut self, id: NodeId) {
         self.alive.remove(&id);
         self.nodes.get_mut(&id).unwrap().running.clear();
         self.ring.retain(|(from, ..)| *from != id);
@@ -182,15 +183,15 @@ impl Cluster {
     }
 
     /// A node boots and joins.
-    pub fn join(&mut self, id: u32) {
-        let all: Vec<(u32, String)> = self.nodes.keys().map(|id| (*id, name(*id))).collect();
+    pub fn join(&mut self, id: NodeId) {
+        let all: Vec<(NodeId, String)> = self.nodes.keys().map(|id| (*id, name(*id))).collect();
         self.nodes.insert(id, Node::new(id, &all));
         self.alive.insert(id);
         self.members();
     }
 
     /// A node that was lost, but goes on, hears the others again.
-    pub fn rejoin(&mut self, id: u32) {
+    pub fn rejoin(&mut self, id: NodeId) {
         let now = self.now();
         self.nodes.get_mut(&id).unwrap().core.handle_members(now, &[id]);
         self.alive.insert(id);
@@ -221,7 +222,7 @@ impl Cluster {
         }
     }
 
-    fn output(&mut self, id: u32, output: Output) {
+    fn output(&mut self, id: NodeId, output: Output) {
         let now_ms = self.now_ms;
         let node = self.nodes.get_mut(&id).unwrap();
         match output {
@@ -289,12 +290,12 @@ impl Cluster {
     }
 
     /// How the fencings of a target ended, as a node heard it.
-    pub fn heard(&self, on: u32, target: &str) -> Vec<bool> {
+    pub fn heard(&self, on: NodeId, target: &str) -> Vec<bool> {
         let all = self.nodes[&on].concluded.iter().filter(|(_, c)| c.target == target);
         all.map(|(_, conclusion)| conclusion.outcome.is_success()).collect()
     }
 
-    pub fn logged(&self, on: u32, text: &str) -> bool {
+    pub fn logged(&self, on: NodeId, text: &str) -> bool {
         self.nodes[&on].log.iter().any(|line| line.contains(text))
     }
 }

@@ -7,6 +7,7 @@
 use std::collections::BTreeSet;
 
 use attributes::{Definition, PROTOCOL_VERSION, Source, Update, message};
+use base::NodeId;
 use cib::{Operation as CibOperation, options};
 use controller::message::{Messages, Route};
 use xml::{Document, Element};
@@ -33,9 +34,9 @@ const ELECTION_WON: &str = "3";
 /// What this node knows about the members of the attribute group.
 #[derive(Debug, Default)]
 pub(crate) struct Membership {
-    nodes: Vec<u32>,
+    nodes: Vec<NodeId>,
     /// Nodes outside the group whose values are kept for as long as the controller waits for them.
-    awaited: BTreeSet<u32>,
+    awaited: BTreeSet<NodeId>,
     /// A Pacemaker node that writes attributes too, and sends the alerts for them.
     foreign_writer: Option<String>,
     /// Our values come from before a crash, and may be older than those of the other nodes.
@@ -103,7 +104,7 @@ impl Manager {
         self.attribute_members.is_restored &= earlier.is_empty();
         self.attributes.begin_round();
         let peers = self.controller.peers().filter(|peer| !peer.name.is_empty());
-        let peers: Vec<(u32, String)> = peers.map(|peer| (peer.id, peer.name.clone())).collect();
+        let peers: Vec<(NodeId, String)> = peers.map(|peer| (peer.id, peer.name.clone())).collect();
         let mut joined = Vec::new();
         for (id, name) in peers {
             if members.nodes.contains(&id) {

@@ -8,13 +8,14 @@ mod members;
 use attributes::message::{self, Entry};
 use attributes::status::Status;
 use attributes::{Definition, SetType, Source, Update};
+use base::NodeId;
 use cib::{Operation as CibOperation, options};
 use controller::alerts::Event;
+pub(crate) use members::Membership;
 use xml::{Document, Element};
 
 use crate::core::Manager;
 use crate::output::Group;
-pub(crate) use members::Membership;
 
 const DAEMON: &str = "pacemaker-attrd";
 /// Sender of the requests that the controller makes.
@@ -173,7 +174,7 @@ impl Manager {
 
     /// The node that a `peer-remove` message names, by name or by id.
     fn node_to_remove(&self, message: Element<'_>) -> Option<String> {
-        let id = message.attr("attr_host_id").and_then(|id| id.parse::<u32>().ok());
+        let id = message.attr("attr_host_id").and_then(|id| id.parse::<NodeId>().ok());
         let by_id =
             || self.controller.peers().find(|peer| Some(peer.id) == id).map(|peer| peer.name.as_str());
         message.attr("attr_host").or_else(by_id).map(str::to_string)

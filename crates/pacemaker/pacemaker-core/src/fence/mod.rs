@@ -11,6 +11,7 @@ mod watchdog;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use base::NodeId;
 use cib_model::ClusterOptions;
 use controller::Env;
 use controller::alerts::Event;
@@ -116,11 +117,11 @@ impl Manager {
     }
 
     /// A message of a node's fencer, ours included.
-    pub(crate) fn fencer_message(&mut self, node: u32, from: &str, message: Document) {
+    pub(crate) fn fencer_message(&mut self, node: NodeId, from: &str, message: Document) {
         self.fences.service.core.handle_peer(self.now.of_fencer(), node, from, message);
     }
 
-    pub(crate) fn fencer_members(&mut self, nodes: &[u32]) {
+    pub(crate) fn fencer_members(&mut self, nodes: &[NodeId]) {
         self.fences.service.core.handle_members(self.now.of_fencer(), nodes);
         self.report_failures_now();
     }

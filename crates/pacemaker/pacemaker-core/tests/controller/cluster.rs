@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-use base::Task;
+use base::{NodeId, Task};
 use cib_model::iso8601::Zone;
 use controller::Age;
 use executor::{Finish, FinishStatus, Operation};
@@ -13,7 +13,7 @@ const START_S: i64 = 1_800_000_000;
 
 /// One call of an agent.
 pub struct Call {
-    pub node: u32,
+    pub node: NodeId,
     pub at_ms: u64,
     pub operation: Operation,
 }
@@ -43,21 +43,21 @@ pub struct Cluster {
     pub now_ms: u64,
     pub script: Script,
     /// Selects messages that are lost on the bus, by sender and text.
-    pub loses: fn(u32, &str) -> bool,
+    pub loses: fn(NodeId, &str) -> bool,
     /// Nodes whose daemon hangs: they stay members and get no input.
-    pub hung: BTreeSet<u32>,
+    pub hung: BTreeSet<NodeId>,
     pub calls: Vec<Call>,
     /// Messages to other controllers: addressee and text.
     pub sent: Vec<(Option<String>, String)>,
     /// What clients were told, alerts, log lines and requests to end, each with its node.
-    pub notes: Vec<(u32, String)>,
-    managers: BTreeMap<u32, Manager>,
-    names: Vec<(u32, String)>,
-    inputs: VecDeque<(u32, Input)>,
+    pub notes: Vec<(NodeId, String)>,
+    managers: BTreeMap<NodeId, Manager>,
+    names: Vec<(NodeId, String)>,
+    inputs: VecDeque<(NodeId, Input)>,
     /// Agents that are running, by the time of their end.
-    ends: BTreeMap<(u64, u32, i32), i32>,
+    ends: BTreeMap<(u64, NodeId, i32), i32>,
     /// The monitor result of each resource that is not stopped.
-    states: BTreeMap<(u32, String), i32>,
+    states: BTreeMap<(NodeId, String), i32>,
 }
 
 /// Three nodes, in the order of their ids.
@@ -87,7 +87,7 @@ impl Cluster {
             sent: Vec::new(),
             notes: Vec::new(),
             managers: BTreeMap::new(),
-            names: (1..=3).map(|id| (id, format!("n{id}"))).collect(),
+            names: (1..=3).map(NodeId).map(|id| (id, format!("n{id}"))).collect(),
             inputs: VecDeque::new(),
             ends: BTreeMap::new(),
             states: BTreeMap::new(),
@@ -100,7 +100,7 @@ impl Cluster {
             let identity = Identity { id, name, cluster_name: "c".into(), nodes: cluster.names.clone() };
             let config = Config {
                 uuid: format!("uuid-{id}"),
-                pid: id,
+                pid: id.0,
                 seed: 1,
                 zone: Zone::Fixed(0),
                 start_state: None,
@@ -120,7 +120,7 @@ impl Cluster {
     /// Three nodes that have formed a cluster and started their resources.
     pub fn running(configuration: &str) -> Cluster {
         let mut cluster = Cluster::new(configuration);
-        cluster.form(&[1, 2, 3]);
+        cluster.form(&[NodeId(1), NodeId(2), NodeId(3)]);
         cluster.wait(1_000);
         cluster.calls.clear();
         cluster
@@ -132,8 +132,8 @@ impl Cluster {
     }
 
     /// From now on these nodes are the members, and the others are out of reach.
-    pub fn form(&mut self, members: &[u32]) {
-        let dead: Vec<u32> = (1..=3).filter(|id| !members.contains(id)).collect();
+    pub fn form(&mut self, members: &[NodeId]) {
+        let dead: Vec<NodeId> = (1..=3).map(NodeId).filter(|id| !members.contains(id)).collect();
         for id in members {
             for group in Group::ALL {
                 let members = Members { nodes: members.to_vec(), dead: dead.clone(), ..Members::default() };
@@ -148,13 +148,13 @@ impl Cluster {
         self.wait(0);
     }
 
-    pub fn tell(&mut self, node: u32, input: Input) {
+    pub fn tell(&mut self, node: NodeId, input: Input) {
         self.inputs.push_back((node, input));
         self.wait(0);
     }
 
     /// Delivers a message of the controller on `from` to the one on `to`.
-    pub fn hear(&mut self, to: u32, from: u32, text: &str) {
+    pub fn hear(&mut self, to: NodeId, from: NodeId, text: &str) {
         let content = Document::parse(text).unwrap();
         self.tell(
             to,
@@ -167,7 +167,7 @@ impl Cluster {
         let (data, bits) =
             (Document::parse(xml).unwrap(), cib::options::CAN_CREATE | cib::options::QUORUM_OVERRIDE);
         let change = cib::message::change("n1", 0, cib::Operation::Modify, Some(section), bits, Some(&data));
-        self.send(1, Group::Cib, None, &change.to_text());
+        self.send(NodeId(1), Group::Cib, None, &change.to_text());
         self.wait(0);
     }
 
@@ -179,16 +179,16 @@ impl Cluster {
         );
     }
 
-    pub fn cib(&self, node: u32) -> String {
+    pub fn cib(&self, node: NodeId) -> String {
         self.managers[&node].copy().to_text()
     }
 
-    pub fn state(&self, node: u32) -> &'static str {
+    pub fn state(&self, node: NodeId) -> &'static str {
         self.managers[&node].controller().state_name()
     }
 
     /// The calls on a node, without recurring monitors.
-    pub fn labels(&self, node: u32) -> Vec<String> {
+    pub fn labels(&self, node: NodeId) -> Vec<String> {
         self.calls
             .iter()
             .filter(|call| call.node == node && call.operation.interval_ms == 0)
@@ -196,7 +196,7 @@ impl Cluster {
             .collect()
     }
 
-    pub fn has_noted(&self, node: u32, text: &str) -> bool {
+    pub fn has_noted(&self, node: NodeId, text: &str) -> bool {
         self.notes.iter().any(|(id, note)| *id == node && note.contains(text))
     }
 
@@ -232,7 +232,7 @@ impl Cluster {
         );
     }
 
-    fn turn(&mut self, node: u32, input: Input) {
+    fn turn(&mut self, node: NodeId, input: Input) {
         if self.hung.contains(&node) {
             return;
         }
@@ -247,7 +247,7 @@ impl Cluster {
         self.managers.insert(node, manager);
     }
 
-    fn send(&mut self, node: u32, group: Group, to: Option<&str>, text: &str) {
+    fn send(&mut self, node: NodeId, group: Group, to: Option<&str>, text: &str) {
         if (self.loses)(node, text) {
             return;
         }
@@ -260,7 +260,7 @@ impl Cluster {
         }
     }
 
-    fn carry_out(&mut self, node: u32, output: Output) {
+    fn carry_out(&mut self, node: NodeId, output: Output) {
         match output {
             Output::Send { group, to, text } => self.send(node, group, to.as_deref(), &text),
             Output::Schedule { id, cib, now_s } => {

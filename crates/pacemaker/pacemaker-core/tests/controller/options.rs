@@ -1,5 +1,6 @@
 //! Cluster options that tune the controller.
 
+use base::NodeId;
 use pacemaker_core::Input;
 
 use crate::cluster::{Cluster, Script};
@@ -25,11 +26,11 @@ fn a_loaded_node_gets_fewer_actions() {
         ("load-threshold=0", 9_900, 4),
     ] {
         let mut cluster = six_resources(options);
-        cluster.tell(2, Input::Load(load));
+        cluster.tell(NodeId(2), Input::Load(load));
         cluster.set_option("stop-all-resources", "true");
-        assert_eq!(cluster.labels(2).len(), jobs, "{options} at {load}");
+        assert_eq!(cluster.labels(NodeId(2)).len(), jobs, "{options} at {load}");
         cluster.wait(60_000);
-        assert_eq!(cluster.labels(2).len(), 6);
+        assert_eq!(cluster.labels(NodeId(2)).len(), 6);
     }
 }
 
@@ -39,7 +40,7 @@ fn an_aborted_transition_drops_the_actions_that_wait_for_their_node() {
     cluster.set_option("stop-all-resources", "true");
     cluster.set_option("maintenance-mode", "true");
     cluster.wait(60_000);
-    assert_eq!(cluster.labels(2), ["stop", "stop"]);
+    assert_eq!(cluster.labels(NodeId(2)), ["stop", "stop"]);
 }
 
 #[test]
@@ -49,8 +50,8 @@ fn an_action_does_not_time_out_while_it_waits_for_its_node() {
     cluster.script = |call| (None, if call.operation.resource == "A" { 300_000 } else { 0 });
     cluster.set_option("stop-all-resources", "true");
     cluster.wait(400_000);
-    assert_eq!(cluster.labels(2), ["stop", "stop"]);
-    assert!(!cluster.cib(1).contains("fail-count"));
+    assert_eq!(cluster.labels(NodeId(2)), ["stop", "stop"]);
+    assert!(!cluster.cib(NodeId(1)).contains("fail-count"));
 }
 
 #[test]
@@ -68,43 +69,43 @@ fn every_change_restarts_the_transition_delay() {
 fn a_shutdown_that_is_blocked_is_escalated() {
     let mut cluster = Cluster::running(&on_n2("shutdown-escalation=30s", &primitive("A", "")));
     cluster.script = |call| (Some(1).filter(|_| call.label() == "stop"), 0);
-    cluster.tell(2, Input::ShutdownRequest);
+    cluster.tell(NodeId(2), Input::ShutdownRequest);
     cluster.wait(29_000);
-    assert!(!cluster.has_noted(2, "Leave"));
+    assert!(!cluster.has_noted(NodeId(2), "Leave"));
     cluster.wait(2_000);
-    assert!(cluster.has_noted(2, "Leave"));
+    assert!(cluster.has_noted(NodeId(2), "Leave"));
 }
 
 #[test]
 fn an_escalated_shutdown_waits_for_a_running_stop() {
     let mut cluster = Cluster::running(&on_n2("shutdown-escalation=3s", &primitive("A", "")));
     cluster.script = SLOW_STOPS;
-    cluster.tell(2, Input::ShutdownRequest);
+    cluster.tell(NodeId(2), Input::ShutdownRequest);
     cluster.wait(9_000);
-    assert!(!cluster.has_noted(2, "Leave"));
+    assert!(!cluster.has_noted(NodeId(2), "Leave"));
     cluster.wait(2_000);
-    assert!(cluster.has_noted(2, "Leave"));
+    assert!(cluster.has_noted(NodeId(2), "Leave"));
 }
 
 #[test]
 fn a_hung_controller_holds_up_an_election_and_a_join_only_until_their_timeouts() {
     let mut cluster = Cluster::running(&on_n2("election-timeout=10s join-integration-timeout=20s", ""));
-    cluster.hung.insert(3);
-    cluster.form(&[2, 3]);
+    cluster.hung.insert(NodeId(3));
+    cluster.form(&[NodeId(2), NodeId(3)]);
     for (ms, state) in [(9_000, "S_ELECTION"), (2_000, "S_INTEGRATION"), (20_000, "S_IDLE")] {
         cluster.wait(ms);
-        assert_eq!(cluster.state(2), state);
+        assert_eq!(cluster.state(NodeId(2)), state);
     }
 }
 
 #[test]
 fn a_join_that_is_not_confirmed_starts_over() {
     let mut cluster = Cluster::new(&on_n2("join-finalization-timeout=10s", ""));
-    cluster.loses = |node, text| node == 3 && text.contains("join_confirm");
-    cluster.form(&[1, 2, 3]);
+    cluster.loses = |node, text| node == NodeId(3) && text.contains("join_confirm");
+    cluster.form(&[NodeId(1), NodeId(2), NodeId(3)]);
     cluster.wait(9_000);
-    assert_eq!(cluster.state(1), "S_INTEGRATION");
+    assert_eq!(cluster.state(NodeId(1)), "S_INTEGRATION");
     cluster.loses = |_, _| false;
     cluster.wait(2_000);
-    assert_eq!(cluster.state(1), "S_IDLE");
+    assert_eq!(cluster.state(NodeId(1)), "S_IDLE");
 }

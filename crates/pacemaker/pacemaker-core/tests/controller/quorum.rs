@@ -1,5 +1,6 @@
 //! Losing and gaining quorum.
 
+use base::NodeId;
 use pacemaker_core::Input;
 
 use crate::cluster::Cluster;
@@ -20,9 +21,9 @@ fn set_attribute(cluster: &mut Cluster, name: &str, value: &str) {
 #[test]
 fn a_clone_is_notified_when_its_node_loses_quorum() {
     let mut cluster = Cluster::running(&promotable("", ""));
-    cluster.form(&[2]);
+    cluster.form(&[NodeId(2)]);
     cluster.wait(1_000);
-    assert_eq!(cluster.labels(2), ["pre-demote", "demote", "post-demote", "pre-stop", "stop"]);
+    assert_eq!(cluster.labels(NodeId(2)), ["pre-demote", "demote", "post-demote", "pre-stop", "stop"]);
 }
 
 #[test]
@@ -32,9 +33,9 @@ fn transient_attributes_still_count_without_quorum() {
     let mut cluster = Cluster::running(&promotable("no-quorum-policy=demote", needs_ping));
     set_attribute(&mut cluster, "pingd", "1");
     cluster.calls.clear();
-    cluster.form(&[2]);
+    cluster.form(&[NodeId(2)]);
     cluster.wait(1_000);
-    assert_eq!(cluster.labels(2), ["pre-demote", "demote", "post-demote"]);
+    assert_eq!(cluster.labels(NodeId(2)), ["pre-demote", "demote", "post-demote"]);
 }
 
 #[test]
@@ -42,41 +43,41 @@ fn the_suicide_policy_fences_only_a_partition_that_had_quorum() {
     let configuration =
         on_n2("stonith-enabled=true no-quorum-policy=suicide", &(primitive("A", "") + DEVICE));
     let mut cluster = Cluster::running(&configuration);
-    cluster.form(&[2]);
+    cluster.form(&[NodeId(2)]);
     cluster.wait(1_000);
-    assert!(cluster.has_noted(2, "Requesting fencing (reboot) targeting node n2"));
-    assert!(cluster.labels(2).is_empty() && !cluster.has_noted(2, "EndHost"));
+    assert!(cluster.has_noted(NodeId(2), "Requesting fencing (reboot) targeting node n2"));
+    assert!(cluster.labels(NodeId(2)).is_empty() && !cluster.has_noted(NodeId(2), "EndHost"));
 
     let mut cluster = Cluster::new(&configuration);
-    cluster.form(&[2]);
+    cluster.form(&[NodeId(2)]);
     cluster.wait(60_000);
-    assert_eq!(cluster.state(2), "S_IDLE");
-    assert!(!cluster.has_noted(2, "Requesting fencing"));
+    assert_eq!(cluster.state(NodeId(2)), "S_IDLE");
+    assert!(!cluster.has_noted(NodeId(2), "Requesting fencing"));
 }
 
 #[test]
 fn with_sbd_the_suicide_policy_resets_the_host() {
     let mut cluster = Cluster::running(&on_n2("no-quorum-policy=suicide", ""));
-    cluster.tell(2, Input::Watchdog { runs: true, timeout_ms: None });
-    cluster.form(&[2]);
-    assert!(cluster.has_noted(2, "EndHost"));
+    cluster.tell(NodeId(2), Input::Watchdog { runs: true, timeout_ms: None });
+    cluster.form(&[NodeId(2)]);
+    assert!(cluster.has_noted(NodeId(2), "EndHost"));
 }
 
 #[test]
 fn the_node_that_brings_quorum_does_not_get_a_slower_one_fenced() {
     for (late_ms, is_fenced) in [(4_000, false), (6_000, true)] {
         let mut cluster = Cluster::new(&on_n2("stonith-enabled=true", &(primitive("A", "") + DEVICE)));
-        cluster.form(&[1]);
+        cluster.form(&[NodeId(1)]);
         cluster.wait(30_000);
-        cluster.hung.remove(&2);
-        cluster.form(&[1, 2]);
+        cluster.hung.remove(&NodeId(2));
+        cluster.form(&[NodeId(1), NodeId(2)]);
         cluster.wait(late_ms);
-        assert_eq!(cluster.has_noted(1, "targeting node n3"), is_fenced);
+        assert_eq!(cluster.has_noted(NodeId(1), "targeting node n3"), is_fenced);
         if !is_fenced {
             cluster.hung.clear();
-            cluster.form(&[1, 2, 3]);
+            cluster.form(&[NodeId(1), NodeId(2), NodeId(3)]);
             cluster.wait(100);
-            assert_eq!(cluster.labels(2), ["probe", "start"]);
+            assert_eq!(cluster.labels(NodeId(2)), ["probe", "start"]);
         }
     }
 }
@@ -84,11 +85,14 @@ fn the_node_that_brings_quorum_does_not_get_a_slower_one_fenced() {
 #[test]
 fn startup_fencing_spares_a_node_that_runs_only_corosync() {
     let mut cluster = Cluster::new(&on_n2("stonith-enabled=true", &(primitive("A", "") + DEVICE)));
-    cluster.form(&[1, 2]);
+    cluster.form(&[NodeId(1), NodeId(2)]);
     for node in [1, 2] {
-        cluster.tell(node, Input::Membership { members: vec![1, 2, 3], quorate: true });
+        cluster.tell(
+            NodeId(node),
+            Input::Membership { members: vec![NodeId(1), NodeId(2), NodeId(3)], quorate: true },
+        );
     }
     cluster.wait(30_000);
-    assert!(!cluster.has_noted(1, "Requesting fencing"));
-    assert_eq!(cluster.labels(2), ["probe"], "the start waits for a probe on the pending node");
+    assert!(!cluster.has_noted(NodeId(1), "Requesting fencing"));
+    assert_eq!(cluster.labels(NodeId(2)), ["probe"], "the start waits for a probe on the pending node");
 }

@@ -1,5 +1,6 @@
 //! What agents are called with, and what becomes of actions that take long.
 
+use base::NodeId;
 use pacemaker_core::{Group, Input};
 
 use crate::cluster::{Call, Cluster, configuration};
@@ -9,7 +10,7 @@ const NEW_KEY: &str = "<nvpair id='A-key' name='key' value='new'/>";
 
 fn keys(cluster: &Cluster) -> Vec<String> {
     let told = |call: &Call| format!("{} {}", call.label(), call.parameter("key").unwrap());
-    cluster.calls.iter().filter(|call| call.node == 2).map(told).collect()
+    cluster.calls.iter().filter(|call| call.node == NodeId(2)).map(told).collect()
 }
 
 #[test]
@@ -24,7 +25,7 @@ fn a_parameter_changed_in_maintenance_mode_restarts_nothing_after_a_refresh() {
     let mut cluster = Cluster::running(&on_n2("", &primitive("A", MONITOR)));
     cluster.set_option("maintenance-mode", "true");
     cluster.modify("resources", NEW_KEY);
-    cluster.hear(2, 1, &request("lrm_delete"));
+    cluster.hear(NodeId(2), NodeId(1), &request("lrm_delete"));
     cluster.set_option("maintenance-mode", "false");
     assert_eq!(keys(&cluster), ["probe new", "monitor new"]);
 }
@@ -34,18 +35,18 @@ fn a_cleanup_forgets_a_wrong_parameter() {
     let mut cluster = Cluster::new(&on_n2("", &primitive("A", "")));
     cluster.script =
         |call| (Some(6).filter(|_| call.parameter("key") == Some("old") && call.label() != "probe"), 0);
-    cluster.form(&[1, 2, 3]);
+    cluster.form(&[NodeId(1), NodeId(2), NodeId(3)]);
     cluster.wait(1_000);
     cluster.modify("resources", NEW_KEY);
-    cluster.hear(2, 1, &request("lrm_delete"));
+    cluster.hear(NodeId(2), NodeId(1), &request("lrm_delete"));
     assert_eq!(keys(&cluster)[..4], ["probe old", "start old", "stop old", "probe new"]);
 }
 
 #[test]
 fn a_cleanup_that_arrives_in_two_steps_probes_before_it_starts() {
     let mut cluster = Cluster::new(&on_n2("", &primitive("A", "")));
-    cluster.script = |call| (Some(1).filter(|_| call.node == 2 && call.label() == "start"), 0);
-    cluster.form(&[1, 2, 3]);
+    cluster.script = |call| (Some(1).filter(|_| call.node == NodeId(2) && call.label() == "start"), 0);
+    cluster.form(&[NodeId(1), NodeId(2), NodeId(3)]);
     cluster.wait(1_000);
     cluster.script = |_| (None, 0);
     cluster.calls.clear();
@@ -53,18 +54,18 @@ fn a_cleanup_that_arrives_in_two_steps_probes_before_it_starts() {
         xml::Document::parse("<m t='attrd' task='clear-failure' attr_resource='A' attr_host='n2'/>").unwrap();
     for node in 1..=3 {
         let (group, from, content) = (Group::Attributes, "n3".into(), content.clone());
-        cluster.tell(node, Input::Message { group, node: 3, from, content });
+        cluster.tell(NodeId(node), Input::Message { group, node: NodeId(3), from, content });
     }
     cluster.wait(100);
-    cluster.hear(2, 3, &request("lrm_delete"));
-    assert_eq!(cluster.labels(2), ["probe", "start"]);
+    cluster.hear(NodeId(2), NodeId(3), &request("lrm_delete"));
+    assert_eq!(cluster.labels(NodeId(2)), ["probe", "start"]);
 }
 
 #[test]
 fn a_resource_that_was_only_found_running_is_stopped_with_the_configured_parameters() {
     for (kind, stop) in [("Service", "stop new"), ("IPaddr2", "stop old")] {
         let mut cluster = Cluster::running(&on_n2("", &primitive("A", "").replace("Service", kind)));
-        cluster.hear(2, 1, &request("lrm_delete"));
+        cluster.hear(NodeId(2), NodeId(1), &request("lrm_delete"));
         cluster.modify("resources", NEW_KEY);
         assert_eq!(keys(&cluster), ["probe old", stop, "start new"]);
     }
@@ -74,8 +75,8 @@ fn a_resource_that_was_only_found_running_is_stopped_with_the_configured_paramet
 fn a_resource_with_a_new_agent_is_probed_before_it_starts() {
     let mut cluster = Cluster::running(&on_n2("", &primitive("A", MONITOR)));
     cluster.modify("resources", "<primitive id='A' type='Other'/>");
-    assert_eq!(cluster.labels(2), ["stop", "probe", "start"]);
-    assert_eq!(cluster.state(1), "S_IDLE");
+    assert_eq!(cluster.labels(NodeId(2)), ["stop", "probe", "start"]);
+    assert_eq!(cluster.state(NodeId(1)), "S_IDLE");
 }
 
 #[test]
@@ -84,31 +85,31 @@ fn a_stop_that_a_hung_node_never_reports_has_failed() {
                   <nvpair id='role' name='target-role' value='Stopped'/></meta_attributes></primitive>";
     let mut cluster = Cluster::running(&on_n2("", &(primitive("A", "") + device)));
     cluster.set_option("stonith-enabled", "true");
-    cluster.hung.insert(2);
+    cluster.hung.insert(NodeId(2));
     cluster.modify("resources", NEW_KEY);
     cluster.wait(79_000);
-    assert!(!cluster.has_noted(1, "Requesting fencing"));
+    assert!(!cluster.has_noted(NodeId(1), "Requesting fencing"));
     cluster.wait(2_000);
-    assert!(cluster.cib(1).contains("Controller on n2 did not return result in time"));
-    assert!(cluster.has_noted(1, "Requesting fencing (reboot) targeting node n2"));
+    assert!(cluster.cib(NodeId(1)).contains("Controller on n2 did not return result in time"));
+    assert!(cluster.has_noted(NodeId(1), "Requesting fencing (reboot) targeting node n2"));
 }
 
 #[test]
 fn a_start_delay_extends_the_deadline_and_is_shown_as_pending() {
     let start = "<op id='start' name='start' interval='0' start-delay='100s'/>";
     let mut cluster = Cluster::running(&on_n2("", &primitive("A", start)));
-    assert!(cluster.cib(1).contains("op-status=\"-1\""));
+    assert!(cluster.cib(NodeId(1)).contains("op-status=\"-1\""));
     cluster.wait(300_000);
-    assert_eq!(cluster.labels(2), ["start"]);
-    assert!(!cluster.cib(1).contains("last_failure"));
+    assert_eq!(cluster.labels(NodeId(2)), ["start"]);
+    assert!(!cluster.cib(NodeId(1)).contains("last_failure"));
 }
 
 #[test]
 fn alerts_tell_of_cancelled_monitors_and_simulated_failures() {
     let alerts = "<alerts><alert id='alert' path='/alert'/></alerts>";
     let mut cluster = Cluster::running(&(on_n2("", &primitive("A", MONITOR)) + alerts));
-    cluster.hear(2, 1, &request("lrm_fail"));
-    let alerts = cluster.notes.iter().filter(|(node, note)| *node == 2 && note.starts_with("Alert"));
+    cluster.hear(NodeId(2), NodeId(1), &request("lrm_fail"));
+    let alerts = cluster.notes.iter().filter(|(node, note)| *node == NodeId(2) && note.starts_with("Alert"));
     let found: Vec<&str> = alerts
         .filter_map(|(_, note)| ["asyncmon", "Cancelled"].into_iter().find(|word| note.contains(word)))
         .collect();
@@ -120,7 +121,7 @@ fn a_timeout_has_the_exit_reason_of_upstream() {
     let mut cluster = Cluster::running(&on_n2("", &primitive("A", MONITOR)));
     cluster.script = |call| (None, if call.label() == "monitor" { 99_000 } else { 0 });
     cluster.wait(31_000);
-    assert!(cluster.cib(1).contains("Resource agent did not complete within 20s"));
+    assert!(cluster.cib(NodeId(1)).contains("Resource agent did not complete within 20s"));
 }
 
 #[test]
@@ -134,14 +135,14 @@ fn node_entries_follow_changed_ids_and_names() {
         // The third node stays away, and needs its entry for startup fencing.
         let nodes: String = old.iter().map(node).collect();
         let mut cluster = Cluster::new(&configuration("", &nodes, &primitive("A", ""), ""));
-        cluster.form(&[1, 2]);
+        cluster.form(&[NodeId(1), NodeId(2)]);
         cluster.wait(30_000);
-        let cib = xml::Document::parse(&cluster.cib(2)).unwrap();
+        let cib = xml::Document::parse(&cluster.cib(NodeId(2))).unwrap();
         let entries = cib.root_element().path(&["configuration", "nodes"]).unwrap().children();
         let mut found: Vec<_> =
             entries.map(|node| (node.attr("id").unwrap(), node.attr("uname").unwrap())).collect();
         found.sort_unstable();
         assert_eq!(found, [("1", "n1"), ("2", "n2"), ("3", "n3")], "{old:?}");
-        assert_eq!(cluster.labels(1), ["probe", "start"], "{old:?}");
+        assert_eq!(cluster.labels(NodeId(1)), ["probe", "start"], "{old:?}");
     }
 }

@@ -7,6 +7,7 @@ use xml::{Document, NodeId};
 
 use super::Cluster;
 use super::configuration::name;
+use crate::node_ids;
 
 /// Ways in which something may be wrong.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -56,7 +57,8 @@ impl Cluster {
             Some(Broken::SkipsPostNotifications) => skip_notifications(graph, "post"),
             Some(Broken::StartsAtOnce) if !self.is_calm => start_at_once(graph),
             Some(Broken::ShootsTheWell) if !self.is_calm => {
-                let well: Vec<u32> = (1..=self.nodes).filter(|id| self.checks.is_blameless(*id)).collect();
+                let well: Vec<base::NodeId> =
+                    node_ids(self.nodes).filter(|id| self.checks.is_blameless(*id)).collect();
                 if let Some(target) = self.random.pick(&well).copied() {
                     self.tell(format!("the scheduler wants {} fenced, which is well", name(target)));
                     shoot(graph, target);
@@ -101,7 +103,7 @@ fn start_at_once(graph: &mut Document) {
     }
 }
 
-fn shoot(graph: &mut Document, target: u32) {
+fn shoot(graph: &mut Document, target: base::NodeId) {
     const NUMBER: &str = "99999";
     let root = graph.root();
     let synapse = graph.append_with(root, "synapse", &[("id", NUMBER)]);

@@ -2,11 +2,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use base::NodeId;
 use xml::{Document, Element};
 
 use super::Cluster;
 use super::configuration::name;
 use super::promotable::without_role;
+use crate::node_ids;
 
 /// How long after a fault of a node it may be shot for it, in ms.
 const REASON_MS: u64 = 90_000;
@@ -25,16 +27,16 @@ pub(super) struct Checks {
     pub next_answer_is_unsure: bool,
     pub shots: u32,
     /// Nodes that are off because a device has switched them off.
-    pub off: BTreeSet<u32>,
+    pub off: BTreeSet<NodeId>,
     /// Those of them that were switched off too late for anybody's turn, or because they had asked for it.
-    pub off_out_of_turn: BTreeSet<u32>,
+    pub off_out_of_turn: BTreeSet<NodeId>,
     /// What ran on nodes that were lost, until their fencing is confirmed or they are back.
-    lost: BTreeMap<u32, BTreeSet<String>>,
+    lost: BTreeMap<NodeId, BTreeSet<String>>,
     /// Until when there is a reason to shoot a node, in ms.
-    reasons: BTreeMap<u32, u64>,
+    reasons: BTreeMap<NodeId, u64>,
     /// Nodes of which nobody can see to it that what they run runs once only: without fencing all that were out of each
     /// other's reach, and whoever is on although a fence device has said otherwise.
-    pub unseen: BTreeSet<u32>,
+    pub unseen: BTreeSet<NodeId>,
     /// Since when all nodes have been together again, in ms.
     together_since_ms: Option<u64>,
     /// Orders that a guard of a manager has refused.
@@ -44,20 +46,20 @@ pub(super) struct Checks {
     /// How often a fence device has lied.
     pub lies: u32,
     /// What managers have said, as they left, of resources that could not be stopped.
-    pub left_behind: BTreeMap<u32, String>,
+    pub left_behind: BTreeMap<NodeId, String>,
 }
 
 impl Checks {
     /// Nothing has ever been wrong with it.
-    pub fn is_blameless(&self, id: u32) -> bool {
+    pub fn is_blameless(&self, id: NodeId) -> bool {
         !self.reasons.contains_key(&id)
     }
 
-    pub fn has_died(&mut self, id: u32, active: &BTreeSet<String>) {
+    pub fn has_died(&mut self, id: NodeId, active: &BTreeSet<String>) {
         self.lost.entry(id).or_default().extend(active.iter().cloned());
     }
 
-    pub fn has_returned(&mut self, id: u32) {
+    pub fn has_returned(&mut self, id: NodeId) {
         self.lost.remove(&id);
         self.left_behind.remove(&id);
     }
@@ -72,7 +74,7 @@ impl Checks {
 
 impl Cluster {
     /// Something is wrong with a node: it may be shot.
-    pub(super) fn blame(&mut self, id: u32) {
+    pub(super) fn blame(&mut self, id: NodeId) {
         let until_ms = self.now_ms() + REASON_MS;
         self.checks.reasons.insert(id, until_ms);
         self.excuse_notifications();
@@ -85,20 +87,20 @@ impl Cluster {
     }
 
     pub(super) fn blame_all(&mut self) {
-        (1..=self.nodes).for_each(|id| self.blame(id));
+        node_ids(self.nodes).for_each(|id| self.blame(id));
         self.lose_sight();
     }
 
     /// Nodes may be out of each other's reach from now on.
     pub(super) fn lose_sight(&mut self) {
         if !self.has_fencing {
-            self.checks.unseen = (1..=self.nodes).collect();
+            self.checks.unseen = node_ids(self.nodes).collect();
             self.checks.together_since_ms = None;
         }
     }
 
     /// A fence device has said that a node is off, and has done nothing.
-    pub(super) fn lie(&mut self, target: u32) {
+    pub(super) fn lie(&mut self, target: NodeId) {
         self.tell(format!("FAULT the device lies: nobody has switched {} off", name(target)));
         self.blame(target);
         self.checks.lies += 1;
@@ -139,7 +141,7 @@ impl Cluster {
     }
 
     /// A manager that is on its own, or has heard of its own fencing, has had the time to stop everything.
-    pub(super) fn check_stopped(&mut self, id: u32) {
+    pub(super) fn check_stopped(&mut self, id: NodeId) {
         let Some(host) = self.hosts.get(&id) else { return };
         let left = self.checks.not_warned_of(host);
         if !left.is_empty() {
@@ -147,7 +149,7 @@ impl Cluster {
         }
     }
 
-    pub(super) fn check_shot(&mut self, by: u32, target: u32) {
+    pub(super) fn check_shot(&mut self, by: NodeId, target: NodeId) {
         if !self.has_fencing {
             self.fail(format!("{} shoots {} without fencing", name(by), name(target)));
         }
@@ -167,7 +169,7 @@ impl Cluster {
     }
 
     /// A resource is started: it must run nowhere else, and what ran on a lost node must be known to have ended.
-    pub(super) fn check_start(&mut self, id: u32, resource: &str) {
+    pub(super) fn check_start(&mut self, id: NodeId, resource: &str) {
         self.note_reunion();
         if !self.resources.contains(resource) {
             return;
@@ -177,7 +179,7 @@ impl Cluster {
         if let Some(other) = self.hosts.values().find(runs).map(|host| host.id) {
             self.fail(format!("{resource} is started on {} and runs on {}", name(id), name(other)));
         }
-        let is_lost = |(lost, what): &(&u32, &BTreeSet<String>)| **lost != id && what.contains(resource);
+        let is_lost = |(lost, what): &(&NodeId, &BTreeSet<String>)| **lost != id && what.contains(resource);
         if self.has_fencing
             && let Some((lost, _)) = self.checks.lost.iter().find(is_lost)
         {
@@ -269,13 +271,15 @@ impl Cluster {
 #[cfg(test)]
 #[allow(clippy::unwrap_used, reason = "a test says what it expects by panicking")]
 mod tests {
+    use base::NodeId;
+
     use crate::cluster::promotable::promoted;
     use crate::cluster::scenario;
 
     #[test]
     fn a_second_promoted_instance_is_noticed() {
         let mut cluster = scenario::played("nodes 3\npromotable store\nat rest\n", 0).unwrap();
-        cluster.hosts.get_mut(&3).unwrap().active.insert(promoted("store"));
+        cluster.hosts.get_mut(&NodeId(3)).unwrap().active.insert(promoted("store"));
         let end = scenario::go_on(&mut cluster, "standby n1\nafter 1s\n");
         assert!(end.unwrap_err().contains("store/promoted is started on n2 and runs on n3"));
     }
@@ -287,7 +291,7 @@ mod tests {
             "nodes 3\nresource vip Dummy\nprefer vip n1 n2 n3\nat rest\ncut n1\nat rest\njoin\nat rest\n";
         let mut cluster = scenario::played(text, 0).unwrap();
         // As if a stop there had lied.
-        cluster.hosts.get_mut(&3).unwrap().active.insert("vip".into());
+        cluster.hosts.get_mut(&NodeId(3)).unwrap().active.insert("vip".into());
         let end = scenario::go_on(&mut cluster, "standby n1\nat rest\n");
         assert!(end.unwrap_err().contains("vip is started on n2 and runs on n3"));
     }

@@ -2,8 +2,11 @@
 
 use std::fmt::Write;
 
+use base::NodeId;
 use cib::{Operation, options};
 use xml::Document;
+
+use crate::node_ids;
 
 /// Fence devices and their agents: one has the name of the other.
 pub(crate) const FENCE_AGENTS: [&str; 2] = ["fence_first", "fence_second"];
@@ -16,11 +19,11 @@ pub(crate) const FENCE_METADATA: &str = "<resource-agent name='fence_sim'><param
 pub(crate) const METADATA: &str =
     "<resource-agent name='Sim'><parameters><parameter name='p'/></parameters></resource-agent>";
 
-pub(crate) fn name(id: u32) -> String {
+pub(crate) fn name(id: NodeId) -> String {
     format!("n{id}")
 }
 
-pub(crate) fn number(name: &str) -> Option<u32> {
+pub(crate) fn number(name: &str) -> Option<NodeId> {
     name.strip_prefix('n')?.parse().ok()
 }
 
@@ -31,7 +34,7 @@ pub(crate) struct Resource {
     /// Type of its agent, for people: all agents here are invented.
     pub agent: String,
     /// Where it is best off, the best place first.
-    pub prefers: Vec<u32>,
+    pub prefers: Vec<NodeId>,
     /// `priority`, if it is not the default.
     pub priority: Option<u32>,
     /// It is stopped while this ticket is not granted.
@@ -152,7 +155,7 @@ impl Layout {
             let _ = write!(xml, "<clone id='{}-clone'>{}</clone>", clone.name, clone.to_xml());
         }
         xml.extend(self.promotables.iter().map(Resource::to_promotable_xml));
-        let all: Vec<String> = (1..=self.nodes).map(name).collect();
+        let all: Vec<String> = node_ids(self.nodes).map(name).collect();
         for agent in FENCE_AGENTS.iter().take(self.devices) {
             let more = self.device_options.iter();
             let more: String = more
@@ -171,7 +174,7 @@ impl Layout {
     /// With a second device: which is tried first.
     fn levels_xml(&self) -> String {
         let mut xml = String::new();
-        for target in (1..=self.nodes).filter(|_| self.devices > 1).map(name) {
+        for target in node_ids(self.nodes).filter(|_| self.devices > 1).map(name) {
             for (agent, level) in FENCE_AGENTS.iter().take(self.devices).zip(1..) {
                 let _ = write!(
                     xml,
@@ -268,7 +271,7 @@ pub(crate) fn set_option(call: u32, id: &str, name: &str, value: &str) -> Option
 }
 
 /// `pcs node standby` and `pcs node unstandby`.
-pub(crate) fn set_standby(call: u32, node: u32, is_on: bool) -> Option<Document> {
+pub(crate) fn set_standby(call: u32, node: NodeId, is_on: bool) -> Option<Document> {
     let (uname, value) = (name(node), if is_on { "on" } else { "off" });
     let text = format!(
         "<nodes><node id='{node}' uname='{uname}'><instance_attributes id='nodes-{node}'>\
@@ -294,7 +297,7 @@ fn modify(call: u32, section: &str, data: &str) -> Option<Document> {
 }
 
 /// `pcs stonith fence`.
-pub(crate) fn fence_order(target: u32) -> Option<Document> {
+pub(crate) fn fence_order(target: NodeId) -> Option<Document> {
     let target = name(target);
     let text = format!(
         "<stonith_command t='stonith-ng' st_op='st_fence' st_callid='1' st_callopt='0' st_timeout='60' \

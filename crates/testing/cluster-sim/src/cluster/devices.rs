@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use base::Task;
+use base::{NodeId, Task};
 use executor::{Finish, FinishStatus, Operation};
 use fencer::{End, Ended};
 use pacemaker_core::Input;
@@ -27,7 +27,7 @@ pub(super) enum AgentEnd {
 /// A device switches a node off.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Cut {
-    pub target: u32,
+    pub target: NodeId,
     /// Its own manager has asked for it: nobody else was there to do it.
     pub is_own: bool,
     /// So late that whoever ordered it has given it up.
@@ -35,7 +35,7 @@ pub(super) struct Cut {
 }
 
 impl Cluster {
-    pub(super) fn run_agent(&mut self, id: u32, call: i32, operation: Operation) {
+    pub(super) fn run_agent(&mut self, id: NodeId, call: i32, operation: Operation) {
         let name = operation.task.clone();
         if matches!(name.as_str(), "start" | "migrate_from") {
             self.check_start(id, &operation.resource);
@@ -81,7 +81,7 @@ impl Cluster {
         self.plan(after, Future::OperationEnd { host: id, life, call, end });
     }
 
-    pub(super) fn operation_ended(&mut self, id: u32, call: i32, end: AgentEnd) {
+    pub(super) fn operation_ended(&mut self, id: NodeId, call: i32, end: AgentEnd) {
         let Some(host) = self.hosts.get_mut(&id) else { return };
         let Some(operation) = host.agents.remove(&call) else { return };
         let resource = &operation.resource;
@@ -115,7 +115,7 @@ impl Cluster {
         self.wake(id);
     }
 
-    pub(super) fn operation_killed(&mut self, id: u32, call: i32) {
+    pub(super) fn operation_killed(&mut self, id: NodeId, call: i32) {
         if self.hosts.get_mut(&id).and_then(|host| host.agents.remove(&call)).is_none() {
             return;
         }
@@ -124,7 +124,7 @@ impl Cluster {
         self.wake(id);
     }
 
-    pub(super) fn run_fence_agent(&mut self, id: u32, order: fencer::Run) {
+    pub(super) fn run_fence_agent(&mut self, id: NodeId, order: fencer::Run) {
         let Some(host) = self.hosts.get_mut(&id) else { return };
         let (life, run) = (host.life, order.run);
         host.fence_agents.insert(run);
@@ -171,7 +171,7 @@ impl Cluster {
         }
     }
 
-    fn shoot(&mut self, id: u32, run: u64, target: u32, ended: Ended) {
+    fn shoot(&mut self, id: NodeId, run: u64, target: NodeId, ended: Ended) {
         self.tell(format!("{}: the device is to switch {} off", name(id), name(target)));
         self.check_shot(id, target);
         let life = self.hosts.get(&id).map_or(0, |host| host.life);
@@ -205,7 +205,7 @@ impl Cluster {
         self.plan(end_after, Future::FenceAgentEnd { host: id, life, run, ended, off });
     }
 
-    pub(super) fn fence_agent_ended(&mut self, id: u32, run: u64, ended: Ended, off: Option<u32>) {
+    pub(super) fn fence_agent_ended(&mut self, id: NodeId, run: u64, ended: Ended, off: Option<NodeId>) {
         if !self.hosts.get_mut(&id).is_some_and(|host| host.fence_agents.remove(&run)) {
             return;
         }
@@ -218,7 +218,7 @@ impl Cluster {
     }
 
     /// An agent is ended; what its device has begun goes on.
-    pub(super) fn kill_fence_agent(&mut self, id: u32, run: u64) {
+    pub(super) fn kill_fence_agent(&mut self, id: NodeId, run: u64) {
         let life = self.hosts.get(&id).map_or(0, |host| host.life);
         let ended = Ended { end: End::Signal(SIGKILL), pid: 1, output: String::new(), errors: String::new() };
         self.plan(Duration::from_millis(1), Future::FenceAgentEnd { host: id, life, run, ended, off: None });

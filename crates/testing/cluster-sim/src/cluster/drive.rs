@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use base::NodeId;
 use cib_model::iso8601::Zone;
 use controller::Age;
 use pacemaker_core::recording::Origin;
@@ -12,6 +13,7 @@ use super::configuration::{fence_order, name, option, set_option};
 use super::tape::Tape;
 use super::wire::{Event, connections, first_request, message, to_group};
 use super::{Broken, Cluster, Future, Posted};
+use crate::node_ids;
 
 /// The wall clock at the start, in s.
 const START_S: i64 = 1_800_000_000;
@@ -32,7 +34,7 @@ const ATTRIBUTE_CLIENT: (Service, u64) = (Service::Attributes, 1);
 const FENCING_CLIENT: (Service, u64) = (Service::Fencer, 1);
 
 impl Cluster {
-    fn now_of(&mut self, id: u32) -> Now {
+    fn now_of(&mut self, id: NodeId) -> Now {
         let (ms, ns) = (self.now_ms(), self.ring.now.0);
         let (used_ns, clock_s) = self.hosts.get_mut(&id).map_or((0, 0), |host| {
             host.used_ns += 1_000;
@@ -47,7 +49,7 @@ impl Cluster {
     }
 
     /// The supervisor starts a manager, as soon as its engine takes clients.
-    pub(super) fn start_manager(&mut self, id: u32) {
+    pub(super) fn start_manager(&mut self, id: NodeId) {
         let is_ready = self.ring.nodes.get(&id).is_some_and(|node| node.is_settled());
         let now = self.now_of(id);
         let Some(host) = self.hosts.get_mut(&id).filter(|host| host.is_on && host.manager.is_none()) else {
@@ -64,7 +66,7 @@ impl Cluster {
             id,
             name: name(id),
             cluster_name: "sim".into(),
-            nodes: (1..=self.nodes).map(|id| (id, name(id))).collect(),
+            nodes: node_ids(self.nodes).map(|id| (id, name(id))).collect(),
         };
         let config = Config {
             uuid: format!("life-{life}"),
@@ -109,7 +111,7 @@ impl Cluster {
         self.wake(id);
     }
 
-    fn request(&mut self, id: u32, client: corosync_core::Client, bytes: &bytes::Bytes) {
+    fn request(&mut self, id: NodeId, client: corosync_core::Client, bytes: &bytes::Bytes) {
         let now = self.ring.now;
         let Some(node) = self.ring.nodes.get_mut(&id) else { return };
         node.core.engine.handle_request(now, client, bytes);
@@ -119,12 +121,12 @@ impl Cluster {
     }
 
     /// Gives a manager an input, and carries out what it wants then.
-    pub(super) fn with(&mut self, id: u32, input: Input) {
+    pub(super) fn with(&mut self, id: NodeId, input: Input) {
         self.with_undrained(id, input);
         self.drain(id);
     }
 
-    fn drain(&mut self, id: u32) {
+    fn drain(&mut self, id: NodeId) {
         loop {
             let Some(host) = self.hosts.get_mut(&id) else { return };
             let Some(manager) = host.manager.as_mut() else { return };
@@ -136,7 +138,7 @@ impl Cluster {
     }
 
     /// One turn of the manager's loop: what has come by now, stream by stream.
-    pub(super) fn turn(&mut self, id: u32) {
+    pub(super) fn turn(&mut self, id: NodeId) {
         self.note_reunion();
         self.note_tickets(id);
         if let Some(host) = self.hosts.get_mut(&id) {
@@ -159,7 +161,7 @@ impl Cluster {
         }
     }
 
-    fn hear(&mut self, id: u32, event: Event) {
+    fn hear(&mut self, id: NodeId, event: Event) {
         match event {
             Event::Members(group, members) => {
                 self.with(id, Input::Members { group, members });
@@ -190,7 +192,7 @@ impl Cluster {
         }
     }
 
-    fn carry_out(&mut self, id: u32, output: Output) {
+    fn carry_out(&mut self, id: NodeId, output: Output) {
         let life = self.hosts.get(&id).map_or(0, |host| host.life);
         match output {
             Output::Log(line) => self.log(id, line.level, &line.text),
@@ -244,7 +246,7 @@ impl Cluster {
     }
 
     /// An answer that is given while others of the manager's wishes wait.
-    fn with_undrained(&mut self, id: u32, input: Input) {
+    fn with_undrained(&mut self, id: NodeId, input: Input) {
         let now = self.now_of(id);
         let Some(host) = self.hosts.get_mut(&id) else { return };
         if let Some(manager) = &mut host.manager {
@@ -253,7 +255,7 @@ impl Cluster {
         }
     }
 
-    fn write_collected(&mut self, id: u32) -> bool {
+    fn write_collected(&mut self, id: NodeId) -> bool {
         let now = self.now_of(id);
         let Some(host) = self.hosts.get_mut(&id) else { return false };
         let has_written = host.manager.as_mut().is_some_and(|manager| manager.write_collected(now));
@@ -263,7 +265,7 @@ impl Cluster {
         has_written
     }
 
-    fn log(&mut self, id: u32, level: Level, text: &str) {
+    fn log(&mut self, id: NodeId, level: Level, text: &str) {
         if text.starts_with("BROKEN") && self.broken.is_some_and(Broken::is_refused) {
             self.checks.refused += 1;
         } else if text.starts_with("BROKEN") {
@@ -280,7 +282,7 @@ impl Cluster {
         }
     }
 
-    pub(super) fn send(&mut self, id: u32, group: Group, to: Option<String>, text: String) {
+    pub(super) fn send(&mut self, id: NodeId, group: Group, to: Option<String>, text: String) {
         let life = self.hosts.get(&id).map_or(0, |host| host.life);
         let text = match self.broken {
             Some(Broken::ShootsAtOnce) if group == Group::Fencer => without_delay(&text),
@@ -296,7 +298,7 @@ impl Cluster {
 
     /// The manager hears and tells the others nothing any more. It stops what runs now (`at_once`), or if its engine stays
     /// away.
-    pub(super) fn part(&mut self, id: u32, at_once: bool) {
+    pub(super) fn part(&mut self, id: NodeId, at_once: bool) {
         let Some(host) = self.hosts.get(&id) else { return };
         let Some(manager) = &host.manager else { return };
         let (life, has_engine) = (host.life, manager.has_engine());
@@ -313,7 +315,7 @@ impl Cluster {
     }
 
     /// The engine notices that its manager is gone.
-    pub(super) fn disconnect(&mut self, id: u32) {
+    pub(super) fn disconnect(&mut self, id: NodeId) {
         let (now, life) = (self.ring.now, self.hosts.get(&id).map_or(0, |host| host.life));
         let Some(node) = self.ring.nodes.get_mut(&id) else { return };
         for client in connections(life) {
@@ -324,7 +326,7 @@ impl Cluster {
         }
     }
 
-    fn manager_left(&mut self, id: u32) {
+    fn manager_left(&mut self, id: NodeId) {
         self.tell(format!("{}: its manager has left", name(id)));
         let Some(host) = self.hosts.get_mut(&id) else { return };
         let has_engine = host.manager.as_ref().is_some_and(Manager::has_engine);
@@ -341,7 +343,7 @@ impl Cluster {
         self.plan_by_chance(after, Future::ManagerStart(id));
     }
 
-    pub(super) fn decide(&mut self, host: u32, id: u32, cib: &Document, now_s: i64) {
+    pub(super) fn decide(&mut self, host: NodeId, id: u32, cib: &Document, now_s: i64) {
         let options = scheduler::Options { now_s, ..scheduler::Options::default() };
         let cib = self.spoil_input(cib);
         let decision = scheduler::schedule(&cib, &options).map(|decision| {
@@ -360,7 +362,7 @@ impl Cluster {
 
     // ---- the disk
 
-    fn save(&mut self, id: u32, number: u64, state: Box<cib::State>) {
+    fn save(&mut self, id: NodeId, number: u64, state: Box<cib::State>) {
         let Some(host) = self.hosts.get_mut(&id) else { return };
         let is_writing = host.unsaved.replace((number, state)).is_some();
         let life = host.life;
@@ -371,7 +373,7 @@ impl Cluster {
     }
 
     /// The disk has written what it was given last, or refuses.
-    pub(super) fn saved(&mut self, id: u32) {
+    pub(super) fn saved(&mut self, id: NodeId) {
         let (now_ms, broken) = (self.now_ms(), self.broken);
         let Some(host) = self.hosts.get_mut(&id) else { return };
         let Some((number, state)) = host.unsaved.take() else { return };
@@ -395,14 +397,14 @@ impl Cluster {
 
     // ---- a client that changes the configuration
 
-    pub(super) fn change(&mut self, id: u32) {
+    pub(super) fn change(&mut self, id: NodeId) {
         let option = option(self.changes + 1);
         self.checks.probes.insert(self.changes + 1);
         self.ask(id, |call| set_option(call, &option, &option, "1"));
     }
 
     /// A client on a node asks for a change of the CIB. Gives the number of its call.
-    pub(super) fn ask(&mut self, id: u32, wish: impl FnOnce(u32) -> Option<Document>) -> u32 {
+    pub(super) fn ask(&mut self, id: NodeId, wish: impl FnOnce(u32) -> Option<Document>) -> u32 {
         let Some(wish) = wish(self.changes + 1) else { return 0 };
         self.changes += 1;
         let number = i32::try_from(self.changes).unwrap_or(0);
@@ -415,7 +417,7 @@ impl Cluster {
     }
 
     /// `attrd_updater` on a node; `None` deletes the attribute.
-    pub(super) fn set_attribute(&mut self, id: u32, name: &str, value: Option<&str>) {
+    pub(super) fn set_attribute(&mut self, id: NodeId, name: &str, value: Option<&str>) {
         let mut message = Document::new("create_attrd_op");
         for (key, text) in [("task", Some("update")), ("attr_name", Some(name)), ("attr_value", value)] {
             text.iter().for_each(|text| message.set_attr(message.root(), key, text));
@@ -429,7 +431,7 @@ impl Cluster {
     }
 
     /// A client on a node wants another one fenced.
-    pub(super) fn ask_to_fence(&mut self, id: u32, target: u32) {
+    pub(super) fn ask_to_fence(&mut self, id: NodeId, target: NodeId) {
         let message = fence_order(target);
         let (service, conn) = FENCING_CLIENT;
         let request = Request { service, conn, id: 1, wants_response: true, message, groups: None };
@@ -438,7 +440,7 @@ impl Cluster {
     }
 
     /// A client hears the end of its change. One that was made without quorum, or on the smaller side, may be lost.
-    fn answered(&mut self, id: u32, text: &str) {
+    fn answered(&mut self, id: NodeId, text: &str) {
         let is_unsure = std::mem::take(&mut self.checks.next_answer_is_unsure);
         let Ok(answer) = Document::parse(text) else { return };
         let root = answer.root_element();

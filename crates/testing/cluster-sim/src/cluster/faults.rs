@@ -2,21 +2,23 @@
 
 use std::time::Duration;
 
+use base::NodeId;
+
 use super::configuration::name;
 use super::devices::Cut;
 use super::drive::ENGINE_WAIT;
 use super::{Broken, Cluster, Future};
-use crate::world;
+use crate::{node_ids, world};
 
 /// A manager that is back within this time is waited for, with a reserve.
 const RETURN: Duration = Duration::from_secs(18);
 
 impl Cluster {
     pub(super) fn fault(&mut self) {
-        let id = 1 + u32::try_from(self.random.below(u64::from(self.nodes))).unwrap_or(0);
+        let id = self.random.node(self.nodes);
         // Changes before, during and after it.
         for _ in 0..self.random.below(5) {
-            let at = 1 + u32::try_from(self.random.below(u64::from(self.nodes))).unwrap_or(0);
+            let at = self.random.node(self.nodes);
             let after = self.random.micros(0, 12_000_000);
             self.plan(after, Future::Change(at));
         }
@@ -29,7 +31,7 @@ impl Cluster {
         match kind {
             0 | 1 => self.split(id),
             2 => {
-                let others: Vec<u32> = (1..=self.nodes).filter(|other| *other != id).collect();
+                let others: Vec<NodeId> = node_ids(self.nodes).filter(|other| *other != id).collect();
                 if let Some(other) = self.random.pick(&others).copied() {
                     self.tell(format!("FAULT {} does not hear {}", name(other), name(id)));
                     self.ring.cut.insert((id, other));
@@ -48,10 +50,10 @@ impl Cluster {
             }
             10 => self.tell_to_leave(id),
             // All of them, at moments near each other.
-            11 => (1..=self.nodes).for_each(|id| self.tell_to_leave(id)),
+            11 => node_ids(self.nodes).for_each(|id| self.tell_to_leave(id)),
             9 => {
                 self.tell("FAULT power of all".into());
-                for id in 1..=self.nodes {
+                for id in node_ids(self.nodes) {
                     self.lose_power(id);
                     let after = self.random.micros(1_000_000, 3_000_000);
                     self.plan(after, Future::PowerOn(id));
@@ -73,7 +75,7 @@ impl Cluster {
         if !self.more_random.chance(400) {
             return;
         }
-        let id = 1 + u32::try_from(self.more_random.below(u64::from(self.nodes))).unwrap_or(0);
+        let id = self.more_random.node(self.nodes);
         let longest_s = *self.more_random.pick(&LONGEST_S).unwrap_or(&0);
         let by_s = i64::try_from(60 + self.more_random.below(longest_s)).unwrap_or(0);
         let by_s = if self.more_random.chance(500) { by_s } else { -by_s };
@@ -85,7 +87,7 @@ impl Cluster {
 
     /// In a cluster with a promotable clone and a ticket: the ticket may change, and a manager may hang for a while.
     pub(super) fn stateful_fault(&mut self) {
-        let id = 1 + u32::try_from(self.more_random.below(u64::from(self.nodes))).unwrap_or(0);
+        let id = self.more_random.node(self.nodes);
         let Some(ticket) = self.tickets.values().next().cloned() else { return };
         if self.is_hung(id) || self.ring.paused.contains_key(&id) {
             return;
@@ -101,14 +103,14 @@ impl Cluster {
     }
 
     /// Somebody stops the cluster on a node. It is started again some time after it has left.
-    fn tell_to_leave(&mut self, id: u32) {
+    fn tell_to_leave(&mut self, id: NodeId) {
         self.tell(format!("{} is told to leave", name(id)));
         let after = self.random.micros(0, 100_000);
         self.plan(after, Future::Leave(id));
     }
 
     /// One node and the others lose each other.
-    fn split(&mut self, id: u32) {
+    fn split(&mut self, id: NodeId) {
         self.tell(format!("FAULT {} is cut off", name(id)));
         self.ring.cut.clear();
         self.ring.cut_off(id);
@@ -123,7 +125,7 @@ impl Cluster {
         }
     }
 
-    fn freeze(&mut self, id: u32) {
+    fn freeze(&mut self, id: NodeId) {
         if !self.ring.nodes.contains_key(&id) {
             return;
         }
@@ -133,19 +135,19 @@ impl Cluster {
         self.wake_up_after(id, time);
     }
 
-    pub(super) fn stand_still(&mut self, id: u32) {
+    pub(super) fn stand_still(&mut self, id: NodeId) {
         self.tell(format!("FAULT {} stands still", name(id)));
         self.blame(id);
         self.lose_sight();
         self.ring.paused.entry(id).or_default();
     }
 
-    pub(super) fn wake_up_after(&mut self, id: u32, time: Duration) {
+    pub(super) fn wake_up_after(&mut self, id: NodeId, time: Duration) {
         self.ring.plan(time, world::Future::Resume(id));
     }
 
     /// The manager ends without a word; what it started goes on. False if there was none.
-    pub(super) fn kill_manager(&mut self, id: u32) -> bool {
+    pub(super) fn kill_manager(&mut self, id: NodeId) -> bool {
         let Some(host) = self.hosts.get_mut(&id).filter(|host| host.manager.is_some()) else { return false };
         host.lose_manager();
         self.tell(format!("FAULT the manager of {} crashes", name(id)));
@@ -154,7 +156,7 @@ impl Cluster {
         true
     }
 
-    fn crash_manager(&mut self, id: u32) {
+    fn crash_manager(&mut self, id: NodeId) {
         if !self.kill_manager(id) {
             return;
         }
@@ -167,7 +169,7 @@ impl Cluster {
     }
 
     /// The engine ends, and its host goes on. False if there was none.
-    pub(super) fn kill_engine(&mut self, id: u32) -> bool {
+    pub(super) fn kill_engine(&mut self, id: NodeId) -> bool {
         if self.ring.nodes.remove(&id).is_none() {
             return false;
         }
@@ -182,7 +184,7 @@ impl Cluster {
     }
 
     /// A supervisor has the engine back soon, or not in time.
-    fn crash_engine(&mut self, id: u32) {
+    fn crash_engine(&mut self, id: NodeId) {
         if !self.kill_engine(id) {
             return;
         }
@@ -194,7 +196,7 @@ impl Cluster {
         self.plan(after, Future::EngineStart(id));
     }
 
-    pub(super) fn start_engine(&mut self, id: u32) {
+    pub(super) fn start_engine(&mut self, id: NodeId) {
         if !self.hosts.get(&id).is_some_and(|host| host.is_on) || self.ring.nodes.contains_key(&id) {
             return;
         }
@@ -210,7 +212,7 @@ impl Cluster {
         self.plan(Duration::from_millis(20), Future::ManagerStart(id));
     }
 
-    pub(super) fn lose_power(&mut self, id: u32) {
+    pub(super) fn lose_power(&mut self, id: NodeId) {
         self.blame(id);
         self.checks.left_behind.remove(&id);
         self.ring.nodes.remove(&id);
@@ -243,7 +245,7 @@ impl Cluster {
         self.plan_by_chance(after, Future::PowerOn(target));
     }
 
-    pub(super) fn power_on(&mut self, id: u32) {
+    pub(super) fn power_on(&mut self, id: NodeId) {
         let Some(host) = self.hosts.get_mut(&id).filter(|host| !host.is_on) else { return };
         host.is_on = true;
         self.checks.off.remove(&id);
@@ -257,7 +259,7 @@ impl Cluster {
         self.is_calm = true;
         self.join_cables();
         self.futures.retain(|_, future| !matches!(future, Future::Cut(Cut { is_late: true, .. })));
-        for id in 1..=self.nodes {
+        for id in node_ids(self.nodes) {
             if let Some(host) = self.hosts.get_mut(&id) {
                 host.full_until_ms = 0;
             }

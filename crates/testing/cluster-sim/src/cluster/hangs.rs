@@ -2,15 +2,18 @@
 
 use std::time::Duration;
 
+use base::NodeId;
+
 use super::configuration::{name, number, set_standby};
 use super::scenario::Does;
 use super::{CALM, Cluster, Future};
+use crate::node_ids;
 
 /// The timeout of a stop (4 s), the default `cluster-delay` (60 s), and time for the fencer to give up on the hung peer.
 const FENCED_WITHIN: Duration = Duration::from_secs(100);
 
 impl Cluster {
-    pub(super) fn hang(&mut self, id: u32) {
+    pub(super) fn hang(&mut self, id: NodeId) {
         let Some(host) = self.hosts.get_mut(&id).filter(|host| host.manager.is_some()) else { return };
         host.is_hung = true;
         self.tell(format!("FAULT the manager of {} hangs", name(id)));
@@ -18,14 +21,14 @@ impl Cluster {
         self.lose_sight();
     }
 
-    pub(super) fn resume(&mut self, id: u32) {
+    pub(super) fn resume(&mut self, id: NodeId) {
         if self.hosts.get_mut(&id).is_some_and(|host| std::mem::take(&mut host.is_hung)) {
             self.tell(format!("the manager of {} continues", name(id)));
             self.blame(id);
         }
     }
 
-    pub(super) fn is_hung(&self, id: u32) -> bool {
+    pub(super) fn is_hung(&self, id: NodeId) -> bool {
         self.hosts.get(&id).is_some_and(|host| host.is_hung)
     }
 
@@ -42,7 +45,7 @@ impl Cluster {
         }
     }
 
-    pub(super) fn check_hung_is_fenced(&mut self, id: u32) {
+    pub(super) fn check_hung_is_fenced(&mut self, id: NodeId) {
         let has_quorum = self.ring.nodes.get(&id).is_some_and(|node| node.core.engine.is_quorate());
         if self.is_hung(id) && has_quorum {
             self.fail(format!("the manager of {} hangs with a pending stop, and is not fenced", name(id)));
@@ -51,11 +54,11 @@ impl Cluster {
 
     /// Hangs a member of a cluster at rest and puts it in standby; afterwards everything must run again.
     pub(super) fn evacuate_hung_member(&mut self) -> Result<(), String> {
-        let leads = |id: &u32| {
+        let leads = |id: &NodeId| {
             let manager = self.hosts.get(id).and_then(|host| host.manager.as_ref());
             manager.is_some_and(|manager| manager.controller().is_leader())
         };
-        let (leaders, members): (Vec<u32>, Vec<u32>) = (1..=self.nodes).partition(leads);
+        let (leaders, members): (Vec<NodeId>, Vec<NodeId>) = node_ids(self.nodes).partition(leads);
         let (Some(&leader), Some(&member)) = (leaders.first(), self.random.pick(&members)) else {
             return Err("there is no DC or no other member".into());
         };

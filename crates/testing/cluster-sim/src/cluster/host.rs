@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
+use base::NodeId;
 use controller::Tie;
 use executor::Operation;
 use pacemaker_core::{Group, Manager, Start};
@@ -17,7 +18,7 @@ pub(crate) const STREAMS: usize = Group::ALL.len() + 1;
 /// The host.
 #[derive(Debug)]
 pub(crate) struct Host {
-    pub id: u32,
+    pub id: NodeId,
     pub is_on: bool,
     /// How far its wall clock is ahead of the others, in s.
     pub clock_s: i64,
@@ -55,7 +56,7 @@ pub(crate) struct Host {
 }
 
 impl Host {
-    pub fn new(id: u32, disk: cib::State) -> Host {
+    pub fn new(id: NodeId, disk: cib::State) -> Host {
         Host {
             id,
             is_on: true,

@@ -2,8 +2,11 @@
 
 use std::time::Duration;
 
+use base::NodeId;
+
+use super::Cluster;
 use super::configuration::{Layout, Resource, set_standby};
-use super::{Cluster, scenario::Script};
+use super::scenario::Script;
 use crate::random::Random;
 
 /// How long each part may take, in virtual time.
@@ -37,10 +40,10 @@ impl Load {
     /// # Errors
     /// What is missing.
     pub fn move_away(&mut self) -> Result<Duration, String> {
-        self.0.ask(1, |call| set_standby(call, 2, true));
+        self.0.ask(NodeId(1), |call| set_standby(call, NodeId(2), true));
         self.0.run(self.0.ring.now.after(Duration::from_millis(500)))?;
         let time = self.until_well()?;
-        let left = self.0.hosts.get(&2).map_or(0, |host| host.active.len());
+        let left = self.0.hosts.get(&NodeId(2)).map_or(0, |host| host.active.len());
         if left == 0 { Ok(time) } else { Err(format!("{left} resources are still on n2")) }
     }
 

@@ -26,24 +26,26 @@ mod wire;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
 
-use pacemaker_core::Input;
-use totem::Instant;
-use xml::Document;
-
-use crate::options::{Options, QuorumKind};
-use crate::random::Random;
-use crate::world::World;
+use base::NodeId;
 pub use broken::Broken;
 use check::Checks;
 use configuration::{Layout, initial, name};
 use devices::{AgentEnd, Cut};
 use host::Host;
 pub use load::Load;
+use pacemaker_core::Input;
 use scenario::Script;
 pub use scenario::{Played, play_scenario};
 use tape::Tape;
 pub use tape::record_cluster;
 pub use tie::run_tie;
+use totem::Instant;
+use xml::Document;
+
+use crate::node_ids;
+use crate::options::{Options, QuorumKind};
+use crate::random::Random;
+use crate::world::World;
 
 /// Lines of the story that a failure shows.
 const STORY_LINES: usize = 300;
@@ -74,60 +76,60 @@ pub struct ClusterReport {
 /// Something that will happen. A `life` is that of the manager it is for.
 enum Future {
     Turn {
-        host: u32,
+        host: NodeId,
         life: u64,
     },
     OperationEnd {
-        host: u32,
+        host: NodeId,
         life: u64,
         call: i32,
         end: AgentEnd,
     },
     OperationKilled {
-        host: u32,
+        host: NodeId,
         life: u64,
         call: i32,
     },
     Decision {
-        host: u32,
+        host: NodeId,
         life: u64,
         id: u32,
         cib: Box<Document>,
         now_s: i64,
     },
     Saved {
-        host: u32,
+        host: NodeId,
         life: u64,
     },
     FenceAgentEnd {
-        host: u32,
+        host: NodeId,
         life: u64,
         run: u64,
         ended: fencer::Ended,
-        off: Option<u32>,
+        off: Option<NodeId>,
     },
     Cut(Cut),
     /// A fence device is about to say that a node is off, and has done nothing.
-    Lie(u32),
+    Lie(NodeId),
     MustHaveStopped {
-        host: u32,
+        host: NodeId,
         life: u64,
     },
     MustBeFenced {
-        host: u32,
+        host: NodeId,
         life: u64,
     },
-    Resume(u32),
-    PowerOn(u32),
-    EngineStart(u32),
-    ManagerStart(u32),
-    Change(u32),
-    Leave(u32),
+    Resume(NodeId),
+    PowerOn(NodeId),
+    EngineStart(NodeId),
+    ManagerStart(NodeId),
+    Change(NodeId),
+    Leave(NodeId),
 }
 
 /// A message of a group: for one node or all.
 struct Posted {
-    from: u32,
+    from: NodeId,
     to: Option<String>,
     content: Option<Document>,
     text: String,
@@ -150,7 +152,7 @@ struct Cluster {
     broken: Option<Broken>,
     /// In a scenario nothing goes wrong, and nobody comes back, that it does not name.
     script: Option<Script>,
-    hosts: BTreeMap<u32, Host>,
+    hosts: BTreeMap<NodeId, Host>,
     futures: BTreeMap<(Instant, u64), Future>,
     count: u64,
     lives: u64,
@@ -229,7 +231,7 @@ impl Cluster {
                 .collect(),
             broken: None,
             script: None,
-            hosts: (1..=nodes).map(|id| (id, Host::new(id, disk.clone()))).collect(),
+            hosts: node_ids(nodes).map(|id| (id, Host::new(id, disk.clone()))).collect(),
             futures: BTreeMap::new(),
             count: 0,
             lives: 0,
@@ -243,7 +245,7 @@ impl Cluster {
             story: VecDeque::new(),
             problem: None,
         };
-        for id in 1..=nodes {
+        for id in node_ids(nodes) {
             let after = cluster.random.micros(0, 900_000);
             cluster.plan(after, Future::ManagerStart(id));
         }
@@ -374,7 +376,7 @@ impl Cluster {
         }
     }
 
-    fn wake(&mut self, id: u32) {
+    fn wake(&mut self, id: NodeId) {
         let after = self.random.micros(10, 400) + self.busy_until.since(self.ring.now);
         let Some(host) = self.hosts.get_mut(&id).filter(|host| !host.is_woken) else { return };
         host.is_woken = true;
@@ -386,12 +388,12 @@ impl Cluster {
     fn wake_late(&mut self) {
         let now_ms = self.now_ms();
         let is_due = |host: &&Host| !host.is_woken && host.next_ms.is_some_and(|at| at <= now_ms);
-        let due: Vec<u32> = self.hosts.values().filter(is_due).map(|host| host.id).collect();
+        let due: Vec<NodeId> = self.hosts.values().filter(is_due).map(|host| host.id).collect();
         due.into_iter().for_each(|id| self.wake(id));
     }
 
     /// A manager of this run is there to hear something.
-    fn lives(&self, id: u32, life: u64) -> bool {
+    fn lives(&self, id: NodeId, life: u64) -> bool {
         self.hosts.get(&id).is_some_and(|host| host.life == life && host.manager.is_some())
     }
 

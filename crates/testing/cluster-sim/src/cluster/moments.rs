@@ -10,6 +10,7 @@ mod turns;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use base::NodeId;
 use cib::{Operation, options};
 use pacemaker_core::Group;
 use xml::Document;
@@ -17,11 +18,17 @@ use xml::Document;
 use super::configuration::{Layout, name};
 use super::wire::Event;
 use super::{CALM, Cluster, FORMING, Future, REST};
+use crate::node_ids;
 use crate::random::Random;
 
 const MOMENT: Duration = Duration::from_micros(50);
 /// How long a step towards a moment may take.
 const SOON: Duration = Duration::from_secs(10);
+
+/// The node after `id` in a cluster of `count` nodes.
+fn successor(id: NodeId, count: u32) -> NodeId {
+    NodeId(1 + id.0 % count)
+}
 
 /// A cluster without fencing that has come together.
 fn formed(seed: u64, nodes: u32) -> Cluster {
@@ -56,36 +63,36 @@ impl Cluster {
         outcome.unwrap_or_else(|problem| panic!("{problem}\n{}", self.told()));
     }
 
-    fn leader(&self) -> u32 {
-        let leads = |id: &u32| {
+    fn leader(&self) -> NodeId {
+        let leads = |id: &NodeId| {
             let manager = self.hosts.get(id).and_then(|host| host.manager.as_ref());
             manager.is_some_and(|manager| manager.controller().is_leader())
         };
-        (1..=self.nodes).find(leads).unwrap()
+        node_ids(self.nodes).find(leads).unwrap()
     }
 
-    fn places(&self) -> BTreeMap<u32, BTreeSet<String>> {
+    fn places(&self) -> BTreeMap<NodeId, BTreeSet<String>> {
         self.hosts.values().map(|host| (host.id, host.active.clone())).collect()
     }
 
     /// Where a resource runs.
-    fn holders(&self, resource: &str) -> Vec<u32> {
+    fn holders(&self, resource: &str) -> Vec<NodeId> {
         self.hosts.values().filter(|host| host.active.contains(resource)).map(|host| host.id).collect()
     }
 
     /// The manager of a node has no time for what its engine tells it, until it is released.
-    fn hold(&mut self, id: u32) {
+    fn hold(&mut self, id: NodeId) {
         self.until("it has nothing to do", |cluster| !cluster.hosts[&id].is_woken);
         self.hosts.get_mut(&id).unwrap().is_woken = true;
     }
 
-    fn release(&mut self, id: u32) {
+    fn release(&mut self, id: NodeId) {
         self.hosts.get_mut(&id).unwrap().is_woken = false;
         self.wake(id);
     }
 
     /// How many votes were sent, by one node or by all.
-    fn votes(&self, from: Option<u32>) -> usize {
+    fn votes(&self, from: Option<NodeId>) -> usize {
         let is_vote = |posted: &&super::Posted| match &posted.content {
             Some(content) => content.attr(content.root(), "crm_task") == Some("vote"),
             None => posted.text.contains("crm_task=\"vote\""),
@@ -94,12 +101,12 @@ impl Cluster {
         self.messages.iter().filter(is_meant).filter(is_vote).count()
     }
 
-    fn copy_of(&self, id: u32) -> Document {
+    fn copy_of(&self, id: NodeId) -> Document {
         Document::clone(self.hosts[&id].manager.as_ref().unwrap().copy())
     }
 
     /// Whether one of the messages since `first` was sent by this node and says that.
-    fn has_said(&self, from: u32, first: usize, words: &str) -> bool {
+    fn has_said(&self, from: NodeId, first: usize, words: &str) -> bool {
         self.messages[first..].iter().filter(|posted| posted.from == from).any(|posted| {
             match &posted.content {
                 Some(content) => content.to_text().contains(words),
@@ -109,14 +116,14 @@ impl Cluster {
     }
 
     fn power_cut(&mut self) {
-        for id in 1..=self.nodes {
+        for id in node_ids(self.nodes) {
             self.lose_power(id);
             self.plan(Duration::from_secs(1), Future::PowerOn(id));
         }
     }
 
     /// `cibadmin --replace` with an old copy that was given a newer version.
-    fn replace(&mut self, at: u32, mut old: Document) {
+    fn replace(&mut self, at: NodeId, mut old: Document) {
         let newest = self.copy_of(at);
         let number = |name: &str| newest.attr(newest.root(), name).unwrap().parse::<u64>().unwrap();
         let root = old.root();
@@ -128,7 +135,7 @@ impl Cluster {
 
     fn change_by_client(
         &mut self,
-        at: u32,
+        at: NodeId,
         operation: Operation,
         section: Option<&str>,
         bits: u32,
@@ -148,9 +155,9 @@ fn an_old_cib_in_the_place_of_this_one_moves_nothing() {
     for seed in 0..12 {
         let nodes = 2 + u32::try_from(seed % 4).unwrap();
         let mut cluster = formed(seed, nodes);
-        let (old, before) = (cluster.copy_of(1), cluster.places());
-        let at = 1 + u32::try_from(seed).unwrap() % nodes;
-        (1..=nodes).for_each(|id| cluster.change(id));
+        let (old, before) = (cluster.copy_of(NodeId(1)), cluster.places());
+        let at = NodeId(1 + u32::try_from(seed).unwrap() % nodes);
+        node_ids(nodes).for_each(|id| cluster.change(id));
         let pause = cluster.random.micros(0, 3_000_000);
         cluster.pass(pause);
         cluster.replace(at, old);
@@ -176,7 +183,7 @@ fn managers_that_come_back_find_everything_in_its_place() {
         let mut cluster = formed(seed, nodes);
         let before = cluster.places();
         for _ in 0..=cluster.random.below(4) {
-            let id = 1 + u32::try_from(cluster.random.below(u64::from(nodes))).unwrap();
+            let id = cluster.random.node(nodes);
             if cluster.kill_manager(id) {
                 let away = cluster.random.micros(50_000, 2_000_000);
                 cluster.plan(away, Future::ManagerStart(id));
@@ -196,13 +203,13 @@ fn a_lost_candidate_is_not_waited_for() {
     for seed in 0..8 {
         let mut cluster = forming(seed, 2);
         let agrees = |cluster: &Cluster, id| cluster.has_said(id, 0, "crm_task=\"no-vote\"");
-        cluster.until("somebody agrees", |cluster| agrees(cluster, 1) || agrees(cluster, 2));
-        let voter = if agrees(&cluster, 1) { 1 } else { 2 };
-        if cluster.hosts[&(3 - voter)].manager.as_ref().unwrap().controller().is_leader() {
+        cluster.until("somebody agrees", |cluster| agrees(cluster, NodeId(1)) || agrees(cluster, NodeId(2)));
+        let voter = if agrees(&cluster, NodeId(1)) { NodeId(1) } else { NodeId(2) };
+        if cluster.hosts[&successor(voter, 2)].manager.as_ref().unwrap().controller().is_leader() {
             continue;
         }
         checked += 1;
-        cluster.lose_power(3 - voter);
+        cluster.lose_power(successor(voter, 2));
         // The ring is formed anew first.
         cluster.pass(Duration::from_secs(3));
         let manager = cluster.hosts[&voter].manager.as_ref().unwrap();
@@ -218,7 +225,7 @@ fn an_older_copy_overtakes_a_newer_one() {
     for (seed, counter) in (0..8).zip(["epoch", "num_updates"].into_iter().cycle()) {
         let mut cluster = formed(seed, 3);
         let leader = cluster.leader();
-        let other = 1 + leader % 3;
+        let other = successor(leader, 3);
         cluster.lose_power(other);
         cluster.pass(Duration::from_secs(5));
         let disk = &mut cluster.hosts.get_mut(&other).unwrap().disk;
@@ -228,10 +235,10 @@ fn an_older_copy_overtakes_a_newer_one() {
         cluster.power_on(other);
         cluster
             .until("it asks to join", |cluster| cluster.has_said(other, first, "crm_task=\"join_request\""));
-        let nodes: Vec<(u32, String)> = (1..=3).map(|id| (id, name(id))).collect();
+        let nodes: Vec<(NodeId, String)> = node_ids(3).map(|id| (id, name(id))).collect();
         let state = cluster.hosts[&leader].manager.as_ref().unwrap().copy().state();
         let mut asker = cib::Replica::new(leader, &name(leader), &nodes, "hand-made", state);
-        let question = asker.ask_for_copy(&name(leader), Some(&(1..=3).collect()));
+        let question = asker.ask_for_copy(&name(leader), Some(&node_ids(3).collect()));
         cluster.send(leader, Group::Cib, None, question.to_text());
         let start = cluster.ring.now;
         cluster.until_well(CALM).unwrap();
@@ -248,7 +255,7 @@ fn an_older_copy_overtakes_a_newer_one() {
 fn a_power_cut_right_after_the_answer_loses_nothing() {
     for seed in 0..8 {
         let mut cluster = formed(seed, 1 + u32::try_from(seed % 4).unwrap());
-        for at in 1..=cluster.nodes.min(2) {
+        for at in node_ids(cluster.nodes.min(2)) {
             let answered = cluster.checks.acknowledged.len();
             cluster.change(at);
             cluster.until("an answer", |cluster| cluster.checks.acknowledged.len() > answered);
@@ -263,9 +270,9 @@ fn a_power_cut_right_after_the_answer_loses_nothing() {
 fn copies_that_differ_are_made_equal() {
     for seed in 0..6 {
         let mut cluster = formed(seed, 3);
-        let misses = 1 + u32::try_from(seed % 3).unwrap();
+        let misses = NodeId(1 + u32::try_from(seed % 3).unwrap());
         let first = cluster.messages.len() as u64;
-        cluster.change(1 + misses % 3);
+        cluster.change(successor(misses, 3));
         let is_change =
             |event: &Event| matches!(event, Event::Message { group: Group::Cib, number } if *number >= first);
         let end = cluster.ring.now.after(SOON);
@@ -280,9 +287,13 @@ fn copies_that_differ_are_made_equal() {
         }
         cluster.pass(Duration::from_millis(5));
         let digest = |cluster: &Cluster, id| cluster.copy_of(id).digest_filtered();
-        assert_ne!(digest(&cluster, misses), digest(&cluster, 1 + misses % 3), "the change has reached all");
+        assert_ne!(
+            digest(&cluster, misses),
+            digest(&cluster, successor(misses, 3)),
+            "the change has reached all"
+        );
         cluster.pass(SOON);
-        assert_eq!(digest(&cluster, misses), digest(&cluster, 1 + misses % 3), "{}", cluster.told());
+        assert_eq!(digest(&cluster, misses), digest(&cluster, successor(misses, 3)), "{}", cluster.told());
         cluster.rest();
     }
 }
@@ -294,7 +305,7 @@ fn what_may_not_run_without_quorum_is_stopped_before_others_start_it() {
         let nodes = 3 + u32::try_from(seed % 3).unwrap();
         let mut cluster = formed(seed, nodes);
         let holder = cluster.hosts.values().find(|host| host.active.contains("vip")).unwrap().id;
-        let next = 1 + holder % nodes;
+        let next = successor(holder, nodes);
         let part = if nodes == 5 && seed % 2 == 0 { vec![holder, next] } else { vec![holder] };
         cluster.cut(&part);
         // Each start is checked as if all nodes could see each other.

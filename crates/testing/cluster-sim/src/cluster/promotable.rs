@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use base::Task;
+use base::{NodeId, Task};
 use executor::Operation;
 
 use super::Cluster;
@@ -49,7 +49,7 @@ pub(super) fn notification(operation: &Operation) -> Option<(&str, &str)> {
 
 impl Cluster {
     /// The agent of a promotable clone is called.
-    pub(super) fn instance_called(&mut self, id: u32, operation: &Operation) {
+    pub(super) fn instance_called(&mut self, id: NodeId, operation: &Operation) {
         let (resource, action) = (&operation.resource, operation.task.as_str());
         if NOTIFIED.contains(&action) {
             self.check_announced(id, resource, action);
@@ -73,7 +73,7 @@ impl Cluster {
 
     /// An instance that is promoted or demoted must always have been told before. While nothing is wrong, all other
     /// instances must have been told too, and also of starts and stops.
-    fn check_announced(&mut self, id: u32, resource: &str, action: &str) {
+    fn check_announced(&mut self, id: NodeId, resource: &str, action: &str) {
         let (is_undisturbed, changes_role) = (self.is_undisturbed(), matches!(action, "promote" | "demote"));
         let untold = self.hosts.values().find(|host| {
             let Some(instance) = host.instances.get(resource) else { return false };
@@ -88,7 +88,7 @@ impl Cluster {
     }
 
     /// The agent of a promotable clone has ended with `rc`; returns the status that it reports.
-    pub(super) fn instance_ended(&mut self, id: u32, operation: &Operation, rc: i32) -> i32 {
+    pub(super) fn instance_ended(&mut self, id: NodeId, operation: &Operation, rc: i32) -> i32 {
         let (resource, action) = (&operation.resource, operation.task.as_str());
         let is_undisturbed = self.is_undisturbed();
         let Some(host) = self.hosts.get_mut(&id) else { return rc };
@@ -112,7 +112,7 @@ impl Cluster {
         }
         if matches!(action, "start" | "stop" | "monitor") {
             // The lowest node is the best one.
-            let score = runs.then(|| (100 - id).to_string());
+            let score = runs.then(|| (100 - id.0).to_string());
             self.set_attribute(id, &format!("master-{resource}"), score.as_deref());
         }
         if action == "monitor" && is_promoted { RUNNING_PROMOTED } else { rc }

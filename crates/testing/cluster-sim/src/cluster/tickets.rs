@@ -1,9 +1,11 @@
 //! Tickets: a resource that depends on one runs only while it is granted.
 
+use base::NodeId;
 use xml::Document;
 
 use super::Cluster;
 use super::configuration::{name, set_ticket};
+use crate::node_ids;
 
 /// How long after a revocation a start that was decided before it may still begin, in ms. It can wait behind an agent that
 /// hangs until its timeout.
@@ -16,7 +18,7 @@ pub(super) fn is_granted(cib: &Document, ticket: &str) -> bool {
 
 impl Cluster {
     /// `crm_ticket --grant` or `--revoke` on a node.
-    pub(super) fn change_ticket(&mut self, at: u32, ticket: &str, is_granted: bool) {
+    pub(super) fn change_ticket(&mut self, at: NodeId, ticket: &str, is_granted: bool) {
         self.tell(format!(
             "{}: ticket {ticket} is {}",
             name(at),
@@ -26,7 +28,7 @@ impl Cluster {
     }
 
     /// Notes the tickets that a node's copy of the CIB has now.
-    pub(super) fn note_tickets(&mut self, id: u32) {
+    pub(super) fn note_tickets(&mut self, id: NodeId) {
         let now_ms = self.now_ms();
         let Some(manager) = self.hosts.get(&id).and_then(|host| host.manager.as_ref()) else { return };
         for ticket in self.tickets.values().filter(|ticket| is_granted(manager.copy(), ticket)) {
@@ -35,8 +37,8 @@ impl Cluster {
     }
 
     /// A resource is started: some node must have its ticket, or have had it a moment ago.
-    pub(super) fn check_ticket(&mut self, id: u32, resource: &str) {
-        (1..=self.nodes).for_each(|id| self.note_tickets(id));
+    pub(super) fn check_ticket(&mut self, id: NodeId, resource: &str) {
+        node_ids(self.nodes).for_each(|id| self.note_tickets(id));
         let Some(ticket) = self.tickets.get(resource) else { return };
         if self.checks.granted_at_ms.get(ticket).is_none_or(|at_ms| at_ms + IN_FLIGHT_MS < self.now_ms()) {
             self.fail(format!("{resource} is started on {} without ticket {ticket}", name(id)));

@@ -2,6 +2,8 @@
 
 use std::time::Duration;
 
+use base::NodeId;
+
 use super::configuration::{Layout, name, set_standby};
 use super::scenario::Script;
 use super::{Cluster, FORMING};
@@ -18,16 +20,18 @@ pub fn run_tie(seed: u64) -> Result<(), String> {
     let mut cluster = Cluster::new(Random::new(seed), &Layout::usual(2, true), 0)?;
     // Who is off stays off.
     cluster.script = Some(Script::default());
-    let outcome = cluster.play_tie(1 + u32::try_from(seed % 2).unwrap_or(0));
+    let outcome = cluster.play_tie(NodeId(1 + u32::try_from(seed % 2).unwrap_or(0)));
     outcome.map_err(|problem| format!("seed {seed}: {problem}\n{}", cluster.told()))
 }
 
 impl Cluster {
-    fn play_tie(&mut self, first: u32) -> Result<(), String> {
+    fn play_tie(&mut self, first: NodeId) -> Result<(), String> {
         const SHORT_US: u64 = 300_000;
         const LONG_US: u64 = 12_000_000;
         self.until_well(FORMING)?;
-        for (id, is_on) in [(first, true), (first, false), (3 - first, true), (3 - first, false)] {
+        for (id, is_on) in
+            [(first, true), (first, false), (NodeId(3 - first.0), true), (NodeId(3 - first.0), false)]
+        {
             self.ask(id, |call| set_standby(call, id, is_on));
             let longest = *self.random.pick(&[SHORT_US, LONG_US]).unwrap_or(&SHORT_US);
             let pause = self.random.micros(0, longest);

@@ -1,5 +1,6 @@
 //! What a manager and its engine say to each other, as on the sockets between them.
 
+use base::NodeId;
 use bytes::Bytes;
 use corosync_client::{CpgEvent, Losses, QuorumEvent};
 use corosync_core::{Client, Service};
@@ -17,7 +18,7 @@ pub(crate) enum Event {
         number: u64,
     },
     Quorum {
-        members: Vec<u32>,
+        members: Vec<NodeId>,
         quorate: bool,
     },
 }

@@ -4,15 +4,15 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
 
+use base::NodeId;
 use bytes::Bytes;
-use totem::wire;
-use totem::{Config, Destination, Event, Instant, RingId, State, Totem};
+use totem::{Config, Destination, Event, Instant, RingId, State, Totem, wire};
 
 /// Where the recorded node stood when the capture began.
 #[derive(Debug)]
 pub struct Standing {
     pub ring: RingId,
-    pub members: BTreeSet<u32>,
+    pub members: BTreeSet<NodeId>,
     /// Sequence number of the last message.
     pub seq: u32,
     /// Messages that the node itself had sent in its life.
@@ -29,8 +29,8 @@ const STRANGER: u32 = 9;
 struct Net {
     now: Instant,
     mtu: usize,
-    nodes: BTreeMap<u32, Totem>,
-    wire: VecDeque<(u32, Bytes)>,
+    nodes: BTreeMap<NodeId, Totem>,
+    wire: VecDeque<(NodeId, Bytes)>,
 }
 
 /// A node `config.nodeid` that stands where the recorded one stood.
@@ -52,7 +52,7 @@ fn rehearse(config: &Config, standing: &Standing, start: Instant) -> (Totem, Ins
     let me = config.nodeid;
     let mut net = Net { now: start, mtu: config.net_mtu, nodes: BTreeMap::new(), wire: VecDeque::new() };
     // Alone first, in a ring of its own before the recorded one: there it sends what it had sent before.
-    let others: Vec<u32> = standing.members.iter().copied().filter(|id| *id != me).collect();
+    let others: Vec<NodeId> = standing.members.iter().copied().filter(|id| *id != me).collect();
     let is_first_ring = others.is_empty() && standing.own_messages == standing.seq;
     let steps = if is_first_ring { 5 } else { 9 };
     net.start(config, me, standing.ring.seq.saturating_sub(steps));
@@ -92,13 +92,13 @@ pub fn fill_packet(node: &mut Totem, now: Instant, mtu: usize) {
 }
 
 impl Net {
-    fn start(&mut self, config: &Config, id: u32, stored: u64) {
+    fn start(&mut self, config: &Config, id: NodeId, stored: u64) {
         let config = Config { nodeid: id, ..config.clone() };
         self.nodes.insert(id, Totem::new(config, stored, self.now));
         self.drain(id);
     }
 
-    fn send(&mut self, id: u32, count: u32) {
+    fn send(&mut self, id: NodeId, count: u32) {
         for _ in 0..count {
             if self.nodes[&id].room() < 2 {
                 self.drain(id);
@@ -110,9 +110,13 @@ impl Net {
     }
 
     /// A sign of somebody who then remains silent: the node forms another ring of itself.
-    fn call_out_to(&mut self, id: u32) {
-        let merge = wire::MergeDetect { system_from: STRANGER, ring: RingId { rep: STRANGER, seq: 1 } };
-        let bytes = wire::encode(wire::Header::native(STRANGER, 0), &wire::Packet::MergeDetect(merge), &[]);
+    fn call_out_to(&mut self, id: NodeId) {
+        let merge = wire::MergeDetect {
+            system_from: NodeId(STRANGER),
+            ring: RingId { rep: NodeId(STRANGER), seq: 1 },
+        };
+        let bytes =
+            wire::encode(wire::Header::native(NodeId(STRANGER), 0), &wire::Packet::MergeDetect(merge), &[]);
         self.nodes.get_mut(&id).unwrap().handle_packet(self.now, &bytes.into());
         self.drain(id);
     }
@@ -121,7 +125,7 @@ impl Net {
         self.run_until(self.now);
     }
 
-    fn drain(&mut self, id: u32) {
+    fn drain(&mut self, id: NodeId) {
         let node = self.nodes.get_mut(&id).unwrap();
         node.poll_persist();
         while let Some(event) = node.poll_event() {
@@ -136,7 +140,7 @@ impl Net {
         }
         for transmit in transmits {
             let all = self.nodes.keys().copied().filter(|to| *to != id);
-            let to: Vec<u32> = match transmit.to {
+            let to: Vec<NodeId> = match transmit.to {
                 Destination::Node(node) => vec![node],
                 Destination::Members | Destination::Everybody => all.collect(),
             };

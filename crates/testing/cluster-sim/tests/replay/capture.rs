@@ -3,6 +3,7 @@
 use std::collections::HashMap;
 use std::path::Path;
 
+use base::NodeId;
 use totem::Instant;
 
 use crate::envelope;
@@ -11,9 +12,9 @@ use crate::envelope;
 #[derive(Clone, Debug)]
 pub struct Datagram {
     pub at: Instant,
-    pub from: u32,
+    pub from: NodeId,
     /// None: multicast.
-    pub to: Option<u32>,
+    pub to: Option<NodeId>,
     pub bytes: Vec<u8>,
     /// Length of the UDP payload that carried it, of the longest one if there were several.
     pub wire_len: usize,
@@ -23,21 +24,21 @@ pub struct Datagram {
 #[derive(Clone, Copy, Debug)]
 pub struct Pong {
     pub at: Instant,
-    pub from: u32,
-    pub to: u32,
+    pub from: NodeId,
+    pub to: NodeId,
 }
 
 /// What the person at the keyboard did, from the description of the captures.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Deed {
-    Start(u32),
-    Kill(u32),
-    Leave(u32),
-    PortDown(u32),
-    PortUp(u32),
+    Start(NodeId),
+    Kill(NodeId),
+    Leave(NodeId),
+    PortDown(NodeId),
+    PortUp(NodeId),
     /// The node drops some or all incoming datagrams longer than [`DROPPED_ABOVE_BYTES`].
-    DropsSome(u32),
-    DropsAll(u32),
+    DropsSome(NodeId),
+    DropsAll(NodeId),
     DropsNoMore,
 }
 
@@ -117,7 +118,7 @@ fn deeds(section: &str) -> Vec<(Instant, Deed)> {
 }
 
 fn deed(text: &str) -> Option<Deed> {
-    let node = |word: &str| word.strip_prefix('w')?.parse::<u32>().ok();
+    let node = |word: &str| word.strip_prefix('w')?.parse::<NodeId>().ok();
     let words: Vec<&str> = text.split_whitespace().collect();
     match *words.as_slice() {
         ["start", "corosync", "on", name] => node(name).map(Deed::Start),
@@ -174,6 +175,6 @@ fn datagrams(file: &[u8]) -> Vec<Datagram> {
 }
 
 /// Hosts are 10.77.0.11 (node 1), .12, .13.
-fn node(address: &[u8]) -> Option<u32> {
-    (address[..3] == [10, 77, 0]).then(|| u32::from(address[3]) - 10)
+fn node(address: &[u8]) -> Option<NodeId> {
+    (address[..3] == [10, 77, 0]).then(|| NodeId(u32::from(address[3]) - 10))
 }

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
+use base::NodeId;
 use knet::wire::{self, Packet};
 use knet::{CipherKind, Crypto, HashKind, Keys};
 
@@ -15,7 +16,7 @@ pub fn crypto(dir: &Path) -> Crypto {
 }
 
 /// Sender, receiver, number of a message.
-type Number = (u32, Option<u32>, u16);
+type Number = (NodeId, Option<NodeId>, u16);
 /// By position; beside it stands the length of the longest datagram.
 type Fragments = BTreeMap<u8, Vec<u8>>;
 

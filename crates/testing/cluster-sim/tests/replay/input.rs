@@ -7,6 +7,7 @@
 use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
 
+use base::NodeId;
 use totem::RingId;
 use totem::wire::{self, Packet};
 
@@ -49,7 +50,7 @@ impl Inputs {
 }
 
 /// Reads them out of what `node` sent; `body_max` is the size of a full packet's body.
-pub fn inputs(node: u32, events: &[Event], body_max: usize) -> Inputs {
+pub fn inputs(node: NodeId, events: &[Event], body_max: usize) -> Inputs {
     let mut assembly = Assembly::default();
     let mut seen: BTreeSet<(RingId, u32)> = BTreeSet::new();
     let mut visits = Visits::default();

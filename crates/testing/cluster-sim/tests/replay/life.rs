@@ -3,14 +3,14 @@
 use std::collections::VecDeque;
 use std::time::Duration;
 
+use base::NodeId;
 use totem::wire::{self, Packet};
 use totem::{Config, Event as RingEvent, Instant, State, Timing, TimingSettings, Totem};
 
-use crate::boot;
 use crate::input::{self, Inputs};
 use crate::packet::Sent;
-use crate::standing;
 use crate::story::{Event, Story};
+use crate::{boot, standing};
 
 /// A recorded timer may have fired so much earlier than ours: its clock has a resolution of one ms.
 const EARLY: Duration = Duration::from_millis(5);

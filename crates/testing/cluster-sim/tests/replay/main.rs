@@ -18,6 +18,8 @@
 //! The parts below the ring are undone (`envelope`); `knet/tests/captures.rs` compares those.
 #![allow(clippy::unwrap_used, reason = "a test says what it expects by panicking")]
 
+use base::NodeId;
+use cluster_sim::node_ids;
 use totem::wire::{OrfToken, Packet};
 
 mod boot;
@@ -30,22 +32,22 @@ mod standing;
 mod story;
 
 /// Where the comparison ends early, and why.
-const KNOWN: &[(&str, u32, &str)] = &[
+const KNOWN: &[(&str, NodeId, &str)] = &[
     (
         "udp-2n-01-form",
-        1,
+        NodeId(1),
         "the recorded node hears of the other ring while it handles a token, is in GATHER, and still sends what the \
          token let it send, on the ring that it has left; ours sends it on the next one",
     ),
     (
         "udpu-3n-05-partition-merge",
-        1,
+        NodeId(1),
         "a join in COMMIT: the recorded node makes a commit token, sends it and abandons it at once for GATHER; ours \
          enters GATHER",
     ),
     (
         "knet-plain-3n-05-partition-merge",
-        1,
+        NodeId(1),
         "a packet is not in the capture: w2 forwards a commit token of w1",
     ),
 ];
@@ -66,7 +68,7 @@ fn play(start: &str, least: usize) {
     let mut differences = Vec::new();
     let (mut compared, mut read_late) = (0, 0);
     for capture in capture::load(&dir, start) {
-        for node in 1..=capture.nodes {
+        for node in node_ids(capture.nodes) {
             let Some(mut story) = story::story(&capture, node) else { continue };
             let outcome = life::replay(&mut story, capture.nodes, mtu(start), None);
             compared += outcome.compared;
@@ -127,7 +129,7 @@ fn a_wrong_field_is_noticed() {
     let dir = test_support::captures();
     let mutations: [(&str, life::Mutation); 10] = [
         ("aru", |packet| with_token(packet, |token| token.aru ^= u32::from(token.aru > 10))),
-        ("aru_addr", |packet| with_token(packet, |token| token.aru_addr ^= u32::from(token.seq > 10))),
+        ("aru_addr", |packet| with_token(packet, |token| token.aru_addr.0 ^= u32::from(token.seq > 10))),
         ("backlog", |packet| with_token(packet, |token| token.backlog += u32::from(token.seq > 10))),
         ("fcc", |packet| with_token(packet, |token| token.fcc += u32::from(token.seq > 10))),
         ("rtr", |packet| with_token(packet, |token| token.rtr.truncate(1))),
@@ -153,7 +155,7 @@ fn a_wrong_field_is_noticed() {
     for (field, mutation) in mutations {
         let noticed = starts.iter().any(|start| {
             let captures = capture::load(&dir, start);
-            captures.iter().flat_map(|capture| (1..=capture.nodes).map(move |node| (capture, node))).any(
+            captures.iter().flat_map(|capture| node_ids(capture.nodes).map(move |node| (capture, node))).any(
                 |(capture, node)| {
                     let mut story = story::story(capture, node).unwrap();
                     life::replay(&mut story, capture.nodes, mtu(start), Some(mutation)).difference.is_some()

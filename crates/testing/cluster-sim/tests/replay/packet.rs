@@ -1,5 +1,6 @@
 //! A Totem packet as it is compared: without what has no meaning.
 
+use base::NodeId;
 use totem::Instant;
 use totem::wire::{self, Header, Packet};
 
@@ -10,7 +11,7 @@ use crate::capture::Datagram;
 pub struct Sent {
     pub at: Instant,
     /// The one receiver of a token; None for what goes to all.
-    pub to: Option<u32>,
+    pub to: Option<NodeId>,
     pub bytes: Vec<u8>,
     pub header: Header,
     pub packet: Packet,
@@ -18,15 +19,15 @@ pub struct Sent {
 
 impl Sent {
     /// `to` counts for the two kinds of token only.
-    pub fn new(at: Instant, to: Option<u32>, bytes: &[u8]) -> Self {
+    pub fn new(at: Instant, to: Option<NodeId>, bytes: &[u8]) -> Self {
         let (mut header, mut packet) = wire::decode(bytes).unwrap();
         // Leftover bytes over udp, the destination over knet: not Totem's.
-        header.target = 0;
+        header.target = NodeId(0);
         let is_token = matches!(packet, Packet::OrfToken(_) | Packet::CommitToken(_));
         if let Packet::Join(join) = &mut packet {
             // Sets; only who is last in the failed list of a leave has a meaning.
             join.proc.sort_unstable();
-            if header.nodeid != 0 {
+            if header.nodeid != NodeId(0) {
                 join.failed.sort_unstable();
             }
         }
@@ -51,7 +52,7 @@ impl Sent {
 
     /// A leave, by its mark.
     pub fn is_leave(&self) -> bool {
-        self.header.nodeid == 0 && matches!(self.packet, Packet::Join(_))
+        self.header.nodeid == NodeId(0) && matches!(self.packet, Packet::Join(_))
     }
 }
 
@@ -75,8 +76,8 @@ const COPIES_WITHIN_MS: u128 = 10;
 
 /// What `node` sent, copies to several receivers counted once. Copies to the node `away` may come much later: they
 /// waited in the kernel for its address.
-pub fn sent_by(node: u32, datagrams: &[Datagram], away: Option<u32>) -> Vec<Sent> {
-    let mut found: Vec<(Sent, Vec<Option<u32>>)> = Vec::new();
+pub fn sent_by(node: NodeId, datagrams: &[Datagram], away: Option<NodeId>) -> Vec<Sent> {
+    let mut found: Vec<(Sent, Vec<Option<NodeId>>)> = Vec::new();
     for datagram in datagrams.iter().filter(|datagram| datagram.from == node) {
         let sent = Sent::new(datagram.at, datagram.to, &datagram.bytes);
         let may_wait = away.is_some() && datagram.to == away && sent.to.is_none();

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use base::NodeId;
 use totem::wire::{self, Packet};
 use totem::{Instant, RingId, Timing};
 
@@ -10,7 +11,7 @@ use crate::boot::Standing;
 use crate::story::{Event, Story};
 
 /// A packet with its time, sender and, for tokens, receiver.
-type Line = (Instant, u32, Option<u32>, Packet);
+type Line = (Instant, NodeId, Option<NodeId>, Packet);
 
 fn lines(story: &Story) -> Vec<Line> {
     let line = |event: &Event| match event {

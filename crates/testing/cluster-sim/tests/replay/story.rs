@@ -3,6 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use base::NodeId;
+use cluster_sim::node_ids;
 use totem::wire::{self, CommitToken, Packet};
 use totem::{Instant, RingId};
 
@@ -31,12 +33,12 @@ impl Event {
 
 /// One life of the node in a capture.
 pub struct Story {
-    pub node: u32,
+    pub node: NodeId,
     /// False: it ran already when the capture began.
     pub starts: bool,
     pub events: Vec<Event>,
     /// Over knet: when its link to each other node was up for certain.
-    links: Option<BTreeMap<u32, Vec<(Instant, Instant)>>>,
+    links: Option<BTreeMap<NodeId, Vec<(Instant, Instant)>>>,
     /// Nothing that it sends is seen, nothing reaches it.
     pub cut: Option<(Instant, Instant)>,
     /// What it sent in a ring of one before this time is not seen.
@@ -125,7 +127,7 @@ const TRIMMED_FROM: Duration = Duration::from_millis(150);
 const BOUND_BEFORE_NS: u64 = 20_000_000;
 
 /// The part of `node`; None if it does not run.
-pub fn story(capture: &Capture, node: u32) -> Option<Story> {
+pub fn story(capture: &Capture, node: NodeId) -> Option<Story> {
     let when = |deed: Deed| capture.deeds.iter().find(|(_, done)| *done == deed).map(|(at, _)| *at);
     let away = capture.deeds.iter().find_map(|(_, deed)| match deed {
         Deed::PortDown(away) => Some(*away),
@@ -137,7 +139,7 @@ pub fn story(capture: &Capture, node: u32) -> Option<Story> {
     // Over knet the first packets are those of a ring of one that has found others.
     let starts = capture.pongs.is_none() && when(Deed::Start(node)).is_some();
     let links = capture.pongs.is_some().then(|| {
-        let peers = (1..=capture.nodes).filter(|peer| *peer != node);
+        let peers = node_ids(capture.nodes).filter(|peer| *peer != node);
         peers.map(|peer| (peer, link_up(node, peer, capture))).collect::<BTreeMap<_, _>>()
     });
     // What a host sends before it goes is heard; its last words come after the signal.
@@ -193,7 +195,7 @@ const PONGS_TO_BE_UP: usize = 3;
 
 /// When the link of `node` to `peer` is up for certain: while both are there, after a start or a cut from the pong that
 /// brings it up. Before, knet hands nothing up that comes from the peer and sends nothing to it.
-fn link_up(node: u32, peer: u32, capture: &Capture) -> Vec<(Instant, Instant)> {
+fn link_up(node: NodeId, peer: NodeId, capture: &Capture) -> Vec<(Instant, Instant)> {
     let pongs = capture.pongs.iter().flatten().filter(|pong| pong.to == node && pong.from == peer);
     let up_after =
         |at: Instant| pongs.clone().filter(|pong| pong.at >= at).nth(PONGS_TO_BE_UP - 1).map(|pong| pong.at);
@@ -214,7 +216,7 @@ fn link_up(node: u32, peer: u32, capture: &Capture) -> Vec<(Instant, Instant)> {
 
 /// While a node forms a ring of itself, between its first join and the first message in that ring, it ignores joins: it
 /// is in COMMIT and RECOVERY, which takes it ms because it stores the ring's number. Ours passes through in no time.
-fn forming_alone(node: u32, sent: &[Sent]) -> Option<(Instant, Instant)> {
+fn forming_alone(node: NodeId, sent: &[Sent]) -> Option<(Instant, Instant)> {
     let [first, second, ..] = sent else { return None };
     match (&first.packet, &second.packet) {
         (Packet::Join(_), Packet::Mcast(mcast)) if mcast.ring.rep == node => Some((first.at, second.at)),
@@ -228,7 +230,7 @@ fn is_join(datagram: &Datagram) -> bool {
 
 /// Datagrams that the node's packet filter dropped after the capture point: all long ones while it dropped all;
 /// while it dropped some, those messages that a later token of the node still asks for.
-fn losses(capture: &Capture, node: u32, sent: &[Sent]) -> BTreeSet<usize> {
+fn losses(capture: &Capture, node: NodeId, sent: &[Sent]) -> BTreeSet<usize> {
     let when = |deed: Deed| capture.deeds.iter().find(|(_, done)| *done == deed).map(|(at, _)| *at);
     let Some(end) = when(Deed::DropsNoMore) else { return BTreeSet::new() };
     let (some, all) = (when(Deed::DropsSome(node)), when(Deed::DropsAll(node)));

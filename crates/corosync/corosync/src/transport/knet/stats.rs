@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 
+use base::NodeId;
 use corosync_core::Value;
 use knet::{Knet, LinkStats, LinkStatus};
 use totem::Instant;
@@ -11,15 +12,15 @@ use totem::Instant;
 const LOOP_BACK_MTU: u32 = 65_535;
 
 /// As in upstream, the bytes of UDP and IP headers are not counted.
-pub(super) fn add(core: &Knet, own: u32, values: &mut BTreeMap<String, Value>, now: Instant) {
+pub(super) fn add(core: &Knet, own: NodeId, values: &mut BTreeMap<String, Value>, now: Instant) {
     for status in core.links(now) {
-        add_link(u32::from(status.host), &status, values);
+        add_link(NodeId(status.host.into()), &status, values);
     }
     add_loopback(own, values);
     add_handle(core, values);
 }
 
-fn add_link(node: u32, status: &LinkStatus, values: &mut BTreeMap<String, Value>) {
+fn add_link(node: NodeId, status: &LinkStatus, values: &mut BTreeMap<String, Value>) {
     let prefix = format!("stats.knet.node{node}.link{}", status.link);
     let mut put = |name: &str, value: Value| {
         values.insert(format!("{prefix}.{name}"), value);
@@ -108,7 +109,7 @@ fn counters(stats: &LinkStats) -> [(&'static str, u64); 22] {
 }
 
 /// Upstream lists a loopback link, over which a node sends to itself. Relevo needs no such link, and only reports it.
-fn add_loopback(own: u32, values: &mut BTreeMap<String, Value>) {
+fn add_loopback(own: NodeId, values: &mut BTreeMap<String, Value>) {
     let status = LinkStatus {
         host: 0,
         link: 0,

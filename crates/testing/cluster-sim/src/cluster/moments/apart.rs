@@ -1,15 +1,18 @@
 //! A node whose engine is gone, and one that stood still: no resource runs twice for longer than it takes to say so. Nobody
 //! fences here.
 
+use base::NodeId;
+
 use super::*;
 use crate::cluster::configuration::Resource;
 use crate::cluster::scenario::{self, Script};
+use crate::node_ids;
 
 /// How long the stops of a group may take, with the decision before them.
 const STOPPING: Duration = Duration::from_millis(250);
 
 /// Two resources in a group, which may run on any node, and a clone; and the node where the group runs.
-fn site(seed: u64, nodes: u32, policy: Option<&str>) -> (Cluster, u32) {
+fn site(seed: u64, nodes: u32, policy: Option<&str>) -> (Cluster, NodeId) {
     let resource = |name: &str| Resource::new(name, "Dummy");
     let mut layout = Layout::usual(nodes, false);
     layout.resources = ["ip", "web"].map(resource).into();
@@ -25,7 +28,7 @@ fn site(seed: u64, nodes: u32, policy: Option<&str>) -> (Cluster, u32) {
 
 impl Cluster {
     /// As [`Cluster::until`], while these nodes run this all the time.
-    fn until_while(&mut self, what: &str, stays: &[(&str, &[u32])], is_so: impl Fn(&Cluster) -> bool) {
+    fn until_while(&mut self, what: &str, stays: &[(&str, &[NodeId])], is_so: impl Fn(&Cluster) -> bool) {
         self.until(what, |cluster| {
             for (resource, nodes) in stays {
                 let holders = cluster.holders(resource);
@@ -40,7 +43,7 @@ impl Cluster {
     }
 
     /// The node stands still until another one runs the group as well. Gives that one.
-    fn take_over(&mut self, frozen: u32) -> u32 {
+    fn take_over(&mut self, frozen: NodeId) -> NodeId {
         self.stand_still(frozen);
         self.until("it is taken over", |cluster| cluster.holders("web").len() == 2);
         self.pass(Duration::from_secs(1));
@@ -54,8 +57,8 @@ fn who_stood_still_gives_up_at_once_what_others_took_over() {
         let nodes = 2 + seed as u32 % 4;
         let (mut cluster, frozen) = site(seed, nodes, None);
         let taker = cluster.take_over(frozen);
-        let all: Vec<u32> = (1..=nodes).collect();
-        let stays: [(&str, &[u32]); 2] = [("web", &[taker]), ("disk", &all)];
+        let all: Vec<NodeId> = node_ids(nodes).collect();
+        let stays: [(&str, &[NodeId]); 2] = [("web", &[taker]), ("disk", &all)];
         cluster.wake_up_after(frozen, Duration::ZERO);
         cluster.until_while("all are together", &stays, |cluster| cluster.ring.is_together());
         let woke = cluster.ring.now;
@@ -77,9 +80,9 @@ fn who_stood_still_needs_no_dc_to_give_up_what_may_run_once() {
         let (mut cluster, frozen) = site(seed, nodes, policy);
         cluster.take_over(frozen);
         // The others are busy when it wakes up.
-        let others: Vec<u32> = (1..=nodes).filter(|id| *id != frozen).collect();
+        let others: Vec<NodeId> = node_ids(nodes).filter(|id| *id != frozen).collect();
         others.iter().for_each(|id| cluster.hold(*id));
-        let all: Vec<u32> = (1..=nodes).collect();
+        let all: Vec<NodeId> = node_ids(nodes).collect();
         cluster.wake_up_after(frozen, Duration::ZERO);
         cluster.until_while("all are together", &[("disk", &all)], |cluster| cluster.ring.is_together());
         cluster.pass(STOPPING);
@@ -98,7 +101,8 @@ fn who_stood_still_needs_no_dc_to_give_up_what_may_run_once() {
 fn an_engine_that_comes_back_moves_nothing() {
     for seed in 0..4 {
         let (mut cluster, holder) = site(seed, 3, None);
-        let stays: [(&str, &[u32]); 2] = [("web", &[holder]), ("disk", &[1, 2, 3])];
+        let stays: [(&str, &[NodeId]); 2] =
+            [("web", &[holder]), ("disk", &[NodeId(1), NodeId(2), NodeId(3)])];
         assert!(cluster.kill_engine(holder));
         let back = cluster.ring.now.after(Duration::from_millis(1_800));
         cluster.until_while("it is time", &stays, |cluster| cluster.ring.now >= back);
@@ -186,9 +190,15 @@ fn what_another_leader_said_of_the_quorum_is_put_right() {
         ["have-quorum", "dc-uuid"].map(|name| copy.attr(copy.root(), name).map(str::to_string))
     };
     let before = said(&cluster);
-    cluster.change_by_client(3, Operation::Modify, Some("cib"), options::QUORUM_OVERRIDE, Some(&claim));
+    cluster.change_by_client(
+        NodeId(3),
+        Operation::Modify,
+        Some("cib"),
+        options::QUORUM_OVERRIDE,
+        Some(&claim),
+    );
     cluster.until("it is written", |cluster| said(cluster) != before);
-    let stays: [(&str, &[u32]); 2] = [("web", &[holder]), ("disk", &[1, 2, 3])];
+    let stays: [(&str, &[NodeId]); 2] = [("web", &[holder]), ("disk", &[NodeId(1), NodeId(2), NodeId(3)])];
     cluster.until_while("it is put right", &stays, |cluster| said(cluster) == before);
     let end = cluster.ring.now.after(Duration::from_secs(2));
     cluster.until_while("nothing follows", &stays, |cluster| cluster.ring.now >= end);

@@ -35,19 +35,19 @@ fn a_machine_that_is_too_slow_is_given_more_time() {
 #[test]
 fn who_stood_still_repeats_its_vote_for_a_newcomer() {
     let mut cluster = formed(1, 3);
-    assert!(cluster.kill_manager(3));
-    cluster.stand_still(1);
+    assert!(cluster.kill_manager(NodeId(3)));
+    cluster.stand_still(NodeId(1));
     cluster.pass(Duration::from_secs(8));
-    cluster.hold(2);
-    cluster.wake_up_after(1, Duration::ZERO);
-    let before = cluster.votes(Some(1));
+    cluster.hold(NodeId(2));
+    cluster.wake_up_after(NodeId(1), Duration::ZERO);
+    let before = cluster.votes(Some(NodeId(1)));
     cluster.until("they are together", |cluster| cluster.ring.is_together());
     cluster.pass(Duration::from_secs(5));
-    let votes = cluster.votes(Some(1));
+    let votes = cluster.votes(Some(NodeId(1)));
     assert!(votes > before, "nobody offers to lead it: {}", cluster.told());
-    cluster.start_manager(3);
+    cluster.start_manager(NodeId(3));
     cluster.pass(Duration::from_millis(500));
-    assert!(cluster.votes(Some(1)) > votes, "{}", cluster.told());
-    cluster.release(2);
+    assert!(cluster.votes(Some(NodeId(1))) > votes, "{}", cluster.told());
+    cluster.release(NodeId(2));
     cluster.rest();
 }

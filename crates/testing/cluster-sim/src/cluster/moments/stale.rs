@@ -1,12 +1,14 @@
 //! What a node writes into the CIB may be older than what another one has told since.
 
+use base::NodeId;
 use controller::TOLD_AT_JOINING;
 use xml::Element;
 
 use super::*;
+use crate::node_ids;
 
 /// The state of a node as another one's copy has it.
-fn state_of(cib: &Document, id: u32) -> Element<'_> {
+fn state_of(cib: &Document, id: NodeId) -> Element<'_> {
     let states = cib.root_element().child("status").unwrap().children_named("node_state");
     states.into_iter().find(|state| state.attr("id") == Some(&id.to_string())).unwrap()
 }
@@ -16,7 +18,7 @@ fn state_of(cib: &Document, id: u32) -> Element<'_> {
 fn attributes_that_somebody_else_deletes_are_written_again() {
     let mut cluster = formed(7, 3);
     let leader = cluster.leader();
-    for (at, whose) in [(1 + leader % 3, leader), (leader, 1 + leader % 3)] {
+    for (at, whose) in [(successor(leader, 3), leader), (leader, successor(leader, 3))] {
         let has_attributes = |cluster: &Cluster| {
             state_of(&cluster.copy_of(leader), whose).child("transient_attributes").is_some()
         };
@@ -35,7 +37,7 @@ fn attributes_that_somebody_else_deletes_are_written_again() {
 fn a_result_outlives_what_was_told_before_it() {
     let mut cluster = formed(3, 3);
     let leader = cluster.leader();
-    let member = 1 + leader % 3;
+    let member = successor(leader, 3);
     let resource = cluster.places()[&member].first().unwrap().clone();
     let key = format!("{resource}_last_0");
     let status = |cluster: &Cluster| {
@@ -90,7 +92,7 @@ fn who_leaves_before_it_has_met_the_others_stops_what_runs() {
 fn a_node_knows_from_the_start_what_its_copy_is_worth() {
     let mut cluster = formed(5, 3);
     let leader = cluster.leader();
-    let member = 1 + leader % 3;
+    let member = successor(leader, 3);
     assert!(cluster.kill_manager(member));
     cluster.pass(Duration::from_secs(2));
     let first = cluster.messages.len();
@@ -107,7 +109,7 @@ fn a_node_knows_from_the_start_what_its_copy_is_worth() {
     ] {
         offer.set_attr(root, name, value);
     }
-    let members = pacemaker_core::Members { nodes: (1..=3).collect(), ..Default::default() };
+    let members = pacemaker_core::Members { nodes: node_ids(3).collect(), ..Default::default() };
     cluster.with(member, pacemaker_core::Input::Members { group: Group::Controller, members });
     let (node, from) = (leader, name(leader));
     let message = pacemaker_core::Input::Message { group: Group::Controller, node, from, content: offer };

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use base::Score;
+use base::{NodeId, Score};
 use cib_model::ClusterOptions;
 use cib_model::iso8601::{Moment, Zone};
 
@@ -26,7 +26,7 @@ pub(super) enum Fact {
     /// Where the promoted instance of a clone runs.
     Promoted(String),
     /// The calls of a resource's agent on a node.
-    Calls(String, u32),
+    Calls(String, NodeId),
     /// Which nodes have this transient attribute.
     Attribute(String),
     Fenced,
@@ -59,7 +59,7 @@ impl Cluster {
             }
             Fact::Attribute(attribute) => {
                 let copies = self.hosts.values().filter_map(|host| host.manager.as_ref());
-                let ids: BTreeSet<u32> =
+                let ids: BTreeSet<NodeId> =
                     copies.flat_map(|manager| nodes_with(manager.copy(), attribute)).collect();
                 format!("attribute {attribute} {}", places(ids.into_iter()))
             }
@@ -107,7 +107,7 @@ fn has_clocks_that_differ(cib: &xml::Document) -> bool {
     pairs.any(|pair| pair.attr("name") == Some(base::CLOCK_ATTRIBUTE))
 }
 
-fn nodes_with(cib: &xml::Document, attribute: &str) -> Vec<u32> {
+fn nodes_with(cib: &xml::Document, attribute: &str) -> Vec<NodeId> {
     let states = cib.root_element().child("status").into_iter().flat_map(|status| status.children());
     let states = states.filter(|state| state.descendants().any(|pair| pair.attr("name") == Some(attribute)));
     states.filter_map(|state| state.attr("id")?.parse().ok()).collect()
@@ -121,7 +121,7 @@ fn failures(cib: &xml::Document) -> Score {
         .fold(Score::ZERO, |sum, count| sum + count)
 }
 
-fn places(ids: impl Iterator<Item = u32>) -> String {
+fn places(ids: impl Iterator<Item = NodeId>) -> String {
     match list("on", ids.map(name), "") {
         none if none == "on " => "nowhere".into(),
         places => places,

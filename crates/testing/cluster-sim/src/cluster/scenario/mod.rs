@@ -9,7 +9,7 @@ mod words;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use base::Task;
+use base::{NodeId, Task};
 use executor::Operation;
 use steps::Step;
 
@@ -52,12 +52,12 @@ pub(super) struct Script {
     /// How many of the next operations of a name will fail.
     fail: BTreeMap<&'static str, u32>,
     /// Nodes that a device has switched off, in this order.
-    pub fenced: Vec<u32>,
+    pub fenced: Vec<NodeId>,
     /// Resources that were started and stopped since that was asked for last.
     started: BTreeSet<String>,
     stopped: BTreeSet<String>,
     /// What the agent of a resource on a node was called for since that was last asked for, without monitors.
-    calls: BTreeMap<(String, u32), Vec<String>>,
+    calls: BTreeMap<(String, NodeId), Vec<String>>,
     /// Changes that clients wait for, by the numbers of their calls, and those that were confirmed since that was asked for.
     asked: BTreeMap<u32, String>,
     confirmed: Vec<String>,
@@ -65,7 +65,7 @@ pub(super) struct Script {
 
 impl Script {
     /// Tells whether the operation is to fail.
-    pub fn note_operation(&mut self, id: u32, operation: &Operation) -> bool {
+    pub fn note_operation(&mut self, id: NodeId, operation: &Operation) -> bool {
         if !matches!(operation.task, Task::Monitor | Task::MetaData) {
             let call = notification(operation)
                 .map_or(operation.task.to_string(), |(when, what)| format!("{when}-{what}"));

@@ -3,10 +3,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use base::NodeId;
+
 use super::Does;
 use super::facts::Fact;
 use crate::cluster::configuration::{name, set_option, set_standby};
 use crate::cluster::{CALM, Cluster, Future, Host, REST};
+use crate::node_ids;
 
 /// How often it is looked whether a cluster is at rest.
 const LOOK: Duration = Duration::from_millis(200);
@@ -25,36 +28,36 @@ pub(super) enum Step {
     Rest,
     After(Duration),
     /// These nodes and the others lose each other.
-    Cut(Vec<u32>),
+    Cut(Vec<NodeId>),
     Join,
     Power {
         is_on: bool,
-        nodes: Vec<u32>,
+        nodes: Vec<NodeId>,
     },
-    Kill(Part, u32),
-    Start(Part, u32),
-    Fence(u32),
-    Freeze(u32),
-    Wake(u32),
-    Hang(u32),
-    Resume(u32),
+    Kill(Part, NodeId),
+    Start(Part, NodeId),
+    Fence(NodeId),
+    Freeze(NodeId),
+    Wake(NodeId),
+    Hang(NodeId),
+    Resume(NodeId),
     /// A clean stop of the manager.
-    Leave(u32),
+    Leave(NodeId),
     Ticket {
         is_granted: bool,
         ticket: String,
     },
     Attribute {
         name: String,
-        node: u32,
+        node: NodeId,
     },
     Disk {
         is_full: bool,
-        node: u32,
+        node: NodeId,
     },
     /// The wall clock of a node is set.
     Clock {
-        node: u32,
+        node: NodeId,
         is_forward: bool,
         time: Duration,
     },
@@ -65,12 +68,12 @@ pub(super) enum Step {
     },
     Standby {
         is_on: bool,
-        node: u32,
+        node: NodeId,
     },
     Set {
         name: String,
         value: String,
-        node: u32,
+        node: NodeId,
     },
     Device {
         device: usize,
@@ -172,15 +175,15 @@ impl Cluster {
     }
 
     /// A node on which a command can be typed.
-    fn any_manager(&self) -> Result<u32, String> {
+    fn any_manager(&self) -> Result<NodeId, String> {
         let host = self.hosts.values().find(|host| host.manager.is_some() && !host.is_hung);
         host.map(|host| host.id).ok_or_else(|| "no node has a manager to ask".into())
     }
 
-    pub(in crate::cluster) fn cut(&mut self, nodes: &[u32]) {
+    pub(in crate::cluster) fn cut(&mut self, nodes: &[NodeId]) {
         let names: Vec<String> = nodes.iter().copied().map(name).collect();
         self.tell(format!("FAULT {} and the others lose each other", names.join(" ")));
-        let others: Vec<u32> = (1..=self.nodes).filter(|id| !nodes.contains(id)).collect();
+        let others: Vec<NodeId> = node_ids(self.nodes).filter(|id| !nodes.contains(id)).collect();
         for (one, other) in nodes.iter().flat_map(|one| others.iter().map(move |other| (*one, *other))) {
             self.ring.cut.extend([(one, other), (other, one)]);
         }
@@ -216,8 +219,8 @@ impl Cluster {
             };
             return Some(format!("{} {what}", name(id)));
         }
-        let is_awake = |id: &u32| !self.ring.paused.contains_key(id);
-        let engines: BTreeMap<u32, BTreeSet<u32>> = (self.ring.nodes.values())
+        let is_awake = |id: &NodeId| !self.ring.paused.contains_key(id);
+        let engines: BTreeMap<NodeId, BTreeSet<NodeId>> = (self.ring.nodes.values())
             .filter(|node| is_awake(&node.id))
             .map(|node| (node.id, node.core.engine.members().iter().copied().collect()))
             .collect();
@@ -226,7 +229,7 @@ impl Cluster {
         {
             return Some(format!("{} looks for others", name(*id)));
         }
-        let sides: BTreeSet<&BTreeSet<u32>> = engines.values().collect();
+        let sides: BTreeSet<&BTreeSet<NodeId>> = engines.values().collect();
         for side in sides {
             if side.iter().any(|id| engines.get(id) != Some(side)) {
                 return Some(format!("not all of {side:?} agree that they are together"));
@@ -240,7 +243,7 @@ impl Cluster {
     }
 
     /// The same of nodes that are in one ring.
-    fn side_goes_on(&self, side: &BTreeSet<u32>) -> Option<String> {
+    fn side_goes_on(&self, side: &BTreeSet<NodeId>) -> Option<String> {
         let hosts = || side.iter().filter_map(|id| self.hosts.get(id));
         let is_busy = |host: &&Host| {
             let controller = host.manager.as_ref().map(pacemaker_core::Manager::controller);

@@ -2,10 +2,13 @@
 
 use std::time::Duration;
 
+use base::NodeId;
+
 use super::Does;
 use super::facts::Fact;
 use super::steps::{Part, Step};
 use crate::cluster::configuration::{FENCE_AGENTS, Layout, Resource, name, number};
+use crate::node_ids;
 
 /// First words of lines that describe the cluster; they stand before all others.
 const SETUP: [&str; 14] = [
@@ -133,18 +136,18 @@ impl<'a> Words<'a> {
         ms.map(Duration::from_millis).ok_or_else(|| format!("`{word}` is not a time, such as 5s or 100ms"))
     }
 
-    fn node(&mut self) -> Result<u32, String> {
+    fn node(&mut self) -> Result<NodeId, String> {
         let word = self.next("a node")?;
         let nodes = self.scenario.layout.nodes;
-        let known = number(word).filter(|id| (1..=nodes).contains(id) && name(*id) == word);
+        let known = number(word).filter(|id| (1..=nodes).contains(&id.0) && name(*id) == word);
         known.ok_or_else(|| format!("`{word}` is not a node: they are n1 to n{nodes}"))
     }
 
     /// All nodes to the end of the line.
-    fn nodes(&mut self) -> Result<Vec<u32>, String> {
+    fn nodes(&mut self) -> Result<Vec<NodeId>, String> {
         if self.rest == ["all"] {
             self.rest = &[];
-            return Ok((1..=self.scenario.layout.nodes).collect());
+            return Ok(node_ids(self.scenario.layout.nodes).collect());
         }
         let mut nodes = vec![self.node()?];
         while !self.rest.is_empty() {
