@@ -12,8 +12,6 @@ pub mod context;
 pub mod dialect;
 mod dry_run;
 mod format;
-#[allow(clippy::disallowed_methods, reason = "calls of programs have no dry run")]
-pub mod library;
 mod local;
 pub mod options;
 pub mod report;
@@ -44,10 +42,6 @@ const FAILED: i32 = 1;
 /// `pcs`: arguments without the program's name; returns the exit status.
 pub fn main(arguments: Vec<OsString>) -> i32 {
     let mut console = Console::default();
-    // Compared before the arguments are resolved: pcsd passes those of its users on standard input.
-    if arguments == [library::WORD] {
-        return library::serve();
-    }
     let arguments = match sys::arguments::resolve(arguments) {
         Ok(arguments) => arguments,
         Err(error) => {

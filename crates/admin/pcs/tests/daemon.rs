@@ -33,7 +33,11 @@ fn main() {
     if std::env::var_os(CHILD).is_some() {
         assert!(std::env::args().all(|word| !word.contains(SECRET)), "a password is in the process list");
         let program = words.next().unwrap_or_default();
-        let code = if program == "pcs" { pcs::main(words.collect()) } else { 127 };
+        let code = match program.to_str() {
+            Some("pcs") => pcs::main(words.collect()),
+            Some("pcsd") => pcsd::main(words.collect()),
+            _ => 127,
+        };
         std::process::exit(code);
     }
     if words.any(|word| word == "--list") {
@@ -453,7 +457,7 @@ fn programs_of_this_host(desk: &Desk) {
         capabilities.contains("pcsd_capabilities") && capabilities.contains("pcmk.resource.create"),
         "{capabilities}"
     );
-    let ran = ask("run_pcs", "command=%5B%22status%22%2C%22status%22%5D&options=%5B%22--library-call%22%5D");
+    let ran = ask("run_pcs", "command=%5B%22status%22%2C%22status%22%5D&options=%5B%22--worker%22%5D");
     assert!(
         ran.contains("\"status\": \"ok\"") && !ran.contains("\"code\": 0"),
         "an option of ours is none of theirs: {ran}"

@@ -1,11 +1,9 @@
-//! The node daemon: HTTPS on port 2224 with pcsd's own calls, tokens, and the page for people.
+//! pcsd, the node daemon. It serves the `/remote/` calls, the API, the web UI and metrics over HTTPS on port 2224.
 //!
-//! Read [`connections`] and [`server`] for the way of a request, [`access`] for who may do what, [`remote`] for the table
-//! of calls, [`api`] for the library of pcs over HTTPS, [`tokens`] and [`files`] for what lies on disk, [`web`] and [`acts`] for
-//! what a browser sees and does; the markup is made by the crate `page`. [`elsewhere`] hands the calls of other web interfaces on
-//! to other clusters, and [`web_ui`] serves pcs-web-ui.
-//! Whatever changes the cluster is done by running our own `pcs` on this node, so that both ways have one
-//! meaning: [`library`] for its calls, [`command`] for its commands.
+//! `server` routes requests from `http` to the handlers in `remote`, `api`, `ui`, `web_ui` and `monitoring`, which share
+//! only `state`. `auth` has users and permissions, `node` this node's files and services, and `peers` the requests to other
+//! nodes. Changes to the cluster are operations of the crate `admin`, which `worker` runs in a separate process under the
+//! user's ACLs. The crate `web` renders the HTML.
 
 mod api;
 mod auth;
@@ -26,13 +24,13 @@ use std::ffi::OsString;
 
 const EXIT_USAGE: i32 = 64;
 
-/// `pcsd`: serves until it is ended.
+/// The main function of `pcsd`.
 pub fn main(args: Vec<OsString>) -> i32 {
     use lexopt::prelude::*;
     let is_given = |option: &str| args.iter().any(|argument| argument == option);
     if is_given("--version") {
         let part = pacemaker_client::versions::Part::Pcsd;
-        // Who reads only the beginning does no harm.
+        // A closed pipe is not an error.
         sys::outln!("{}", pacemaker_client::versions::pcs(part, is_given("--full")));
         return 0;
     }
@@ -49,8 +47,9 @@ pub fn main(args: Vec<OsString>) -> i32 {
                     return EXIT_USAGE;
                 }
             }
-            // Used by the daemon itself: name and password on standard input.
+            // Internal: the child process that checks a password.
             Ok(Some(Long(auth::user::CHECK_PASSWORD))) => return auth::user::check_password_child(),
+            Ok(Some(Long(worker::protocol::OPTION))) => return worker::process::main(),
             Ok(Some(Long("help") | Short('h'))) => {
                 sys::outln!(
                     "pcsd: the cluster's HTTPS node daemon\n\nUsage: pcsd [--port N] [--version [--full]]\nSettings: PCSD_PORT, PCSD_BIND_ADDR and others, in the environment or /etc/default/pcsd"
@@ -69,9 +68,9 @@ pub fn main(args: Vec<OsString>) -> i32 {
     }
     sys::signal::ignore_sigpipe();
     let settings = settings::Settings::load();
-    let served = settings.and_then(|mut settings| {
+    let served = settings.map_err(server::ServeError::from).and_then(|mut settings| {
         settings.port = port.unwrap_or(settings.port);
-        server::run(&settings).map_err(|error| error.to_string())
+        server::run(&settings)
     });
     match served {
         Ok(()) => 0,

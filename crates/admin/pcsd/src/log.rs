@@ -1,4 +1,4 @@
-//! `pcsd.log`: who came from where, asked for what, and how it ended. The lines have the reference's form.
+//! `pcsd.log`, which records logins, requests and their results in upstream's line format.
 
 use std::fs::OpenOptions;
 use std::io::Write;
@@ -6,10 +6,10 @@ use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
 use std::path::Path;
 use std::sync::mpsc::{SyncSender, sync_channel};
 
-/// Lines that may wait for a slow disk; more are dropped.
+/// The maximum number of queued lines. Further lines are dropped.
 const MAX_WAITING: usize = 10_000;
 
-/// Writes lines on a thread of its own, so that a full or slow disk holds up nobody's request.
+/// Writes lines on a separate thread, so that a full or slow disk does not delay requests.
 #[derive(Clone)]
 pub struct Log {
     lines: SyncSender<String>,
@@ -22,11 +22,11 @@ impl Log {
         let path = path.to_owned();
         std::thread::spawn(move || {
             if let Some(directory) = path.parent() {
-                // Where it cannot be made, the lines go to standard error.
+                // If the file cannot be created, the lines go to standard error.
                 let _ = std::fs::DirBuilder::new().recursive(true).mode(0o700).create(directory);
             }
             while let Ok(line) = inbox.recv() {
-                // Opened each time: logrotate may have moved the file.
+                // Reopened for each line, because logrotate may have moved the file.
                 let file = OpenOptions::new().create(true).append(true).mode(0o600).open(&path);
                 if file.and_then(|mut file| file.write_all(line.as_bytes())).is_err() {
                     sys::err!("pcsd: {line}");
@@ -38,10 +38,10 @@ impl Log {
 
     fn write(&self, level: &str, text: &str) {
         let now = sys::clock::local_now().strftime("%Y-%m-%dT%H:%M:%S%.3f");
-        // Names come from strangers: one message stays one line.
+        // The text may have untrusted names, which must not be able to forge log lines.
         let text: String = text.chars().map(|c| if c.is_control() { '?' } else { c }).collect();
         let initial = level.get(..1).unwrap_or("");
-        // Only a disk that stands still fills the queue; then these lines are lost, and the requests are served.
+        // The queue fills only if the disk stalls. Losing lines is then better than blocking requests.
         let _ = self.lines.try_send(format!("{initial}, [{now} #00000] {level:>8} -- : {text}\n"));
     }
 
@@ -65,7 +65,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_message_is_one_line_whatever_a_stranger_is_called() {
+    fn control_characters_cannot_forge_lines() {
         let path = std::env::temp_dir().join(format!("relevo-pcsd-log-{}", std::process::id()));
         let _ = std::fs::remove_file(&path);
         let log = Log::open(&path, false);

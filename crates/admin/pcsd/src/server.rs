@@ -1,4 +1,4 @@
-//! Requests: who asks, what they may do, and which part answers.
+//! Starts the daemon, and routes requests to their handlers.
 
 use std::sync::Arc;
 
@@ -26,7 +26,7 @@ use crate::ui::live_state::Latest;
 use crate::ui::{cluster_list, live_state, pages};
 use crate::web_ui::{assets, proxy};
 
-/// On every answer, unless it has a header of that name already.
+/// Added to every response that does not already have the header.
 const SECURITY_HEADERS: [(HeaderName, &str); 5] = [
     (header::STRICT_TRANSPORT_SECURITY, "max-age=63072000"),
     (header::X_CONTENT_TYPE_OPTIONS, "nosniff"),
@@ -35,9 +35,11 @@ const SECURITY_HEADERS: [(HeaderName, &str); 5] = [
     (header::CACHE_CONTROL, "no-store, no-cache"),
 ];
 
-/// Why the daemon could not start or go on.
+/// Why the daemon could not start or continue.
 #[derive(Debug, thiserror::Error)]
 pub enum ServeError {
+    #[error(transparent)]
+    Settings(#[from] crate::settings::SettingsError),
     #[error(transparent)]
     Certificate(#[from] CertificateError),
     #[error("{place} cannot be used: {error}; which program has it: ss -ltnp sport = :{port}")]
@@ -48,7 +50,7 @@ pub enum ServeError {
     Runtime(#[from] std::io::Error),
 }
 
-/// Serves until the process is ended.
+/// Serves requests until the process is terminated.
 ///
 /// # Errors
 /// [`ServeError`].
@@ -93,17 +95,17 @@ async fn serve(settings: &Settings) -> Result<(), ServeError> {
         log: log.clone(),
     });
     let router = router(shared, settings.has_web_ui);
-    let guests = connections::Shared::new(log.clone());
+    let connections = connections::Shared::new(log.clone());
     for listener in listeners {
         tokio::spawn(connections::serve(
             listener,
             tls_config.clone(),
             router.clone(),
-            guests.clone(),
+            connections.clone(),
             log.clone(),
         ));
     }
-    tokio::spawn(connections::serve_locally(local, router, guests));
+    tokio::spawn(connections::serve_locally(local, router, connections));
     let mut term = tokio::signal::unix::signal(tokio::signal::unix::SignalKind::terminate())?;
     sys::service::ready();
     term.recv().await;
@@ -115,7 +117,7 @@ fn router(shared: Arc<AppState>, has_web_ui: bool) -> Router {
         .merge(crate::remote::handlers::routes())
         .merge(routes::routes())
         .merge(health::routes())
-        // Without a page nobody has a session; Cockpit needs none.
+        // Without the web UI there are no sessions, but Cockpit needs none.
         .merge(cluster_list::routes())
         .merge(proxy::routes())
         .merge(crate::web_ui::setup::routes());

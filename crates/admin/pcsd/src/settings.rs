@@ -1,4 +1,4 @@
-//! The daemon's settings: `PCSD_*` in its environment, or else in the file that the reference's unit reads.
+//! The daemon's settings: `PCSD_*` variables from its environment, or else from the file that upstream's unit reads.
 
 use std::collections::HashMap;
 use std::path::PathBuf;
@@ -7,10 +7,8 @@ use std::time::Duration;
 use sys::env_file::assignments;
 
 const FILES: [&str; 2] = ["/etc/default/pcsd", "/etc/sysconfig/pcsd"];
-/// Where a node's daemon listens if nobody has said otherwise.
-pub const PORT: u16 = 2224;
 const DEFAULT_SESSION_LIFETIME: Duration = Duration::from_secs(60 * 60);
-/// Settings that are followed, and one of old that came with packages.
+/// The supported settings, and an obsolete one that packages used to ship.
 const KNOWN: [&str; 7] = [
     "PCSD_BIND_ADDR",
     "PCSD_DEBUG",
@@ -20,7 +18,7 @@ const KNOWN: [&str; 7] = [
     "PCSD_SESSION_LIFETIME",
     "PCSD_SSL_OPTIONS",
 ];
-/// Settings of the reference's own machinery, which has no counterpart here, and of what is not carried out.
+/// Upstream's settings that have no effect here, each with the reason.
 const WITHOUT_EFFECT: [(&str, &str); 10] = [
     ("PCSD_WORKER_COUNT", ONE_PROCESS_EACH),
     ("PCSD_MAX_WORKER_COUNT", ONE_PROCESS_EACH),
@@ -38,7 +36,7 @@ const ONE_PROCESS_EACH: &str = "each call has a process of its own, 64 at once";
 const KEPT_A_MINUTE: &str =
     "a call that has ended is remembered for a minute, one that says nothing for an hour is ended";
 
-/// Where the daemon keeps its files, and where programs of this host find it.
+/// The paths of the daemon's files and local socket.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Places {
     pub directory: PathBuf,
@@ -56,27 +54,35 @@ impl Default for Places {
     }
 }
 
-/// How the daemon serves.
+/// The configuration of the server.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Settings {
     pub places: Places,
     pub port: u16,
-    /// Addresses or names to listen at; none: all.
+    /// The addresses or host names to listen on; empty for all.
     pub addresses: Vec<String>,
     pub session_lifetime: Duration,
-    /// Whether there is a page for people.
+    /// Whether the web UI is enabled.
     pub has_web_ui: bool,
     pub debug: bool,
-    /// TLS 1.2 is offered beside 1.3.
+    /// Whether TLS 1.2 is offered in addition to 1.3.
     pub tls12: bool,
-    /// What was set and cannot be followed, to be told in the log.
+    /// Messages for the log about settings that are ignored.
     pub notes: Vec<String>,
+}
+
+#[derive(Debug, PartialEq, Eq, thiserror::Error)]
+pub enum SettingsError {
+    #[error("Invalid port number '{0}', use 1..65535")]
+    Port(String),
+    #[error("Invalid PCSD_SESSION_LIFETIME value '{0}' (it must be an integer)")]
+    SessionLifetime(String),
 }
 
 impl Settings {
     /// # Errors
-    /// What is wrong with which setting. A daemon that listened elsewhere than it was told would be worse than none.
-    pub fn load() -> Result<Settings, String> {
+    /// If a setting is invalid. Not starting is safer than listening on an unintended address.
+    pub fn load() -> Result<Settings, SettingsError> {
         let mut values = HashMap::new();
         for file in FILES {
             values.extend(assignments(&std::fs::read_to_string(file).unwrap_or_default()));
@@ -85,22 +91,20 @@ impl Settings {
         Settings::read(&values)
     }
 
-    fn read(values: &HashMap<String, String>) -> Result<Settings, String> {
+    fn read(values: &HashMap<String, String>) -> Result<Settings, SettingsError> {
         let value = |name: &str| values.get(name).map(|text| text.trim()).filter(|text| !text.is_empty());
         let is_true = |name: &str| value(name).is_some_and(|text| text.eq_ignore_ascii_case("true"));
         let port = match value("PCSD_PORT") {
-            None => PORT,
-            Some(text) => text
-                .parse()
-                .ok()
-                .filter(|port| *port > 0)
-                .ok_or(format!("Invalid port number '{text}', use 1..65535"))?,
+            None => pcsd_client::PORT,
+            Some(text) => {
+                text.parse().ok().filter(|port| *port > 0).ok_or_else(|| SettingsError::Port(text.into()))?
+            }
         };
         let session_lifetime = match value("PCSD_SESSION_LIFETIME") {
             None => DEFAULT_SESSION_LIFETIME,
-            Some(text) => Duration::from_secs(text.parse().map_err(|_| {
-                format!("Invalid PCSD_SESSION_LIFETIME value '{text}' (it must be an integer)")
-            })?),
+            Some(text) => {
+                Duration::from_secs(text.parse().map_err(|_| SettingsError::SessionLifetime(text.into()))?)
+            }
         };
         let addresses = value("PCSD_BIND_ADDR").into_iter().flat_map(|text| text.split(','));
         let mut notes: Vec<String> = WITHOUT_EFFECT
@@ -137,7 +141,7 @@ impl Settings {
 mod tests {
     use super::*;
 
-    fn read(text: &str) -> Result<Settings, String> {
+    fn read(text: &str) -> Result<Settings, SettingsError> {
         Settings::read(&assignments(text).collect())
     }
 
@@ -157,9 +161,9 @@ mod tests {
     }
 
     #[test]
-    fn what_is_wrong_is_named() {
-        assert!(read("PCSD_PORT=99999").unwrap_err().contains("'99999'"));
-        assert!(read("PCSD_SESSION_LIFETIME=1h").unwrap_err().contains("PCSD_SESSION_LIFETIME"));
+    fn errors_name_the_setting() {
+        assert!(read("PCSD_PORT=99999").unwrap_err().to_string().contains("'99999'"));
+        assert!(read("PCSD_SESSION_LIFETIME=1h").unwrap_err().to_string().contains("PCSD_SESSION_LIFETIME"));
         let settings = read("PCSD_SSL_CIPHERS=\"DEFAULT:!RC4\"\nPCSD_SSL_OPTIONS=OP_NO_TLSv1_2").unwrap();
         assert!(settings.notes[0].contains("PCSD_SSL_CIPHERS") && !settings.tls12);
         let settings = read("PCSD_WORKER_COUNT=2\nPCSD_PROT=2225").unwrap();

@@ -18,13 +18,13 @@ use crate::peers::daemons::Watchdogs;
 use crate::ui::jobs::Jobs;
 use crate::ui::live_state::Latest;
 
-/// What all requests share.
+/// The state that all requests share.
 pub struct AppState {
     pub directory: PathBuf,
     pub tokens: Tokens,
     pub sessions: Sessions,
     pub state: watch::Sender<Latest>,
-    /// Keeps the state up to date while it has receivers; wakes up sooner when it is told that there is one.
+    /// The thread that updates the state while it has receivers. Unpark it after adding one.
     pub watcher: std::thread::Thread,
     pub port: u16,
     pub tasks: Tasks,
@@ -38,6 +38,6 @@ pub struct AppState {
 
 pub type App = State<Arc<AppState>>;
 
-/// The last answer to whether all is well.
+/// The cached result of `/healthz`.
 #[derive(Default)]
 pub struct Health(pub Mutex<Option<(Instant, StatusCode, &'static str)>>);

@@ -1,14 +1,16 @@
 //! Times the scheduler on a directory of CIBs.
 
-use crate::record::{Part, Record};
-use crate::render;
-use crate::sim::{self, Request};
-use scheduler::{Line, Options};
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Instant;
+
+use scheduler::{Line, Options};
 use xml::Document;
+
+use crate::record::{Part, Record};
+use crate::render;
+use crate::sim::{self, Request};
 
 /// Schedules every `.xml` file of a directory `repeat` times. Returns the timings, each preceded by its scores and
 /// utilization, and the errors of skipped files.

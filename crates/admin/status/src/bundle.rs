@@ -1,8 +1,9 @@
 //! Bundles in the resource list.
 
+use scheduler::{Cluster, Replica, ResourceFlags, RscIx};
+
 use crate::tree::Item;
 use crate::{Show, resources};
-use scheduler::{Cluster, Replica, ResourceFlags, RscIx};
 
 fn title(cluster: &Cluster, rsc: RscIx, show: &Show) -> String {
     let r = &cluster.rscs[rsc];

@@ -34,6 +34,7 @@ pub use protection::{Notice, Protection, can_be_fenced, may_be_off, notices, pro
 pub use remedy::Remedy;
 pub use rule_state::{rule_state, state_of_rule};
 use scheduler::Cluster;
+
 pub use sections::{sections, status_text};
 pub use unsupported::{Unsupported, unserved};
 pub use whereabouts::{Whereabouts, instances};

@@ -11,6 +11,7 @@ use cib_model::nvset::{self, NvPair, SetKind};
 use fencer::Unlisted;
 use fencer::lint::{self, Fix};
 use scheduler::{Cluster, NodeIx, Resource, ResourceFlags, Role};
+
 pub use verdict::{Gap, Means, Notice, PendingFencing, Progress, Protection, Verdict};
 use xml::Element;
 

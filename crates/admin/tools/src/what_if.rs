@@ -32,13 +32,7 @@ pub fn what_if(arguments: Vec<OsString>, needs_cluster: fn(&[String]) -> bool) -
         keeps_quorum: &live_quorum,
         pcs: &|cib, words| after_pcs(cib, words, needs_cluster),
     };
-    match sys::arguments::resolve(arguments) {
-        Ok(arguments) => simulate::what_if::main(arguments, &programs),
-        Err(error) => {
-            crate::err(&format!("relevo what-if: {error}"));
-            base::ExitCode::USAGE.0
-        }
-    }
+    simulate::what_if::main(arguments, &programs)
 }
 
 /// Runs `relevo failover-time` and returns its exit status.

@@ -1,5 +1,5 @@
-//! What can be done from the page: a table. Each entry is a command of pcs with gaps for the fields of its form, so the page
-//! can do nothing that the command line cannot, and shows what it does.
+//! The actions of the web UI. Each has a template of the equivalent pcs command, which defines the fields of its form and is
+//! shown to the user. The command is never run: pcsd turns the form into a typed operation.
 
 mod table;
 
@@ -7,7 +7,7 @@ pub use table::{ACTIONS, find};
 
 use crate::{Form, Language, Rights};
 
-/// Who may do something, as `pcs_settings.conf` names it.
+/// A permission in `pcs_settings.conf`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Right {
     Read,
@@ -27,55 +27,39 @@ impl Rights {
     }
 }
 
-/// How to find out beforehand what would come of it.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Trial {
-    /// The command on a copy of the configuration.
-    Same,
-    /// Another command on a copy, which has the same effect.
-    Command(&'static str),
-    /// As if the node were in standby.
-    Standby,
-    /// As if the node lost its power.
-    Down,
-    /// Nothing that runs is touched, or nobody can know.
-    Nothing,
-}
-
 #[derive(Debug)]
 pub struct Action {
     pub name: &'static str,
-    /// What the user chooses, in both languages.
+    /// The title, in English and Spanish.
     pub title: (&'static str, &'static str),
-    /// The field that says what it is done to, which the page fills in.
+    /// The field that names the object of the action. The link that opens the form fills it in.
     pub about: &'static str,
     pub right: Right,
-    /// The command, see [`Action::command`]. Empty for a question that changes nothing.
+    /// The template of the command; see [`Action::command`]. Empty for an action that only shows a preview.
     pub words: &'static str,
-    pub trial: Trial,
-    /// What a user should know before, in both languages.
+    /// A warning or explanation, in English and Spanish.
     pub note: (&'static str, &'static str),
-    /// The field with the nodes that have to accept the user's password first.
+    /// The field with the nodes to which pcsd must authenticate first.
     pub logs_in_to: &'static str,
 }
 
-/// A command of pcs: its options, and its words.
+/// The equivalent pcs command, for display.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Command {
     pub options: Vec<String>,
     pub words: Vec<String>,
 }
 
-/// Why there is no command yet.
+/// Why a form is not ready.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Gap {
-    /// A field that is needed is empty.
+    /// A required field is empty.
     Missing(&'static str),
-    /// Every value is as it was.
+    /// No value has changed.
     Unchanged,
 }
 
-/// One gap of a template.
+/// A placeholder in a template.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Slot {
     pub name: &'static str,
@@ -85,13 +69,13 @@ pub(crate) struct Slot {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum SlotKind {
     Needed,
-    /// Without a value the word is left out.
+    /// Without a value, the argument is omitted.
     Optional,
-    /// An empty value means something: it removes.
+    /// An empty value is allowed, and means removal.
     Emptiable,
-    /// Several words.
+    /// Several arguments.
     List,
-    /// `NAME=VALUE` for each field whose name begins so.
+    /// `NAME=VALUE` for each field with this prefix.
     Pairs,
 }
 
@@ -109,15 +93,15 @@ impl Slot {
     }
 }
 
-/// The gaps in a piece of a template.
+/// The placeholders in a part of a template.
 fn slots_of(template: &'static str) -> impl Iterator<Item = Slot> {
     template.split('{').skip(1).filter_map(|part| part.split_once('}')).map(|(inside, _)| Slot::read(inside))
 }
 
 impl Command {
-    /// Fills in a template. A word may have gaps: `{a}` is needed, without a value for `{a?}` the word is left out, `{a!}` may
-    /// be empty, `{a...}` is a list of words, and `{a_*}` stands for `NAME=VALUE` of every field `a_NAME`. A plus sign joins words
-    /// that are left out together.
+    /// Fills in a template. `{a}` is required, `{a?}` omits the argument if it is empty, `{a!}` may be empty, `{a...}` is a
+    /// list, and `{a_*}` stands for `NAME=VALUE` of every field `a_NAME`. A plus sign joins arguments that are omitted
+    /// together.
     fn fill(template: &'static str, form: &Form) -> Result<Command, Gap> {
         let mut command = Command::default();
         for piece in template.split(' ').filter(|piece| !piece.is_empty()) {
@@ -132,9 +116,7 @@ impl Command {
             }
             match slots.first() {
                 Some(Slot { name, kind: SlotKind::List }) => {
-                    let words = form.text(name).split(|c: char| c.is_whitespace() || c == ',');
-                    let words: Vec<String> =
-                        words.filter(|word| !word.is_empty()).map(str::to_string).collect();
+                    let words = form.list(name);
                     if words.is_empty() {
                         return Err(Gap::Missing(name));
                     }
@@ -153,13 +135,7 @@ impl Command {
         Ok(command)
     }
 
-    /// As arguments of the program.
-    pub fn arguments(&self) -> Vec<&str> {
-        let words = self.words.iter().map(String::as_str);
-        self.options.iter().map(String::as_str).chain(["--"]).chain(words).collect()
-    }
-
-    /// As a person types it, with stars for secrets: it is shown, and stands in the log.
+    /// The command as it would be typed, with secrets masked, because it is shown and logged.
     pub fn text(&self) -> String {
         let quoted = |word: &String| {
             if let Some((name, value)) = word.split_once('=')
@@ -191,8 +167,32 @@ fn with_values(word: &'static str, form: &Form) -> String {
     text + rest
 }
 
-/// Options with which a refusal can be overruled, if it names them.
-pub const OVERRULING: [&str; 2] = ["--force", "--skip-offline"];
+/// A way to override a refusal.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Override {
+    Force,
+    SkipOffline,
+}
+
+impl Override {
+    /// The option of pcs, which is also its value in a form.
+    pub fn option(self) -> &'static str {
+        match self {
+            Override::Force => "--force",
+            Override::SkipOffline => "--skip-offline",
+        }
+    }
+
+    /// The overrides that the user has accepted. Scripts send `force=1`.
+    pub fn given(form: &Form) -> Vec<Override> {
+        let words =
+            || form.text("force").split_whitespace().map(|word| if word == "1" { "--force" } else { word });
+        [Override::Force, Override::SkipOffline]
+            .into_iter()
+            .filter(|one| words().any(|word| word == one.option()))
+            .collect()
+    }
+}
 
 impl Action {
     pub fn title(&self, language: Language) -> &'static str {
@@ -203,7 +203,7 @@ impl Action {
         slots_of(self.words).collect()
     }
 
-    /// The command that does it, or what is missing.
+    /// The equivalent command.
     ///
     /// # Errors
     /// See [`Gap`].
@@ -213,32 +213,13 @@ impl Action {
         if changes.is_some_and(|slot| !self.creates() && form.starting(slot.name).next().is_none()) {
             return Err(Gap::Unchanged);
         }
-        // Programs say 1.
-        let overruled = form.text("force").replace('1', "--force");
-        for option in overruled.split_whitespace().filter(|option| OVERRULING.contains(option)) {
-            command.options.push(option.to_string());
-        }
+        command.options.extend(Override::given(form).into_iter().map(|one| one.option().to_string()));
         Ok(command)
     }
 
-    /// Whether it makes something new from an agent.
+    /// Whether it creates a resource or fence device from an agent.
     pub fn creates(&self) -> bool {
         matches!(self.name, "create" | "device-create")
-    }
-
-    /// The words after `relevo what-if` that show what would come of it.
-    pub fn question(&self, form: &Form) -> Option<Vec<String>> {
-        let after = |command: Command| {
-            let words = command.arguments().into_iter().filter(|word| *word != "--").map(str::to_string);
-            Some(["--", "pcs"].map(str::to_string).into_iter().chain(words).collect())
-        };
-        match self.trial {
-            Trial::Same => after(self.command(form).ok()?),
-            Trial::Command(template) => after(Command::fill(template, form).ok()?),
-            Trial::Standby => Some(vec![format!("--standby={}", form.text("node"))]),
-            Trial::Down => Some(vec![format!("--node-down={}", form.text("node"))]),
-            Trial::Nothing => None,
-        }
     }
 }
 
@@ -273,7 +254,7 @@ mod tests {
     #[test]
     fn what_a_user_types_is_one_word_and_no_option() {
         let command = Command::fill("resource delete {resource}", &Form::parse("resource=--all+x'")).unwrap();
-        assert_eq!(command.arguments(), ["--", "resource", "delete", "--all x'"]);
+        assert_eq!((command.options.len(), &command.words[2][..]), (0, "--all x'"));
         assert_eq!(command.text(), r"pcs resource delete '--all x'\'''");
     }
 
@@ -283,7 +264,7 @@ mod tests {
             Command::fill("stonith create {id} {agent} {o_*}", &Form::parse("id=a&agent=f&o_passwd=hush"))
                 .unwrap();
         assert_eq!(command.text(), "pcs stonith create a f passwd=********");
-        assert_eq!(command.arguments().last(), Some(&"passwd=hush"));
+        assert_eq!(command.words.last().unwrap(), "passwd=hush");
     }
 
     #[test]

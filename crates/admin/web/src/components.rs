@@ -1,4 +1,4 @@
-//! Small parts that all views use.
+//! Small components that the views share.
 
 use maud::{Markup, html};
 use snapshot::{Place, Resource, Warning, WarningKind, Weight};
@@ -9,7 +9,7 @@ use crate::phrases::{self, Tone};
 use crate::translate::{self, Translate};
 use crate::{Language, View, Viewer};
 
-/// A word with its colour and sign.
+/// A label with the colour and symbol of a state.
 pub fn pill(tone: Tone, text: &str) -> Markup {
     html! { span class={ "pill " (tone.class()) } { (text) } }
 }
@@ -19,7 +19,7 @@ pub fn state_of(l: Language, resource: &Resource) -> Markup {
     pill(tone, text)
 }
 
-/// The control that opens the form of an action; nothing for who may not do it.
+/// The button that opens the form of an action; empty if the viewer lacks the permission.
 pub fn act(viewer: &Viewer, view: &View, name: &str, fields: &[(&str, &str)]) -> Markup {
     match find(name) {
         Some(action) => act_named(viewer, view, name, fields, action.title(viewer.language)),
@@ -27,12 +27,12 @@ pub fn act(viewer: &Viewer, view: &View, name: &str, fields: &[(&str, &str)]) ->
     }
 }
 
-/// The same in other words.
+/// Like [`act`], with another label.
 pub fn act_named(viewer: &Viewer, view: &View, name: &str, fields: &[(&str, &str)], text: &str) -> Markup {
     let is_allowed = find(name).is_some_and(|action| viewer.rights.allow(action.right));
     let mut query = vec![("do", name)];
     query.extend(fields);
-    // What is gone does not come back by pressing another control.
+    // These actions cannot be undone.
     let is_final = ["delete", "destroy", "remove"].iter().any(|word| name.contains(word));
     html! { @if is_allowed { a.a.danger[is_final] href=(view.with(&query)) { (text) } } }
 }
@@ -41,7 +41,7 @@ pub fn link(view: &View, text: &str) -> Markup {
     html! { a href=(view.address()) { (text) } }
 }
 
-/// A time of this day as a clock, any other one with its date.
+/// A timestamp. The date is omitted for today.
 pub fn time(viewer: &Viewer, at_s: i64) -> Markup {
     const MONTHS: [(&str, &str); 12] = [
         ("Jan", "ene"),
@@ -70,12 +70,12 @@ pub fn time(viewer: &Viewer, at_s: i64) -> Markup {
     html! { time datetime=(whole) title=(whole) { (text) } }
 }
 
-/// A command that can be copied, and beside it what has to be known before.
+/// A command that can be copied, followed by its note.
 pub fn remedy(l: Language, remedy: &Remedy) -> Markup {
     html! { code { (remedy.command()) } @if let Some(note) = translate::note(l, remedy) { " (" (note) ")" } }
 }
 
-/// Where something runs, with roles.
+/// The nodes on which a resource runs, with roles.
 pub fn places(l: Language, places: &[Place]) -> Markup {
     html! {
         @for (at, place) in places.iter().enumerate() {
@@ -101,7 +101,7 @@ pub fn masked<'a>(name: &str, value: &'a str) -> &'a str {
     if base::is_secret_name(name) && !value.is_empty() { "••••••" } else { value }
 }
 
-/// What somebody should do something about.
+/// A warning, with a button for its remedy if there is one.
 pub fn warning(viewer: &Viewer, view: &View, warning: &Warning) -> Markup {
     let l = viewer.language;
     let about = warning.about();
@@ -126,7 +126,7 @@ pub fn warning(viewer: &Viewer, view: &View, warning: &Warning) -> Markup {
     }
 }
 
-/// Who reads what happened does not ask how long it took if it took less, in ms.
+/// Durations below this many ms are not shown.
 const AT_ONCE_MS: i64 = 10;
 
 /// Events as a list.

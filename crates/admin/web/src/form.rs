@@ -1,8 +1,8 @@
-//! Fields that a browser sends, in a query or a body.
+//! The fields that a browser sends in a query or a body.
 
 use std::collections::BTreeMap;
 
-/// Fields of one form at most: nobody fills in more, and each is kept.
+/// Limits the memory that one form can take.
 const FIELDS_MAX: usize = 1_000;
 
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -14,7 +14,7 @@ impl Form {
         Form(pairs.map(|(name, value)| (name.into_owned(), value.into_owned())).collect())
     }
 
-    /// Without blanks around it; empty when it is missing.
+    /// The trimmed value; empty if the field is missing.
     pub fn text(&self, name: &str) -> &str {
         self.0.get(name).map_or("", |value| value.trim())
     }
@@ -23,11 +23,25 @@ impl Form {
         !self.text(name).is_empty()
     }
 
+    /// The value, unless it is missing or empty.
+    pub fn optional(&self, name: &str) -> Option<String> {
+        self.has(name).then(|| self.text(name).to_string())
+    }
+
+    /// The items of a field, separated by spaces or commas.
+    pub fn list(&self, name: &str) -> Vec<String> {
+        self.text(name)
+            .split(|c: char| c.is_whitespace() || c == ',')
+            .filter(|item| !item.is_empty())
+            .map(str::to_string)
+            .collect()
+    }
+
     pub fn set(&mut self, name: &str, value: &str) {
         self.0.insert(name.to_string(), value.to_string());
     }
 
-    /// Fields whose names begin so, without that beginning.
+    /// The fields with this prefix, with the prefix removed.
     pub fn starting<'a>(&'a self, start: &'a str) -> impl Iterator<Item = (&'a str, &'a str)> {
         self.0.iter().filter_map(move |(name, value)| Some((name.strip_prefix(start)?, value.trim())))
     }

@@ -1,22 +1,23 @@
-//! Something that is being done and takes a while: starting a cluster, making one, adding a node. Commands of pcs say how far they
-//! are in lines such as `nodo1: Started`; here they become a state for each node.
+//! An action that runs in the background, such as starting the cluster or adding a node, and its progress on each node.
+
+use serde::{Deserialize, Serialize};
 
 use crate::actions::Action;
 use crate::phrases::Tone;
 use crate::{Language, language::say};
 
-/// Lines that are kept of one command.
+/// The most lines that are kept of a job's reports.
 const LINES_MAX: usize = 1_000;
-/// Letters of a line that are kept.
+/// The most characters that are kept of a line.
 const LINE_MAX: usize = 400;
 
 #[derive(Debug, Clone)]
 pub struct Job {
     pub id: String,
     pub action: &'static Action,
-    /// What it is done to; empty for the whole cluster.
+    /// The object of the action; empty for the whole cluster.
     pub about: String,
-    /// The command that does the same.
+    /// The equivalent pcs command.
     pub command: String,
     pub begun_s: i64,
     pub has_ended: bool,
@@ -24,61 +25,72 @@ pub struct Job {
     lines: Vec<String>,
 }
 
-/// How far a node is.
+/// The progress of one node.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Step {
     pub name: String,
-    /// What was heard of it last.
-    pub text: String,
-    /// It is shown, whether anything was heard of it or not.
+    progress: Option<Progress>,
+    /// Whether the node is shown even before its first report.
     is_expected: bool,
 }
 
-/// What pcs says of a node, by its beginning, and what that means for who waits.
-const SAID: &[(&str, Tone, &str, &str)] = &[
-    ("Started", Tone::Good, "runs", "en marcha"),
-    (STARTS, Tone::Busy, "starts", "arrancando"),
-    ("Starting Cluster", Tone::Busy, "starts", "arrancando"),
-    ("Stopping Cluster (pacemaker)", Tone::Busy, "its services have stopped", "sus servicios se han parado"),
-    ("Stopping Cluster (corosync)", Tone::Good, "stopped", "parado"),
-    ("Cluster Enabled", Tone::Busy, "will start with the machine", "arrancará con la máquina"),
-    ("Cluster Disabled", Tone::Good, "will not start with the machine", "no arrancará con la máquina"),
-    ("Successfully destroyed cluster", Tone::Good, "has no configuration", "sin configuración"),
-    ("successful removal", Tone::Busy, "gets ready", "preparándose"),
-    ("successful distribution", Tone::Busy, "has its configuration", "tiene su configuración"),
-    ("Corosync configuration reloaded", Tone::Good, "knows of the change", "conoce el cambio"),
-    ("Corosync updated", Tone::Good, "knows of the change", "conoce el cambio"),
-    ("Succeeded", Tone::Good, "done", "hecho"),
-    ("sbd disabled", Tone::Busy, "gets ready", "preparándose"),
-    ("Waiting timeout", Tone::Bad, "has not started in time", "no ha arrancado a tiempo"),
-];
-
-/// How a line begins that names the nodes which start now.
-const STARTS: &str = "Starting cluster on hosts";
-
-/// Parts of sentences that tell of a failure.
-const FAILURES: [&str; 5] = ["unable", "error", "fail", "timed out", "not stopping"];
+/// The state of a node during a job.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Progress {
+    Preparing,
+    Configured,
+    /// Corosync has reloaded its configuration.
+    Reloaded,
+    Enabled,
+    Disabled,
+    Starting,
+    Started,
+    StartTimedOut,
+    ResourcesStopped,
+    Stopped,
+    Destroyed,
+    Done,
+    /// An error, in English.
+    Failed(String),
+    /// Any other report, in English.
+    Other(String),
+}
 
 impl Step {
-    /// In the viewer's words; what pcs says otherwise stays as it is.
     pub(crate) fn state(&self, l: Language) -> (Tone, String) {
-        if self.text.is_empty() {
-            return (Tone::Quiet, l.say("nothing heard yet", "aún sin noticias").to_string());
-        }
-        let starts = |start: &str| {
-            self.text.get(..start.len()).is_some_and(|beginning| beginning.eq_ignore_ascii_case(start))
+        let (tone, text) = match &self.progress {
+            None => (Tone::Quiet, l.say("nothing heard yet", "aún sin noticias")),
+            Some(Progress::Preparing) => (Tone::Busy, l.say("gets ready", "preparándose")),
+            Some(Progress::Configured) => {
+                (Tone::Busy, l.say("has its configuration", "tiene su configuración"))
+            }
+            Some(Progress::Reloaded) => (Tone::Good, l.say("knows of the change", "conoce el cambio")),
+            Some(Progress::Enabled) => {
+                (Tone::Busy, l.say("will start with the machine", "arrancará con la máquina"))
+            }
+            Some(Progress::Disabled) => {
+                (Tone::Good, l.say("will not start with the machine", "no arrancará con la máquina"))
+            }
+            Some(Progress::Starting) => (Tone::Busy, l.say("starts", "arrancando")),
+            Some(Progress::Started) => (Tone::Good, l.say("runs", "en marcha")),
+            Some(Progress::StartTimedOut) => {
+                (Tone::Bad, l.say("has not started in time", "no ha arrancado a tiempo"))
+            }
+            Some(Progress::ResourcesStopped) => {
+                (Tone::Busy, l.say("its services have stopped", "sus servicios se han parado"))
+            }
+            Some(Progress::Stopped) => (Tone::Good, l.say("stopped", "parado")),
+            Some(Progress::Destroyed) => (Tone::Good, l.say("has no configuration", "sin configuración")),
+            Some(Progress::Done) => (Tone::Good, l.say("done", "hecho")),
+            Some(Progress::Failed(text)) => (Tone::Bad, text.as_str()),
+            Some(Progress::Other(text)) => (Tone::Busy, text.as_str()),
         };
-        if let Some((_, tone, english, spanish)) = SAID.iter().find(|(start, ..)| starts(start)) {
-            return (*tone, l.say(english, spanish).to_string());
-        }
-        let lower = self.text.to_lowercase();
-        let is_bad = FAILURES.iter().any(|word| lower.contains(word));
-        (if is_bad { Tone::Bad } else { Tone::Busy }, self.text.clone())
+        (tone, text.chars().take(LINE_MAX).collect())
     }
 }
 
 impl Job {
-    /// `expected`: nodes to which it is done; `others`: nodes that may have to do with it.
+    /// `expected` are the nodes that the action targets, and `others` those that it may involve.
     pub fn new(
         id: String,
         action: &'static Action,
@@ -93,7 +105,7 @@ impl Job {
             expected.iter().map(|name| (name, true)).chain(others.iter().map(|name| (name, false)))
         {
             if nodes.iter().all(|step| step.name != *name) {
-                nodes.push(Step { name: name.clone(), text: String::new(), is_expected });
+                nodes.push(Step { name: name.clone(), progress: None, is_expected });
             }
         }
         Job {
@@ -108,42 +120,36 @@ impl Job {
         }
     }
 
-    /// Takes a line of what the command says.
-    pub fn hear(&mut self, line: &str) {
-        let line: String = line.trim_end().chars().take(LINE_MAX).collect();
-        if line.is_empty() || self.lines.len() >= LINES_MAX {
-            return;
-        }
-        let plain = line.strip_prefix("Error: ").unwrap_or(&line);
-        if let Some((name, text)) = plain.split_once(": ")
-            && let Some(step) = self.nodes.iter_mut().find(|step| step.name == name)
-        {
-            step.text = text.trim().to_string();
-        } else if line.starts_with(STARTS) {
-            // From here on nothing is heard of a node until it runs.
-            for step in self.nodes.iter_mut().filter(|step| line.contains(&format!("'{}'", step.name))) {
-                step.text = STARTS.to_string();
+    /// Records a report: its text, and the nodes whose state it changes.
+    pub fn report(&mut self, text: &str, progress: &[(String, Progress)]) {
+        for (node, progress) in progress {
+            if let Some(step) = self.nodes.iter_mut().find(|step| step.name == *node) {
+                step.progress = Some(progress.clone());
             }
         }
-        self.lines.push(line);
+        let lines = text
+            .lines()
+            .filter(|line| !line.trim().is_empty())
+            .take(LINES_MAX.saturating_sub(self.lines.len()));
+        self.lines.extend(lines.map(|line| line.trim_end().chars().take(LINE_MAX).collect()));
     }
 
-    /// What was said so far.
+    /// The text of the reports so far.
     pub fn lines(&self) -> &[String] {
         &self.lines
     }
 
     pub(crate) fn steps(&self) -> impl Iterator<Item = &Step> {
-        self.nodes.iter().filter(|step| step.is_expected || !step.text.is_empty())
+        self.nodes.iter().filter(|step| step.is_expected || step.progress.is_some())
     }
 
-    /// What is being done, and to what.
+    /// The action and its object.
     pub(crate) fn title(&self, l: Language) -> String {
         let title = self.action.title(l);
         if self.about.is_empty() { title.to_string() } else { format!("{title}: {}", self.about) }
     }
 
-    /// For how long.
+    /// The elapsed time.
     pub(crate) fn since(&self, l: Language, now_s: i64) -> String {
         let seconds = now_s.saturating_sub(self.begun_s).max(0);
         if seconds < 60 {
@@ -177,26 +183,29 @@ mod tests {
         let action = find("start-all").unwrap();
         let mut job = Job::new("1".into(), action, "", "x", 0, &names(&["a", "b"]), &names(&["a", "c"]));
         assert_eq!(states(&job, Language::English).len(), 2, "who has nothing to do with it is not there");
-        for line in ["a: Starting Cluster...", "Waiting for node(s) to start...", "a: Started", "z: nobody"] {
-            job.hear(line);
-        }
-        job.hear("Error: b: Unable to connect to b (No route to host)");
-        job.hear("c: Corosync configuration reloaded");
-        let flash = states(&job, Language::Spanish);
-        assert_eq!(flash[0], ("a".into(), Tone::Good, "en marcha".into()));
-        assert_eq!(flash[1], ("b".into(), Tone::Bad, "Unable to connect to b (No route to host)".into()));
-        assert_eq!(flash[2].0, "c");
+        let mut report = |node: &str, progress| job.report("a line", &[(node.into(), progress)]);
+        report("a", Progress::Starting);
+        report("a", Progress::Started);
+        report("z", Progress::Done);
+        report("b", Progress::Failed("Unable to connect to b (No route to host)".into()));
+        report("c", Progress::Reloaded);
+        job.report("Waiting for node(s) to start...", &[]);
+        let shown = states(&job, Language::Spanish);
+        assert_eq!(shown[0], ("a".into(), Tone::Good, "en marcha".into()));
+        assert_eq!(shown[1], ("b".into(), Tone::Bad, "Unable to connect to b (No route to host)".into()));
+        assert_eq!(shown[2].0, "c");
         assert_eq!(job.lines().len(), 6);
-        job.hear("Starting cluster on hosts: 'b', 'c'...");
-        let flash = states(&job, Language::English);
-        assert_eq!([&flash[0].2, &flash[1].2], ["runs", "starts"]);
+        job.report("", &[("b".into(), Progress::Starting)]);
+        let shown = states(&job, Language::English);
+        assert_eq!([&shown[0].2, &shown[1].2], ["runs", "starts"]);
     }
 
     #[test]
     fn what_a_command_says_without_end_is_not_kept() {
         let mut job = Job::new("1".into(), find("destroy").unwrap(), "", "x", 0, &names(&["é"]), &[]);
         for _ in 0..LINES_MAX + 5 {
-            job.hear(&format!("é: {}", "é".repeat(LINE_MAX * 2)));
+            let text = "é".repeat(LINE_MAX * 2);
+            job.report(&text, &[("é".into(), Progress::Other(text.clone()))]);
         }
         assert_eq!(job.lines().len(), LINES_MAX);
         assert!(job.lines().iter().all(|line| line.chars().count() <= LINE_MAX));

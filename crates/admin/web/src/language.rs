@@ -1,13 +1,13 @@
-//! The languages of the page. Both texts stand beside each other where they are used, so that none is forgotten.
+//! The languages of the web UI. The English and Spanish texts are written side by side, so that neither is forgotten.
 
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Hash)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Hash, serde::Serialize, serde::Deserialize)]
 pub enum Language {
     #[default]
     English,
     Spanish,
 }
 
-/// A sentence in the viewer's language; names in braces are taken from where it stands.
+/// Formats a sentence in the viewer's language. Names in braces are captured from the caller's scope.
 macro_rules! say {
     ($language:expr, $english:literal, $spanish:literal) => {
         match $language {
@@ -19,7 +19,7 @@ macro_rules! say {
 pub(crate) use say;
 
 impl Language {
-    /// The first language of an `Accept-Language` header that the page knows. Browsers list them in order of preference.
+    /// The first supported language of an `Accept-Language` header. Browsers list them in order of preference.
     pub fn preferred(header: &str) -> Language {
         let codes = header.split(',').map(|item| item.split(';').next().unwrap_or_default().trim());
         codes.filter_map(Language::from_code).next().unwrap_or_default()
@@ -40,7 +40,7 @@ impl Language {
         }
     }
 
-    /// The one that a viewer can switch to.
+    /// The language to which the viewer can switch.
     pub fn other(self) -> Language {
         match self {
             Language::English => Language::Spanish,

@@ -1,4 +1,4 @@
-//! The page around the views: head, navigation, what is wrong, and the form of an action.
+//! The page around a view: head, navigation, summary, and the form of an action.
 
 use maud::{DOCTYPE, Markup, PreEscaped, html};
 use snapshot::{Snapshot, State};
@@ -10,8 +10,8 @@ use crate::{
     ClusterState, Draft, Flash, Language, Panel, SCRIPT, STYLE, View, Viewer, panel, permits, views,
 };
 
-/// `is_waiting`: the page loads itself anew where no script does it. Style and script are within the page: the browser paints
-/// it without asking again.
+/// With `is_waiting`, the page reloads itself if JavaScript is disabled. Style and script are inline, so that the first
+/// paint needs no further request.
 fn head(title: &str, is_waiting: bool) -> Markup {
     html! {
         head {
@@ -62,7 +62,7 @@ pub fn document(
     page.into_string()
 }
 
-/// What changes while somebody looks.
+/// The part of the page that is updated live.
 pub fn live(scene: &ClusterState, view: &View, viewer: &Viewer) -> String {
     content(scene, view, viewer, None, None).into_string()
 }
@@ -91,7 +91,7 @@ fn content(
                 None => div #panel data-keep="" {},
             }
             @match (view, scene) {
-                // They are no matter of the cluster's state.
+                // These views do not depend on the cluster's state.
                 (View::Clusters, _) => (views::clusters(viewer)),
                 (View::Daemons, _) => (views::daemons(view, viewer)),
                 (View::Permissions, _) => (permits::list(viewer)),
@@ -124,7 +124,7 @@ fn outcome(l: Language, flash: &Flash) -> Markup {
 
 fn header(scene: &ClusterState, view: &View, viewer: &Viewer) -> Markup {
     let l = viewer.language;
-    let chapter = view.chapter();
+    let navigation_entry = view.navigation_entry();
     let chapters = [
         (View::Overview, l.say("Overview", "Resumen")),
         (View::Resources, l.say("Resources", "Recursos")),
@@ -151,14 +151,14 @@ fn header(scene: &ClusterState, view: &View, viewer: &Viewer) -> Markup {
             @if matches!(scene, ClusterState::Running(_)) {
                 nav aria-label=(l.say("Views", "Vistas")) {
                     @for (target, name) in &chapters {
-                        a href=(target.address()) aria-current=[(*target == chapter).then_some("page")] { (name) }
+                        a href=(target.address()) aria-current=[(*target == navigation_entry).then_some("page")] { (name) }
                     }
                 }
             }
             @if !viewer.other_clusters.is_empty() && *view != View::Clusters {
                 a href=(View::Clusters.address()) { (l.say("Other clusters", "Otros clústeres")) }
             }
-            // The script says here how old the state is.
+            // The script writes the age of the state here.
             span #age data-keep="" role="status"
                 data-live=(l.say("live", "en directo"))
                 data-silent=(l.say("This node does not answer. What you see is from", "Este nodo no responde. Lo que ve es de las"))
@@ -172,7 +172,7 @@ fn header(scene: &ClusterState, view: &View, viewer: &Viewer) -> Markup {
     }
 }
 
-/// How the nodes and the services are, in a few words.
+/// A short summary of the nodes and resources.
 fn summary(l: Language, snapshot: &Snapshot) -> Markup {
     let services: Vec<_> = snapshot
         .resources
@@ -197,7 +197,7 @@ fn summary(l: Language, snapshot: &Snapshot) -> Markup {
     }
 }
 
-/// The log-in form; with a note after a refusal.
+/// The login form, with a note after a failed login.
 pub fn login(l: Language, note: &str) -> String {
     let page = html! {
         (DOCTYPE)

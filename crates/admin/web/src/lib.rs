@@ -1,9 +1,8 @@
-//! The web page of a cluster, as functions from what is known to HTML. `pcsd` serves it.
+//! Renders the web UI as HTML. `pcsd` serves it.
 //!
-//! [`View`] says what is looked at, [`ClusterState`] what is known, [`Viewer`] who looks. [`document`] makes the whole page,
-//! [`live`] the part of it that changes while somebody looks. [`actions`] is the table of what can be done from the page:
-//! each is a command of pcs, with its form, its preview and the right that it needs. Every text goes through `maud`, which
-//! escapes it: nothing that a user wrote becomes markup.
+//! A page is a function of the [`View`], the [`ClusterState`] and the [`Viewer`]. [`document`] renders the whole page, and
+//! [`live`] the part that is updated while it is open. [`actions`] lists what users can do, each with its form and the
+//! permission that it requires. All text passes through `maud`, which escapes it, so user input cannot become markup.
 
 pub mod actions;
 mod components;
@@ -25,9 +24,10 @@ mod tests;
 use std::sync::Arc;
 
 use cib_model::iso8601::Zone;
-pub use effects::Foreseen;
+
+pub use effects::{Effect, effects};
 pub use form::Form;
-pub use job::Job;
+pub use job::{Job, Progress};
 pub use language::Language;
 pub use layout::{Sheet, document, live, login};
 pub use panel::{Agent, Panel, Parameter};
@@ -40,36 +40,36 @@ pub const STYLE: &str = include_str!("../assets/style.css");
 pub const SCRIPT: &str = include_str!("../assets/page.js");
 pub const ICON: &str = include_str!("../assets/icon.svg");
 
-/// What is known of the cluster.
+/// The state of the cluster as this node sees it.
 #[derive(Debug, Clone)]
 pub enum ClusterState {
-    /// The cluster runs on the node that answers.
+    /// The cluster is running on this node.
     Running(Arc<Running>),
-    /// It is set up, and does not run here.
+    /// The cluster is configured, but not running on this node.
     Stopped(Stopped),
-    /// The node that answers belongs to no cluster.
+    /// This node belongs to no cluster.
     New,
 }
 
 #[derive(Debug)]
 pub struct Running {
     pub snapshot: Snapshot,
-    /// What the picture was made of: some views ask the scheduler more.
+    /// The CIB of the snapshot, for views that run the scheduler.
     pub cib: Arc<Document>,
 }
 
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Stopped {
     pub cluster_name: String,
-    /// Names of the nodes, and an address of each.
+    /// The name and one address of each node.
     pub nodes: Vec<(String, String)>,
-    /// Why it does not answer, when that is known.
+    /// Why Pacemaker does not answer, if that is known.
     pub reason: String,
-    /// It may well run: the access rules do not let this user see it.
+    /// The cluster may be running, but ACLs hide it from this user.
     pub is_hidden: bool,
 }
 
-/// What somebody may do, as `pcs_settings.conf` names it.
+/// A user's permissions in `pcs_settings.conf`.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Hash)]
 pub struct Rights {
     pub write: bool,
@@ -77,36 +77,36 @@ pub struct Rights {
     pub full: bool,
 }
 
-/// Who looks, and from where.
+/// The user, and the context of the request.
 #[derive(Debug, Clone)]
 pub struct Viewer {
     pub user: String,
     pub rights: Rights,
     pub language: Language,
-    /// Name of the node that answers.
+    /// The name of this node.
     pub here: String,
-    /// Port at which the other nodes have the same page.
+    /// The port of the web UI on the other nodes.
     pub port: u16,
     pub now_s: i64,
     pub zone: Zone,
-    /// Who may do what, for those who may change it.
+    /// All permissions. Empty unless the user may change them.
     pub permits: Arc<[Permit]>,
-    /// How SBD stood on the nodes when they were asked last.
+    /// The last known state of SBD and the daemons on each node.
     pub watchdogs: Arc<[Watchdog]>,
-    /// Other clusters, as they were seen last.
+    /// The last known state of other clusters.
     pub other_clusters: Arc<[OtherCluster]>,
-    /// What this user has begun and has not seen the end of.
+    /// This user's jobs whose result they have not seen yet.
     pub jobs: Arc<[Job]>,
 }
 
-/// A node's SBD, and the daemons beside it.
+/// The state of SBD and the other daemons on a node.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Watchdog {
     pub name: String,
-    /// The node has answered.
+    /// Whether the node has answered.
     pub is_known: bool,
     pub is_installed: bool,
-    /// It runs whenever the cluster does.
+    /// Whether SBD starts with the cluster.
     pub is_enabled: bool,
     pub runs: bool,
     pub device: String,
@@ -114,7 +114,7 @@ pub struct Watchdog {
     pub daemons: Vec<Daemon>,
 }
 
-/// One of the cluster's own services that is installed on a node.
+/// A cluster service that is installed on a node.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Daemon {
     pub name: String,
@@ -126,28 +126,28 @@ pub struct Daemon {
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct OtherCluster {
     pub name: String,
-    /// The node that has answered; empty if none has.
+    /// The address of the node that answered; empty if none did.
     pub host: String,
     pub port: u16,
-    /// Names and states, in pcsd's words.
+    /// The name and pcsd status of each node.
     pub nodes: Vec<(String, String)>,
     pub has_quorum: bool,
     pub services: usize,
     pub down: usize,
-    /// Why nothing is known of it.
+    /// Why its state is unknown.
     pub problem: String,
     pub at_s: i64,
 }
 
 impl OtherCluster {
-    /// Its own page.
+    /// The URL of its web UI.
     pub fn address(&self) -> Option<String> {
         let host = if self.host.contains(':') { format!("[{}]", self.host) } else { self.host.clone() };
         (!host.is_empty()).then(|| format!("https://{host}:{}{}", self.port, view::ROOT))
     }
 }
 
-/// What came of something that was done.
+/// The result of an action, which is shown once on the next page.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Flash {
     pub is_good: bool,

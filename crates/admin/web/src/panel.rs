@@ -1,16 +1,16 @@
-//! The form of an action, what would come of it, and the button that does it.
+//! The form of an action, with its preview and its buttons.
 
 use maud::{Markup, html};
 use serde::Deserialize;
 use snapshot::Snapshot;
 
-use crate::actions::{Action, Slot, SlotKind};
-use crate::{Foreseen, Form, Language, View, Viewer};
+use crate::actions::{Action, Override, Slot, SlotKind};
+use crate::{Effect, Form, Language, View, Viewer};
 
-/// A field that says that the object of the action was chosen before the form was opened.
+/// A hidden field that is set if the object of the action was chosen before the form was opened.
 const FIXED: &str = "fixed";
 
-/// An action that somebody is about to do.
+/// The state of an action's form.
 #[derive(Debug, Clone)]
 pub struct Panel {
     pub action: &'static Action,
@@ -20,30 +20,30 @@ pub struct Panel {
     pub agents: Vec<String>,
     /// The chosen agent.
     pub agent: Option<Agent>,
-    /// What may be set where a form asks for a name and a value.
+    /// The known names, for a form that asks for a name and a value.
     pub names: Vec<Parameter>,
-    /// What the object of the action looked like when the form was made; see [`fingerprint`].
+    /// The [`fingerprint`] of the action's object when the form was rendered.
     pub seen: String,
 }
 
 #[derive(Debug, Clone)]
 pub enum Stage {
-    /// Something is missing.
+    /// The form is incomplete.
     Asking,
     Ready {
         command: String,
-        /// What the scheduler says, where it can be asked.
-        foreseen: Option<Foreseen>,
+        /// The scheduler's prediction, if there is one.
+        effects: Option<Vec<Effect>>,
     },
-    /// It was tried, and refused. Some refusals can be overruled with these options.
-    Refused { command: String, text: String, overrule: String },
-    /// Somebody else has changed the same object since the form was made.
+    /// The action or its preview was refused. `overrides` may force it.
+    Refused { command: String, text: String, overrides: Vec<Override> },
+    /// Another user has changed the object since the form was rendered.
     Overtaken { by: String },
-    /// Meanwhile the object is no longer there.
+    /// The object has been deleted since the form was rendered.
     Gone { by: String },
 }
 
-/// What an agent says of itself.
+/// An agent's metadata.
 #[derive(Debug, Clone, Default, Deserialize)]
 pub struct Agent {
     #[serde(default)]
@@ -81,7 +81,7 @@ impl Parameter {
         }
     }
 
-    /// The words for no value.
+    /// The label of the empty choice.
     fn unset(&self, l: Language) -> String {
         let default = self.default.as_ref().filter(|value| !value.is_empty());
         default.map_or_else(
@@ -91,7 +91,7 @@ impl Parameter {
     }
 }
 
-/// How a field is filled in.
+/// The kind of input control.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Input {
     Text,
@@ -107,7 +107,7 @@ pub(crate) struct Field {
     name: &'static str,
     label: (&'static str, &'static str),
     input: Input,
-    /// What it is when nothing is given.
+    /// The initial value.
     preset: &'static str,
 }
 
@@ -195,7 +195,7 @@ pub(crate) fn field(name: &str) -> Option<&'static Field> {
     FIELDS.iter().find(|field| field.name == name)
 }
 
-/// What an object looks like in the configuration, in a few letters. Nothing when the action is about no object.
+/// A hash of an object's configuration, which detects concurrent changes. Empty if there is no such object.
 pub fn fingerprint(cib: &xml::Document, id: &str) -> String {
     let configuration = cib.child(cib.root(), "configuration");
     let found = configuration.filter(|_| !id.is_empty()).and_then(|top| {
@@ -207,7 +207,7 @@ pub fn fingerprint(cib: &xml::Document, id: &str) -> String {
 }
 
 impl Panel {
-    /// The form behind a control: what the control is about is not asked again.
+    /// A form opened from a button. The object that the button names is not asked for again.
     pub fn open(action: &'static Action, mut form: Form, snapshot: Option<&Snapshot>) -> Panel {
         if form.has(action.about) {
             form.set(FIXED, "yes");
@@ -215,7 +215,7 @@ impl Panel {
         Panel::new(action, form, snapshot)
     }
 
-    /// A form with what is given already. Options that are as they were are no change, and neither are empty ones of something new.
+    /// A form with these values. Unchanged parameters are dropped, and so are empty parameters of a new resource.
     pub fn new(action: &'static Action, mut form: Form, snapshot: Option<&Snapshot>) -> Panel {
         for slot in action.slots() {
             if let Some(known) =
@@ -249,7 +249,7 @@ impl Panel {
         }
     }
 
-    /// The agent whose settings the form has.
+    /// The agent whose parameters the form shows.
     pub fn agent_name(&self, snapshot: Option<&Snapshot>) -> Option<String> {
         if !self.action.slots().iter().any(|slot| slot.kind == SlotKind::Pairs) {
             return None;
@@ -259,17 +259,17 @@ impl Panel {
         Some(name.to_string()).filter(|name| !name.is_empty())
     }
 
-    /// Whether the user has seen the settings of the agent that is chosen now.
+    /// Whether the user has seen the parameters of the selected agent.
     pub fn has_been_asked(&self) -> bool {
         !self.action.creates() || self.form.text("asked") == self.form.text("agent")
     }
 
-    /// What is known of the name that is given.
+    /// The definition of the name that was entered.
     fn named(&self) -> Option<&Parameter> {
         self.names.iter().find(|one| one.name == self.form.text("name"))
     }
 
-    /// What the user is told of: the object of the action.
+    /// The object of the action.
     fn about(&self) -> &str {
         self.form.text(self.action.about)
     }
@@ -332,7 +332,7 @@ fn input(l: Language, panel: &Panel, slot: Slot, known: &Field, snapshot: Option
     }
 }
 
-/// Ids of resources and of what they are in.
+/// The ids of resources, including groups and clones.
 fn ids(snapshot: Option<&Snapshot>, fits: fn(&snapshot::Resource) -> bool) -> Vec<&str> {
     fn collect<'a>(
         all: &'a [snapshot::Resource],
@@ -351,7 +351,7 @@ fn ids(snapshot: Option<&Snapshot>, fits: fn(&snapshot::Resource) -> bool) -> Ve
     found
 }
 
-/// Possible values, or the default and a place for another one; an empty one is the default again.
+/// A choice of values, or a text field that shows the default. An empty value restores the default.
 fn value(l: Language, named: &Parameter, given: &str) -> Markup {
     let choices = named.choices();
     let is_listed = choices.iter().any(|choice| choice == given) || given.is_empty();
@@ -432,11 +432,13 @@ pub fn render(panel: &Panel, view: &View, viewer: &Viewer, snapshot: Option<&Sna
     let has_fields = !asked.is_empty() || panel.agent.is_some() || !action.logs_in_to.is_empty();
     let note = l.say(action.note.0, action.note.1);
     let ready = matches!(panel.stage, Stage::Ready { .. });
-    let overrule = match &panel.stage {
-        Stage::Refused { overrule, .. } => overrule.as_str(),
-        _ => "",
+    let options = match &panel.stage {
+        Stage::Refused { overrides, .. } => {
+            overrides.iter().map(|one| one.option()).collect::<Vec<_>>().join(" ")
+        }
+        _ => String::new(),
     };
-    let can_force = !overrule.is_empty();
+    let can_force = !options.is_empty();
     html! {
         section #panel .panel.preview data-keep="" aria-label=(action.title(l)) {
             h2 { (action.title(l)) @if !panel.about().is_empty() && !action.creates() { ": " (panel.about()) } }
@@ -459,7 +461,7 @@ pub fn render(panel: &Panel, view: &View, viewer: &Viewer, snapshot: Option<&Sna
                 }
                 (outcome(l, panel))
                 @if can_force {
-                    label.check { input type="checkbox" name="force" value=(overrule); span { (l.say("Do it all the same", "Hacerlo de todos modos")) } }
+                    label.check { input type="checkbox" name="force" value=(options); span { (l.say("Do it all the same", "Hacerlo de todos modos")) } }
                 }
                 div.acts {
                     @if !action.words.is_empty() && (ready || can_force || !action.logs_in_to.is_empty()) {
@@ -493,11 +495,11 @@ fn outcome(l: Language, panel: &Panel) -> Markup {
                 p.bad role="alert" { (text) }
                 p { code { (command) } }
             }
-            Stage::Ready { command, foreseen } => {
+            Stage::Ready { command, effects } => {
                 input type="hidden" name="looked" value=(command);
-                @if let Some(foreseen) = foreseen {
+                @if let Some(effects) = effects {
                     ul.effects {
-                        @for one in foreseen.sentences(l) { li class=(if one.is_loss { "bad" } else { "" }) { (one.text) } }
+                        @for one in effects { li class=(if one.is_loss { "bad" } else { "" }) { (one.text) } }
                     }
                 }
                 @if !command.is_empty() { p { code { (command) } } }

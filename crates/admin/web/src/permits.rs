@@ -1,4 +1,4 @@
-//! Who may do what over the network, as `pcs_settings.conf` has it: the list, and the form that changes one entry of it.
+//! The permissions in `pcs_settings.conf`: their list, and the form that changes one entry.
 
 use maud::{Markup, html};
 
@@ -6,10 +6,10 @@ use crate::actions::Right;
 use crate::language::say;
 use crate::{Form, Language, View, Viewer};
 
-/// All permissions, the least first.
+/// All permissions, in ascending order.
 pub const RIGHTS: [Right; 4] = [Right::Read, Right::Write, Right::Grant, Right::Full];
 
-/// What a user or a group may do.
+/// The permissions of a user or group.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Permit {
     pub is_group: bool,
@@ -17,13 +17,13 @@ pub struct Permit {
     pub allow: Vec<Right>,
 }
 
-/// An entry that somebody is about to change.
+/// The state of the form for an entry.
 #[derive(Debug, Clone, Default)]
 pub struct Draft {
     pub permit: Permit,
-    /// Which entry it is about was chosen before the form was opened.
+    /// Whether the entry was chosen before the form was opened.
     pub is_fixed: bool,
-    /// What the list looked like when the form was made.
+    /// A hash of the list when the form was rendered.
     pub seen: String,
     pub stage: DraftStage,
 }
@@ -32,19 +32,19 @@ pub struct Draft {
 pub enum DraftStage {
     #[default]
     Asking,
-    /// `lost`: what the user who does it may not do any more after it.
+    /// `lost` are the permissions that the current user would lose.
     Ready {
         lost: Vec<Right>,
     },
     Refused(String),
     /// The change grants or revokes full permission, which the user does not have.
     NeedsFull,
-    /// Somebody else has changed the list since the form was made.
+    /// Another user has changed the list since the form was rendered.
     Overtaken,
 }
 
 impl Right {
-    /// Its name in the file and in programs.
+    /// Its name in the file and in the API.
     pub fn name(self) -> &'static str {
         match self {
             Right::Read => "read",
@@ -86,7 +86,7 @@ impl Permit {
         (self.is_group, &self.name) == (other.is_group, &other.name)
     }
 
-    /// All of it in one line: what somebody has seen before it is done, and what the log has.
+    /// The entry as one line, which is logged and compared with what the user confirmed.
     pub fn mark(&self) -> String {
         let allow: Vec<&str> = self.allow.iter().map(|right| right.name()).collect();
         let allow = if allow.is_empty() { "nothing".to_string() } else { allow.join(" ") };
@@ -141,7 +141,7 @@ pub(crate) fn list(viewer: &Viewer) -> Markup {
     }
 }
 
-/// The form with what would change.
+/// The form with a preview of the change.
 pub(crate) fn render(draft: &Draft, viewer: &Viewer) -> Markup {
     let l = viewer.language;
     let permit = &draft.permit;

@@ -1,11 +1,11 @@
-//! States, rules and events as people say them.
+//! States, constraints and events as text in the viewer's language.
 
 use snapshot::{Change, Constraint, Event, EventKind, Kind, Member, NodeState, State};
 
 use crate::Language;
 use crate::language::say;
 
-/// Colour and sign of a state. The word always stands beside it.
+/// The colour and symbol of a state. They are always accompanied by text.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Tone {
     Good,
@@ -55,7 +55,7 @@ pub fn node_state(l: Language, state: NodeState) -> (Tone, &'static str) {
     }
 }
 
-/// `Promoted` and its kin; nothing for what simply runs.
+/// The name of a promotable clone's role; `None` for `Started`.
 pub fn role(l: Language, role: &str) -> Option<&'static str> {
     match role {
         "Promoted" => Some(l.say("promoted", "promovido")),
@@ -78,8 +78,8 @@ fn with_word(l: Language, member: &Member) -> String {
     format!("{word} {}", member.id)
 }
 
-/// How firm a score is.
-fn firmness(l: Language, score: &str) -> String {
+/// The weight of a finite score; empty for an infinite one.
+fn weight_text(l: Language, score: &str) -> String {
     match score.trim_start_matches(['-', '+']) {
         "" | "INFINITY" => String::new(),
         number => say!(l, " (weight {number})", " (peso {number})"),
@@ -88,7 +88,7 @@ fn firmness(l: Language, score: &str) -> String {
 
 /// A constraint as a sentence.
 pub fn constraint(l: Language, constraint: &Constraint) -> String {
-    let (against, weight) = (constraint.is_against(), firmness(l, &constraint.score));
+    let (against, weight) = (constraint.is_against(), weight_text(l, &constraint.score));
     let is_firm = weight.is_empty();
     match &constraint.kind {
         Kind::Location { resource, node: Some(node), .. } => {
@@ -158,7 +158,7 @@ pub fn constraint(l: Language, constraint: &Constraint) -> String {
         }
         Kind::Sets { of, sets, node, rule, ticket } => {
             let all: Vec<String> = sets.iter().map(|set| l.list(set)).collect();
-            // A place or a ticket is the same for each of them.
+            // A location or ticket applies to each resource alike.
             let each = || {
                 let all = l.list(&sets.concat());
                 Member { id: say!(l, "Each of {all}", "Cada uno de {all}"), word: String::new() }
@@ -189,7 +189,7 @@ pub fn constraint(l: Language, constraint: &Constraint) -> String {
     }
 }
 
-/// What happened, and how it went.
+/// An event as a sentence, with its tone.
 pub fn event(l: Language, event: &Event) -> (Tone, String) {
     let node = &event.node;
     let why = event.failure.as_deref().filter(|text| !text.is_empty()).map(|text| format!(": {text}"));
@@ -284,7 +284,7 @@ pub fn event(l: Language, event: &Event) -> (Tone, String) {
     (tone, text)
 }
 
-/// What the configuration calls by the names of its elements is told in the words of the page.
+/// Replaces the XML element name with which a stored change begins by the UI's term.
 fn changed(l: Language, change: &str) -> String {
     let words: Vec<&str> = change.split(' ').collect();
     let [kind, id, end @ ("created" | "removed")] = words[..] else { return change.to_string() };

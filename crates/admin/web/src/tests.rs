@@ -61,14 +61,14 @@ fn viewer(rights: Rights) -> Viewer {
     }
 }
 
-/// Something under way, with a name and a line that would be markup.
+/// A running job, with a name and a line that would be markup if not escaped.
 fn job() -> Job {
     let evil = EVIL.replace("&lt;", "<").replace("&gt;", ">");
     let action = find("start-all").unwrap();
     let nodes = [evil.clone(), "n2".to_string()];
     let mut job = Job::new("7".into(), action, &evil, &evil, 990, &nodes, &[]);
-    job.hear(&format!("{evil}: {evil}"));
-    job.hear("n2: Started");
+    job.report(&evil, &[(evil.clone(), Progress::Other(evil.clone()))]);
+    job.report("n2: Started", &[("n2".into(), Progress::Started)]);
     job
 }
 
@@ -95,7 +95,7 @@ fn views() -> Vec<View> {
     lists.into_iter().chain(one("ip")).chain(one("n1")).chain(one("<script>")).collect()
 }
 
-/// The page without its style and script, whose words are not what people see.
+/// The page without its style and script, which are not visible text.
 fn document(
     scene: &ClusterState,
     view: &View,
@@ -153,12 +153,8 @@ fn a_form_shows_what_would_happen_before_it_does_it() {
     let page =
         |panel: &Panel| document(&scene, &View::Overview, &viewer(ALL), Some(Sheet::Action(panel)), None);
     assert!(!page(&panel).contains("value=\"go\""), "nothing to do before it was looked at");
-    let foreseen = Foreseen::parse(
-        r#"{"quorum": true, "fenced": [], "protection": null, "settled": true, "changes":
-        [{"resource": "ip", "change": "move", "from": ["n1"], "to": ["n2"], "obstacle": null}]}"#,
-    )
-    .ok();
-    panel.stage = Stage::Ready { command: "pcs resource move ip n2".into(), foreseen };
+    let effects = Some(vec![Effect { text: "ip moves from n1 to n2.".into(), is_loss: false }]);
+    panel.stage = Stage::Ready { command: "pcs resource move ip n2".into(), effects };
     let page = page(&panel);
     for part in ["ip moves from n1 to n2.", "value=\"go\"", "pcs resource move ip n2", "name=\"looked\""] {
         assert!(page.contains(part), "{part}: {page}");
@@ -191,7 +187,7 @@ fn a_property_comes_with_its_values_and_what_they_mean() {
     ] {
         assert!(shown.contains(part), "{part}: {shown}");
     }
-    // What nobody here knows can be typed all the same.
+    // An unknown value can still be entered.
     panel.form.set("value", "of-later");
     assert!(page(&panel).contains("name=\"value\" value=\"of-later\""));
 }

@@ -1,4 +1,4 @@
-//! What is looked at, as the address of the page says it.
+//! The views of the web UI, and their URLs.
 
 use crate::Form;
 
@@ -18,22 +18,22 @@ pub enum View {
     Access,
     Permissions,
     Watchdogs,
-    /// Others than this one.
+    /// The list of other clusters.
     Clusters,
-    /// Something that takes a while, by its number.
+    /// The progress of the job with this id.
     Job(String),
 }
 
-/// Where all views are.
+/// The path prefix of all views.
 pub const ROOT: &str = "/manage";
 
 impl View {
-    /// Whether it shows something that changes while the cluster stays as it is.
-    pub fn is_of_more(&self) -> bool {
+    /// Whether the view can change while the CIB stays the same.
+    pub fn changes_without_cib(&self) -> bool {
         matches!(self, View::Clusters | View::Daemons | View::Permissions | View::Watchdogs | View::Job(_))
     }
 
-    /// From what follows the root and the query; nothing for an unknown one.
+    /// Parses the path after the prefix, and the query. Returns `None` for an unknown view.
     pub fn parse(path: &str, query: &Form) -> Option<View> {
         Some(match path.trim_matches('/') {
             "" => View::Overview,
@@ -55,7 +55,7 @@ impl View {
         })
     }
 
-    /// From a whole address, as [`View::address`] gives it.
+    /// Parses a URL as [`View::address`] returns it.
     pub fn at(address: &str) -> Option<View> {
         let (path, query) = address.split_once('?').unwrap_or((address, ""));
         View::parse(path.strip_prefix(ROOT)?, &Form::parse(query))
@@ -85,7 +85,7 @@ impl View {
         self.with(&[])
     }
 
-    /// The address with more in its query.
+    /// The URL with additional query parameters.
     pub fn with(&self, more: &[(&str, &str)]) -> String {
         let (path, id) = self.place();
         let mut query = form_urlencoded::Serializer::new(String::new());
@@ -96,8 +96,8 @@ impl View {
         format!("{ROOT}{path}{mark}{query}")
     }
 
-    /// The entry of the navigation under which it is.
-    pub(crate) fn chapter(&self) -> View {
+    /// The navigation entry to which the view belongs.
+    pub(crate) fn navigation_entry(&self) -> View {
         match self {
             View::Resource(_) => View::Resources,
             View::Node(_) | View::Daemons => View::Nodes,

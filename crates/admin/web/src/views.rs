@@ -23,7 +23,7 @@ pub(crate) use job::{notices, render as job};
 pub(crate) use start::{new, stopped};
 pub(crate) use watchdogs::render as watchdogs;
 
-/// Events on a page of their own at most.
+/// The most events in the event log view.
 const EVENTS_MAX: usize = 200;
 
 pub(crate) fn render(running: &Running, view: &View, viewer: &Viewer) -> Markup {
@@ -68,7 +68,7 @@ fn event_list(running: &Running, viewer: &Viewer) -> Markup {
     }
 }
 
-/// What somebody looks for and is not there (any more).
+/// The page for an object that does not exist.
 pub(crate) fn missing(viewer: &Viewer, what: &str, back: &View) -> Markup {
     let l = viewer.language;
     html! {

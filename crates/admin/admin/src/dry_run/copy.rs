@@ -48,7 +48,10 @@ fn section(cib: &Document, name: &str) -> String {
 }
 
 /// The CIB as Pacemaker would accept it, after checks against the schema and this user's ACLs.
-fn accepted(before: &Document, after: &Document, is_live: bool) -> Result<Document, StoreError> {
+///
+/// # Errors
+/// If the schema or the ACLs reject the change.
+pub fn accepted(before: &Document, after: &Document, is_live: bool) -> Result<Document, StoreError> {
     let own = rustix::process::geteuid();
     let user = match is_live && !own.is_root() {
         true => sys::accounts::user_name(own.as_raw()),

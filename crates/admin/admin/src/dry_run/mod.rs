@@ -15,5 +15,5 @@ mod copy;
 pub mod lines;
 mod notes;
 
-pub use copy::Copy;
+pub use copy::{Copy, accepted};
 pub use notes::{Event, Notes, Step, expect, has_skipped, instead, is_on, note, postpone, take};

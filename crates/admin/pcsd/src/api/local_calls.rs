@@ -8,9 +8,9 @@ use crate::auth::access;
 use crate::auth::user::User;
 use crate::node::{local, sync};
 use crate::peers::clusters;
-use crate::worker::client::Order;
+use crate::worker::client::Call;
 
-/// A report of the daemon's own.
+/// A report in the form of the API.
 pub fn report(code: &str, text: &str) -> Value {
     json!({
         "severity": {"level": "ERROR", "force_code": null},
@@ -25,9 +25,9 @@ enum Own {
     AddCluster,
 }
 
-/// What is about the daemon's own files and this host is answered by the daemon itself.
-pub async fn own(directory: &Path, user: &User, order: &Order) -> Option<Result<Value, Value>> {
-    let (call, access) = match (order.command.as_str(), order.is_old) {
+/// Answers a call about pcsd's own files or this host; `None` for any other call.
+pub async fn own(directory: &Path, user: &User, call: &Call) -> Option<Result<Value, Value>> {
+    let (name, access) = match (call.command.as_str(), call.is_old) {
         ("cfgsync-get-configs/v1", true) | ("pcs_cfgsync.get_configs", false) => {
             (Own::Configs, access::Access::Full)
         }
@@ -38,8 +38,8 @@ pub async fn own(directory: &Path, user: &User, order: &Order) -> Option<Result<
     if !access::is_allowed(directory, user, access) {
         return Some(Err(report("NOT_AUTHORIZED", "Current user is not authorized for this operation")));
     }
-    let text = |name: &str| order.params.get(name).and_then(Value::as_str);
-    Some(match call {
+    let text = |name: &str| call.params.get(name).and_then(Value::as_str);
+    Some(match name {
         Own::Configs => configs(directory, text("cluster_name").unwrap_or("")),
         Own::Daemons => Ok(local::daemons().await),
         Own::AddCluster => add_cluster(directory, text("node_name")).await,
@@ -49,7 +49,7 @@ pub async fn own(directory: &Path, user: &User, order: &Order) -> Option<Result<
 async fn add_cluster(directory: &Path, node: Option<&str>) -> Result<Value, Value> {
     let missing = || report("COMMAND_INVALID_PAYLOAD", "Invalid command payload: missing field `node_name`");
     let added = clusters::add_known(directory, node.ok_or_else(missing)?).await;
-    added.map(|()| Value::Null).map_err(|text| report("OTHER", &text))
+    added.map(|()| Value::Null).map_err(|error| report("OTHER", &error.to_string()))
 }
 
 fn configs(directory: &Path, asked: &str) -> Result<Value, Value> {

@@ -1,5 +1,5 @@
-//! `/api/v1/` and `/api/v2/`: the library of pcs over HTTPS. The first version answers when a call has ended; the second
-//! can also begin one, ask how it stands, and stop it.
+//! The HTTP handlers of `/api/v1/` and `/api/v2/`. API v1 answers when a call has finished. API v2 can also start a call as
+//! a task, poll it and kill it.
 
 use std::sync::Arc;
 
@@ -16,7 +16,7 @@ use crate::http::connections::Peer;
 use crate::http::identity;
 use crate::http::identity::{acting_for, caller};
 use crate::state::{App, AppState};
-use crate::worker::client::Order;
+use crate::worker::client::Call;
 
 pub fn routes() -> Router<Arc<AppState>> {
     Router::new()
@@ -27,7 +27,7 @@ pub fn routes() -> Router<Arc<AppState>> {
         .route("/api/v2/task/kill", post(kill))
 }
 
-/// An answer of the first version. Its status is 200 whatever it says.
+/// A response of API v1. The HTTP status is 200 even for an error.
 fn answer(status: &str, text: Option<&str>, reports: Value, data: Value) -> Value {
     json!({"status": status, "status_msg": text, "report_list": reports, "data": data})
 }
@@ -50,11 +50,11 @@ async fn old(
         return Json(answer("input_error", Some("Input is not valid JSON object"), json!([]), Value::Null))
             .into_response();
     };
-    Json(old_call(&shared, &peer, user, &headers, &command, params).await).into_response()
+    Json(call_v1(&shared, &peer, user, &headers, &command, params).await).into_response()
 }
 
-/// A call of the first version, for who has shown who they are.
-pub async fn old_call(
+/// Runs an API v1 call for an authenticated user.
+pub async fn call_v1(
     shared: &AppState,
     peer: &Peer,
     user: User,
@@ -64,8 +64,8 @@ pub async fn old_call(
 ) -> Value {
     let owner = user.name.clone();
     let user = acting_for(user, headers);
-    let order = Order { command: command.into(), is_old: true, params, request_timeout: None };
-    let Some(id) = shared.tasks.create(&owner, peer.address, user, Value::Null, order) else {
+    let call = Call { command: command.into(), is_old: true, params, request_timeout: None };
+    let Some(id) = shared.tasks.create(&owner, peer.address, user, Value::Null, call) else {
         return answer("exception", Some("Too many calls at once"), json!([]), Value::Null);
     };
     let Some(mut task) = shared.tasks.wait(&id, &owner).await else {
@@ -86,7 +86,7 @@ pub async fn old_call(
     }
 }
 
-/// A refusal of the second version.
+/// An error response of API v2.
 struct Refusal(StatusCode, Option<String>);
 
 impl IntoResponse for Refusal {
@@ -108,7 +108,7 @@ fn no_task() -> Refusal {
     Refusal(StatusCode::NOT_FOUND, Some("Task with this identifier does not exist.".into()))
 }
 
-/// Who asks, and the body as JSON.
+/// Authenticates the request, and parses its body as JSON.
 async fn read(shared: &AppState, peer: &Peer, request: Request) -> Result<(User, Value), Refusal> {
     let user = caller(shared, peer, request.headers()).await;
     let user = user.ok_or(Refusal(StatusCode::UNAUTHORIZED, None))?;
@@ -122,7 +122,7 @@ async fn read(shared: &AppState, peer: &Peer, request: Request) -> Result<(User,
     Ok((user, body))
 }
 
-/// Whether an object has these members and no others.
+/// Checks that an object has all `needed` members and no unknown ones.
 fn check(object: &Value, needed: &[&str], known: &[&str]) -> Result<(), Refusal> {
     let members = object.as_object().ok_or_else(|| bad("Malformed request body."))?;
     if let Some(missing) = needed.iter().find(|name| !members.contains_key(**name)) {
@@ -145,7 +145,7 @@ struct Options {
     effective_groups: Option<Vec<String>>,
 }
 
-/// Begins the call in a body; gives its id and its owner.
+/// Starts the call in a request body, and returns the task's id and owner.
 fn begin(shared: &AppState, peer: &Peer, user: User, mut body: Value) -> Result<(String, String), Refusal> {
     check(&body, &["command_name", "params", "options"], &[])?;
     check(&body["options"], &[], &["request_timeout", "effective_username", "effective_groups"])?;
@@ -159,7 +159,7 @@ fn begin(shared: &AppState, peer: &Peer, user: User, mut body: Value) -> Result<
         "effective_username": options.effective_username,
         "effective_groups": options.effective_groups,
     }});
-    // The superuser may act for others, with their rights.
+    // The superuser may act as another user, with that user's permissions.
     let user = match options
         .effective_username
         .filter(|name| owner == crate::auth::access::SUPERUSER && !name.is_empty())
@@ -167,8 +167,8 @@ fn begin(shared: &AppState, peer: &Peer, user: User, mut body: Value) -> Result<
         Some(name) => User { name, groups: options.effective_groups.unwrap_or_default() },
         None => user,
     };
-    let order = Order { command, is_old: false, params, request_timeout: options.request_timeout };
-    let id = shared.tasks.create(&owner, peer.address, user, shown, order);
+    let call = Call { command, is_old: false, params, request_timeout: options.request_timeout };
+    let id = shared.tasks.create(&owner, peer.address, user, shown, call);
     let id = id.ok_or(Refusal(StatusCode::SERVICE_UNAVAILABLE, Some("Too many calls at once.".into())))?;
     Ok((id, owner))
 }
@@ -195,14 +195,14 @@ async fn run(
 }
 
 #[derive(Debug, Deserialize)]
-struct Asked {
+struct Target {
     task_ident: Option<String>,
 }
 
 async fn result(
     State(shared): App,
     Extension(peer): Extension<Peer>,
-    Query(asked): Query<Asked>,
+    Query(asked): Query<Target>,
     headers: HeaderMap,
 ) -> Result<Response, Refusal> {
     let user = caller(&shared, &peer, &headers).await.ok_or(Refusal(StatusCode::UNAUTHORIZED, None))?;

@@ -1,4 +1,4 @@
-//! Calls of the library that go on by themselves: who asked may come back for the result, or stop them.
+//! Asynchronous API calls. The owner of a task can fetch its result later, or kill it.
 
 use std::collections::HashMap;
 use std::net::IpAddr;
@@ -15,25 +15,25 @@ use crate::auth::access::SUPERUSER;
 use crate::auth::user::User;
 use crate::log::Log;
 use crate::worker::client;
-use crate::worker::client::{End, Order};
+use crate::worker::client::{Call, End};
 
-/// Calls that are carried out at once; others wait for their turn.
-const MAX_AT_WORK: usize = 64;
-/// How many of those one user other than the superuser may occupy.
-const MAX_AT_WORK_PER_USER: usize = MAX_AT_WORK / 4;
-/// Calls of one user that are remembered, at work or ended.
+/// The maximum number of running tasks. Further tasks are queued.
+const MAX_RUNNING: usize = 64;
+/// The share of those that a user other than the superuser may occupy.
+const MAX_RUNNING_PER_USER: usize = MAX_RUNNING / 4;
+/// The maximum number of tasks per user, running or finished.
 const MAX_TASKS: usize = 1_000;
-/// A user whose remembered calls take this much memory cannot begin another.
+/// A user whose tasks take this much memory cannot start another.
 const MAX_BYTES: usize = 32 << 20;
-/// Reports that are kept of one call.
+/// The maximum number of reports kept per task.
 const MAX_REPORTS: usize = 10_000;
-/// How long an ended call is remembered: after it was asked for, or if nobody asks.
-const MEMORY: Duration = Duration::from_secs(60);
+/// How long a finished task is kept after its result was fetched, and if it never is.
+const RETENTION: Duration = Duration::from_secs(60);
 
 struct Task {
-    /// Who asked: nobody else learns of it.
+    /// The user who created the task. No other user can see it.
     owner: String,
-    /// The call as it came.
+    /// The call as it was received.
     command: Value,
     reports: Vec<Value>,
     state: &'static str,
@@ -42,7 +42,7 @@ struct Task {
     result: Value,
     work: Option<AbortHandle>,
     done: watch::Sender<bool>,
-    /// From when on its time to be forgotten runs.
+    /// When the retention period began.
     ended: Option<Instant>,
     is_asked_for: bool,
     /// Memory taken by its parameters, reports and result.
@@ -51,7 +51,7 @@ struct Task {
     owner_places: Arc<Semaphore>,
 }
 
-/// About how much memory a value takes, in bytes.
+/// The approximate memory use of a value, in bytes.
 fn memory(value: &Value) -> usize {
     let content = match value {
         Value::String(text) => text.len(),
@@ -67,13 +67,13 @@ fn memory(value: &Value) -> usize {
     size_of::<Value>() + content
 }
 
-/// Whether `owner` may begin another call. Results that were fetched already are dropped to make room.
+/// Whether `owner` may start another task. Results that were already fetched are dropped to make room.
 fn make_room(table: &mut HashMap<String, Task>, owner: &str) -> bool {
     let has_room = |table: &HashMap<String, Task>| {
         let own = || table.values().filter(|task| task.owner == owner);
         own().count() < MAX_TASKS && own().map(|task| task.bytes).sum::<usize>() < MAX_BYTES
     };
-    table.retain(|_, task| task.ended.is_none_or(|ended| ended.elapsed() < MEMORY));
+    table.retain(|_, task| task.ended.is_none_or(|ended| ended.elapsed() < RETENTION));
     if !has_room(table) {
         table.retain(|_, task| task.owner != owner || !task.is_asked_for);
     }
@@ -105,7 +105,7 @@ impl Task {
     }
 }
 
-/// The line of a call in the log. It is written at the end, also when the call is stopped.
+/// Logs a call when dropped, so that a killed task is logged too.
 struct LogEntry<'a> {
     log: &'a Log,
     call: String,
@@ -130,7 +130,7 @@ impl Drop for LogEntry<'_> {
     }
 }
 
-/// All calls of this daemon's life that are remembered.
+/// The running and recently finished tasks.
 #[derive(Clone)]
 pub struct Tasks {
     directory: PathBuf,
@@ -141,33 +141,34 @@ pub struct Tasks {
 
 impl Tasks {
     pub fn new(directory: PathBuf, log: Log) -> Tasks {
-        Tasks { directory, table: Arc::default(), places: Arc::new(Semaphore::new(MAX_AT_WORK)), log }
+        Tasks { directory, table: Arc::default(), places: Arc::new(Semaphore::new(MAX_RUNNING)), log }
     }
 
     fn table(&self) -> MutexGuard<'_, HashMap<String, Task>> {
-        // What is in it is whole after each statement.
+        // The table is consistent after every statement, so poisoning can be ignored.
         self.table.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Begins a call for `owner`, with the rights of `user`; `address` is for the log. Nothing when too many are remembered.
+    /// Starts a task for `owner`, with the permissions of `user`; `address` is for the log. Returns `None` if the owner has
+    /// too many tasks.
     pub fn create(
         &self,
         owner: &str,
         address: IpAddr,
         user: User,
         command: Value,
-        order: Order,
+        call: Call,
     ) -> Option<String> {
         let id = crate::auth::tokens::random_text().ok()?.get(..32)?.to_string();
         let mut table = self.table();
         if !make_room(&mut table, owner) {
             return None;
         }
-        let places = if owner == SUPERUSER { MAX_AT_WORK } else { MAX_AT_WORK_PER_USER };
+        let places = if owner == SUPERUSER { MAX_RUNNING } else { MAX_RUNNING_PER_USER };
         let known = table.values().find(|task| task.owner == owner).map(|task| task.owner_places.clone());
         let owner_places = known.unwrap_or_else(|| Arc::new(Semaphore::new(places)));
         let task = Task {
-            bytes: memory(&command) + memory(&order.params),
+            bytes: memory(&command) + memory(&call.params),
             owner_places: owner_places.clone(),
             owner: owner.to_string(),
             command,
@@ -186,14 +187,10 @@ impl Tasks {
         let work = tokio::spawn(async move {
             let entry = LogEntry::new(
                 &tasks.log,
-                format!(
-                    "{:.200} by '{}' from {address}",
-                    order.command.escape_debug().to_string(),
-                    user.name
-                ),
+                format!("{:.200} by '{}' from {address}", call.command.escape_debug().to_string(), user.name),
             );
             let _place = owner_places.acquire().await;
-            entry.end(tasks.work(&own, &user, &order).await);
+            entry.end(tasks.work(&own, &user, &call).await);
         });
         if let Some(task) = table.get_mut(&id) {
             task.work = Some(work.abort_handle());
@@ -201,11 +198,11 @@ impl Tasks {
         Some(id)
     }
 
-    async fn work(&self, id: &str, user: &User, order: &Order) -> &'static str {
-        // The places are never closed.
+    async fn work(&self, id: &str, user: &User, call: &Call) -> &'static str {
+        // The semaphores are never closed.
         let _place = self.places.acquire().await;
         self.with(id, |task| task.state = "EXECUTED");
-        let tell = |report: Value| {
+        let add_report = |report: Value| {
             self.with(id, |task| {
                 if task.reports.len() < MAX_REPORTS {
                     task.bytes += memory(&report);
@@ -213,19 +210,22 @@ impl Tasks {
                 }
             });
         };
-        let (end, result) = match local_calls::own(&self.directory, user, order).await {
+        let (end, result) = match local_calls::own(&self.directory, user, call).await {
             Some(Ok(result)) => (End::Success, result),
             Some(Err(report)) => {
-                tell(report);
+                add_report(report);
                 (End::Fail, Value::Null)
             }
-            None => client::follow(&self.directory, user, order, tell).await,
+            None => {
+                client::stream(user, &call.request(&self.directory, user), |report| add_report(report.json))
+                    .await
+            }
         };
         let (finish, reason) = match end {
             End::Success => ("SUCCESS", None),
             End::Fail => ("FAIL", None),
-            End::Broken => ("UNHANDLED_EXCEPTION", None),
-            End::Late => ("KILL", Some("COMPLETION_TIMEOUT")),
+            End::Crashed => ("UNHANDLED_EXCEPTION", None),
+            End::TimedOut(_) => ("KILL", Some("COMPLETION_TIMEOUT")),
         };
         self.with(id, |task| task.end(finish, reason, result));
         finish
@@ -237,7 +237,7 @@ impl Tasks {
         }
     }
 
-    /// How a call stands, for who began it.
+    /// The state of a task of this owner.
     pub fn get(&self, id: &str, owner: &str) -> Option<Value> {
         let mut table = self.table();
         let task = table.get_mut(id).filter(|task| task.owner == owner)?;
@@ -248,20 +248,20 @@ impl Tasks {
         Some(task.to_json(id))
     }
 
-    /// The same, as soon as it has ended.
+    /// The state of a task, once it has finished.
     pub async fn wait(&self, id: &str, owner: &str) -> Option<Value> {
         let mut done = self.table().get(id).map(|task| task.done.subscribe())?;
-        // The other end is kept as long as the task is.
+        // The sender lives as long as the task.
         let _ = done.wait_for(|done| *done).await;
         self.get(id, owner)
     }
 
-    /// Stops a call. False if there is none of this owner.
+    /// Kills a task. Returns false if this owner has no such task.
     pub fn kill(&self, id: &str, owner: &str) -> bool {
         let mut table = self.table();
         let Some(task) = table.get_mut(id).filter(|task| task.owner == owner) else { return false };
         if let Some(work) = task.work.take() {
-            // Its process ends with it.
+            // Aborting the future kills the worker.
             work.abort();
             task.end("KILL", Some("USER"), Value::Null);
         }
@@ -280,7 +280,7 @@ mod tests {
         let create = |name: &str, params: Value| {
             let user = User { name: name.into(), groups: Vec::new() };
             tasks
-                .create(name, IpAddr::from([127, 0, 0, 1]), user, Value::Null, Order::new("x", params))
+                .create(name, IpAddr::from([127, 0, 0, 1]), user, Value::Null, Call::new("x", params))
                 .is_some()
         };
         assert_eq!((0..20).filter(|_| create("ana", "x".repeat(MAX_BYTES / 4).into())).count(), 4);

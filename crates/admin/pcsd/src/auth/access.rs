@@ -1,4 +1,4 @@
-//! What a user may do: the permissions in `pcs_settings.conf`, and what each call needs.
+//! Checks a user's permissions against `pcs_settings.conf`.
 
 use std::path::Path;
 
@@ -6,13 +6,13 @@ use serde_json::Value;
 
 use crate::auth::user::User;
 
-/// May do everything, whatever the file says.
+/// Has all permissions, regardless of the file.
 pub const SUPERUSER: &str = "hacluster";
-/// Without a file this group may read, write and grant.
+/// If the file does not exist, this group has the read, write and grant permissions.
 const DEFAULT_GROUP: &str = "haclient";
 const FILE: &str = "pcs_settings.conf";
 
-/// A kind of permission, with the reference's names.
+/// A permission, named as in upstream.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Access {
     Read,
@@ -32,18 +32,18 @@ impl Access {
         })
     }
 
-    /// Whether somebody with this permission has that one as well.
+    /// Whether this permission implies the other.
     fn includes(self, other: Access) -> bool {
         self == other || self == Access::Full || (self == Access::Write && other == Access::Read)
     }
 }
 
-/// What a user may do, in the names of the settings; the superuser has one more.
+/// A user's permissions, named as in the file. The superuser has an additional one.
 pub fn given(directory: &Path, user: &User) -> Vec<&'static str> {
     named(user, |access| is_allowed(directory, user, access))
 }
 
-/// The same with other settings.
+/// A user's permissions under the given settings.
 pub fn given_by(settings: &str, user: &User) -> Vec<&'static str> {
     named(user, |access| user.name == SUPERUSER || allows(settings, user, access))
 }
@@ -55,7 +55,7 @@ fn named(user: &User, may: impl Fn(Access) -> bool) -> Vec<&'static str> {
     own.chain((user.name == SUPERUSER).then_some("superuser")).collect()
 }
 
-/// Whether a user may do something on this node's cluster.
+/// Whether a user has a permission on the local cluster.
 pub fn is_allowed(directory: &Path, user: &User, access: Access) -> bool {
     if user.name == SUPERUSER {
         return true;
@@ -63,7 +63,7 @@ pub fn is_allowed(directory: &Path, user: &User, access: Access) -> bool {
     let file = match std::fs::read_to_string(directory.join(FILE)) {
         Ok(text) => text,
         Err(error) if error.kind() == std::io::ErrorKind::NotFound => return is_default(user, access),
-        // Nobody can say what the file would have allowed.
+        // An unreadable file grants nothing.
         Err(_) => return false,
     };
     allows(&file, user, access)
@@ -75,7 +75,7 @@ fn is_default(user: &User, access: Access) -> bool {
 
 fn allows(file: &str, user: &User, access: Access) -> bool {
     let Ok(settings) = serde_json::from_str::<Value>(file) else { return false };
-    // The oldest format is a bare list of clusters and knows no permissions.
+    // The oldest format is a plain list of clusters, without permissions.
     if settings.is_array() {
         return is_default(user, access);
     }
@@ -125,7 +125,7 @@ mod tests {
     }
 
     #[test]
-    fn without_a_word_on_permissions() {
+    fn default_permissions() {
         let usual = [Access::Read, Access::Write, Access::Grant];
         assert_eq!(given("[]"), usual, "the oldest format");
         assert_eq!(given(r#"{"format_version": 2}"#), []);

@@ -1,4 +1,4 @@
-//! `pcs_settings.conf`: which clusters a web interface shows, and who may do what in this one.
+//! `pcs_settings.conf`, which lists the clusters that the web UI shows and the permissions on the local cluster.
 
 use std::path::Path;
 
@@ -12,10 +12,10 @@ use crate::auth::user::User;
 
 pub const FILE: &str = "pcs_settings.conf";
 const FORMAT: u64 = 2;
-/// What a permission brings along.
-const ALSO: [(&str, &[&str]); 2] = [("write", &["read"]), ("full", &["read", "write", "grant"])];
+/// The permissions that each permission implies.
+const IMPLIED: [(&str, &[&str]); 2] = [("write", &["read"]), ("full", &["read", "write", "grant"])];
 
-/// The settings, in today's format. Without a file, members of haclient have all but `full`.
+/// The settings, in the current format. Without a file, members of haclient have all permissions but `full`.
 fn load(directory: &Path) -> Value {
     let usual = json!([{"type": "group", "name": "haclient", "allow": ["grant", "read", "write"]}]);
     let whole = |version: u64, clusters: Value, permissions: Value| {
@@ -39,7 +39,7 @@ fn load(directory: &Path) -> Value {
     }
 }
 
-/// Other clusters that the page shows: names, and the names of their nodes.
+/// The other clusters that the web UI shows, each with the names of its nodes.
 pub fn clusters(directory: &Path) -> Vec<(String, Vec<String>)> {
     let all = load(directory)["clusters"].take();
     let read = |cluster: &Value| {
@@ -49,10 +49,10 @@ pub fn clusters(directory: &Path) -> Vec<(String, Vec<String>)> {
     all.as_array().into_iter().flatten().filter_map(read).collect()
 }
 
-/// Sets that list; gives the new file, which all nodes of the cluster are to have.
+/// Saves the list of clusters. Returns the file's new text, which must be sent to all nodes.
 ///
 /// # Errors
-/// When it cannot be written.
+/// If the file cannot be written.
 pub fn set_clusters(directory: &Path, clusters: &[(String, Vec<String>)]) -> std::io::Result<String> {
     let mut settings = load(directory);
     settings["clusters"] =
@@ -66,7 +66,7 @@ fn store(directory: &Path, mut settings: Value) -> std::io::Result<String> {
     sys::file::replace(&directory.join(FILE), text.as_bytes(), 0o644).map(|()| text)
 }
 
-/// Who may do what, with the names and descriptions that a web interface shows.
+/// The permissions, with the labels and descriptions that pcs-web-ui shows.
 pub fn get(directory: &Path) -> Value {
     let mut entries = load(directory)["permissions"]["local_cluster"].as_array().cloned().unwrap_or_default();
     let place = |entry: &Value| [entry["type"].to_string(), entry["name"].to_string()];
@@ -81,21 +81,36 @@ pub fn get(directory: &Path) -> Value {
             kind("grant", "Grant", "Change who may do what, and the access rules"),
             kind("full", "Full", "Everything: nodes, keys and certificates as well"),
         ],
-        "permissions_dependencies": {"also_allows": ALSO.iter().copied().collect::<std::collections::BTreeMap<_, _>>()},
+        "permissions_dependencies": {"also_allows": IMPLIED.iter().copied().collect::<std::collections::BTreeMap<_, _>>()},
         "users_permissions": entries,
     })
 }
 
-/// Why permissions were not changed.
-#[derive(Debug, PartialEq, Eq)]
+/// Why a change of permissions is refused.
+#[derive(Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Refusal {
-    Wrong(String),
-    /// Who may not do everything cannot let others do it, nor forbid it.
-    Denied(String),
+    #[error(r#"{{"status":"bad_json"}}"#)]
+    InvalidJson,
+    #[error("Missing user name")]
+    MissingName,
+    #[error("Missing user type")]
+    MissingType,
+    #[error("Unknown user type '{0}'")]
+    UnknownType(String),
+    #[error("Duplicate permissions for {kind} {name}")]
+    Duplicate { kind: String, name: String },
+    #[error("Unknown permission '{0}'")]
+    UnknownPermission(String),
+    #[error(
+        "Permission denied\nOnly hacluster and users with Full permission can grant or revoke Full permission."
+    )]
+    NeedsFull,
+    #[error("Unable to save permissions: {reason}")]
+    NotSaved { reason: String },
 }
 
-/// Reads the entries of a form, each under a key that means nothing.
-fn read(data: &Value) -> Result<Vec<Value>, String> {
+/// Parses the entries of a form. Their keys are ignored.
+fn read(data: &Value) -> Result<Vec<Value>, Refusal> {
     let empty = Map::new();
     let given = data.get("permissions").and_then(Value::as_object).unwrap_or(&empty);
     let mut entries: Vec<Value> = Vec::new();
@@ -103,26 +118,26 @@ fn read(data: &Value) -> Result<Vec<Value>, String> {
         let text = |name: &str| entry.get(name).and_then(Value::as_str).unwrap_or("").trim().to_string();
         let (name, kind) = (text("name"), text("type"));
         if name.is_empty() {
-            return Err("Missing user name".into());
+            return Err(Refusal::MissingName);
         }
         if kind.is_empty() {
-            return Err("Missing user type".into());
+            return Err(Refusal::MissingType);
         }
         if !matches!(kind.as_str(), "user" | "group") {
-            return Err(format!("Unknown user type '{kind}'"));
+            return Err(Refusal::UnknownType(kind));
         }
         if entries.iter().any(|known| known["name"] == name.as_str() && known["type"] == kind.as_str()) {
-            return Err(format!("Duplicate permissions for {kind} {name}"));
+            return Err(Refusal::Duplicate { kind, name });
         }
         let mut allow: Vec<&str> = Vec::new();
         let wanted = entry.get("allow").and_then(Value::as_object).into_iter().flatten();
         for (access, _) in wanted.filter(|(_, is_on)| *is_on == "1") {
             let Some(known) = ["read", "write", "grant", "full"].into_iter().find(|known| known == access)
             else {
-                return Err(format!("Unknown permission '{access}'"));
+                return Err(Refusal::UnknownPermission(access.clone()));
             };
             allow.push(known);
-            let also = ALSO.iter().find(|(name, _)| *name == known);
+            let also = IMPLIED.iter().find(|(name, _)| *name == known);
             allow.extend(also.into_iter().flat_map(|(_, more)| more.iter().copied()));
         }
         allow.sort_unstable();
@@ -141,36 +156,32 @@ fn with_everything(entries: &[Value]) -> Vec<[String; 2]> {
     found
 }
 
-/// The settings as they would be with these permissions, if the user may give them.
+/// The settings that would result from these permissions, if the user may grant them.
 fn planned(directory: &Path, user: &User, text: &str) -> Result<Value, Refusal> {
-    let data: Value =
-        serde_json::from_str(text).map_err(|_| Refusal::Wrong(json!({"status": "bad_json"}).to_string()))?;
-    let entries = read(&data).map_err(Refusal::Wrong)?;
+    let data: Value = serde_json::from_str(text).map_err(|_| Refusal::InvalidJson)?;
+    let entries = read(&data)?;
     let mut settings = load(directory);
     let old = settings["permissions"]["local_cluster"].as_array().cloned().unwrap_or_default();
     if with_everything(&old) != with_everything(&entries) && !is_allowed(directory, user, Access::Full) {
-        return Err(Refusal::Denied(
-            "Permission denied\nOnly hacluster and users with Full permission can grant or revoke Full permission."
-                .into(),
-        ));
+        return Err(Refusal::NeedsFull);
     }
     settings["permissions"]["local_cluster"] = entries.into();
     Ok(settings)
 }
 
-/// Sets who may do what; gives the new file, which all nodes of the cluster are to have.
+/// Saves the permissions. Returns the file's new text, which must be sent to all nodes.
 ///
 /// # Errors
 /// [`Refusal`].
 pub fn set(directory: &Path, user: &User, text: &str) -> Result<String, Refusal> {
     let settings = planned(directory, user, text)?;
-    store(directory, settings).map_err(|error| Refusal::Wrong(format!("Unable to save permissions: {error}")))
+    store(directory, settings).map_err(|error| Refusal::NotSaved { reason: error.to_string() })
 }
 
-/// What the user could not do any more after setting these permissions.
+/// The permissions that the user would lose through this change.
 ///
 /// # Errors
-/// [`Refusal`], as [`set`] would give it.
+/// The same [`Refusal`] as from [`set`].
 pub fn losses(directory: &Path, user: &User, text: &str) -> Result<Vec<&'static str>, Refusal> {
     let after = access::given_by(&planned(directory, user, text)?.to_string(), user);
     let mut before = access::given(directory, user);
@@ -178,7 +189,7 @@ pub fn losses(directory: &Path, user: &User, text: &str) -> Result<Vec<&'static 
     Ok(before)
 }
 
-/// The entries as people see them.
+/// The entries as the web UI shows them.
 pub fn permits(directory: &Path) -> Vec<Permit> {
     let all = get(directory)["users_permissions"].take();
     let read = |entry: &Value| {
@@ -205,7 +216,7 @@ mod tests {
     }
 
     #[test]
-    fn only_who_may_do_everything_gives_everything() {
+    fn granting_full_requires_full() {
         let directory = std::env::temp_dir().join(format!("relevo-permissions-{}", std::process::id()));
         std::fs::create_dir_all(&directory).unwrap();
         let give = |by: &str, access: &str| {
@@ -219,8 +230,8 @@ mod tests {
             found["users_permissions"][1],
             json!({"type": "user", "name": "alice", "allow": ["read", "write"]})
         );
-        assert!(matches!(give("bob", "full"), Err(Refusal::Denied(_))));
-        // Bob has what the group has. Without it he may not even look.
+        assert!(matches!(give("bob", "full"), Err(Refusal::NeedsFull)));
+        // Bob's permissions come from the group. Without them he cannot even read.
         let less =
             json!({"permissions": {"0": {"name": "haclient", "type": "group", "allow": {"read": "1"}}}});
         assert_eq!(losses(&directory, &user("bob"), &less.to_string()), Ok(vec!["grant"]));
@@ -229,7 +240,7 @@ mod tests {
         assert_eq!((seen[0].name.as_str(), seen[0].is_group, seen[1].allow.len()), ("haclient", true, 2));
         let text = give(SUPERUSER, "full").unwrap();
         assert_eq!(serde_json::from_str::<Value>(&text).unwrap()["data_version"], 2);
-        assert!(matches!(give("bob", "read"), Err(Refusal::Denied(_))), "to take it away as well");
+        assert!(matches!(give("bob", "read"), Err(Refusal::NeedsFull)), "to take it away as well");
         for (wrong, why) in [
             (json!({"0": {"type": "user"}}), "Missing user name"),
             (json!({"0": {"name": "a", "type": "x"}}), "Unknown user type 'x'"),
@@ -240,7 +251,7 @@ mod tests {
             ),
         ] {
             let refusal = set(&directory, &user("bob"), &json!({ "permissions": wrong }).to_string());
-            assert_eq!(refusal, Err(Refusal::Wrong(why.into())));
+            assert_eq!(refusal.unwrap_err().to_string(), why);
         }
         std::fs::remove_dir_all(&directory).unwrap();
     }

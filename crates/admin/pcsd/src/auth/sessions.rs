@@ -1,4 +1,4 @@
-//! Sessions of browsers.
+//! Login sessions of the web UI.
 
 use std::collections::HashMap;
 use std::io;
@@ -7,19 +7,19 @@ use std::time::{Duration, Instant};
 
 use web::Flash;
 
-/// Sessions of one user at once; that user's least recently used one ends first.
+/// The maximum number of sessions per user. The least recently used one is closed first.
 const MAX_SESSIONS: usize = 1_000;
 
 struct Session {
     user: String,
     used: Instant,
-    /// What came of the last action, until a page has shown it.
+    /// The result of the last action, until a page has shown it.
     flash: Option<Flash>,
 }
 
-/// All sessions of this daemon's life.
+/// The open sessions. They do not survive a restart.
 pub struct Sessions {
-    /// A session that was not used for so long is over.
+    /// A session expires after being idle for this long.
     lifetime: Duration,
     table: Mutex<HashMap<String, Session>>,
 }
@@ -29,10 +29,10 @@ impl Sessions {
         Sessions { lifetime, table: Mutex::default() }
     }
 
-    /// Opens a session; gives its secret.
+    /// Opens a session, and returns its secret.
     ///
     /// # Errors
-    /// When the kernel has no randomness.
+    /// If the kernel cannot supply random bytes.
     pub fn open(&self, user: &str) -> io::Result<String> {
         let secret = crate::auth::tokens::random_text()?;
         if let Ok(mut table) = self.table.lock() {
@@ -51,7 +51,7 @@ impl Sessions {
         Ok(secret)
     }
 
-    /// Whose session this is.
+    /// The user of a session.
     pub fn user(&self, secret: &str) -> Option<String> {
         let mut table = self.table.lock().ok()?;
         table.retain(|_, session| session.used.elapsed() < self.lifetime);
@@ -65,15 +65,15 @@ impl Sessions {
         }
     }
 
-    /// Keeps what came of an action for the next page.
-    pub fn tell(&self, secret: &str, flash: Flash) {
+    /// Stores the result of an action for the next page.
+    pub fn set_flash(&self, secret: &str, flash: Flash) {
         if let Some(session) = self.table.lock().ok().as_mut().and_then(|table| table.get_mut(secret)) {
             session.flash = Some(flash);
         }
     }
 
-    /// What has not been shown yet.
-    pub fn news(&self, secret: &str) -> Option<Flash> {
+    /// Takes the stored result of an action.
+    pub fn take_flash(&self, secret: &str) -> Option<Flash> {
         self.table.lock().ok()?.get_mut(secret)?.flash.take()
     }
 

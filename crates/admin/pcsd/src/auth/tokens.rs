@@ -1,4 +1,4 @@
-//! Tokens that stand for a password: the file that the reference keeps (`pcs_users.conf`).
+//! Authentication tokens, stored in upstream's `pcs_users.conf`.
 
 use std::io;
 use std::path::PathBuf;
@@ -8,8 +8,8 @@ use subtle::ConstantTimeEq;
 
 use crate::auth::access::SUPERUSER;
 
-/// Tokens of one user; that user's oldest are dropped first. The superuser has no limit, because its oldest tokens are
-/// those by which the nodes authenticate to each other.
+/// The maximum number of tokens per user; the oldest are dropped first. The superuser has no limit, because its oldest
+/// tokens are those by which the nodes authenticate to each other.
 const MAX_TOKENS: usize = 10_000;
 
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -38,10 +38,10 @@ impl Tokens {
         }
     }
 
-    /// A new token for a user.
+    /// Creates a token for a user.
     ///
     /// # Errors
-    /// When it cannot be stored.
+    /// If the token cannot be stored.
     pub fn create(&self, user: &str) -> io::Result<String> {
         let token = random_text()?;
         let mut entries = self.read()?;
@@ -59,7 +59,7 @@ impl Tokens {
         Ok(token)
     }
 
-    /// Whose token this is. All tokens are compared, in constant time each.
+    /// The owner of a token. Every stored token is compared, each in constant time.
     pub fn user(&self, token: &str) -> Option<String> {
         let mut found = None;
         for entry in self.read().ok()? {
@@ -74,7 +74,7 @@ impl Tokens {
 /// 32 random bytes as hexadecimal digits.
 ///
 /// # Errors
-/// When the kernel has no randomness.
+/// If the kernel cannot supply random bytes.
 pub fn random_text() -> io::Result<String> {
     let mut bytes = [0u8; 32];
     getrandom::fill(&mut bytes).map_err(|error| io::Error::other(error.to_string()))?;
@@ -86,13 +86,13 @@ mod tests {
     use super::*;
     use proptest::prelude::*;
 
-    /// `tests/stored` of the crate relevo has what a former release wrote on one node.
+    /// `tests/stored` in the crate `relevo` has the files that an earlier release wrote on one node.
     #[test]
     fn a_former_release_trusted_the_same_nodes() {
         let stored = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("../../relevo/tests/stored/pcsd");
-        let hosts = crate::node::known_hosts::hosts(&stored);
+        let hosts = crate::node::known_hosts::load(&stored).hosts;
         assert_eq!(hosts.keys().collect::<Vec<_>>(), ["nodo1.example.com", "nodo2.example.com"]);
-        let own = hosts["nodo1.example.com"]["token"].as_str().unwrap();
+        let own = &hosts["nodo1.example.com"].token;
         assert_eq!(Tokens::new(&stored).user(own).as_deref(), Some("hacluster"));
     }
 
@@ -131,9 +131,9 @@ mod tests {
 
     proptest! {
         #![proptest_config(ProptestConfig::with_cases(64))]
-        /// Of several entries with one token the last counts; other fields do no harm.
+        /// If several entries have the same token, the last one counts. Unknown fields are ignored.
         #[test]
-        fn files_of_others(entries in proptest::collection::vec(("[a-c\"é]{0,3}", "[01\\PC]{0,2}"), 0..8), asked in "[01]{0,2}") {
+        fn files_written_by_upstream(entries in proptest::collection::vec(("[a-c\"é]{0,3}", "[01\\PC]{0,2}"), 0..8), asked in "[01]{0,2}") {
             let directory = std::env::temp_dir().join(format!("relevo-tokens-others-{}", std::process::id()));
             std::fs::create_dir_all(&directory).unwrap();
             let list: Vec<serde_json::Value> = entries
@@ -144,14 +144,14 @@ mod tests {
             let tokens = Tokens::new(&directory);
             let last = entries.iter().rev().find(|(_, token)| *token == asked && !asked.is_empty());
             prop_assert_eq!(tokens.user(&asked), last.map(|(user, _)| user.clone()));
-            // A new token takes no old one away.
+            // Creating a token keeps the existing ones.
             let new = tokens.create("new").unwrap();
             prop_assert_eq!(tokens.user(&new), Some("new".to_owned()));
             prop_assert_eq!(tokens.user(&asked), last.map(|(user, _)| user.clone()));
             std::fs::remove_dir_all(&directory).unwrap();
         }
 
-        /// A damaged file lets nobody in who was not in it.
+        /// A corrupt file does not authenticate a user who was not in it.
         #[test]
         fn damaged_files(bytes in proptest::collection::vec(any::<u8>(), 0..60), at: usize, asked in "[0-9a-f]{0,3}") {
             let directory = std::env::temp_dir().join(format!("relevo-tokens-damaged-{}", std::process::id()));

@@ -1,5 +1,5 @@
-//! Who somebody is: a password through PAM, checked in a process of its own, and the groups that the system's name
-//! services know.
+//! Authenticates users. Passwords are checked through PAM in a child process, and groups come from the system's name
+//! services.
 
 use std::io::Read;
 use std::process::Stdio;
@@ -7,25 +7,25 @@ use std::time::Duration;
 
 use tokio::io::AsyncWriteExt;
 
-/// PAM service, as the reference names it.
+/// The PAM service, named as in upstream.
 const PAM_SERVICE: &str = "pcsd";
 /// Only members of this group may use the daemon.
 const GROUP: &str = "haclient";
-/// Longest name and password together, in bytes.
+/// The maximum combined length of name and password, in bytes.
 const MAX_CREDENTIALS: usize = 4_096;
-/// A module that hangs is given up after this time.
+/// The timeout for a PAM module that hangs.
 const PAM_TIMEOUT: Duration = Duration::from_secs(20);
-/// Option of our own program that makes it [`check_password_child`].
+/// The option that makes `pcsd` run [`check_password_child`].
 pub const CHECK_PASSWORD: &str = "check-password";
 
-/// Somebody who may use the daemon.
+/// An authenticated user.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct User {
     pub name: String,
     pub groups: Vec<String>,
 }
 
-/// Why somebody may not use the daemon; for the log, as the asker learns nothing of it.
+/// Why a login is refused. The reason is logged, but not disclosed to the client.
 #[derive(Debug, thiserror::Error)]
 pub enum Refusal {
     #[error("bad username or password")]
@@ -38,7 +38,7 @@ pub enum Refusal {
     Late,
 }
 
-/// The user with this password.
+/// Authenticates a user by password.
 ///
 /// # Errors
 /// [`Refusal`].
@@ -59,13 +59,13 @@ pub async fn by_password(name: &str, password: &str) -> Result<User, Refusal> {
     }
 }
 
-/// A user who has shown who they are, as the system knows them now.
+/// Looks up the current groups of an authenticated user.
 ///
 /// # Errors
 /// [`Refusal::Group`].
 pub async fn member(name: &str) -> Result<User, Refusal> {
     let asked = name.to_owned();
-    // Directory services may take their time; other connections are served meanwhile.
+    // A directory service may be slow, and must not block other connections.
     let groups = tokio::task::spawn_blocking(move || sys::accounts::groups_of(&asked)).await;
     let groups = groups.unwrap_or_default();
     if groups.iter().any(|group| group == GROUP) {
@@ -75,7 +75,7 @@ pub async fn member(name: &str) -> Result<User, Refusal> {
     }
 }
 
-/// PAM's modules may block, crash and keep memory: they do so in a child that ends afterwards.
+/// PAM modules may block, crash or leak memory, so they run in a short-lived child process.
 async fn ask_child(name: &str, password: &str) -> std::io::Result<bool> {
     let mut child = tokio::process::Command::new(sys::child::own_program())
         .args(["pcsd", &format!("--{CHECK_PASSWORD}")])
@@ -90,7 +90,7 @@ async fn ask_child(name: &str, password: &str) -> std::io::Result<bool> {
     Ok(child.wait().await?.success())
 }
 
-/// The child's side: name and password on standard input, the answer as exit status.
+/// The main function of that child. It reads name and password from standard input, and answers with its exit status.
 pub fn check_password_child() -> i32 {
     let mut text = String::new();
     let read = std::io::stdin().take(MAX_CREDENTIALS as u64 + 1).read_to_string(&mut text);

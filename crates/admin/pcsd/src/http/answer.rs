@@ -4,7 +4,7 @@ use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
 use serde_json::json;
 
-/// What a call is answered with.
+/// The status and body of a response.
 #[derive(Debug)]
 pub struct Answer {
     pub code: u16,

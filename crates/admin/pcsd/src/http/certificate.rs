@@ -1,4 +1,4 @@
-//! The daemon's certificate: the reference's files, made when they are not there.
+//! The daemon's TLS certificate. It uses upstream's files, and generates them if they are missing.
 
 use std::io;
 use std::path::Path;
@@ -30,10 +30,33 @@ pub enum CertificateError {
     Tls(#[from] rustls::Error),
 }
 
-/// Years that a certificate of ours holds, as the reference's.
+/// Why a new certificate is refused.
+#[derive(Debug, thiserror::Error)]
+pub enum ReplaceError {
+    #[error("cannot save ssl certificate without ssl key")]
+    NoCertificate,
+    #[error("cannot save ssl key without ssl certificate")]
+    NoKey,
+    #[error("Invalid certificate: {0}")]
+    InvalidCertificate(rustls_pki_types::pem::Error),
+    #[error("Invalid certificate: there is none in it")]
+    EmptyChain,
+    #[error("Invalid key: {0}")]
+    InvalidKey(rustls_pki_types::pem::Error),
+    #[error("Certificate does not match the key")]
+    Mismatch,
+    #[error("Invalid certificate or key: {0}")]
+    Unusable(KeyError),
+    #[error(transparent)]
+    Tls(#[from] rustls::Error),
+    #[error("cannot save ssl files: {0}")]
+    Store(#[from] io::Error),
+}
+
+/// The validity of a generated certificate, as in upstream.
 const YEARS: i32 = 10;
 
-/// What new connections are greeted with. It is exchanged while the daemon serves; connections that are there stay.
+/// The TLS configuration for new connections. It can be replaced at run time without affecting open connections.
 #[derive(Clone)]
 pub struct TlsConfig {
     config: Arc<RwLock<Arc<ServerConfig>>>,
@@ -41,7 +64,7 @@ pub struct TlsConfig {
 }
 
 impl TlsConfig {
-    /// From the files of the directory, which are made if they are not there.
+    /// Loads the certificate from the directory, generating one if necessary.
     ///
     /// # Errors
     /// [`CertificateError`].
@@ -66,34 +89,33 @@ impl TlsConfig {
     }
 
     pub fn acceptor(&self) -> TlsAcceptor {
-        // A config is whole or not there: nobody leaves half of one behind.
+        // The configuration is replaced atomically, so poisoning can be ignored.
         TlsAcceptor::from(self.config.read().unwrap_or_else(PoisonError::into_inner).clone())
     }
 
-    /// Takes another certificate with its key, and keeps both. Two empty texts change nothing.
+    /// Installs and stores a new certificate and key. Two empty strings change nothing.
     ///
     /// # Errors
-    /// What is wrong with them; the old ones are used further then.
-    pub fn set(&self, directory: &Path, certificate: &str, key: &str) -> Result<(), String> {
+    /// If they are invalid or cannot be stored. The old ones then stay in use.
+    pub fn set(&self, directory: &Path, certificate: &str, key: &str) -> Result<(), ReplaceError> {
         match (certificate.is_empty(), key.is_empty()) {
             (true, true) => return Ok(()),
-            (true, false) => return Err("cannot save ssl certificate without ssl key".into()),
-            (false, true) => return Err("cannot save ssl key without ssl certificate".into()),
+            (true, false) => return Err(ReplaceError::NoCertificate),
+            (false, true) => return Err(ReplaceError::NoKey),
             (false, false) => {}
         }
         let chain: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(certificate.as_bytes()).collect();
-        let chain = chain.map_err(|error| format!("Invalid certificate: {error}"))?;
+        let chain = chain.map_err(ReplaceError::InvalidCertificate)?;
         if chain.is_empty() {
-            return Err("Invalid certificate: there is none in it".into());
+            return Err(ReplaceError::EmptyChain);
         }
-        let private =
-            PrivateKeyDer::from_pem_slice(key.as_bytes()).map_err(|error| format!("Invalid key: {error}"))?;
+        let private = PrivateKeyDer::from_pem_slice(key.as_bytes()).map_err(ReplaceError::InvalidKey)?;
         let certified = keys::certified(chain, &private).map_err(|error| match error {
-            KeyError::Mismatch => "Certificate does not match the key".to_string(),
-            other => format!("Invalid certificate or key: {other}"),
+            KeyError::Mismatch => ReplaceError::Mismatch,
+            other => ReplaceError::Unusable(other),
         })?;
-        let config = config_of(certified, self.tls12).map_err(|error| error.to_string())?;
-        store(directory, certificate, key).map_err(|error| format!("cannot save ssl files: {error}"))?;
+        let config = config_of(certified, self.tls12)?;
+        store(directory, certificate, key)?;
         *self.config.write().unwrap_or_else(PoisonError::into_inner) = config;
         Ok(())
     }
@@ -123,7 +145,7 @@ fn stored(directory: &Path, host: &str) -> Result<CertifiedKey, CertificateError
     Ok(keys::certified(chain, &key)?)
 }
 
-/// `tls12`: TLS 1.2 is offered beside 1.3.
+/// With `tls12`, TLS 1.2 is offered in addition to 1.3.
 fn config_of(key: CertifiedKey, tls12: bool) -> Result<Arc<ServerConfig>, rustls::Error> {
     let provider = Arc::new(rustls::crypto::ring::default_provider());
     let newest: &[&rustls::SupportedProtocolVersion] = &[&rustls::version::TLS13];
@@ -139,7 +161,7 @@ fn generate(host: &str) -> Result<(rcgen::Certificate, rcgen::KeyPair), rcgen::E
     parameters.distinguished_name.push(rcgen::DnType::CommonName, host);
     parameters.distinguished_name.push(rcgen::DnType::OrganizationName, "pcsd");
     let today = sys::clock::local_now().date();
-    // From yesterday on: clocks of other hosts may be behind.
+    // The certificate is valid from yesterday, because other hosts' clocks may be behind.
     let first = today.yesterday().unwrap_or(today);
     let day = |year: i32| rcgen::date_time_ymd(year, first.month() as u8, (first.day() as u8).min(28));
     parameters.not_before = day(i32::from(first.year()));
@@ -153,7 +175,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_a_pair_that_fits_is_taken() {
+    fn certificate_and_key_must_match() {
         let folder = |name: &str| {
             let path = std::env::temp_dir().join(format!("relevo-certificate-{name}-{}", std::process::id()));
             std::fs::create_dir_all(&path).unwrap();
@@ -166,7 +188,7 @@ mod tests {
         let read = |folder: &Path, name: &str| std::fs::read_to_string(folder.join(name)).unwrap();
         let (certificate, key) = (read(&other, "pcsd.crt"), read(&other, "pcsd.key"));
         let old = read(&own, "pcsd.crt");
-        assert!(tls.set(&own, &certificate, &read(&own, "pcsd.key")).unwrap_err().contains("does not match"));
+        assert!(matches!(tls.set(&own, &certificate, &read(&own, "pcsd.key")), Err(ReplaceError::Mismatch)));
         for (certificate, key) in [("", key.as_str()), (&certificate, ""), ("x", &key), (&certificate, "x")] {
             assert!(tls.set(&own, certificate, key).is_err());
         }
@@ -197,8 +219,8 @@ mod tests {
         let tls = TlsConfig::load(&directory, "n1", true, &log).unwrap();
         let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
         let port = listener.local_addr().unwrap().port();
-        let guests = crate::http::connections::Shared::new(log.clone());
-        tokio::spawn(crate::http::connections::serve(listener, tls, axum::Router::new(), guests, log));
+        let connections = crate::http::connections::Shared::new(log.clone());
+        tokio::spawn(crate::http::connections::serve(listener, tls, axum::Router::new(), connections, log));
         let (question, limit) = (pcsd_client::Request::get(""), std::time::Duration::from_secs(120));
         assert_eq!(
             pcsd_client::send("127.0.0.1", port, "", &question, limit).await.unwrap(),

@@ -1,4 +1,4 @@
-//! Who is connected: TLS, time limits, and a place for everybody who can say who they are.
+//! Accepts connections, with TLS, timeouts and a limit that favours authenticated users.
 
 use std::collections::HashMap;
 use std::hash::Hash;
@@ -20,49 +20,49 @@ use crate::auth::access::SUPERUSER;
 use crate::http::certificate::TlsConfig;
 use crate::log::Log;
 
-/// Connections at once.
+/// The maximum number of open connections.
 const MAX_CONNECTIONS: usize = 256;
 /// When all connections are taken, a user with more than this many loses one before anybody else does.
 const FAIR_SHARE: usize = MAX_CONNECTIONS / 4;
-/// Least time between two warnings that all connections are taken.
+/// The minimum time between two warnings that all connections are taken.
 const WARNING_INTERVAL: Duration = Duration::from_secs(60);
-/// Calls of the kernel's queue for connections that nobody has taken yet.
+/// The length of the kernel's accept queue.
 const BACKLOG: u32 = 1_024;
-/// A peer that sends nothing for so long during its handshake or headers is dropped.
+/// The timeout for the TLS handshake and for the headers of a request.
 pub const REQUEST_TIMEOUT: Duration = Duration::from_secs(15);
 
-/// The other end of a connection, as requests see it.
+/// The client of a connection.
 #[derive(Debug, Clone)]
 pub struct Peer {
     pub address: IpAddr,
-    /// Who it is, for a program of this host: the kernel says so.
+    /// On the local socket, the client's user according to the kernel.
     pub local_user: Option<String>,
     /// The first user who authenticated on this connection.
     user: Arc<OnceLock<String>>,
 }
 
 impl Peer {
-    /// Somebody has shown who they are: the connection is no stranger's any more.
-    pub fn introduce(&self, user: &str) {
+    /// Marks the connection as authenticated.
+    pub fn set_authenticated(&self, user: &str) {
         self.user.get_or_init(|| user.to_string());
     }
 }
 
-struct Guest {
+struct Entry {
     peer: Peer,
     task: AbortHandle,
 }
 
 /// The open connections. Neither half-sent requests nor one user's streams can lock the others out.
 #[derive(Default)]
-struct Guests {
-    table: HashMap<u64, Guest>,
+struct Table {
+    table: HashMap<u64, Entry>,
     next: u64,
     warned: Option<Instant>,
 }
 
-impl Guests {
-    /// Of the largest group of connections with one key: its size and its oldest connection.
+impl Table {
+    /// The size and the oldest connection of the largest group of connections with the same key.
     fn largest_group<K: Eq + Hash>(&self, key: impl Fn(&Peer) -> Option<K>) -> Option<(usize, u64)> {
         let mut groups: HashMap<K, (usize, u64)> = HashMap::new();
         for (key, id) in self.table.iter().filter_map(|(id, guest)| Some((key(&guest.peer)?, *id))) {
@@ -97,13 +97,13 @@ impl Guests {
     }
 }
 
-/// Opens the port at each address, or at all.
+/// Listens on each address, or on all addresses if none is given.
 ///
 /// # Errors
-/// The address that cannot be used, and why.
+/// The address that cannot be used, and the reason.
 pub async fn listen(addresses: &[String], port: u16) -> Result<Vec<TcpListener>, (String, std::io::Error)> {
     if addresses.is_empty() {
-        // One socket serves both families; where IPv6 is switched off the old one is enough.
+        // One socket serves both address families. Where IPv6 is disabled, IPv4 is enough.
         let both = bind(SocketAddr::from((Ipv6Addr::UNSPECIFIED, port)), false);
         let one = both.or_else(|_| bind(SocketAddr::from((Ipv4Addr::UNSPECIFIED, port)), false));
         return one.map(|listener| vec![listener]).map_err(|error| (format!("port {port}"), error));
@@ -113,7 +113,7 @@ pub async fn listen(addresses: &[String], port: u16) -> Result<Vec<TcpListener>,
         let fault = |error| (format!("{name} port {port}"), error);
         let found = tokio::net::lookup_host((name.as_str(), port)).await.map_err(fault)?;
         for address in found {
-            // Beside others "all of IPv6" must leave the IPv4 addresses to them.
+            // With several addresses, the IPv6 wildcard must not claim the IPv4 addresses.
             listeners.push(bind(address, addresses.len() > 1).map_err(fault)?);
         }
     }
@@ -133,39 +133,39 @@ fn bind(address: SocketAddr, own_family_only: bool) -> std::io::Result<TcpListen
     TcpListener::from_std(socket.into())
 }
 
-/// Serves connections at one port for ever.
-pub async fn serve(listener: TcpListener, tls: TlsConfig, router: Router, guests: Shared, log: Log) {
+/// Serves the connections of one listener. Never returns.
+pub async fn serve(listener: TcpListener, tls: TlsConfig, router: Router, connections: Shared, log: Log) {
     loop {
         let Ok((stream, address)) = listener.accept().await else {
-            // Out of descriptors: wait until others have ended.
+            // Out of file descriptors: wait for other connections to close.
             tokio::time::sleep(Duration::from_millis(50)).await;
             continue;
         };
-        // Otherwise the end of an answer may wait 40 ms for the client's acknowledgement. Without it things are only slower.
+        // Otherwise the end of a response may wait 40 ms for the client's acknowledgement. A failure only costs speed.
         let _ = stream.set_nodelay(true);
         let peer = Peer { address: address.ip().to_canonical(), local_user: None, user: Arc::default() };
         let (acceptor, log) = (tls.acceptor(), log.clone());
-        guests.welcome(peer.clone(), router.clone(), |router| async move {
-            attend(acceptor.accept(stream), router, &peer, &log, REQUEST_TIMEOUT).await;
+        connections.welcome(peer.clone(), router.clone(), |router| async move {
+            serve_connection(acceptor.accept(stream), router, &peer, &log, REQUEST_TIMEOUT).await;
         });
     }
 }
 
-/// Serves one connection from its handshake on, and notes a stranger who keeps silent.
-async fn attend(
+/// Serves one connection, and logs an unauthenticated client that times out.
+async fn serve_connection(
     handshake: impl Future<Output = std::io::Result<impl AsyncRead + AsyncWrite + Unpin + Send + 'static>>,
     router: Router,
     peer: &Peer,
     log: &Log,
     patience: Duration,
 ) {
-    // A client that breaks off or speaks no TLS is its own problem.
+    // A client that disconnects or does not speak TLS is not logged.
     let is_slow = match tokio::time::timeout(patience, handshake).await {
         Ok(Ok(stream)) => connection(stream, router, patience).await.is_err_and(|error| error.is_timeout()),
         Ok(Err(_)) => false,
         Err(_) => true,
     };
-    // Browsers of people who have logged in keep idle connections; that is no news.
+    // The browsers of logged-in users keep idle connections, which is normal.
     if is_slow && peer.user.get().is_none() {
         log.info(&format!(
             "connection from {}: no request within {} s, closed",
@@ -175,25 +175,25 @@ async fn attend(
     }
 }
 
-/// Opens the socket for programs of this host: root, the cluster's user and its group may use it.
+/// Opens the local socket, which root and the cluster's user and group may use.
 ///
 /// # Errors
-/// When the path cannot be used.
+/// If the path cannot be used.
 pub fn listen_locally(path: &Path) -> std::io::Result<UnixListener> {
-    // One of an earlier life answers nobody.
+    // Remove a stale socket from an earlier run.
     match std::fs::remove_file(path) {
         Err(error) if error.kind() != std::io::ErrorKind::NotFound => return Err(error),
         _ => {}
     }
     let listener = UnixListener::bind(path)?;
     std::fs::set_permissions(path, std::fs::Permissions::from_mode(0o660))?;
-    // Without the group it is root's alone.
+    // If the group does not exist, only root can use the socket.
     std::os::unix::fs::chown(path, None, sys::accounts::group_id("haclient"))?;
     Ok(listener)
 }
 
-/// Serves programs of this host for ever. They need no TLS and no token.
-pub async fn serve_locally(listener: UnixListener, router: Router, guests: Shared) {
+/// Serves local clients, which need neither TLS nor a token. Never returns.
+pub async fn serve_locally(listener: UnixListener, router: Router, connections: Shared) {
     loop {
         let Ok((stream, _)) = listener.accept().await else {
             tokio::time::sleep(Duration::from_millis(50)).await;
@@ -206,23 +206,23 @@ pub async fn serve_locally(listener: UnixListener, router: Router, guests: Share
         };
         let address = IpAddr::from(Ipv4Addr::LOCALHOST);
         let peer = Peer { address, local_user: name, user: Arc::default() };
-        guests.welcome(peer, router.clone(), |router| async move {
-            // A connection that ends badly is its own problem.
+        connections.welcome(peer, router.clone(), |router| async move {
+            // A connection error affects only that client.
             let _ = connection(stream, router, REQUEST_TIMEOUT).await;
         });
     }
 }
 
-/// The guests of all ports.
+/// The open connections of all listeners.
 #[derive(Clone)]
 pub struct Shared {
-    guests: Arc<Mutex<Guests>>,
+    connections: Arc<Mutex<Table>>,
     log: Log,
 }
 
 impl Shared {
     pub fn new(log: Log) -> Shared {
-        Shared { guests: Arc::default(), log }
+        Shared { connections: Arc::default(), log }
     }
 
     fn welcome<F: Future<Output = ()> + Send + 'static>(
@@ -231,25 +231,25 @@ impl Shared {
         router: Router,
         work: impl FnOnce(Router) -> F,
     ) {
-        let Ok(mut guests) = self.guests.lock() else { return };
-        if guests.table.len() >= MAX_CONNECTIONS {
-            let closed = guests.make_room();
-            guests.warn(&self.log, closed.as_ref());
+        let Ok(mut connections) = self.connections.lock() else { return };
+        if connections.table.len() >= MAX_CONNECTIONS {
+            let closed = connections.make_room();
+            connections.warn(&self.log, closed.as_ref());
             if closed.is_none() {
                 return;
             }
         }
-        let id = guests.next;
-        guests.next += 1;
+        let id = connections.next;
+        connections.next += 1;
         let (all, work) = (self.clone(), work(router.layer(Extension(peer.clone()))));
         let task = tokio::spawn(async move {
             work.await;
-            if let Ok(mut guests) = all.guests.lock() {
-                guests.table.remove(&id);
+            if let Ok(mut connections) = all.connections.lock() {
+                connections.table.remove(&id);
             }
         });
-        // The task cannot have ended yet: there is one thread, and it is here.
-        guests.table.insert(id, Guest { peer, task: task.abort_handle() });
+        // The task cannot have finished yet, because the runtime has only this thread.
+        connections.table.insert(id, Entry { peer, task: task.abort_handle() });
     }
 }
 
@@ -270,20 +270,21 @@ mod tests {
 
     fn peer(last: u8, user: Option<&str>) -> Peer {
         let peer = Peer { address: IpAddr::from([127, 0, 0, last]), local_user: None, user: Arc::default() };
-        user.inspect(|user| peer.introduce(user));
+        user.inspect(|user| peer.set_authenticated(user));
         peer
     }
 
-    fn guests(peers: impl IntoIterator<Item = Peer>) -> Guests {
-        let guest = |peer| Guest { peer, task: tokio::spawn(std::future::pending::<()>()).abort_handle() };
-        Guests { table: (0..).zip(peers.into_iter().map(guest)).collect(), ..Guests::default() }
+    fn connections(peers: impl IntoIterator<Item = Peer>) -> Table {
+        let guest = |peer| Entry { peer, task: tokio::spawn(std::future::pending::<()>()).abort_handle() };
+        Table { table: (0..).zip(peers.into_iter().map(guest)).collect(), ..Table::default() }
     }
 
     #[tokio::test(flavor = "current_thread")]
-    async fn strangers_who_keep_silent_stand_in_the_log() {
+    async fn idle_unauthenticated_clients_are_logged() {
         let path = std::env::temp_dir().join(format!("relevo-pcsd-silent-{}", std::process::id()));
         let log = Log::open(&path, false);
-        // The first is known, the second goes away, the third never shakes hands, the fourth asks nothing afterwards.
+        // The first client authenticates, the second disconnects, the third never starts the handshake, and the fourth sends
+        // no request.
         for last in 1..=4 {
             let peer = peer(last, (last == 1).then_some("alice"));
             let (stream, _other_end) = tokio::io::duplex(64);
@@ -294,7 +295,7 @@ mod tests {
                     _ => Ok(stream),
                 }
             };
-            attend(handshake, Router::new(), &peer, &log, Duration::from_millis(10)).await;
+            serve_connection(handshake, Router::new(), &peer, &log, Duration::from_millis(10)).await;
         }
         let text = (0..500)
             .find_map(|_| {
@@ -308,20 +309,22 @@ mod tests {
     }
 
     #[tokio::test(flavor = "current_thread")]
-    async fn the_crowds_oldest_stranger_gives_way() {
-        let mut guests = guests([peer(1, Some(SUPERUSER)), peer(2, None), peer(3, None), peer(3, None)]);
-        assert!(guests.make_room().is_some());
-        assert!(!guests.table.contains_key(&2), "of two connections of one host the older one");
-        assert!(guests.make_room().is_some() && guests.make_room().is_some());
-        assert_eq!(guests.table.keys().collect::<Vec<_>>(), [&0], "the superuser stays");
-        assert!(guests.make_room().is_none());
+    async fn the_oldest_unauthenticated_connection_of_the_busiest_address_is_closed() {
+        let mut connections =
+            connections([peer(1, Some(SUPERUSER)), peer(2, None), peer(3, None), peer(3, None)]);
+        assert!(connections.make_room().is_some());
+        assert!(!connections.table.contains_key(&2), "of two connections of one host the older one");
+        assert!(connections.make_room().is_some() && connections.make_room().is_some());
+        assert_eq!(connections.table.keys().collect::<Vec<_>>(), [&0], "the superuser stays");
+        assert!(connections.make_room().is_none());
     }
 
     #[tokio::test(flavor = "current_thread")]
-    async fn a_user_with_too_many_connections_gives_way_first() {
+    async fn a_user_with_too_many_connections_loses_one_first() {
         let others = [peer(1, Some(SUPERUSER)), peer(2, None), peer(3, Some("bob"))];
-        let mut guests = guests(others.into_iter().chain((0..=FAIR_SHARE).map(|_| peer(4, Some("alice")))));
-        let closed = [(); 3].map(|()| guests.make_room().unwrap().user.get().cloned());
+        let mut connections =
+            connections(others.into_iter().chain((0..=FAIR_SHARE).map(|_| peer(4, Some("alice")))));
+        let closed = [(); 3].map(|()| connections.make_room().unwrap().user.get().cloned());
         assert_eq!(closed, [Some("alice".to_string()), None, Some("alice".to_string())]);
     }
 }

@@ -16,27 +16,27 @@ use crate::http::connections::Peer;
 use crate::http::request::{cookie, is_cross_site, is_script, read_body};
 use crate::state::AppState;
 
-/// Largest body of a request that somebody makes who is logged in, in bytes.
+/// The maximum body size for an authenticated user, in bytes.
 const MAX_BODY_BYTES: usize = 16 << 20;
 
 /// The same for a user who may change nothing. Parsed JSON takes up to 16 times the memory of its text.
 const MAX_READER_BODY_BYTES: usize = 128 << 10;
 
-/// Time for the body of a request that somebody makes who is logged in.
+/// The timeout for the body of an authenticated request.
 const BODY_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// The body of a request that somebody makes who is logged in.
+/// Reads the body of an authenticated request.
 pub async fn body(shared: &AppState, user: &User, body: Body) -> Result<Bytes, StatusCode> {
     let may = |access| access::is_allowed(&shared.directory, user, access);
     let limit = if may(Access::Write) || may(Access::Grant) { MAX_BODY_BYTES } else { MAX_READER_BODY_BYTES };
     read_body(body, limit, BODY_TIMEOUT).await
 }
 
-/// Checks a password and says in the log who came, or why not.
+/// Checks a password, and logs the result.
 pub async fn log_in(shared: &AppState, peer: &Peer, name: &str, password: &str) -> Option<User> {
     match user::by_password(name, password).await {
         Ok(user) => {
-            peer.introduce(&user.name);
+            peer.set_authenticated(&user.name);
             shared.log.info(&format!("Successful login by '{name}' from {}", peer.address));
             Some(user)
         }
@@ -47,19 +47,19 @@ pub async fn log_in(shared: &AppState, peer: &Peer, name: &str, password: &str) 
     }
 }
 
-/// Whose token came with a request; without one, who it is on this host.
+/// The owner of the request's token or, without a token, the user on the local socket.
 pub async fn caller(shared: &AppState, peer: &Peer, headers: &HeaderMap) -> Option<User> {
     let name = match cookie(headers, "token").filter(|token| !token.is_empty()) {
         Some(token) => shared.tokens.user(token)?,
         None => peer.local_user.clone()?,
     };
     let user = user::member(&name).await.ok()?;
-    peer.introduce(&user.name);
+    peer.set_authenticated(&user.name);
     Some(user)
 }
 
-/// In whose name a request is to be carried out: the superuser may act for others, with their rights. They are in the
-/// cookies `CIB_user` and `CIB_user_groups`, the latter as base64 of names with blanks between them.
+/// The user on whose behalf a request runs. The superuser may act as another user through the cookies `CIB_user` and
+/// `CIB_user_groups`; the latter is a space-separated list in base64.
 pub fn acting_for(user: User, headers: &HeaderMap) -> User {
     use base64::Engine as _;
     if user.name != access::SUPERUSER {
@@ -74,51 +74,51 @@ pub fn acting_for(user: User, headers: &HeaderMap) -> User {
 
 pub const SESSION_COOKIE: &str = "pcsd.sid";
 
-/// Notes in the log that a form was not read.
+/// Logs that a form was rejected.
 pub fn refuse(shared: &AppState, peer: &Peer, code: StatusCode) -> StatusCode {
     shared.log.info(&format!("form from {}: {code}", peer.address));
     code
 }
 
-/// A form of the page, and who has sent it.
+/// A form of the web UI, and the user who sent it.
 pub struct Posted {
     pub user: User,
     pub headers: HeaderMap,
     pub form: Form,
 }
 
-/// Reads a form, once it is known to come from this page and from somebody who is logged in. What the user may do is for the
-/// form's own action to ask.
+/// Reads a form, after checking that it is a same-origin request of a logged-in user. The caller must check the user's
+/// permissions.
 ///
 /// # Errors
-/// The answer for who is not let in.
+/// The response that rejects the request.
 pub async fn posted(shared: &AppState, peer: &Peer, request: Request) -> Result<Posted, Response> {
     let headers = request.headers().clone();
     if is_cross_site(&headers) {
         let text = "This form came from a page of another site.";
         return Err((refuse(shared, peer, StatusCode::FORBIDDEN), text).into_response());
     }
-    // A script would follow the way to the log-in, and take that page for a success.
+    // A script would follow a redirect to the login page, and mistake that page for success.
     let user = if is_script(&headers) {
         script_user(shared, peer, &headers).await?
     } else {
         user_of(shared, &headers).await.ok_or_else(|| Redirect::to("/login").into_response())?
     };
-    peer.introduce(&user.name);
+    peer.set_authenticated(&user.name);
     let body = body(shared, &user, request.into_body())
         .await
         .map_err(|code| refuse(shared, peer, code).into_response())?;
     Ok(Posted { user, headers, form: Form::parse(&String::from_utf8_lossy(&body)) })
 }
 
-/// Whose session a request belongs to, if that user may still look at this cluster. The request renews the session.
+/// The user of the request's session, if that user still has read permission. The request renews the session.
 pub async fn user_of(shared: &AppState, headers: &HeaderMap) -> Option<User> {
     let user = watcher(shared, headers).await?;
     shared.sessions.renew(cookie(headers, SESSION_COOKIE)?);
     Some(user)
 }
 
-/// The same for what an open page requests by itself, which does not renew the session.
+/// The same for background requests of an open page, which do not renew the session.
 pub async fn watcher(shared: &AppState, headers: &HeaderMap) -> Option<User> {
     let secret = cookie(headers, SESSION_COOKIE)?;
     let user = user::member(&shared.sessions.user(secret)?).await.ok();
@@ -129,7 +129,7 @@ pub async fn watcher(shared: &AppState, headers: &HeaderMap) -> Option<User> {
     user
 }
 
-/// Who has logged in with a browser; or who it is on this host, as Cockpit asks by way of the socket.
+/// The user of a browser session or, as for Cockpit, the user on the local socket.
 pub async fn visitor(shared: &AppState, peer: &Peer, headers: &HeaderMap) -> Option<User> {
     match &peer.local_user {
         Some(name) => user::member(name).await.ok(),
@@ -137,13 +137,13 @@ pub async fn visitor(shared: &AppState, peer: &Peer, headers: &HeaderMap) -> Opt
     }
 }
 
-/// Who asks by a script of a page, or the refusal.
+/// The user of a script's request, or the response that rejects it.
 pub async fn script_user(shared: &AppState, peer: &Peer, headers: &HeaderMap) -> Result<User, Response> {
     let is_own = is_script(headers) && !is_cross_site(headers);
     let user = if is_own { visitor(shared, peer, headers).await } else { None };
     let Some(user) = user else {
         return Err(unauthorized());
     };
-    peer.introduce(&user.name);
+    peer.set_authenticated(&user.name);
     Ok(user)
 }

@@ -8,7 +8,7 @@ use axum::http::{HeaderMap, StatusCode, header};
 
 use crate::http::connections::REQUEST_TIMEOUT;
 
-/// Largest body of a log-in, in bytes.
+/// The maximum body size of a login request, in bytes.
 const MAX_LOGIN_BYTES: usize = 16 << 10;
 
 pub fn cookie<'a>(headers: &'a HeaderMap, name: &str) -> Option<&'a str> {
@@ -17,7 +17,7 @@ pub fn cookie<'a>(headers: &'a HeaderMap, name: &str) -> Option<&'a str> {
     pairs.find(|(key, _)| *key == name).map(|(_, value)| value)
 }
 
-/// Reads a body that must be here soon: who holds it back holds up nobody but themselves.
+/// Reads a body within limits on size and time.
 pub async fn read_body(body: Body, limit_bytes: usize, limit: Duration) -> Result<Bytes, StatusCode> {
     match tokio::time::timeout(limit, axum::body::to_bytes(body, limit_bytes)).await {
         Ok(Ok(bytes)) => Ok(bytes),
@@ -26,13 +26,13 @@ pub async fn read_body(body: Body, limit_bytes: usize, limit: Duration) -> Resul
     }
 }
 
-/// Fields of a form that somebody sends who has not logged in yet.
+/// The form fields of an unauthenticated request.
 pub async fn login_form(body: Body) -> Result<HashMap<String, String>, StatusCode> {
     read_body(body, MAX_LOGIN_BYTES, REQUEST_TIMEOUT).await.map(|body| fields(&body))
 }
 
-/// Fields of a form; a body of another kind has none. Of two fields with one name the last counts; what is a list by its
-/// name (`ids[]`) has a line for each.
+/// The fields of a form; other bodies have none. If a name is repeated, the last value counts, except that the values of a
+/// list (`ids[]`) are joined with newlines.
 pub fn fields(body: &[u8]) -> HashMap<String, String> {
     let mut all: HashMap<String, String> = HashMap::new();
     for (name, value) in form_urlencoded::parse(body).into_owned() {
@@ -70,22 +70,39 @@ pub fn binary_field(body: &[u8], name: &str) -> Option<Vec<u8>> {
     Some(bytes)
 }
 
-/// Browsers say where a request comes from. A page of another site must not do anything here.
+/// Whether the browser marks the request as coming from another site. Such requests are rejected, to prevent CSRF.
 pub fn is_cross_site(headers: &HeaderMap) -> bool {
     let text = |name: &str| headers.get(name).and_then(|value| value.to_str().ok());
     if let Some(site) = text("sec-fetch-site") {
         return !matches!(site, "same-origin" | "none");
     }
-    // Older browsers name the origin only.
+    // Older browsers send only the origin.
     match (text("origin"), text("host")) {
         (Some(origin), Some(host)) => origin.split_once("://").is_none_or(|(_, rest)| rest != host),
         _ => false,
     }
 }
 
-/// Scripts of a page can be told from forms and links: those of other sites cannot send this header.
+/// Whether a script of our own origin sent the request. Forms, links and other sites' scripts cannot set this header.
 pub fn is_script(headers: &HeaderMap) -> bool {
     headers.get("x-requested-with").is_some_and(|value| value == "XMLHttpRequest")
+}
+
+/// Why the JSON in a form cannot be used.
+#[derive(Debug, thiserror::Error)]
+pub enum DataError {
+    #[error("'data_json' is missing")]
+    Missing,
+    #[error(transparent)]
+    Json(#[from] serde_json::Error),
+    /// What was expected instead.
+    #[error("{0}")]
+    Shape(&'static str),
+}
+
+/// The JSON in the field `data_json`.
+pub fn data(form: &HashMap<String, String>) -> Result<serde_json::Value, DataError> {
+    Ok(serde_json::from_str(form.get("data_json").ok_or(DataError::Missing)?)?)
 }
 
 #[cfg(test)]
@@ -94,7 +111,7 @@ mod tests {
 
     use super::*;
 
-    /// A form as the text that a browser or curl makes of it, some letters escaped although they need not be.
+    /// Encodes a form as a browser or curl would, optionally escaping characters that need no escape.
     fn written(pairs: &[(String, String)], escape_all: bool) -> String {
         let word = |text: &str| -> String {
             let one = |byte: u8| match byte {
@@ -111,21 +128,21 @@ mod tests {
     }
 
     proptest! {
-        /// Every text comes through, and of two fields with one name the last counts.
+        /// Any text survives decoding, and the last value of a repeated name counts.
         #[test]
         fn forms(pairs in proptest::collection::vec(("[a-c&=%+ é]{0,3}", "\\PC{0,12}"), 0..6), escape_all: bool) {
             let model: HashMap<String, String> = pairs.iter().cloned().collect();
             prop_assert_eq!(fields(written(&pairs, escape_all).as_bytes()), model);
         }
 
-        /// Bytes come through as they were.
+        /// Binary values survive decoding.
         #[test]
         fn fields_of_bytes(bytes in proptest::collection::vec(any::<u8>(), 0..60)) {
             let text: String = form_urlencoded::byte_serialize(&bytes).collect();
             prop_assert_eq!(binary_field(format!("a=b&x={text}").as_bytes(), "x"), Some(bytes));
         }
 
-        /// Any body is read, with no more fields than it has separators.
+        /// Any body can be parsed, and has no more fields than separators.
         #[test]
         fn any_body(body in proptest::collection::vec(prop_oneof![any::<u8>(), Just(b'%'), Just(b'&'), Just(b'=')], 0..80)) {
             let parts = body.split(|byte| *byte == b'&').filter(|part| !part.is_empty()).count();
@@ -136,7 +153,7 @@ mod tests {
     }
 
     #[test]
-    fn requests_of_other_sites_are_told_apart() {
+    fn cross_site_requests_are_detected() {
         let from = |pairs: &[(&'static str, &'static str)]| {
             let mut headers = HeaderMap::new();
             for (name, value) in pairs {

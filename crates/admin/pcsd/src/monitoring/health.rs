@@ -1,4 +1,4 @@
-//! The cluster for monitoring systems: metrics under the names of `ha_cluster_exporter`, and one word on whether all is well.
+//! The HTTP handlers of `/healthz` and `/metrics`.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -9,26 +9,24 @@ use axum::http::{HeaderMap, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use axum::routing::get;
 use web::ClusterState;
-use xml::Document;
 
 use crate::auth::access::Access;
 use crate::auth::{access, user};
 use crate::http::request::cookie;
-use crate::monitoring::metrics::Metrics;
+use crate::monitoring::metrics;
 use crate::state::{App, AppState};
 use crate::ui::live_state;
-use crate::worker::command;
+use crate::worker::client;
+use crate::worker::protocol::Request;
 
-/// Time for `crm_mon`.
-const LIMIT: Duration = Duration::from_secs(20);
-/// Who asks without a log-in gets an answer that is at most this old: many who ask cost no more than one.
+/// How long the result of `/healthz` is cached. It needs no login, so many requests must cost no more than one.
 const KEPT: Duration = Duration::from_secs(1);
 
 pub fn routes() -> Router<Arc<AppState>> {
     Router::new().route("/metrics", get(metrics)).route("/healthz", get(healthz))
 }
 
-/// 200 when this node's cluster runs and has quorum, else 503; and why.
+/// Status 200 if the cluster runs on this node and has quorum, otherwise 503 with the reason.
 async fn healthz(State(shared): App) -> Response {
     let kept = shared.health.0.lock().ok().and_then(|kept| *kept).filter(|(at, ..)| at.elapsed() < KEPT);
     let (_, code, text) = match kept {
@@ -51,7 +49,7 @@ async fn healthz(State(shared): App) -> Response {
     (code, text).into_response()
 }
 
-/// Needs a token, as `/remote/auth` gives it: in the header `Authorization: Bearer`, or in the cookie `token`.
+/// Requires a token from `/remote/auth`, in the header `Authorization: Bearer` or in the cookie `token`.
 async fn metrics(State(shared): App, headers: HeaderMap) -> Response {
     let bearer =
         headers.get(header::AUTHORIZATION).and_then(|value| value.to_str().ok()?.strip_prefix("Bearer "));
@@ -65,21 +63,6 @@ async fn metrics(State(shared): App, headers: HeaderMap) -> Response {
         let text = "a token is needed: curl -d username=NAME -d password=… https://NODE:2224/remote/auth\n";
         return (StatusCode::UNAUTHORIZED, [(header::WWW_AUTHENTICATE, "Bearer")], text).into_response();
     };
-    let (name, begun) = (user.name.clone(), Instant::now());
-    let read = tokio::task::spawn_blocking(move || live_state::read(&name)).await;
-    let read_s = begun.elapsed().as_secs_f64();
-    let options = ["--output-as=xml", "--inactive", "--include=all"];
-    let state = command::run_as(&user, "crm_mon", &options, LIMIT).await;
-    let state = Document::parse(&state.stdout).ok();
-    let mut all = match (read.as_ref().map(|shown| (&shown.scene, &shown.here)), state) {
-        (Ok((ClusterState::Running(running), here)), Some(state)) => {
-            Metrics::of(&running.snapshot, here, state.root_element())
-        }
-        _ => Metrics::unreachable(),
-    };
-    let took = [("corosync", read_s), ("pacemaker", begun.elapsed().as_secs_f64() - read_s)];
-    for (collector, seconds) in took {
-        all.add("ha_cluster_scrape_duration_seconds", &[("collector", collector)], seconds);
-    }
-    ([(header::CONTENT_TYPE, "text/plain; version=0.0.4; charset=utf-8")], all.text()).into_response()
+    let text = client::query(&user, &Request::Metrics).await.unwrap_or_else(metrics::unavailable);
+    ([(header::CONTENT_TYPE, "text/plain; version=0.0.4; charset=utf-8")], text).into_response()
 }

@@ -2,12 +2,15 @@
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
+use std::sync::Arc;
+use std::time::Instant;
 
+use snapshot::live;
 use snapshot::{Kind, Snapshot};
 use xml::Element;
 
-/// What each metric is, for people.
-const ABOUT: &[(&str, &str)] = &[
+/// The help text of each metric.
+const HELP: &[(&str, &str)] = &[
     ("ha_cluster_corosync_member_votes", "Votes of each node that is a member"),
     ("ha_cluster_corosync_quorate", "Whether this part of the cluster has quorum"),
     ("ha_cluster_corosync_quorum_votes", "Votes, by type"),
@@ -29,7 +32,31 @@ const ABOUT: &[(&str, &str)] = &[
 
 /// Samples by metric and labels.
 #[derive(Debug, Default)]
-pub struct Metrics(BTreeMap<&'static str, BTreeMap<String, f64>>);
+struct Metrics(BTreeMap<&'static str, BTreeMap<String, f64>>);
+
+/// Reads the cluster and returns the metrics as text. This blocks, so it runs in a worker.
+pub fn collect() -> String {
+    let begun = Instant::now();
+    let overview = live::connect("pcsd", "").ok();
+    let state = overview.as_ref().map(admin::status::xml_of);
+    let pacemaker_s = begun.elapsed().as_secs_f64();
+    let facts = overview.as_ref().and_then(|overview| live::facts(Some(overview)));
+    let corosync_s = begun.elapsed().as_secs_f64() - pacemaker_s;
+    let read = overview.zip(state).zip(facts).and_then(|((overview, state), facts)| {
+        let snapshot = Snapshot::new(&Arc::new(overview.cib), &facts.outside()).ok()?;
+        Some(Metrics::of(&snapshot, &facts.here, state.root_element()))
+    });
+    let mut all = read.unwrap_or_else(Metrics::unreachable);
+    for (collector, seconds) in [("corosync", corosync_s), ("pacemaker", pacemaker_s)] {
+        all.add("ha_cluster_scrape_duration_seconds", &[("collector", collector)], seconds);
+    }
+    all.text()
+}
+
+/// The metrics for a cluster that does not answer in time.
+pub fn unavailable() -> String {
+    Metrics::unreachable().text()
+}
 
 fn labels(pairs: &[(&str, &str)]) -> String {
     let escaped = |value: &str| value.replace('\\', r"\\").replace('"', "\\\"").replace('\n', r"\n");
@@ -38,7 +65,7 @@ fn labels(pairs: &[(&str, &str)]) -> String {
     if all.is_empty() { String::new() } else { format!("{{{}}}", all.join(",")) }
 }
 
-/// A score or a count as the CIB writes it.
+/// Parses a score or a count from the CIB.
 fn number(text: &str) -> f64 {
     match text.trim_start_matches('+') {
         "INFINITY" => f64::INFINITY,
@@ -53,12 +80,12 @@ fn is_set(element: Element<'_>, name: &str) -> f64 {
 
 impl Metrics {
     /// A series may appear only once, but the stopped instances of a clone all have the same labels: the first counts.
-    pub fn add(&mut self, name: &'static str, pairs: &[(&str, &str)], value: f64) {
+    fn add(&mut self, name: &'static str, pairs: &[(&str, &str)], value: f64) {
         self.0.entry(name).or_default().entry(labels(pairs)).or_insert(value);
     }
 
     /// The metrics of a cluster that does not answer.
-    pub fn unreachable() -> Metrics {
+    fn unreachable() -> Metrics {
         let mut all = Metrics::default();
         for collector in ["corosync", "pacemaker"] {
             all.add("ha_cluster_scrape_success", &[("collector", collector)], 0.0);
@@ -66,8 +93,8 @@ impl Metrics {
         all
     }
 
-    /// From the picture and what `crm_mon` says, which has the statuses under their usual names.
-    pub fn of(snapshot: &Snapshot, here: &str, state: Element<'_>) -> Metrics {
+    /// Builds the metrics from the snapshot and from `crm_mon`'s XML, which has the conventional status names.
+    fn of(snapshot: &Snapshot, here: &str, state: Element<'_>) -> Metrics {
         let mut all = Metrics::default();
         let flag = |holds: bool| f64::from(u8::from(holds));
         for node in snapshot.nodes.iter().filter(|node| node.votes.is_some()) {
@@ -90,7 +117,7 @@ impl Metrics {
                 all.add("ha_cluster_corosync_quorum_votes", &[("type", name)], f64::from(*votes));
             });
         }
-        // A node that is away has no faulty link: alerts are about those that nobody would miss otherwise.
+        // The links to an offline node do not count as faulty: the alert is for failures that would otherwise go unnoticed.
         let there = snapshot.nodes.iter().filter(|node| node.links.iter().any(|link| link.is_up));
         let broken = there.flat_map(|node| &node.links).filter(|link| !link.is_up).count();
         all.add("ha_cluster_corosync_ring_errors", &[], broken as f64);
@@ -204,10 +231,10 @@ impl Metrics {
 
     /// The text format of Prometheus. Samples have no timestamps, because Prometheus does not mark a series with
     /// timestamps as stale when it disappears.
-    pub fn text(&self) -> String {
+    fn text(&self) -> String {
         let mut out = String::new();
         for (name, samples) in &self.0 {
-            let about = ABOUT.iter().find(|(known, _)| known == name).map_or("", |(_, about)| about);
+            let about = HELP.iter().find(|(known, _)| known == name).map_or("", |(_, about)| about);
             let _ = writeln!(out, "# HELP {name} {about}\n# TYPE {name} gauge");
             for (labels, value) in samples {
                 let value = match *value {

@@ -1,4 +1,4 @@
-//! Files that other nodes may put here or remove: a fixed list, by name of their kind.
+//! The fixed set of files that other nodes may write or remove on this node.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -12,13 +12,48 @@ use crate::auth::access::Access;
 /// Largest file accepted, in bytes.
 const MAX_FILE_BYTES: usize = 4 << 20;
 
+/// Why a request about files is refused, or why one of its files fails.
+#[derive(Debug, thiserror::Error)]
+pub enum FileError {
+    #[error("'{0}' is missing")]
+    MissingField(&'static str),
+    #[error("'data' is not base64")]
+    NotBase64,
+    #[error("the file is too large")]
+    TooLarge,
+    #[error("{path}: {1}", path = .0.display())]
+    Io(PathBuf, io::Error),
+    #[error("file '{id}': 'type' is missing")]
+    MissingType { id: String },
+    #[error("file '{id}': unsupported 'type' ('{kind}')")]
+    UnsupportedType { id: String, kind: String },
+    #[error("'name' must be the name of a file")]
+    InvalidName,
+    #[error("Configuration directory for booth '{BOOTH}' is missing. Is booth installed?")]
+    BoothNotInstalled,
+    #[error("Invalid input data format: 'config' is missing")]
+    MissingBoothConfig,
+    #[error("Invalid input data format: a list is expected")]
+    NotAList,
+    #[error("Unable to save booth configuration: {0}")]
+    BoothNotSaved(Box<FileError>),
+    #[error("Invalid name of booth configuration")]
+    InvalidBoothName,
+    #[error("Config doesn't exist")]
+    NoBoothConfig,
+    #[error("Authfile of specified config is not in '{BOOTH}'")]
+    BoothKeyElsewhere,
+    #[error("Unable to read booth config/key file: {0}")]
+    BoothKeyUnreadable(io::Error),
+}
+
 struct Kind {
     name: &'static str,
     path: &'static str,
     mode: u32,
     owner: Option<(&'static str, &'static str)>,
     binary: bool,
-    /// What whoever puts it here or removes it must be allowed to do.
+    /// The permission required to write or remove the file.
     access: Access,
 }
 
@@ -65,8 +100,8 @@ const KINDS: &[Kind] = &[
     },
 ];
 
-/// Whether somebody may put these files here, or remove them. Without the settings everybody in haclient may grant rights,
-/// so who may not grant them must not take the settings away either.
+/// Whether a user may write or remove these files. Without the settings file every member of haclient can grant permissions,
+/// so removing it requires at least that permission.
 pub fn may_change(files: &Map<String, Value>, is_allowed: impl Fn(Access) -> bool) -> bool {
     let kinds = files.values().filter_map(|file| file.get("type")?.as_str()).map(one_name);
     let needed = kinds.filter_map(|name| KINDS.iter().find(|kind| kind.name == name)).map(|kind| kind.access);
@@ -78,20 +113,20 @@ fn one_name(name: &str) -> &str {
     if name == "pcsd_settings" { "pcs_settings_conf" } else { name }
 }
 
-/// Answers `put_file`: what became of each file.
+/// Answers `put_file` with a result for each file.
 ///
 /// # Errors
-/// A text for the asker when the request cannot be read.
-pub fn put(files: &Map<String, Value>) -> Result<Value, String> {
+/// If the request is malformed.
+pub fn put(files: &Map<String, Value>) -> Result<Value, FileError> {
     each(files, |kind, data| {
-        let text = data.get("data").and_then(Value::as_str).ok_or("'data' is missing")?;
+        let text = data.get("data").and_then(Value::as_str).ok_or(FileError::MissingField("data"))?;
         let content = if kind.binary {
-            STANDARD.decode(text).map_err(|_| "'data' is not base64")?
+            STANDARD.decode(text).map_err(|_| FileError::NotBase64)?
         } else {
             text.as_bytes().to_vec()
         };
         if content.len() > MAX_FILE_BYTES {
-            return Err("the file is too large".into());
+            return Err(FileError::TooLarge);
         }
         let path = Path::new(kind.path);
         let rewrite = data.get("rewrite_existing").and_then(Value::as_bool).unwrap_or(false);
@@ -101,7 +136,7 @@ pub fn put(files: &Map<String, Value>) -> Result<Value, String> {
             (Ok(old), false) if old == content => return Ok("same_content"),
             (Ok(_), false) => return Ok("conflict"),
         };
-        write_owned(path, &content, kind).map_err(|error| format!("{}: {error}", kind.path))?;
+        write_owned(path, &content, kind).map_err(|error| FileError::Io(kind.path.into(), error))?;
         Ok(code)
     })
 }
@@ -109,32 +144,33 @@ pub fn put(files: &Map<String, Value>) -> Result<Value, String> {
 /// Answers `remove_file`.
 ///
 /// # Errors
-/// A text for the asker when the request cannot be read.
-pub fn remove(files: &Map<String, Value>) -> Result<Value, String> {
+/// If the request is malformed.
+pub fn remove(files: &Map<String, Value>) -> Result<Value, FileError> {
     each(files, |kind, _| match std::fs::remove_file(kind.path) {
         Ok(()) => Ok("deleted"),
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok("not_found"),
-        Err(error) => Err(format!("{}: {error}", kind.path)),
+        Err(error) => Err(FileError::Io(kind.path.into(), error)),
     })
 }
 
-/// Where booth's configurations and keys are.
+/// The directory of booth's configurations and keys.
 const BOOTH: &str = "/etc/booth";
 
-/// Writes a file of booth: `config` has text, `authfile` base64.
-fn put_booth(file: &Value, is_key: bool, rewrite: bool) -> Result<&'static str, String> {
-    let text = |name: &str| file.get(name).and_then(Value::as_str).ok_or(format!("'{name}' is missing"));
+/// Writes a booth file. A `config` is text, an `authfile` is base64.
+fn put_booth(file: &Value, is_key: bool, rewrite: bool) -> Result<&'static str, FileError> {
+    let text =
+        |name: &'static str| file.get(name).and_then(Value::as_str).ok_or(FileError::MissingField(name));
     let (name, data) = (text("name")?, text("data")?);
     if name.is_empty() || name.contains('/') || name.starts_with('.') {
-        return Err("'name' must be the name of a file".into());
+        return Err(FileError::InvalidName);
     }
     let content = if is_key {
-        STANDARD.decode(data).map_err(|_| "'data' is not base64")?
+        STANDARD.decode(data).map_err(|_| FileError::NotBase64)?
     } else {
         data.as_bytes().to_vec()
     };
     if !Path::new(BOOTH).is_dir() {
-        return Err(format!("Configuration directory for booth '{BOOTH}' is missing. Is booth installed?"));
+        return Err(FileError::BoothNotInstalled);
     }
     let path = Path::new(BOOTH).join(name);
     let code = match std::fs::read(&path) {
@@ -144,32 +180,31 @@ fn put_booth(file: &Value, is_key: bool, rewrite: bool) -> Result<&'static str, 
         Ok(_) => return Ok("conflict"),
     };
     let mode = if is_key { 0o600 } else { 0o644 };
-    sys::file::replace(&path, &content, mode).map_err(|error| format!("{}: {error}", path.display()))?;
+    sys::file::replace(&path, &content, mode).map_err(|error| FileError::Io(path, error))?;
     Ok(code)
 }
 
 /// Answers `booth_set_config`.
 ///
 /// # Errors
-/// A text for the asker.
-pub fn set_booth(data: &Value) -> Result<String, String> {
-    let config = data.get("config").ok_or("Invalid input data format: 'config' is missing")?;
+/// See [`FileError`].
+pub fn set_booth(data: &Value) -> Result<String, FileError> {
+    let config = data.get("config").ok_or(FileError::MissingBoothConfig)?;
     let files = [(Some(config), false), (data.get("authfile").filter(|file| !file.is_null()), true)];
     for (file, is_key) in files {
         if let Some(file) = file {
-            put_booth(file, is_key, true)
-                .map_err(|error| format!("Unable to save booth configuration: {error}"))?;
+            put_booth(file, is_key, true).map_err(|error| FileError::BoothNotSaved(Box::new(error)))?;
         }
     }
     Ok("Booth configuration saved.".into())
 }
 
-/// Answers `booth_save_files`: what became of each.
+/// Answers `booth_save_files` with a result for each file.
 ///
 /// # Errors
-/// A text for the asker.
-pub fn save_booth(data: &Value, rewrite: bool) -> Result<String, String> {
-    let files = data.as_array().ok_or("Invalid input data format: a list is expected")?;
+/// See [`FileError`].
+pub fn save_booth(data: &Value, rewrite: bool) -> Result<String, FileError> {
+    let files = data.as_array().ok_or(FileError::NotAList)?;
     let (mut saved, mut existing, mut failed) = (Vec::new(), Vec::new(), Map::new());
     for file in files {
         let name = file.get("name").and_then(Value::as_str).unwrap_or("").to_string();
@@ -178,32 +213,31 @@ pub fn save_booth(data: &Value, rewrite: bool) -> Result<String, String> {
             Ok("written") => saved.push(name),
             Ok(_) => existing.push(name),
             Err(error) => {
-                failed.insert(name, error.into());
+                failed.insert(name, error.to_string().into());
             }
         }
     }
     Ok(json!({"existing": existing, "saved": saved, "failed": failed}).to_string())
 }
 
-/// Answers `booth_get_config`: a configuration with its key, which is base64.
+/// Answers `booth_get_config` with a configuration and its key in base64.
 ///
 /// # Errors
-/// A text for the asker.
-pub fn get_booth(name: Option<&str>) -> Result<String, String> {
+/// See [`FileError`].
+pub fn get_booth(name: Option<&str>) -> Result<String, FileError> {
     let name = format!("{}.conf", name.unwrap_or("booth"));
     if name.contains('/') {
-        return Err("Invalid name of booth configuration".into());
+        return Err(FileError::InvalidBoothName);
     }
-    let text = std::fs::read_to_string(Path::new(BOOTH).join(&name)).map_err(|_| "Config doesn't exist")?;
+    let text = std::fs::read_to_string(Path::new(BOOTH).join(&name)).map_err(|_| FileError::NoBoothConfig)?;
     let key = text.lines().filter_map(|line| line.split_once('=')).find(|(key, _)| key.trim() == "authfile");
     let key = key.map(|(_, path)| PathBuf::from(path.trim().trim_matches('"')));
     let mut authfile = json!({"name": null, "data": null});
     if let Some(path) = key {
         if path.parent() != Some(Path::new(BOOTH)) {
-            return Err(format!("Authfile of specified config is not in '{BOOTH}'"));
+            return Err(FileError::BoothKeyElsewhere);
         }
-        let content =
-            std::fs::read(&path).map_err(|error| format!("Unable to read booth config/key file: {error}"))?;
+        let content = std::fs::read(&path).map_err(FileError::BoothKeyUnreadable)?;
         authfile = json!({"name": path.file_name().map(|name| name.to_string_lossy()), "data": STANDARD.encode(content)});
     }
     Ok(json!({"config": {"name": name, "data": text}, "authfile": authfile}).to_string())
@@ -211,12 +245,14 @@ pub fn get_booth(name: Option<&str>) -> Result<String, String> {
 
 fn each(
     files: &Map<String, Value>,
-    work: impl Fn(&Kind, &Value) -> Result<&'static str, String>,
-) -> Result<Value, String> {
+    work: impl Fn(&Kind, &Value) -> Result<&'static str, FileError>,
+) -> Result<Value, FileError> {
     let mut results = Map::new();
     for (id, data) in files {
-        let name =
-            data.get("type").and_then(Value::as_str).ok_or(format!("file '{id}': 'type' is missing"))?;
+        let name = data
+            .get("type")
+            .and_then(Value::as_str)
+            .ok_or_else(|| FileError::MissingType { id: id.clone() })?;
         let booth = |is_key| {
             let rewrite = data.get("rewrite_existing").and_then(Value::as_bool).unwrap_or(false);
             put_booth(data, is_key, rewrite)
@@ -225,13 +261,13 @@ fn each(
             None if data.get("data").is_some() && name.starts_with("booth_") => {
                 match booth(name == "booth_authfile") {
                     Ok(code) => json!({"code": code, "message": ""}),
-                    Err(message) => json!({"code": "unexpected", "message": message}),
+                    Err(error) => json!({"code": "unexpected", "message": error.to_string()}),
                 }
             }
-            None => return Err(format!("file '{id}': unsupported 'type' ('{name}')")),
+            None => return Err(FileError::UnsupportedType { id: id.clone(), kind: name.into() }),
             Some(kind) => match work(kind, data) {
                 Ok(code) => json!({"code": code, "message": ""}),
-                Err(message) => json!({"code": "unexpected", "message": message}),
+                Err(error) => json!({"code": "unexpected", "message": error.to_string()}),
             },
         };
         results.insert(id.clone(), result);
@@ -245,7 +281,7 @@ fn write_owned(path: &Path, content: &[u8], kind: &Kind) -> io::Result<()> {
     }
     let file = sys::file::Staged::new(path, content, kind.mode)?;
     if let Some((user, group)) = kind.owner {
-        // Without the daemon's user the file stays root's; the manager can read it all the same.
+        // If the cluster's user does not exist, root keeps the file; Pacemaker can still read it.
         file.chown(sys::accounts::user_id(user), sys::accounts::group_id(group))?;
     }
     file.commit()
@@ -256,7 +292,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn who_may_change_resources_does_not_change_rights() {
+    fn write_permission_does_not_allow_changing_permissions() {
         let may = |kinds: &[&str], given: &[Access]| {
             let files = kinds.iter().map(|kind| ((*kind).to_string(), json!({"type": kind}))).collect();
             may_change(&files, |access| given.contains(&access))
@@ -271,9 +307,9 @@ mod tests {
     }
 
     #[test]
-    fn only_known_kinds_are_taken() {
+    fn only_known_file_types_are_accepted() {
         let wrong = json!({"x": {"type": "shadow", "data": "a"}});
-        assert!(put(wrong.as_object().unwrap()).unwrap_err().contains("shadow"));
+        assert!(put(wrong.as_object().unwrap()).unwrap_err().to_string().contains("shadow"));
         let wrong = json!({"x": {"data": "a"}});
         assert!(put(wrong.as_object().unwrap()).is_err());
         let broken = json!({"x": {"type": "corosync_authkey", "data": "???"}});

@@ -6,27 +6,25 @@ use serde_json::{Map, Value, json};
 
 use crate::node::services;
 
-pub const COROSYNC_CONF: &str = "/etc/corosync/corosync.conf";
-
+pub const COROSYNC_CONF: &str = corosync_conf::PATH;
 pub const CIB: &str = "/var/lib/pacemaker/cib/cib.xml";
 
-/// Empty where this node belongs to no cluster.
+/// Empty if this node is not in a cluster.
 pub fn cluster_name() -> String {
     totem("cluster_name").unwrap_or_default()
 }
 
 pub fn totem(key: &str) -> Option<String> {
     let text = std::fs::read_to_string(COROSYNC_CONF).ok()?;
-    let value = text.lines().find_map(|line| line.trim().strip_prefix(key)?.strip_prefix(':'))?;
-    Some(value.trim().to_string())
+    corosync_conf::Section::parse_lossy(&text).value_in("totem", key).map(str::to_string)
 }
 
-/// Names of the nodes of this node's cluster.
+/// The names of the local cluster's nodes.
 pub fn members() -> Vec<String> {
     snapshot::live::facts(None).into_iter().flat_map(|facts| facts.nodes).map(|(name, _)| name).collect()
 }
 
-/// Versions as lists of numbers.
+/// Software versions, each as a list of numbers.
 pub fn software() -> Value {
     let numbers = |text: &str| text.split('.').filter_map(|part| part.parse().ok()).collect::<Vec<u32>>();
     let name = |service: &str| if service == "pcsd" { "pcs" } else { service }.to_string();
@@ -34,13 +32,13 @@ pub fn software() -> Value {
     all.chain([("rhel".to_string(), json!([]))]).collect::<Map<_, _>>().into()
 }
 
-/// Services of a cluster's hosts, and the versions of those that there are here.
+/// The cluster services that host checks report.
 const SERVICES: [&str; 7] = ["pacemaker", "pacemaker_remote", "corosync", "pcsd", "sbd", "qdevice", "booth"];
 
 const VERSIONS: [(&str, &str); 3] =
     [("pacemaker", "2.1.5"), ("corosync", "3.1.7"), ("pcsd", pacemaker_client::versions::PCS)];
 
-/// The same facts as [`check_host`], in the form of today's calls.
+/// The same facts as [`check_host`], in the form of the newer API.
 pub async fn daemons() -> Value {
     let host = check_host().await;
     let services = SERVICES.iter().map(|name| {

@@ -3,5 +3,6 @@
 pub mod files;
 pub mod known_hosts;
 pub mod local;
+pub mod programs;
 pub mod services;
 pub mod sync;

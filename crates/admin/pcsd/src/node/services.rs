@@ -1,4 +1,4 @@
-//! The services of this host, by way of `systemctl`.
+//! Queries and controls this host's services through `systemctl`.
 
 use std::process::Stdio;
 use std::time::Duration;
@@ -7,11 +7,11 @@ use serde_json::{Value, json};
 use sys::service::has_unit;
 
 const LIMIT: Duration = Duration::from_secs(60);
-/// The answers with which `systemctl is-active` and `is-enabled` end well.
+/// The states for which `systemctl is-active` and `is-enabled` succeed.
 const RUNNING: &[&str] = &["active", "reloading", "refreshing"];
 const ENABLED: &[&str] = &["enabled", "enabled-runtime", "alias", "static", "indirect", "generated"];
 
-/// Whether `systemctl` does this with the service, or says yes to this question.
+/// Whether `systemctl` succeeds with this verb and service.
 pub(crate) async fn systemctl(verb: &str, service: &str) -> bool {
     run(&[verb, "--quiet", service]).await.is_some_and(|ended| ended.status.success())
 }
@@ -22,7 +22,7 @@ async fn run(words: &[&str]) -> Option<std::process::Output> {
     tokio::time::timeout(LIMIT, ended).await.ok()?.ok()
 }
 
-/// How each of these services stands, as other nodes and web interfaces are told.
+/// The state of each service, in the form of the `/remote/` calls.
 pub(crate) async fn states(names: &[&str]) -> Vec<Value> {
     let installed: Vec<&str> = names.iter().copied().filter(|name| has_unit(name)).collect();
     let (enabled, running) =
@@ -31,7 +31,7 @@ pub(crate) async fn states(names: &[&str]) -> Vec<Value> {
     names.iter().map(state).collect()
 }
 
-/// The services for which the answer to a question is one of these words. One process asks for all.
+/// The services for which `systemctl` answers a query with one of the `yes` words. One process queries them all.
 async fn which<'a>(question: &str, names: &[&'a str], yes: &[&str]) -> Vec<&'a str> {
     let ended = if names.is_empty() { None } else { run(&[&[question], names].concat()).await };
     let Some(ended) = ended else { return Vec::new() };
@@ -47,7 +47,7 @@ async fn which<'a>(question: &str, names: &[&'a str], yes: &[&str]) -> Vec<&'a s
     found
 }
 
-/// Nothing unless there is a line for each service: `systemctl` gives up at a unit that it cannot read.
+/// Returns `None` unless there is a line for each service, because `systemctl` stops at a unit that it cannot read.
 fn answered<'a>(text: &str, names: &[&'a str], yes: &[&str]) -> Option<Vec<&'a str>> {
     let found = names.iter().zip(text.lines()).filter(|(_, line)| yes.contains(&line.trim()));
     (text.lines().count() == names.len()).then(|| found.map(|(name, _)| *name).collect())

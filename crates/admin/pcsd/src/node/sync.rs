@@ -1,16 +1,16 @@
-//! Files that pcsd keeps equal on all nodes of a cluster: `get_configs` and `set_configs`.
+//! The files that pcsd synchronises between the nodes of a cluster: `get_configs` and `set_configs`.
 
 use std::collections::HashMap;
 use std::path::Path;
 
 use serde_json::{Map, Value, json};
 
-/// Names on the wire, which are also the files' names.
+/// The name of each file, which the protocol also uses, and its mode.
 const CONFIGS: &[(&str, u32)] = &[("known-hosts", 0o600), ("pcs_settings.conf", 0o644)];
 /// Largest text accepted, in bytes.
 const MAX_TEXT_BYTES: usize = 4 << 20;
 
-/// Our copies, for a node that asks for this cluster's.
+/// The local copies, if the request is for this node's cluster.
 pub fn get(directory: &Path, ours: &str, asked: &str) -> Value {
     if ours.is_empty() {
         return json!({"status": "not_in_cluster"});
@@ -27,7 +27,7 @@ pub fn get(directory: &Path, ours: &str, asked: &str) -> Value {
     json!({"status": "ok", "cluster_name": ours, "configs": configs})
 }
 
-/// Takes another node's copies that are newer than ours.
+/// Stores those of another node's copies that are newer than the local ones.
 pub fn set(directory: &Path, ours: &str, text: Option<&String>) -> Value {
     let Some(data) = text.and_then(|text| serde_json::from_str::<Value>(text).ok()) else {
         return json!({"status": "bad_json"});
@@ -45,20 +45,29 @@ pub fn set(directory: &Path, ours: &str, text: Option<&String>) -> Value {
     json!({"status": "ok", "result": result})
 }
 
-/// File with the settings of the exchange, as the reference keeps it.
+/// Upstream's file with the synchronisation settings.
 const CONTROL: &str = "cfgsync_ctl";
-/// Longest pause when a request names none, in seconds.
+/// The default length of a pause, in seconds.
 const PAUSE_S: i64 = 300;
 
-/// Answers `set_sync_options`: one of its four options.
+#[derive(Debug, PartialEq, Eq, thiserror::Error)]
+pub enum OptionError {
+    #[error("Exactly one option has to be specified")]
+    NotExactlyOne,
+    /// The named change could not be saved.
+    #[error("sync thread {0} error")]
+    NotSaved(&'static str),
+}
+
+/// Answers `set_sync_options`, which takes one of four options.
 ///
 /// # Errors
-/// A text for the asker.
-pub fn set_options(directory: &Path, form: &HashMap<String, String>) -> Result<&'static str, String> {
+/// See [`OptionError`].
+pub fn set_options(directory: &Path, form: &HashMap<String, String>) -> Result<&'static str, OptionError> {
     const OPTIONS: [&str; 4] =
         ["sync_thread_pause", "sync_thread_resume", "sync_thread_disable", "sync_thread_enable"];
     let given: Vec<&str> = OPTIONS.into_iter().filter(|name| form.contains_key(*name)).collect();
-    let [option] = given.as_slice() else { return Err("Exactly one option has to be specified".into()) };
+    let [option] = given.as_slice() else { return Err(OptionError::NotExactlyOne) };
     let path = directory.join(CONTROL);
     let text = std::fs::read_to_string(&path).unwrap_or_default();
     let mut settings: Map<String, Value> = serde_json::from_str(&text).unwrap_or_default();
@@ -66,23 +75,23 @@ pub fn set_options(directory: &Path, form: &HashMap<String, String>) -> Result<&
         "sync_thread_pause" => {
             let pause_s = form.get(*option).and_then(|text| text.parse().ok()).unwrap_or(PAUSE_S);
             settings.insert("thread_paused_until".into(), sys::clock::now_s().saturating_add(pause_s).into());
-            ("sync thread paused", "sync thread pause error")
+            ("sync thread paused", "pause")
         }
         "sync_thread_resume" => {
             settings.remove("thread_paused_until");
-            ("sync thread resumed", "sync thread resume error")
+            ("sync thread resumed", "resume")
         }
         "sync_thread_disable" => {
             settings.insert("thread_disabled".into(), true.into());
-            ("sync thread disabled", "sync thread disable error")
+            ("sync thread disabled", "disable")
         }
         _ => {
             settings.remove("thread_disabled");
-            ("sync thread enabled", "sync thread enable error")
+            ("sync thread enabled", "enable")
         }
     };
     let text = serde_json::to_string_pretty(&settings).unwrap_or_default();
-    sys::file::replace(&path, text.as_bytes(), 0o600).map_err(|_| failed.to_string())?;
+    sys::file::replace(&path, text.as_bytes(), 0o600).map_err(|_| OptionError::NotSaved(failed))?;
     Ok(said)
 }
 
@@ -112,7 +121,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_newer_copies_are_taken() {
+    fn only_newer_copies_are_stored() {
         let directory = std::env::temp_dir().join(format!("relevo-sync-{}", std::process::id()));
         std::fs::create_dir_all(&directory).unwrap();
         let send = |version: u32, cluster: &str, name: &str| {
@@ -147,7 +156,7 @@ mod tests {
     }
 
     proptest::proptest! {
-        /// Whatever a node sends, nothing but the two files is written, and those only with a version in them.
+        /// Whatever a node sends, only the two files are written, and only if they have a version.
         #[test]
         fn arbitrary_copies_do_no_harm(
             text in "\\PC{0,80}", name in "(known-hosts|pcs_settings.conf|\\.\\./x|\\PC{0,8})",

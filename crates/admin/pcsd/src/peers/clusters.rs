@@ -1,10 +1,11 @@
-//! Other clusters that people want to see beside this one. `pcs_settings.conf` has them, as pcs-web-ui keeps them, and so all
-//! nodes of this cluster know them.
+//! The other clusters that the web UI shows. As with pcs-web-ui, the list is in `pcs_settings.conf`, so all nodes of this
+//! cluster share it.
 
 use std::path::Path;
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
+use pcsd_client::known_hosts::Host;
 use serde_json::{Map, Value, json};
 use web::OtherCluster;
 
@@ -13,34 +14,57 @@ use crate::auth::{access, permissions};
 use crate::log::Log;
 use crate::node::{known_hosts, local};
 use crate::peers::forward;
-use crate::settings::PORT;
 use crate::worker::client;
-use crate::worker::client::Order;
+use crate::worker::client::Call;
 
-/// What another cluster has said is shown for so long before it is asked anew.
+/// How long the state of another cluster is cached.
 const FRESH: Duration = Duration::from_secs(5);
-/// Time for a node of another cluster to answer, in seconds: while somebody looks, and when a cluster is added. The reference's
-/// daemon may need most of it.
-const LOOK_S: i64 = 15;
+/// The timeouts for a node of another cluster, in seconds: when polling, and when adding the cluster. Upstream's pcsd may
+/// need most of that time.
+const POLL_TIMEOUT_S: i64 = 15;
 const ADD_S: i64 = 60;
-/// Nodes of one cluster that are asked: one answer is enough.
-const ASKED_MAX: usize = 2;
-/// Clusters on the list at most: each is asked every few seconds while somebody looks.
+/// How many nodes of a cluster are queried. One answer is enough.
+const MAX_QUERIED_NODES: usize = 2;
+/// The maximum length of the list. Each cluster is polled every few seconds while a user views it.
 const CLUSTERS_MAX: usize = 32;
 
-/// What the other clusters said last.
+/// Why the list of clusters cannot be changed.
+#[derive(Debug, thiserror::Error)]
+pub enum ListError {
+    #[error("Name one of its nodes")]
+    NoNode,
+    /// The errors of the login, as pcs prints them.
+    #[error("{0}")]
+    Login(String),
+    #[error("This node belongs to the cluster '{0}', which stays on its list as long as it does")]
+    OwnCluster(String),
+    #[error("The cluster name '{0}' is used already")]
+    NameInUse(String),
+    #[error("There can be {CLUSTERS_MAX} clusters on the list")]
+    Full,
+    #[error("'{0}' does not answer, or does not accept this host's token")]
+    Unreachable(String),
+    #[error("'{0}' belongs to no cluster, or its cluster does not run")]
+    NoCluster(String),
+    #[error(transparent)]
+    KnownHosts(#[from] known_hosts::ChangeError),
+    #[error("the list cannot be stored: {0}")]
+    Store(#[from] std::io::Error),
+}
+
+/// The cached state of the other clusters.
 #[derive(Default)]
 pub struct OtherClusters(Mutex<Option<(Instant, Arc<[OtherCluster]>)>>);
 
 impl OtherClusters {
-    /// What is known, without asking.
+    /// The cached state, however old.
     pub fn known(&self) -> Arc<[OtherCluster]> {
         let kept = self.0.lock().ok().and_then(|kept| kept.as_ref().map(|(_, all)| all.clone()));
         kept.unwrap_or_default()
     }
 
-    /// Asks them, if that was not done just now.
-    pub async fn look(&self, directory: &Path) {
+    /// Queries the clusters, unless the cached state is fresh.
+    pub async fn refresh(&self, directory: &Path) {
         let is_fresh =
             |kept: &Option<(Instant, _)>| kept.as_ref().is_some_and(|(at, _)| at.elapsed() < FRESH);
         if self.0.lock().is_ok_and(|kept| is_fresh(&kept)) {
@@ -59,12 +83,12 @@ impl OtherClusters {
     }
 }
 
-/// Asks hosts whose tokens are known; gives the answers that are objects.
+/// Sends a request to those hosts for which there is a token, and returns the responses that are JSON objects.
 async fn ask(directory: &Path, hosts: &[String], path: &str, limit_s: i64) -> Map<String, Value> {
     let superuser = User { name: access::SUPERUSER.into(), groups: vec!["haclient".into()] };
     let params = json!({"path": path, "form": {"version": "2"}, "hosts": hosts});
-    let order = Order { request_timeout: Some(limit_s), ..Order::new("nodes.ask", params) };
-    let answers = match client::carry_out(directory, &superuser, &order).await.result {
+    let order = Call { request_timeout: Some(limit_s), ..Call::new("nodes.ask", params) };
+    let answers = match client::call(directory, &superuser, &order).await.result {
         Value::Object(answers) => answers,
         _ => Map::new(),
     };
@@ -78,15 +102,15 @@ async fn ask(directory: &Path, hosts: &[String], path: &str, limit_s: i64) -> Ma
 async fn look_at_all(directory: &Path) -> Vec<OtherCluster> {
     let mut clusters = permissions::clusters(directory);
     clusters.truncate(CLUSTERS_MAX);
-    let known = known_hosts::hosts(directory);
+    let known = known_hosts::load(directory).hosts;
     let some = |nodes: &[String]| -> Vec<String> {
-        nodes.iter().filter(|node| known.contains_key(*node)).take(ASKED_MAX).cloned().collect()
+        nodes.iter().filter(|node| known.contains_key(*node)).take(MAX_QUERIED_NODES).cloned().collect()
     };
     let hosts: Vec<String> = clusters.iter().flat_map(|(_, nodes)| some(nodes)).collect();
     let answers = if hosts.is_empty() {
         Map::new()
     } else {
-        ask(directory, &hosts, "remote/cluster_status", LOOK_S).await
+        ask(directory, &hosts, "remote/cluster_status", POLL_TIMEOUT_S).await
     };
     let read = |(name, nodes): (String, Vec<String>)| {
         let told = nodes.iter().find_map(|node| Some((node, answers.get(node)?)));
@@ -103,9 +127,8 @@ async fn look_at_all(directory: &Path) -> Vec<OtherCluster> {
     clusters.into_iter().map(read).collect()
 }
 
-/// Reads the answer to `cluster_status`, as nodes with any pcsd give it.
-fn other_cluster(name: &str, host: &Value, answer: &Value) -> OtherCluster {
-    let place = &host["dest_list"][0];
+/// Parses a response to `cluster_status` from this or upstream's pcsd.
+fn other_cluster(name: &str, host: &Host, answer: &Value) -> OtherCluster {
     let list = |name: &str| answer[name].as_array().into_iter().flatten();
     let text = |value: &Value| value.as_str().unwrap_or_default().to_string();
     let services: Vec<&str> = list("resource_list")
@@ -115,8 +138,8 @@ fn other_cluster(name: &str, host: &Value, answer: &Value) -> OtherCluster {
         .collect();
     OtherCluster {
         name: name.to_string(),
-        host: text(&place["addr"]),
-        port: place["port"].as_u64().and_then(|port| u16::try_from(port).ok()).unwrap_or(PORT),
+        host: host.address.clone(),
+        port: host.port,
         nodes: list("node_list").map(|node| (text(&node["name"]), text(&node["status"]))).collect(),
         has_quorum: answer["quorate"] == true,
         services: services.len(),
@@ -126,7 +149,7 @@ fn other_cluster(name: &str, host: &Value, answer: &Value) -> OtherCluster {
     }
 }
 
-/// The nodes of a cluster of the list, or of this node's own.
+/// The nodes of a listed cluster or of the local cluster.
 pub fn nodes(directory: &Path, cluster: &str) -> Option<Vec<String>> {
     if !cluster.is_empty() && cluster == local::cluster_name() {
         return Some(local::members());
@@ -134,13 +157,13 @@ pub fn nodes(directory: &Path, cluster: &str) -> Option<Vec<String>> {
     permissions::clusters(directory).into_iter().find(|(name, _)| name == cluster).map(|(_, nodes)| nodes)
 }
 
-/// Puts a cluster on the list whose nodes are known here.
-pub async fn remember(directory: &Path, cluster: String, nodes: Vec<String>) -> Result<(), String> {
+/// Adds a cluster to the list. Its nodes must be known hosts.
+pub async fn remember(directory: &Path, cluster: String, nodes: Vec<String>) -> Result<(), ListError> {
     let all = with(directory, cluster, nodes)?;
     keep(directory, all).await
 }
 
-/// Keeps the list as it is after a cluster has got other nodes.
+/// Updates the list after a cluster's nodes have changed.
 pub async fn follow(directory: &Path, log: &Log, cluster: &str, members: Vec<String>) {
     let mut all = permissions::clusters(directory);
     let Some((_, nodes)) = all.iter_mut().find(|(name, _)| name == cluster) else { return };
@@ -149,39 +172,41 @@ pub async fn follow(directory: &Path, log: &Log, cluster: &str, members: Vec<Str
         return;
     }
     *nodes = members;
-    if let Err(text) = keep(directory, all).await {
-        log.warning(&text);
+    if let Err(error) = keep(directory, all).await {
+        log.warning(&error.to_string());
     }
 }
 
-pub async fn forget(directory: &Path, gone: &[String]) -> Result<(), String> {
+pub async fn forget(directory: &Path, gone: &[String]) -> Result<(), ListError> {
     if let Some(own) = gone.iter().find(|name| **name == local::cluster_name()) {
-        return Err(format!(
-            "This node belongs to the cluster '{own}', which stays on its list as long as it does"
-        ));
+        return Err(ListError::OwnCluster(own.clone()));
     }
     let left = permissions::clusters(directory).into_iter().filter(|(name, _)| !gone.contains(name));
     keep(directory, left.collect()).await
 }
 
-/// Puts the cluster of a node on the list whose token is known here.
-pub async fn add_known(directory: &Path, node: &str) -> Result<(), String> {
+/// Adds the cluster of a known host to the list.
+pub async fn add_known(directory: &Path, node: &str) -> Result<(), ListError> {
     let (cluster, nodes, tokens) = members(directory, node).await?;
     let all = with(directory, cluster, nodes)?;
-    let known = known_hosts::hosts(directory);
+    let known = known_hosts::load(directory).hosts;
     let new: Map<String, Value> = tokens.into_iter().filter(|(name, _)| !known.contains_key(name)).collect();
     known_hosts::change(directory, &json!({ "known_hosts_add": new }))?;
     keep(directory, all).await
 }
 
-/// The list with one more cluster, if it has room and the name is free.
-fn with(directory: &Path, cluster: String, nodes: Vec<String>) -> Result<Vec<(String, Vec<String>)>, String> {
+/// The list with another cluster, unless the list is full or the name is taken.
+fn with(
+    directory: &Path,
+    cluster: String,
+    nodes: Vec<String>,
+) -> Result<Vec<(String, Vec<String>)>, ListError> {
     let mut all = permissions::clusters(directory);
     if cluster == local::cluster_name() || all.iter().any(|(known, _)| *known == cluster) {
-        return Err(format!("The cluster name '{cluster}' is used already"));
+        return Err(ListError::NameInUse(cluster));
     }
     if all.len() >= CLUSTERS_MAX {
-        return Err(format!("There can be {CLUSTERS_MAX} clusters on the list"));
+        return Err(ListError::Full);
     }
     all.push((cluster, nodes));
     Ok(all)
@@ -189,17 +214,17 @@ fn with(directory: &Path, cluster: String, nodes: Vec<String>) -> Result<Vec<(St
 
 type Members = (String, Vec<String>, Map<String, Value>);
 
-/// The name of a node's cluster, its nodes, and how to reach them.
-async fn members(directory: &Path, node: &str) -> Result<Members, String> {
+/// Asks a node for its cluster's name and nodes, with their addresses and tokens.
+async fn members(directory: &Path, node: &str) -> Result<Members, ListError> {
     let host = [node.to_string()];
-    let silent = || format!("'{node}' does not answer, or does not accept this host's token");
+    let silent = || ListError::Unreachable(node.into());
     let status = ask(directory, &host, "remote/status", ADD_S).await.remove(node).ok_or_else(silent)?;
     let names = |key: &str| status[key].as_array().into_iter().flatten().filter_map(Value::as_str);
     let nodes: Vec<String> =
         names("corosync_online").chain(names("corosync_offline")).map(str::to_string).collect();
     let cluster = status["cluster_name"].as_str().unwrap_or_default().to_string();
     if cluster.is_empty() || nodes.is_empty() {
-        return Err(format!("'{node}' belongs to no cluster, or its cluster does not run"));
+        return Err(ListError::NoCluster(node.into()));
     }
     let tokens = ask(directory, &host, "remote/get_cluster_known_hosts", ADD_S)
         .await
@@ -210,10 +235,9 @@ async fn members(directory: &Path, node: &str) -> Result<Members, String> {
     Ok((cluster, nodes, tokens))
 }
 
-/// Stores the list here, and gives it to the other nodes with what they need to reach them.
-async fn keep(directory: &Path, clusters: Vec<(String, Vec<String>)>) -> Result<(), String> {
-    let settings = permissions::set_clusters(directory, &clusters)
-        .map_err(|error| format!("the list cannot be stored: {error}"))?;
+/// Saves the list, and sends it and the known hosts to the other nodes.
+async fn keep(directory: &Path, clusters: Vec<(String, Vec<String>)>) -> Result<(), ListError> {
+    let settings = permissions::set_clusters(directory, &clusters)?;
     let cluster = local::cluster_name();
     if !cluster.is_empty() {
         let hosts = std::fs::read_to_string(directory.join("known-hosts")).unwrap_or_default();
@@ -229,8 +253,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_answer_of_any_pcsd_becomes_a_line() {
-        let host = json!({"dest_list": [{"addr": "fd00::1", "port": 2224}], "token": "x"});
+    fn the_status_of_any_pcsd_is_parsed() {
+        let host = Host::unknown("fd00::1");
         let answer = json!({"cluster_name": "a", "quorate": true,
             "node_list": [{"name": "a1", "status": "online"}, {"name": "a2", "status": "offline"}],
             "resource_list": [{"id": "f", "stonith": true, "status": "failed"}, {"id": "v", "status": "running"},

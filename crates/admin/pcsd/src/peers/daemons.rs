@@ -1,4 +1,4 @@
-//! How SBD and the other daemons stand on all nodes, for the page.
+//! The state of SBD and the other services on all nodes, for the web UI.
 
 use std::path::Path;
 use std::sync::{Arc, Mutex};
@@ -9,41 +9,41 @@ use web::{Daemon, Watchdog};
 
 use crate::auth::user::User;
 use crate::worker::client;
-use crate::worker::client::Order;
+use crate::worker::client::Call;
 
-/// What the nodes have said is shown for so long before they are asked anew.
+/// How long the nodes' answers are cached.
 const FRESH: Duration = Duration::from_secs(5);
-/// Somebody waits for the view: a node that takes longer is shown as unknown until it is asked again.
+/// A user is waiting for the page, so a slower node is shown as unknown until the next query.
 const ANSWER_TIMEOUT_S: i64 = 4;
 
-/// What the nodes said last.
+/// The cached answers of the nodes.
 #[derive(Default)]
 pub struct Watchdogs(Mutex<Option<(Instant, Arc<[Watchdog]>)>>);
 
 impl Watchdogs {
-    /// What is known, without asking.
+    /// The cached answers, however old.
     pub fn known(&self) -> Arc<[Watchdog]> {
         let kept = self.0.lock().ok().and_then(|kept| kept.as_ref().map(|(_, all)| all.clone()));
         kept.unwrap_or_default()
     }
 
-    /// Asks them, if that was not done just now. Who looks may read: that is all that there is to know.
-    pub async fn look(&self, directory: &Path, user: &User) {
+    /// Queries the nodes, unless the cached answers are fresh. Users share the cache, since all of it needs only read
+    /// permission.
+    pub async fn refresh(&self, directory: &Path, user: &User) {
         let is_fresh =
             |kept: &Option<(Instant, _)>| kept.as_ref().is_some_and(|(at, _)| at.elapsed() < FRESH);
         if self.0.lock().is_ok_and(|kept| is_fresh(&kept)) {
             return;
         }
-        let order =
-            Order { request_timeout: Some(ANSWER_TIMEOUT_S), ..Order::new("nodes.status", json!({})) };
-        let answers = client::carry_out(directory, user, &order).await.result;
+        let order = Call { request_timeout: Some(ANSWER_TIMEOUT_S), ..Call::new("nodes.status", json!({})) };
+        let answers = client::call(directory, user, &order).await.result;
         let all: Vec<Watchdog> = answers.as_object().into_iter().flatten().map(read).collect();
         if let Ok(mut kept) = self.0.lock() {
             *kept = Some((Instant::now(), all.into()));
         }
     }
 
-    /// Something was done about them.
+    /// Invalidates the cache after a change.
     pub fn forget(&self) {
         if let Ok(mut kept) = self.0.lock() {
             *kept = None;
@@ -51,7 +51,7 @@ impl Watchdogs {
     }
 }
 
-/// One node's answer to `status`; null where there was none.
+/// Parses one node's response to `status`, which is null if there was none.
 fn read((name, answer): (&String, &Value)) -> Watchdog {
     let told = answer.as_str().and_then(|text| serde_json::from_str::<Value>(text).ok()).unwrap_or_default();
     let (service, settings) = (&told["node"]["services"]["sbd"], &told["node"]["sbd_config"]);

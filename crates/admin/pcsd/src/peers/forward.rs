@@ -1,32 +1,33 @@
-//! Requests to the daemons of other nodes, each in the name of the user who asks: the token is the superuser's, and the other
-//! node looks at that user's rights there.
+//! Sends requests to other nodes on behalf of a user. The token is the superuser's, and the other node checks the user's
+//! permissions.
 
 use std::path::Path;
 use std::time::Duration;
 
 use base64::Engine as _;
-pub use pcsd_client::Request as Outgoing;
-use serde_json::{Map, Value, json};
+use pcsd_client::Request;
+use pcsd_client::known_hosts::Host;
+use serde_json::{Value, json};
 use tokio::task::JoinSet;
 
-use crate::auth::access;
 use crate::auth::user::User;
+use crate::auth::{access, permissions};
 use crate::http::answer::Answer;
-use crate::node::known_hosts;
+use crate::node::{known_hosts, local};
 use crate::worker::client;
-use crate::worker::client::Order;
+use crate::worker::client::Call;
 
-/// What came of a question to a node.
+/// The result of a request to a node.
 pub enum Reply {
     Answer(Answer),
-    /// There is no token for it here, or it does not accept that one.
+    /// There is no token for the node, or the node rejects it.
     NotAuthorized,
-    /// Why there is no answer.
+    /// The reason why there is no response.
     Unreachable(String),
 }
 
 impl Reply {
-    /// As web interfaces get it. Status 401 would make them ask their user to log in again, which mends nothing here.
+    /// The response for pcs-web-ui. Status 401 would make it ask the user to log in again, which would not help.
     pub fn into_answer(self) -> Answer {
         match self {
             Reply::Answer(answer) => answer,
@@ -36,20 +37,20 @@ impl Reply {
     }
 }
 
-/// Asks a node by its name.
+/// Sends a request to a known host.
 pub async fn ask_node(
     directory: &Path,
     node: &str,
     user: &User,
-    question: &Outgoing,
+    request: &Request,
     limit: Duration,
 ) -> Reply {
-    let Some(host) = known_hosts::hosts(directory).remove(node) else { return Reply::NotAuthorized };
-    match ask(&host, user, question, limit).await {
-        // The library's calls say so with status 200.
+    let Some(host) = known_hosts::load(directory).hosts.remove(node) else { return Reply::NotAuthorized };
+    match ask(&host, user, request, limit).await {
+        // API v1 reports a rejected token with status 200.
         Ok(answer) if answer.code == 401 || is_refusal(&answer.text) => Reply::NotAuthorized,
         Ok(answer) => Reply::Answer(answer),
-        Err(reason) => Reply::Unreachable(reason),
+        Err(error) => Reply::Unreachable(error.to_string()),
     }
 }
 
@@ -57,20 +58,20 @@ fn is_refusal(text: &str) -> bool {
     text.starts_with(r#"{"notauthorized":"#)
 }
 
-/// Asks all these nodes at once; the replies are in their order.
+/// Sends a request to these nodes concurrently. The replies are in the order of the nodes.
 pub async fn ask_all(
     directory: &Path,
     nodes: &[String],
     user: &User,
-    question: &Outgoing,
+    request: &Request,
     limit: Duration,
 ) -> Vec<(String, Reply)> {
     let mut asked = JoinSet::new();
     for node in nodes {
-        let (directory, node, user, question) =
-            (directory.to_owned(), node.clone(), user.clone(), question.clone());
+        let (directory, node, user, request) =
+            (directory.to_owned(), node.clone(), user.clone(), request.clone());
         asked.spawn(async move {
-            let reply = ask_node(&directory, &node, &user, &question, limit).await;
+            let reply = ask_node(&directory, &node, &user, &request, limit).await;
             (node, reply)
         });
     }
@@ -79,60 +80,73 @@ pub async fn ask_all(
     replies
 }
 
-/// Asks these nodes whether they let this one in.
+/// Checks whether these nodes accept this node's tokens.
 pub async fn check_auth(
     directory: &Path,
     nodes: &[String],
     user: &User,
     limit: Duration,
 ) -> Vec<(String, Reply)> {
-    ask_all(directory, nodes, user, &Outgoing::get("remote/check_auth?check_auth_only=1"), limit).await
+    ask_all(directory, nodes, user, &Request::get("remote/check_auth?check_auth_only=1"), limit).await
 }
 
-/// Asks a host of `known-hosts`.
-///
-/// # Errors
-/// Why there is no answer.
-pub async fn ask(host: &Value, user: &User, question: &Outgoing, limit: Duration) -> Result<Answer, String> {
-    let place = &host["dest_list"][0];
-    let (Some(address), Some(token)) = (place["addr"].as_str(), host["token"].as_str()) else {
-        return Err("its address or its token is not known".into());
-    };
-    let port =
-        place["port"].as_u64().and_then(|port| u16::try_from(port).ok()).unwrap_or(crate::settings::PORT);
-    let cookies = format!("token={token};{}", identity(user)?);
-    let (code, text) =
-        pcsd_client::send(address, port, &cookies, question, limit).await.map_err(|e| e.to_string())?;
+#[derive(Debug, thiserror::Error)]
+enum SendError {
+    #[error("other nodes cannot be asked for a user of the name '{0}'")]
+    UserName(String),
+    #[error(transparent)]
+    Request(#[from] pcsd_client::Error),
+}
+
+async fn ask(host: &Host, user: &User, request: &Request, limit: Duration) -> Result<Answer, SendError> {
+    let cookies = format!("token={};{}", host.token, identity(user)?);
+    let (code, text) = pcsd_client::send(&host.address, host.port, &cookies, request, limit).await?;
     Ok(Answer { code, text })
 }
 
-/// The cookies that say for whom it is. A name that does not fit into one would be another user's, or nobody's: then the request
-/// would be the superuser's.
-fn identity(user: &User) -> Result<String, String> {
+/// The cookies that name the user. A name that is not valid in a cookie is an error, because the request would otherwise run
+/// as another user or as the superuser.
+fn identity(user: &User) -> Result<String, SendError> {
     let fits = |c: char| c.is_ascii_graphic() && c != ';';
     if user.name.is_empty() || !user.name.chars().all(fits) {
-        return Err(format!("other nodes cannot be asked for a user of the name '{}'", user.name));
+        return Err(SendError::UserName(user.name.clone()));
     }
     let groups = base64::engine::general_purpose::STANDARD.encode(user.groups.join(" "));
     Ok(format!("CIB_user={};CIB_user_groups={groups}", user.name))
 }
 
-/// Gives the other nodes files that all nodes of the cluster have, in the name of the superuser: this daemon has decided
-/// already who may change them.
+/// Sends synchronised files to the other nodes as the superuser. The caller has checked the user's permissions.
 pub async fn sync_configs(directory: &Path, cluster: &str, configs: &Value) {
     let superuser = User { name: access::SUPERUSER.into(), groups: vec!["haclient".into()] };
     let configs = json!({"cluster_name": cluster, "configs": configs});
     let form = json!({"configs": configs.to_string()});
-    let order = Order::new("nodes.ask", json!({"path": "remote/set_configs", "form": form}));
-    client::carry_out(directory, &superuser, &order).await;
+    let order = Call::new("nodes.ask", json!({"path": "remote/set_configs", "form": form}));
+    client::call(directory, &superuser, &order).await;
 }
 
-/// The request that gives somebody the tokens of these nodes.
-pub fn introduction(directory: &Path, names: &[String]) -> Outgoing {
-    let known = known_hosts::hosts(directory);
-    let hosts: Map<String, Value> = known.into_iter().filter(|(name, _)| names.contains(name)).collect();
+/// Saves new permissions here and on the other nodes. The caller has checked that the user may grant permissions.
+///
+/// # Errors
+/// See [`permissions::set`].
+pub async fn set_permissions(
+    directory: &Path,
+    user: &User,
+    request: &str,
+) -> Result<(), permissions::Refusal> {
+    let text = permissions::set(directory, user, request)?;
+    let cluster = local::cluster_name();
+    if !cluster.is_empty() {
+        // A node that is down receives the file with the next change.
+        sync_configs(directory, &cluster, &json!({permissions::FILE: {"type": "file", "text": text}})).await;
+    }
+    Ok(())
+}
+
+/// The request that passes on the tokens of these nodes.
+pub fn tokens_request(directory: &Path, names: &[String]) -> Request {
+    let hosts = known_hosts::entries(directory, names);
     let data = json!({"known_hosts_add": hosts, "known_hosts_remove": []}).to_string();
-    Outgoing::form("remote/known_hosts_change", &[("data_json", &data)])
+    Request::form("remote/known_hosts_change", &[("data_json", &data)])
 }
 
 #[cfg(test)]

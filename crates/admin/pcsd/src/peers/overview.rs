@@ -1,4 +1,4 @@
-//! A whole cluster as web interfaces of pcs know it (`cluster_status`), put together from what each of its nodes answers.
+//! The response to `cluster_status`, assembled from the status of each node.
 
 use std::path::Path;
 use std::time::Duration;
@@ -8,22 +8,22 @@ use serde_json::{Value, json};
 
 use crate::auth::user::User;
 use crate::peers::forward;
-use crate::peers::forward::{Outgoing, Reply};
+use crate::peers::forward::Reply;
 
-/// Time for a node to tell its state: all nodes are asked at once.
+/// The timeout for a node's status. The nodes are queried concurrently.
 const LIMIT: Duration = Duration::from_secs(15);
-/// The property that switches fencing off, with its older and its newer name.
+/// The old and the new name of the property that enables fencing.
 const FENCING_SWITCHES: [&str; 2] = ["stonith-enabled", "fencing-enabled"];
 
-/// Asks the nodes in the user's name, so that they show no more than that user may see. Nothing if one of them forbids it.
+/// Queries the nodes as the user, so that the user's ACLs apply. Returns `None` if a node denies access.
 pub async fn ask(directory: &Path, user: &User, name: &str, nodes: &[String]) -> Option<Value> {
-    let question = Outgoing::get("remote/status?version=2&operations=1");
-    let replies = forward::ask_all(directory, nodes, user, &question, LIMIT).await;
+    let request = pcsd_client::Request::get("remote/status?version=2&operations=1");
+    let replies = forward::ask_all(directory, nodes, user, &request, LIMIT).await;
     let is_forbidden = |reply: &Reply| matches!(reply, Reply::Answer(answer) if answer.code == 403);
     (!replies.iter().any(|(_, reply)| is_forbidden(reply))).then(|| cluster(name, replies))
 }
 
-/// The warning at which web interfaces offer a new log-in, if some of these nodes do not let this one in.
+/// If some nodes reject this node's token, the warning that makes pcs-web-ui offer to authenticate them again.
 pub fn not_authorized(replies: &[(String, Reply)]) -> Option<Value> {
     let nodes = replies.iter().filter(|(_, reply)| matches!(reply, Reply::NotAuthorized));
     about("Not authorized against", "nodes_not_authorized", nodes.map(|(node, _)| node.as_str()).collect())
@@ -62,7 +62,7 @@ fn cluster(name: &str, replies: Vec<(String, Reply)>) -> Value {
     if let Some(members) = all.as_object_mut() {
         members.remove("node");
     }
-    // Any of the nodes may be the one that carries a call out.
+    // Only the capabilities of all nodes count, because any node may serve a call.
     let mut capabilities = list(&all["pcsd_capabilities"]).to_vec();
     capabilities.retain(|one| told.iter().all(|answer| list(&answer["pcsd_capabilities"]).contains(one)));
     let resources = list(&all["resource_list"]).to_vec();
@@ -100,7 +100,7 @@ fn list(value: &Value) -> &[Value] {
     value.as_array().map_or(&[], Vec::as_slice)
 }
 
-/// What is lacking for a lost node to be fenced, by a device or by its watchdog.
+/// Warnings about what is missing to fence a lost node, by a device or by its watchdog.
 fn of_fencing(settings: &Value, resources: &[Value], nodes: &[Value]) -> Vec<Value> {
     let sbd = |what: &str, is_so: bool| -> Vec<&str> {
         let found = nodes.iter().filter(|node| node["services"]["sbd"][what] == is_so);
@@ -120,7 +120,7 @@ fn of_fencing(settings: &Value, resources: &[Value], nodes: &[Value]) -> Vec<Val
     texts.chain(some.filter(|_| is_enabled)).collect()
 }
 
-/// Whether it is a fence device, or a group or clone with one.
+/// Whether the resource is a fence device, or a group or clone that contains one.
 fn is_device(resource: &Value) -> bool {
     resource["stonith"] == true
         || list(&resource["members"]).iter().chain(resource.get("member")).any(is_device)
@@ -131,7 +131,7 @@ mod tests {
     use super::*;
     use crate::http::answer::Answer;
 
-    /// A node that is well and has a fence device, with these changes.
+    /// The status of a healthy node with a fence device, modified by `change`.
     fn node(name: &str, change: impl Fn(&mut Value)) -> (String, Reply) {
         let mut all = json!({"cluster_name": "c", "cluster_settings": {}, "pcsd_capabilities": ["a", "b"],
             "resource_list": [{"id": name, "status": "running", "stonith": true}],
@@ -165,7 +165,7 @@ mod tests {
     }
 
     #[test]
-    fn nodes_that_do_not_let_this_one_in_are_named() {
+    fn nodes_that_reject_the_token_are_named() {
         let all = cluster(
             "c",
             vec![("n1".into(), Reply::NotAuthorized), ("n2".into(), Reply::Unreachable(String::new()))],

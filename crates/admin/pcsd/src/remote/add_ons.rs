@@ -1,43 +1,42 @@
-//! Calls for what stands beside a cluster: quorum devices, SBD and booth. Their daemons are those of their own packages;
-//! `pcs` knows their files and tools.
+//! The `/remote/` calls for quorum devices, SBD and booth, whose daemons come from other packages.
 
 use std::collections::HashMap;
 use std::time::Duration;
 
-use serde_json::{Value, json};
+use admin::{Force, ForceFlag};
+use serde_json::json;
 use sys::service::has_unit;
 
 use crate::auth::user::User;
 use crate::http::answer::Answer;
+use crate::http::request::data;
 use crate::node::local::CIB;
 use crate::node::services::systemctl;
 use crate::node::{files, services};
-use crate::remote::calls::{Place, data};
-use crate::worker::command;
+use crate::worker::client;
+use crate::worker::operation::{LocalOperation, Operation};
 
 const LIMIT: Duration = Duration::from_secs(60);
-/// The certificate of the server of quorum devices, if this host is one.
+/// The CA certificate of qnetd, if this host runs it.
 const AUTHORITY: &str = "/etc/corosync/qnetd/nssdb/qnetd-cacert.crt";
 const DEVICE: &str = "corosync-qdevice";
 
-/// Answers a call. `None`: it is about something else.
-pub async fn call(name: &str, form: &HashMap<String, String>, place: &Place<'_>) -> Option<Answer> {
-    let field = |name: &str| form.get(name).map_or("", String::as_str);
-    let user = place.user;
+/// Answers a call; `None` if it belongs to another module.
+pub async fn call(name: &str, form: &HashMap<String, String>, user: &User) -> Option<Answer> {
+    let field = |name: &str| form.get(name).cloned().unwrap_or_default();
     Some(match name {
         "qdevice_net_get_ca_certificate" => authority(),
         "qdevice_net_sign_node_certificate" => {
-            let cluster = format!("--name={}", field("cluster_name"));
-            let words = [cluster.as_str(), "qdevice", "sign-net-cert-request"];
-            pcs(user, &words, field("certificate_request")).await
+            let (cluster, request) = (field("cluster_name"), field("certificate_request"));
+            local(user, LocalOperation::SignQdeviceRequest { cluster, request }, "").await
         }
         "qdevice_net_client_init_certificate_storage" => {
-            pcs(user, &["qdevice", "net-client", "setup"], field("ca_certificate")).await
+            local(user, LocalOperation::InitQdeviceCertificates(field("ca_certificate")), "").await
         }
         "qdevice_net_client_import_certificate" => {
-            pcs(user, &["qdevice", "net-client", "import-certificate"], field("certificate")).await
+            local(user, LocalOperation::ImportQdeviceCertificate(field("certificate")), "").await
         }
-        "qdevice_net_client_destroy" => pcs(user, &["qdevice", "net-client", "destroy"], "").await,
+        "qdevice_net_client_destroy" => local(user, LocalOperation::DestroyQdeviceCertificates, "").await,
         "qdevice_client_enable" if !systemctl("is-enabled", "corosync").await => {
             Answer::ok("corosync is not enabled, skipping")
         }
@@ -50,10 +49,12 @@ pub async fn call(name: &str, form: &HashMap<String, String>, place: &Place<'_>)
         "qdevice_client_stop" => service("stop", DEVICE, DEVICE).await,
         "sbd_enable" => service("enable", "sbd", "SBD").await,
         "sbd_disable" => service("disable", "sbd", "SBD").await,
-        "get_sbd_config" => pcs(user, &["stonith", "sbd", "local_config"], "").await,
+        "get_sbd_config" => local(user, LocalOperation::GetSbdConfig, "").await,
         "set_sbd_config" => match form.get("config") {
             None => Answer::bad("Parameter \"config\" required"),
-            Some(config) => pcs(user, &["stonith", "sbd", "local_config", "set"], config).await,
+            Some(config) => {
+                local(user, LocalOperation::SetSbdConfig(config.clone()), "SBD configuration saved.\n").await
+            }
         },
         "check_sbd" => check_sbd(form, user).await,
         "remove_stonith_watchdog_timeout" => watchdog_timeout(user, "").await,
@@ -67,18 +68,18 @@ pub async fn call(name: &str, form: &HashMap<String, String>, place: &Place<'_>)
     })
 }
 
-fn booth(result: Result<String, String>) -> Answer {
-    result.map_or_else(Answer::bad, Answer::ok)
+fn booth(result: Result<String, files::FileError>) -> Answer {
+    result.map_or_else(|error| Answer::bad(error.to_string()), Answer::ok)
 }
 
-/// What our own command prints, or its complaint.
-async fn pcs(user: &User, words: &[&str], input: &str) -> Answer {
-    let ended = command::run_with(user, "pcs", words, input.as_bytes().to_vec(), LIMIT).await;
-    if ended.is_success() {
-        return Answer::ok(ended.stdout);
+/// Runs an operation on this node's files. The answer is the text that it returns, or else `success`.
+async fn local(user: &User, operation: LocalOperation, success: &str) -> Answer {
+    let outcome = client::run(user, Operation::Local(operation), Force::default(), LIMIT).await;
+    match outcome.result.as_str() {
+        _ if !outcome.is_success() => Answer::bad(outcome.reasons()),
+        Some(text) => Answer::ok(format!("{}\n", text.trim_end())),
+        None => Answer::ok(success),
     }
-    let text = ended.stderr.trim();
-    Answer::bad(text.strip_prefix("Error: ").unwrap_or(text))
 }
 
 fn authority() -> Answer {
@@ -92,7 +93,7 @@ fn authority() -> Answer {
     }
 }
 
-/// Has the service manager do something with a service; `shown` is its name in answers.
+/// Starts, stops, enables or disables a service. `shown` is its name in the response.
 async fn service(verb: &str, name: &str, shown: &str) -> Answer {
     let (doing, done) = match verb {
         "start" => ("Starting", "started"),
@@ -101,7 +102,7 @@ async fn service(verb: &str, name: &str, shown: &str) -> Answer {
         _ => ("Disabling", "disabled"),
     };
     let is_there = has_unit(name);
-    // What is not installed neither runs nor starts by itself.
+    // A service that is not installed is already stopped and disabled.
     if (!is_there && matches!(verb, "stop" | "disable")) || systemctl(verb, name).await {
         return Answer::ok(format!("{shown} {done}"));
     }
@@ -113,51 +114,43 @@ async fn service(verb: &str, name: &str, shown: &str) -> Answer {
     Answer::bad(format!("{doing} {shown} failed: {reason}"))
 }
 
-/// Changes how long the cluster waits until a node that watches itself counts as off: in the configuration that this node
-/// starts with, if it does not run.
+/// Sets the watchdog fencing timeout. If Pacemaker is not running, the CIB file is changed.
 async fn watchdog_timeout(user: &User, value: &str) -> Answer {
-    let property = format!("stonith-watchdog-timeout={value}");
-    // The option's newer name counts before the one that every manager knows.
-    let words = ["property", "set", "--force", "fencing-watchdog-timeout=", &property];
+    // The newer name takes precedence over the one that every version knows, so it is removed.
+    let pairs = vec![
+        ("fencing-watchdog-timeout".into(), String::new()),
+        ("stonith-watchdog-timeout".into(), value.into()),
+    ];
     let runs = systemctl("is-active", "pacemaker").await;
     if !runs && !std::path::Path::new(CIB).exists() {
         return Answer::ok("OK");
     }
-    let answer = if runs {
-        pcs(user, &words, "").await
+    let operation = if runs {
+        Operation::SetProperties(pairs)
     } else {
-        let answer = pcs(user, &[&["-f", CIB], words.as_slice()].concat(), "").await;
-        // The manager would take the file for damaged.
-        let _ = std::fs::remove_file(format!("{CIB}.sig"));
-        answer
+        Operation::Local(LocalOperation::SetStoredProperties(pairs))
     };
-    if answer.code == 200 { Answer::ok("OK") } else { answer }
-}
-
-/// This node's settings of SBD; null where it is not installed or has none.
-pub async fn sbd_settings(user: &User) -> Value {
-    if !has_unit("sbd") {
-        return Value::Null;
+    let outcome = client::run(user, operation, Force::flags([ForceFlag::Force]), LIMIT).await;
+    if !runs {
+        // With the old signature, Pacemaker would consider the file corrupt.
+        let _ = std::fs::remove_file(format!("{CIB}.sig"));
     }
-    let told = pcs(user, &["stonith", "sbd", "local_config_in_json"], "").await;
-    serde_json::from_str(&told.text).ok().filter(Value::is_object).unwrap_or_default()
+    if outcome.is_success() { Answer::ok("OK") } else { Answer::bad(outcome.reasons()) }
 }
 
-/// Whether SBD could work here: its program, the watchdog and the disks.
+/// Checks the prerequisites of SBD on this node: the program, the watchdog and the devices.
 async fn check_sbd(form: &HashMap<String, String>, user: &User) -> Answer {
     use std::os::unix::fs::FileTypeExt;
     let is_there = has_unit("sbd");
     let mut all = json!({"sbd": services::states(&["sbd"]).await.pop()});
-    // Without the program there is nobody to ask.
+    // Listing the watchdogs requires the `sbd` program.
     if let Some(watchdog) = form.get("watchdog").filter(|path| is_there && !path.is_empty()) {
-        let listed = pcs(user, &["stonith", "sbd", "watchdog", "list_json"], "").await;
-        if listed.code != 200 {
-            return Answer::bad(format!("Unable to get list of watchdogs: {}", listed.text));
-        }
-        let Ok(Value::Object(known)) = serde_json::from_str(&listed.text) else {
-            return Answer::bad("Unable to get list of watchdogs: unable to parse JSON");
+        let listed =
+            client::run(user, Operation::Local(LocalOperation::ListWatchdogs), Force::default(), LIMIT).await;
+        let Some(known) = listed.result.as_array() else {
+            return Answer::bad(format!("Unable to get list of watchdogs: {}", listed.reasons()));
         };
-        let exists = known.contains_key(watchdog);
+        let exists = known.iter().any(|path| path == watchdog);
         all["watchdog"] = json!({"path": watchdog, "exist": exists, "is_supported": exists});
     }
     if let Some(list) = form.get("device_list") {

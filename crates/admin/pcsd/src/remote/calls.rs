@@ -1,10 +1,12 @@
-//! The calls that nodes make to each other: `/remote/NAME`, as pcsd answers them. What web interfaces change is in
-//! [`changes`].
+//! The `/remote/NAME` calls that pcs and other nodes make. The configuration changes of pcs-web-ui are in [`legacy`].
 
 use std::collections::HashMap;
 use std::path::Path;
 use std::time::Duration;
 
+use admin::{Code, Force, ForceFlag};
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
 use serde_json::{Map, Value, json};
 use sys::service::has_unit;
 
@@ -12,22 +14,24 @@ use crate::auth::user::User;
 use crate::auth::{access, permissions};
 use crate::http::answer::Answer;
 use crate::http::certificate::TlsConfig;
+use crate::http::request::{DataError, data};
 use crate::node::local::{COROSYNC_CONF, check_host, cluster_name, members, software, totem};
 use crate::node::services::systemctl;
-use crate::node::{files, known_hosts, sync};
-use crate::peers::forward::{Outgoing, Reply, sync_configs};
+use crate::node::{files, known_hosts, programs, sync};
+use crate::peers::forward::Reply;
 use crate::peers::{forward, overview};
 use crate::remote::{add_ons, legacy, status};
-use crate::worker::client::{End, Order};
-use crate::worker::command::Ended;
-use crate::worker::{client, command};
+use crate::worker::client;
+use crate::worker::client::{Call, End};
+use crate::worker::operation::{ClusterOperation, Daemon, LocalOperation, Operation};
+use crate::worker::protocol::Message;
 
-/// Time for what starts, stops or destroys a cluster on this node.
+/// The timeout for starting, stopping or destroying the cluster on this node.
 const LONG: Duration = Duration::from_secs(600);
 const SHORT: Duration = Duration::from_secs(60);
-/// Time for the other nodes to say whether they let this one in, while somebody waits for its state.
+/// The timeout for checking tokens with the other nodes during a status request.
 const CHECK_AUTH_TIMEOUT: Duration = Duration::from_secs(3);
-/// Calls that are meant for another node when this field names one.
+/// Calls that are forwarded if this field names another node.
 const FOR_OTHERS: [(&str, &str); 6] = [
     ("cluster_start", "name"),
     ("cluster_stop", "name"),
@@ -37,63 +41,64 @@ const FOR_OTHERS: [(&str, &str); 6] = [
     ("status", "node"),
 ];
 
-/// Facts that the calls need.
-pub struct Place<'a> {
+/// The context of a call.
+pub struct CallContext<'a> {
     pub directory: &'a Path,
-    /// In whose name the call is carried out.
+    /// The user on whose behalf the call runs.
     pub user: &'a User,
     pub tls: &'a TlsConfig,
 }
 
-/// Answers a call of an authorised asker. `None`: there is no such call.
-pub async fn call(name: &str, form: &HashMap<String, String>, place: &Place<'_>) -> Option<Answer> {
+/// Answers a call whose permissions have been checked; `None` if there is no such call.
+pub async fn call(name: &str, form: &HashMap<String, String>, context: &CallContext<'_>) -> Option<Answer> {
     let field = FOR_OTHERS.iter().find(|(call, _)| *call == name).map(|(_, field)| *field);
     let node = field.and_then(|field| form.get_key_value(field));
-    // Only a question is for this node when the name is empty: nothing is stopped on a guess.
+    // An empty name means this node only for a query. A node is never stopped on a guess.
     if let Some((field, node)) = node.filter(|(_, node)| !node.is_empty() || name != "status") {
-        return Some(hand_on(name, form, field, node, place).await);
+        return Some(forward_call(name, form, field, node, context).await);
     }
     if let Some(change) = legacy::find(name) {
         let needed = legacy::needed(change, form);
-        if !needed.into_iter().all(|access| access::is_allowed(place.directory, place.user, access)) {
+        if !needed.into_iter().all(|access| access::is_allowed(context.directory, context.user, access)) {
             return Some(Answer::denied());
         }
-        return Some(legacy::carry_out(change, form, place.directory, place.user).await);
+        return Some(legacy::execute(change, form, context.directory, context.user).await);
     }
-    if let Some(answer) = settings(name, form, place).await {
+    if let Some(answer) = settings(name, form, context).await {
         return Some(answer);
     }
-    if let Some(answer) = add_ons::call(name, form, place).await {
+    if let Some(answer) = add_ons::call(name, form, context.user).await {
         return Some(answer);
     }
-    states(name, form, place).await
+    states(name, form, context).await
 }
 
-/// Has another node carry a call out.
-async fn hand_on(
+/// Forwards a call to another node.
+async fn forward_call(
     name: &str,
     form: &HashMap<String, String>,
     field: &str,
     node: &str,
-    place: &Place<'_>,
+    context: &CallContext<'_>,
 ) -> Answer {
-    use base64::Engine as _;
     let written = |(name, value): (&String, &String)| {
-        // The only field that is no text.
-        let packed =
-            (name == "tarball").then(|| base64::engine::general_purpose::STANDARD.decode(value).ok());
+        // This is the only binary field.
+        let packed = (name == "tarball").then(|| STANDARD.decode(value).ok());
         let bytes = packed.flatten().unwrap_or_else(|| value.clone().into_bytes());
         let [name, value] = [name.as_bytes(), &bytes].map(form_urlencoded::byte_serialize);
         name.chain(["="]).chain(value).collect::<String>()
     };
     let fields: Vec<String> = form.iter().filter(|(name, _)| *name != field).map(written).collect();
-    let question =
-        Outgoing::post(format!("remote/{name}"), "application/x-www-form-urlencoded", fields.join("&"));
-    // A node that is gone would be waited for as long as one that is stopping its services.
-    let there = forward::check_auth(place.directory, &[node.to_string()], place.user, SHORT).await.pop();
+    let question = pcsd_client::Request::post(
+        format!("remote/{name}"),
+        "application/x-www-form-urlencoded",
+        fields.join("&"),
+    );
+    // Check first, or an unreachable node would get the long timeout of one that is stopping its services.
+    let there = forward::check_auth(context.directory, &[node.to_string()], context.user, SHORT).await.pop();
     let reply = match there {
         Some((_, reply @ (Reply::NotAuthorized | Reply::Unreachable(_)))) => reply,
-        _ => forward::ask_node(place.directory, node, place.user, &question, LONG).await,
+        _ => forward::ask_node(context.directory, node, context.user, &question, LONG).await,
     };
     match reply {
         Reply::Answer(answer) => answer,
@@ -104,56 +109,75 @@ async fn hand_on(
     }
 }
 
-/// Starting and stopping, and what is known of the state.
-async fn states(name: &str, form: &HashMap<String, String>, place: &Place<'_>) -> Option<Answer> {
+/// The calls that start, stop or query the cluster.
+async fn states(name: &str, form: &HashMap<String, String>, context: &CallContext<'_>) -> Option<Answer> {
     let all = form.get("all").is_some_and(|value| value == "1");
     Some(match name {
         "check_auth" => Answer::ok(json!({"success": true}).to_string()),
         "check_host" => Answer::ok(check_host().await.to_string()),
-        // It ends with 1 when something is lacking.
-        "relevo_doctor" => Answer::ok(command::run("doctor", &["--json"], SHORT).await.stdout),
+        // The doctor exits with 1 when it finds a problem.
+        "relevo_doctor" => Answer::ok(programs::run("doctor", &["--json"], SHORT).await.stdout),
         "get_sw_versions" => Answer::ok(software().to_string()),
         "capabilities" => Answer::ok(capabilities()),
         "manage_services" => match data(form) {
             Ok(actions) => Answer::ok(manage_services(&actions).await.to_string()),
             Err(text) => Answer::bad(format!("Invalid input data format: {text}")),
         },
-        "cluster_start" => plain(pcs(place.user, &["cluster", "start"], all).await),
-        "cluster_stop" => plain(stop(place.user, form, all).await),
-        "cluster_enable" => said(pcs(place.user, &["cluster", "enable"], all).await, "Cluster Enabled"),
-        "cluster_disable" => said(pcs(place.user, &["cluster", "disable"], all).await, "Cluster Disabled"),
-        "cluster_destroy" => {
-            said(pcs(place.user, &["cluster", "destroy"], all).await, "Successfully destroyed cluster")
+        "cluster_start" => {
+            cluster(context.user, ClusterOperation::Start { all, wait: false }, false, None).await
         }
-        "pacemaker_node_status" => Answer::ok(status::local_node(place.user).await.to_string()),
+        "cluster_stop" => {
+            let only = match form.get("component").map(|text| text.to_ascii_lowercase()).as_deref() {
+                Some("pacemaker") => Some(Daemon::Pacemaker),
+                Some("corosync") => Some(Daemon::Corosync),
+                _ => None,
+            };
+            cluster(context.user, ClusterOperation::Stop { all, only }, form.contains_key("force"), None)
+                .await
+        }
+        "cluster_enable" => {
+            cluster(context.user, ClusterOperation::Enable { all }, false, Some("Cluster Enabled")).await
+        }
+        "cluster_disable" => {
+            cluster(context.user, ClusterOperation::Disable { all }, false, Some("Cluster Disabled")).await
+        }
+        "cluster_destroy" => {
+            cluster(
+                context.user,
+                ClusterOperation::Destroy { all },
+                false,
+                Some("Successfully destroyed cluster"),
+            )
+            .await
+        }
+        "pacemaker_node_status" => Answer::ok(status::local_node(context.user).await.to_string()),
         "status" => match form.get("version").map_or("1", String::as_str) {
-            "2" => Answer::ok(node_status(form, place).await.to_string()),
+            "2" => Answer::ok(node_status(form, context).await.to_string()),
             other => Answer::bad(format!("Unsupported version '{other}' of status requested")),
         },
         "cluster_status" => {
-            cluster_status(place).await.map_or_else(Answer::denied, |told| Answer::ok(told.to_string()))
+            cluster_status(context).await.map_or_else(Answer::denied, |told| Answer::ok(told.to_string()))
         }
-        "remove_nodes_from_cib" => remove_nodes(place.user, form).await,
+        "remove_nodes_from_cib" => remove_nodes(context.user, form).await,
         "cluster_status_plaintext" => {
-            library_call("status-full-cluster-status-plaintext/v1", form, place).await
+            library_call("status-full-cluster-status-plaintext/v1", form, context).await
         }
-        "cluster_add_nodes" => library_call("cluster-add-nodes/v1", form, place).await,
+        "cluster_add_nodes" => library_call("cluster-add-nodes/v1", form, context).await,
         "get_quorum_info" => quorum_info().await,
         "get_cluster_properties_definition" => {
-            let ended =
-                command::run_as(place.user, "pcs", &["property", "get_cluster_properties_definition"], SHORT);
-            let ended = ended.await;
-            if ended.is_success() { Answer::ok(ended.stdout) } else { Answer::bad("{}") }
+            let outcome =
+                client::run(context.user, Operation::PropertyDefinitions, Force::default(), SHORT).await;
+            if outcome.is_success() { Answer::ok(outcome.result.to_string()) } else { Answer::bad("{}") }
         }
-        "get_avail_resource_agents" => agents(place).await,
+        "get_avail_resource_agents" => agents(context).await,
         _ => return None,
     })
 }
 
-/// Files, keys, tokens, permissions.
-async fn settings(name: &str, form: &HashMap<String, String>, place: &Place<'_>) -> Option<Answer> {
+/// The calls about files, keys, tokens and permissions.
+async fn settings(name: &str, form: &HashMap<String, String>, context: &CallContext<'_>) -> Option<Answer> {
     Some(match name {
-        "put_file" | "remove_file" if !may_change_files(form, place) => Answer::denied(),
+        "put_file" | "remove_file" if !may_change_files(form, context) => Answer::denied(),
         "put_file" => with_json(form, files::put),
         "remove_file" => with_json(form, files::remove),
         "get_corosync_conf" => match std::fs::read_to_string(COROSYNC_CONF) {
@@ -162,66 +186,65 @@ async fn settings(name: &str, form: &HashMap<String, String>, place: &Place<'_>)
         },
         "set_corosync_conf" => set_corosync_conf(form),
         "reload_corosync_conf" => reload_corosync_conf().await,
-        "known_hosts_change" => match data(form).and_then(|data| known_hosts::change(place.directory, &data))
-        {
-            Ok(()) => Answer::ok(""),
-            Err(text) => Answer::bad(format!("Incorrect format of request data: {text}")),
-        },
+        "known_hosts_change" => {
+            let invalid = |error: &dyn std::error::Error| {
+                Answer::bad(format!("Incorrect format of request data: {error}"))
+            };
+            match data(form) {
+                Ok(data) => known_hosts::change(context.directory, &data)
+                    .map_or_else(|error| invalid(&error), |()| Answer::ok("")),
+                Err(error) => invalid(&error),
+            }
+        }
         "get_cluster_known_hosts" => {
-            // Tokens for the other clusters of the list are not this cluster's to give away.
-            let (mut hosts, members) = (known_hosts::hosts(place.directory), members());
-            hosts.retain(|name, _| members.contains(name));
-            Answer::ok(Value::Object(hosts).to_string())
+            // The tokens of other clusters on the list must not be disclosed.
+            Answer::ok(Value::Object(known_hosts::entries(context.directory, &members())).to_string())
         }
         "get_sync_capabilities" => {
             Answer::ok(json!({"syncable_configs": ["known-hosts", "pcs_settings.conf"]}).to_string())
         }
         "get_configs" => {
             let asked = form.get("cluster_name").map_or("", String::as_str);
-            Answer::ok(sync::get(place.directory, &cluster_name(), asked).to_string())
+            Answer::ok(sync::get(context.directory, &cluster_name(), asked).to_string())
         }
         "set_configs" => {
-            Answer::ok(sync::set(place.directory, &cluster_name(), form.get("configs")).to_string())
+            Answer::ok(sync::set(context.directory, &cluster_name(), form.get("configs")).to_string())
         }
-        "set_sync_options" => match sync::set_options(place.directory, form) {
+        "set_sync_options" => match sync::set_options(context.directory, form) {
             Ok(text) => Answer::ok(text),
-            Err(text) => Answer::bad(text),
+            Err(error) => Answer::bad(error.to_string()),
         },
-        "get_permissions" => Answer::ok(permissions::get(place.directory).to_string()),
-        "set_permissions" => set_permissions(form, place).await,
+        "get_permissions" => Answer::ok(permissions::get(context.directory).to_string()),
+        "set_permissions" => set_permissions(form, context).await,
         "set_certs" => {
             let text = |name: &str| form.get(name).map_or("", |text| text.trim());
-            match place.tls.set(place.directory, text("ssl_cert"), text("ssl_key")) {
+            match context.tls.set(context.directory, text("ssl_cert"), text("ssl_key")) {
                 Ok(()) => Answer::ok("success"),
-                Err(text) => Answer::bad(text),
+                Err(error) => Answer::bad(error.to_string()),
             }
         }
-        "config_restore" => {
-            use base64::Engine as _;
-            let packed = form
-                .get("tarball")
-                .and_then(|text| base64::engine::general_purpose::STANDARD.decode(text).ok());
-            let Some(bytes) = packed.filter(|bytes| !bytes.is_empty()) else {
-                return Some(Answer::ok("Error: Invalid tarball"));
-            };
-            let ended =
-                command::run_with(place.user, "pcs", &["config", "restore", "--local"], bytes, LONG).await;
-            let errors = ended.stderr.trim();
-            let text = if ended.is_success() {
-                "Succeeded"
-            } else if errors.is_empty() {
-                "Error"
-            } else {
-                errors
-            };
-            Answer::ok(text)
-        }
+        "config_restore" => restore(context.user, form).await,
         _ => return None,
     })
 }
 
-/// A call of the library whose arguments are in a form, answered in the older way.
-async fn library_call(name: &str, form: &HashMap<String, String>, place: &Place<'_>) -> Answer {
+/// The handler has put the archive into the form as base64.
+async fn restore(user: &User, form: &HashMap<String, String>) -> Answer {
+    let is_valid = |text: &&String| STANDARD.decode(text).is_ok_and(|bytes| !bytes.is_empty());
+    let Some(archive) = form.get("tarball").filter(is_valid) else {
+        return Answer::ok("Error: Invalid tarball");
+    };
+    let operation = Operation::Local(LocalOperation::RestoreBackup(archive.clone()));
+    let outcome = client::run(user, operation, Force::default(), LONG).await;
+    match outcome.output().trim() {
+        _ if outcome.is_success() => Answer::ok("Succeeded"),
+        "" => Answer::ok("Error"),
+        errors => Answer::ok(errors),
+    }
+}
+
+/// Runs an API call whose arguments are in a form, and answers in the legacy format.
+async fn library_call(name: &str, form: &HashMap<String, String>, context: &CallContext<'_>) -> Answer {
     let answer = |status: &str, text: Option<&str>, reports: Vec<Value>, data: Value| {
         Answer::ok(
             json!({"status": status, "status_msg": text, "report_list": reports, "data": data}).to_string(),
@@ -230,9 +253,9 @@ async fn library_call(name: &str, form: &HashMap<String, String>, place: &Place<
     let Ok(params) = data(form) else {
         return answer("input_error", Some("Input is not valid JSON object"), Vec::new(), Value::Null);
     };
-    let order = Order { is_old: true, ..Order::new(name, params) };
-    let ended = client::carry_out(place.directory, place.user, &order).await;
-    let report = |report: &Value| {
+    let order = Call { is_old: true, ..Call::new(name, params) };
+    let ended = client::call(context.directory, context.user, &order).await;
+    let report = |Message { json: report, .. }: &Message| {
         json!({
             "severity": report["severity"]["level"], "forceable": report["severity"]["force_code"],
             "code": report["message"]["code"], "info": report["message"]["payload"],
@@ -242,57 +265,50 @@ async fn library_call(name: &str, form: &HashMap<String, String>, place: &Place<
     let reports = ended.reports.iter().map(report).collect();
     match ended.end {
         End::Success => answer("success", None, reports, ended.result),
-        End::Fail if ended.code() == "NOT_AUTHORIZED" => {
+        End::Fail if ended.has_error(Code::NotAuthorized) => {
             answer("permission_denied", Some("Permission denied"), Vec::new(), Value::Null)
         }
         End::Fail => answer("error", None, reports, Value::Null),
-        End::Broken | End::Late => answer("exception", None, reports, Value::Null),
+        End::Crashed | End::TimedOut(_) => answer("exception", None, reports, Value::Null),
     }
 }
 
-async fn node_status(form: &HashMap<String, String>, place: &Place<'_>) -> Value {
+async fn node_status(form: &HashMap<String, String>, context: &CallContext<'_>) -> Value {
     let is_set = |name: &str| form.get(name).is_some_and(|value| value == "1");
-    // Web interfaces ask for the operations; commands do not, and need not wait for other nodes.
+    // Only pcs-web-ui asks for the operations. pcs does not, and need not wait for the other nodes.
     let others = if is_set("operations") && !is_set("skip_auth_check") { members() } else { Vec::new() };
     let name = cluster_name();
     let (mut all, replies) = tokio::join!(
-        status::of_node(place.user, &name, is_set("operations")),
-        forward::check_auth(place.directory, &others, place.user, CHECK_AUTH_TIMEOUT)
+        status::of_node(context.user, &name, is_set("operations")),
+        forward::check_auth(context.directory, &others, context.user, CHECK_AUTH_TIMEOUT)
     );
     all["cluster_uuid"] = totem("cluster_uuid").into();
     all["node"]["warning_list"] = overview::not_authorized(&replies).into_iter().collect();
     all
 }
 
-async fn cluster_status(place: &Place<'_>) -> Option<Value> {
+async fn cluster_status(context: &CallContext<'_>) -> Option<Value> {
     let name = cluster_name();
     if name.is_empty() {
         return Some(json!({"cluster_name": null, "error_list": [], "warning_list": [], "quorate": null,
             "status": "unknown", "node_list": [], "resource_list": []}));
     }
-    overview::ask(place.directory, place.user, &name, &members()).await
+    overview::ask(context.directory, context.user, &name, &members()).await
 }
 
-async fn set_permissions(form: &HashMap<String, String>, place: &Place<'_>) -> Answer {
+async fn set_permissions(form: &HashMap<String, String>, context: &CallContext<'_>) -> Answer {
     let text = form.get("json_data").map_or("", String::as_str);
-    let text = match permissions::set(place.directory, place.user, text) {
-        Ok(text) => text,
-        Err(permissions::Refusal::Wrong(text)) => return Answer::bad(text),
-        Err(permissions::Refusal::Denied(text)) => return Answer { code: 403, text },
-    };
-    let name = cluster_name();
-    if !name.is_empty() {
-        // The other nodes have the same; who is away gets it with the next change.
-        let configs = json!({permissions::FILE: {"type": "file", "text": text}});
-        sync_configs(place.directory, &name, &configs).await;
+    match forward::set_permissions(context.directory, context.user, text).await {
+        Ok(()) => Answer::ok("Permissions saved"),
+        Err(refusal @ permissions::Refusal::NeedsFull) => Answer { code: 403, text: refusal.to_string() },
+        Err(refusal) => Answer::bad(refusal.to_string()),
     }
-    Answer::ok("Permissions saved")
 }
 
-/// All agents for resources, by their full names.
-async fn agents(place: &Place<'_>) -> Answer {
-    let order = Order::new("resource_agent.get_agents_list", json!({}));
-    let found = client::carry_out(place.directory, place.user, &order).await.result;
+/// The full names of all resource agents.
+async fn agents(context: &CallContext<'_>) -> Answer {
+    let order = Call::new("resource_agent.get_agents_list", json!({}));
+    let found = client::call(context.directory, context.user, &order).await.result;
     let all = found["names"].as_array().cloned().unwrap_or_default();
     let agents: Map<String, Value> = all
         .into_iter()
@@ -307,38 +323,33 @@ async fn agents(place: &Place<'_>) -> Answer {
     Answer::ok(Value::Object(agents).to_string())
 }
 
-/// What this daemon can do, in the words of pcs.
+/// The capabilities of this daemon, named as in pcs.
 pub fn capabilities() -> String {
     json!({"pcsd_capabilities": pacemaker_client::versions::capabilities(pacemaker_client::versions::Part::Pcsd)})
         .to_string()
 }
 
-pub fn data(form: &HashMap<String, String>) -> Result<Value, String> {
-    let text = form.get("data_json").ok_or("'data_json' is missing")?;
-    serde_json::from_str(text).map_err(|error| error.to_string())
-}
-
-/// What cannot be read is refused later, with a reason.
-fn may_change_files(form: &HashMap<String, String>, place: &Place<'_>) -> bool {
+/// A malformed request passes this check, and is rejected later with a reason.
+fn may_change_files(form: &HashMap<String, String>, context: &CallContext<'_>) -> bool {
     let files = data(form).ok().and_then(|data| data.as_object().cloned()).unwrap_or_default();
-    files::may_change(&files, |access| access::is_allowed(place.directory, place.user, access))
+    files::may_change(&files, |access| access::is_allowed(context.directory, context.user, access))
 }
 
 fn with_json(
     form: &HashMap<String, String>,
-    work: impl Fn(&Map<String, Value>) -> Result<Value, String>,
+    work: impl Fn(&Map<String, Value>) -> Result<Value, files::FileError>,
 ) -> Answer {
-    let result = data(form).and_then(|data| match data.as_object() {
-        Some(items) => work(items),
-        None => Err("an object is expected".into()),
-    });
-    match result {
-        Ok(value) => Answer::ok(value.to_string()),
-        Err(text) => Answer::bad(format!("Invalid input data format: {text}")),
+    let invalid = |error: &dyn std::error::Error| Answer::bad(format!("Invalid input data format: {error}"));
+    match data(form) {
+        Ok(Value::Object(items)) => {
+            work(&items).map_or_else(|error| invalid(&error), |value| Answer::ok(value.to_string()))
+        }
+        Ok(_) => invalid(&DataError::Shape("an object is expected")),
+        Err(error) => invalid(&error),
     }
 }
 
-/// The service of a remote node, which Pacemaker's own package brings. Nothing else is started in this way.
+/// The service of a Pacemaker Remote node. It is the only one that `manage_services` controls.
 const REMOTE: &str = "pacemaker_remote";
 
 async fn manage_services(actions: &Value) -> Value {
@@ -357,38 +368,19 @@ async fn manage_services(actions: &Value) -> Value {
     json!({ "actions": results })
 }
 
-async fn pcs(user: &User, words: &[&str], all: bool) -> Ended {
-    let mut arguments = words.to_vec();
-    if all {
-        arguments.push("--all");
+/// Runs an operation on the cluster. On success the answer is `text` or, without one, the operation's reports.
+async fn cluster(user: &User, operation: ClusterOperation, is_forced: bool, text: Option<&str>) -> Answer {
+    let force = Force::flags(is_forced.then_some(ForceFlag::Force));
+    let outcome = client::run(user, Operation::Cluster(operation), force, LONG).await;
+    match outcome.is_success() {
+        true => Answer::ok(text.map_or_else(|| outcome.output(), str::to_string)),
+        false => Answer::bad(outcome.output()),
     }
-    command::run_as(user, "pcs", &arguments, LONG).await
-}
-
-async fn stop(user: &User, form: &HashMap<String, String>, all: bool) -> Ended {
-    let mut words = vec!["cluster", "stop"];
-    match form.get("component").map(|text| text.to_ascii_lowercase()).as_deref() {
-        Some("pacemaker") => words.push("--pacemaker"),
-        Some("corosync") => words.push("--corosync"),
-        _ => {}
-    }
-    if form.contains_key("force") {
-        words.push("--force");
-    }
-    pcs(user, &words, all).await
-}
-
-fn plain(ended: Ended) -> Answer {
-    if ended.is_success() { Answer::ok(ended.stderr) } else { Answer::bad(ended.stdout + &ended.stderr) }
-}
-
-fn said(ended: Ended, text: &str) -> Answer {
-    if ended.is_success() { Answer::ok(text) } else { Answer::bad(ended.stdout + &ended.stderr) }
 }
 
 async fn quorum_info() -> Answer {
-    let ended = command::run("corosync-quorumtool", &["-p", "-s"], SHORT).await;
-    // Its status says whether there is quorum, not whether it worked.
+    let ended = programs::run("corosync-quorumtool", &["-p", "-s"], SHORT).await;
+    // The exit status tells whether there is quorum, not whether the query succeeded.
     if ended.stdout.is_empty() { Answer::bad(ended.stderr) } else { Answer::ok(ended.stdout) }
 }
 
@@ -402,28 +394,33 @@ fn set_corosync_conf(form: &HashMap<String, String>) -> Answer {
     }
 }
 
-/// Lets the manager of this node forget nodes that are no longer members.
+/// Removes former members from this node's caches and from the CIB.
 async fn remove_nodes(user: &User, form: &HashMap<String, String>) -> Answer {
     let names = data(form).and_then(|data| {
-        let list = data.get("node_list").and_then(Value::as_array).ok_or("node_list should be an Array")?;
-        let names = list.iter().map(|name| name.as_str().filter(|name| !name.starts_with('-')));
-        names
-            .map(|name| name.map(str::to_string).ok_or("a node's name is expected"))
-            .collect::<Result<Vec<_>, _>>()
-            .map_err(str::to_string)
+        let list = data
+            .get("node_list")
+            .and_then(Value::as_array)
+            .ok_or(DataError::Shape("node_list should be an Array"))?;
+        let names =
+            list.iter().map(|name| name.as_str().filter(|name| !name.starts_with('-')).map(str::to_string));
+        names.collect::<Option<Vec<_>>>().ok_or(DataError::Shape("a node's name is expected"))
     });
     let names = match names {
         Ok(names) => names,
         Err(text) => return Answer::bad(format!("Invalid input data format: {text}")),
     };
-    let words: Vec<&str> =
-        ["cluster", "remove_nodes_from_cib"].into_iter().chain(names.iter().map(String::as_str)).collect();
-    let ended = pcs(user, &words, false).await;
-    let (code, message) = if ended.is_success() {
-        ("success", String::new())
-    } else {
-        ("failed", ended.stdout + &ended.stderr)
-    };
+    if names.is_empty() {
+        return Answer::ok(json!({"code": "failed", "message": "Error: No nodes specified"}).to_string());
+    }
+    let outcome = client::run(
+        user,
+        Operation::Cluster(ClusterOperation::RemoveNodesFromCib(names)),
+        Force::default(),
+        LONG,
+    )
+    .await;
+    let (code, message) =
+        if outcome.is_success() { ("success", String::new()) } else { ("failed", outcome.output()) };
     Answer::ok(json!({"code": code, "message": message.trim()}).to_string())
 }
 
@@ -431,7 +428,7 @@ async fn reload_corosync_conf() -> Answer {
     if !systemctl("is-active", "corosync").await {
         return Answer::ok(json!({"code": "not_running", "message": null}).to_string());
     }
-    let ended = command::run("corosync-cfgtool", &["-R"], SHORT).await;
+    let ended = programs::run("corosync-cfgtool", &["-R"], SHORT).await;
     let (code, message) = if ended.is_success() { ("reloaded", "") } else { ("failed", ended.stderr.trim()) };
     Answer::ok(json!({"code": code, "message": message}).to_string())
 }

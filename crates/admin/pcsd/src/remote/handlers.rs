@@ -41,7 +41,7 @@ async fn remote_auth(
     };
     let text = |name: &str| form.get(name).or(query.get(name)).cloned().unwrap_or_default();
     let Some(user) = log_in(&shared, &peer, &text("username"), &text("password")).await else {
-        // The reference's answer to a wrong password is an empty one.
+        // As in upstream, a wrong password gets an empty response.
         return String::new().into_response();
     };
     match shared.tokens.create(&user.name) {
@@ -67,7 +67,7 @@ async fn remote_call(
     let response = answer(&shared, &user, &name, query, request.into_body()).await;
     let (code, ms) = (response.status().as_u16(), begun.elapsed().as_millis());
     let text = format!("{name} by '{}' from {}: {code} in {ms} ms", user.name, peer.address);
-    // Questions come every second from those who wait; what changes something or is refused is worth a line.
+    // Clients poll every second, so only changes and refusals are logged.
     if required_access::needed(&name).is_some_and(|access| access != Access::Read) || code >= 400 {
         shared.log.info(&text);
     } else {
@@ -92,7 +92,7 @@ async fn answer(
     match body(shared, user, content).await {
         Ok(body) => {
             form.extend(fields(&body));
-            // The only field that is no text.
+            // This is the only binary field.
             if let Some(packed) = (name == "config_restore").then(|| binary_field(&body, "tarball")).flatten()
             {
                 use base64::Engine as _;
@@ -102,10 +102,10 @@ async fn answer(
         Err(code) => return code.into_response(),
     }
     let (shared, user, name) = (shared.clone(), user.clone(), name.to_string());
-    // What was begun is brought to its end, also when nobody waits for the answer any more.
+    // The call runs to its end even if the client disconnects.
     let work = tokio::spawn(async move {
-        let place = calls::Place { directory: &shared.directory, user: &user, tls: &shared.tls };
-        calls::call(&name, &form, &place).await
+        let context = calls::CallContext { directory: &shared.directory, user: &user, tls: &shared.tls };
+        calls::call(&name, &form, &context).await
     });
     match work.await {
         Ok(Some(answer)) => {
@@ -117,7 +117,7 @@ async fn answer(
     }
 }
 
-/// Who may change access rules may also switch them on and off, which is a property like others.
+/// A user who may change ACLs may also enable and disable them, although that is a cluster property.
 fn is_allowed_in_part(name: &str, is_allowed: impl Fn(Access) -> bool) -> bool {
     name == "update_cluster_settings" && is_allowed(Access::Grant)
 }

@@ -1,22 +1,26 @@
-//! The calls by which web interfaces change resources, constraints, access rules and attributes: `/remote/update_resource` and
-//! others. Each is a few calls of the library or commands of pcs; what differs is how its answer is worded.
+//! The legacy calls with which pcs-web-ui changes the configuration, such as `/remote/update_resource`. Each consists of a
+//! few API calls or operations, and has its own response format.
 
 use std::collections::HashMap;
 use std::path::Path;
 use std::time::Duration;
 
+use admin::{Code, Force, ForceFlag};
 use serde_json::{Map, Value, json};
 
 use crate::auth::access::Access;
 use crate::auth::user::User;
 use crate::http::answer::Answer;
-use crate::worker::client::Order;
-use crate::worker::{client, command};
+use crate::worker::client;
+use crate::worker::client::{Call, Outcome};
+use crate::worker::operation::{
+    AclOperation, ConstraintOperation, NodeOperation, Operation, Pairs, ResourceOperation,
+};
 
-/// Time for one command.
+/// The timeout of one step.
 const LIMIT: Duration = Duration::from_secs(600);
 
-/// The fields of a call; what is missing is empty.
+/// The fields of a call. A missing field reads as empty.
 pub struct Form<'a>(pub &'a HashMap<String, String>);
 
 impl Form<'_> {
@@ -24,7 +28,7 @@ impl Form<'_> {
         self.0.get(name).cloned().unwrap_or_default()
     }
 
-    /// Nothing when it is missing or empty.
+    /// Returns `None` if the field is missing or empty.
     fn given(&self, name: &str) -> Option<String> {
         self.0.get(name).filter(|text| !text.is_empty()).cloned()
     }
@@ -33,7 +37,7 @@ impl Form<'_> {
         self.given("force").is_some()
     }
 
-    /// Fields whose names begin so, without that beginning, in their order.
+    /// The fields whose names have this prefix, without the prefix, in order.
     fn starting<'b>(&'b self, start: &'b str) -> Vec<(&'b str, &'b str)> {
         let fields =
             self.0.iter().filter_map(|(name, value)| Some((name.strip_prefix(start)?, value.as_str())));
@@ -42,52 +46,71 @@ impl Form<'_> {
         found
     }
 
-    /// Options of an agent: some forms send them only when they have a value.
+    /// The agent parameters in the form. Some forms send a parameter only if it has a value.
     fn parameters(&self) -> Vec<(&str, &str)> {
         let optional = self.starting("_res_paramempty_").into_iter().filter(|(_, value)| !value.is_empty());
         self.starting("_res_paramne_").into_iter().chain(optional).collect()
     }
 }
 
-/// Something that a call does.
-pub enum Step {
-    /// A command of pcs: its options, and its words.
-    Pcs(Vec<&'static str>, Vec<String>),
+/// One step of a call.
+enum Step {
+    Run {
+        operation: Operation,
+        is_forced: bool,
+    },
+    /// A named call of the API.
     Call(&'static str, Value),
-    /// The same, where it does not matter if it is done already.
+    /// The same, but it is no error if the object exists already.
     Ensure(&'static str, Value),
 }
 
-fn pcs<const N: usize>(path: &str, words: [String; N]) -> Step {
-    Step::Pcs(Vec::new(), path.split(' ').map(str::to_string).chain(words).collect())
+fn run(operation: Operation) -> Step {
+    Step::Run { operation, is_forced: false }
 }
 
-/// The same with `--force`, if the form says so.
-fn forced<const N: usize>(form: &Form<'_>, path: &str, words: [String; N]) -> Step {
-    match pcs(path, words) {
-        Step::Pcs(_, words) if form.is_forced() => Step::Pcs(vec!["--force"], words),
-        step => step,
-    }
+/// An operation that is forced if the form asks for that.
+fn forceable(form: &Form<'_>, operation: Operation) -> Step {
+    Step::Run { operation, is_forced: form.is_forced() }
 }
 
-/// How a call is answered.
+fn on_resource(id: String, operation: ResourceOperation) -> Step {
+    run(Operation::Resource(id, operation))
+}
+
+/// Why a form cannot be turned into steps.
+#[derive(Debug, thiserror::Error)]
+enum FormError {
+    #[error("Invalid input data format")]
+    InvalidJson,
+    #[error("Unknown constraint type: {0}")]
+    UnknownConstraintType(String),
+    #[error("Error adding constraint ticket: option ticket missing")]
+    MissingTicket,
+    #[error("Error: Unknown adding request")]
+    UnknownAddition,
+    #[error("Error: Unknown removal request")]
+    UnknownRemoval,
+}
+
+/// The response format of a call.
 enum Reply {
-    /// `{"success": "true"}`, or what was said, with status 200 as well.
+    /// `{"success": "true"}` or the errors, with status 200 in both cases.
     Flag,
-    /// `{}`, or what was said, with status 200 as well.
+    /// `{}` or the errors, with status 200 in both cases.
     Braces,
-    /// A text; or status 400 and another one, in which `{}` stands for what was said.
+    /// The first text, or status 400 and the second, in which `{}` stands for the errors.
     Text(&'static str, &'static str),
-    /// What the library gives back.
+    /// The result of the API call.
     Data,
 }
 
-type Steps = Result<Vec<Step>, String>;
+type Steps = Result<Vec<Step>, FormError>;
 
 pub struct Change {
     name: &'static str,
     pub access: Access,
-    /// Fields without which it means nothing.
+    /// The required fields.
     needs: &'static [&'static str],
     steps: fn(&Form<'_>) -> Steps,
     reply: Reply,
@@ -112,8 +135,28 @@ const PLAIN: Reply = Reply::Text("", "{}");
 const CHANGES: &[Change] = &[
     change("resource_start", &["resource"], |f| ids(f, "resource.enable"), Reply::Flag),
     change("resource_stop", &["resource"], |f| ids(f, "resource.disable"), Reply::Flag),
-    change("resource_cleanup", &["resource"], |f| forget(f, "resource cleanup"), Reply::Flag),
-    change("resource_refresh", &["resource"], |f| forget(f, "resource refresh"), Reply::Flag),
+    change(
+        "resource_cleanup",
+        &["resource"],
+        |f| {
+            Ok(vec![on_resource(
+                f.text("resource"),
+                ResourceOperation::CleanUp { strict: f.text("strict") == "1" },
+            )])
+        },
+        Reply::Flag,
+    ),
+    change(
+        "resource_refresh",
+        &["resource"],
+        |f| {
+            Ok(vec![on_resource(
+                f.text("resource"),
+                ResourceOperation::Refresh { strict: f.text("strict") == "1" },
+            )])
+        },
+        Reply::Flag,
+    ),
     change("update_resource", &[], resource, Reply::Braces),
     change("update_fence_device", &[], device, Reply::Braces),
     change("remove_resource", &[], removal, PLAIN),
@@ -122,25 +165,25 @@ const CHANGES: &[Change] = &[
     change(
         "resource_clone",
         &["resource_id"],
-        |f| one(f, "resource clone"),
+        |f| one(f, ResourceOperation::Clone { promotable: false }),
         Reply::Text("", "Unable to create clone resource from '{resource_id}': {}"),
     ),
     change(
         "resource_unclone",
         &["resource_id"],
-        |f| one(f, "resource unclone"),
+        |f| one(f, ResourceOperation::Unclone),
         Reply::Text("", "Unable to unclone '{resource_id}': {}"),
     ),
     change(
         "resource_promotable",
         &["resource_id"],
-        |f| one(f, "resource promotable"),
+        |f| one(f, ResourceOperation::Clone { promotable: true }),
         Reply::Text("", "Unable to create promotable resource from '{resource_id}': {}"),
     ),
     change(
         "resource_ungroup",
         &["group_id"],
-        |f| Ok(vec![pcs("resource ungroup", [f.text("group_id")])]),
+        |f| Ok(vec![on_resource(f.text("group_id"), ResourceOperation::Ungroup)]),
         Reply::Text("", "Unable to ungroup group '{group_id}': {}"),
     ),
     change(
@@ -159,19 +202,19 @@ const CHANGES: &[Change] = &[
     change(
         "set_resource_utilization",
         &["resource_id", "name"],
-        |f| Ok(vec![pcs("resource utilization", [f.text("resource_id"), pair(f, "name")])]),
+        |f| one(f, ResourceOperation::SetUtilization(pair(f, "name"))),
         Reply::Text("", "Unable to set utilization '{name}={value}' for resource '{resource_id}': {}"),
     ),
     change(
         "set_node_utilization",
         &["node", "name"],
-        |f| Ok(vec![pcs("node utilization", [f.text("node"), pair(f, "name")])]),
+        |f| Ok(vec![run(Operation::Node(f.text("node"), NodeOperation::SetUtilization(pair(f, "name"))))]),
         Reply::Text("", "Unable to set utilization '{name}={value}' for node '{node}': {}"),
     ),
     change(
         "add_node_attr_remote",
         &["node", "key"],
-        |f| Ok(vec![pcs("node attribute", [f.text("node"), pair(f, "key")])]),
+        |f| Ok(vec![run(Operation::Node(f.text("node"), NodeOperation::SetAttributes(pair(f, "key"))))]),
         Reply::Text("Successfully added attribute to node", "Error adding attribute to node"),
     ),
     change(
@@ -186,13 +229,13 @@ const CHANGES: &[Change] = &[
     change(
         "remove_constraint_remote",
         &["constraint_id"],
-        |f| Ok(vec![pcs("constraint delete", [f.text("constraint_id")])]),
+        |f| Ok(vec![run(Operation::Constraint(ConstraintOperation::Delete(f.text("constraint_id"))))]),
         Reply::Text("Constraint {constraint_id} removed", "Error removing constraint: {constraint_id}"),
     ),
     change(
         "remove_constraint_rule_remote",
         &["rule_id"],
-        |f| Ok(vec![pcs("constraint delete", [f.text("rule_id")])]),
+        |f| Ok(vec![run(Operation::Constraint(ConstraintOperation::Delete(f.text("rule_id"))))]),
         Reply::Text("Constraint rule {rule_id} removed", "Error removing constraint rule: {rule_id}"),
     ),
     with(
@@ -243,24 +286,15 @@ const CHANGES: &[Change] = &[
         "update_cluster_settings",
         &[],
         |f| {
-            // What is empty is removed if it is there.
+            // An empty value removes the property if it exists.
             let (gone, set): (Vec<_>, Vec<_>) = properties(f).partition(|(_, value)| value.trim().is_empty());
-            let assignments = |all: Vec<(&str, &str)>| -> Vec<String> {
-                all.into_iter()
-                    .map(|(name, value)| format!("{}={}", name.to_lowercase(), value.trim()))
-                    .collect()
+            let step = |(is_forced, all): (bool, Vec<(&str, &str)>)| {
+                let pairs: Pairs =
+                    all.into_iter().map(|(name, value)| (name.to_lowercase(), value.trim().into())).collect();
+                (!pairs.is_empty())
+                    .then_some(Step::Run { operation: Operation::SetProperties(pairs), is_forced })
             };
-            let steps = [(f.is_forced(), assignments(set)), (true, assignments(gone))]
-                .into_iter()
-                .filter(|(_, all)| !all.is_empty());
-            Ok(steps
-                .map(|(is_forced, all)| {
-                    Step::Pcs(
-                        if is_forced { vec!["--force"] } else { Vec::new() },
-                        words("property set").into_iter().chain(all).collect(),
-                    )
-                })
-                .collect())
+            Ok([(f.is_forced(), set), (true, gone)].into_iter().filter_map(step).collect())
         },
         Reply::Text("Update Successful", "{}"),
     ),
@@ -293,16 +327,12 @@ const CHANGES: &[Change] = &[
     ),
 ];
 
-fn words(text: &str) -> Vec<String> {
-    text.split(' ').map(str::to_string).collect()
+fn pair(form: &Form<'_>, name: &str) -> Pairs {
+    vec![(form.text(name), form.text("value"))]
 }
 
-fn pair(form: &Form<'_>, name: &str) -> String {
-    format!("{}={}", form.text(name), form.text("value"))
-}
-
-fn one(form: &Form<'_>, path: &str) -> Steps {
-    Ok(vec![pcs(path, [form.text("resource_id")])])
+fn one(form: &Form<'_>, operation: ResourceOperation) -> Steps {
+    Ok(vec![on_resource(form.text("resource_id"), operation)])
 }
 
 fn ids(form: &Form<'_>, call: &'static str) -> Steps {
@@ -310,18 +340,12 @@ fn ids(form: &Form<'_>, call: &'static str) -> Steps {
 }
 
 fn listed(form: &Form<'_>, call: &'static str) -> Steps {
-    let list: Vec<String> = serde_json::from_str(&form.text("resource_list_json"))
-        .map_err(|_| "Invalid input data format".to_string())?;
+    let list: Vec<String> =
+        serde_json::from_str(&form.text("resource_list_json")).map_err(|_| FormError::InvalidJson)?;
     Ok(vec![Step::Call(call, json!({ "resource_or_tag_ids": list }))])
 }
 
-fn forget(form: &Form<'_>, path: &str) -> Steps {
-    let Step::Pcs(_, words) = pcs(path, [form.text("resource")]) else { return Ok(Vec::new()) };
-    let options = if form.text("strict") == "1" { vec!["--strict"] } else { Vec::new() };
-    Ok(vec![Step::Pcs(options, words)])
-}
-
-/// Arguments that the creation of a resource or a fence device needs.
+/// The arguments that are common to creating a resource and a fence device.
 fn new(form: &Form<'_>, force: bool) -> Map<String, Value> {
     let parameters: Map<String, Value> =
         form.parameters().into_iter().map(|(name, value)| (name.to_string(), value.into())).collect();
@@ -344,7 +368,7 @@ fn resource(form: &Form<'_>) -> Steps {
     }
     let (name, agent, group) = (form.text("name"), form.text("resource_type"), form.given("resource_group"));
     let mut all = new(form, form.is_forced());
-    // A connection to a remote node may be made by hand here.
+    // This call may create a remote node's connection resource directly.
     all.insert(
         "allow_not_suitable_command".into(),
         (form.is_forced() || agent == "ocf:pacemaker:remote").into(),
@@ -366,17 +390,17 @@ fn resource(form: &Form<'_>) -> Steps {
     let mut steps = vec![Step::Call(call, Value::Object(all))];
     let whole = group.unwrap_or(name);
     if form.given("resource_clone").is_some() {
-        steps.push(pcs("resource clone", [whole]));
+        steps.push(on_resource(whole, ResourceOperation::Clone { promotable: false }));
     } else if form.given("resource_promotable").is_some() {
-        steps.push(pcs("resource promotable", [whole]));
+        steps.push(on_resource(whole, ResourceOperation::Clone { promotable: true }));
     }
     Ok(steps)
 }
 
 fn changed_resource(form: &Form<'_>) -> Vec<Step> {
-    // An instance of a clone stands for all of them.
+    // The id of a clone instance stands for the cloned resource.
     let id = form.text("resource_id").split(':').next().unwrap_or_default().to_string();
-    let mut steps = updated(form, "resource update", &id);
+    let mut steps = updated(form, &id, ResourceOperation::Update);
     if form.0.contains_key("resource_group") {
         steps.extend(regroup(form, "resource_group", "_orig_resource_group"));
     }
@@ -384,27 +408,28 @@ fn changed_resource(form: &Form<'_>) -> Vec<Step> {
         let (is_wanted, was) =
             (form.0.contains_key(&format!("resource_{kind}")), form.text(&format!("_orig_resource_{kind}")));
         match was.as_str() {
-            "false" if is_wanted => steps.push(pcs(&format!("resource {kind}"), [id.clone()])),
-            "true" if !is_wanted => steps.push(pcs("resource unclone", [id.clone()])),
+            "false" if is_wanted => steps
+                .push(on_resource(id.clone(), ResourceOperation::Clone { promotable: kind == "promotable" })),
+            "true" if !is_wanted => steps.push(on_resource(id.clone(), ResourceOperation::Unclone)),
             _ => {}
         }
     }
     steps
 }
 
-fn updated(form: &Form<'_>, path: &str, id: &str) -> Vec<Step> {
-    let parameters = form.parameters();
-    if parameters.is_empty() {
-        return Vec::new();
+fn updated(form: &Form<'_>, id: &str, update: fn(Pairs) -> ResourceOperation) -> Vec<Step> {
+    let pairs: Pairs =
+        form.parameters().into_iter().map(|(name, value)| (name.into(), value.into())).collect();
+    if pairs.is_empty() {
+        Vec::new()
+    } else {
+        vec![forceable(form, Operation::Resource(id.into(), update(pairs)))]
     }
-    let pairs = parameters.into_iter().map(|(name, value)| format!("{name}={value}"));
-    let words = words(path).into_iter().chain([id.to_string()]).chain(pairs).collect();
-    vec![Step::Pcs(if form.is_forced() { vec!["--force"] } else { Vec::new() }, words)]
 }
 
 fn device(form: &Form<'_>) -> Steps {
     if let Some(id) = form.0.get("resource_id") {
-        return Ok(updated(form, "stonith update", id));
+        return Ok(updated(form, id, ResourceOperation::UpdateFenceDevice));
     }
     let mut all = new(form, form.is_forced());
     all.insert("operations".into(), json!([]));
@@ -422,7 +447,7 @@ fn removal(form: &Form<'_>) -> Steps {
     Ok(form.starting("resid-").into_iter().map(one).collect())
 }
 
-/// The resource in a group beside which another one goes, and whether after it.
+/// Whether the resource goes after its neighbour in the group, and that neighbour.
 fn beside(form: &Form<'_>) -> Option<(bool, String)> {
     let is_after = match form.text("in_group_position").as_str() {
         "after" => true,
@@ -435,7 +460,11 @@ fn beside(form: &Form<'_>) -> Option<(bool, String)> {
 fn regroup(form: &Form<'_>, new: &str, old: &str) -> Vec<Step> {
     let id = form.text("resource_id");
     let Some(group) = form.given(new) else {
-        return form.given(old).map(|old| pcs("resource group remove", [old, id])).into_iter().collect();
+        return form
+            .given(old)
+            .map(|old| on_resource(id, ResourceOperation::RemoveFromGroup(old)))
+            .into_iter()
+            .collect();
     };
     let mut all = json!({"group_id": group, "resource_id_list": [id]});
     if let Some((is_after, other)) = beside(form) {
@@ -452,7 +481,7 @@ fn group(form: &Form<'_>) -> Steps {
 }
 
 fn meta(form: &Form<'_>) -> Steps {
-    // A guest node may be made by hand here.
+    // This call may create a guest node directly.
     let flags = if form.text("key") == "remote-node" { json!(["FORCE"]) } else { json!([]) };
     let pair = json!({form.text("key"): form.text("value")});
     let all = json!({"resource_id": form.text("res_id"), "meta_attrs": pair, "force_flags": flags});
@@ -472,21 +501,19 @@ fn level(form: &Form<'_>) -> Steps {
 
 fn constraint(form: &Form<'_>) -> Steps {
     let (resource, other, score) = (form.text("res_id"), form.text("target_res_id"), form.text("score"));
-    let word = |name: &str, value: &str| format!("{name}={value}");
+    let add = |constraint| forceable(form, Operation::Constraint(constraint));
     let step = match form.text("c_type").as_str() {
-        "loc" => {
-            let node = form.text("node_id");
-            let place = if score.is_empty() { node } else { word(&node, &score) };
-            forced(form, "constraint location", [resource, "prefers".into(), place])
-        }
+        "loc" => add(ConstraintOperation::Location {
+            resource,
+            node: form.text("node_id"),
+            score: form.given("score"),
+            avoid: false,
+        }),
         "ord" => {
             let (own, others) = ((form.text("res_action"), resource), (form.text("target_action"), other));
             let (first, then) = if form.text("order") == "before" { (others, own) } else { (own, others) };
-            let words = [first.0, first.1, "then".into(), then.0, then.1];
-            let words = words.into_iter().filter(|word| !word.is_empty());
-            let score = Some(word("score", &score)).filter(|_| !score.is_empty());
-            let all = ["constraint".to_string(), "order".into()].into_iter().chain(words).chain(score);
-            Step::Pcs(if form.is_forced() { vec!["--force"] } else { Vec::new() }, all.collect())
+            let options = form.given("score").map(|score| ("score".into(), score)).into_iter().collect();
+            add(ConstraintOperation::Order { first, then, options })
         }
         "col" => {
             let score = match (score.as_str(), form.text("colocation_type").as_str()) {
@@ -495,8 +522,7 @@ fn constraint(form: &Form<'_>) -> Steps {
                 (score, "apart") if !score.starts_with('-') => format!("-{score}"),
                 _ => score,
             };
-            let words = [resource, "with".into(), other, word("score", &score)];
-            forced(form, "constraint colocation add", words)
+            add(ConstraintOperation::Colocation { resource, with: other, score })
         }
         "ticket" => {
             let options = [("rsc-role", "role"), ("loss-policy", "loss-policy")];
@@ -511,29 +537,32 @@ fn constraint(form: &Form<'_>) -> Steps {
                 "options": options, "resource_in_clone_alowed": force, "duplication_alowed": force}),
             )
         }
-        other => return Err(format!("Unknown constraint type: {other}")),
+        other => return Err(FormError::UnknownConstraintType(other.into())),
     };
     Ok(vec![step])
 }
 
 fn rule(form: &Form<'_>) -> Steps {
     if form.text("c_type") != "loc" {
-        return Err(format!("Unknown constraint type: {}", form.text("c_type")));
+        return Err(FormError::UnknownConstraintType(form.text("c_type")));
     }
     let score = form.text("score");
     let is_score =
         score.trim_start_matches(['+', '-']).eq_ignore_ascii_case("infinity") || score.parse::<i64>().is_ok();
     let score = match (score.as_str(), is_score) {
         ("", _) => None,
-        (score, true) => Some(format!("score={}", score.to_uppercase())),
-        (attribute, false) => Some(format!("score-attribute={attribute}")),
+        (score, true) => Some(("score".into(), score.to_uppercase())),
+        (attribute, false) => Some(("score-attribute".into(), attribute.into())),
     };
-    let words = ["constraint", "location", &form.text("res_id"), "rule"].map(str::to_string);
-    let words = words.into_iter().chain(score).chain([form.text("rule")]).collect();
-    Ok(vec![Step::Pcs(if form.is_forced() { vec!["--force"] } else { Vec::new() }, words)])
+    let constraint = ConstraintOperation::LocationRule {
+        resource: form.text("res_id"),
+        rule: form.text("rule"),
+        options: score.into_iter().collect(),
+    };
+    Ok(vec![forceable(form, Operation::Constraint(constraint))])
 }
 
-/// Sets of resources: `resources[0][]` and so on, each a list of ids.
+/// The resource sets: `resources[0][]` and so on, each a list of ids.
 fn sets(form: &Form<'_>) -> Steps {
     let mut sets: Vec<(String, Vec<String>)> = Vec::new();
     for (name, value) in form.starting("resources[") {
@@ -544,7 +573,7 @@ fn sets(form: &Form<'_>) -> Steps {
             None => sets.push((set, words.collect())),
         }
     }
-    // Options stand among the ids.
+    // The options are mixed in with the ids.
     let set = |(_, words): (String, Vec<String>)| {
         let (options, ids): (Vec<String>, Vec<String>) =
             words.into_iter().partition(|word| word.contains('='));
@@ -560,16 +589,14 @@ fn sets(form: &Form<'_>) -> Steps {
         "ord" => ("constraint.order.create_with_set", json!({})),
         "col" => ("constraint.colocation.create_with_set", json!({})),
         "ticket" => {
-            let ticket = form
-                .given("options[ticket]")
-                .ok_or("Error adding constraint ticket: option ticket missing")?;
+            let ticket = form.given("options[ticket]").ok_or(FormError::MissingTicket)?;
             let mut options = json!({ "ticket": ticket });
             if let Some(policy) = form.given("options[loss-policy]") {
                 options["loss-policy"] = policy.into();
             }
             ("constraint.ticket.create_with_set", options)
         }
-        other => return Err(format!("Unknown constraint type: {other}")),
+        other => return Err(FormError::UnknownConstraintType(other.into())),
     };
     let force = form.is_forced();
     Ok(vec![Step::Call(
@@ -592,13 +619,13 @@ fn add_rule(form: &Form<'_>) -> Steps {
             } else {
                 ("acl.create_group", "group_id")
             };
-            let words = ["acl", "role", "assign", &role, "to", kind, &name].map(str::to_string).to_vec();
+            let create = Step::Ensure(call, json!({id: name, "role_list": []}));
             return Ok(vec![
-                Step::Ensure(call, json!({id: name, "role_list": []})),
-                Step::Pcs(vec![], words),
+                create,
+                run(Operation::Acl(AclOperation::Assign { role, name, is_group: Some(kind == "group") })),
             ]);
         }
-        _ => return Err("Error: Unknown adding request".into()),
+        _ => return Err(FormError::UnknownAddition),
     }])
 }
 
@@ -609,15 +636,14 @@ fn remove_rule(form: &Form<'_>) -> Steps {
         }
         "usergroup" => {
             let (role, name) = (form.text("role_id"), form.text("usergroup_id"));
-            let kind = if form.text("item_type") == "group" { "group" } else { "user" };
-            let words = ["acl", "role", "unassign", &role, "from", kind, &name].map(str::to_string).to_vec();
-            Step::Pcs(vec!["--autodelete"], words)
+            let is_group = form.text("item_type") == "group";
+            run(Operation::Acl(AclOperation::Unassign { role, name, is_group, autodelete: true }))
         }
-        _ => return Err("Error: Unknown removal request".into()),
+        _ => return Err(FormError::UnknownRemoval),
     }])
 }
 
-/// Properties of the cluster: `config[NAME]`.
+/// The cluster properties in the fields `config[NAME]`.
 fn properties<'a>(form: &'a Form<'_>) -> impl Iterator<Item = (&'a str, &'a str)> {
     form.starting("config[").into_iter().filter_map(|(name, value)| Some((name.strip_suffix(']')?, value)))
 }
@@ -626,7 +652,7 @@ pub fn find(name: &str) -> Option<&'static Change> {
     CHANGES.iter().find(|change| change.name == name)
 }
 
-/// What a change needs its caller to be allowed. To switch access rules on or off is as much as to change them.
+/// The permissions that a change requires. Enabling or disabling ACLs requires the same as changing them.
 pub fn needed(change: &Change, form: &HashMap<String, String>) -> Vec<Access> {
     let form = Form(form);
     let names: Vec<String> = properties(&form).map(|(name, _)| name.to_lowercase()).collect();
@@ -636,49 +662,22 @@ pub fn needed(change: &Change, form: &HashMap<String, String>) -> Vec<Access> {
     is_granting.then_some(Access::Grant).into_iter().chain(is_more.then_some(change.access)).collect()
 }
 
-/// What a step said.
-struct Said {
-    is_good: bool,
-    output: String,
-    errors: String,
-    result: Value,
-}
-
-async fn take(directory: &Path, user: &User, step: Step) -> Said {
-    let (step, is_ensured) = match step {
-        Step::Ensure(name, params) => (Step::Call(name, params), true),
-        step => (step, false),
-    };
+async fn take(directory: &Path, user: &User, step: Step) -> Outcome {
     match step {
-        Step::Pcs(options, words) => {
-            let arguments: Vec<&str> =
-                options.into_iter().chain(["--"]).chain(words.iter().map(String::as_str)).collect();
-            let ended = command::run_as(user, "pcs", &arguments, LIMIT).await;
-            Said {
-                is_good: ended.is_success(),
-                output: ended.stdout,
-                errors: ended.stderr,
-                result: Value::Null,
-            }
+        Step::Run { operation, is_forced } => {
+            client::run(user, operation, Force::flags(is_forced.then_some(ForceFlag::Force)), LIMIT).await
         }
         Step::Call(name, params) | Step::Ensure(name, params) => {
-            // Some of them are answered to the first version of the interface only.
-            let order = Order {
-                is_old: true,
-                ..Order::new(&format!("{}/v1", name.replace(['.', '_'], "-")), params)
-            };
-            let ended = client::carry_out(directory, user, &order).await;
-            let errors =
-                if ended.end == client::End::Broken { "Error: pcs failed\n".into() } else { ended.errors() };
-            let is_good =
-                ended.end == client::End::Success || is_ensured && errors.contains("already exists");
-            Said { is_good, output: String::new(), errors, result: ended.result }
+            // Some of these calls exist only in API v1.
+            let call =
+                Call { is_old: true, ..Call::new(&format!("{}/v1", name.replace(['.', '_'], "-")), params) };
+            client::call(directory, user, &call).await
         }
     }
 }
 
-/// Carries a change out and words its answer.
-pub async fn carry_out(
+/// Runs the steps of a change, and formats the response.
+pub async fn execute(
     change: &Change,
     form: &HashMap<String, String>,
     directory: &Path,
@@ -690,28 +689,28 @@ pub async fn carry_out(
     }
     let steps = match (change.steps)(&form) {
         Ok(steps) => steps,
-        Err(text) => return Answer::bad(text),
+        Err(error) => return Answer::bad(error.to_string()),
     };
     let may_be_gone = form.0.contains_key("no_error_if_not_exists");
     let mut last = Value::Null;
     for step in steps {
-        let said = take(directory, user, step).await;
-        if said.is_good || may_be_gone && said.errors.contains("does not exist") {
-            last = said.result;
+        let may_exist = matches!(step, Step::Ensure(..));
+        let outcome = take(directory, user, step).await;
+        let is_tolerated = may_exist && outcome.has_error(Code::IdAlreadyExists)
+            || may_be_gone && outcome.has_error(Code::IdNotFound);
+        if outcome.is_success() || is_tolerated {
+            last = outcome.result;
             continue;
         }
-        if said.errors.contains("unable to get cib") {
+        if outcome.has_error(Code::CibLoadError) || outcome.has_error(Code::CibLoadErrorBadFormat) {
             return Answer::ok(json!({"pacemaker_not_running": true}).to_string());
         }
+        let errors = outcome.errors();
         return match change.reply {
-            Reply::Flag => Answer::ok(
-                json!({"error": "true", "stdout": said.output, "stderror": said.errors}).to_string(),
-            ),
-            Reply::Braces => {
-                Answer::ok(json!({"error": "true", "stdout": said.output, "stderr": said.errors}).to_string())
-            }
-            Reply::Text(_, text) => Answer::bad(filled(text, &form, said.errors.trim_end())),
-            Reply::Data => Answer::bad(said.errors),
+            Reply::Flag => Answer::ok(json!({"error": "true", "stdout": "", "stderror": errors}).to_string()),
+            Reply::Braces => Answer::ok(json!({"error": "true", "stdout": "", "stderr": errors}).to_string()),
+            Reply::Text(_, text) => Answer::bad(filled(text, &form, errors.trim_end())),
+            Reply::Data => Answer::bad(errors),
         };
     }
     match change.reply {
@@ -722,7 +721,7 @@ pub async fn carry_out(
     }
 }
 
-/// A text with fields of the form, and what was said, in their places.
+/// Fills the placeholders of a text with form fields and error messages.
 fn filled(text: &str, form: &Form<'_>, said: &str) -> String {
     let mut filled = String::new();
     let mut rest = text;

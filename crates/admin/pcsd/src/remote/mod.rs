@@ -2,7 +2,6 @@
 
 pub mod add_ons;
 pub mod calls;
-pub mod entities;
 pub mod handlers;
 pub mod legacy;
 pub mod required_access;

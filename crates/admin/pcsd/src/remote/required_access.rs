@@ -3,7 +3,7 @@
 use crate::auth::access::Access;
 use crate::remote::legacy;
 
-/// What a call of `/remote/` needs. `None`: to be logged in is enough.
+/// The permission that a `/remote/` call requires; `None` if authentication is enough.
 pub fn needed(call: &str) -> Option<Access> {
     if let Some(change) = legacy::find(call) {
         return Some(change.access);
@@ -44,10 +44,10 @@ pub fn needed(call: &str) -> Option<Access> {
         | "qdevice_client_stop"
         | "booth_set_config"
         | "booth_save_files"
-        // Some files need more: see there.
+        // Some files require more; see `files::may_change`.
         | "put_file"
         | "remove_file" => Some(Access::Write),
-        // Keys, tokens, who may do what. A call that is not known here is not for less either.
+        // Keys, tokens and permissions. Unknown calls also require the highest permission.
         _ => Some(Access::Full),
     }
 }
@@ -57,7 +57,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_reads_secrets_or_changes_rights_needs_everything() {
+    fn secrets_and_permissions_require_full_access() {
         for call in ["get_cluster_known_hosts", "set_corosync_conf", "set_configs", "cluster_destroy", "new"]
         {
             assert_eq!(needed(call), Some(Access::Full), "{call}");

@@ -1,4 +1,4 @@
-//! `/run_pcs`: commands of pcs for users of this node who are not root.
+//! `/run_pcs`, which runs pcs commands for local users other than root.
 
 use std::collections::HashMap;
 use std::time::Duration;
@@ -7,12 +7,12 @@ use serde_json::{Value, json};
 
 use crate::auth::access::Access::{self, Full, Read, Write};
 use crate::auth::user::User;
-use crate::worker::command;
+use crate::node::programs;
 
 const LIMIT: Duration = Duration::from_secs(60 * 60);
 
-/// Commands that may be run, and what they need. `...`: with any words behind. What runs on other nodes alone is checked
-/// there.
+/// The allowed commands and the permission that each requires. `...` matches any further words. A command that acts only on
+/// other nodes is checked by those nodes.
 const ALLOWED: &[(&str, Option<Access>)] = &[
     ("cluster auth ...", Some(Write)),
     ("cluster corosync", Some(Read)),
@@ -44,7 +44,7 @@ const ALLOWED: &[(&str, Option<Access>)] = &[
     ("status status ...", Some(Read)),
 ];
 
-/// `--debug` and what stands for it would show tokens.
+/// `--debug` and its abbreviations would disclose tokens.
 const DEBUG: [&str; 4] = ["--de", "--deb", "--debu", "--debug"];
 
 /// Options without a value that a caller may give. pcs runs as root, so no option may name a file (`-f`, `--token`,
@@ -71,7 +71,7 @@ const FLAGS: &[&str] = &[
 /// Options with a value that a caller may give, each as it precedes an attached value.
 const VALUED: [&str; 4] = ["--request-timeout=", "--wait=", "-u", "-p"];
 
-/// The options in a form that pcs cannot read as anything else, or the first that is not allowed.
+/// The options in an unambiguous form, or the first option that is not allowed.
 fn checked(options: &[String]) -> Result<Vec<String>, &str> {
     let mut checked = Vec::new();
     let mut rest = options.iter().map(String::as_str);
@@ -117,7 +117,7 @@ fn needed(words: &[String]) -> Option<Option<Access>> {
     ALLOWED.iter().find(|(pattern, _)| fits(pattern)).map(|(_, access)| *access)
 }
 
-/// What the answer is, or that it is forbidden; and how it ended, for the log.
+/// Runs the command if it is allowed. Returns the response, and the result for the log.
 pub async fn answer(
     user: &User,
     form: &HashMap<String, String>,
@@ -151,7 +151,7 @@ pub async fn answer(
     let options = options.iter().map(String::as_str);
     let arguments: Vec<&str> = options.chain(["--"]).chain(words.iter().map(String::as_str)).collect();
     let input = form.get("stdin").cloned().unwrap_or_default();
-    let ended = command::run_with(user, "pcs", &arguments, input.into_bytes(), LIMIT).await;
+    let ended = programs::run_pcs(user, &arguments, input.as_bytes(), LIMIT).await;
     let answer = say("ok", json!({"stdout": ended.stdout, "stderr": ended.stderr, "code": ended.code}));
     (answer, format!("exit status {}", ended.code))
 }
@@ -167,7 +167,7 @@ mod tests {
         assert_eq!(of("cluster start n1"), Some(None));
         assert_eq!(of("cluster destroy"), Some(Some(Full)));
         assert_eq!(of("status"), Some(Some(Read)));
-        for wrong in ["status resources", "cluster", "resource create", "", "cluster cib", "--library-call"] {
+        for wrong in ["status resources", "cluster", "resource create", "", "cluster cib", "--worker"] {
             assert_eq!(of(wrong), None, "{wrong}");
         }
     }

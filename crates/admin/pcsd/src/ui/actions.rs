@@ -1,37 +1,40 @@
-//! What people do from the page. Each action is a command of pcs, run in the name of the user who is logged in; before it runs
-//! the user has seen what it does.
+//! The actions of the web UI. Each is an operation that a worker runs as the logged-in user, after that user has seen its
+//! preview and the equivalent pcs command.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use admin::{Force, ForceFlag};
 use axum::extract::{Extension, Request, State};
 use axum::http::{HeaderMap, StatusCode};
 use axum::response::{Html, IntoResponse, Redirect, Response};
 use serde_json::{Value, json};
 use snapshot::{NodeKind, Snapshot};
-use web::actions::{Command, OVERRULING, find};
+use web::actions::{Command, Override, find};
 use web::panel::{Parameter, Stage, fingerprint};
-use web::{Agent, ClusterState, Flash, Foreseen, Job, Panel, Sheet, View, Viewer};
+use web::{Agent, ClusterState, Flash, Form, Job, Language, Panel, Sheet, View, Viewer};
 
 use crate::auth::access;
 use crate::auth::user::User;
 use crate::http::connections::Peer;
 use crate::http::identity::{Posted, posted};
 use crate::state::{App, AppState};
-use crate::ui::context::{shown, tell, viewer};
-use crate::ui::jobs;
+use crate::ui::context::{set_flash, shown, viewer};
 use crate::ui::jobs::{Ended, QUICK};
 use crate::ui::live_state::Observed;
-use crate::worker::client::{End, Order};
-use crate::worker::{client, command};
+use crate::ui::requests;
+use crate::worker::client;
+use crate::worker::client::{Call, Outcome};
+use crate::worker::operation::Operation;
+use crate::worker::protocol::Request as WorkerRequest;
 
-/// Time for the scheduler to say what would happen.
-const FORESIGHT: Duration = Duration::from_secs(20);
-/// Time for a command. Setting up a cluster takes the longest.
+/// The timeout of a preview.
+const PREVIEW_TIMEOUT: Duration = Duration::from_secs(20);
+/// The timeout of an operation. Setting up a cluster takes the longest.
 const LIMIT: Duration = Duration::from_secs(300);
-/// Letters of what a command says that are shown.
-const SAID_MAX: usize = 2_000;
+/// The maximum number of characters shown of an operation's output.
+const OUTPUT_MAX: usize = 2_000;
 
 pub fn snapshot(shown: &Observed) -> Option<&Snapshot> {
     match &shown.scene {
@@ -40,7 +43,7 @@ pub fn snapshot(shown: &Observed) -> Option<&Snapshot> {
     }
 }
 
-/// What the object of the action looks like now.
+/// The current state of the action's object, used to detect concurrent changes.
 fn now(shown: &Observed, panel: &Panel) -> String {
     match &shown.scene {
         ClusterState::Running(running) => fingerprint(&running.cib, panel.form.text(panel.action.about)),
@@ -48,18 +51,13 @@ fn now(shown: &Observed, panel: &Panel) -> String {
     }
 }
 
-/// What a program said, as one short text.
-fn said(ended: &command::Ended) -> String {
-    short(if ended.stderr.trim().is_empty() { &ended.stdout } else { &ended.stderr })
-}
-
 fn short(text: &str) -> String {
-    text.trim().chars().take(SAID_MAX).collect()
+    text.trim().chars().take(OUTPUT_MAX).collect()
 }
 
 async fn call(shared: &AppState, user: &User, name: &str, params: Value) -> Option<Value> {
-    let ended = client::carry_out(&shared.directory, user, &Order::new(name, params)).await;
-    (ended.end == End::Success).then_some(ended.result)
+    let ended = client::call(&shared.directory, user, &Call::new(name, params)).await;
+    ended.is_success().then_some(ended.result)
 }
 
 async fn agents(shared: &AppState, user: &User, devices: bool) -> Vec<String> {
@@ -75,11 +73,10 @@ async fn agents(shared: &AppState, user: &User, devices: bool) -> Vec<String> {
         .collect()
 }
 
-/// What the cluster as a whole can be told, with descriptions.
+/// The cluster properties, with their descriptions.
 async fn properties(user: &User) -> Vec<Parameter> {
-    let words = ["property", "get_cluster_properties_definition"];
-    let ended = command::run_as(user, "pcs", &words, FORESIGHT).await;
-    let all = serde_json::from_str::<BTreeMap<String, Parameter>>(&ended.stdout);
+    let outcome = client::run(user, Operation::PropertyDefinitions, Force::default(), PREVIEW_TIMEOUT).await;
+    let all = serde_json::from_value::<BTreeMap<String, Parameter>>(outcome.result);
     all.map(|all| all.into_values().collect()).unwrap_or_default()
 }
 
@@ -96,8 +93,14 @@ async fn agent(shared: &AppState, user: &User, name: &str, is_device: bool) -> O
     serde_json::from_value(found).ok()
 }
 
-/// Finds out what the form needs to know, and what would come of the action if nothing is missing.
-pub async fn prepare(shared: &AppState, user: &User, shown: &Observed, mut panel: Panel) -> Panel {
+/// Loads the data that the form needs and, if the form is complete, previews the action.
+pub async fn prepare(
+    shared: &AppState,
+    user: &User,
+    shown: &Observed,
+    language: Language,
+    mut panel: Panel,
+) -> Panel {
     let is_device = panel.action.name.starts_with("device-");
     panel.seen = now(shown, &panel);
     if panel.action.creates() {
@@ -116,58 +119,39 @@ pub async fn prepare(shared: &AppState, user: &User, shown: &Observed, mut panel
         Ok(command) => command,
         Err(_) => return panel,
     };
-    let foreseen = match panel.action.question(&panel.form) {
-        Some(words) => Some(foresee(user, &words).await),
-        None => None,
+    let command = if command.words.is_empty() { String::new() } else { command.text() };
+    let Some(preview) = requests::preview(&panel) else {
+        panel.stage = Stage::Ready { command, effects: None };
+        return panel;
     };
-    let text = if command.words.is_empty() { String::new() } else { command.text() };
-    // What pcs refuses on a copy it refuses here too.
-    panel.stage = match foreseen {
-        Some(Err(said)) => refused(text, said),
-        foreseen => Stage::Ready { command: text, foreseen: foreseen.and_then(Result::ok) },
+    let request = WorkerRequest::Preview(preview, requests::force(&panel.form), language);
+    let outcome = client::follow(user, &request, PREVIEW_TIMEOUT, |_| ()).await;
+    // An operation that fails on a copy of the CIB would fail on the cluster too.
+    panel.stage = match outcome.is_success() {
+        true => Stage::Ready { command, effects: serde_json::from_value(outcome.result).ok() },
+        false => refused(command, &panel.form, &outcome),
     };
     panel
 }
 
-/// What pcs says, without the words around it that tell nothing.
-fn plain(text: &str) -> String {
-    let lines = text.lines().map(|line| line.strip_prefix("Error: ").unwrap_or(line));
-    lines
-        .filter(|line| !line.starts_with("Errors have occurred, therefore pcs"))
-        .collect::<Vec<_>>()
-        .join("\n")
-}
-
-fn refused(command: String, text: String) -> Stage {
-    let text = plain(&text);
-    let named = OVERRULING.iter().filter(|option| text.contains(**option));
-    // What was overruled before stays so.
-    let given = OVERRULING.iter().filter(|option| command.split(' ').any(|word| word == **option));
-    let mut options: Vec<&str> = named.chain(given).copied().collect();
-    options.sort_unstable();
-    options.dedup();
-    // Refused again with the same options, for another reason: there is nothing more to overrule.
-    let is_new = options.iter().any(|option| !command.split(' ').any(|word| word == *option));
-    let overrule = if is_new { options.join(" ") } else { String::new() };
-    Stage::Refused { command, text, overrule }
-}
-
-async fn foresee(user: &User, words: &[String]) -> Result<Foreseen, String> {
-    let arguments: Vec<&str> =
-        ["--output-as=json"].into_iter().chain(words.iter().map(String::as_str)).collect();
-    let ended = command::run_as(user, "what-if", &arguments, FORESIGHT).await;
-    match ended.is_success() {
-        true => Foreseen::parse(&ended.stdout),
-        false => {
-            let text = said(&ended);
-            // The program's name and the command stand in the form already.
-            let plain = text.split_once("Error: ").map(|(_, rest)| rest.to_string());
-            Err(plain.unwrap_or(text))
-        }
+/// A refusal, with the overrides to offer.
+fn refused(command: String, form: &Form, outcome: &Outcome) -> Stage {
+    let given = Override::given(form);
+    let needed = outcome.reports.iter().filter_map(|report| report.flag).map(|flag| match flag {
+        ForceFlag::Force | ForceFlag::Confirm => Override::Force,
+        ForceFlag::SkipOffline => Override::SkipOffline,
+    });
+    let mut overrides: Vec<Override> = needed.filter(|needed| !given.contains(needed)).collect();
+    // Earlier overrides stay in force, but are not offered again on their own.
+    if !overrides.is_empty() {
+        overrides.extend(given);
     }
+    overrides.sort_unstable();
+    overrides.dedup();
+    Stage::Refused { command, text: short(&outcome.reasons()), overrides }
 }
 
-/// Where to go when the action is done: not to something that is gone.
+/// The view to show after the action. It must not be that of a deleted object.
 fn next(view: View, panel: &Panel) -> View {
     let about = panel.form.text(panel.action.about);
     let is_removal = panel.action.name.contains("delete") || panel.action.name.contains("remove");
@@ -199,16 +183,16 @@ pub async fn act(State(shared): App, Extension(peer): Extension<Peer>, request: 
     let panel = Panel::new(action, form, snapshot(&shown));
     let context = ActionContext { shared: &shared, user: &user, shown: &shown, viewer: &viewer, view: &view };
     if !is_order {
-        let panel = prepare(&shared, &user, &shown, panel).await;
+        let panel = prepare(&shared, &user, &shown, viewer.language, panel).await;
         return context.page(&panel);
     }
-    match context.carry_out(panel, &peer).await {
+    match context.execute(panel, &peer).await {
         Ok(next) => Redirect::to(&next.address()).into_response(),
         Err(panel) => context.page(&panel),
     }
 }
 
-/// What surrounds an action.
+/// The context of an action.
 struct ActionContext<'a> {
     shared: &'a Arc<AppState>,
     user: &'a User,
@@ -223,10 +207,12 @@ impl ActionContext<'_> {
         Html(web::document(&self.shown.scene, self.view, self.viewer, sheet, None)).into_response()
     }
 
-    /// Does it, unless the user has seen something else than what would be done. Gives the view that says how far it is and what came
-    /// of it, or the form again.
-    async fn carry_out(&self, panel: Panel, peer: &Peer) -> Result<View, Box<Panel>> {
-        let again = |panel| async { Box::new(prepare(self.shared, self.user, self.shown, panel).await) };
+    /// Runs the action, unless it differs from what the user confirmed. Returns the view with its progress or result, or
+    /// else the form.
+    async fn execute(&self, panel: Panel, peer: &Peer) -> Result<View, Box<Panel>> {
+        let again = |panel| async {
+            Box::new(prepare(self.shared, self.user, self.shown, self.viewer.language, panel).await)
+        };
         let seen = panel.form.text("seen").to_string();
         let is = now(self.shown, &panel);
         if !seen.is_empty() && seen != is {
@@ -235,27 +221,30 @@ impl ActionContext<'_> {
             panel.stage = if is.is_empty() { Stage::Gone { by } } else { Stage::Overtaken { by } };
             return Err(panel);
         }
-        let Ok(command) = panel.action.command(&panel.form) else { return Err(again(panel).await) };
+        let (Ok(command), Some(operation)) = (panel.action.command(&panel.form), requests::operation(&panel))
+        else {
+            return Err(again(panel).await);
+        };
         let was_shown = panel.form.text("looked") == command.text() || panel.form.has("force");
         if !was_shown && panel.action.logs_in_to.is_empty() {
             return Err(again(panel).await);
         }
-        let Some(id) = self.begin(&panel, command, peer) else {
+        let Some(id) = self.begin(&panel, command, operation, peer) else {
             let mut panel = again(panel).await;
             let text = self.viewer.language.say(
                 "Too much is under way at once. Wait until something of it has ended.",
                 "Hay demasiado en curso a la vez. Espere a que acabe algo.",
             );
-            panel.stage =
-                Stage::Refused { command: String::new(), text: text.into(), overrule: String::new() };
+            panel.stage = Stage::Refused { command: String::new(), text: text.into(), overrides: Vec::new() };
             return Err(panel);
         };
         self.shared.jobs.wait(&id, QUICK).await;
         Ok(View::Job(id))
     }
 
-    /// Begins it on its own: it goes on when the browser is closed. Gives its number, or nothing when there is too much to do.
-    fn begin(&self, panel: &Panel, command: Command, peer: &Peer) -> Option<String> {
+    /// Starts the action as a job, which continues if the browser is closed. Returns its id, or `None` if too many jobs are
+    /// running.
+    fn begin(&self, panel: &Panel, command: Command, operation: Operation, peer: &Peer) -> Option<String> {
         let text = command.text();
         if let Some(id) = self.shared.jobs.same(self.user, &command) {
             return Some(id);
@@ -269,29 +258,27 @@ impl ActionContext<'_> {
         let (shared, user, panel) = (self.shared.clone(), self.user.clone(), panel.clone());
         let (number, address) = (id.clone(), peer.address);
         tokio::spawn(async move {
-            let ending = match log_in(&shared, &user, &panel).await {
-                Ok(()) => jobs::run(&user, &command, LIMIT, |line| shared.jobs.hear(&number, line)).await,
-                Err(text) => Err(text),
+            let request = WorkerRequest::Run(operation, requests::force(&panel.form));
+            let outcome = match log_in(&shared, &user, &panel).await.filter(|login| !login.is_success()) {
+                Some(failed_login) => failed_login,
+                None => {
+                    client::follow(&user, &request, LIMIT, |report| shared.jobs.report(&number, report)).await
+                }
             };
             shared.watchdogs.forget();
-            let result = if ending.is_ok() { "done" } else { "failed" };
+            let result = if outcome.is_success() { "done" } else { "failed" };
             shared.log.info(&format!("'{}' from {address}: {text}: {result}", user.name));
-            shared.jobs.end(&number, ending.map(|text| short(&text)).map_err(|text| short(&text)));
+            shared.jobs.end(&number, outcome);
         });
         Some(id)
     }
 }
 
-/// Names that stand in one field.
-fn names(text: &str) -> impl Iterator<Item = &str> {
-    text.split(|c: char| c.is_whitespace() || c == ',').filter(|name| !name.is_empty())
-}
-
-/// Shows the nodes that the user knows their password.
-async fn log_in(shared: &AppState, user: &User, panel: &Panel) -> Result<(), String> {
+/// Authenticates to the nodes with the password from the form.
+async fn log_in(shared: &AppState, user: &User, panel: &Panel) -> Option<Outcome> {
     let field = panel.action.logs_in_to;
     if field.is_empty() {
-        return Ok(());
+        return None;
     }
     let address = panel.form.text("address");
     let host = |name: &str| {
@@ -300,13 +287,13 @@ async fn log_in(shared: &AppState, user: &User, panel: &Panel) -> Result<(), Str
             "dest_list": [{"addr": address, "port": shared.port}]});
         (name.to_string(), login)
     };
-    let hosts: serde_json::Map<String, Value> = names(panel.form.text(field)).map(host).collect();
-    let order = Order::new("auth.auth_hosts", json!({ "hosts": hosts }));
-    let ended = client::carry_out(&shared.directory, user, &order).await;
-    if ended.end == End::Success { Ok(()) } else { Err(ended.errors()) }
+    let hosts: serde_json::Map<String, Value> =
+        panel.form.list(field).iter().map(|name| host(name)).collect();
+    let order = Call::new("auth.auth_hosts", json!({ "hosts": hosts }));
+    Some(client::call(&shared.directory, user, &order).await)
 }
 
-/// The nodes to which something is done, and all nodes of the cluster.
+/// The nodes that the action affects, and all nodes of the cluster.
 fn concerned(shown: &Observed, panel: &Panel) -> (Vec<String>, Vec<String>) {
     let members: Vec<String> = match &shown.scene {
         ClusterState::Running(running) => {
@@ -317,12 +304,12 @@ fn concerned(shown: &Observed, panel: &Panel) -> (Vec<String>, Vec<String>) {
         ClusterState::New => Vec::new(),
     };
     let field = if panel.action.logs_in_to.is_empty() { "node" } else { panel.action.logs_in_to };
-    let is_for_all = panel.action.words.split(' ').any(|word| word == "--all");
-    let named = names(panel.form.text(field)).map(str::to_string).collect();
+    let is_for_all = matches!(requests::operation(panel), Some(Operation::Cluster(operation)) if operation.is_for_all_nodes());
+    let named = panel.form.list(field);
     (if is_for_all { members.clone() } else { named }, members)
 }
 
-/// What came of something that took a while: the view where it was begun with the good news, or the form with the reason.
+/// The result of a job: its original view with a success message, or its form with the errors.
 pub async fn result(
     shared: &Arc<AppState>,
     user: &User,
@@ -330,31 +317,62 @@ pub async fn result(
     headers: &HeaderMap,
     ended: Ended,
 ) -> Response {
-    match ended.ending {
-        Ok(text) => {
-            tell(shared, headers, Flash { is_good: true, command: ended.command, text });
-            Redirect::to(&next(ended.view, &ended.panel).address()).into_response()
-        }
-        Err(text) => {
-            let mut panel = prepare(shared, user, shown, ended.panel).await;
-            panel.stage = refused(ended.command, text);
-            let viewer = viewer(shared, user, headers, &shown.here);
-            let sheet = Some(Sheet::Action(&panel));
-            Html(web::document(&shown.scene, &ended.view, &viewer, sheet, None)).into_response()
-        }
+    if ended.outcome.is_success() {
+        let text = short(&ended.outcome.output());
+        set_flash(shared, headers, Flash { is_good: true, command: ended.command, text });
+        return Redirect::to(&next(ended.view, &ended.panel).address()).into_response();
     }
+    let viewer = viewer(shared, user, headers, &shown.here);
+    let mut panel = prepare(shared, user, shown, viewer.language, ended.panel).await;
+    panel.stage = refused(ended.command, &panel.form, &ended.outcome);
+    Html(web::document(&shown.scene, &ended.view, &viewer, Some(Sheet::Action(&panel)), None)).into_response()
 }
 
 #[cfg(test)]
 mod tests {
+    use admin::{Report, reports};
+
     use super::*;
+    use crate::worker::client::End;
+    use crate::worker::process::message;
+
+    reports! {
+        enum Test {
+            Text { text: &'static str } = Other("{text}"),
+        }
+    }
+
+    fn refusal(form: &str, reports: &[Report]) -> (String, Vec<Override>) {
+        let outcome =
+            Outcome { end: End::Fail, reports: reports.iter().map(message).collect(), result: Value::Null };
+        let Stage::Refused { text, overrides, .. } = refused("pcs x".into(), &Form::parse(form), &outcome)
+        else {
+            panic!()
+        };
+        (text, overrides)
+    }
 
     #[test]
-    fn a_refusal_says_why_and_nothing_else() {
-        let text = "Error: 'a' does not exist\nError: 'b' is in use, use --force to override\n\
-            Error: Errors have occurred, therefore pcs is unable to continue";
-        let Stage::Refused { text, overrule, .. } = refused("pcs x".into(), text.into()) else { panic!() };
-        assert_eq!(text, "'a' does not exist\n'b' is in use, use --force to override");
-        assert_eq!(overrule, "--force");
+    fn a_refusal_begins_with_its_first_error() {
+        let text = |text| Test::Text { text };
+        let reports = [
+            Report::info(text("a: done")),
+            Report::new(text("'a' does not exist")),
+            Report::forceable(text("'b' is in use")),
+        ];
+        let expected = "'a' does not exist\n'b' is in use, use --force to override".to_string();
+        assert_eq!(refusal("", &reports), (expected, vec![Override::Force]));
+        assert_eq!(refusal("", &reports[..1]).0, "a: done");
+    }
+
+    #[test]
+    fn overrides_are_offered_by_flag_and_not_by_text() {
+        let text = Test::Text { text: "'--force' is not a valid id" };
+        assert_eq!(refusal("", &[Report::new(text.clone())]).1, []);
+        assert_eq!(
+            refusal("force=--force", &[Report::skippable(text.clone())]).1,
+            [Override::Force, Override::SkipOffline]
+        );
+        assert_eq!(refusal("force=1", &[Report::forceable(text)]).1, []);
     }
 }

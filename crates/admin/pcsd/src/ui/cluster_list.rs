@@ -16,11 +16,12 @@ use crate::auth::{access, permissions};
 use crate::http::connections::Peer;
 use crate::http::identity::{Posted, posted, visitor};
 use crate::node::local;
+use crate::peers::clusters::ListError;
 use crate::peers::clusters::{add_known, forget};
 use crate::state::{App, AppState};
-use crate::ui::context::tell;
+use crate::ui::context::set_flash;
 use crate::worker::client;
-use crate::worker::client::{End, Order};
+use crate::worker::client::{Call, End};
 
 pub fn routes() -> Router<Arc<AppState>> {
     Router::new()
@@ -29,12 +30,12 @@ pub fn routes() -> Router<Arc<AppState>> {
         .route("/manage/removecluster", post(remove))
 }
 
-/// For pcs-web-ui.
+/// The list of clusters for pcs-web-ui.
 pub async fn list(State(shared): App, Extension(peer): Extension<Peer>, request: Request) -> Response {
     if visitor(&shared, &peer, request.headers()).await.is_none() {
         return StatusCode::UNAUTHORIZED.into_response();
     }
-    // Such interfaces have no other way to the cluster to which this node belongs.
+    // pcs-web-ui can reach the local cluster only through this list.
     let own = Some(local::cluster_name()).filter(|name| !name.is_empty());
     let listed = permissions::clusters(&shared.directory).into_iter().map(|(name, _)| name);
     let listed: Vec<String> = listed.filter(|name| own.as_ref() != Some(name)).collect();
@@ -59,7 +60,7 @@ async fn remove(State(shared): App, Extension(peer): Extension<Peer>, request: R
     .await
 }
 
-/// What both have in common: who may do it, the line in the log, and the way back to the page for browsers.
+/// The common part of adding and removing: the permission check, the log entry and the redirect for browsers.
 async fn change<F>(
     shared: Arc<AppState>,
     peer: Peer,
@@ -67,7 +68,7 @@ async fn change<F>(
     act: impl FnOnce(Arc<AppState>, User, Form) -> F,
 ) -> Response
 where
-    F: Future<Output = (String, Result<(), String>)>,
+    F: Future<Output = (String, Result<(), ListError>)>,
 {
     let Posted { user, headers, form } = match posted(&shared, &peer, request).await {
         Ok(posted) => posted,
@@ -78,13 +79,14 @@ where
     }
     let is_page = form.has("back");
     let (what, done) = act(shared.clone(), user.clone(), form).await;
+    let done = done.map_err(|error| error.to_string());
     let result = done.as_ref().map_or_else(String::as_str, |()| "done");
     shared.log.info(&format!("'{}' from {}: {what}: {result}", user.name, peer.address));
     shared.other_clusters.forget();
     match done {
         _ if is_page => {
             let text = done.as_ref().err().cloned().unwrap_or_default();
-            tell(&shared, &headers, Flash { is_good: done.is_ok(), command: what, text });
+            set_flash(&shared, &headers, Flash { is_good: done.is_ok(), command: what, text });
             Redirect::to(&web::View::Clusters.address()).into_response()
         }
         Ok(()) => StatusCode::OK.into_response(),
@@ -92,17 +94,22 @@ where
     }
 }
 
-async fn add_cluster(shared: &Arc<AppState>, user: &User, node: &str, password: &str) -> Result<(), String> {
+async fn add_cluster(
+    shared: &Arc<AppState>,
+    user: &User,
+    node: &str,
+    password: &str,
+) -> Result<(), ListError> {
     if node.is_empty() {
-        return Err("Name one of its nodes".into());
+        return Err(ListError::NoNode);
     }
     if !password.is_empty() {
         let login = json!({"username": access::SUPERUSER, "password": password,
             "dest_list": [{"addr": node, "port": shared.port}]});
-        let order = Order::new("auth.auth_hosts", json!({"hosts": {node: login}}));
-        let ended = client::carry_out(&shared.directory, user, &order).await;
+        let order = Call::new("auth.auth_hosts", json!({"hosts": {node: login}}));
+        let ended = client::call(&shared.directory, user, &order).await;
         if ended.end != End::Success {
-            return Err(ended.errors());
+            return Err(ListError::Login(ended.errors()));
         }
     }
     add_known(&shared.directory, node).await

@@ -16,7 +16,7 @@ use crate::state::AppState;
 use crate::ui::live_state::{Latest, Observed};
 use crate::ui::{jobs, live_state};
 
-/// A state that was confirmed within this time is shown without another look at the cluster.
+/// A state that was confirmed within this time is shown without reading the cluster again.
 pub const FRESH: Duration = Duration::from_millis(1_500);
 
 pub const LANGUAGE_COOKIE: &str = "lang";
@@ -59,7 +59,7 @@ pub async fn shown(shared: &AppState, user: &User) -> Arc<Observed> {
     read(seen.shown, user).await
 }
 
-/// Reads the cluster on a thread that may wait; as the user, if access rules hold for them.
+/// Reads the cluster on a blocking thread, as the user if ACLs apply to that user.
 pub async fn read(fallback: Arc<Observed>, user: &User) -> Arc<Observed> {
     let name = user.name.clone();
     let read = tokio::task::spawn_blocking(move || {
@@ -69,10 +69,10 @@ pub async fn read(fallback: Arc<Observed>, user: &User) -> Arc<Observed> {
     read.await.map_or(fallback, Arc::new)
 }
 
-/// Keeps what came of an action for the next page of this session.
-pub fn tell(shared: &AppState, headers: &HeaderMap, flash: web::Flash) {
+/// Stores the result of an action for the next page of this session.
+pub fn set_flash(shared: &AppState, headers: &HeaderMap, flash: web::Flash) {
     if let Some(secret) = cookie(headers, SESSION_COOKIE) {
-        shared.sessions.tell(secret, flash);
+        shared.sessions.set_flash(secret, flash);
     }
 }
 
@@ -81,7 +81,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn who_has_chosen_a_language_gets_it() {
+    fn the_chosen_language_takes_precedence() {
         let of = |pairs: &[(&'static str, &'static str)]| {
             let pairs = pairs.iter().map(|(name, value)| (name.parse().unwrap(), value.parse().unwrap()));
             language(&pairs.collect::<HeaderMap>())

@@ -1,5 +1,5 @@
-//! The cluster as people look at it. While somebody does, a thread keeps a connection to the manager, which tells it of every
-//! change; then everything is read anew.
+//! The live state of the cluster for the web UI. While a page is open, a thread subscribes to CIB changes and rereads the
+//! state after each.
 
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex};
@@ -17,31 +17,31 @@ use xml::Document;
 
 use crate::auth::access::SUPERUSER;
 
-/// The name under which we ask.
+/// The client name of the connection.
 const CLIENT: &str = "pcsd";
-/// Changes come in swarms: what follows within this time is shown together.
-const SWARM: Duration = Duration::from_millis(40);
-/// How often the manager has to show that it is there, and links and fencing are looked at.
+/// Changes come in bursts. Those within this time are shown together.
+const DEBOUNCE: Duration = Duration::from_millis(40);
+/// How often the connection is checked, and the links and fencing history are polled.
 const TICK: Duration = Duration::from_secs(1);
-/// How long the answer holds to the question whether the cluster is started at boot.
-const BOOT_LOOK: Duration = Duration::from_secs(5);
-/// Pause before a cluster that does not run is asked again, and before it is looked whether somebody looks.
+/// How long it is cached whether the cluster starts at boot.
+const BOOT_CACHE_TIME: Duration = Duration::from_secs(5);
+/// The pause before retrying a cluster that is not running, and between checks for receivers.
 const PAUSE: Duration = Duration::from_millis(500);
-/// Views that are kept of one state.
+/// The maximum number of rendered views cached per state.
 const VIEWS_MAX: usize = 200;
 
-/// What was read at one time, and the views that were made of it.
+/// One state of the cluster, with the views rendered from it.
 pub struct Observed {
     pub scene: ClusterState,
-    /// Name of this node.
+    /// The name of this node.
     pub here: String,
     views: Mutex<HashMap<Key, Arc<str>>>,
 }
 
-/// What is looked at, by whom, in which language.
+/// The view, user, language and permissions for which HTML was rendered.
 type Key = (View, String, Language, Rights);
 
-/// The newest state, and when the cluster last confirmed it.
+/// The latest state, and when the cluster last confirmed it.
 #[derive(Clone)]
 pub struct Latest {
     pub shown: Arc<Observed>,
@@ -49,7 +49,7 @@ pub struct Latest {
 }
 
 impl Latest {
-    /// Before anything was read.
+    /// The state before the first read.
     pub fn nothing() -> Latest {
         Latest { shown: Arc::new(Observed::new(ClusterState::New, String::new())), at: Instant::now() }
     }
@@ -60,7 +60,7 @@ impl Observed {
         Observed { scene, here, views: Mutex::default() }
     }
 
-    /// A view, made once for all who see the same.
+    /// Renders a view, or returns it from the cache.
     pub fn view(&self, view: &View, viewer: &Viewer, make: impl FnOnce() -> String) -> Arc<str> {
         let key = (view.clone(), viewer.user.clone(), viewer.language, viewer.rights);
         let known = self.views.lock().ok().and_then(|views| views.get(&key).cloned());
@@ -73,7 +73,7 @@ impl Observed {
         })
     }
 
-    /// Whether this user may see only a part of it.
+    /// Whether ACLs restrict what this user may see.
     pub fn is_restricted(&self, user: &str) -> bool {
         matches!(&self.scene, ClusterState::Running(running) if running.snapshot.access.is_enabled && user != SUPERUSER)
     }
@@ -96,18 +96,18 @@ fn stopped(facts: Option<Facts>, reason: String, is_hidden: bool) -> Observed {
     }
 }
 
-/// Why nobody answers, unless that only means that the cluster does not run.
+/// The reason for a connection error; empty if the cluster is simply not running.
 fn reason(error: &Error) -> String {
     if matches!(error, Error::NotConnected) { String::new() } else { error.to_string() }
 }
 
-/// Reads everything once, as this user may see it; all of it without a user.
+/// Reads the state once under this user's ACLs, or without restriction if `user` is empty.
 pub fn read(user: &str) -> Observed {
     match live::connect(CLIENT, user) {
         Ok(overview) => match live::facts(Some(&overview)) {
             Some(mut facts) => {
                 facts.starts_at_boot = starts_at_boot();
-                // The story tells of all, whatever the rules let this user see.
+                // The event log is not filtered by ACLs.
                 if !user.is_empty() && user != SUPERUSER {
                     facts.log_entries.clear();
                 }
@@ -122,14 +122,14 @@ pub fn read(user: &str) -> Observed {
     }
 }
 
-/// What was heard last of the start at boot, and when.
+/// Whether the cluster starts at boot, and when that was checked.
 static BOOT: Mutex<Option<(Instant, Option<bool>)>> = Mutex::new(None);
 
-/// Whether the cluster is started at boot; nothing where nobody can say. Each question is a process, so not every look asks.
+/// Whether the cluster starts at boot, if known. The result is cached, because each check starts a process.
 fn starts_at_boot() -> Option<bool> {
     let Ok(mut known) = BOOT.lock() else { return None };
     match *known {
-        Some((at, is_started)) if at.elapsed() < BOOT_LOOK => is_started,
+        Some((at, is_started)) if at.elapsed() < BOOT_CACHE_TIME => is_started,
         _ => known.insert((Instant::now(), are_enabled())).1,
     }
 }
@@ -141,7 +141,7 @@ fn are_enabled() -> Option<bool> {
     Some(!text.lines().any(|line| line.trim() == "disabled"))
 }
 
-/// Version and quorum of a CIB: while they stay, so does everything in it.
+/// The version and quorum state of a CIB. If these are unchanged, so is the rest.
 fn version(cib: &Document) -> Vec<String> {
     let text = |name: &str| cib.attr(cib.root(), name).unwrap_or_default().to_string();
     ["admin_epoch", "epoch", "num_updates", "have-quorum", "dc-uuid"].iter().map(|name| text(name)).collect()
@@ -150,7 +150,7 @@ fn version(cib: &Document) -> Vec<String> {
 /// Follows the cluster while the state has receivers.
 ///
 /// # Errors
-/// When there can be no thread.
+/// If the thread cannot be started.
 pub fn watch(state: watch::Sender<Latest>) -> std::io::Result<Thread> {
     let thread = thread::Builder::new().name("scene".into()).spawn(move || {
         loop {
@@ -182,12 +182,12 @@ fn publish(state: &watch::Sender<Latest>, shown: Arc<Observed>) {
     });
 }
 
-/// Until the cluster goes away, or nobody looks any more.
+/// Follows the cluster until it stops or there are no more receivers.
 fn follow(state: &watch::Sender<Latest>) -> Result<(), Error> {
     let mut overview = live::connect(CLIENT, "")?;
     if let Cib::Live(live) = &mut overview.source {
         live.watch()?;
-        // What changed before the watch began.
+        // Catch up with changes from before the subscription.
         overview.cib = live.query(None, 0)?;
     }
     let mut last: Option<(Vec<String>, Facts)> = None;
@@ -201,7 +201,7 @@ fn follow(state: &watch::Sender<Latest>) -> Result<(), Error> {
         }
         let Cib::Live(live) = &mut overview.source else { return Err(Error::NotConnected) };
         if live.next_change(TICK)?.is_some() {
-            thread::sleep(SWARM);
+            thread::sleep(DEBOUNCE);
             while live.next_change(Duration::ZERO)?.is_some() {}
         }
         let is_new = |found: &Document| last.as_ref().is_none_or(|(known, _)| *known != version(found));
@@ -218,7 +218,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_view_is_made_once_for_all_who_see_the_same() {
+    fn rendered_views_are_cached() {
         let shown = Observed::new(ClusterState::New, "n1".into());
         let make = |text: &str, write| {
             let viewer = Viewer {

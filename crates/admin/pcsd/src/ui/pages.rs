@@ -1,4 +1,4 @@
-//! The page for people: log-in, the views, and the stream that keeps them live.
+//! The handlers for login, the views, and the event stream that keeps them up to date.
 
 use std::convert::Infallible;
 use std::sync::{Arc, LazyLock};
@@ -29,16 +29,16 @@ use crate::ui::live_state::{Latest, Observed};
 use crate::ui::{actions, permits};
 use crate::web_ui::assets;
 
-/// How often every open page hears from us. A page that hears nothing for some times as long says so.
-const BEAT: Duration = Duration::from_millis(250);
-/// How often the rights of somebody who only watches are looked at again.
+/// The heartbeat interval. A page that misses several heartbeats shows a warning.
+const HEARTBEAT: Duration = Duration::from_millis(250);
+/// How often the permissions of an open event stream are checked again.
 const RECHECK: Duration = Duration::from_secs(5);
 const ICON_HEADERS: [(HeaderName, &str); 2] = [
     (header::CONTENT_TYPE, "image/svg+xml"),
     (header::CACHE_CONTROL, "private, max-age=31536000, immutable"),
 ];
 
-/// What browsers may do with an answer. No style is applied and no script runs but the page's own, known by their digests.
+/// The Content-Security-Policy. It allows only the page's own style and script, identified by their digests.
 pub static POLICY: LazyLock<String> = LazyLock::new(|| {
     let [style, script] = [web::STYLE, web::SCRIPT].map(|text| STANDARD.encode(Sha256::digest(text)));
     format!(
@@ -51,7 +51,7 @@ pub fn routes() -> Router<Arc<AppState>> {
     Router::new()
         .route("/", get(|| async { Redirect::to("/manage") }))
         .route("/manage", get(overview))
-        .route("/manage/{view}", get(look))
+        .route("/manage/{view}", get(refresh))
         .route("/manage/do", post(actions::act))
         .route("/manage/permit", post(permits::act))
         .route("/manage/live", get(live))
@@ -66,10 +66,10 @@ pub fn routes() -> Router<Arc<AppState>> {
 }
 
 async fn overview(app: App, peer: Extension<Peer>, query: RawQuery, headers: HeaderMap) -> Response {
-    look(app, peer, Path(String::new()), query, headers).await
+    refresh(app, peer, Path(String::new()), query, headers).await
 }
 
-async fn look(
+async fn refresh(
     State(shared): App,
     Extension(peer): Extension<Peer>,
     Path(path): Path<String>,
@@ -77,7 +77,7 @@ async fn look(
     headers: HeaderMap,
 ) -> Response {
     let Some(user) = user_of(&shared, &headers).await else { return Redirect::to("/login").into_response() };
-    peer.introduce(&user.name);
+    peer.set_authenticated(&user.name);
     let query = Form::parse(&query.unwrap_or_default());
     let Some(view) = View::parse(&path, &query) else { return Redirect::to("/manage").into_response() };
     if let Some(language) = Language::from_code(query.text("lang")).filter(|_| query.has("lang")) {
@@ -91,27 +91,27 @@ async fn look(
     {
         return actions::result(&shared, &user, &shown, &headers, ended).await;
     }
-    look_further(&shared, &user, &view).await;
+    fetch_remote_state(&shared, &user, &view).await;
     let viewer = viewer(&shared, &user, &headers, &shown.here);
     let draft = if view == View::Permissions { permits::open(&query, &viewer) } else { None };
     let action = find(query.text("do")).filter(|action| viewer.rights.allow(action.right));
     let panel = match action {
         Some(action) => {
             let panel = Panel::open(action, query, actions::snapshot(&shown));
-            Some(actions::prepare(&shared, &user, &shown, panel).await)
+            Some(actions::prepare(&shared, &user, &shown, viewer.language, panel).await)
         }
         None => None,
     };
-    let flash = cookie(&headers, SESSION_COOKIE).and_then(|secret| shared.sessions.news(secret));
+    let flash = cookie(&headers, SESSION_COOKIE).and_then(|secret| shared.sessions.take_flash(secret));
     let sheet = panel.as_ref().map(Sheet::Action).or(draft.as_ref().map(Sheet::Permit));
     Html(web::document(&shown.scene, &view, &viewer, sheet, flash.as_ref())).into_response()
 }
 
-/// Asks for what this node does not know by itself and the view shows.
-async fn look_further(shared: &AppState, user: &User, view: &View) {
+/// Fetches from other nodes what the view needs.
+async fn fetch_remote_state(shared: &AppState, user: &User, view: &View) {
     match view {
-        View::Clusters => shared.other_clusters.look(&shared.directory).await,
-        View::Daemons | View::Watchdogs => shared.watchdogs.look(&shared.directory, user).await,
+        View::Clusters => shared.other_clusters.refresh(&shared.directory).await,
+        View::Daemons | View::Watchdogs => shared.watchdogs.refresh(&shared.directory, user).await,
         _ => {}
     }
 }
@@ -120,11 +120,11 @@ async fn ask_to_log_in(headers: HeaderMap) -> Html<String> {
     Html(web::login(language(&headers), ""))
 }
 
-/// Why nobody gets in, in both languages.
+/// Why a login is refused, in English and Spanish.
 type Refusal = (StatusCode, &'static str, &'static str);
 
-/// Opens a session for who sends name and password; gives its cookie.
-async fn enter(shared: &AppState, peer: &Peer, request: Request) -> Result<String, Refusal> {
+/// Checks name and password, opens a session, and returns its cookie.
+async fn open_session(shared: &AppState, peer: &Peer, request: Request) -> Result<String, Refusal> {
     if is_cross_site(request.headers()) {
         return Err((
             refuse(shared, peer, StatusCode::FORBIDDEN),
@@ -159,19 +159,19 @@ async fn enter(shared: &AppState, peer: &Peer, request: Request) -> Result<Strin
 
 async fn post_login(State(shared): App, Extension(peer): Extension<Peer>, request: Request) -> Response {
     let l = language(request.headers());
-    match enter(&shared, &peer, request).await {
+    match open_session(&shared, &peer, request).await {
         Ok(cookie) => ([(header::SET_COOKIE, cookie)], Redirect::to("/manage")).into_response(),
         Err((code, english, spanish)) => (code, Html(web::login(l, l.say(english, spanish)))).into_response(),
     }
 }
 
-/// As pcs-web-ui logs in: it wants no page.
+/// The login of pcs-web-ui, which expects no HTML.
 async fn post_login_of_script(
     State(shared): App,
     Extension(peer): Extension<Peer>,
     request: Request,
 ) -> Response {
-    match enter(&shared, &peer, request).await {
+    match open_session(&shared, &peer, request).await {
         Ok(cookie) => [(header::SET_COOKIE, cookie)].into_response(),
         Err((code, text, _)) => (code, text).into_response(),
     }
@@ -193,7 +193,7 @@ async fn log_out_of_script(State(shared): App, headers: HeaderMap) -> &'static s
     "OK"
 }
 
-/// Whether the session still holds: a page asks when its stream has broken off.
+/// Whether the session is still valid. A page asks when its event stream breaks.
 async fn session(State(shared): App, headers: HeaderMap) -> StatusCode {
     match watcher(&shared, &headers).await {
         Some(_) => StatusCode::NO_CONTENT,
@@ -205,20 +205,20 @@ async fn state_json(State(shared): App, Extension(peer): Extension<Peer>, header
     let Some(user) = user_of(&shared, &headers).await else {
         return StatusCode::UNAUTHORIZED.into_response();
     };
-    peer.introduce(&user.name);
+    peer.set_authenticated(&user.name);
     Json(status::cluster(&user).await).into_response()
 }
 
-/// The state as JSON, whenever it changes.
+/// Streams the state as JSON.
 async fn events(State(shared): App, Extension(peer): Extension<Peer>, headers: HeaderMap) -> Response {
     let Some(user) = watcher(&shared, &headers).await else {
         return StatusCode::UNAUTHORIZED.into_response();
     };
-    peer.introduce(&user.name);
+    peer.set_authenticated(&user.name);
     stream(shared, headers, None)
 }
 
-/// A view as markup, whenever it changes.
+/// Streams a view as HTML.
 async fn live(
     State(shared): App,
     Extension(peer): Extension<Peer>,
@@ -228,13 +228,13 @@ async fn live(
     let Some(user) = watcher(&shared, &headers).await else {
         return StatusCode::UNAUTHORIZED.into_response();
     };
-    peer.introduce(&user.name);
+    peer.set_authenticated(&user.name);
     let query = Form::parse(&query.unwrap_or_default());
     let view = View::at(query.text("at")).unwrap_or_default();
     stream(shared, headers, Some(view))
 }
 
-/// One state in the form that the listener wants.
+/// One state in the format that the stream's client asked for.
 async fn message(
     shared: &AppState,
     headers: &HeaderMap,
@@ -250,13 +250,13 @@ async fn message(
     };
     let viewer = viewer(shared, &user, headers, &shown.here);
     let make = || web::live(&shown.scene, view, &viewer);
-    let is_own = view.is_of_more() || !viewer.jobs.is_empty();
+    let is_own = view.changes_without_cib() || !viewer.jobs.is_empty();
     let markup = if is_own { make().into() } else { shown.view(view, &viewer, make) };
-    // The protocol knows it as an end of line; markup does not need it.
+    // A carriage return ends a line in server-sent events, and HTML does not need it.
     Some(markup.replace('\r', " "))
 }
 
-/// What changes, and a beat with its age in between, until the session ends.
+/// Sends each change, and heartbeats with the state's age, until the session ends.
 fn stream(shared: Arc<AppState>, headers: HeaderMap, view: Option<View>) -> Response {
     let flash = async_stream::stream! {
         let mut receiver = shared.state.subscribe();
@@ -268,23 +268,23 @@ fn stream(shared: Arc<AppState>, headers: HeaderMap, view: Option<View>) -> Resp
         let opened = Instant::now();
         loop {
             let seen: Latest = receiver.borrow_and_update().clone();
-            // While nobody looked nothing was followed: what was seen before that is no news for a page that has just been made.
+            // The state is not updated while no page is open, so it may be older than the page that was just rendered.
             let is_waking = seen.at.elapsed() >= FRESH && opened.elapsed() < FRESH;
             let mut is_news = last.as_ref().is_none_or(|last| !Arc::ptr_eq(last, &seen.shown));
             let version = shared.jobs.version();
-            // What takes a while says for how long, with each look.
+            // The view of a job shows the elapsed time, so it is always rendered again.
             if version != jobs || matches!(view, Some(View::Job(_))) {
                 (is_news, jobs) = (true, version);
             }
-            // Beside the beats: another node that is silent must not make this one look dead.
+            // Other nodes are queried in a separate task, so that an unresponsive one does not delay the heartbeats.
             if asking.try_join_next().is_some() {
                 (is_news, looked) = (true, Instant::now());
             }
-            if let Some(view) = view.as_ref().filter(|view| view.is_of_more() && asking.is_empty() && looked.elapsed() >= RECHECK)
+            if let Some(view) = view.as_ref().filter(|view| view.changes_without_cib() && asking.is_empty() && looked.elapsed() >= RECHECK)
                 && let Some(user) = watcher(&shared, &headers).await
             {
                 let (shared, view) = (shared.clone(), view.clone());
-                asking.spawn(async move { look_further(&shared, &user, &view).await });
+                asking.spawn(async move { fetch_remote_state(&shared, &user, &view).await });
             }
             if is_news && !is_waking && !seen.shown.here.is_empty() {
                 if let Some(text) = message(&shared, &headers, &seen, view.as_ref()).await.filter(|text| *text != last_text) {
@@ -293,14 +293,14 @@ fn stream(shared: Arc<AppState>, headers: HeaderMap, view: Option<View>) -> Resp
                 }
                 last = Some(seen.shown.clone());
             }
-            if beaten.is_none_or(|at| at.elapsed() >= BEAT) {
+            if beaten.is_none_or(|at| at.elapsed() >= HEARTBEAT) {
                 let age = if is_waking { opened.elapsed() } else { seen.at.elapsed() };
                 let age_ms = u64::try_from(age.as_millis()).unwrap_or(u64::MAX);
                 yield Ok(Event::default().event("beat").data(age_ms.to_string()));
                 beaten = Some(Instant::now());
             }
-            // The end of the wait and a change mean the same: look again.
-            let _ = tokio::time::timeout(BEAT, receiver.changed()).await;
+            // A timeout and a change both lead to the next iteration.
+            let _ = tokio::time::timeout(HEARTBEAT, receiver.changed()).await;
             let is_open = cookie(&headers, SESSION_COOKIE).is_some_and(|secret| shared.sessions.user(secret).is_some());
             let is_due = checked.elapsed() >= RECHECK;
             if !is_open || (is_due && watcher(&shared, &headers).await.is_none()) {

@@ -1,8 +1,4 @@
-//! People change from the page who may do what. The call `set_permissions` does it, as for any other program, once they have seen
-//! what would change.
-
-use std::collections::HashMap;
-use std::sync::Arc;
+//! The web UI's form for permissions. It shows what would change, and then applies it as `set_permissions` does.
 
 use axum::extract::{Extension, Request, State};
 use axum::http::StatusCode;
@@ -12,22 +8,22 @@ use web::actions::Right;
 use web::permits::DraftStage;
 use web::{Draft, Flash, Form, Permit, Sheet, View, Viewer};
 
+use crate::auth::permissions;
 use crate::auth::permissions::Refusal;
 use crate::auth::user::User;
-use crate::auth::{access, permissions};
 use crate::http::connections::Peer;
 use crate::http::identity::{Posted, posted};
-use crate::remote::calls;
+use crate::peers::forward;
 use crate::state::{App, AppState};
-use crate::ui::context::{shown, tell, viewer};
+use crate::ui::context::{set_flash, shown, viewer};
 
-/// What the list looks like, in a few letters.
+/// A digest of the permissions, used to detect concurrent changes.
 fn mark(viewer: &Viewer) -> String {
     let all: Vec<String> = viewer.permits.iter().map(Permit::mark).collect();
     xml::md5_hex(all.join("\n").as_bytes())
 }
 
-/// The form behind a control, if one was pressed.
+/// The form that the query opens, if any.
 pub fn open(query: &Form, viewer: &Viewer) -> Option<Draft> {
     if !query.has("type") || !viewer.rights.allow(Right::Grant) {
         return None;
@@ -42,8 +38,8 @@ pub fn open(query: &Form, viewer: &Viewer) -> Option<Draft> {
     })
 }
 
-/// The whole list with this entry in its place, as `set_permissions` takes it. An entry that allows nothing is left out.
-fn request(viewer: &Viewer, permit: &Permit) -> String {
+/// The complete list with this entry replaced, in the format of `set_permissions`. An entry without permissions is omitted.
+fn updated_list(viewer: &Viewer, permit: &Permit) -> String {
     let others = viewer.permits.iter().filter(|other| !other.is_same(permit));
     let all = others.chain(Some(permit).filter(|permit| !permit.allow.is_empty()));
     let entry = |permit: &Permit| {
@@ -70,44 +66,36 @@ pub async fn act(State(shared): App, Extension(peer): Extension<Peer>, request: 
     let stage = if form.text("seen") != mark(&viewer) {
         DraftStage::Overtaken
     } else if form.text("step") == "go" && form.text("looked") == permit.mark() {
-        let done = set(&shared, &user, &viewer, &permit).await;
-        let result = done.as_ref().map_or_else(String::as_str, |()| "done");
+        let done = forward::set_permissions(&shared.directory, &user, &updated_list(&viewer, &permit)).await;
+        let result = done.as_ref().map_or_else(Refusal::to_string, |()| "done".into());
         let text = permit.mark();
         shared.log.info(&format!("'{}' from {}: permissions of {text}: {result}", user.name, peer.address));
         match done {
             Ok(()) => {
-                tell(&shared, &headers, Flash { is_good: true, command: text, text: String::new() });
-                // Who has given up seeing this list sees the rest.
+                set_flash(&shared, &headers, Flash { is_good: true, command: text, text: String::new() });
+                // A user who can no longer see this list is redirected from there.
                 return Redirect::to(&View::Permissions.address()).into_response();
             }
-            Err(text) => DraftStage::Refused(text),
+            Err(refusal) => refused(&refusal),
         }
     } else {
-        look(&shared, &user, &viewer, &permit)
+        refresh(&shared, &user, &viewer, &permit)
     };
     let draft = Draft { is_fixed: form.has("fixed"), seen: mark(&viewer), permit, stage };
     let sheet = Some(Sheet::Permit(&draft));
     Html(web::document(&shown.scene, &View::Permissions, &viewer, sheet, None)).into_response()
 }
 
-fn look(shared: &AppState, user: &User, viewer: &Viewer, permit: &Permit) -> DraftStage {
-    match permissions::losses(&shared.directory, user, &request(viewer, permit)) {
+fn refresh(shared: &AppState, user: &User, viewer: &Viewer, permit: &Permit) -> DraftStage {
+    match permissions::losses(&shared.directory, user, &updated_list(viewer, permit)) {
         Ok(lost) => DraftStage::Ready { lost: lost.into_iter().filter_map(Right::from_name).collect() },
-        Err(Refusal::Wrong(text)) => DraftStage::Refused(text),
-        Err(Refusal::Denied(_)) => DraftStage::NeedsFull,
+        Err(refusal) => refused(&refusal),
     }
 }
 
-async fn set(shared: &Arc<AppState>, user: &User, viewer: &Viewer, permit: &Permit) -> Result<(), String> {
-    let form = HashMap::from([("json_data".to_string(), request(viewer, permit))]);
-    let place = calls::Place { directory: &shared.directory, user, tls: &shared.tls };
-    // The call leaves it to the caller to know who may make it.
-    if !access::is_allowed(&shared.directory, user, access::Access::Grant) {
-        return Err("Permission denied".into());
-    }
-    match calls::call("set_permissions", &form, &place).await {
-        Some(answer) if answer.code == 200 => Ok(()),
-        Some(answer) => Err(answer.text),
-        None => Err("this daemon cannot set permissions".into()),
+fn refused(refusal: &Refusal) -> DraftStage {
+    match refusal {
+        Refusal::NeedsFull => DraftStage::NeedsFull,
+        other => DraftStage::Refused(other.to_string()),
     }
 }

@@ -1,4 +1,5 @@
-//! `/ui/`: the files of pcs-web-ui, where its package is installed. What that interface asks is answered by [`crate::elsewhere`].
+//! Serves the files of pcs-web-ui under `/ui/`, if its package is installed. Its calls are answered by [`super::proxy`] and
+//! [`super::setup`].
 
 use std::path::{Component, Path, PathBuf};
 use std::sync::Arc;
@@ -10,14 +11,14 @@ use axum::routing::get;
 
 use crate::state::AppState;
 
-/// Where its package puts it: on Debian, and on Red Hat's and SUSE's systems.
+/// The package's directory on Debian, and on Red Hat and SUSE.
 const PLACES: [&str; 3] =
     ["/usr/share/pcsd/public/ui", "/usr/lib64/pcsd/public/ui", "/usr/lib/pcsd/public/ui"];
 const INDEX: &str = "index.html";
-/// Everything comes from this node, but for the small pictures that its style has within it.
+/// Everything must come from this node, except for the small images embedded in the style sheet.
 const POLICY: &str =
     "default-src 'self'; img-src 'self' data:; frame-ancestors 'none'; form-action 'self'; base-uri 'none'";
-/// Its large files have a mark of their content in their names; the others change with its package.
+/// The large files have a content hash in their names. The others change only with the package.
 const KEPT: &str = "private, max-age=3600";
 const KINDS: [(&str, &str); 8] = [
     ("html", "text/html; charset=utf-8"),
@@ -37,7 +38,8 @@ pub fn routes() -> Router<Arc<AppState>> {
         .route("/ui/{*rest}", get(serve))
 }
 
-/// Looked for each time: the package may come and go while the daemon runs. Without it people get our own page.
+/// The package is looked up on each request, since it may be installed or removed at any time. Without it, users are
+/// redirected to Relevo's web UI.
 pub async fn serve(address: Uri) -> Response {
     let Some(place) = PLACES.iter().map(Path::new).find(|place| place.join(INDEX).is_file()) else {
         return Redirect::to("/manage").into_response();
@@ -60,7 +62,7 @@ async fn answer(place: &Path, asked: &str) -> Response {
     ([kind, more], bytes).into_response()
 }
 
-/// The file for an address. Those of views are all the same page: its script reads the address.
+/// The file for a URL path. All views share one page, whose script reads the URL.
 fn file(asked: &str) -> Option<PathBuf> {
     if !asked.starts_with("static/") && asked != "manifest.json" {
         return Some(INDEX.into());

@@ -1,6 +1,5 @@
-//! `/managec/CLUSTER/…`: web interfaces speak with any cluster of the list through the daemon at which somebody has logged in.
-//! Each call goes to the nodes of that cluster, one after the other until one can answer, and for the user who has logged in:
-//! what this one may do there is for those nodes to say.
+//! `/managec/CLUSTER/…`, through which pcs-web-ui reaches any listed cluster. A call is tried on each node of that cluster
+//! in turn, on behalf of the logged-in user. Those nodes check the user's permissions.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -18,13 +17,13 @@ use crate::auth::user::User;
 use crate::http::answer::Answer;
 use crate::http::connections::Peer;
 use crate::http::identity::{body, script_user};
-use crate::peers::forward::{Outgoing, Reply, ask_node, check_auth, introduction};
+use crate::peers::forward::{Reply, ask_node, check_auth, tokens_request};
 use crate::peers::{clusters, overview};
 use crate::state::{App, AppState};
 
-/// Time for one node to answer, as the reference has it.
+/// The timeout for one node, as in upstream.
 const LIMIT: Duration = Duration::from_secs(30);
-/// The same for what starts and stops services: they take their time, and another node would begin it a second time.
+/// The timeout for calls that start or stop services. They are slow, and trying the next node would run them twice.
 const LONG: Duration = Duration::from_secs(600);
 const SLOW_CALLS: [&str; 6] = [
     "remote/cluster_start",
@@ -34,11 +33,11 @@ const SLOW_CALLS: [&str; 6] = [
     "api/v1/cluster-remove-nodes/v1",
     "api/v1/resource-move-autoclean/v1",
 ];
-/// Time for a node to show that it is there.
+/// The timeout for checking that a node is reachable.
 const CHECK_AUTH_TIMEOUT: Duration = Duration::from_secs(3);
-/// Levels of a field's name that are told apart: no form has more.
+/// The maximum nesting depth of a field name. No form needs more.
 const LEVELS_MAX: usize = 4;
-/// An answer after which the next node is asked, beside those that are errors of the node.
+/// Like a server error, this response causes the next node to be tried.
 const NO_CLUSTER: &str = r#"{"pacemaker_not_running":true}"#;
 
 pub fn routes() -> Router<Arc<AppState>> {
@@ -69,8 +68,8 @@ async fn call(
     };
     let call = call.trim_matches('/');
     let is_change = method == Method::POST;
-    let asked = Asked { shared: &shared, user: &user, cluster: &cluster, nodes };
-    let question = Outgoing { method, path: String::new(), content_type: kind, body };
+    let asked = Target { shared: &shared, user: &user, cluster: &cluster, nodes };
+    let question = pcsd_client::Request { method, path: String::new(), content_type: kind, body };
     let answer = asked.answer(call, query.as_deref().unwrap_or_default(), question).await;
     if is_change || answer.code != 200 {
         let from = peer.address;
@@ -80,17 +79,17 @@ async fn call(
     answer.into_response()
 }
 
-/// A cluster, and who wants something of it.
-struct Asked<'a> {
+/// The target cluster and the user of a call.
+struct Target<'a> {
     shared: &'a Arc<AppState>,
     user: &'a User,
     cluster: &'a str,
     nodes: Vec<String>,
 }
 
-impl Asked<'_> {
-    /// Most calls are those that nodes make to each other, under the same names; some have another form here.
-    async fn answer(&self, call: &str, query: &str, question: Outgoing) -> Answer {
+impl Target<'_> {
+    /// Most calls map directly to the `/remote/` call of the same name. The others are converted.
+    async fn answer(&self, call: &str, query: &str, question: pcsd_client::Request) -> Answer {
         let fields = Form::parse(&String::from_utf8_lossy(&question.body));
         let is_change = question.method == Method::POST;
         match call {
@@ -101,16 +100,19 @@ impl Asked<'_> {
                 let query = form_urlencoded::Serializer::new(String::new())
                     .append_pair(name, agent.text("agent"))
                     .finish();
-                self.first(self.user, &Outgoing::get(format!("remote/{call}?{query}"))).await
+                self.first(self.user, &pcsd_client::Request::get(format!("remote/{call}?{query}"))).await
             }
             "permissions_save" if is_change => {
                 let data = nested(&fields).to_string();
-                self.first(self.user, &Outgoing::form("remote/set_permissions", &[("json_data", &data)]))
-                    .await
+                self.first(
+                    self.user,
+                    &pcsd_client::Request::form("remote/set_permissions", &[("json_data", &data)]),
+                )
+                .await
             }
             "fix_auth_of_cluster" if is_change => {
                 let superuser = User { name: SUPERUSER.into(), groups: vec!["haclient".into()] };
-                let answer = self.introduce(&superuser, &self.nodes).await;
+                let answer = self.send_tokens(&superuser, &self.nodes).await;
                 match answer.code {
                     200 => Answer::ok("Authentication of nodes in cluster should be fixed."),
                     _ => Answer::bad("Authentication failed."),
@@ -124,22 +126,25 @@ impl Asked<'_> {
                     .filter(|(name, _)| name == "node_names[]")
                     .map(|(_, value)| value.into_owned())
                     .collect();
-                let answer = self.introduce(self.user, &names).await;
+                let answer = self.send_tokens(self.user, &names).await;
                 Answer::ok(if answer.code == 200 { "success" } else { "error" })
             }
             _ => match path(call) {
                 Some(path) => {
                     let mark = if query.is_empty() { "" } else { "?" };
-                    self.first(self.user, &Outgoing { path: format!("{path}{mark}{query}"), ..question })
-                        .await
+                    self.first(
+                        self.user,
+                        &pcsd_client::Request { path: format!("{path}{mark}{query}"), ..question },
+                    )
+                    .await
                 }
                 None => Answer { code: 404, text: r#"{"error":"unknown command"}"#.into() },
             },
         }
     }
 
-    /// The answer of the first node that can give one.
-    async fn first(&self, user: &User, question: &Outgoing) -> Answer {
+    /// The response of the first node that can answer.
+    async fn first(&self, user: &User, question: &pcsd_client::Request) -> Answer {
         let limit = if SLOW_CALLS.contains(&question.path.as_str()) { LONG } else { LIMIT };
         let mut last = Reply::NotAuthorized;
         for node in self.in_turn().await {
@@ -152,7 +157,7 @@ impl Asked<'_> {
                     return answer;
                 }
                 reply @ Reply::Answer(_) => last = reply,
-                // What a node has said tells more than that a later one says nothing.
+                // An earlier node's response is more informative than a later node's failure to respond.
                 _ if matches!(last, Reply::Answer(_)) => {}
                 reply => last = reply,
             }
@@ -160,7 +165,8 @@ impl Asked<'_> {
         last.into_answer()
     }
 
-    /// The nodes in the order in which they are asked: one that is there goes before those that would keep the user waiting.
+    /// The nodes in the order in which to try them. A reachable node goes first, so that the user does not wait for
+    /// timeouts.
     async fn in_turn(&self) -> Vec<&String> {
         let mut nodes: Vec<&String> = self.nodes.iter().collect();
         for at in 0..nodes.len() {
@@ -174,7 +180,7 @@ impl Asked<'_> {
         nodes
     }
 
-    /// How all nodes together see their cluster.
+    /// The cluster's status, assembled from all its nodes.
     async fn state(&self) -> Answer {
         let Some(told) = overview::ask(&self.shared.directory, self.user, self.cluster, &self.nodes).await
         else {
@@ -187,13 +193,13 @@ impl Asked<'_> {
         Answer::ok(told.to_string())
     }
 
-    /// Gives the cluster the tokens of these nodes.
-    async fn introduce(&self, user: &User, names: &[String]) -> Answer {
-        self.first(user, &introduction(&self.shared.directory, names)).await
+    /// Sends the tokens of these nodes to the cluster.
+    async fn send_tokens(&self, user: &User, names: &[String]) -> Answer {
+        self.first(user, &tokens_request(&self.shared.directory, names)).await
     }
 }
 
-/// Whether a node could not do it because the cluster does not run there. Calls of the library say so in a report.
+/// Whether a call failed because the cluster is not running on that node. API calls say so in a report.
 fn is_stopped(answer: &Answer) -> bool {
     let is_reported = |told: Value| {
         let mut reports = told["report_list"].as_array().into_iter().flatten();
@@ -202,7 +208,7 @@ fn is_stopped(answer: &Answer) -> bool {
     answer.text == NO_CLUSTER || serde_json::from_str(&answer.text).is_ok_and(is_reported)
 }
 
-/// Where a node has a call; nothing for what is none.
+/// The URL path of a call on a node; `None` if the name is invalid.
 fn path(call: &str) -> Option<String> {
     let is_name = |name: &str| {
         !name.is_empty() && name.bytes().all(|b| b.is_ascii_alphanumeric() || b"_-".contains(&b))
@@ -213,7 +219,7 @@ fn path(call: &str) -> Option<String> {
     }
 }
 
-/// Fields whose names say where they belong: `permissions[0][allow][read]=1`.
+/// Converts fields such as `permissions[0][allow][read]=1` into nested objects.
 fn nested(fields: &Form) -> Value {
     let mut all = json!({});
     for (name, value) in fields.pairs() {
@@ -234,7 +240,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn calls_stay_among_calls() {
+    fn call_names_cannot_escape_their_prefix() {
         assert_eq!(path("cluster_start").as_deref(), Some("remote/cluster_start"));
         assert_eq!(path("api/v1/resource-create").as_deref(), Some("api/v1/resource-create/v1"));
         for other in ["", "../login", "a/b", "api/v1/", "api/v1/../x", "a?b", "a b", "api/v2/task/run"] {
@@ -242,9 +248,9 @@ mod tests {
         }
     }
 
-    /// The form of pcs-web-ui.
+    /// The form as pcs-web-ui sends it.
     #[test]
-    fn fields_with_places() {
+    fn nested_fields() {
         let form = Form::parse(
             "cluster_name=a&permissions%5B0%5D%5Bname%5D=ana&permissions%5B0%5D%5Ballow%5D%5Bread%5D=1&permissions%5B0%5D%5Ballow%5D%5Bfull%5D=0",
         );
@@ -252,7 +258,7 @@ mod tests {
             "permissions": {"0": {"name": "ana", "allow": {"read": "1", "full": "0"}}}});
         assert_eq!(nested(&form), expected);
         assert_eq!(nested(&Form::parse("a=1&a%5Bb%5D=2")), json!({"a": {"b": "2"}}));
-        // Each level of a value takes room on the stack of who writes it.
+        // Serialising a value recurses, so its depth must be limited.
         assert!(nested(&Form::parse(&"[a]".repeat(100_000))).to_string().ends_with(":\"\"}}}}"));
     }
 }

@@ -1,5 +1,5 @@
-//! What pcs-web-ui asks before a cluster is there: whether hosts let this one in, their passwords, free names, and the making of the
-//! cluster by one of its nodes.
+//! The calls with which pcs-web-ui sets up a cluster: authenticating hosts, checking that names are free, and running the
+//! setup on one of the nodes.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -19,15 +19,15 @@ use crate::http::answer::Answer;
 use crate::http::connections::Peer;
 use crate::http::identity::{body, script_user};
 use crate::node::local;
-use crate::peers::forward::{Outgoing, Reply, ask_node, check_auth};
+use crate::peers::forward::{Reply, ask_node, check_auth};
 use crate::peers::{clusters, forward};
 use crate::state::{App, AppState};
 use crate::worker::client;
-use crate::worker::client::{End, Order};
+use crate::worker::client::{Call, End};
 
-/// Time for a host to say whether it lets this one in.
+/// The timeout for checking a host's token.
 const LIMIT: Duration = Duration::from_secs(15);
-/// Time for a new cluster to be made.
+/// The timeout for setting up a cluster.
 const SETUP: Duration = Duration::from_secs(300);
 
 pub fn routes() -> Router<Arc<AppState>> {
@@ -35,7 +35,7 @@ pub fn routes() -> Router<Arc<AppState>> {
         .route("/manage/check_auth_against_nodes", get(check))
         .route("/manage/auth_gui_against_nodes", post(log_in))
         .route("/manage/can-add-cluster-or-nodes", get(can_add))
-        .route("/manage/send-known-hosts-to-node", post(introduce))
+        .route("/manage/send-known-hosts-to-node", post(send_tokens))
         .route("/manage/api/v1/cluster-setup", post(set_up))
         .route("/manage/remember-cluster", post(remember))
 }
@@ -51,7 +51,11 @@ fn denied() -> Response {
 }
 
 /// The user and the form of a request that changes something.
-async fn order(shared: &Arc<AppState>, peer: &Peer, request: Request) -> Result<(User, String), Response> {
+async fn user_form(
+    shared: &Arc<AppState>,
+    peer: &Peer,
+    request: Request,
+) -> Result<(User, String), Response> {
     let headers = request.headers().clone();
     let user = script_user(shared, peer, &headers).await?;
     let body = body(shared, &user, request.into_body()).await.map_err(IntoResponse::into_response)?;
@@ -80,8 +84,8 @@ async fn check(
 }
 
 async fn log_in(State(shared): App, Extension(peer): Extension<Peer>, request: Request) -> Response {
-    let (user, text) = match order(&shared, &peer, request).await {
-        Ok(order) => order,
+    let (user, text) = match user_form(&shared, &peer, request).await {
+        Ok(user_form) => user_form,
         Err(refusal) => return refusal,
     };
     let data: Value = serde_json::from_str(Form::parse(&text).text("data_json")).unwrap_or_default();
@@ -90,11 +94,11 @@ async fn log_in(State(shared): App, Extension(peer): Extension<Peer>, request: R
         let place = &node["dest_list"][0];
         let given = |value: &Value| value.as_str().filter(|text| !text.is_empty()).map(str::to_string);
         let address = given(&place["addr"]).unwrap_or_else(|| name.clone());
-        // Interfaces send it as a text.
+        // pcs-web-ui sends the port as a string.
         let port = given(&place["port"]).and_then(|port| port.parse::<u16>().ok()).unwrap_or(shared.port);
         let login = json!({"username": SUPERUSER, "password": node["password"], "dest_list": [{"addr": address, "port": port}]});
-        let order = Order::new("auth.auth_hosts", json!({"hosts": {name: login}}));
-        let ended = client::carry_out(&shared.directory, &user, &order).await;
+        let user_form = Call::new("auth.auth_hosts", json!({"hosts": {name: login}}));
+        let ended = client::call(&shared.directory, &user, &user_form).await;
         faults.insert(name.clone(), u8::from(ended.end != End::Success).into());
     }
     Json(json!({"node_auth_error": faults, "local_cluster_node_auth_error": {}, "plaintext_error": ""}))
@@ -132,47 +136,47 @@ async fn can_add(
 }
 
 /// The form of a request that only the superuser may make.
-async fn superusers_order(
+async fn superuser_form(
     shared: &Arc<AppState>,
     peer: &Peer,
     request: Request,
 ) -> Result<(User, String), Response> {
-    match order(shared, peer, request).await {
+    match user_form(shared, peer, request).await {
         Ok((user, _)) if user.name != SUPERUSER => Err(denied()),
         other => other,
     }
 }
 
-/// Asks one host that is known here.
+/// Sends a request to a known host.
 async fn ask_host(
     shared: &AppState,
     user: &User,
     name: &str,
-    question: &Outgoing,
+    question: &pcsd_client::Request,
     limit: Duration,
 ) -> Answer {
     ask_node(&shared.directory, name, user, question, limit).await.into_answer()
 }
 
-async fn introduce(State(shared): App, Extension(peer): Extension<Peer>, request: Request) -> Response {
-    let (user, text) = match superusers_order(&shared, &peer, request).await {
-        Ok(order) => order,
+async fn send_tokens(State(shared): App, Extension(peer): Extension<Peer>, request: Request) -> Response {
+    let (user, text) = match superuser_form(&shared, &peer, request).await {
+        Ok(user_form) => user_form,
         Err(refusal) => return refusal,
     };
-    let question = forward::introduction(&shared.directory, &list(&text, "node_names[]"));
+    let question = forward::tokens_request(&shared.directory, &list(&text, "node_names[]"));
     let answer = ask_host(&shared, &user, Form::parse(&text).text("target_node"), &question, LIMIT).await;
     let word = if answer.code == 200 { "success" } else { "error" };
     word.into_response()
 }
 
 async fn set_up(State(shared): App, Extension(peer): Extension<Peer>, request: Request) -> Response {
-    let (user, text) = match superusers_order(&shared, &peer, request).await {
-        Ok(order) => order,
+    let (user, text) = match superuser_form(&shared, &peer, request).await {
+        Ok(user_form) => user_form,
         Err(refusal) => return refusal,
     };
     let form = Form::parse(&text);
     let data = form.text("setup_data").to_string();
-    let question = Outgoing::post("api/v1/cluster-setup/v1", "application/json", data);
+    let question = pcsd_client::Request::post("api/v1/cluster-setup/v1", "application/json", data);
     let answer = ask_host(&shared, &user, form.text("target_node"), &question, SETUP).await;
     let (from, node) = (peer.address, form.text("target_node"));
     shared.log.info(&format!("'{}' from {from}: a new cluster made by {node}: {}", user.name, answer.code));
@@ -180,18 +184,18 @@ async fn set_up(State(shared): App, Extension(peer): Extension<Peer>, request: R
 }
 
 async fn remember(State(shared): App, Extension(peer): Extension<Peer>, request: Request) -> Response {
-    let (_, text) = match superusers_order(&shared, &peer, request).await {
-        Ok(order) => order,
+    let (_, text) = match superuser_form(&shared, &peer, request).await {
+        Ok(user_form) => user_form,
         Err(refusal) => return refusal,
     };
     let form = Form::parse(&text);
     let (cluster, nodes) = (form.text("cluster_name").to_string(), list(&text, "nodes[]"));
-    // A cluster to which this node belongs by now needs no place on the list.
+    // The local cluster needs no entry in the list.
     if cluster == local::cluster_name() {
         return StatusCode::OK.into_response();
     }
     match clusters::remember(&shared.directory, cluster, nodes).await {
         Ok(()) => StatusCode::OK.into_response(),
-        Err(text) => (StatusCode::BAD_REQUEST, text).into_response(),
+        Err(error) => (StatusCode::BAD_REQUEST, error.to_string()).into_response(),
     }
 }

@@ -1,122 +1,168 @@
-//! Calls of the library of pcs: a process of our own program for each, in the name of the caller. It answers line by line, so
-//! that reports are known before the end.
+//! The daemon's side: starts a worker, and collects its reports and its result.
 
 use std::path::Path;
 use std::process::Stdio;
 use std::time::Duration;
 
-use serde_json::{Value, json};
+use admin::{Code, Force};
+use serde::de::DeserializeOwned;
+use serde_json::Value;
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
 
+use super::operation::Operation;
+use super::protocol::{Line, Message, OPTION, Request};
 use crate::auth::access;
 use crate::auth::user::User;
+use crate::node::programs;
 
-/// Word by which `pcs` answers one call.
-const WORD: &str = "--library-call";
-/// Bytes that are read of an answer.
-const MAX_ANSWER_BYTES: u64 = 64 << 20;
-/// A call that says nothing for so long is given up.
-const SILENCE: Duration = Duration::from_secs(60 * 60);
+const MAX_OUTPUT_BYTES: u64 = 64 << 20;
+/// A worker that reports nothing for this long is killed.
+const IDLE_TIMEOUT: Duration = Duration::from_secs(60 * 60);
+/// The time limit of a query about the cluster's state.
+const QUERY_TIMEOUT: Duration = Duration::from_secs(20);
 
-/// What somebody asks for.
+/// A named call of the API.
 #[derive(Debug, Clone)]
-pub struct Order {
+pub struct Call {
     pub command: String,
-    /// It is named as in the first version of the interface: `acl-create-role/v1`.
+    /// Whether `command` is a name of API v1, such as `acl-create-role/v1`.
     pub is_old: bool,
     pub params: Value,
     pub request_timeout: Option<i64>,
 }
 
-impl Order {
-    pub fn new(command: &str, params: Value) -> Order {
-        Order { command: command.into(), is_old: false, params, request_timeout: None }
+impl Call {
+    pub fn new(command: &str, params: Value) -> Call {
+        Call { command: command.into(), is_old: false, params, request_timeout: None }
+    }
+
+    /// The request for a worker, which checks the user's permissions against those that the call requires.
+    pub fn request(&self, directory: &Path, user: &User) -> Request {
+        let Call { command, is_old, params, request_timeout } = self.clone();
+        let allowed = access::given(directory, user).into_iter().map(str::to_string).collect();
+        Request::Call(api::Call { command, is_old, params, request_timeout, allowed })
     }
 }
 
-/// How a call ended.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum End {
     Success,
-    /// The reports say why.
+    /// The reports give the reasons.
     Fail,
-    /// It went away without a word.
-    Broken,
-    Late,
+    /// The worker could not be started, or exited without a result.
+    Crashed,
+    TimedOut(Duration),
 }
 
-/// A call and what it said.
-#[derive(Debug)]
-pub struct Ended {
+#[derive(Debug, Clone)]
+pub struct Outcome {
     pub end: End,
-    pub reports: Vec<Value>,
+    pub reports: Vec<Message>,
     pub result: Value,
 }
 
-impl Ended {
-    /// The errors as plain lines.
+impl Outcome {
+    pub fn is_success(&self) -> bool {
+        self.end == End::Success
+    }
+
+    pub fn has_error(&self, code: Code) -> bool {
+        self.reports.iter().any(|report| report.is_error() && report.code == code)
+    }
+
+    /// Why the worker delivered no result, if that is the case.
+    pub fn abort_reason(&self) -> Option<String> {
+        match self.end {
+            End::Success | End::Fail => None,
+            End::Crashed => Some("pcs failed".into()),
+            End::TimedOut(limit) => Some(format!("pcs did not end within {} s", limit.as_secs())),
+        }
+    }
+
+    /// The errors as pcs prints them.
     pub fn errors(&self) -> String {
-        let errors = self.reports.iter().filter(|report| report["severity"]["level"] == "ERROR");
-        let line = |report: &Value| {
-            // Web interfaces offer to go on when they find the option.
-            let way =
-                if report["severity"]["force_code"] == "FORCE" { ", use --force to override" } else { "" };
-            Some(format!("Error: {}{way}\n", report["message"]["message"].as_str()?))
-        };
-        errors.filter_map(line).collect()
+        self.lines(Message::is_error)
     }
 
-    /// The code of the first report.
-    pub fn code(&self) -> &str {
-        self.reports.first().and_then(|report| report["message"]["code"].as_str()).unwrap_or("")
+    /// All reports as pcs prints them.
+    pub fn output(&self) -> String {
+        self.lines(|_| true)
+    }
+
+    fn lines(&self, is_wanted: fn(&Message) -> bool) -> String {
+        let reports = self.reports.iter().filter(|report| is_wanted(report)).map(Message::line);
+        let abort = self.abort_reason().map(|reason| format!("Error: {reason}"));
+        reports.chain(abort).map(|line| line + "\n").collect()
+    }
+
+    /// The reports from the first error on, without prefixes. All of them if none is an error.
+    pub fn reasons(&self) -> String {
+        let first = self.reports.iter().position(Message::is_error).unwrap_or(0);
+        let text =
+            |report: &Message| if report.is_error() { report.text_with_option() } else { report.line() };
+        self.abort_reason()
+            .unwrap_or_else(|| self.reports.iter().skip(first).map(text).collect::<Vec<_>>().join("\n"))
     }
 }
 
-/// Carries a call out and waits for its end.
-pub async fn carry_out(directory: &Path, user: &User, order: &Order) -> Ended {
+/// Makes an API call and waits for its end.
+pub async fn call(directory: &Path, user: &User, call: &Call) -> Outcome {
     let mut reports = Vec::new();
-    let (end, result) = follow(directory, user, order, |report| reports.push(report)).await;
-    Ended { end, reports, result }
+    let (end, result) = stream(user, &call.request(directory, user), |report| reports.push(report)).await;
+    Outcome { end, reports, result }
 }
 
-/// Carries a call out; hands its reports on as they arise.
+/// Runs an operation. The caller has checked the user's permissions.
+pub async fn run(user: &User, operation: Operation, force: Force, limit: Duration) -> Outcome {
+    follow(user, &Request::Run(operation, force), limit, |_| ()).await
+}
+
+/// The result of a request that only reads; `None` if it fails.
+pub async fn query<T: DeserializeOwned>(user: &User, request: &Request) -> Option<T> {
+    let outcome = follow(user, request, QUERY_TIMEOUT, |_| ()).await;
+    outcome.is_success().then(|| serde_json::from_value(outcome.result).ok())?
+}
+
+/// Runs a request within a time limit, and shows each report to `observe` as it arrives.
 pub async fn follow(
-    directory: &Path,
     user: &User,
-    order: &Order,
-    mut tell: impl FnMut(Value),
-) -> (End, Value) {
-    let request = json!({
-        "command": order.command,
-        "is_old": order.is_old,
-        "params": order.params,
-        "request_timeout": order.request_timeout,
-        "allowed": access::given(directory, user),
+    request: &Request,
+    limit: Duration,
+    mut observe: impl FnMut(&Message),
+) -> Outcome {
+    let mut reports = Vec::new();
+    let work = stream(user, request, |report| {
+        observe(&report);
+        reports.push(report);
     });
-    let broken = (End::Broken, Value::Null);
-    let Ok(mut child) = crate::worker::command::as_user(user, "pcs").arg(WORD).stdin(Stdio::piped()).spawn()
-    else {
-        return broken;
-    };
-    let (Some(mut input), Some(output)) = (child.stdin.take(), child.stdout.take()) else { return broken };
-    // All of it is read before anything is answered.
-    if input.write_all(request.to_string().as_bytes()).await.is_err() {
-        return broken;
+    let (end, result) =
+        tokio::time::timeout(limit, work).await.unwrap_or((End::TimedOut(limit), Value::Null));
+    Outcome { end, reports, result }
+}
+
+/// Runs a request and passes on its reports as they arrive. Dropping the future kills the worker.
+pub async fn stream(user: &User, request: &Request, mut report: impl FnMut(Message)) -> (End, Value) {
+    let crashed = (End::Crashed, Value::Null);
+    let child = programs::as_user(user, "pcsd").arg(format!("--{OPTION}")).stdin(Stdio::piped()).spawn();
+    let (Ok(mut child), Ok(request)) = (child, serde_json::to_vec(request)) else { return crashed };
+    let (Some(mut input), Some(output)) = (child.stdin.take(), child.stdout.take()) else { return crashed };
+    // The worker reads the whole request before it writes anything.
+    if input.write_all(&request).await.is_err() {
+        return crashed;
     }
     drop(input);
-    let mut lines = BufReader::new(output.take(MAX_ANSWER_BYTES)).lines();
+    let mut lines = BufReader::new(output.take(MAX_OUTPUT_BYTES)).lines();
     loop {
-        let line = match tokio::time::timeout(SILENCE, lines.next_line()).await {
+        let line = match tokio::time::timeout(IDLE_TIMEOUT, lines.next_line()).await {
             Ok(Ok(Some(line))) => line,
-            Ok(_) => return broken,
-            Err(_) => return (End::Late, Value::Null),
+            Ok(_) => return crashed,
+            Err(_) => return (End::TimedOut(IDLE_TIMEOUT), Value::Null),
         };
-        let Ok(mut said) = serde_json::from_str::<Value>(&line) else { return broken };
-        if said.get("report").is_some() {
-            tell(said["report"].take());
-            continue;
+        match serde_json::from_str(&line) {
+            Ok(Line::Report(message)) => report(message),
+            Ok(Line::Succeeded(result)) => return (End::Success, result),
+            Ok(Line::Failed) => return (End::Fail, Value::Null),
+            Err(_) => return crashed,
         }
-        let end = if said["end"] == "SUCCESS" { End::Success } else { End::Fail };
-        return (end, said["result"].take());
     }
 }

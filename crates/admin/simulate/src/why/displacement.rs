@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 use std::fmt;
 
 use scheduler::{Cluster, Decision, NodeIx, ResourceFlags, Role, RscIx, Variant};
-
 use status::Remedy;
 
 use super::{Answer, Reason, ReasonKind, Step, answer, causes, collect, promotion};

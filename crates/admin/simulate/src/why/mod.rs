@@ -10,6 +10,7 @@ pub mod reason;
 mod text;
 
 use base::Task;
+
 pub use causes::is_left_over;
 use cib_model::nvset::{self, SetKind};
 pub use command::main;

@@ -2,10 +2,10 @@
 //! per instance rather than per node.
 
 use scheduler::{Cluster, PlaceFlags, Role};
+use status::Remedy;
 
 use super::displacement::Placed;
 use super::{Reason, ReasonKind, causes, collect, reasons};
-use status::Remedy;
 
 /// What forbids the promotion of an instance, or else the largest score against it or for the promoted `rival`.
 pub(super) fn cause(cluster: &Cluster, own: Placed, rival: Option<Placed>) -> Option<Reason> {

@@ -3,7 +3,6 @@
 use std::fmt::Write;
 
 use base::INFINITY;
-
 use status::Remedy;
 
 use super::reason::{Colocation, ColocationOrigin};

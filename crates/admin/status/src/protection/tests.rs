@@ -1,7 +1,8 @@
-use super::*;
-use crate::fencing::FenceHistory;
 use scheduler::Options;
 use xml::Document;
+
+use super::*;
+use crate::fencing::FenceHistory;
 
 /// Two nodes. `status` supplies the state of the second.
 fn cluster(options: &str, resources: &str, rest: &str, status: &str) -> Cluster {

@@ -1,15 +1,14 @@
-//! The actions themselves.
+//! The table of actions.
 
-use super::{Action, Right, Trial};
+use super::{Action, Right};
 
 const fn action(
     name: &'static str,
     title: (&'static str, &'static str),
     about: &'static str,
     words: &'static str,
-    trial: Trial,
 ) -> Action {
-    Action { name, title, about, right: Right::Write, words, trial, note: ("", ""), logs_in_to: "" }
+    Action { name, title, about, right: Right::Write, words, note: ("", ""), logs_in_to: "" }
 }
 
 const fn noted(action: Action, english: &'static str, spanish: &'static str) -> Action {
@@ -26,53 +25,28 @@ pub fn find(name: &str) -> Option<&'static Action> {
 
 pub const ACTIONS: &[Action] = &[
     // Resources.
-    action(
-        "move",
-        ("Move", "Trasladar"),
-        "resource",
-        "resource move {resource} {node?}",
-        Trial::Command("resource move-with-constraint {resource} {node?}"),
-    ),
-    action(
-        "ban",
-        ("Keep off a node", "Vetar un nodo"),
-        "resource",
-        "resource ban {resource} {node?}",
-        Trial::Same,
-    ),
+    action("move", ("Move", "Trasladar"), "resource", "resource move {resource} {node?}"),
+    action("ban", ("Keep off a node", "Vetar un nodo"), "resource", "resource ban {resource} {node?}"),
     action(
         "clear",
         ("Forget moves and bans", "Olvidar traslados y vetos"),
         "resource",
         "resource clear {resource}",
-        Trial::Same,
     ),
-    action("disable", ("Stop", "Parar"), "resource", "resource disable {resource}", Trial::Same),
-    action("enable", ("Start", "Arrancar"), "resource", "resource enable {resource}", Trial::Same),
+    action("disable", ("Stop", "Parar"), "resource", "resource disable {resource}"),
+    action("enable", ("Start", "Arrancar"), "resource", "resource enable {resource}"),
     noted(
-        action("restart", ("Restart", "Reiniciar"), "resource", "resource restart {resource}", Trial::Same),
+        action("restart", ("Restart", "Reiniciar"), "resource", "resource restart {resource}"),
         "It is stopped and started again, with everything that needs it. Its clients wait meanwhile.",
         "Se para y se arranca de nuevo, con todo lo que lo necesita. Sus clientes esperan mientras tanto.",
     ),
     noted(
-        action(
-            "cleanup",
-            ("Forget failures", "Olvidar fallos"),
-            "resource",
-            "resource cleanup {resource}",
-            Trial::Same,
-        ),
+        action("cleanup", ("Forget failures", "Olvidar fallos"), "resource", "resource cleanup {resource}"),
         "The cluster tries again where it had given up.",
         "El clúster lo intenta de nuevo donde se había rendido.",
     ),
     noted(
-        action(
-            "refresh",
-            ("Look anew", "Comprobar de nuevo"),
-            "resource",
-            "resource refresh {resource}",
-            Trial::Same,
-        ),
+        action("refresh", ("Look anew", "Comprobar de nuevo"), "resource", "resource refresh {resource}"),
         "The cluster forgets what it knows of it, and asks the agent on every node.",
         "El clúster olvida lo que sabe de él y pregunta al agente en cada nodo.",
     ),
@@ -82,87 +56,66 @@ pub const ACTIONS: &[Action] = &[
             ("Leave it alone", "Dejar de gestionar"),
             "resource",
             "resource unmanage {resource}",
-            Trial::Same,
         ),
         "The cluster does not start, stop or move it any more, whatever happens.",
         "El clúster ya no lo arranca, para ni traslada, pase lo que pase.",
     ),
-    action(
-        "manage",
-        ("Manage again", "Gestionar de nuevo"),
-        "resource",
-        "resource manage {resource}",
-        Trial::Same,
-    ),
-    action("delete", ("Delete", "Borrar"), "resource", "resource delete {resource}", Trial::Same),
-    action("update", ("Settings", "Ajustes"), "resource", "resource update {resource} {o_*}", Trial::Same),
+    action("manage", ("Manage again", "Gestionar de nuevo"), "resource", "resource manage {resource}"),
+    action("delete", ("Delete", "Borrar"), "resource", "resource delete {resource}"),
+    action("update", ("Settings", "Ajustes"), "resource", "resource update {resource} {o_*}"),
     action(
         "meta",
         ("Meta attributes", "Metaatributos"),
         "resource",
         "resource meta {resource} {name}={value!}",
-        Trial::Same,
     ),
     action(
         "demand",
         ("Utilization", "Utilización"),
         "resource",
         "resource utilization {resource} {name}={value!}",
-        Trial::Same,
     ),
     action(
         "clone",
         ("Run on every node", "Ejecutar en todos los nodos"),
         "resource",
         "resource clone {resource}",
-        Trial::Same,
     ),
     action(
         "promotable",
         ("Run everywhere, one promoted", "Ejecutar en todos, uno promovido"),
         "resource",
         "resource promotable {resource}",
-        Trial::Same,
     ),
     action(
         "unclone",
         ("Run on one node only", "Ejecutar en un solo nodo"),
         "resource",
         "resource unclone {resource}",
-        Trial::Same,
     ),
     action(
         "group",
         ("Put into a group", "Añadir a un grupo"),
         "resource",
         "resource group add {group} {resource}",
-        Trial::Same,
     ),
     action(
         "ungroup",
         ("Take out of its group", "Sacar de su grupo"),
         "resource",
         "resource group remove {group} {resource}",
-        Trial::Same,
     ),
     action(
         "create",
         ("New resource", "Recurso nuevo"),
         "agent",
         "resource create {id} {agent} {o_*} group+{group?}",
-        Trial::Same,
     ),
     // Nodes.
-    action("standby", ("Standby", "Poner en espera"), "node", "node standby {node}", Trial::Same),
-    action("unstandby", ("End standby", "Terminar la espera"), "node", "node unstandby {node}", Trial::Same),
+    action("standby", ("Standby", "Poner en espera"), "node", "node standby {node}"),
+    action("unstandby", ("End standby", "Terminar la espera"), "node", "node unstandby {node}"),
     noted(
-        action(
-            "maintenance",
-            ("Maintenance", "Mantenimiento"),
-            "node",
-            "node maintenance {node}",
-            Trial::Same,
-        ),
+        action("maintenance", ("Maintenance", "Mantenimiento"), "node", "node maintenance {node}"),
         "What runs there goes on running, and nobody watches it.",
         "Lo que funciona allí sigue funcionando, y nadie lo vigila.",
     ),
@@ -171,39 +124,29 @@ pub const ACTIONS: &[Action] = &[
         ("End maintenance", "Terminar el mantenimiento"),
         "node",
         "node unmaintenance {node}",
-        Trial::Same,
     ),
     action(
         "node-start",
         ("Start the cluster here", "Arrancar el clúster aquí"),
         "node",
         "cluster start {node} --wait=60",
-        Trial::Nothing,
     ),
-    action(
-        "node-stop",
-        ("Stop the cluster here", "Parar el clúster aquí"),
-        "node",
-        "cluster stop {node}",
-        Trial::Standby,
-    ),
+    action("node-stop", ("Stop the cluster here", "Parar el clúster aquí"), "node", "cluster stop {node}"),
     action(
         "attribute",
         ("Set an attribute", "Fijar un atributo"),
         "node",
         "node attribute {node} {name}={value!}",
-        Trial::Same,
     ),
     action(
         "utilization",
         ("Set a capacity", "Fijar una capacidad"),
         "node",
         "node utilization {node} {name}={value!}",
-        Trial::Same,
     ),
-    needs(Right::Read, action("down", ("What if it fails?", "¿Y si falla?"), "node", "", Trial::Down)),
+    needs(Right::Read, action("down", ("What if it fails?", "¿Y si falla?"), "node", "")),
     noted(
-        action("fence", ("Fence it", "Aislarlo"), "node", "stonith fence {node}", Trial::Down),
+        action("fence", ("Fence it", "Aislarlo"), "node", "stonith fence {node}"),
         "Its power is cut, or whatever its fence device does.",
         "Se le corta la corriente, o lo que haga su dispositivo de aislamiento.",
     ),
@@ -213,7 +156,6 @@ pub const ACTIONS: &[Action] = &[
             ("It is off: go on without it", "Está apagado: seguir sin él"),
             "node",
             "stonith confirm {node} --force",
-            Trial::Nothing,
         ),
         "Only when you have seen that this node is powered off. If it still runs, its services run twice, and data is destroyed.",
         "Solo si ha visto que este nodo está apagado. Si aún funciona, sus servicios funcionarán dos veces y se destruirán datos.",
@@ -227,7 +169,6 @@ pub const ACTIONS: &[Action] = &[
                 ("Add a node", "Añadir un nodo"),
                 "",
                 "cluster node add {name} addr={address?} --start --enable --wait=60",
-                Trial::Nothing,
             ),
         )
     },
@@ -239,7 +180,6 @@ pub const ACTIONS: &[Action] = &[
                 ("Remove the node", "Quitar el nodo"),
                 "node",
                 "cluster node remove {node}",
-                Trial::Standby,
             ),
         ),
         "The cluster's configuration is deleted on that node.",
@@ -255,7 +195,6 @@ pub const ACTIONS: &[Action] = &[
                     ("Log in to the nodes anew", "Autenticar los nodos de nuevo"),
                     "",
                     "status pcsd {nodes...}",
-                    Trial::Nothing,
                 ),
             ),
             "For nodes that no longer accept this one. It logs in to each, as pcs host auth does, and then tries it.",
@@ -263,21 +202,9 @@ pub const ACTIONS: &[Action] = &[
         )
     },
     // The cluster.
-    action(
-        "start-all",
-        ("Start the cluster", "Arrancar el clúster"),
-        "",
-        "cluster start --all --wait=60",
-        Trial::Nothing,
-    ),
+    action("start-all", ("Start the cluster", "Arrancar el clúster"), "", "cluster start --all --wait=60"),
     noted(
-        action(
-            "stop-all",
-            ("Stop the cluster", "Parar el clúster"),
-            "",
-            "cluster stop --all",
-            Trial::Nothing,
-        ),
+        action("stop-all", ("Stop the cluster", "Parar el clúster"), "", "cluster stop --all"),
         "All services stop, on all nodes.",
         "Se paran todos los servicios, en todos los nodos.",
     ),
@@ -286,14 +213,12 @@ pub const ACTIONS: &[Action] = &[
         ("Start it with the machines", "Arrancarlo con las máquinas"),
         "",
         "cluster enable --all",
-        Trial::Nothing,
     ),
     action(
         "disable-all",
         ("Do not start it with the machines", "No arrancarlo con las máquinas"),
         "",
         "cluster disable --all",
-        Trial::Nothing,
     ),
     Action {
         logs_in_to: "nodes",
@@ -304,115 +229,90 @@ pub const ACTIONS: &[Action] = &[
                 ("Make a cluster", "Crear un clúster"),
                 "",
                 "cluster setup {name} {nodes...} --start --enable --wait=60",
-                Trial::Nothing,
             ),
         )
     },
     noted(
         needs(
             Right::Full,
-            action(
-                "destroy",
-                ("Destroy the cluster", "Destruir el clúster"),
-                "",
-                "cluster destroy --all",
-                Trial::Nothing,
-            ),
+            action("destroy", ("Destroy the cluster", "Destruir el clúster"), "", "cluster destroy --all"),
         ),
         "All services stop, and the configuration is deleted on all nodes. Nothing brings it back.",
         "Se paran todos los servicios y se borra la configuración en todos los nodos. No hay vuelta atrás.",
     ),
-    action(
-        "property",
-        ("Set a property", "Fijar una propiedad"),
-        "name",
-        "property set {name}={value!}",
-        Trial::Same,
-    ),
+    action("property", ("Set a property", "Fijar una propiedad"), "name", "property set {name}={value!}"),
     action(
         "default",
         ("Set a default of resources", "Fijar un valor predeterminado de recursos"),
         "name",
         "resource defaults update {name}={value!}",
-        Trial::Same,
     ),
     action(
         "op-default",
         ("Set a default of operations", "Fijar un valor predeterminado de operaciones"),
         "name",
         "resource op defaults update {name}={value!}",
-        Trial::Same,
     ),
-    // Rules between resources and nodes.
+    // Constraints.
     action(
         "prefer",
         ("Prefer a node", "Preferir un nodo"),
         "resource",
         "constraint location {resource} prefers {node}={score}",
-        Trial::Same,
     ),
     action(
         "avoid",
         ("Avoid a node", "Evitar un nodo"),
         "resource",
         "constraint location {resource} avoids {node}={score}",
-        Trial::Same,
     ),
     action(
         "together",
         ("Run beside another one", "Ejecutar junto a otro"),
         "resource",
         "constraint colocation add {resource} with {other} score={score}",
-        Trial::Same,
     ),
     action(
         "after",
         ("Start after another one", "Arrancar después de otro"),
         "resource",
         "constraint order {other} then {resource}",
-        Trial::Same,
     ),
     action(
         "ticket",
         ("Depend on a ticket", "Depender de un tique"),
         "resource",
         "constraint ticket add {ticket} {resource}",
-        Trial::Same,
     ),
     action(
         "together-set",
         ("Keep several together", "Mantener varios juntos"),
         "",
         "constraint colocation set {resources...} setoptions score={score}",
-        Trial::Same,
     ),
     action(
         "order-set",
         ("Start several in a row", "Arrancar varios en orden"),
         "",
         "constraint order set {resources...}",
-        Trial::Same,
     ),
     action(
         "ticket-set",
         ("Several depend on a ticket", "Varios dependen de un tique"),
         "",
         "constraint ticket set {resources...} setoptions ticket={ticket}",
-        Trial::Same,
     ),
     action(
         "location-rule",
         ("A rule for where it runs", "Una regla para dónde funciona"),
         "resource",
         "constraint location {resource} rule score={score} {rule}",
-        Trial::Same,
     ),
     action(
         "rule-delete",
         ("Delete the rule", "Borrar la regla"),
         "constraint",
         "constraint delete {constraint}",
-        Trial::Same,
     ),
     // Fencing.
     action(
@@ -420,29 +320,20 @@ pub const ACTIONS: &[Action] = &[
         ("New fence device", "Dispositivo de aislamiento nuevo"),
         "agent",
         "stonith create {id} {agent} {o_*}",
-        Trial::Same,
     ),
-    action(
-        "device-update",
-        ("Settings", "Ajustes"),
-        "resource",
-        "stonith update {resource} {o_*}",
-        Trial::Same,
-    ),
-    action("device-delete", ("Delete", "Borrar"), "resource", "stonith delete {resource}", Trial::Same),
+    action("device-update", ("Settings", "Ajustes"), "resource", "stonith update {resource} {o_*}"),
+    action("device-delete", ("Delete", "Borrar"), "resource", "stonith delete {resource}"),
     action(
         "level-add",
         ("Add a level", "Añadir un nivel"),
         "",
         "stonith level add {level} {node} {devices...}",
-        Trial::Same,
     ),
     action(
         "level-remove",
         ("Remove the level", "Quitar el nivel"),
         "node",
         "stonith level remove {level} target {node}",
-        Trial::Same,
     ),
     noted(
         action(
@@ -450,17 +341,16 @@ pub const ACTIONS: &[Action] = &[
             ("Set up SBD", "Configurar SBD"),
             "",
             "stonith sbd enable watchdog={watchdog?} device={disk?} SBD_WATCHDOG_TIMEOUT={seconds?}",
-            Trial::Nothing,
         ),
         "It holds from the next start of the cluster on. Without a shared disk the cluster has to be stopped for the change.",
         "Vale desde el próximo arranque del clúster. Sin disco compartido hay que parar el clúster para el cambio.",
     ),
     noted(
-        action("sbd-disable", ("Switch SBD off", "Apagar SBD"), "", "stonith sbd disable", Trial::Nothing),
+        action("sbd-disable", ("Switch SBD off", "Apagar SBD"), "", "stonith sbd disable"),
         "It holds from the next start of the cluster on.",
         "Vale desde el próximo arranque del clúster.",
     ),
-    // Access rules.
+    // ACLs.
     needs(
         Right::Grant,
         action(
@@ -468,18 +358,11 @@ pub const ACTIONS: &[Action] = &[
             ("New role", "Rol nuevo"),
             "",
             "acl role create {id} description={description?} {permission} xpath {xpath}",
-            Trial::Same,
         ),
     ),
     needs(
         Right::Grant,
-        action(
-            "role-delete",
-            ("Delete the role", "Borrar el rol"),
-            "role",
-            "acl role delete {role}",
-            Trial::Same,
-        ),
+        action("role-delete", ("Delete the role", "Borrar el rol"), "role", "acl role delete {role}"),
     ),
     needs(
         Right::Grant,
@@ -488,7 +371,6 @@ pub const ACTIONS: &[Action] = &[
             ("Add a permission", "Añadir un permiso"),
             "role",
             "acl permission add {role} {permission} xpath {xpath}",
-            Trial::Same,
         ),
     ),
     needs(
@@ -498,7 +380,6 @@ pub const ACTIONS: &[Action] = &[
             ("Remove the permission", "Quitar el permiso"),
             "permission-id",
             "acl permission delete {permission-id}",
-            Trial::Same,
         ),
     ),
     needs(
@@ -508,7 +389,6 @@ pub const ACTIONS: &[Action] = &[
             ("Give it to a new user", "Darlo a un usuario nuevo"),
             "role",
             "acl user create {user} {role}",
-            Trial::Same,
         ),
     ),
     needs(
@@ -518,7 +398,6 @@ pub const ACTIONS: &[Action] = &[
             ("Take it from the user", "Quitarlo al usuario"),
             "role",
             "acl role unassign {role} from user {user}",
-            Trial::Same,
         ),
     ),
     needs(
@@ -528,7 +407,6 @@ pub const ACTIONS: &[Action] = &[
             ("Give it to a new group", "Darlo a un grupo nuevo"),
             "role",
             "acl group create {name} {role}",
-            Trial::Same,
         ),
     ),
     needs(
@@ -538,7 +416,6 @@ pub const ACTIONS: &[Action] = &[
             ("Take it from the group", "Quitarlo al grupo"),
             "role",
             "acl role unassign {role} from group {name}",
-            Trial::Same,
         ),
     ),
     needs(
@@ -548,18 +425,11 @@ pub const ACTIONS: &[Action] = &[
             ("Give it to a known user or group", "Darlo a un usuario o grupo conocido"),
             "role",
             "acl role assign {role} to {name}",
-            Trial::Same,
         ),
     ),
     needs(
         Right::Grant,
-        action(
-            "acl-enable",
-            ("Apply the access rules", "Aplicar las reglas de acceso"),
-            "",
-            "acl enable",
-            Trial::Same,
-        ),
+        action("acl-enable", ("Apply the access rules", "Aplicar las reglas de acceso"), "", "acl enable"),
     ),
     needs(
         Right::Grant,
@@ -568,7 +438,6 @@ pub const ACTIONS: &[Action] = &[
             ("Ignore the access rules", "No aplicar las reglas de acceso"),
             "",
             "acl disable",
-            Trial::Same,
         ),
     ),
 ];

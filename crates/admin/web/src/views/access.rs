@@ -1,4 +1,4 @@
-//! Access rules: who may read and change which part of the configuration.
+//! The ACLs: which users may read and change which parts of the configuration.
 
 use maud::{Markup, html};
 use snapshot::Snapshot;

@@ -1,4 +1,4 @@
-//! Other clusters beside the one to which this node belongs, each with a way to its own page.
+//! Other clusters, each with a link to its own web UI.
 
 use maud::{Markup, html};
 

@@ -7,7 +7,7 @@ use crate::components::act;
 use crate::phrases;
 use crate::{View, Viewer};
 
-/// A title, the actions that add to the list, and what belongs to it.
+/// A title, the actions that add a constraint, and the filter for the list.
 type Section<'a> = (&'static str, &'static [&'static str], &'a dyn Fn(&Constraint) -> bool);
 
 pub(super) fn render(snapshot: &Snapshot, view: &View, viewer: &Viewer) -> Markup {

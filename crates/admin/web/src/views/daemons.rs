@@ -1,4 +1,4 @@
-//! The cluster's own services on each node, as that node tells of them.
+//! The cluster services on each node, as that node reports them.
 
 use maud::{Markup, html};
 

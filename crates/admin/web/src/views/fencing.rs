@@ -1,4 +1,4 @@
-//! How the cluster is protected against running things twice.
+//! Fence devices, fencing levels and the fencing history.
 
 use maud::{Markup, html};
 use snapshot::{Event, EventKind, Snapshot};
@@ -26,7 +26,7 @@ pub(super) fn render(snapshot: &Snapshot, view: &View, viewer: &Viewer) -> Marku
         @if let Some(protection) = &snapshot.protection {
             div class={ "notice " (if protection.remedy.is_some() { "warn" } else { "ok" }) } {
                 p { strong { (protection.verdict.text(l)) "." } @if let Some(next) = &protection.remedy { " " (remedy(l, next)) } }
-                // Who is protected is not asked to give it up.
+                // Disabling fencing is not offered while it works.
                 @if protection.remedy.is_some() && (!devices.is_empty() || !is_off) {
                     (act_named(viewer, view, "property", &[("name", switch), ("value", value)], if is_off { l.say("Switch it on", "Activarlo") } else { l.say("Go without (for trying only)", "Seguir sin él (solo para probar)") }))
                 }

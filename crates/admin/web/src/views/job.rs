@@ -1,4 +1,4 @@
-//! How far something is that takes a while.
+//! The progress of a job.
 
 use maud::{Markup, html};
 
@@ -22,7 +22,7 @@ pub(crate) fn render(id: &str, viewer: &Viewer) -> Markup {
         }
         p { code { (job.command) } }
         section.panel {
-            // Only what is new is read out: a node at a time.
+            // A screen reader announces only the node that has changed.
             ul.rows aria-live="polite" aria-atomic="false" aria-label=(l.say("How far it is", "Cómo va")) {
                 @for step in job.steps() {
                     @let (tone, text) = step.state(l);
@@ -35,7 +35,7 @@ pub(crate) fn render(id: &str, viewer: &Viewer) -> Markup {
             }
         }
         @if job.has_ended {
-            // The script goes there by itself.
+            // The script follows this link automatically.
             p { a.a.p data-go="" href=(address) { (l.say("See what came of it", "Ver el resultado")) } }
         } @else {
             p.soft { (l.say(
@@ -47,7 +47,7 @@ pub(crate) fn render(id: &str, viewer: &Viewer) -> Markup {
     }
 }
 
-/// Above every other view: what this user has begun.
+/// The notices about this user's jobs, shown above every other view.
 pub(crate) fn notices(viewer: &Viewer) -> Markup {
     let l = viewer.language;
     html! {

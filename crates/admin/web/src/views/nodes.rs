@@ -57,7 +57,7 @@ pub(super) fn one(snapshot: &Snapshot, name: &str, view: &View, viewer: &Viewer)
                 NodeKind::Remote => { (l.say("remote node", "nodo remoto")) " · " }
                 NodeKind::Guest => { (l.say("guest node", "nodo invitado")) " · " }
             }
-            // Who was given names knows no addresses.
+            // If corosync.conf has host names instead of addresses, do not repeat the name.
             @let leads = (snapshot.dc.as_deref() == Some(name)).then(|| l.say("leads the cluster", "dirige el clúster"));
             @let facts: Vec<&str> = node.addresses.iter().map(String::as_str).filter(|one| *one != node.name).chain(leads).collect();
             (facts.join(" · "))

@@ -11,7 +11,7 @@ use crate::{View, Viewer};
 
 /// Events that the overview shows.
 const EVENTS: usize = 8;
-/// Resources that a node's card shows; a long list has a page of its own.
+/// The most resources on a node's card. The node's own page has them all.
 const CHIPS: usize = 12;
 
 pub(super) fn render(snapshot: &Snapshot, view: &View, viewer: &Viewer) -> Markup {
@@ -34,7 +34,7 @@ pub(super) fn render(snapshot: &Snapshot, view: &View, viewer: &Viewer) -> Marku
                 section.panel.stage aria-label=(l.say("Nodes and what they run", "Nodos y lo que ejecutan")) {
                     (addresses(viewer, &services))
                     div.nodes { @for one in &snapshot.nodes { (card(snapshot, one, &services, viewer)) } }
-                    (footing(snapshot, viewer))
+                    (health_summary(snapshot, viewer))
                 }
                 @if services.is_empty() { (beginning(view, viewer)) }
                 @if !down.is_empty() {
@@ -46,7 +46,7 @@ pub(super) fn render(snapshot: &Snapshot, view: &View, viewer: &Viewer) -> Marku
                                     div {
                                         (link(&View::Resource(one.id.clone()), &one.id)) " " (state_of(l, one))
                                         @for failure in one.failures.iter().take(1) { p { (failure.text) " (" (failure.node) ")" } }
-                                        // What keeps everything from running stands above.
+                                        // The lack of quorum is a warning above.
                                         @if let Some(reason) = one.reason.as_ref().filter(|reason| !snapshot.is_lack_of_quorum(reason)) {
                                             p { (reason.kind.text(l)) "." @if let Some(fix) = &reason.remedy { " " (remedy(l, fix)) } }
                                         }
@@ -70,7 +70,7 @@ pub(super) fn render(snapshot: &Snapshot, view: &View, viewer: &Viewer) -> Marku
     }
 }
 
-/// The addresses at which clients reach the cluster, and where they are.
+/// The virtual IPs, and the nodes that have them.
 fn addresses(viewer: &Viewer, services: &[(&Resource, Vec<&str>)]) -> Markup {
     let l = viewer.language;
     let floating: Vec<(&str, &str)> = services
@@ -91,13 +91,13 @@ fn addresses(viewer: &Viewer, services: &[(&Resource, Vec<&str>)]) -> Markup {
     }
 }
 
-/// What the nodes stand on: quorum, links, protection.
-fn footing(snapshot: &Snapshot, viewer: &Viewer) -> Markup {
+/// The state of quorum, links and fencing.
+fn health_summary(snapshot: &Snapshot, viewer: &Viewer) -> Markup {
     let l = viewer.language;
     let links = || snapshot.nodes.iter().flat_map(|node| &node.links);
     let (up, all) = (links().filter(|link| link.is_up).count(), links().count());
     html! {
-        p.footing {
+        p.health_summary {
             @if let Some(snapshot::Votes { present, expected, .. }) = snapshot.votes {
                 @let (tone, word) = if snapshot.has_quorum { (Tone::Good, l.say("quorum", "quórum")) } else { (Tone::Bad, l.say("no quorum", "sin quórum")) };
                 (pill(tone, &say!(l, "{word}: {present} of {expected} votes", "{word}: {present} de {expected} votos")))
@@ -105,7 +105,7 @@ fn footing(snapshot: &Snapshot, viewer: &Viewer) -> Markup {
             @if all > 0 {
                 (pill(if up == all { Tone::Good } else { Tone::Warn }, &say!(l, "links from here: {up} of {all}", "enlaces desde aquí: {up} de {all}")))
             }
-            // What it lacks is a warning above.
+            // A fencing problem is a warning above.
             @if snapshot.protection.as_ref().is_some_and(|protection| protection.remedy.is_none()) {
                 (pill(Tone::Good, l.say("protected against running twice", "protegido contra la doble ejecución")))
             }
@@ -126,7 +126,7 @@ fn card(snapshot: &Snapshot, node: &Node, services: &[(&Resource, Vec<&str>)], v
         article class={ "node " (tone.class()) } {
             h2 { (link(&View::Node(node.name.clone()), &node.name)) " " (pill(tone, state)) }
             small {
-                // An engine that was given names knows no addresses.
+                // If corosync.conf has host names instead of addresses, do not repeat the name.
                 @let addresses: Vec<&str> = node.addresses.iter().map(String::as_str).filter(|one| *one != node.name).collect();
                 (addresses.join(", "))
                 @if snapshot.dc.as_deref() == Some(&node.name) { @if !addresses.is_empty() { " · " } (l.say("leads the cluster", "dirige el clúster")) }
@@ -149,12 +149,12 @@ fn card(snapshot: &Snapshot, node: &Node, services: &[(&Resource, Vec<&str>)], v
     }
 }
 
-/// The address of an address, the type of anything else.
+/// The address of a virtual IP, or else the type of the agent.
 fn kind(resource: &Resource) -> &str {
     resource.option("ip").unwrap_or_else(|| resource.agent.rsplit(':').next().unwrap_or_default())
 }
 
-/// A new cluster has nothing to look at: what most people want first.
+/// The first steps, for a cluster without resources.
 fn beginning(view: &View, viewer: &Viewer) -> Markup {
     let l = viewer.language;
     html! {

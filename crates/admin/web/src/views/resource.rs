@@ -1,4 +1,4 @@
-//! All resources, and one of them with everything about it.
+//! The list of resources, and the page of one resource.
 
 use std::sync::Arc;
 
@@ -130,7 +130,7 @@ fn contains(top: &Resource, id: &str) -> bool {
     top.members.iter().any(|member| member.id == id || contains(member, id))
 }
 
-/// Events of a resource and of what is in it. The history numbers the instances of a clone.
+/// The events of a resource and its members. Clone instances have a numeric suffix in the history.
 fn events<'a>(snapshot: &'a Snapshot, resource: &Resource) -> Vec<&'a Event> {
     let is_own = |name: &str| {
         let plain = name.split(':').next().unwrap_or_default();
@@ -188,7 +188,7 @@ fn actions(resource: &Resource, around: Option<&Resource>, view: &View, viewer: 
     }
 }
 
-/// Why it runs where it runs, from the scheduler.
+/// The scheduler's reasons for the resource's placement.
 fn why(running: &Running, resource: &Resource, viewer: &Viewer) -> Markup {
     let options = Options { now_s: viewer.now_s, zone: viewer.zone, trail: true, ..Options::default() };
     let decision = schedule_shared(Arc::clone(&running.cib), &options).ok();
@@ -196,9 +196,9 @@ fn why(running: &Running, resource: &Resource, viewer: &Viewer) -> Markup {
     html! { @for answer in answers.iter().take(ANSWERS_MAX) { (answered(viewer.language, &running.snapshot, answer)) } }
 }
 
-/// A cause in words: the sentence of a rule says more than its id.
+/// A reason as text. A constraint is described rather than named by its id.
 fn cause(l: Language, snapshot: &Snapshot, reason: &why::Reason) -> String {
-    // That a move has left the rule, or that the other resource runs nowhere, is not in the sentence.
+    // Other reasons say more than the constraint does, such as that a move left it or that the primary is stopped.
     let is_the_rule = reason.remedy == Some(status::Remedy::ShowConstraints);
     match snapshot.constraints.iter().find(|rule| is_the_rule && rule.id == reason.cause) {
         Some(rule) => phrases::constraint(l, rule).trim_end_matches('.').to_string(),
@@ -221,7 +221,7 @@ fn answered(l: Language, snapshot: &Snapshot, answer: &Answer) -> Markup {
                     li { (reason.kind.text(l)) @if let Some(fix) = &reason.remedy { " " (remedy(l, fix)) } }
                 }
                 @for place in &answer.nodes {
-                    // Where no rule says otherwise a score of nothing is given: that explains nothing.
+                    // The default score of zero explains nothing.
                     @let steps: Vec<_> = place.steps.iter().filter(|step| step.from != step.to && step.reason.kind != why::ReasonKind::DefaultScore).collect();
                     li {
                         strong { (place.node) } ": "

@@ -35,7 +35,7 @@ pub(super) fn render(snapshot: &Snapshot, view: &View, viewer: &Viewer) -> Marku
                     @for (name, value) in pairs {
                         li {
                             span { (name) " = " strong { (crate::components::masked(name, value)) } }
-                            // What the manager writes itself is nothing to set.
+                            // Properties that Pacemaker maintains cannot be edited.
                             @if !matches!(name.as_str(), "have-watchdog" | "dc-version" | "cluster-infrastructure") {
                                 (act_named(viewer, view, action, &[("name", name), ("value", if base::is_secret_name(name) { "" } else { value })], l.say("Change", "Cambiar")))
                             }

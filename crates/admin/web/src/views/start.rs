@@ -1,4 +1,4 @@
-//! A node on which no cluster runs, and one that belongs to none.
+//! The pages for a node whose cluster is stopped, and for one that belongs to no cluster.
 
 use maud::{Markup, html};
 

@@ -1,4 +1,4 @@
-//! SBD: nodes that end themselves when they cannot take part any more.
+//! Self-fencing with SBD.
 
 use maud::{Markup, html};
 

@@ -1,12 +1,11 @@
-//! The cluster as web interfaces of pcs know it (`/remote/status`): nodes, resources with their
-//! states, constraints, access rules.
+//! The cluster in the form of `/remote/status`: nodes, resources with their states, constraints and ACLs.
 
 use cib_model::nvset::{self, NvPair, NvSet, SetKind};
 use cib_model::text::is_true;
 use serde_json::{Map, Value, json};
 use xml::{Document, Element};
 
-/// Results of an agent that are no failure: it runs, does not, or has not answered yet.
+/// Agent exit codes that are not failures: running, promoted, degraded and pending.
 const HARMLESS: [i64; 4] = [0, 8, 190, 193];
 const NOT_RUNNING: i64 = 7;
 
@@ -14,7 +13,7 @@ fn attributes(element: Element<'_>) -> Map<String, Value> {
     element.attrs().map(|(name, value)| (name.to_string(), value.into())).collect()
 }
 
-/// Pairs in all sets of a kind, but for those that only point to another one.
+/// The pairs in all sets of a kind, except for references to other pairs.
 fn pairs(element: Element<'_>, kind: SetKind) -> Vec<Value> {
     let json = |pair: NvPair<'_>| {
         Some(json!({"id": pair.id()?, "name": pair.name()?, "value": pair.value().unwrap_or("")}))
@@ -26,11 +25,11 @@ fn value<'a>(element: Element<'a>, kind: SetKind, name: &str) -> Option<&'a str>
     nvset::own_pairs(element, kind).filter(|pair| pair.is_named(name)).find_map(NvPair::value)
 }
 
-/// The configuration, and what the manager says of the state.
+/// The CIB and `crm_mon`'s XML.
 pub struct Entities<'a> {
     pub cib: &'a Document,
     pub state: &'a Document,
-    /// Whether what agents answered is told.
+    /// Whether the operation history is included.
     pub with_operations: bool,
 }
 
@@ -40,7 +39,7 @@ impl<'a> Entities<'a> {
         found.into_iter().flat_map(|section| section.children())
     }
 
-    /// Resources with their members, as the configuration has them.
+    /// The configured resources with their members.
     pub fn resources(&self) -> Vec<Value> {
         self.section("resources").filter_map(|resource| self.resource(resource, None, false)).collect()
     }
@@ -82,7 +81,7 @@ impl<'a> Entities<'a> {
                 }
                 all["member"] = member;
             }
-            // Bundles are not among what these interfaces know.
+            // pcs-web-ui does not support bundles.
             _ => return None,
         }
         Some(all)
@@ -115,7 +114,7 @@ impl<'a> Entities<'a> {
         }
     }
 
-    /// Each instance of a resource, as the manager sees it.
+    /// The state of each instance of a resource.
     fn states(&self, id: &str) -> Vec<Value> {
         let list = self.state.root_element().child("resources");
         let all = list.into_iter().flat_map(|list| list.descendants());
@@ -139,7 +138,7 @@ impl<'a> Entities<'a> {
         .collect()
     }
 
-    /// What agents answered for a resource, and the failures among it.
+    /// The operation history of a resource, and its failed operations.
     fn operations(&self, id: &str) -> (Vec<Value>, Vec<Value>) {
         let (mut all, mut failures) = (Vec::new(), Vec::new());
         let states =
@@ -195,10 +194,10 @@ impl<'a> Entities<'a> {
         (all, failures)
     }
 
-    /// Constraints by kind; a rule stands for its constraint.
+    /// The constraints by kind. A location constraint with rules is listed by its rules.
     pub fn constraints(&self) -> Value {
         let mut all: Map<String, Value> = Map::new();
-        // These interfaces know no places for sets of resources.
+        // pcs-web-ui does not support location constraints with resource sets.
         let is_known =
             |one: &Element<'_>| one.name() != "rsc_location" || one.child("resource_set").is_none();
         for constraint in self.section("constraints").filter(is_known) {
@@ -297,7 +296,7 @@ impl<'a> Entities<'a> {
         Value::Object(all)
     }
 
-    /// Pairs of each node.
+    /// The pairs of each node.
     pub fn of_nodes(&self, kind: SetKind) -> Value {
         let nodes = self
             .section("nodes")
@@ -328,7 +327,7 @@ fn has_role(resource: &Value, role: &str) -> bool {
         .is_some_and(|members| members.iter().any(|member| has_role(member, role)))
 }
 
-/// A group is as well as its first member; with others that do not run, it runs in part.
+/// A group has the status of its first member, but is partially running if another member is not running.
 fn group_status(members: &[Value]) -> String {
     let status = |member: &Value| member["status"].as_str().unwrap_or("blocked").to_string();
     let first = members.first().map_or_else(|| "running".into(), status);
@@ -336,7 +335,7 @@ fn group_status(members: &[Value]) -> String {
     if first == "running" && !all_run { "partially running".into() } else { first }
 }
 
-/// A rule in words.
+/// A rule as text.
 fn expression(rule: Element<'_>) -> String {
     let glue = format!(" {} ", rule.attr("boolean-op").unwrap_or("and"));
     let part = |part: Element<'_>| {
@@ -406,9 +405,9 @@ mod tests {
         assert_eq!(entities.of_nodes(SetKind::Instance)["n1"][0]["value"], "b");
     }
 
-    /// pcs-web-ui shows nothing of a cluster if one part of the answer has a form that it does not know.
+    /// pcs-web-ui shows nothing of a cluster if any part of the response has an unknown form.
     #[test]
-    fn what_web_interfaces_cannot_read_is_left_out() {
+    fn unsupported_elements_are_omitted() {
         let cib = CIB
             .replace(
                 "<rsc_order",

@@ -1,0 +1,216 @@
+//! Turns the form of an action into a typed request for a worker.
+
+use admin::{Force, ForceFlag};
+use web::actions::Override;
+use web::{Form, Panel};
+
+use crate::worker::operation::{
+    AclOperation as A, ClusterOperation as C, ConstraintOperation as K, NodeOperation as N, Operation, Pairs,
+    ResourceOperation as R, SetKind,
+};
+use crate::worker::protocol::Preview;
+
+pub fn force(form: &Form) -> Force {
+    Force::flags(Override::given(form).into_iter().map(|given| match given {
+        Override::Force => ForceFlag::Force,
+        Override::SkipOffline => ForceFlag::SkipOffline,
+    }))
+}
+
+/// What the preview of an action simulates; `None` if its effect cannot be predicted.
+pub fn preview(panel: &Panel) -> Option<Preview> {
+    match operation(panel) {
+        // The only action without an operation is the question "What if it fails?".
+        None | Some(Operation::Node(_, N::Fence)) => Some(Preview::NodeLoss(panel.form.text("node").into())),
+        Some(Operation::Node(name, N::Stop | N::Remove)) => {
+            Some(Preview::Operation(Operation::Node(name, N::Standby(true))))
+        }
+        Some(operation @ Operation::Resource(..)) => Some(Preview::Operation(operation)),
+        Some(operation) => operation.changes_only_cib().then_some(Preview::Operation(operation)),
+    }
+}
+
+/// The operation of an action whose form is complete.
+pub fn operation(panel: &Panel) -> Option<Operation> {
+    let form = &panel.form;
+    let text = |name: &str| form.text(name).to_string();
+    let pair = || vec![(text("name"), text("value"))];
+    let option = |name: &str| vec![(name.to_string(), text(name))];
+    let parameters = || form.starting("o_").map(|(name, value)| (name.into(), value.into())).collect();
+    let resource = |operation| Operation::Resource(text("resource"), operation);
+    let node = |operation| Operation::Node(text("node"), operation);
+    let location = |avoid| K::Location {
+        resource: text("resource"),
+        node: text("node"),
+        score: form.optional("score"),
+        avoid,
+    };
+    let sets = |kind, options| {
+        Operation::Constraint(K::Sets { kind, sets: resource_sets(&form.list("resources")), options })
+    };
+    let unassign =
+        |name, is_group| A::Unassign { role: text("role"), name: text(name), is_group, autodelete: false };
+    Some(match panel.action.name {
+        "create" => Operation::Resource(
+            text("id"),
+            R::Create { agent: text("agent"), parameters: parameters(), group: form.optional("group") },
+        ),
+        "device-create" => Operation::Resource(
+            text("id"),
+            R::CreateFenceDevice { agent: text("agent"), parameters: parameters() },
+        ),
+        "update" => resource(R::Update(parameters())),
+        "device-update" => resource(R::UpdateFenceDevice(parameters())),
+        "delete" => resource(R::Delete),
+        "device-delete" => resource(R::DeleteFenceDevice),
+        "move" => resource(R::Move { node: form.optional("node") }),
+        "ban" => resource(R::Ban { node: form.optional("node") }),
+        "clear" => resource(R::Clear),
+        "disable" => resource(R::Disable),
+        "enable" => resource(R::Enable),
+        "restart" => resource(R::Restart),
+        "cleanup" => resource(R::CleanUp { strict: false }),
+        "refresh" => resource(R::Refresh { strict: false }),
+        "unmanage" => resource(R::Unmanage),
+        "manage" => resource(R::Manage),
+        "meta" => resource(R::SetMeta(pair())),
+        "demand" => resource(R::SetUtilization(pair())),
+        "clone" => resource(R::Clone { promotable: false }),
+        "promotable" => resource(R::Clone { promotable: true }),
+        "unclone" => resource(R::Unclone),
+        "group" => resource(R::AddToGroup(text("group"))),
+        "ungroup" => resource(R::RemoveFromGroup(text("group"))),
+
+        "standby" => node(N::Standby(true)),
+        "unstandby" => node(N::Standby(false)),
+        "maintenance" => node(N::Maintenance(true)),
+        "unmaintenance" => node(N::Maintenance(false)),
+        "node-start" => node(N::Start),
+        "node-stop" => node(N::Stop),
+        "attribute" => node(N::SetAttributes(pair())),
+        "utilization" => node(N::SetUtilization(pair())),
+        "fence" => node(N::Fence),
+        "confirm" => node(N::ConfirmFenced),
+        "node-add" => Operation::Node(text("name"), N::Add { address: form.optional("address") }),
+        "node-remove" => node(N::Remove),
+        "level-add" => node(N::AddFencingLevel { level: text("level"), devices: form.list("devices") }),
+        "level-remove" => node(N::RemoveFencingLevel { level: text("level") }),
+
+        "auth" => Operation::Cluster(C::CheckPcsd(form.list("nodes"))),
+        "start-all" => Operation::Cluster(C::Start { all: true, wait: true }),
+        "stop-all" => Operation::Cluster(C::Stop { all: true, only: None }),
+        "enable-all" => Operation::Cluster(C::Enable { all: true }),
+        "disable-all" => Operation::Cluster(C::Disable { all: true }),
+        "setup" => Operation::Cluster(C::Setup { name: text("name"), nodes: form.list("nodes") }),
+        "destroy" => Operation::Cluster(C::Destroy { all: true }),
+        "sbd-enable" => Operation::Cluster(C::EnableSbd {
+            watchdog: form.optional("watchdog"),
+            device: form.optional("disk"),
+            timeout: form.optional("seconds"),
+        }),
+        "sbd-disable" => Operation::Cluster(C::DisableSbd),
+        "property" => Operation::SetProperties(pair()),
+        "default" => Operation::SetResourceDefaults(pair()),
+        "op-default" => Operation::SetOperationDefaults(pair()),
+
+        "prefer" => Operation::Constraint(location(false)),
+        "avoid" => Operation::Constraint(location(true)),
+        "location-rule" => Operation::Constraint(K::LocationRule {
+            resource: text("resource"),
+            rule: text("rule"),
+            options: option("score"),
+        }),
+        "together" => Operation::Constraint(K::Colocation {
+            resource: text("resource"),
+            with: text("other"),
+            score: text("score"),
+        }),
+        "after" => Operation::Constraint(K::Order {
+            first: (String::new(), text("other")),
+            then: (String::new(), text("resource")),
+            options: Vec::new(),
+        }),
+        "ticket" => Operation::Constraint(K::Ticket { ticket: text("ticket"), resource: text("resource") }),
+        "together-set" => sets(SetKind::Colocation, option("score")),
+        "order-set" => sets(SetKind::Order, Vec::new()),
+        "ticket-set" => sets(SetKind::Ticket, option("ticket")),
+        "rule-delete" => Operation::Constraint(K::Delete(text("constraint"))),
+
+        "role-create" => Operation::Acl(A::CreateRole {
+            id: text("id"),
+            description: form.optional("description"),
+            access: text("permission"),
+            xpath: text("xpath"),
+        }),
+        "role-delete" => Operation::Acl(A::DeleteRole(text("role"))),
+        "permission-add" => Operation::Acl(A::AddPermission {
+            role: text("role"),
+            access: text("permission"),
+            xpath: text("xpath"),
+        }),
+        "permission-delete" => Operation::Acl(A::DeletePermission(text("permission-id"))),
+        "user-create" => {
+            Operation::Acl(A::CreateSubject { role: text("role"), name: text("user"), is_group: false })
+        }
+        "group-create" => {
+            Operation::Acl(A::CreateSubject { role: text("role"), name: text("name"), is_group: true })
+        }
+        "user-remove" => Operation::Acl(unassign("user", false)),
+        "group-remove" => Operation::Acl(unassign("name", true)),
+        "assign" => Operation::Acl(A::Assign { role: text("role"), name: text("name"), is_group: None }),
+        "acl-enable" => Operation::Acl(A::SetEnabled(true)),
+        "acl-disable" => Operation::Acl(A::SetEnabled(false)),
+        _ => return None,
+    })
+}
+
+/// As in the pcs command that is shown, `set` begins another set, and `name=value` is an option of the current one.
+fn resource_sets(items: &[String]) -> Vec<(Vec<String>, Pairs)> {
+    let set = |items: &[String]| {
+        let options = items
+            .iter()
+            .filter_map(|item| item.split_once('='))
+            .map(|(name, value)| (name.into(), value.into()));
+        (items.iter().filter(|item| !item.contains('=')).cloned().collect(), options.collect())
+    };
+    items.split(|item| item == "set").map(set).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use web::actions::{ACTIONS, find};
+
+    use super::*;
+
+    /// The user confirms the command that is shown, so the operation must not use other fields, or ignore any.
+    #[test]
+    fn each_operation_has_the_values_of_its_command() {
+        let fields = "resource resources other node name value group id agent address nodes score ticket rule constraint level \
+            devices watchdog disk seconds description permission xpath role permission-id user o_option";
+        let mut form = Form::default();
+        fields.split(' ').for_each(|field| form.set(field, &format!("@{field}@")));
+        for action in ACTIONS {
+            let panel = Panel::new(action, form.clone(), None);
+            let operation = operation(&panel);
+            assert_eq!(operation.is_none(), action.words.is_empty(), "{}", action.name);
+            let (operation, command) =
+                (format!("{operation:?}"), action.command(&panel.form).unwrap().text());
+            for value in fields.split(' ').map(|field| format!("@{field}@")) {
+                assert_eq!(
+                    operation.contains(&value),
+                    command.contains(&value),
+                    "{value}: {command}: {operation}"
+                );
+            }
+        }
+    }
+
+    #[test]
+    fn a_preview_simulates_operations_that_act_outside_the_cib() {
+        let of = |name| preview(&Panel::new(find(name).unwrap(), Form::parse("node=n1"), None));
+        assert_eq!(of("fence"), Some(Preview::NodeLoss("n1".into())));
+        assert_eq!(of("down"), of("fence"));
+        assert_eq!(of("node-stop"), of("standby"));
+        assert_eq!([of("confirm"), of("destroy"), of("sbd-enable")], [None, None, None]);
+    }
+}

@@ -1,0 +1,273 @@
+//! The operations that the web UI and the `/remote/` calls can ask of a worker.
+
+use serde::{Deserialize, Serialize};
+
+/// Names and values. An empty value removes the name. The values may be secrets.
+pub type Pairs = Vec<(String, String)>;
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Operation {
+    Resource(String, ResourceOperation),
+    Node(String, NodeOperation),
+    Constraint(ConstraintOperation),
+    Acl(AclOperation),
+    Cluster(ClusterOperation),
+    Local(LocalOperation),
+    SetProperties(Pairs),
+    SetResourceDefaults(Pairs),
+    SetOperationDefaults(Pairs),
+    /// Returns the definitions of all cluster properties.
+    PropertyDefinitions,
+}
+
+impl Operation {
+    /// Whether it has no effect outside the CIB, so that it is safe to run on a copy.
+    pub fn changes_only_cib(&self) -> bool {
+        use {NodeOperation as N, ResourceOperation as R};
+        match self {
+            Self::Resource(_, operation) => {
+                !matches!(operation, R::Restart | R::Move { .. } | R::CleanUp { .. } | R::Refresh { .. })
+            }
+            Self::Node(_, operation) => matches!(
+                operation,
+                N::Standby(_)
+                    | N::Maintenance(_)
+                    | N::SetAttributes(_)
+                    | N::SetUtilization(_)
+                    | N::AddFencingLevel { .. }
+                    | N::RemoveFencingLevel { .. }
+            ),
+            Self::Constraint(_)
+            | Self::Acl(_)
+            | Self::SetProperties(_)
+            | Self::SetResourceDefaults(_)
+            | Self::SetOperationDefaults(_) => true,
+            Self::Cluster(_) | Self::Local(_) | Self::PropertyDefinitions => false,
+        }
+    }
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub enum ResourceOperation {
+    Create {
+        agent: String,
+        parameters: Pairs,
+        group: Option<String>,
+    },
+    CreateFenceDevice {
+        agent: String,
+        parameters: Pairs,
+    },
+    Update(Pairs),
+    UpdateFenceDevice(Pairs),
+    Delete,
+    DeleteFenceDevice,
+    SetMeta(Pairs),
+    SetUtilization(Pairs),
+    Enable,
+    Disable,
+    Manage,
+    Unmanage,
+    Restart,
+    Move {
+        node: Option<String>,
+    },
+    Ban {
+        node: Option<String>,
+    },
+    Clear,
+    CleanUp {
+        strict: bool,
+    },
+    Refresh {
+        strict: bool,
+    },
+    Clone {
+        promotable: bool,
+    },
+    Unclone,
+    AddToGroup(String),
+    RemoveFromGroup(String),
+    /// Dissolves a group.
+    Ungroup,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub enum NodeOperation {
+    Standby(bool),
+    Maintenance(bool),
+    SetAttributes(Pairs),
+    SetUtilization(Pairs),
+    Fence,
+    /// Declares the node fenced. The caller has obtained the user's confirmation.
+    ConfirmFenced,
+    AddFencingLevel {
+        level: String,
+        devices: Vec<String>,
+    },
+    RemoveFencingLevel {
+        level: String,
+    },
+    Start,
+    Stop,
+    /// Adds the node to the cluster, and starts and enables it.
+    Add {
+        address: Option<String>,
+    },
+    Remove,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub enum ConstraintOperation {
+    Location {
+        resource: String,
+        node: String,
+        score: Option<String>,
+        avoid: bool,
+    },
+    /// `options` has `score` or `score-attribute`.
+    LocationRule {
+        resource: String,
+        rule: String,
+        options: Pairs,
+    },
+    Colocation {
+        resource: String,
+        with: String,
+        score: String,
+    },
+    /// Each side is an action and a resource. An empty action means `start`.
+    Order {
+        first: (String, String),
+        then: (String, String),
+        options: Pairs,
+    },
+    Ticket {
+        ticket: String,
+        resource: String,
+    },
+    Sets {
+        kind: SetKind,
+        sets: Vec<(Vec<String>, Pairs)>,
+        options: Pairs,
+    },
+    Delete(String),
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub enum SetKind {
+    Colocation,
+    Order,
+    Ticket,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub enum AclOperation {
+    SetEnabled(bool),
+    CreateRole {
+        id: String,
+        description: Option<String>,
+        access: String,
+        xpath: String,
+    },
+    DeleteRole(String),
+    AddPermission {
+        role: String,
+        access: String,
+        xpath: String,
+    },
+    DeletePermission(String),
+    CreateSubject {
+        role: String,
+        name: String,
+        is_group: bool,
+    },
+    /// Without `is_group`, the name is that of a user or, if there is none, of a group.
+    Assign {
+        role: String,
+        name: String,
+        is_group: Option<bool>,
+    },
+    Unassign {
+        role: String,
+        name: String,
+        is_group: bool,
+        autodelete: bool,
+    },
+}
+
+/// `all` selects every node instead of the local one.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub enum ClusterOperation {
+    Start {
+        all: bool,
+        wait: bool,
+    },
+    Stop {
+        all: bool,
+        only: Option<Daemon>,
+    },
+    Enable {
+        all: bool,
+    },
+    Disable {
+        all: bool,
+    },
+    Destroy {
+        all: bool,
+    },
+    /// Creates a cluster, and starts and enables it.
+    Setup {
+        name: String,
+        nodes: Vec<String>,
+    },
+    RemoveNodesFromCib(Vec<String>),
+    /// Fails unless the pcsd of each node accepts this node's token.
+    CheckPcsd(Vec<String>),
+    EnableSbd {
+        watchdog: Option<String>,
+        device: Option<String>,
+        timeout: Option<String>,
+    },
+    DisableSbd,
+}
+
+impl ClusterOperation {
+    pub fn is_for_all_nodes(&self) -> bool {
+        match self {
+            Self::Start { all, .. }
+            | Self::Stop { all, .. }
+            | Self::Enable { all }
+            | Self::Disable { all }
+            | Self::Destroy { all } => *all,
+            _ => false,
+        }
+    }
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Daemon {
+    Pacemaker,
+    Corosync,
+}
+
+/// Operations on the files of this node. Certificates and archives are in base64.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub enum LocalOperation {
+    RestoreBackup(String),
+    /// Sets cluster properties in the CIB file of a node on which Pacemaker is stopped.
+    SetStoredProperties(Pairs),
+    /// Returns the text of the SBD configuration.
+    GetSbdConfig,
+    SetSbdConfig(String),
+    /// Returns the paths of the watchdog devices.
+    ListWatchdogs,
+    /// Returns the signed certificate.
+    SignQdeviceRequest {
+        cluster: String,
+        request: String,
+    },
+    InitQdeviceCertificates(String),
+    ImportQdeviceCertificate(String),
+    DestroyQdeviceCertificates,
+}

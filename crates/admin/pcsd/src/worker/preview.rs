@@ -1,0 +1,133 @@
+//! Predicts the effect of an operation: runs it on a copy of the CIB, and asks the scheduler.
+
+use admin::store::{MemoryStore, Store, StoreError};
+use admin::{Env, Error, reports, resource};
+use cib_model::iso8601::Zone;
+use pacemaker_client::Place;
+use simulate::what_if::{self, Outlook, Scenario, Trial, live_quorum};
+use xml::Document;
+
+use super::execute;
+use super::operation::{Operation, ResourceOperation};
+use super::protocol::Preview;
+
+reports! {
+    enum PreviewReport {
+        SimulationFailed { reason: String } = Other("{reason}"),
+    }
+}
+
+fn failed(error: what_if::Error) -> Error {
+    Error::failed(PreviewReport::SimulationFailed { reason: error.to_string() })
+}
+
+/// A CIB in memory that, like the CIB manager, enforces the schema and the user's ACLs.
+struct CheckedCopy(MemoryStore);
+
+impl Store for CheckedCopy {
+    fn load(&mut self) -> Result<Document, StoreError> {
+        self.0.load()
+    }
+
+    fn save(&mut self, before: &Document, after: &Document) -> Result<(), StoreError> {
+        self.0.save(before, &admin::dry_run::accepted(before, after, false)?)
+    }
+
+    fn place(&self) -> Place {
+        self.0.place()
+    }
+}
+
+/// The CIB of the trial after a change. The store of `env` is not touched.
+fn changed<T>(
+    env: &mut Env<'_>,
+    trial: &Trial,
+    change: impl FnOnce(&mut Env<'_>) -> Result<T, Error>,
+) -> Result<Document, Error> {
+    let mut copy = CheckedCopy(MemoryStore(trial.cib().clone()));
+    change(&mut Env { force: env.force.clone(), ..Env::new(env.paths, &mut copy, &mut *env.reporter) })?;
+    Ok(copy.0.0)
+}
+
+pub(super) fn simulate(env: &mut Env<'_>, subject: Preview) -> Result<Outlook, Error> {
+    let mut trial = Trial::new(env.load()?, sys::clock::now_s(), Zone::Local(sys::clock::utc_offset_s))
+        .map_err(failed)?;
+    let mut scenario = Scenario::default();
+    match subject {
+        Preview::NodeLoss(node) => scenario.lost.push(node),
+        Preview::Operation(operation) => apply(env, &mut trial, operation)?,
+    }
+    let live: Option<what_if::LiveQuorum<'_>> = env.store.is_live().then_some(&live_quorum);
+    trial.finish_with_loss(scenario, live).map_err(failed)
+}
+
+/// Operations that need a running cluster are replaced by changes with the same effect.
+fn apply(env: &mut Env<'_>, trial: &mut Trial, operation: Operation) -> Result<(), Error> {
+    let cib = match operation {
+        Operation::Resource(id, ResourceOperation::CleanUp { .. } | ResourceOperation::Refresh { .. }) => {
+            return trial.clean_up(Some(&id)).map_err(failed);
+        }
+        Operation::Resource(id, ResourceOperation::Move { node }) => {
+            let request = resource::Move { id, node, ..Default::default() };
+            changed(env, trial, |env| resource::move_with_constraint(env, &request))?
+        }
+        Operation::Resource(id, ResourceOperation::Restart) => {
+            let request = resource::Enable { ids: vec![id.clone()], ..Default::default() };
+            let disabled = changed(env, trial, |env| resource::disable(env, &request))?;
+            trial.stop_for_restart(&id, disabled).map_err(failed)?;
+            changed(env, trial, |env| resource::enable(env, &request))?
+        }
+        operation if operation.changes_only_cib() => changed(env, trial, |env| execute::run(env, operation))?,
+        _ => return Err(StoreError::NeedsCluster.into()),
+    };
+    trial.replace(cib);
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use admin::Paths;
+    use simulate::what_if::Kind;
+
+    use super::*;
+    use crate::worker::operation::{ClusterOperation, NodeOperation};
+
+    const CIB: &str = "<cib validate-with='pacemaker-3.9' crm_feature_set='3.16.1' admin_epoch='0' epoch='1' num_updates='0' \
+        have-quorum='1' dc-uuid='1'><configuration><crm_config><cluster_property_set id='o'>\
+        <nvpair id='s' name='stonith-enabled' value='false'/></cluster_property_set></crm_config>\
+        <nodes><node id='1' uname='n1'/><node id='2' uname='n2'/></nodes>\
+        <resources><primitive id='web' class='ocf' provider='pacemaker' type='Dummy'/></resources><constraints/></configuration>\
+        <status><node_state id='1' uname='n1' in_ccm='true' crmd='online' join='member' expected='member'/>\
+        <node_state id='2' uname='n2' in_ccm='true' crmd='online' join='member' expected='member'/></status></cib>";
+
+    fn preview(subject: Preview) -> Result<Vec<Kind>, Error> {
+        let (paths, mut store, mut reports) =
+            (Paths::default(), MemoryStore(Document::parse(CIB).unwrap()), Vec::new());
+        let outlook = simulate(&mut Env::new(&paths, &mut store, &mut reports), subject);
+        assert_eq!(
+            store.0.to_text(),
+            Document::parse(CIB).unwrap().to_text(),
+            "a preview must change nothing"
+        );
+        Ok(outlook?.found.changes.iter().map(|change| change.kind).collect())
+    }
+
+    #[test]
+    fn operations_are_simulated_on_a_copy() {
+        let web = |operation| preview(Preview::Operation(Operation::Resource("web".into(), operation)));
+        assert_eq!(web(ResourceOperation::Disable), Ok(vec![Kind::Stop]));
+        assert_eq!(web(ResourceOperation::Restart), Ok(vec![Kind::Restart]));
+        assert_eq!(web(ResourceOperation::Move { node: Some("n2".into()) }), Ok(vec![Kind::Move]));
+        assert_eq!(web(ResourceOperation::CleanUp { strict: false }), Ok(vec![]));
+        assert_eq!(preview(Preview::NodeLoss("n1".into())), Ok(vec![Kind::Move]));
+        assert!(preview(Preview::NodeLoss("n9".into())).is_err());
+    }
+
+    #[test]
+    fn an_operation_that_acts_outside_the_cib_is_never_run_as_a_preview() {
+        assert!(!Operation::Cluster(ClusterOperation::Destroy { all: true }).changes_only_cib());
+        assert!(!Operation::Node("n1".into(), NodeOperation::Fence).changes_only_cib());
+        let harmless = Operation::Cluster(ClusterOperation::CheckPcsd(Vec::new()));
+        assert_eq!(preview(Preview::Operation(harmless)), Err(StoreError::NeedsCluster.into()));
+    }
+}

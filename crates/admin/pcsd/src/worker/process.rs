@@ -1,0 +1,84 @@
+//! The main function of a worker.
+
+use std::io::Read;
+
+use admin::live::LiveStore;
+use admin::store::{FileStore, Store, StoreError};
+use admin::{Env, Error, Paths, Report, Reporter, Severity};
+use pacemaker_client::Place;
+use serde_json::{Value, json};
+
+use super::protocol::{Line, Message, OPTION, Request};
+use super::{execute, preview, progress, status};
+use crate::monitoring::metrics;
+
+/// The largest HTTP body, with room for its encoding.
+const MAX_REQUEST_BYTES: u64 = 64 << 20;
+
+/// Writes each report to the daemon at once.
+struct Pipe;
+
+fn send(line: &Line) {
+    // If the daemon has gone, the operation still runs to its end.
+    sys::outln!("{}", json!(line));
+}
+
+pub(crate) fn message(report: &Report) -> Message {
+    Message {
+        severity: report.severity,
+        code: report.code(),
+        text: report.to_string(),
+        flag: report.open_flag(),
+        progress: progress::of(report),
+        json: json!(report),
+    }
+}
+
+impl Reporter for Pipe {
+    fn report(&mut self, report: Report) {
+        if report.severity != Severity::Hint {
+            send(&Line::Report(message(&report)));
+        }
+    }
+}
+
+/// Serves the request on standard input, and returns the exit status.
+pub fn main() -> i32 {
+    let mut bytes = Vec::new();
+    let read = std::io::stdin().take(MAX_REQUEST_BYTES).read_to_end(&mut bytes);
+    // The error is not printed, because it may quote a secret from the request.
+    let Some(request) = read.ok().and_then(|_| serde_json::from_slice(&bytes).ok()) else {
+        sys::errln!("pcsd --{OPTION}: invalid request");
+        return 1;
+    };
+    match serve(request) {
+        Ok(result) => send(&Line::Succeeded(result)),
+        Err(error) => {
+            error.into_reports().into_iter().for_each(|report| Pipe.report(report));
+            send(&Line::Failed);
+        }
+    }
+    0
+}
+
+fn serve(request: Request) -> Result<Value, Error> {
+    let place = Place::chosen(None).map_err(|error| StoreError::Unreadable(error.to_string()))?;
+    let mut store: Box<dyn Store> = match &place {
+        Place::Live => Box::new(LiveStore::default()),
+        file => Box::new(FileStore::new(file.clone())),
+    };
+    let (paths, mut pipe) = (Paths::default(), Pipe);
+    let mut env = Env::new(&paths, &mut *store, &mut pipe);
+    match request {
+        Request::Call(call) => api::call(&mut env, call),
+        Request::Run(operation, force) => execute::run(&mut Env { force, ..env }, operation),
+        Request::Preview(subject, force, language) => {
+            let outlook = preview::simulate(&mut Env { force, ..env }, subject)?;
+            Ok(json!(web::effects(language, &outlook)))
+        }
+        Request::ClusterState => Ok(status::cluster(&place)),
+        Request::NodeStatus { with_operations } => Ok(json!(status::node(&paths, &place, with_operations))),
+        Request::PacemakerNodeStatus => Ok(status::local_node(&place)),
+        Request::Metrics => Ok(metrics::collect().into()),
+    }
+}

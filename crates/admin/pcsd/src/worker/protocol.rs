@@ -1,0 +1,97 @@
+//! The messages between the daemon and a worker.
+
+use admin::{Code, Force, ForceFlag, Severity};
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+use web::{Language, Progress};
+
+use super::operation::Operation;
+
+/// The option that makes `pcsd` a worker.
+pub const OPTION: &str = "worker";
+
+#[derive(Debug, Serialize, Deserialize)]
+pub enum Request {
+    /// A named call of the API.
+    Call(api::Call),
+    Run(Operation, Force),
+    /// Returns a list of [`web::Effect`].
+    Preview(Preview, Force, Language),
+    /// Returns the body of `/manage/state.json`.
+    ClusterState,
+    /// Returns a [`NodeStatus`].
+    NodeStatus {
+        with_operations: bool,
+    },
+    /// Returns the body of `/remote/pacemaker_node_status`.
+    PacemakerNodeStatus,
+    /// Returns the text of `/metrics`.
+    Metrics,
+}
+
+/// What to simulate on a copy of the CIB.
+#[derive(Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Preview {
+    Operation(Operation),
+    NodeLoss(String),
+}
+
+/// The part of `/remote/status` that comes from the cluster.
+#[derive(Debug, Default, Serialize, Deserialize)]
+pub struct NodeStatus {
+    /// The top-level fields.
+    pub cluster: serde_json::Map<String, Value>,
+    pub id: String,
+    pub is_standby: bool,
+    pub has_quorum: bool,
+    pub sbd_config: Value,
+}
+
+/// One line of a worker's output.
+#[derive(Debug, Serialize, Deserialize)]
+pub enum Line {
+    Report(Message),
+    Succeeded(Value),
+    /// The reports give the reasons.
+    Failed,
+}
+
+/// A report of an operation.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct Message {
+    pub severity: Severity,
+    pub code: Code,
+    pub text: String,
+    /// The flag that would override this error.
+    pub flag: Option<ForceFlag>,
+    /// The nodes whose state this report changes.
+    pub progress: Vec<(String, Progress)>,
+    /// The report in the form of the API.
+    pub json: Value,
+}
+
+impl Message {
+    pub fn is_error(&self) -> bool {
+        self.severity == Severity::Error
+    }
+
+    /// The text and the option that overrides it. pcs-web-ui offers to force a request when it finds `--force`.
+    pub fn text_with_option(&self) -> String {
+        match self.flag {
+            None => self.text.clone(),
+            Some(ForceFlag::SkipOffline) => format!("{}, use --skip-offline to override", self.text),
+            Some(ForceFlag::Force | ForceFlag::Confirm) => format!("{}, use --force to override", self.text),
+        }
+    }
+
+    /// The report as pcs prints it.
+    pub fn line(&self) -> String {
+        let prefix = match self.severity {
+            Severity::Error => "Error: ",
+            Severity::Warning => "Warning: ",
+            Severity::Deprecation => "Deprecation Warning: ",
+            Severity::Info | Severity::Hint => "",
+        };
+        format!("{prefix}{}", self.text_with_option())
+    }
+}
