@@ -223,11 +223,11 @@ impl<'a> Env<'a> {
     fn put(&mut self, before: &Document, after: &Document) -> Result<(), StoreError> {
         self.store.save(before, after)?;
         if self.store.is_live() {
-            let old = status::unserved(before);
-            for found in status::unserved(after).into_iter().filter(|found| !old.contains(found)) {
+            let old = status::unsupported(before);
+            for found in status::unsupported(after).into_iter().filter(|found| !old.contains(found)) {
                 self.warn(EnvReport::Unsupported { description: found.to_string() });
             }
-            let found = crate::fencing::lint::new_mistakes(before, after, &Library::new(&self.paths.agents));
+            let found = crate::fencing::lint::new_findings(before, after, &Library::new(&self.paths.agents));
             found
                 .into_iter()
                 .for_each(|description| self.warn(EnvReport::FencingMisconfigured { description }));

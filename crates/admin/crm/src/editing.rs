@@ -309,8 +309,8 @@ impl Shell {
             return result;
         }
         if self.place.is_live() {
-            let old = status::unserved(&before);
-            for found in status::unserved(&after).iter().filter(|found| !old.contains(found)) {
+            let old = status::unsupported(&before);
+            for found in status::unsupported(&after).iter().filter(|found| !old.contains(found)) {
                 warn(&found.to_string());
             }
             fence_lint::check(&before, &after);

@@ -1,6 +1,6 @@
 //! Warnings about misconfigured fence devices and fencing levels.
 
-use fencer::AgentWords;
+use fencer::lint::AgentMetadata;
 use xml::{Document, Element};
 
 use crate::agents;
@@ -11,8 +11,8 @@ use crate::shell::warn;
 /// its nodes.
 pub(crate) fn check(before: &Document, after: &Document) {
     let nodes = |doc: &Document| unpack(doc).nodes.iter().map(|node| node.name.to_string()).collect();
-    for mistake in fencer::new_mistakes(before, after, nodes, agent_capabilities) {
-        warn(&mistake.told(fencer::Shell::Crm));
+    for mistake in fencer::lint::new_findings(before, after, nodes, agent_capabilities) {
+        warn(&mistake.render(fencer::lint::Shell::Crm));
     }
     let old: Vec<(&str, &str)> = devices(before).collect();
     for (id, kind) in devices(after).filter(|device| !old.contains(device)) {
@@ -35,12 +35,12 @@ fn devices(cib: &Document) -> impl Iterator<Item = (&str, &str)> {
 }
 
 /// The parameters and actions in a fence agent's metadata; `None` if it provides none.
-fn agent_capabilities(kind: &str) -> Option<AgentWords> {
+fn agent_capabilities(kind: &str) -> Option<AgentMetadata> {
     let doc = agents::metadata(&format!("stonith:{kind}"))?;
     let named = |kind: &str| {
         let all = doc.root_element().descendants().filter(|element| element.name() == kind);
         all.filter_map(|element: Element<'_>| element.attr("name").map(str::to_string)).collect::<Vec<_>>()
     };
-    let words = AgentWords { options: named("parameter"), actions: named("action") };
+    let words = AgentMetadata { options: named("parameter"), actions: named("action") };
     (!words.actions.is_empty()).then_some(words)
 }

@@ -271,7 +271,7 @@ pub(crate) fn all(snapshot: &Snapshot, cluster: &Cluster, fencing: &Known) -> Ve
     }
     found.extend(cluster.nodes.iter().filter_map(|node| clock(cluster, node)));
     found.extend(cluster.nodes.iter().filter_map(network));
-    for feature in status::unserved(&cluster.doc) {
+    for feature in status::unsupported(&cluster.doc) {
         found.push(Warning::serious(WarningKind::Unsupported(feature), None));
     }
     for constraint in snapshot.constraints.iter().filter(|constraint| constraint.is_left_over) {

@@ -36,7 +36,7 @@ pub use rule_state::{rule_state, state_of_rule};
 use scheduler::Cluster;
 
 pub use sections::{sections, status_text};
-pub use unsupported::{Unsupported, unserved};
+pub use unsupported::{Unsupported, unsupported};
 pub use whereabouts::{Whereabouts, instances};
 
 /// Display options and filters.

@@ -14,7 +14,7 @@ pub enum Unsupported {
 }
 
 /// The unsupported features that this configuration uses.
-pub fn unserved(cib: &Document) -> Vec<Unsupported> {
+pub fn unsupported(cib: &Document) -> Vec<Unsupported> {
     let root = cib.root_element();
     let resources = root.path(&["configuration", "resources"]);
     let ids = |wanted: fn(&Element<'_>) -> bool| {
@@ -52,10 +52,10 @@ mod tests {
         )
         .unwrap();
         let remote_nodes = Unsupported::RemoteNodes { ids: vec!["r".into(), "vm".into()] };
-        assert_eq!(unserved(&cib), [remote_nodes, Unsupported::Bundles { ids: vec!["b".into()] }]);
+        assert_eq!(unsupported(&cib), [remote_nodes, Unsupported::Bundles { ids: vec!["b".into()] }]);
         let plain = Document::parse(
             "<cib><configuration><resources><primitive id='x'/></resources></configuration></cib>",
         );
-        assert!(unserved(&plain.unwrap()).is_empty());
+        assert!(unsupported(&plain.unwrap()).is_empty());
     }
 }

@@ -70,8 +70,8 @@ pub fn load_cib(tool: &str) -> Result<(pacemaker_client::Cib, Document), ExitCod
 }
 
 /// The configuration that the running cluster does not support.
-pub fn unserved(cib: &Document) -> Vec<String> {
-    status::unserved(cib).iter().map(ToString::to_string).collect()
+pub fn unsupported(cib: &Document) -> Vec<String> {
+    status::unsupported(cib).iter().map(ToString::to_string).collect()
 }
 
 /// Prints a failure as `crm_resource` and related tools do.

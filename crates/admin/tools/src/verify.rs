@@ -87,7 +87,7 @@ fn verify(parsed: &Parsed, command: &str) -> ExitCode {
     let verdict = found.verdict().filter(|_| !parsed.has("quiet"));
     if parsed.has("live-check") && session::is_live() {
         // These are not configuration errors, so they do not affect the exit status.
-        session::unserved(&doc).iter().for_each(|found| err(&format!("warning: {found}")));
+        session::unsupported(&doc).iter().for_each(|found| err(&format!("warning: {found}")));
     }
     if parsed.value("output-as") == Some("xml") {
         let errors = found.lines.iter().map(String::as_str).chain(verdict);

@@ -37,7 +37,6 @@ pub use described::metadata;
 pub use device::{HOST_CHECKS, Registration, WATCHDOG};
 pub use execute::{End, Ended};
 pub use history::{SURVIVED, wait};
-pub use lint::{AgentWords, Shell, new_mistakes};
 pub use message::options;
 pub use outcome::{Outcome, Status, exit};
 pub use parameters::{Parameters, host_map, host_pairs, hosts, is_fencing, seconds, with_semicolons};

@@ -41,7 +41,7 @@ pub(super) fn look() -> Vec<Finding> {
 fn of_configuration(cib: &Document) -> Vec<Finding> {
     let root = cib.root_element();
     let within = |section| root.path(&["configuration", section]).into_iter().flat_map(|it| it.descendants());
-    let mut faults: Vec<String> = status::unserved(cib).iter().map(ToString::to_string).collect();
+    let mut faults: Vec<String> = status::unsupported(cib).iter().map(ToString::to_string).collect();
     let resources = within("resources").filter(|element| matches!(element.name(), "primitive" | "template"));
     faults.extend(resources.filter_map(|resource| lack(&resource)));
     // The manager sets this option itself when it finds sbd.

@@ -107,7 +107,7 @@ pub fn full(env: &mut Env<'_>, request: FullStatus) -> Result<String, Error> {
     let mut warnings = warnings::of_configuration(&overview.cib, has_sbd);
     let mut notices = Vec::new();
     if overview.manager.is_some() {
-        warnings.extend(status::unserved(&overview.cib).iter().map(ToString::to_string));
+        warnings.extend(status::unsupported(&overview.cib).iter().map(ToString::to_string));
         notices = status::notices(&cluster, || fencing.clone());
         warnings.extend(notices.iter().map(ToString::to_string));
     }

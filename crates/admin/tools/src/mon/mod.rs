@@ -168,7 +168,7 @@ fn unreachable_cluster(shape: &Shape, command: &str, error: &Error) -> ExitCode 
 
 /// Unsupported configuration and, with -V, the scheduler's messages.
 fn complaints(shape: &Shape, overview: &Overview) {
-    unserved(shape, overview).iter().for_each(|line| err(line));
+    unsupported(shape, overview).iter().for_each(|line| err(line));
     if shape.verbose == 0 {
         return;
     }
@@ -184,7 +184,7 @@ fn complaints(shape: &Shape, overview: &Overview) {
 }
 
 /// Warnings for the user about unsupported or unsafe configuration of the running cluster.
-fn unserved(shape: &Shape, overview: &Overview) -> Vec<String> {
+fn unsupported(shape: &Shape, overview: &Overview) -> Vec<String> {
     if overview.manager.is_none() || shape.simple || shape.format != Format::Text {
         return Vec::new();
     }
@@ -196,7 +196,7 @@ fn unserved(shape: &Shape, overview: &Overview) -> Vec<String> {
     } else {
         Vec::new()
     };
-    let all = session::unserved(&overview.cib)
+    let all = session::unsupported(&overview.cib)
         .into_iter()
         .chain(notices.iter().map(ToString::to_string))
         .chain(reasons(overview));

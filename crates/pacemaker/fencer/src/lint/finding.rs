@@ -138,7 +138,7 @@ pub struct Finding {
 
 impl Finding {
     /// The problem and the command that fixes it, as one line.
-    pub fn told(&self, shell: Shell) -> String {
+    pub fn render(&self, shell: Shell) -> String {
         format!("{}; {}: {}", self.problem, self.fix.purpose(), self.fix.command(shell))
     }
 }
@@ -152,11 +152,11 @@ mod tests {
         let problem = Problem::MalformedMapping { device: "a".into(), mapping: "n1".into() };
         let finding = Finding { problem: problem.clone(), fix: Fix::set("a", "pcmk_host_map", "\"n1:1\"") };
         assert_eq!(
-            finding.told(Shell::Pcs),
+            finding.render(Shell::Pcs),
             format!("{problem}; to correct it: pcs stonith update a pcmk_host_map=\"n1:1\"")
         );
         assert_eq!(
-            finding.told(Shell::Crm),
+            finding.render(Shell::Crm),
             format!("{problem}; to correct it: crm resource param a set pcmk_host_map \"n1:1\"")
         );
     }

@@ -5,6 +5,6 @@ mod options;
 mod wrong_host;
 
 pub use finding::{Finding, Fix, LevelProblem, Problem, Shell};
-pub use options::{AgentWords, new_mistakes};
+pub use options::{AgentMetadata, new_findings};
 pub use wrong_host::check_targets;
 pub(crate) use wrong_host::is_single_host_agent;

@@ -10,18 +10,18 @@ use crate::topology::Topology;
 
 /// The options and actions in an agent's metadata.
 #[derive(Debug, Clone, Default)]
-pub struct AgentWords {
+pub struct AgentMetadata {
     pub options: Vec<String>,
     pub actions: Vec<String>,
 }
 
 /// The findings that a configuration change introduces. `nodes` lists the nodes of a CIB, and is empty before the cluster's
 /// first start. `agent` fetches a fence agent's metadata.
-pub fn new_mistakes(
+pub fn new_findings(
     before: &Document,
     after: &Document,
     nodes: impl Fn(&Document) -> Vec<String>,
-    agent: impl Fn(&str) -> Option<AgentWords>,
+    agent: impl Fn(&str) -> Option<AgentMetadata>,
 ) -> Vec<Finding> {
     let old = findings(before, &nodes(before));
     let new = findings(after, &nodes(after)).into_iter().filter(|finding| !old.contains(finding));
@@ -55,7 +55,7 @@ fn nearest<'a>(word: &str, known: impl IntoIterator<Item = &'a str>) -> Option<S
 fn unknown_agent_values(
     before: &Document,
     after: &Document,
-    agent: impl Fn(&str) -> Option<AgentWords>,
+    agent: impl Fn(&str) -> Option<AgentMetadata>,
 ) -> Vec<Finding> {
     fn words(device: Element<'_>) -> Vec<(&str, &str)> {
         let is_word = |name: &str| {
@@ -283,7 +283,7 @@ mod tests {
 
     fn texts(cib: &Document) -> Vec<String> {
         let nodes = ["nodo1.example.com", "nodo2.example.com"].map(str::to_string);
-        findings(cib, &nodes).iter().map(|finding| finding.told(Shell::Pcs)).collect()
+        findings(cib, &nodes).iter().map(|finding| finding.render(Shell::Pcs)).collect()
     }
 
     fn lines(options: &[(&str, &str)]) -> Vec<String> {
@@ -384,11 +384,11 @@ mod tests {
         let agent = |kind: &str| {
             assert_eq!(kind, "fence_x");
             let words = |words: &[&str]| words.iter().map(|word| word.to_string()).collect();
-            Some(AgentWords { options: words(&["port"]), actions: words(&["reboot", "list"]) })
+            Some(AgentMetadata { options: words(&["port"]), actions: words(&["reboot", "list"]) })
         };
         let lines: Vec<String> = unknown_agent_values(&before, &after, agent)
             .iter()
-            .map(|finding| finding.told(Shell::Pcs))
+            .map(|finding| finding.render(Shell::Pcs))
             .collect();
         assert_eq!(lines.len(), 2, "{lines:?}");
         assert!(

@@ -161,7 +161,10 @@ mod tests {
             format!("<primitive id='{id}' type='{agent}'><instance_attributes id='{id}-i'>{pairs}</instance_attributes></primitive>")
         });
         let doc = xml::Document::parse(&format!("<r>{}</r>", primitives.collect::<String>())).unwrap();
-        check_targets(doc.root_element().children()).iter().map(|finding| finding.told(Shell::Pcs)).collect()
+        check_targets(doc.root_element().children())
+            .iter()
+            .map(|finding| finding.render(Shell::Pcs))
+            .collect()
     }
 
     #[test]
