@@ -178,10 +178,13 @@ fn a_node_that_is_removed_and_added_while_the_cluster_runs() {
     c.until("it is expected", |c| {
         c.ok("nodo2", "corosync-quorumtool -s; true").contains("Expected votes:   3")
     });
+    // Two of three nodes are running, so neither can leave.
+    c.refused("pcs cluster stop", "Stopping the node will cause a loss of the quorum");
     c.ok("nodo1", "pcs cluster start nodo3.example.com --wait=30");
     c.all_online();
     let three = c.ok("nodo3", "corosync-quorumtool -s");
     assert!(three.contains("Expected votes:   3") && three.contains("Quorum:           2"), "{three}");
+    assert!(c.ok("nodo1", "pcs cluster stop --dry-run").contains("pacemaker is stopped"));
     if holder != ["nodo3"] {
         assert_eq!(c.holders(), holder, "nobody else's service has moved");
     }
