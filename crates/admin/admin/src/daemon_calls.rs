@@ -57,14 +57,14 @@ pub fn forget_fencing(of: HistoryOf<'_>) -> Result<(), Error> {
 }
 
 /// Connections to the daemons that hold resource history and fail counts.
-pub struct Memory {
+pub struct HistoryClient {
     attributes: Attributes,
     controller: Controller,
 }
 
-impl Memory {
-    pub fn open(client: &str, place: &Place) -> Result<Memory, Error> {
-        Ok(Memory {
+impl HistoryClient {
+    pub fn open(client: &str, place: &Place) -> Result<HistoryClient, Error> {
+        Ok(HistoryClient {
             attributes: Attributes::open(client, place)?,
             controller: Controller::open(client, place)?,
         })

@@ -41,7 +41,6 @@ pub mod program;
 pub mod property;
 pub mod qdevice;
 pub mod quorum;
-#[allow(clippy::disallowed_methods, reason = "a dry run is asked here")]
 pub mod remote;
 pub mod remote_node;
 pub mod report;

@@ -226,7 +226,7 @@ fn with_digest(text: &str, id: &str, digest: &str) -> String {
 
 /// The attribute manager has its own copy of the attributes, and would eventually write the old values back.
 fn update_attributes(env: &mut Env<'_>, changed: &Changed) {
-    let mut daemons = match daemon_calls::Memory::open("pcs", &Place::Live) {
+    let mut daemons = match daemon_calls::HistoryClient::open("pcs", &Place::Live) {
         Ok(daemons) => daemons,
         Err(_) if changed.is_empty() => return,
         Err(error) => return env.warn(ScsiReport::DigestsNotSaved { node: None, reason: error.to_string() }),

@@ -49,6 +49,7 @@ fn members(quorum: &mut Quorum) -> Result<(bool, Vec<NodeId>), corosync_client::
 }
 
 /// The name in the node list, or else that of the node's first address.
+#[allow(clippy::disallowed_methods, reason = "it only reads an address")]
 fn node_name(map: &mut Cmap, id: NodeId) -> Result<String, corosync_client::Error> {
     for key in map.keys("nodelist.node.")? {
         if let Some(node) = key.strip_suffix(".nodeid")

@@ -19,6 +19,7 @@
 //! | `GET /remote/get_corosync_conf` | | the file |
 //! | `GET /remote/get_quorum_info` | | output of `corosync-quorumtool -p -s` |
 
+#[allow(clippy::disallowed_methods, reason = "a dry run is handled here")]
 pub mod client;
 mod fan_out;
 mod report;

@@ -7,7 +7,7 @@ use pacemaker_client::{FailedOperation, History, histories};
 use xml::Document;
 
 use super::{State, owned_ids, suggesting};
-use crate::daemon_calls::Memory;
+use crate::daemon_calls::HistoryClient;
 use crate::report::{Common, common};
 use crate::{Env, Error, Report, reports};
 
@@ -164,8 +164,8 @@ fn request_failed(error: pacemaker_client::Error) -> Error {
     Error::failed(HistoryReport::RequestFailed { reason, details, exit_status: error.exit().0 })
 }
 
-fn connect(env: &Env<'_>) -> Result<Memory, Error> {
-    Memory::open("crm_resource", &env.store.place()).map_err(request_failed)
+fn connect(env: &Env<'_>) -> Result<HistoryClient, Error> {
+    HistoryClient::open("crm_resource", &env.store.place()).map_err(request_failed)
 }
 
 /// Resets the fail counts of resources in the running cluster, and deletes their history where an operation has failed.
@@ -225,7 +225,7 @@ pub fn refresh(env: &mut Env<'_>, selection: &Selection) -> Result<Cleaned, Erro
 /// Reports the histories. If there are none, for example on an offline node, fail counts may still exist and are reset.
 fn finish(
     env: &mut Env<'_>,
-    memory: &mut Memory,
+    memory: &mut HistoryClient,
     selected: &Selected,
     operation: Option<FailedOperation<'_>>,
     node: Option<&str>,

@@ -188,7 +188,7 @@ fn unknown(what: &str, name: &str, path: &str, near: Option<&str>) -> String {
 #[derive(Debug, thiserror::Error)]
 enum ValueError {
     #[error("should be one of {}", .0.join(", "))]
-    NotAChoice(&'static [&'static str]),
+    UnknownWord(&'static [&'static str]),
     #[error("is expected to be {}", match .0 {
         ValueType::U8 => "integer in range (0..255)",
         ValueType::U16 => "integer in range (0..65535)",
@@ -196,21 +196,21 @@ enum ValueError {
         ValueType::I32 => "integer in range (-2147483648..2147483647)",
         _ => "unsigned integer",
     })]
-    NotANumber(ValueType),
+    InvalidNumber(ValueType),
     #[error("is expected to be number (0..63) or symbolical dscp value")]
-    NotADscp,
+    BadDscp,
 }
 
 fn check(kind: Kind, text: &str) -> Result<Value, ValueError> {
     match kind {
         Kind::Text | Kind::Flag => Ok(Value::string(text)),
         Kind::Word(words) if words.contains(&text) => Ok(Value::string(text)),
-        Kind::Word(words) => Err(ValueError::NotAChoice(words)),
-        Kind::Number(kind) => number(kind, text).ok_or(ValueError::NotANumber(kind)),
+        Kind::Word(words) => Err(ValueError::UnknownWord(words)),
+        Kind::Number(kind) => number(kind, text).ok_or(ValueError::InvalidNumber(kind)),
         Kind::Dscp => {
             let named = DSCP_NAMES.iter().find(|(name, _)| *name == text).map(|(_, value)| *value);
             let value = named.or_else(|| text.parse().ok().filter(|value| *value <= 63u8));
-            value.map(Value::from).ok_or(ValueError::NotADscp)
+            value.map(Value::from).ok_or(ValueError::BadDscp)
         }
     }
 }
