@@ -81,7 +81,7 @@ fn content(
     html! {
         (header(scene, view, viewer))
         main #content tabindex="-1" {
-            div #flash data-keep="" {
+            div #told data-keep="" {
                 @if let Some(flash) = flash { (outcome(viewer.language, flash)) }
             }
             @if !matches!(view, View::Job(_)) { (views::notices(viewer)) }

@@ -97,7 +97,7 @@ fn health_summary(snapshot: &Snapshot, viewer: &Viewer) -> Markup {
     let links = || snapshot.nodes.iter().flat_map(|node| &node.links);
     let (up, all) = (links().filter(|link| link.is_up).count(), links().count());
     html! {
-        p.health_summary {
+        p.footing {
             @if let Some(snapshot::Votes { present, expected, .. }) = snapshot.votes {
                 @let (tone, word) = if snapshot.has_quorum { (Tone::Good, l.say("quorum", "quórum")) } else { (Tone::Bad, l.say("no quorum", "sin quórum")) };
                 (pill(tone, &say!(l, "{word}: {present} of {expected} votes", "{word}: {present} de {expected} votos")))
