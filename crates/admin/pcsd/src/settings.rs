@@ -113,8 +113,8 @@ impl Settings {
             .map(|(name, reason)| format!("{name} has no effect: {reason}"))
             .collect();
         let is_odd = |name: &&String| {
-            let is_told = WITHOUT_EFFECT.iter().any(|(known, _)| known == name);
-            name.starts_with("PCSD_") && !KNOWN.contains(&name.as_str()) && !is_told
+            let is_listed = WITHOUT_EFFECT.iter().any(|(known, _)| known == name);
+            name.starts_with("PCSD_") && !KNOWN.contains(&name.as_str()) && !is_listed
         };
         let mut odd: Vec<&String> = values.keys().filter(is_odd).collect();
         odd.sort();

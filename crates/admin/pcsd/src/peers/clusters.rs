@@ -113,8 +113,8 @@ async fn look_at_all(directory: &Path) -> Vec<OtherCluster> {
         ask(directory, &hosts, "remote/cluster_status", POLL_TIMEOUT_S).await
     };
     let read = |(name, nodes): (String, Vec<String>)| {
-        let told = nodes.iter().find_map(|node| Some((node, answers.get(node)?)));
-        if let Some((node, answer)) = told.filter(|(_, answer)| answer["cluster_name"] == *name) {
+        let reported = nodes.iter().find_map(|node| Some((node, answers.get(node)?)));
+        if let Some((node, answer)) = reported.filter(|(_, answer)| answer["cluster_name"] == *name) {
             return other_cluster(&name, &known[node], answer);
         }
         let problem = match some(&nodes).as_slice() {

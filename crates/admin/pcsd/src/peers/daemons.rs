@@ -53,10 +53,11 @@ impl Watchdogs {
 
 /// Parses one node's response to `status`, which is null if there was none.
 fn read((name, answer): (&String, &Value)) -> Watchdog {
-    let told = answer.as_str().and_then(|text| serde_json::from_str::<Value>(text).ok()).unwrap_or_default();
-    let (service, settings) = (&told["node"]["services"]["sbd"], &told["node"]["sbd_config"]);
+    let reported =
+        answer.as_str().and_then(|text| serde_json::from_str::<Value>(text).ok()).unwrap_or_default();
+    let (service, settings) = (&reported["node"]["services"]["sbd"], &reported["node"]["sbd_config"]);
     let text = |name: &str| settings[name].as_str().unwrap_or_default().trim_matches('"').to_string();
-    let all = told["node"]["services"].as_object().into_iter().flatten();
+    let all = reported["node"]["services"].as_object().into_iter().flatten();
     let daemons = all.filter(|(_, state)| state["installed"] == true).map(|(name, state)| Daemon {
         name: name.clone(),
         is_enabled: state["enabled"] == true,

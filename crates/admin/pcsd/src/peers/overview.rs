@@ -36,7 +36,7 @@ fn about(text: &str, kind: &str, nodes: Vec<&str>) -> Option<Value> {
 
 fn cluster(name: &str, replies: Vec<(String, Reply)>) -> Value {
     let not_authorized = not_authorized(&replies);
-    let (mut nodes, mut told): (Vec<Value>, Vec<Value>) = (Vec::new(), Vec::new());
+    let (mut nodes, mut reported): (Vec<Value>, Vec<Value>) = (Vec::new(), Vec::new());
     for (node, reply) in replies {
         let answer = match reply {
             Reply::Answer(answer) if answer.code == 200 => serde_json::from_str::<Value>(&answer.text).ok(),
@@ -46,7 +46,7 @@ fn cluster(name: &str, replies: Vec<(String, Reply)>) -> Value {
             Some(mut answer) => {
                 answer["node"]["name"] = node.into();
                 nodes.push(answer["node"].clone());
-                told.push(answer);
+                reported.push(answer);
             }
             None => {
                 nodes.push(json!({"name": node, "status": "unknown", "warning_list": [], "error_list": []}))
@@ -58,18 +58,18 @@ fn cluster(name: &str, replies: Vec<(String, Reply)>) -> Value {
         let node = &answer["node"];
         if is_quorate { node["quorum"] == true } else { node["status"] == "online" }
     };
-    let mut all = told.iter().find(best).or(told.first()).cloned().unwrap_or_else(|| json!({}));
+    let mut all = reported.iter().find(best).or(reported.first()).cloned().unwrap_or_else(|| json!({}));
     if let Some(members) = all.as_object_mut() {
         members.remove("node");
     }
     // Only the capabilities of all nodes count, because any node may serve a call.
     let mut capabilities = list(&all["pcsd_capabilities"]).to_vec();
-    capabilities.retain(|one| told.iter().all(|answer| list(&answer["pcsd_capabilities"]).contains(one)));
+    capabilities.retain(|one| reported.iter().all(|answer| list(&answer["pcsd_capabilities"]).contains(one)));
     let resources = list(&all["resource_list"]).to_vec();
     let mut warnings =
         if is_quorate { of_fencing(&all["cluster_settings"], &resources, &nodes) } else { Vec::new() };
     warnings.extend(not_authorized);
-    let errors = told.is_empty().then(|| json!({"message": "Unable to connect to the cluster."}));
+    let errors = reported.is_empty().then(|| json!({"message": "Unable to connect to the cluster."}));
     let is = |list: &[Value], states: &[&str]| {
         list.iter().any(|one| one["status"].as_str().is_some_and(|s| states.contains(&s)))
     };
@@ -80,14 +80,14 @@ fn cluster(name: &str, replies: Vec<(String, Reply)>) -> Value {
         || is(&resources, &["failed", "blocked"]);
     let is_doubtful = !warnings.is_empty() || has("warning_list") || is(&resources, &["partially running"]);
     all["status"] = match () {
-        () if told.is_empty() => "unknown",
+        () if reported.is_empty() => "unknown",
         () if is_bad => "error",
         () if is_doubtful => "warning",
         () => "ok",
     }
     .into();
     all["cluster_name"] = name.into();
-    all["quorate"] = if told.is_empty() { Value::Null } else { is_quorate.into() };
+    all["quorate"] = if reported.is_empty() { Value::Null } else { is_quorate.into() };
     all["node_list"] = nodes.into();
     all["resource_list"] = resources.into();
     all["pcsd_capabilities"] = capabilities.into();

@@ -155,9 +155,9 @@ async fn states(name: &str, form: &HashMap<String, String>, context: &CallContex
             "2" => Answer::ok(node_status(form, context).await.to_string()),
             other => Answer::bad(format!("Unsupported version '{other}' of status requested")),
         },
-        "cluster_status" => {
-            cluster_status(context).await.map_or_else(Answer::denied, |told| Answer::ok(told.to_string()))
-        }
+        "cluster_status" => cluster_status(context)
+            .await
+            .map_or_else(Answer::denied, |reported| Answer::ok(reported.to_string())),
         "remove_nodes_from_cib" => remove_nodes(context.user, form).await,
         "cluster_status_plaintext" => {
             library_call("status-full-cluster-status-plaintext/v1", form, context).await
@@ -316,8 +316,8 @@ async fn agents(context: &CallContext<'_>) -> Answer {
         .map(|name| {
             let parts = ["standard", "provider", "type"].iter().filter_map(|part| name[part].as_str());
             let full = parts.collect::<Vec<_>>().join(":");
-            let told = json!({"full_name": full, "class": name["standard"], "provider": name["provider"], "type": name["type"]});
-            (full, told)
+            let reported = json!({"full_name": full, "class": name["standard"], "provider": name["provider"], "type": name["type"]});
+            (full, reported)
         })
         .collect();
     Answer::ok(Value::Object(agents).to_string())

@@ -51,7 +51,7 @@ pub fn routes() -> Router<Arc<AppState>> {
     Router::new()
         .route("/", get(|| async { Redirect::to("/manage") }))
         .route("/manage", get(overview))
-        .route("/manage/{view}", get(refresh))
+        .route("/manage/{view}", get(show))
         .route("/manage/do", post(actions::act))
         .route("/manage/permit", post(permits::act))
         .route("/manage/live", get(live))
@@ -66,10 +66,10 @@ pub fn routes() -> Router<Arc<AppState>> {
 }
 
 async fn overview(app: App, peer: Extension<Peer>, query: RawQuery, headers: HeaderMap) -> Response {
-    refresh(app, peer, Path(String::new()), query, headers).await
+    show(app, peer, Path(String::new()), query, headers).await
 }
 
-async fn refresh(
+async fn show(
     State(shared): App,
     Extension(peer): Extension<Peer>,
     Path(path): Path<String>,

@@ -182,15 +182,16 @@ impl Target<'_> {
 
     /// The cluster's status, assembled from all its nodes.
     async fn state(&self) -> Answer {
-        let Some(told) = overview::ask(&self.shared.directory, self.user, self.cluster, &self.nodes).await
+        let Some(reported) =
+            overview::ask(&self.shared.directory, self.user, self.cluster, &self.nodes).await
         else {
             return Answer::denied();
         };
-        let names = |key: &str| told[key].as_array().into_iter().flatten().filter_map(Value::as_str);
+        let names = |key: &str| reported[key].as_array().into_iter().flatten().filter_map(Value::as_str);
         let members: Vec<String> =
             names("corosync_online").chain(names("corosync_offline")).map(str::to_string).collect();
         clusters::follow(&self.shared.directory, &self.shared.log, self.cluster, members).await;
-        Answer::ok(told.to_string())
+        Answer::ok(reported.to_string())
     }
 
     /// Sends the tokens of these nodes to the cluster.
@@ -201,9 +202,9 @@ impl Target<'_> {
 
 /// Whether a call failed because the cluster is not running on that node. API calls say so in a report.
 fn is_stopped(answer: &Answer) -> bool {
-    let is_reported = |told: Value| {
-        let mut reports = told["report_list"].as_array().into_iter().flatten();
-        told["status"] == "error" && reports.any(|report| report["message"]["code"] == "CIB_LOAD_ERROR")
+    let is_reported = |reported: Value| {
+        let mut reports = reported["report_list"].as_array().into_iter().flatten();
+        reported["status"] == "error" && reports.any(|report| report["message"]["code"] == "CIB_LOAD_ERROR")
     };
     answer.text == NO_CLUSTER || serde_json::from_str(&answer.text).is_ok_and(is_reported)
 }

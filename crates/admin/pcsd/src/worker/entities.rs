@@ -150,7 +150,7 @@ impl<'a> Entities<'a> {
             for operation in own.flat_map(|history| history.children_named("lrm_rsc_op")) {
                 let number =
                     |name: &str| operation.attr(name).and_then(|text| text.parse::<i64>().ok()).unwrap_or(0);
-                let mut told = Map::new();
+                let mut entry = Map::new();
                 for name in [
                     "crm-debug-origin",
                     "crm_feature_set",
@@ -164,7 +164,7 @@ impl<'a> Entities<'a> {
                     "transition-key",
                     "transition-magic",
                 ] {
-                    told.insert(name.replace('-', "_"), operation.attr(name).into());
+                    entry.insert(name.replace('-', "_"), operation.attr(name).into());
                 }
                 for name in [
                     "call-id",
@@ -176,11 +176,11 @@ impl<'a> Entities<'a> {
                     "queue-time",
                     "rc-code",
                 ] {
-                    told.insert(name.replace('-', "_"), number(name).into());
+                    entry.insert(name.replace('-', "_"), number(name).into());
                 }
                 let node = operation.attr("on_node").or(state.attr("uname"));
-                told.insert("on_node".into(), node.into());
-                all.push(Value::Object(told));
+                entry.insert("on_node".into(), node.into());
+                all.push(Value::Object(entry));
                 let (verb, code) = (operation.attr("operation").unwrap_or("?"), number("rc-code"));
                 let is_probe = verb == "monitor" && code == NOT_RUNNING;
                 if !HARMLESS.contains(&code) && !is_probe {
@@ -288,9 +288,9 @@ impl<'a> Entities<'a> {
         levels.sort_by_key(|level| level.attr("index").and_then(|index| index.parse::<u32>().ok()));
         for level in levels {
             let Some(target) = level.attr("target") else { continue };
-            let told = json!({"level": level.attr("index"), "devices": level.attr("devices")});
+            let entry = json!({"level": level.attr("index"), "devices": level.attr("devices")});
             if let Some(list) = all.entry(target).or_insert_with(|| json!([])).as_array_mut() {
-                list.push(told);
+                list.push(entry);
             }
         }
         Value::Object(all)
