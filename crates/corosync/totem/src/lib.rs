@@ -7,6 +7,7 @@
 
 use base::NodeId;
 
+mod backoff;
 mod capability;
 mod config;
 mod detection;
@@ -22,7 +23,6 @@ mod state;
 mod time;
 mod timer;
 mod token;
-mod unrest;
 pub mod wire;
 
 pub use config::{

@@ -7,6 +7,7 @@ use base::NodeId;
 use bytes::{Buf as _, Bytes};
 
 use crate::RingId;
+use crate::backoff::Unrest;
 use crate::capability::{self, Kin};
 use crate::config::{Config, Timing};
 use crate::detection::Detector;
@@ -16,7 +17,6 @@ use crate::queue::{SortQueue, Stored};
 use crate::stalls::Stalls;
 use crate::time::Instant;
 use crate::timer::{Timer, Timers};
-use crate::unrest::Unrest;
 use crate::wire::{self, Header, MCAST_HEADER_LEN, Packet};
 
 /// Bytes of messages that may wait for the token.

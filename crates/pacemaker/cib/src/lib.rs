@@ -6,35 +6,35 @@
 //! of the other nodes. No files, clock or sockets here.
 
 pub mod acl;
-mod answers;
-mod apart;
 mod edit;
+mod generation;
 pub mod message;
-mod notes;
 mod ops;
 pub mod options;
 mod patchset;
+mod pending_replies;
 mod perform;
 mod replica;
 pub mod schema;
 mod sections;
-mod standing;
+mod split_files;
+mod split_merge;
 mod terms;
 mod transfer;
 mod update;
 pub mod upgrade;
 mod version;
 
-pub use answers::{Answers, Situation, Turn, hold};
 pub use edit::{as_update, rebase, with_a_twin};
-pub use notes::{MAX_NOTES, Note};
+pub use generation::{Claim, Epochs, Standing, choose, from_file, to_file};
 pub use patchset::{apply_patchset, make_patchset, starts_from, with_versions};
+pub use pending_replies::{Answers, Situation, Turn, hold};
 pub use perform::{
     Failure, Operation, Outcome, Request, is_configuration_change, perform, query, strip_text,
 };
 pub use replica::{Before, Event, Lost, Moment, Replica, State};
 pub use sections::{SECTIONS, parent_of, section_path};
-pub use standing::{Claim, Epochs, Standing, choose, from_file, to_file};
+pub use split_files::{MAX_NOTES, Note};
 pub use terms::Kept;
 pub use transfer::without_status;
 pub use update::{merge, merge_or_fail};

@@ -7,8 +7,8 @@ use base::NodeId;
 use xml::{Document, Element};
 
 use crate::acl::User;
+use crate::generation::Standing;
 use crate::perform::{Operation, Request};
-use crate::standing::Standing;
 use crate::version::Version;
 
 /// How the copy in a message, or that of a node that joins, came about ([`Standing::to_text`]).

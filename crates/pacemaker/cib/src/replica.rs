@@ -11,10 +11,10 @@ use std::sync::Arc;
 use base::{CibError, NodeId};
 use xml::{Changes, Document, Element};
 
-use crate::apart::meet;
+use crate::generation::{Epochs, Standing};
 use crate::message::{self, KEPT, STANDING, TERM, TERM_MINOR, TERM_NONE, calldata, is_copy, request_of};
 use crate::perform::{Operation, Outcome, Request, is_configuration_change, patch_between, perform};
-use crate::standing::{Epochs, Standing};
+use crate::split_merge::meet;
 use crate::terms::{Kept, Terms};
 use crate::transfer::{Transfer, Transfers, adopt, without_status};
 use crate::version::Version;

@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use base::NodeId;
 
-use crate::standing::Epochs;
+use crate::generation::Epochs;
 
 /// What a node has on its disk, as it said last.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -11,8 +11,8 @@ use base::NodeId;
 use xml::Document;
 
 use crate::Outcome;
+use crate::generation::Standing;
 use crate::perform::is_configuration_change;
-use crate::standing::Standing;
 
 /// Most changes noted for one transfer. A transfer that takes longer is not completed; the DC begins another one when it
 /// compares the copies.

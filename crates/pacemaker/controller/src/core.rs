@@ -8,20 +8,20 @@ use cib_model::ClusterOptions;
 use cib_model::iso8601::{Moment, Zone};
 use xml::{Document, Element};
 
-use crate::apart::Eviction;
+use crate::attribute_waits::Waits;
 use crate::election::{Age, Election};
 use crate::event;
+use crate::fence_race::{Tie, Untold};
 use crate::fencing::Fenced;
-use crate::guard::Holders;
-use crate::last_tries::LastTries;
+use crate::invariants::Holders;
+use crate::isolation::Eviction;
 use crate::message::Messages;
 use crate::peers::{Join, Peers};
 use crate::quorum::QuorumHistory;
+use crate::quorum_loss::Withdrawal;
 use crate::shutdown::Escalation;
-use crate::tie::{Tie, Untold};
+use crate::stop_retry::LastTries;
 use crate::transition::{Graph, Kind};
-use crate::waits::Waits;
-use crate::withdrawal::Withdrawal;
 
 /// How long a starter without a DC waits for an offer when all configured nodes are there, in ms.
 pub(crate) const OFFER_WAIT_MS: u64 = 60;
@@ -177,7 +177,7 @@ pub struct Controller {
     pub(crate) sync_wait: Option<SyncWait>,
     /// The DC knows which CIB we have, and has accepted us.
     pub(crate) is_accepted: bool,
-    pub(crate) claims: crate::claims::Claims,
+    pub(crate) claims: crate::cib_selection::Claims,
     /// The feature set that we announce: that of the cluster we are in.
     pub(crate) feature_set: String,
     pub(crate) shutting_down: bool,
@@ -238,7 +238,7 @@ impl Controller {
             sync_wait: None,
             is_accepted: false,
             has_watchdog: false,
-            claims: crate::claims::Claims::default(),
+            claims: crate::cib_selection::Claims::default(),
             feature_set: base::CRM_FEATURE_SET.to_string(),
             shutting_down: false,
             escalation: Escalation::Off,
@@ -755,7 +755,7 @@ impl Controller {
                 set("expected", "down");
             }
             if let Some(mark) = self.foreign_mark(env, peer) {
-                set(crate::claims::FOREIGN, mark);
+                set(crate::cib_selection::FOREIGN, mark);
             }
             set("crm-debug-origin", origin);
         }

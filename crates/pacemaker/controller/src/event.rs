@@ -6,7 +6,7 @@ use base::{OpStatus, Task};
 use cib_model::nvset::{NvPair, pairs_below};
 use xml::{Document, Element};
 
-use crate::locks::{LIFTED, LOCK};
+use crate::shutdown_locks::{LIFTED, LOCK};
 use crate::transition::Graph;
 
 /// `crm-debug-origin` of a result in the history that a node gives to its DC. Pacemaker uses the same word, and like ours its

@@ -8,9 +8,9 @@ use cib_model::FIRST_SET;
 use cib_model::nvset::{NvPair, NvSet, SetKind, append_pair, own_pairs};
 use xml::{Document, Element};
 
-use crate::apart::STOOD_STILL;
-use crate::claims::can_read;
+use crate::cib_selection::can_read;
 use crate::core::{Controller, Env, FINALIZATION_TIMEOUT_MS, JOIN_TIMEOUT_MS, Output, Role};
+use crate::isolation::STOOD_STILL;
 use crate::message::{Route, body};
 use crate::peers::{Join, Peer};
 use crate::pending;
@@ -422,7 +422,7 @@ impl Controller {
         };
         peer.join = Join::Confirmed;
         let name = peer.name.clone();
-        let xpath = crate::locks::outdated_history(env, &name);
+        let xpath = crate::shutdown_locks::outdated_history(env, &name);
         self.change_cib(Operation::Delete, Some(&xpath), options::XPATH | options::MULTIPLE, None);
         if let Some(state) = body(message).filter(|state| state.name() == "node_state") {
             let state = state.document().extract(state.id());

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use base::NodeId;
 
+use crate::fence_race::Tie;
 use crate::throttle::Throttle;
-use crate::tie::Tie;
 
 /// How far a node has come in joining the DC's cluster.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default)]

@@ -1,4 +1,4 @@
-//! The controller's reactions to gaining and losing quorum, apart from stopping resources (`withdrawal.rs`).
+//! The controller's reactions to gaining and losing quorum, apart from stopping resources (`quorum_loss.rs`).
 
 use base::NodeId;
 use cib_model::ClusterOptions;

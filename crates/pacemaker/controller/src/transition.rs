@@ -5,10 +5,10 @@ use std::collections::{BTreeMap, BTreeSet, HashSet};
 use base::Task;
 use xml::{Document, Element, NodeId};
 
-use crate::apart::instance_of;
 use crate::event::{OperationResult, Removal};
-use crate::guard::Holders;
-use crate::slots::Slots;
+use crate::invariants::Holders;
+use crate::isolation::instance_of;
+use crate::job_limits::Slots;
 
 /// Added to each action's own time-out when the graph names no `cluster-delay`, in ms.
 const DEFAULT_CLUSTER_DELAY_MS: u64 = 60_000;

@@ -5,17 +5,17 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use base::NodeId;
 use xml::{Document, Element};
 
-use crate::abilities::Abilities;
+use crate::capabilities::Abilities;
 use crate::config::Settings;
 use crate::device::Device;
-use crate::dice::Dice;
 use crate::execute::{Command, Ended};
-use crate::lives::{self, Lives};
+use crate::incarnations::{self, Lives};
 use crate::message::{named, options};
 use crate::metadata::Questions;
 use crate::operation::Operation;
 use crate::outcome::{Outcome, exit};
 use crate::request::{Held, Sender, Trust};
+use crate::rng::Dice;
 use crate::search::Search;
 use crate::timer::{Timer, Timers};
 use crate::topology::Topology;
@@ -189,7 +189,7 @@ impl Fencer {
         self.left_s.retain(|id, _| !ids.contains(id));
         if ids.iter().any(|id| !had.contains(id)) {
             let born_ms = *self.born_ms.get_or_insert(now.ms);
-            self.send(None, lives::greeting(now.ms.saturating_sub(born_ms)));
+            self.send(None, incarnations::greeting(now.ms.saturating_sub(born_ms)));
             // Each tells what it knows; who knows more answers.
             if !is_first || ids.len() > 1 {
                 self.share_history();

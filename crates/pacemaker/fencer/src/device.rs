@@ -4,9 +4,9 @@ use std::collections::{BTreeMap, VecDeque};
 
 use xml::Element;
 
-use crate::abilities::{Abilities, is_watchdog};
+use crate::capabilities::{Abilities, is_watchdog};
 use crate::parameters::{self, BadMapping, Parameters, hosts};
-use crate::unlisted::plugs_text;
+use crate::unmapped_nodes::plugs_text;
 
 /// Id of the watchdog device.
 pub const WATCHDOG: &str = "watchdog";

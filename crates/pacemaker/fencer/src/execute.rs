@@ -6,7 +6,7 @@ use std::collections::VecDeque;
 use serde::{Deserialize, Serialize};
 use xml::{Document, Element};
 
-use crate::abilities::{NODE_ID, is_watchdog};
+use crate::capabilities::{NODE_ID, is_watchdog};
 use crate::core::{Fencer, Level, Now, Output, Run};
 use crate::message::{call_options, delay_s, number, owned, set, with_attr};
 use crate::outcome::{Outcome, Status, exit};

@@ -7,18 +7,17 @@
 //! A fencing goes through `request` (somebody wants it), `conduct` (all nodes are asked, one is chosen), `execute` (that
 //! node runs the agent) and `conclude` (everybody hears the end). [`Outcome::is_success`] alone decides what a "yes" is.
 
-mod abilities;
-mod conclude;
-mod conduct;
+mod capabilities;
+mod common_options;
+mod completion;
 mod config;
+mod coordinator;
 mod core;
-mod described;
 mod device;
-mod dice;
 mod execute;
 mod history;
+mod incarnations;
 pub mod lint;
-mod lives;
 mod message;
 mod metadata;
 mod operation;
@@ -26,14 +25,15 @@ mod outcome;
 mod parameters;
 mod progress;
 mod request;
+mod rng;
 mod search;
 mod timer;
 mod topology;
-mod unlisted;
+mod unmapped_nodes;
 
+pub use common_options::metadata;
 pub use config::{Configuration, NO_WATCHDOG, Settings};
 pub use core::{Conclusion, Config, Fencer, Level, Now, Output, Run};
-pub use described::metadata;
 pub use device::{HOST_CHECKS, Registration, WATCHDOG};
 pub use execute::{End, Ended};
 pub use history::{SURVIVED, wait};
@@ -42,4 +42,4 @@ pub use outcome::{Outcome, Status, exit};
 pub use parameters::{Parameters, host_map, host_pairs, hosts, is_fencing, seconds, with_semicolons};
 pub use request::Trust;
 pub use topology::Topology;
-pub use unlisted::{Unlisted, unlisted};
+pub use unmapped_nodes::{Unlisted, unlisted};

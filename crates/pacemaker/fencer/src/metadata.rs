@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::abilities::{Abilities, is_watchdog};
+use crate::capabilities::{Abilities, is_watchdog};
 use crate::core::{Fencer, Level, Now, Output, Run};
 use crate::execute::{End, Ended};
 use crate::timer::Timer;

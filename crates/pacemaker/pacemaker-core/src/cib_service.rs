@@ -1,14 +1,14 @@
 //! The CIB's clients on this node. A change goes to the process group and is made by all nodes in delivery order (see
-//! `copy.rs`); the node whose client asked answers.
+//! `cib_sync.rs`); the node whose client asked answers.
 
 use base::CibError;
 use cib::{Before, Operation, options};
 use xml::{Document, Element};
 
+use crate::acl::user_of;
 use crate::clients::{Request, Service, Watcher};
 use crate::core::Manager;
 use crate::output::Group;
-use crate::rights::user_of;
 
 /// Call number of changes whose end nobody waits for.
 const NO_CALL: u32 = 0;

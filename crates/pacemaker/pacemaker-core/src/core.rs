@@ -13,16 +13,16 @@ use serde::{Deserialize, Serialize};
 use xml::Document;
 
 use crate::alerts::Alerts;
-use crate::alone::Alone;
 use crate::clients::{Clients, Request, Service};
-use crate::described::Described;
+use crate::corosync_loss::Alone;
 use crate::fence::Fences;
-use crate::floating::Floating;
 use crate::history::History;
+use crate::metadata_cache::Described;
 use crate::output::{Group, Log, Members, Output};
 use crate::results::Results;
 use crate::short_timeouts::ShortTimeouts;
-use crate::started::{Start, Started};
+use crate::start_params::{Start, Started};
+use crate::virtual_ips::Floating;
 
 /// A wall clock that has gone so much more or less than the monotonic one between two turns, in s, was set by somebody.
 const CLOCK_SET_S: i64 = 5;
@@ -350,7 +350,7 @@ impl Manager {
         // What is for everybody is no order for a resource of ours.
         if group == Group::Controller
             && is_direct
-            && let Some(order) = crate::orders::salvage(text)
+            && let Some(order) = crate::malformed::salvage(text)
         {
             self.refuse_order(order.root_element(), "the order is not XML");
         }

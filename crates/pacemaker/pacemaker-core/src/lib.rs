@@ -6,38 +6,38 @@
 //! handled, [`Manager::write_collected`] writes what the turn has brought together. [`Manager::poll_timeout`] tells
 //! when [`Input::Timeout`] is due at the latest.
 
+mod acl;
 mod alerts;
-mod alone;
 mod attrd;
 mod cib_service;
+mod cib_sync;
 mod clients;
-mod clocks;
+mod clock_skew;
 mod controld;
-mod copy;
 mod core;
-mod described;
+mod corosync_loss;
+mod events;
 pub mod fence;
-mod floating;
 mod history;
 mod input;
-mod local;
-mod mixed;
+mod lrm;
+mod malformed;
+mod metadata_cache;
+mod mixed_versions;
 mod options;
-mod orders;
+mod orphans;
 mod output;
 mod pacemakerd;
 pub mod recording;
 mod results;
-mod rights;
 mod short_timeouts;
-mod started;
-mod story;
-mod strays;
+mod start_params;
+mod virtual_ips;
 
-pub use alone::ENGINE_WAIT_MS;
 pub use clients::{Answer, Client, Clients, DAEMON_USER, Request, Service};
 pub use core::{Config, Identity, Manager, Now};
+pub use corosync_loss::ENGINE_WAIT_MS;
 pub use input::Input;
 pub use output::{Group, Level, Line, Members, Output};
 pub use pacemakerd::{HandshakeEnd, SbdHandshake};
-pub use started::Start;
+pub use start_params::Start;

@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 use xml::Document;
 
 use crate::clients::Answer;
-use crate::started::Start;
+use crate::start_params::Start;
 
 /// A process group of the managers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]

@@ -22,20 +22,20 @@ use xml::Document;
 
 use crate::addresses::{Network, Vanished};
 use crate::alerts::Alerts;
-use crate::bus::{BusEvent, Member};
+use crate::cpg::{BusEvent, Member};
 use crate::endpoints::{Endpoints, SERVICES};
+use crate::event_store::{self, Story};
+use crate::event_sync::{self, Gap, Told};
 use crate::fence::agents::Agents;
-use crate::inputs::Series;
 use crate::load::LoadSampler;
 use crate::log::Log;
-use crate::missed::{self, Gap, Told};
-use crate::policy::{Decision, Policy};
+use crate::pe_inputs::Series;
 use crate::recording::Recording;
 use crate::saver::Saver;
+use crate::scheduler_thread::{Decision, Policy};
 use crate::settings::{EMERGENCY_KEYS, Settings, end_host, is_on_host};
 use crate::short_timeouts::ShortTimeouts;
-use crate::story::{self, Story};
-use crate::{attributes, debug, starts, turns};
+use crate::{attributes, debug, fence_race, start_params};
 
 const TOKEN_SIGNAL: u64 = 1;
 const TOKEN_QUORUM: u64 = 2;
@@ -100,7 +100,7 @@ pub struct Daemon {
     pub(crate) learn_at_ms: Option<u64>,
     pub(crate) exit: Option<i32>,
     /// The engine is gone.
-    pub(crate) orphan: Option<crate::orphan::Orphan>,
+    pub(crate) orphan: Option<crate::reconnect::Orphan>,
 }
 
 pub(crate) fn now() -> Now {
@@ -162,8 +162,8 @@ impl Daemon {
             poller.add(member.fd(), TOKEN_GROUP + index as u64, Interest::READ)?;
             bus.push(member);
         }
-        let missed = Gap::before((sys::clock::realtime_ns() / 1_000_000) as i64, &story::file());
-        let started = starts::read_all(Path::new(starts::DIRECTORY));
+        let missed = Gap::before((sys::clock::realtime_ns() / 1_000_000) as i64, &event_store::file());
+        let started = start_params::read_all(Path::new(start_params::DIRECTORY));
         let (now, config) = (now(), facts(&settings, uuid));
         let origin = Origin { now, identity: &identity, config: &config, state: &state, started: &started };
         let recording = Recording::start(&settings, &log, &origin);
@@ -184,7 +184,7 @@ impl Daemon {
             manager,
             recording,
             saver,
-            story: Story::start(Path::new(story::DIRECTORY)),
+            story: Story::start(Path::new(event_store::DIRECTORY)),
             missed: Some(missed),
             alerts: Alerts::default(),
             policy,
@@ -249,7 +249,7 @@ impl Daemon {
         if crate::sbd::runs() {
             self.tell(crate::sbd::look());
         }
-        if let Some(turns) = turns::read(Path::new(turns::FILE)) {
+        if let Some(turns) = fence_race::read(Path::new(fence_race::FILE)) {
             self.tell(Input::Turns(turns));
         }
         if let Some(since_ms) = crate::node::ring_since_ms(self.identity.id, sys::clock::monotonic_ms()) {
@@ -286,7 +286,7 @@ impl Daemon {
             self.alerts.poll_timeout(),
             self.short_timeouts.poll_timeout(),
             self.vanished.poll_timeout(),
-            self.orphan.as_ref().and_then(crate::orphan::Orphan::poll_timeout),
+            self.orphan.as_ref().and_then(crate::reconnect::Orphan::poll_timeout),
         ];
         let wait = next.into_iter().flatten().min().map(|at| Duration::from_millis(at.saturating_sub(now)));
         if self.bus.iter().any(Member::has_queue) {
@@ -302,7 +302,7 @@ impl Daemon {
         if due(self.alerts.poll_timeout()) {
             self.alerts_timeout(now_ms);
         }
-        if due(self.orphan.as_ref().and_then(crate::orphan::Orphan::poll_timeout)) {
+        if due(self.orphan.as_ref().and_then(crate::reconnect::Orphan::poll_timeout)) {
             self.look_for_engine(now_ms);
         }
         if due(self.learn_at_ms) {
@@ -461,7 +461,7 @@ impl Daemon {
     }
 
     fn hear_what_was_missed(&mut self, from: &str, message: &Document) {
-        match missed::read(message.root_element(), self.identity.id, &story::file()) {
+        match event_sync::read(message.root_element(), self.identity.id, &event_store::file()) {
             Some(Told::Answer(answer)) => self.send(Group::Manager, Some(from), answer),
             Some(Told::Entries(entries)) => entries.into_iter().for_each(|entry| self.story.note(entry)),
             None => {}

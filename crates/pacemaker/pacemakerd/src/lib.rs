@@ -4,36 +4,36 @@
 //! from another node, an agent's end, a timer) is handled to its end; what the manager wants is then
 //! carried out until there is nothing left (`outputs.rs`).
 
-mod adapter;
 mod addresses;
 mod alerts;
 mod attributes;
-mod bus;
+mod cluster_files;
+mod cpg;
 mod daemon;
 mod debug;
 mod disk;
 mod endpoints;
+mod event_store;
+mod event_sync;
 mod fence;
-mod inputs;
+mod fence_race;
 mod load;
 mod log;
-mod missed;
 mod node;
-mod orphan;
 mod outputs;
-mod owned;
-mod policy;
+mod pe_inputs;
+mod reconnect;
 mod recording;
 mod replay;
 mod saver;
 mod sbd;
+mod scheduler_thread;
+mod scheduling;
 mod settings;
 mod short_timeouts;
-mod starts;
-mod story;
-mod turns;
+mod start_params;
 
-pub use fence::alone::main as fenced_main;
+pub use fence::standalone::main as fenced_main;
 pub use replay::main as replay_main;
 
 use std::time::Duration;
@@ -72,7 +72,7 @@ pub fn run(verbose: bool) -> i32 {
         match daemon::Daemon::connect(verbose, signals.clone()) {
             Ok(daemon) => match daemon.run() {
                 // As after a crash of this daemon: what runs is found and taken over.
-                orphan::ENGINE_IS_BACK => start = std::time::Instant::now(),
+                reconnect::ENGINE_IS_BACK => start = std::time::Instant::now(),
                 status => {
                     if status == EXIT_FATAL {
                         end_engine();
@@ -101,8 +101,8 @@ pub fn run(verbose: bool) -> i32 {
 fn prepare_process() {
     rustix::process::umask(rustix::fs::Mode::from_raw_mode(UMASK));
     let directory = std::path::Path::new(CORE_DIRECTORY);
-    let parent = directory.parent().map_or(Ok(()), |parent| owned::directory(parent, 0o750));
-    let entered = parent.and_then(|()| owned::directory(directory, 0o750));
+    let parent = directory.parent().map_or(Ok(()), |parent| cluster_files::directory(parent, 0o750));
+    let entered = parent.and_then(|()| cluster_files::directory(directory, 0o750));
     if let Err(error) = entered.and_then(|()| std::env::set_current_dir(directory)) {
         sys::errln!("pacemakerd: cannot change to {CORE_DIRECTORY}: {error}");
     }

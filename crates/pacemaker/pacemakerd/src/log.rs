@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use pacemaker_core::Level;
 
-use crate::owned;
+use crate::cluster_files;
 use crate::settings::Settings;
 
 /// Lines that may wait for the disk; more are dropped.
@@ -128,10 +128,10 @@ fn write(settings: &Settings, lines: &Receiver<Line>) {
 /// Readable and writable for the cluster's group: agents add their own lines, and log files are rotated as that group.
 fn open(settings: &Settings, path: &std::path::Path) -> std::io::Result<File> {
     if let Some(parent) = path.parent() {
-        owned::directory(parent, DIRECTORY_MODE)?;
+        cluster_files::directory(parent, DIRECTORY_MODE)?;
     }
     let mode = settings.text("logfile_mode").and_then(|text| u32::from_str_radix(text, 8).ok());
-    owned::append(path, mode.filter(|mode| *mode <= 0o7777).unwrap_or(FILE_MODE))
+    cluster_files::append(path, mode.filter(|mode| *mode <= 0o7777).unwrap_or(FILE_MODE))
 }
 
 fn connect() -> std::io::Result<UnixDatagram> {

@@ -9,7 +9,7 @@ use runner::command::stamp;
 
 use crate::daemon::{Daemon, EXIT_FAULT};
 use crate::settings::{EMERGENCY_KEYS, end_host, is_on_host};
-use crate::{attributes, sbd, starts, turns};
+use crate::{attributes, fence_race, sbd, start_params};
 
 /// How long a leaving node waits for its last words to be sent, in ms.
 const LEAVE_GRACE_MS: u64 = 300;
@@ -32,9 +32,11 @@ impl Daemon {
             }
             Output::Remember { resource, start } => self.remember(&resource, start.as_ref()),
             Output::KeepTurns(kept) => {
-                if let Err(error) = turns::keep(Path::new(turns::FILE), kept) {
-                    let text =
-                        format!("When the other node was lost cannot be kept in {}: {error}", turns::FILE);
+                if let Err(error) = fence_race::keep(Path::new(fence_race::FILE), kept) {
+                    let text = format!(
+                        "When the other node was lost cannot be kept in {}: {error}",
+                        fence_race::FILE
+                    );
                     self.log.warning("pacemaker-controld", &text);
                 }
             }
@@ -117,11 +119,13 @@ impl Daemon {
     }
 
     fn remember(&self, resource: &str, start: Option<&Start>) {
-        let directory = Path::new(starts::DIRECTORY);
-        let Some(start) = start else { return starts::forget(directory, resource) };
-        if let Err(error) = starts::keep(directory, resource, start) {
-            let text =
-                format!("What {resource} was started with cannot be kept in {}: {error}", starts::DIRECTORY);
+        let directory = Path::new(start_params::DIRECTORY);
+        let Some(start) = start else { return start_params::forget(directory, resource) };
+        if let Err(error) = start_params::keep(directory, resource, start) {
+            let text = format!(
+                "What {resource} was started with cannot be kept in {}: {error}",
+                start_params::DIRECTORY
+            );
             self.log.warning("pacemaker-execd", &text);
         }
     }

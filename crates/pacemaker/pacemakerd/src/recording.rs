@@ -12,8 +12,8 @@ use std::sync::mpsc::{Receiver, Sender, channel};
 
 use pacemaker_core::recording::{Origin, Recorder};
 
+use crate::cluster_files;
 use crate::log::Log;
-use crate::owned;
 use crate::settings::Settings;
 
 const DIRECTORY: &str = "/var/log/pacemaker";
@@ -110,7 +110,7 @@ impl Recording {
 
 /// The new file; the one that is there gets another name.
 fn open(directory: &Path) -> io::Result<File> {
-    owned::directory(directory, DIRECTORY_MODE)?;
+    cluster_files::directory(directory, DIRECTORY_MODE)?;
     let file = directory.join(FILE);
     match fs::rename(&file, directory.join(OLD)) {
         Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),

@@ -7,22 +7,22 @@
 //!
 //! `cluster` puts managers on such rings: whole clusters as on servers.
 
+mod cable_loss;
 mod check;
 mod cluster;
 mod node;
 mod options;
-mod parting;
 mod random;
 mod world;
 
 use std::time::Duration;
 
 use base::NodeId;
+pub use cable_loss::{Parting, part};
 pub use cluster::{
     Broken, ClusterReport, Load, Played, STATEFUL_SEEDS, play_scenario, record_cluster, run_cluster, run_tie,
 };
 pub use options::{Options, QuorumKind};
-pub use parting::{Parting, part};
 use random::Random;
 use world::World;
 

@@ -4,7 +4,7 @@
 //! resources, `devices` what the CIB says, `watchdog` whether nodes reset themselves.
 
 mod devices;
-mod orders;
+mod requests;
 mod resources;
 mod service;
 mod watchdog;
@@ -30,7 +30,7 @@ const DAEMON: &str = "pacemaker-fenced";
 #[derive(Debug)]
 pub(crate) struct Fences {
     pub service: FenceService,
-    orders: orders::Orders,
+    orders: requests::Orders,
     /// Operations of the executor that wait for the fencer, by the numbers of their calls.
     operations: BTreeMap<i32, resources::Running>,
     last_call: i32,
@@ -53,7 +53,7 @@ impl Fences {
     pub fn new(identity: &Identity, config: &Config) -> Fences {
         Fences {
             service: FenceService::new(identity, &config.uuid, config.pid, config.seed),
-            orders: orders::Orders::default(),
+            orders: requests::Orders::default(),
             operations: BTreeMap::new(),
             last_call: 0,
             own_pid: config.pid,
@@ -142,7 +142,7 @@ impl Manager {
             Some(Todo::Log(level, text)) => self.log.line(DAEMON, level, &text),
             Some(Todo::Concluded(conclusion)) => self.fencing_concluded(&conclusion),
             Some(Todo::Answered { client, message }) => {
-                if client == self.fences.service.own_client(orders::CLIENT) {
+                if client == self.fences.service.own_client(requests::CLIENT) {
                     self.order_answered(&message);
                 } else {
                     self.device_answered(&message);

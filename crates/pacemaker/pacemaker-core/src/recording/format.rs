@@ -11,7 +11,7 @@ use xml::Document;
 
 use crate::core::{Config, Identity, Now};
 use crate::input::Input;
-use crate::started::Start;
+use crate::start_params::Start;
 
 /// Version of the format.
 pub(crate) const FORMAT: u32 = 1;

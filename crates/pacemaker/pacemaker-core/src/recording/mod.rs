@@ -10,7 +10,7 @@ pub(crate) mod format;
 mod recorder;
 mod replay;
 mod secrets;
-mod words;
+mod text;
 
 pub use recorder::{Origin, Recorder};
 pub use replay::{Difference, Ending, Problem, Replay, Step};

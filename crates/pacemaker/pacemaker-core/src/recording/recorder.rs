@@ -11,7 +11,7 @@ use crate::output::Output;
 use crate::recording::format::{Beginning, FORMAT, Line};
 use crate::recording::secrets::Secrets;
 use crate::recording::words;
-use crate::started::Start;
+use crate::start_params::Start;
 
 /// All that a manager begins with.
 #[derive(Debug, Clone, Copy)]
@@ -80,7 +80,7 @@ impl Recorder {
     pub fn output(&mut self, output: Option<&Output>) -> Option<String> {
         self.is_drained = output.is_none();
         let output = output?;
-        let text = words::of_output(output, &mut self.secrets);
+        let text = text::of_output(output, &mut self.secrets);
         Some(line(&if matches!(output, Output::Log(_) | Output::Note(_)) {
             Line::Log(text)
         } else {

@@ -230,7 +230,7 @@ impl<'a> Replay<'a> {
             Input::Decision { id, graph, .. } => self.other_decision(line, *id, graph),
             _ => None,
         };
-        let text = words::of_input(&input);
+        let text = text::of_input(&input);
         self.manager.handle(now, input);
         self.steps.push_back(Step::Input { line, now, text, otherwise });
     }
@@ -253,7 +253,7 @@ impl<'a> Replay<'a> {
     fn wish(&mut self) -> Option<String> {
         loop {
             let output = self.manager.poll_output()?;
-            let text = words::of_output(&output, &mut self.secrets);
+            let text = text::of_output(&output, &mut self.secrets);
             match output {
                 Output::Log(_) | Output::Note(_) => {
                     self.steps.push_back(Step::Log(text));

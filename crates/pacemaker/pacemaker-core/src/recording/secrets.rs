@@ -10,7 +10,7 @@ use cib_model::nvset::NvPair;
 use xml::{Document, NodeId};
 
 use crate::input::Input;
-use crate::started::Start;
+use crate::start_params::Start;
 
 /// Says that the value is in a file of its own: no secret.
 const KEPT_ELSEWHERE: &str = "lrm://";
@@ -136,7 +136,7 @@ impl Secrets {
             }
             // What cannot be read may say anything; the manager looks for an order in it, which has no parameters then.
             Input::Unreadable { text, .. } => {
-                *text = crate::orders::salvage(text).map(|order| order.to_text()).unwrap_or_default();
+                *text = crate::malformed::salvage(text).map(|order| order.to_text()).unwrap_or_default();
             }
             Input::OperationEnd { finish, .. } => self.hide_words(&mut finish.exit_reason),
             Input::FenceAgentEnd { ended, .. } => self.hide_words(&mut ended.errors),

@@ -1,4 +1,4 @@
 //! Fence agents as processes, and the fencer without a manager.
 
 pub mod agents;
-pub mod alone;
+pub mod standalone;

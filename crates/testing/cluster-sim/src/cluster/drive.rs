@@ -10,7 +10,7 @@ use pacemaker_core::{Config, Group, Identity, Input, Level, Manager, Now, Output
 use xml::Document;
 
 use super::configuration::{fence_order, name, option, set_option};
-use super::tape::Tape;
+use super::recording::Tape;
 use super::wire::{Event, connections, first_request, message, to_group};
 use super::{Broken, Cluster, Future, Posted};
 use crate::node_ids;

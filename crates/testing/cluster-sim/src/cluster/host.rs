@@ -9,7 +9,7 @@ use pacemaker_core::{Group, Manager, Start};
 use xml::Document;
 
 use crate::cluster::promotable::Instances;
-use crate::cluster::tape::Tape;
+use crate::cluster::recording::Tape;
 use crate::cluster::wire::Event;
 
 /// Streams of events that a manager reads: one for each group, and quorum. No order goes across them.

@@ -5,40 +5,40 @@
 //! step and in the end; `drive` does for a manager what the daemon does; `devices` are the agents; `faults` go wrong.
 //! `promotable`, `tickets` and `hangs` each have one feature with its invariants.
 
-mod broken;
 mod check;
 mod configuration;
+#[cfg(test)]
+mod corner_cases;
 mod devices;
 mod drive;
 mod faults;
+mod fence_race;
 mod hangs;
 mod host;
 mod load;
-#[cfg(test)]
-mod moments;
+mod mutants;
 mod promotable;
+mod recording;
 mod scenario;
-mod tape;
 mod tickets;
-mod tie;
 mod wire;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
 
 use base::NodeId;
-pub use broken::Broken;
 use check::Checks;
 use configuration::{Layout, initial, name};
 use devices::{AgentEnd, Cut};
+pub use fence_race::run_tie;
 use host::Host;
 pub use load::Load;
+pub use mutants::Broken;
 use pacemaker_core::Input;
+use recording::Tape;
+pub use recording::record_cluster;
 use scenario::Script;
 pub use scenario::{Played, play_scenario};
-use tape::Tape;
-pub use tape::record_cluster;
-pub use tie::run_tie;
 use totem::Instant;
 use xml::Document;
 

@@ -2,9 +2,9 @@
 //!
 //! `words` reads a file, `steps` carries it out, `facts` tells what each `expect` line asks for.
 
-mod facts;
+mod expectations;
 mod steps;
-mod words;
+mod syntax;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -101,7 +101,7 @@ pub struct Played {
 /// # Errors
 /// The line that cannot be read or carried out, or what must never happen and did.
 pub fn play_scenario(text: &str, seed: u64) -> Result<Played, String> {
-    let scenario = words::read(text)?;
+    let scenario = syntax::read(text)?;
     let mut cluster = Cluster::new(Random::new(seed), &scenario.layout, 0)?;
     let devices = scenario.devices.iter().map(|usual| Device { usual: *usual, does: Does::Its }).collect();
     cluster.script = Some(Script { devices, ..Script::default() });
@@ -111,7 +111,7 @@ pub fn play_scenario(text: &str, seed: u64) -> Result<Played, String> {
             Step::Expect(fact) => {
                 let fact = cluster.fact(fact);
                 if let Some(line) = lines.get_mut(number - 1) {
-                    *line = words::with_fact(line, &fact);
+                    *line = syntax::with_fact(line, &fact);
                 }
                 Ok(())
             }
@@ -125,7 +125,7 @@ pub fn play_scenario(text: &str, seed: u64) -> Result<Played, String> {
 /// The cluster at the end of a scenario.
 #[cfg(test)]
 pub(super) fn played(text: &str, seed: u64) -> Result<Cluster, String> {
-    let scenario = words::read(text)?;
+    let scenario = syntax::read(text)?;
     let mut cluster = Cluster::new(Random::new(seed), &scenario.layout, 0)?;
     cluster.script = Some(Script::default());
     scenario.steps.iter().try_for_each(|(_, step)| cluster.carry_out_step(step))?;
@@ -135,6 +135,6 @@ pub(super) fn played(text: &str, seed: u64) -> Result<Cluster, String> {
 /// More that happens to it.
 #[cfg(test)]
 pub(super) fn go_on(cluster: &mut Cluster, text: &str) -> Result<(), String> {
-    let scenario = words::read(&format!("nodes {}\n{text}", cluster.nodes))?;
+    let scenario = syntax::read(&format!("nodes {}\n{text}", cluster.nodes))?;
     scenario.steps.iter().try_for_each(|(_, step)| cluster.carry_out_step(step))
 }

@@ -6,7 +6,7 @@ use std::time::Duration;
 use base::NodeId;
 
 use super::Does;
-use super::facts::Fact;
+use super::expectations::Fact;
 use crate::cluster::configuration::{name, set_option, set_standby};
 use crate::cluster::{CALM, Cluster, Future, Host, REST};
 use crate::node_ids;

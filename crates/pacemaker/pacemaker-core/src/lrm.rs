@@ -9,10 +9,10 @@ use executor::{Agent, Finish, FinishStatus, Kill, Operation, Output as Wish, Rep
 use xml::{Document, Element, NodeId};
 
 use crate::core::{Manager, Now, env};
-use crate::described::Admission;
+use crate::metadata_cache::Admission;
+use crate::orphans::is_configured;
 use crate::output::Output;
-use crate::started::Source;
-use crate::strays::is_configured;
+use crate::start_params::Source;
 
 /// A first look that may begin later than this, in ms, counts as done: nobody waits for it.
 const POSTPONED_MS: u64 = 300_000;

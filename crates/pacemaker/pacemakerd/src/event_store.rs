@@ -9,7 +9,7 @@ use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 use corosync_client::{Cmap, Map};
 use event_log::{Entry, Event};
 
-use crate::owned;
+use crate::cluster_files;
 
 pub const DIRECTORY: &str = "/var/lib/pacemaker/story";
 const FILE: &str = "story.jsonl";
@@ -88,8 +88,8 @@ fn add(directory: &Path, file: &mut Option<File>, text: &str) -> io::Result<()> 
 
 /// Opens the file to add to it. A line that was not written to its end must not spoil the next one.
 fn open(directory: &Path, path: &PathBuf) -> io::Result<File> {
-    owned::directory(directory, DIRECTORY_MODE)?;
-    let mut file = owned::append(path, FILE_MODE)?;
+    cluster_files::directory(directory, DIRECTORY_MODE)?;
+    let mut file = cluster_files::append(path, FILE_MODE)?;
     let mut last = [b'\n'];
     if let Ok(mut whole) = File::open(path)
         && whole.seek(SeekFrom::End(-1)).is_ok()

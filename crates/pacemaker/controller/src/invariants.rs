@@ -12,11 +12,11 @@ use cib_model::nvset::NvPair;
 use scheduler::{Cluster, ResourceFlags};
 use xml::{Document, Element};
 
-use crate::apart::{instance_of, runs_once};
 use crate::core::{Controller, Env};
 use crate::event::{OperationResult, TransitionKey};
 use crate::fencing::has_fencing;
 use crate::history::{status_of, task_of};
+use crate::isolation::{instance_of, runs_once};
 use crate::peers::Join;
 use crate::quorum::fences_without_quorum;
 use crate::transition::{Action, Graph, Kind};

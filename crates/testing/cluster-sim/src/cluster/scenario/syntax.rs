@@ -5,7 +5,7 @@ use std::time::Duration;
 use base::NodeId;
 
 use super::Does;
-use super::facts::Fact;
+use super::expectations::Fact;
 use super::steps::{Part, Step};
 use crate::cluster::configuration::{FENCE_AGENTS, Layout, Resource, name, number};
 use crate::node_ids;

@@ -2,10 +2,10 @@
 
 #![allow(clippy::unwrap_used, reason = "a test says what it expects by panicking")]
 
-mod apart;
 mod elections;
+mod fence_race;
+mod isolation;
 mod stale;
-mod turns;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;

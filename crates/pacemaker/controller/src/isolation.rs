@@ -14,8 +14,8 @@ use xml::{Document, Element};
 
 use crate::core::{Controller, Env, OFFER_WAIT_MS, Output, Role};
 use crate::history::{status_of, task_of};
-use crate::last_tries::LastTries;
 use crate::peers::Join;
+use crate::stop_retry::LastTries;
 use crate::transition::{Action, Graph, Kind, Purpose};
 
 /// Marks the announcement of a controller that stood still. Real Pacemaker takes it for an ordinary one.

@@ -12,11 +12,11 @@ use sys::poll::{Interest, Poller, Ready};
 use sys::signal::SignalFd;
 use xml::Document;
 
-use crate::bus::{BusEvent, Member};
+use crate::cpg::{BusEvent, Member};
 use crate::daemon::now;
 use crate::endpoints::Endpoints;
 use crate::fence::agents::{self, Agents};
-use crate::{daemon, node, owned};
+use crate::{cluster_files, daemon, node};
 
 const TOKEN_SIGNAL: u64 = 1;
 const TOKEN_GROUP: u64 = 2;
@@ -121,7 +121,7 @@ impl Alone {
         poller.add(group.fd(), TOKEN_GROUP, Interest::READ)?;
         let mut logs = Vec::new();
         for path in &wanted.log_files {
-            match owned::append(Path::new(path), 0o660) {
+            match cluster_files::append(Path::new(path), 0o660) {
                 Ok(file) => logs.push(file),
                 Err(error) => sys::errln!("pacemaker-fenced: {}: {error}", Path::new(path).display()),
             }

@@ -14,8 +14,8 @@ use base::NodeId;
 use serde::{Deserialize, Serialize};
 use xml::{Document, Element};
 
-use crate::apart::activity;
 use crate::core::{Controller, Env, Output};
+use crate::isolation::activity;
 
 /// Length of a turn, in ms: more than a device needs, with a second try after a refusal.
 const TURN_MS: u64 = 5_000;

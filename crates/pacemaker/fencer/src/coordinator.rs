@@ -5,7 +5,7 @@ use std::collections::VecDeque;
 
 use xml::Element;
 
-use crate::conclude::BY_HAND;
+use crate::completion::BY_HAND;
 use crate::core::{Fencer, Level, Now, Output};
 use crate::device::WATCHDOG;
 use crate::message::{command, copied, delay_s, named, number, options, owned, set, with_attr};

@@ -11,7 +11,7 @@ use bzip2::Compression;
 use bzip2::write::BzEncoder;
 use xml::Document;
 
-use crate::owned;
+use crate::cluster_files;
 
 pub const DIRECTORY: &str = "/var/lib/pacemaker/pengine";
 /// Inputs that may wait for the disk; with more, some are not kept.
@@ -139,10 +139,10 @@ fn write(directory: &Path, job: &Job) -> std::io::Result<()> {
     let mut packed = BzEncoder::new(Vec::new(), Compression::new(PACKING));
     packed.write_all(cib.to_pretty().as_bytes())?;
     let packed = packed.finish()?;
-    owned::directory(directory, DIRECTORY_MODE)?;
-    owned::replace(&file(directory, job.series, job.number), FILE_MODE, &packed)?;
+    cluster_files::directory(directory, DIRECTORY_MODE)?;
+    cluster_files::replace(&file(directory, job.series, job.number), FILE_MODE, &packed)?;
     let last = directory.join(format!("{}.last", job.series.name()));
-    owned::replace(&last, FILE_MODE, job.next.to_string().as_bytes())
+    cluster_files::replace(&last, FILE_MODE, job.next.to_string().as_bytes())
 }
 
 #[cfg(test)]

@@ -7,8 +7,8 @@ use std::sync::mpsc::{Receiver, Sender, channel};
 use sys::poll::EventFd;
 use xml::Document;
 
-use crate::adapter::{Answer, schedule};
-use crate::inputs::{DIRECTORY, Inputs, Series};
+use crate::pe_inputs::{DIRECTORY, Inputs, Series};
+use crate::scheduling::{Answer, schedule};
 
 /// What the scheduler answered.
 #[derive(Debug)]

@@ -13,9 +13,9 @@ use serde::{Deserialize, Serialize};
 use xml::Document;
 
 use crate::core::Manager;
-use crate::local::is_probe;
+use crate::lrm::is_probe;
+use crate::orphans::is_configured;
 use crate::output::Output;
-use crate::strays::is_configured;
 
 /// What one resource was started with.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

@@ -12,10 +12,10 @@ use base::{NodeId, OpStatus, Task};
 use cib_model::ClusterOptions;
 use xml::{Document, Element};
 
-use crate::apart::{runs_once, set_options, show_only};
 use crate::core::{Controller, Env, Output};
 use crate::event::{OperationResult, digest};
 use crate::fencing::has_fencing;
+use crate::isolation::{runs_once, set_options, show_only};
 use crate::peers::Peer;
 use crate::transition::{Action, Graph, Purpose};
 

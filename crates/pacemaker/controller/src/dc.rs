@@ -3,9 +3,9 @@
 use base::NodeId;
 use xml::Element;
 
-use crate::apart::STOOD_STILL;
 use crate::core::{Controller, Env, OFFER_WAIT_MS, Output, Role};
 use crate::election::{Age, Election, ROUND_TIMEOUT_MS, Verdict, Vote};
+use crate::isolation::STOOD_STILL;
 use crate::message::Route;
 use crate::peers::Join;
 use crate::transition::Purpose;

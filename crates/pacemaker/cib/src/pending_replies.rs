@@ -3,9 +3,9 @@
 use base::NodeId;
 use xml::Document;
 
+use crate::generation::Epochs;
 use crate::message::{AGAIN, HOLD};
 use crate::replica::Replica;
-use crate::standing::Epochs;
 
 /// How long an answer waits for the disks of this node and of the others. The change is made in any case. A full disk
 /// is not waited for that long, so this is for disks that hang.

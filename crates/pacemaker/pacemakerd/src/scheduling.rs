@@ -6,7 +6,7 @@ use cib_model::iso8601::Zone;
 use scheduler::{Level, Options};
 use xml::Document;
 
-use crate::inputs::Series;
+use crate::pe_inputs::Series;
 
 /// A decision.
 #[derive(Debug)]

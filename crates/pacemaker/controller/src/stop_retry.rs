@@ -6,8 +6,8 @@
 
 use xml::{Document, Element};
 
-use crate::apart::{activity, has_not_stopped};
 use crate::core::{Controller, Env, Output};
+use crate::isolation::{activity, has_not_stopped};
 
 /// How often it is tried, and the pause before it is tried again, in ms: where nobody fences, the others wait for five seconds
 /// before they start anything, and the engine has been away for two of them.
