@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use corosync_core::{Client, Config, Engine, Map, Output, Service};
+use corosync_core::{Client, Config, Services, Map, Output, Service};
 use totem::{ByteOrder, Configuration, Delivery, Event, Instant, RingId};
 
 use crate::input::Input;
@@ -13,7 +13,7 @@ const ECHO_MAX: usize = 64;
 const HEADER_BYTES: usize = 16;
 
 struct Node {
-    engine: Engine,
+    engine: Services,
     now: Instant,
     ring: RingId,
 }
@@ -27,7 +27,7 @@ impl Node {
         }
         map.set("nodelist.local_node_pos", 0u32);
         let now = Instant(0);
-        let engine = Engine::new(Config { nodeid: 1, ..Config::default() }, map, now).ok()?;
+        let engine = Services::new(Config { nodeid: 1, ..Config::default() }, map, now).ok()?;
         let mut node = Node { engine, now, ring: RingId { rep: 1, seq: 4 } };
         node.configure(1);
         Some(node)
@@ -61,7 +61,7 @@ impl Node {
         let left = old.iter().copied().filter(|id| !members.contains(id)).collect();
         let joined = members.iter().copied().filter(|id| !old.contains(id)).collect();
         // In every second ring the states of all services are sent at once.
-        let among_kin = self.ring.seq / 4 % 2 == 0;
+        let only_relevo_peers = self.ring.seq / 4 % 2 == 0;
         for configuration in [
             Configuration {
                 transitional: true,
@@ -69,7 +69,7 @@ impl Node {
                 left,
                 joined: Vec::new(),
                 ring: self.ring,
-                among_kin,
+                only_relevo_peers,
                 ..Configuration::default()
             },
             Configuration {
@@ -78,7 +78,7 @@ impl Node {
                 left: Vec::new(),
                 joined,
                 ring: self.ring,
-                among_kin,
+                only_relevo_peers,
                 ..Configuration::default()
             },
         ] {

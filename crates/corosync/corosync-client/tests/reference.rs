@@ -20,7 +20,7 @@ const CONFIGURATION: &str = "totem {\n version: 2\n cluster_name: relevo-test\n 
     logging {\n to_logfile: no\n to_syslog: no\n to_stderr: no\n}\n";
 
 /// Makes namespaces for the calling thread and starts the engine in them.
-fn start() -> Option<Engine> {
+fn start() -> Option<Services> {
     if !Path::new(PROGRAM).exists() {
         test_support::skip!("{PROGRAM} is not installed");
         return None;
@@ -38,13 +38,13 @@ fn start() -> Option<Engine> {
     let lo = rtnl.link("lo").unwrap();
     rtnl.set_up(lo.index, true).unwrap();
     let child = Command::new(PROGRAM).arg("-f").stdout(Stdio::null()).stderr(Stdio::null()).spawn().unwrap();
-    Some(Engine(child))
+    Some(Services(child))
 }
 
 /// Ends the engine also when the test fails.
-struct Engine(Child);
+struct Services(Child);
 
-impl Drop for Engine {
+impl Drop for Services {
     fn drop(&mut self) {
         let _ = self.0.kill();
         let _ = self.0.wait();

@@ -1,7 +1,7 @@
 //! The services on the ring as sans-IO cores: sync, CPG, votequorum, quorum, cmap, cfg.
 //!
-//! [`Engine`] takes the ring's events and the clients' requests and hands out [`Output`]s. After
-//! every call drain [`Engine::poll_output`] in order. `Multicast` goes to [`totem::Totem::send`],
+//! [`Services`] takes the ring's events and the clients' requests and hands out [`Output`]s. After
+//! every call drain [`Services::poll_output`] in order. `Multicast` goes to [`totem::Totem::send`],
 //! `Synchronised` to [`totem::Totem::synchronised`], and that before the next event is polled.
 
 mod cfg;
@@ -59,7 +59,7 @@ pub struct Config {
 
 /// All services of one node.
 #[derive(Debug)]
-pub struct Engine {
+pub struct Services {
     me: NodeId,
     now: Instant,
     map: Map,
@@ -86,7 +86,7 @@ macro_rules! ctx {
     };
 }
 
-impl Engine {
+impl Services {
     /// Starts the services on a map that holds the configuration file's keys.
     ///
     /// # Errors
@@ -235,7 +235,7 @@ impl Engine {
         self.out.push_back(Output::Multicast { group: b"sync", message: message.into() });
         let trans = self.sync.trans();
         self.start_services(&trans, &configuration.members, configuration.ring);
-        if configuration.among_kin {
+        if configuration.only_relevo_peers {
             for step in self.sync.hurry() {
                 self.take_step(step);
             }
@@ -365,7 +365,7 @@ impl Engine {
 
     // ---- time
 
-    /// When [`Engine::handle_timeout`] wants to be called.
+    /// When [`Services::handle_timeout`] wants to be called.
     #[must_use]
     pub fn poll_timeout(&self) -> Option<Instant> {
         let votequorum = self.votequorum.as_ref().and_then(votequorum::VoteQuorum::deadline);

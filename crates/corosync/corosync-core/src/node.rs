@@ -5,7 +5,7 @@ use std::collections::VecDeque;
 
 use totem::{Instant, Level, Note, SendError, Totem, Transmit};
 
-use crate::{Agreement, Engine, Message, Output};
+use crate::{Agreement, Message, Output, Services};
 
 /// Use of the send queue above which clients wait, and below which they go on, in percent.
 const QUEUE_HIGH_PERCENT: usize = 70;
@@ -33,7 +33,7 @@ pub enum Action {
 #[derive(Debug)]
 pub struct Node {
     pub ring: Totem,
-    pub engine: Engine,
+    pub engine: Services,
     /// Messages that the ring has not taken yet.
     waiting: VecDeque<(&'static [u8], Message)>,
     /// The send queue is long.
@@ -50,7 +50,7 @@ pub struct Node {
 
 impl Node {
     #[must_use]
-    pub fn new(ring: Totem, engine: Engine) -> Self {
+    pub fn new(ring: Totem, engine: Services) -> Self {
         Self {
             ring,
             engine,

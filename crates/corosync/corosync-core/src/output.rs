@@ -120,7 +120,7 @@ pub enum Output {
     Shutdown,
     /// Another node ordered our end: stop at once.
     Kill,
-    /// Read the configuration again, then call [`crate::Engine::apply_reload`].
+    /// Read the configuration again, then call [`crate::Services::apply_reload`].
     Reload,
     /// Send with the new keys from now on.
     ActivateKey,

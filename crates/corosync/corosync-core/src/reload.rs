@@ -8,7 +8,7 @@ use totem::Level;
 use crate::map::{Map, Value};
 use crate::output::Ctx;
 use crate::wire::CsError;
-use crate::{Engine, NodeLinks};
+use crate::{NodeLinks, Services};
 
 /// Subtrees of the map that come from the configuration file.
 const PREFIXES: [&str; 7] =
@@ -48,7 +48,7 @@ pub fn config_prefixes() -> &'static [&'static str] {
     &PREFIXES
 }
 
-impl Engine {
+impl Services {
     /// Ends a reload: the keys of the new file, or why it cannot be used.
     pub fn apply_reload(&mut self, outcome: Result<(Map, BTreeMap<NodeId, NodeLinks>), String>) {
         self.map.remove("config.reload_error_message");

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use base::NodeId;
 use bytes::Bytes;
-use corosync_core::{Config, Engine, Map, Output};
+use corosync_core::{Config, Map, Output, Services};
 use totem::wire::{self, Packet};
 use totem::{Delivery, Event, Instant};
 
@@ -35,13 +35,13 @@ fn whole_messages(payload: &[u8]) -> Vec<Delivery> {
     messages.collect()
 }
 
-fn engine() -> Engine {
+fn engine() -> Services {
     let mut map = Map::default();
     map.set("quorum.provider", "corosync_votequorum");
     map.set("nodelist.local_node_pos", 0u32);
     map.set("nodelist.node.0.nodeid", 1u32);
     map.set("nodelist.node.1.nodeid", 2u32);
-    Engine::new(Config { nodeid: NodeId(1), ..Config::default() }, map, Instant(0)).unwrap()
+    Services::new(Config { nodeid: NodeId(1), ..Config::default() }, map, Instant(0)).unwrap()
 }
 
 #[test]

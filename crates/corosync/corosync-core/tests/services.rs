@@ -4,13 +4,13 @@ use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
 use base::NodeId;
-use corosync_core::{Client, Config, Engine, Map, Output, Service, Value};
+use corosync_core::{Client, Config, Map, Output, Service, Services, Value};
 use proptest::prelude::*;
 use totem::{ByteOrder, Configuration, Delivery, Event, Instant, RingId};
 
 struct Bus {
     now: Instant,
-    nodes: BTreeMap<NodeId, Engine>,
+    nodes: BTreeMap<NodeId, Services>,
     queue: VecDeque<(NodeId, &'static [u8], Vec<u8>)>,
     outputs: BTreeMap<NodeId, Vec<Output>>,
     ring: RingId,
@@ -36,7 +36,7 @@ impl Bus {
         let now = Instant(0);
         let start = |id: &NodeId| {
             let config = Config { nodeid: *id, ..Config::default() };
-            (*id, Engine::new(config, config_map(*id, nodes, options), now).expect("valid"))
+            (*id, Services::new(config, config_map(*id, nodes, options), now).expect("valid"))
         };
         Self {
             now,
@@ -58,7 +58,7 @@ impl Bus {
     }
 
     /// Whether a node takes all members for its kind: in one ring nobody does, in the next all, then some.
-    fn is_kin(&self, id: NodeId) -> bool {
+    fn is_relevo_peer(&self, id: NodeId) -> bool {
         match self.ring.seq / 4 % 3 {
             0 => false,
             1 => true,
@@ -76,7 +76,7 @@ impl Bus {
             let left: Vec<NodeId> = before.iter().copied().filter(|other| !members.contains(other)).collect();
             let joined: Vec<NodeId> =
                 members.iter().copied().filter(|other| !trans.contains(other)).collect();
-            let among_kin = self.is_kin(*id);
+            let only_relevo_peers = self.is_relevo_peer(*id);
             let engine = self.nodes.get_mut(id).expect("a node");
             let transitional = Configuration {
                 transitional: true,
@@ -84,7 +84,7 @@ impl Bus {
                 left,
                 joined: Vec::new(),
                 ring: self.ring,
-                among_kin,
+                only_relevo_peers,
                 ..Configuration::default()
             };
             engine.handle_event(self.now, Event::Configuration(transitional));
@@ -94,7 +94,7 @@ impl Bus {
                 left: Vec::new(),
                 joined,
                 ring: self.ring,
-                among_kin,
+                only_relevo_peers,
                 ..Configuration::default()
             };
             engine.handle_event(self.now, Event::Configuration(regular));

@@ -180,7 +180,7 @@ impl Settings {
         config.widen_window =
             ["totem.window_size", "totem.max_messages"].into_iter().all(|key| map.number(key).is_none());
         if matches!(&self.transport, Transport::Knet(knet) if knet.keys.is_some()) {
-            config.kin_visit_bytes = ENCRYPTED_VISIT_BYTES;
+            config.relevo_visit_bytes = ENCRYPTED_VISIT_BYTES;
         }
         config.miss_count_const = number("totem.miss_count_const", config.miss_count_const);
         config.seqno_unchanged_const = number("totem.seqno_unchanged_const", config.seqno_unchanged_const);

@@ -21,7 +21,7 @@ pub(crate) struct Host {
     pub(crate) reassembly: Reassembly,
     pub(crate) is_reachable: bool,
     /// Its pings carry our mark.
-    pub(crate) is_own_kind: bool,
+    pub(crate) is_relevo: bool,
     /// Best link of the passive policy, to notice a change.
     pub(crate) best: Option<u8>,
     last_timed_seq: Option<u16>,

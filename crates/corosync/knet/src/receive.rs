@@ -101,9 +101,9 @@ impl Knet {
     fn handle_ping(&mut self, now: Instant, header: Header, number: u8, beat: &Beat, len: u64) {
         let Some(host) = self.hosts.get_mut(&header.node) else { return };
         let [_, mark] = header.pads;
-        host.is_own_kind = mark == OWN_MARK;
+        host.is_relevo = mark == OWN_MARK;
         host.handle_ping_seq(beat);
-        let is_own_kind = host.is_own_kind;
+        let is_relevo = host.is_relevo;
         let bytes = self.seal(&Packet::Pong(Beat { link: number, ..*beat }), header.pads);
         let mut copies = 1;
         if let Some(link) = self.link(header.node, number) {
@@ -112,7 +112,7 @@ impl Knet {
             link.stats.rx_ping_bytes += len;
             link.stats.tx_pong_packets += 1;
             link.stats.tx_pong_bytes += u64::try_from(bytes.len()).unwrap_or(u64::MAX);
-            if !is_own_kind {
+            if !is_relevo {
                 // The reference gives a link up for one lost pong; a second one does no harm.
                 copies = link.copies(1);
             }

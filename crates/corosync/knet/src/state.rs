@@ -646,7 +646,7 @@ impl Knet {
     /// Hosts that run this implementation, as they say themselves.
     #[must_use]
     pub fn own_kind(&self) -> BTreeSet<u16> {
-        self.hosts.iter().filter(|(_, host)| host.is_own_kind).map(|(id, _)| *id).collect()
+        self.hosts.iter().filter(|(_, host)| host.is_relevo).map(|(id, _)| *id).collect()
     }
 
     /// Bytes of user data in each fragment; 0 before the first link is up.

@@ -20,12 +20,12 @@ const CALM_MAX: Duration = Duration::from_secs(10);
 
 /// When the present unrest began and when the last ring was formed.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Unrest {
+pub(crate) struct Backoff {
     began_at: Instant,
     formed_at: Option<Instant>,
 }
 
-impl Unrest {
+impl Backoff {
     pub(crate) fn new(now: Instant) -> Self {
         Self { began_at: now, formed_at: None }
     }
@@ -52,7 +52,7 @@ impl Unrest {
 impl Totem {
     /// This timeout or, if the ring has not come to rest for long, a longer one; no longer than the other.
     pub(crate) fn with_patience(&self, usual: Duration, longest: Duration) -> Duration {
-        let unrest = &self.unrest;
+        let unrest = &self.backoff;
         if self.state == State::Operational && unrest.is_over(self.now) {
             return usual;
         }
@@ -75,9 +75,9 @@ mod tests {
         let usual = timing.shortest_token();
         assert_eq!(ring.token_timeout(), usual);
         for _ in 0..20 {
-            ring.unrest.note_ring(at);
+            ring.backoff.note_ring(at);
             at = at.after(Duration::from_secs(1));
-            ring.unrest.note_break(at);
+            ring.backoff.note_break(at);
         }
         ring.now = at;
         assert_eq!(ring.token_timeout(), Duration::from_millis(2500));
@@ -85,9 +85,9 @@ mod tests {
         assert_eq!(ring.token_timeout(), timing.token, "the reference's is always enough");
 
         // A ring that has held for long may break once without that.
-        ring.unrest.note_ring(at);
+        ring.backoff.note_ring(at);
         at = at.after(Duration::from_secs(21));
-        ring.unrest.note_break(at);
+        ring.backoff.note_break(at);
         ring.now = at.after(Duration::from_secs(2));
         assert_eq!(ring.token_timeout(), usual);
     }

@@ -38,7 +38,7 @@ const COMMIT_SHARE: u32 = 2;
 
 /// What is known about the members.
 #[derive(Debug, Default)]
-pub(crate) struct Kin {
+pub(crate) struct PeerCapabilities {
     /// Members of this ring that have announced themselves.
     announced: BTreeSet<NodeId>,
     /// All members have.
@@ -58,10 +58,11 @@ pub(crate) fn announcement(longest_stall: Duration) -> [u8; 5] {
 impl Totem {
     /// A new ring: everybody announces itself again.
     pub(crate) fn announce_capability(&mut self) {
-        let all_stayed = self.trans == self.new_memb && self.new_memb.is_subset(&self.kin.known);
-        let known = if all_stayed { self.new_memb.clone() } else { BTreeSet::new() };
-        let marked = core::mem::take(&mut self.kin.marked);
-        self.kin = Kin { known, marked, ..Kin::default() };
+        let all_stayed =
+            self.nodes.trans == self.nodes.new_memb && self.nodes.new_memb.is_subset(&self.peers.known);
+        let known = if all_stayed { self.nodes.new_memb.clone() } else { BTreeSet::new() };
+        let marked = core::mem::take(&mut self.peers.marked);
+        self.peers = PeerCapabilities { known, marked, ..PeerCapabilities::default() };
         if self.config.announce {
             let queue = &mut self.queue_trans;
             let mut head = Vec::new();
@@ -73,24 +74,24 @@ impl Totem {
 
     /// The configuration was handed out: what is heard from now on belongs to the new ring.
     pub(crate) fn forget_announcements(&mut self) {
-        self.kin.announced.clear();
+        self.peers.announced.clear();
         self.stalls.of_members.clear();
-        self.kin.complete = false;
+        self.peers.complete = false;
     }
 
     /// What a join tells about its sender.
     pub(crate) fn note_join(&mut self, sender: NodeId, mark: u8) {
         if mark == JOIN_MARK {
-            self.kin.marked.insert(sender);
+            self.peers.marked.insert(sender);
         } else {
-            self.kin.marked.remove(&sender);
-            self.kin.known.remove(&sender);
+            self.peers.marked.remove(&sender);
+            self.peers.known.remove(&sender);
         }
     }
 
     /// True if the last join of this node was one of our kind.
     pub(crate) fn is_marked(&self, node: NodeId) -> bool {
-        self.kin.marked.contains(&node)
+        self.peers.marked.contains(&node)
     }
 
     pub(crate) fn take_announcement(&mut self, node: NodeId, payload: &[u8]) {
@@ -98,24 +99,24 @@ impl Totem {
             let stall = Duration::from_millis(u64::from(u32::from_le_bytes(*stall_ms)));
             self.stalls.of_members.insert(node, stall);
         }
-        self.kin.announced.insert(node);
-        let complete = self.config.announce && self.memb.is_subset(&self.kin.announced);
-        if complete && !self.kin.complete {
-            self.kin.complete = true;
-            self.kin.known = self.memb.clone();
+        self.peers.announced.insert(node);
+        let complete = self.config.announce && self.nodes.memb.is_subset(&self.peers.announced);
+        if complete && !self.peers.complete {
+            self.peers.complete = true;
+            self.peers.known = self.nodes.memb.clone();
         }
     }
 
     /// True if all members of the ring are of our kind and have said so.
     #[must_use]
-    pub fn is_among_kin(&self) -> bool {
-        self.kin.complete
+    pub fn is_relevo_ring(&self) -> bool {
+        self.peers.complete
     }
 
     /// Messages under way at once, and at one visit of the token.
     pub(crate) fn window(&self) -> (u32, u32) {
         let config = &self.config;
-        if !self.kin.complete || !config.widen_window {
+        if !self.peers.complete || !config.widen_window {
             return (config.window_size, config.max_messages);
         }
         let wide = u32::try_from(WINDOW_BYTES / config.net_mtu.max(1)).unwrap_or(u32::MAX);
@@ -125,7 +126,11 @@ impl Totem {
     /// Bytes after which one visit of the token sends no more: with packets of 64 KB the number of packets alone would
     /// let a busy node make all others wait for a megabyte.
     pub(crate) fn visit_bytes(&self) -> usize {
-        if self.kin.complete && self.config.widen_window { self.config.kin_visit_bytes } else { usize::MAX }
+        if self.peers.complete && self.config.widen_window {
+            self.config.relevo_visit_bytes
+        } else {
+            usize::MAX
+        }
     }
 
     /// How long a commit token may stay away. Who is asked to take it has just answered a join: one that does not pass it
@@ -146,7 +151,7 @@ impl Totem {
 
     /// Shortest pause between two joins.
     pub(crate) fn join_pause(&self) -> Duration {
-        JOIN_INTERVAL_PER_NODE * u32::try_from(self.proc.len()).unwrap_or(u32::MAX)
+        JOIN_INTERVAL_PER_NODE * u32::try_from(self.nodes.proc.len()).unwrap_or(u32::MAX)
     }
 
     /// Pause between two joins.
@@ -164,12 +169,12 @@ impl Totem {
     /// True if no member or candidate is an upstream Corosync node.
     #[must_use]
     pub fn has_only_relevo_peers(&self) -> bool {
-        self.are_kin(&self.proc)
+        self.are_relevo_peers(&self.nodes.proc)
     }
 
-    pub(crate) fn are_kin(&self, nodes: &BTreeSet<NodeId>) -> bool {
-        let is_kin =
-            |id: &NodeId| *id == self.me || self.kin.known.contains(id) || self.kin.marked.contains(id);
-        self.config.announce && nodes.iter().all(is_kin)
+    pub(crate) fn are_relevo_peers(&self, nodes: &BTreeSet<NodeId>) -> bool {
+        let is_relevo_peer =
+            |id: &NodeId| *id == self.me || self.peers.known.contains(id) || self.peers.marked.contains(id);
+        self.config.announce && nodes.iter().all(is_relevo_peer)
     }
 }

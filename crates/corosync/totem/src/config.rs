@@ -22,11 +22,11 @@ const OWN_TOKEN_PER_NODE_MS: u32 = 50;
 /// Confirmation time among Relevo peers, in ms: sixteen joins remain unanswered in it.
 pub const OWN_CONSENSUS_MS: u32 = 250;
 
-/// Default of [`Config::kin_visit_bytes`]: half a packet of 64 KB. Four times as much carries no more than a third
+/// Default of [`Config::relevo_visit_bytes`]: half a packet of 64 KB. Four times as much carries no more than a third
 /// more messages of 1 KiB, but each of them then waits twice as long behind the others.
 const KIN_VISIT_BYTES: usize = 30_000;
 /// Shortest time that a node of our own kind is given to answer a join, in ms.
-const KIN_CONSENSUS_MIN_MS: u32 = 10;
+const SHORT_CONSENSUS_MIN_MS: u32 = 10;
 const TOKEN_COEFFICIENT_MS: u32 = 650;
 const RETRANSMITS_BEFORE_LOSS: u32 = 4;
 const JOIN_MS: u32 = 50;
@@ -77,11 +77,11 @@ pub struct Timing {
     /// configuration sets a timeout.
     pub short_token: Option<Duration>,
     /// Among Relevo peers: how long a node that has been silent for the token timeout is given to answer a join.
-    pub kin_consensus: Duration,
+    pub short_consensus: Duration,
     /// Stand in for `token_retransmit` and `hold` in a ring of our own nodes only: at most what they are with
     /// nothing configured, since the token that comes to nobody is how a killed engine is noticed.
-    pub kin_retransmit: Duration,
-    pub kin_hold: Duration,
+    pub short_retransmit: Duration,
+    pub short_hold: Duration,
     pub merge: Duration,
     /// Ask a representative that holds the token longer than this to move it. Only with our own
     /// short default token: one that is configured otherwise may hold it for that long.
@@ -114,7 +114,7 @@ impl Timing {
             settings.token_retransmit_ms.unwrap_or_else(|| retransmit_ms(shortest_token_ms, loss_const));
         let hold_ms = settings.hold_ms.unwrap_or_else(|| hold_ms(retransmit_ms));
         let is_derived = settings.token_retransmit_ms.is_none() && settings.hold_ms.is_none();
-        let (kin_retransmit_ms, kin_hold_ms) = if is_derived {
+        let (short_retransmit_ms, short_hold_ms) = if is_derived {
             let shorter = retransmit_ms.min(self::retransmit_ms(OWN_TOKEN_MS, OWN_RETRANSMITS));
             (shorter, self::hold_ms(shorter))
         } else {
@@ -132,9 +132,9 @@ impl Timing {
             consensus: ms(consensus_ms),
             is_consensus_configured: settings.consensus_ms.is_some(),
             short_token: own.then(|| ms(own_token_ms)),
-            kin_consensus: ms((shortest_token_ms / 2).clamp(KIN_CONSENSUS_MIN_MS, OWN_CONSENSUS_MS)),
-            kin_retransmit: ms(kin_retransmit_ms),
-            kin_hold: ms(kin_hold_ms),
+            short_consensus: ms((shortest_token_ms / 2).clamp(SHORT_CONSENSUS_MIN_MS, OWN_CONSENSUS_MS)),
+            short_retransmit: ms(short_retransmit_ms),
+            short_hold: ms(short_hold_ms),
             merge: ms(settings.merge_ms.unwrap_or(MERGE_MS)),
             nudge: own.then(|| ms(shortest_token_ms / 2)),
         };
@@ -216,7 +216,7 @@ pub struct Config {
     pub widen_window: bool,
     /// Among nodes of our own kind: bytes after which one visit of the token sends no further packet, if
     /// `widen_window` is set. More makes the ring faster and each message wait longer.
-    pub kin_visit_bytes: usize,
+    pub relevo_visit_bytes: usize,
     /// The packet that holds the end of a large message takes the next message too. The reference
     /// sends it off as it is; any receiver understands both.
     pub share_packets: bool,
@@ -243,7 +243,7 @@ impl Config {
             window_size: 50,
             max_messages: 17,
             widen_window: true,
-            kin_visit_bytes: KIN_VISIT_BYTES,
+            relevo_visit_bytes: KIN_VISIT_BYTES,
             share_packets: true,
             announce: true,
             miss_count_const: 5,
@@ -280,34 +280,40 @@ mod tests {
     fn among_kin_the_token_moves_as_often_as_with_nothing_configured() {
         let derive = |settings: TimingSettings| Timing::derive(&settings, 2).expect("valid");
         let silent = derive(TimingSettings::default());
-        assert_eq!((silent.kin_retransmit, silent.kin_hold), (silent.token_retransmit, silent.hold));
+        assert_eq!((silent.short_retransmit, silent.short_hold), (silent.token_retransmit, silent.hold));
         let second = TimingSettings { token_ms: Some(1000), ..TimingSettings::default() };
         let timing = derive(second.clone());
         assert_eq!((millis(timing.token_retransmit), millis(timing.hold)), (238, 180));
-        assert_eq!((timing.kin_retransmit, timing.kin_hold), (silent.kin_retransmit, silent.kin_hold));
+        assert_eq!(
+            (timing.short_retransmit, timing.short_hold),
+            (silent.short_retransmit, silent.short_hold)
+        );
         // What is configured holds.
         let explicit = derive(TimingSettings { token_retransmit_ms: Some(200), ..second.clone() });
-        assert_eq!((millis(explicit.kin_retransmit), millis(explicit.kin_hold)), (200, 150));
+        assert_eq!((millis(explicit.short_retransmit), millis(explicit.short_hold)), (200, 150));
         let explicit = derive(TimingSettings { hold_ms: Some(100), ..second });
-        assert_eq!((millis(explicit.kin_retransmit), millis(explicit.kin_hold)), (238, 100));
+        assert_eq!((millis(explicit.short_retransmit), millis(explicit.short_hold)), (238, 100));
         let short = derive(TimingSettings { token_ms: Some(130), ..TimingSettings::default() });
-        assert_eq!((short.kin_retransmit, short.kin_hold), (short.token_retransmit, short.hold));
+        assert_eq!((short.short_retransmit, short.short_hold), (short.token_retransmit, short.hold));
     }
 
     #[test]
     fn the_default_is_upstreams_and_the_short_timeouts_take_less_than_a_second() {
         let timing = Timing::derive(&TimingSettings::default(), 5).expect("valid");
-        assert!(timing.shortest_token() + timing.kin_consensus <= Duration::from_millis(800));
+        assert!(timing.shortest_token() + timing.short_consensus <= Duration::from_millis(800));
         assert_eq!((millis(timing.token), millis(timing.consensus)), (4950, 5940));
         let many = Timing::derive(&TimingSettings::default(), 32).expect("valid");
-        assert_eq!((millis(many.shortest_token()), millis(many.kin_hold)), (1700, millis(timing.kin_hold)));
+        assert_eq!(
+            (millis(many.shortest_token()), millis(many.short_hold)),
+            (1700, millis(timing.short_hold))
+        );
     }
 
     #[test]
     fn a_token_of_30_ms_leaves_45_ms_to_notice() {
         let settings = TimingSettings { token_ms: Some(30), ..TimingSettings::default() };
         let timing = Timing::derive(&settings, 2).expect("valid");
-        assert_eq!((millis(timing.shortest_token()), millis(timing.kin_consensus)), (30, 15));
+        assert_eq!((millis(timing.shortest_token()), millis(timing.short_consensus)), (30, 15));
         assert!(timing.token_retransmit * 4 < timing.token && timing.hold < timing.token_retransmit);
         let explicit = TimingSettings { token_retransmit_ms: Some(20), ..settings };
         assert!(Timing::derive(&explicit, 2).is_err());

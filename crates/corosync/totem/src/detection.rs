@@ -121,12 +121,12 @@ impl Totem {
             return timing.consensus;
         }
         let joins = self.join_pause() * JOINS_MISSED_MIN;
-        self.with_patience(timing.kin_consensus.max(joins), timing.consensus).min(timing.consensus)
+        self.with_patience(timing.short_consensus.max(joins), timing.consensus).min(timing.consensus)
     }
 
     /// Records a packet from a node that is a member or a candidate.
     pub(crate) fn note_heard(&mut self, node: NodeId) {
-        if self.proc.contains(&node) {
+        if self.nodes.proc.contains(&node) {
             self.detector.heard.insert(node, self.now);
         }
     }
@@ -141,9 +141,9 @@ impl Totem {
     /// Begins an attempt to reach consensus. `had_token`: the ring was running until the token was here last.
     pub(crate) fn begin_consensus_round(&mut self, had_token: bool) {
         let heard = &mut self.detector.heard;
-        heard.retain(|node, _| self.proc.contains(node));
-        for node in &self.proc {
-            if had_token && self.new_memb.contains(node) {
+        heard.retain(|node, _| self.nodes.proc.contains(node));
+        for node in &self.nodes.proc {
+            if had_token && self.nodes.new_memb.contains(node) {
                 let at = heard.entry(*node).or_insert(self.last_token_at);
                 *at = self.last_token_at.max(*at);
             } else {
@@ -170,8 +170,13 @@ impl Totem {
             return latest;
         }
         // A node may have been alive for one heartbeat interval after it was last heard.
-        let tolerance = self.token_timeout() + self.heartbeat_interval() + timing.kin_consensus / HEARTBEATS;
-        let pending = self.proc.iter().filter(|id| !self.failed.contains(id) && !self.consensus.contains(id));
+        let tolerance =
+            self.token_timeout() + self.heartbeat_interval() + timing.short_consensus / HEARTBEATS;
+        let pending = self
+            .nodes
+            .proc
+            .iter()
+            .filter(|id| !self.nodes.failed.contains(id) && !self.nodes.consensus.contains(id));
         let last_heard = pending.map(|id| self.detector.heard.get(id).copied().unwrap_or(began)).max();
         let earliest = began.after(self.confirmation_time());
         last_heard.map_or(earliest, |at| at.after(tolerance).clamp(earliest, latest))
@@ -179,7 +184,7 @@ impl Totem {
 
     /// Starts the wait for the next token, after which heartbeats begin.
     pub(crate) fn start_heartbeat_timer(&mut self) {
-        if self.has_only_relevo_peers() && self.proc.len() > 1 {
+        if self.has_only_relevo_peers() && self.nodes.proc.len() > 1 {
             self.timers.start(Timer::Heartbeat, self.now, self.heartbeat_interval());
         }
     }
@@ -188,16 +193,16 @@ impl Totem {
     /// merge-detect message.
     pub(crate) fn heartbeat_due(&mut self) {
         if matches!(self.state, State::Operational | State::Recovery) {
-            self.tell_of_ring();
+            self.announce_ring();
             self.timers.start(Timer::Heartbeat, self.now, self.heartbeat_interval());
         }
     }
 
     fn heartbeat_interval(&self) -> Duration {
         let timing = &self.config.timing;
-        let nodes = u32::try_from(self.proc.len()).unwrap_or(u32::MAX);
+        let nodes = u32::try_from(self.nodes.proc.len()).unwrap_or(u32::MAX);
         let paced = HEARTBEAT_PAUSE.saturating_mul(nodes.saturating_mul(nodes));
         // A token that is merely being held is not late.
-        (timing.kin_consensus / HEARTBEATS).max(paced).max(timing.kin_hold * 2)
+        (timing.short_consensus / HEARTBEATS).max(paced).max(timing.short_hold * 2)
     }
 }

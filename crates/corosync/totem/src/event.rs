@@ -39,7 +39,7 @@ pub struct Configuration {
     pub joined: Vec<NodeId>,
     pub ring: RingId,
     /// All members are of our kind: what the reference's do not understand may be sent.
-    pub among_kin: bool,
+    pub only_relevo_peers: bool,
     /// Those of `left` whose engines have ended while their hosts go on: with a word, or the hosts say so.
     pub hosts_up: Vec<NodeId>,
     /// The others have left because they went on without this process: it stood still, or heard nothing, for longer than

@@ -23,8 +23,9 @@ impl Totem {
     /// Others are being started, and each of them will call out: what we have heard so far is told together. True: the
     /// next join has its time. With sixteen nodes every one of them would else tell fifteen others of each that comes.
     pub(crate) fn awaits_callers(&mut self) -> bool {
-        let is_waiting = self.memb.is_empty() && self.proc.len() > 1 && self.has_only_relevo_peers();
-        if !is_waiting || self.config.known_nodes.is_subset(&self.proc) {
+        let is_waiting =
+            self.nodes.memb.is_empty() && self.nodes.proc.len() > 1 && self.has_only_relevo_peers();
+        if !is_waiting || self.config.known_nodes.is_subset(&self.nodes.proc) {
             return false;
         }
         let pause = self.patience() / CALL_SHARE;
@@ -41,8 +42,8 @@ impl Totem {
     /// All who are here agree, and we are to form the ring. True: it waits a little for those who are being started.
     pub(crate) fn awaits_more(&mut self) -> bool {
         let known = &self.config.known_nodes;
-        let is_first_ring = self.memb.is_empty();
-        if !is_first_ring || !self.has_only_relevo_peers() || known.is_subset(&self.proc) {
+        let is_first_ring = self.nodes.memb.is_empty();
+        if !is_first_ring || !self.has_only_relevo_peers() || known.is_subset(&self.nodes.proc) {
             return false;
         }
         let patience = self.patience();
@@ -57,9 +58,9 @@ impl Totem {
     /// A node of our kind that joins while a ring is formed is not in it, and may not ask again for long.
     pub(crate) fn note_caller(&mut self, mark: u8, join: &Join) {
         let is_forming = matches!(self.state, State::Commit | State::Recovery);
-        let is_new = !self.new_memb.contains(&join.system_from);
+        let is_new = !self.nodes.new_memb.contains(&join.system_from);
         if self.config.announce && is_forming && is_new && mark == JOIN_MARK && join.failed.is_empty() {
-            self.callers.insert(join.system_from);
+            self.nodes.callers.insert(join.system_from);
         }
     }
 
@@ -70,23 +71,23 @@ impl Totem {
         let from = join.system_from;
         let is_asked = self.state == State::Commit
             && self.config.announce
-            && self.new_memb.contains(&from)
+            && self.nodes.new_memb.contains(&from)
             && self.is_marked(from);
-        let names_more = join.failed.is_empty() && !join.proc.iter().all(|id| self.proc.contains(id));
-        let accuses_more = self.memb.contains(&from)
+        let names_more = join.failed.is_empty() && !join.proc.iter().all(|id| self.nodes.proc.contains(id));
+        let accuses_more = self.nodes.memb.contains(&from)
             && join.ring_seq >= self.old_ring.seq
-            && !join.failed.iter().all(|id| self.failed.contains(id));
+            && !join.failed.iter().all(|id| self.nodes.failed.contains(id));
         is_asked && (names_more || accuses_more)
     }
 
     /// The ring is there on all members, as the token came round: now those who called meanwhile are taken in.
     /// True: a new ring is being formed.
     pub(crate) fn admit_callers(&mut self) -> bool {
-        let callers = core::mem::take(&mut self.callers);
-        if self.state != State::Operational || callers.is_subset(&self.memb) {
+        let callers = core::mem::take(&mut self.nodes.callers);
+        if self.state != State::Operational || callers.is_subset(&self.nodes.memb) {
             return false;
         }
-        self.proc.extend(callers);
+        self.nodes.proc.extend(callers);
         self.enter_gather("join while the ring was formed");
         true
     }

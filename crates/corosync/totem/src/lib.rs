@@ -16,6 +16,7 @@ mod formation;
 mod membership;
 mod operational;
 mod pack;
+mod parts;
 mod queue;
 mod recovery;
 mod stalls;

@@ -23,10 +23,10 @@ const RING_SEQ_STEP: u64 = 4;
 impl Totem {
     pub(crate) fn enter_gather(&mut self, why: &str) {
         self.originated_token = false;
-        self.proc.insert(self.me);
-        self.consensus = BTreeSet::from([self.me]);
+        self.nodes.proc.insert(self.me);
+        self.nodes.consensus = BTreeSet::from([self.me]);
         if self.state == State::Operational {
-            self.unrest.note_break(self.now);
+            self.backoff.note_break(self.now);
             self.silent_since = self.last_token_at;
         }
         if self.state != State::Gather {
@@ -34,7 +34,7 @@ impl Totem {
         }
         let had_token = matches!(self.state, State::Operational | State::Recovery);
         self.state = State::Gather;
-        self.held = false;
+        self.flow.held = false;
         self.send_join();
         for timer in [
             Timer::Retransmit,
@@ -58,11 +58,11 @@ impl Totem {
 
     /// Members that the next ring would have.
     fn candidates(&self) -> BTreeSet<NodeId> {
-        self.proc.difference(&self.failed).copied().collect()
+        self.nodes.proc.difference(&self.nodes.failed).copied().collect()
     }
 
     fn is_agreed(&self) -> bool {
-        self.candidates().is_subset(&self.consensus)
+        self.candidates().is_subset(&self.nodes.consensus)
     }
 
     /// What else this turn of the caller brings is told with the same join, among our own nodes.
@@ -83,8 +83,8 @@ impl Totem {
         let join = Join {
             system_from: self.me,
             ring_seq: self.ring.seq,
-            proc: self.proc.iter().copied().collect(),
-            failed: self.failed.iter().copied().collect(),
+            proc: self.nodes.proc.iter().copied().collect(),
+            failed: self.nodes.failed.iter().copied().collect(),
         };
         self.stats.memb_join_tx += 1;
         let mark = if self.config.announce { capability::JOIN_MARK } else { 0 };
@@ -92,12 +92,12 @@ impl Totem {
     }
 
     pub(crate) fn send_leave(&mut self) {
-        let mut failed: Vec<NodeId> = self.failed.iter().copied().filter(|id| *id != self.me).collect();
+        let mut failed: Vec<NodeId> = self.nodes.failed.iter().copied().filter(|id| *id != self.me).collect();
         failed.push(self.me);
         let join = Join {
             system_from: self.me,
             ring_seq: self.ring.seq,
-            proc: self.proc.iter().copied().filter(|id| *id != self.me).collect(),
+            proc: self.nodes.proc.iter().copied().filter(|id| *id != self.me).collect(),
             failed,
         };
         self.stats.memb_join_tx += 1;
@@ -110,19 +110,20 @@ impl Totem {
     /// quorum. It must know that before the other partition has its new ring, because that one starts what runs here.
     fn is_verdict_due(&self) -> bool {
         let candidates = self.candidates();
-        let answered = candidates.intersection(&self.consensus).count();
+        let answered = candidates.intersection(&self.nodes.consensus).count();
         let is_minority = self.can_be_outvoted() && 2 * answered < candidates.len();
         let lead = if is_minority { self.confirmation_time() / EARLIER_SHARE } else { Duration::ZERO };
         self.verdict_at() <= self.now.after(lead)
     }
 
     fn can_be_outvoted(&self) -> bool {
-        self.memb.len() > 2 && self.has_only_relevo_peers()
+        self.nodes.memb.len() > 2 && self.has_only_relevo_peers()
     }
 
     /// Most of our ring have taken us for lost: they are about to form one with quorum, and there is nothing to wait for.
     fn is_deserted(&self) -> bool {
-        self.can_be_outvoted() && 2 * self.accusers.intersection(&self.memb).count() > self.memb.len()
+        self.can_be_outvoted()
+            && 2 * self.nodes.accusers.intersection(&self.nodes.memb).count() > self.nodes.memb.len()
     }
 
     pub(crate) fn join_due(&mut self) {
@@ -147,13 +148,13 @@ impl Totem {
         }
         self.stats.consensus_timeouts += 1;
         if self.is_agreed() {
-            self.consensus = BTreeSet::from([self.me]);
+            self.nodes.consensus = BTreeSet::from([self.me]);
             self.restart_token_timer();
             return;
         }
-        let silent: Vec<NodeId> = self.candidates().difference(&self.consensus).copied().collect();
+        let silent: Vec<NodeId> = self.candidates().difference(&self.nodes.consensus).copied().collect();
         self.note(Level::Debug, format!("No consensus from {silent:?}, taking them for failed."));
-        self.failed.extend(silent);
+        self.nodes.failed.extend(silent);
         self.enter_gather("consensus timeout");
     }
 
@@ -196,15 +197,15 @@ impl Totem {
         match self.state {
             State::Operational => {
                 // A late packet of a ring that a member has left behind tells nothing new.
-                if self.memb.contains(&from) && ring.seq < self.ring.seq {
+                if self.nodes.memb.contains(&from) && ring.seq < self.ring.seq {
                     self.stats.rx_msg_dropped += 1;
                     return;
                 }
-                self.proc.insert(from);
+                self.nodes.proc.insert(from);
                 self.enter_gather(&format!("{what} during operational state"));
             }
             State::Gather => {
-                if self.proc.insert(from) {
+                if self.nodes.proc.insert(from) {
                     self.enter_gather(&format!("{what} during gather state"));
                 }
             }
@@ -215,7 +216,7 @@ impl Totem {
     /// Another ring tells of itself. Who does that while we wait for it has not heard our join: the way to it was not open
     /// yet.
     pub(crate) fn answer_call(&mut self, merge: &MergeDetect) {
-        let is_awaited = self.state == State::Gather && self.proc.contains(&merge.system_from);
+        let is_awaited = self.state == State::Gather && self.nodes.proc.contains(&merge.system_from);
         if is_awaited && merge.ring != self.ring {
             return self.send_join();
         }
@@ -226,12 +227,12 @@ impl Totem {
         self.ring_seq_max = self.ring_seq_max.max(join.ring_seq);
         if let (NodeId::NONE, Some(leaver)) = (sender, join.failed.last()) {
             self.note(Level::Debug, format!("Received LEAVE message from {leaver}"));
-            self.leaving.insert(*leaver);
+            self.nodes.leaving.insert(*leaver);
         }
         match self.state {
             State::Operational => {
                 let accuses_me = join.failed.contains(&self.me);
-                let is_stale = self.memb.contains(&join.system_from) && join.ring_seq < self.ring.seq;
+                let is_stale = self.nodes.memb.contains(&join.system_from) && join.ring_seq < self.ring.seq;
                 if !accuses_me && !is_stale && !self.merge_join(sender, join) {
                     self.enter_gather("join during operational state");
                 }
@@ -240,7 +241,8 @@ impl Totem {
                 self.merge_join(sender, join);
             }
             State::Commit | State::Recovery => {
-                let counts = self.new_memb.contains(&join.system_from) && join.ring_seq >= self.ring.seq;
+                let counts =
+                    self.nodes.new_memb.contains(&join.system_from) && join.ring_seq >= self.ring.seq;
                 if counts || self.is_overtaken(join) {
                     self.restore_old_ring();
                     if !self.merge_join(sender, join) {
@@ -257,29 +259,29 @@ impl Totem {
         let failed: BTreeSet<NodeId> = join.failed.iter().copied().collect();
         let from = join.system_from;
         if failed.contains(&self.me) && join.ring_seq >= self.old_ring.seq {
-            self.accusers.insert(from);
+            self.nodes.accusers.insert(from);
         }
-        if proc == self.proc && failed == self.failed {
+        if proc == self.nodes.proc && failed == self.nodes.failed {
             if sender != NodeId::NONE {
-                self.consensus.insert(from);
+                self.nodes.consensus.insert(from);
                 self.update_consensus_timer();
             }
             return self.state == State::Gather && self.commit_if_agreed();
         }
-        let nothing_new = proc.is_subset(&self.proc) && failed.is_subset(&self.failed);
-        if nothing_new || self.failed.contains(&from) || self.may_be_old(from, &failed) {
+        let nothing_new = proc.is_subset(&self.nodes.proc) && failed.is_subset(&self.nodes.failed);
+        if nothing_new || self.nodes.failed.contains(&from) || self.may_be_old(from, &failed) {
             return false;
         }
-        let before = (self.proc.len(), self.failed.len());
-        self.proc.extend(&proc);
+        let before = (self.nodes.proc.len(), self.nodes.failed.len());
+        self.nodes.proc.extend(&proc);
         if failed.contains(&self.me) {
-            self.failed.insert(from);
-        } else if self.memb.contains(&from) {
-            self.failed.extend(&failed);
+            self.nodes.failed.insert(from);
+        } else if self.nodes.memb.contains(&from) {
+            self.nodes.failed.extend(&failed);
         }
         // A stranger's list of failed nodes is not taken over. Answering each of its joins with one
         // of ours would then go on for ever; the consensus timer must run out instead.
-        if self.state == State::Gather && before == (self.proc.len(), self.failed.len()) {
+        if self.state == State::Gather && before == (self.nodes.proc.len(), self.nodes.failed.len()) {
             return false;
         }
         self.enter_gather("merge during join");
@@ -287,10 +289,10 @@ impl Totem {
         if sender != NodeId::NONE
             && self.config.announce
             && self.is_marked(from)
-            && proc == self.proc
-            && failed == self.failed
+            && proc == self.nodes.proc
+            && failed == self.nodes.failed
         {
-            self.consensus.insert(from);
+            self.nodes.consensus.insert(from);
             self.update_consensus_timer();
             self.commit_if_agreed();
         }
@@ -302,8 +304,8 @@ impl Totem {
     fn may_be_old(&self, from: NodeId, failed: &BTreeSet<NodeId>) -> bool {
         self.state == State::Gather
             && failed.contains(&self.me)
-            && !self.memb.is_empty()
-            && !self.memb.contains(&from)
+            && !self.nodes.memb.is_empty()
+            && !self.nodes.memb.contains(&from)
             && self.config.announce
             && self.is_marked(from)
             && self.now.since(self.gather_since) < OLD_ACCUSATIONS
@@ -313,10 +315,10 @@ impl Totem {
         if !self.is_agreed() {
             return false;
         }
-        if self.failed_to_receive {
-            self.failed_to_receive = false;
-            self.proc = BTreeSet::from([self.me]);
-            self.failed.clear();
+        if self.nodes.failed_to_receive {
+            self.nodes.failed_to_receive = false;
+            self.nodes.proc = BTreeSet::from([self.me]);
+            self.nodes.failed.clear();
         } else if self.candidates().first() != Some(&self.me) || self.awaits_more() {
             return false;
         }
@@ -345,24 +347,24 @@ impl Totem {
 
     fn enter_commit(&mut self, mut token: CommitToken) {
         if self.old.is_none() {
-            self.old = Some(OldRing { aru: self.aru, high_seq: self.high_seq });
+            self.old = Some(OldRing { aru: self.seqs.aru, high_seq: self.seqs.high_seq });
             self.old_ring = self.ring;
         }
-        self.new_memb = token.members.iter().map(|(id, _)| *id).collect();
+        self.nodes.new_memb = token.members.iter().map(|(id, _)| *id).collect();
         self.fill_entry(&mut token);
         self.ring = token.ring;
         self.ring_seq_max = self.ring_seq_max.max(token.ring.seq);
         self.persist = Some(self.ring.seq);
-        self.callers.clear();
+        self.nodes.callers.clear();
         for timer in [Timer::Join, Timer::SendJoin, Timer::Consensus, Timer::Assembly] {
             self.timers.stop(timer);
         }
         self.state = State::Commit;
         self.stats.commit_entered += 1;
         self.stats.continuous_gather = 0;
-        self.last_sent = 0;
-        self.last_backlog = 0;
-        self.backlog = 0;
+        self.flow.last_sent = 0;
+        self.flow.last_backlog = 0;
+        self.flow.backlog = 0;
         self.note(Level::Debug, "entering COMMIT state.".to_owned());
         self.restart_token_timer();
         self.timers.start(Timer::Token, self.now, self.commit_timeout());
@@ -373,14 +375,14 @@ impl Totem {
     fn fill_entry(&mut self, token: &mut CommitToken) {
         let index = usize::try_from(token.memb_index).unwrap_or(usize::MAX);
         let old_ring = self.old_ring;
-        let aru = self.old.map_or(self.aru, |old| old.aru);
+        let aru = self.old.map_or(self.seqs.aru, |old| old.aru);
         let filled = token.members.get_mut(..=index).unwrap_or_default();
         if let Some((_, entry)) = filled.last_mut() {
             *entry = CommitEntry {
                 ring: old_ring,
                 aru,
-                high_delivered: self.high_delivered,
-                received_flg: u32::from(self.aru == self.high_seq),
+                high_delivered: self.seqs.high_delivered,
+                received_flg: u32::from(self.seqs.aru == self.seqs.high_seq),
             };
         }
         let mine = |entry: &CommitEntry| entry.ring == old_ring;
@@ -442,12 +444,12 @@ impl Totem {
 
     pub(crate) fn merge_due(&mut self) {
         if self.state == State::Operational && self.ring.rep == self.me {
-            self.tell_of_ring();
+            self.announce_ring();
         }
     }
 
     /// Tells everybody which ring we are in: who is in another one begins to form a common one.
-    pub(crate) fn tell_of_ring(&mut self) {
+    pub(crate) fn announce_ring(&mut self) {
         self.stats.memb_merge_detect_tx += 1;
         let packet = Packet::MergeDetect(MergeDetect { system_from: self.me, ring: self.ring });
         self.broadcast(self.native_header(), &packet);
@@ -456,8 +458,8 @@ impl Totem {
     /// Gives the old ring's position back after a recovery that failed.
     pub(crate) fn restore_old_ring(&mut self) {
         if let (State::Recovery, Some(old)) = (self.state, self.old) {
-            self.aru = old.aru;
-            self.high_seq = old.high_seq;
+            self.seqs.aru = old.aru;
+            self.seqs.high_seq = old.high_seq;
         }
     }
 }

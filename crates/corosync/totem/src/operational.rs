@@ -9,7 +9,9 @@ use crate::wire::{self, Packet};
 
 impl Totem {
     pub(crate) fn enter_operational(&mut self) {
-        if !self.new_memb.contains(&self.me) || self.ring.seq <= self.old_ring.seq && !self.memb.is_empty() {
+        if !self.nodes.new_memb.contains(&self.me)
+            || self.ring.seq <= self.old_ring.seq && !self.nodes.memb.is_empty()
+        {
             let text =
                 format!("BROKEN INVARIANT: ring {} after {} does not fit us.", self.ring, self.old_ring);
             self.note(Level::Error, text);
@@ -19,49 +21,49 @@ impl Totem {
         self.originated_token = false;
         self.flush_before_switch();
         self.unpack_recovered();
-        let old_high = self.old.map_or(self.high_delivered, |old| old.high_seq);
+        let old_high = self.old.map_or(self.seqs.high_delivered, |old| old.high_seq);
         self.deliver(false, old_high);
 
-        let left = Self::difference(&self.memb, &self.trans);
-        let joined = Self::difference(&self.new_memb, &self.trans);
+        let left = Self::difference(&self.nodes.memb, &self.nodes.trans);
+        let joined = Self::difference(&self.nodes.new_memb, &self.nodes.trans);
         let after_pause = self.was_passed_over(&left);
-        self.memb = self.new_memb.clone();
-        let among_kin = self.are_kin(&self.memb);
+        self.nodes.memb = self.nodes.new_memb.clone();
+        let only_relevo_peers = self.are_relevo_peers(&self.nodes.memb);
         let hosts_up = left.iter().copied().filter(|id| self.is_host_up(*id)).collect();
-        self.refusing.retain(|id| !self.new_memb.contains(id));
-        self.set_retrans_flg = false;
-        self.raw.push_back(Raw::Configuration(Configuration {
+        self.nodes.refusing.retain(|id| !self.nodes.new_memb.contains(id));
+        self.install.set_retrans_flg = false;
+        self.inbox.raw.push_back(Raw::Configuration(Configuration {
             transitional: true,
-            members: self.trans.iter().copied().collect(),
+            members: self.nodes.trans.iter().copied().collect(),
             left: left.clone(),
             joined: Vec::new(),
             ring: self.ring,
-            among_kin,
+            only_relevo_peers,
             hosts_up,
             after_pause,
         }));
         self.deliver(true, old_high);
         self.waiting_trans_ack = true;
-        self.raw.push_back(Raw::Switch);
-        self.raw.push_back(Raw::Configuration(Configuration {
+        self.inbox.raw.push_back(Raw::Switch);
+        self.inbox.raw.push_back(Raw::Configuration(Configuration {
             transitional: false,
-            members: self.memb.iter().copied().collect(),
+            members: self.nodes.memb.iter().copied().collect(),
             left: Vec::new(),
             joined: joined.clone(),
             ring: self.ring,
-            among_kin,
+            only_relevo_peers,
             ..Configuration::default()
         }));
         self.install_new_queue();
-        self.proc = self.new_memb.clone();
-        self.failed.clear();
-        self.consensus.clear();
+        self.nodes.proc = self.nodes.new_memb.clone();
+        self.nodes.failed.clear();
+        self.nodes.consensus.clear();
         self.announce_capability();
         self.note_membership(&joined, &left);
-        self.leaving.clear();
-        self.accusers.clear();
+        self.nodes.leaving.clear();
+        self.nodes.accusers.clear();
         self.state = State::Operational;
-        self.unrest.note_ring(self.now);
+        self.backoff.note_ring(self.now);
         self.interruption = self.now.since(self.silent_since);
         if left.is_empty() && joined.is_empty() {
             self.note_stall(self.interruption);
@@ -74,9 +76,9 @@ impl Totem {
     /// The others have had a ring without us since we were together, and may have taken over what runs here: we stood
     /// still, or heard nothing from them for a while. They come from that ring now, so we have left the old one alone.
     fn was_passed_over(&self, left: &[NodeId]) -> bool {
-        let is_smaller_side = 2 * self.trans.len() <= self.memb.len();
-        let are_back = left.iter().any(|id| self.new_memb.contains(id));
-        let has_paused = self.trans.len() <= 1 && self.has_just_stood_still();
+        let is_smaller_side = 2 * self.nodes.trans.len() <= self.nodes.memb.len();
+        let are_back = left.iter().any(|id| self.nodes.new_memb.contains(id));
+        let has_paused = self.nodes.trans.len() <= 1 && self.has_just_stalled();
         !left.is_empty() && (has_paused || is_smaller_side && are_back)
     }
 
@@ -93,12 +95,12 @@ impl Totem {
     /// The queue of RECOVERY becomes the ring's queue; what was encapsulated counts as delivered.
     fn install_new_queue(&mut self) {
         self.regular = core::mem::replace(&mut self.recovery, SortQueue::new());
-        self.last_aru = 0;
-        self.high_delivered = self.recovery_high;
-        if self.recovery_high > 0 {
-            self.regular.release(self.recovery_high);
+        self.seqs.last_aru = 0;
+        self.seqs.high_delivered = self.install.recovery_high;
+        if self.install.recovery_high > 0 {
+            self.regular.release(self.install.recovery_high);
         }
-        self.last_released = self.recovery_high;
+        self.seqs.last_released = self.install.recovery_high;
     }
 
     fn note_membership(&mut self, joined: &[NodeId], left: &[NodeId]) {
@@ -117,7 +119,7 @@ impl Totem {
             list("left", left)
         );
         self.note(Level::Notice, text);
-        let lost: Vec<NodeId> = left.iter().copied().filter(|id| !self.leaving.contains(id)).collect();
+        let lost: Vec<NodeId> = left.iter().copied().filter(|id| !self.nodes.leaving.contains(id)).collect();
         if !lost.is_empty() {
             let text = format!("Failed to receive the leave message.{}", list("failed", &lost));
             self.note(Level::Notice, text);
@@ -127,7 +129,7 @@ impl Totem {
     /// Hands out messages in order up to `end`: up to the first hole, or (`beyond_holes`, at the
     /// end of a ring) everything from members whose messages are known to be complete.
     pub(crate) fn deliver(&mut self, beyond_holes: bool, end: u32) {
-        let start = self.high_delivered;
+        let start = self.seqs.high_delivered;
         let range = end.wrapping_sub(start);
         if range > WINDOW {
             return;
@@ -138,17 +140,17 @@ impl Totem {
             match packet {
                 None if !beyond_holes => return,
                 Some(packet) if !beyond_holes || self.is_from_deliver_set(&packet) => {
-                    self.raw.push_back(Raw::Packet(packet));
+                    self.inbox.raw.push_back(Raw::Packet(packet));
                 }
                 _ => {}
             }
-            self.high_delivered = seq;
+            self.seqs.high_delivered = seq;
         }
     }
 
     fn is_from_deliver_set(&self, packet: &[u8]) -> bool {
         match wire::decode(packet) {
-            Ok((_, Packet::Mcast(mcast))) => self.deliver_from.contains(&mcast.system_from),
+            Ok((_, Packet::Mcast(mcast))) => self.nodes.deliver_from.contains(&mcast.system_from),
             _ => false,
         }
     }
@@ -164,9 +166,9 @@ mod tests {
     fn departure(trans: &[NodeId], new: &[NodeId]) -> Configuration {
         let timing = Timing::derive(&TimingSettings::default(), 3).expect("the defaults are valid");
         let mut ring = Totem::new(Config::new(NodeId(1), timing), 0, Instant(1_000_000_000));
-        ring.memb = [1, 2, 3].map(NodeId).into();
-        ring.trans = trans.iter().copied().collect();
-        ring.new_memb = new.iter().copied().collect();
+        ring.nodes.memb = [1, 2, 3].map(NodeId).into();
+        ring.nodes.trans = trans.iter().copied().collect();
+        ring.nodes.new_memb = new.iter().copied().collect();
         ring.ring.seq += 4;
         ring.enter_operational();
         match ring.poll_event() {

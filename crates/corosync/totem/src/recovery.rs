@@ -20,32 +20,32 @@ impl Totem {
     pub(crate) fn enter_recovery(&mut self, token: CommitToken) {
         self.note(Level::Debug, "entering RECOVERY state.".to_owned());
         self.recovery = SortQueue::new();
-        self.recovery_high = 0;
-        self.retrans_queue.clear();
+        self.install.recovery_high = 0;
+        self.install.retrans_queue.clear();
         self.last_token_seq = u32::MAX;
-        self.last_seq = 0;
+        self.seqs.last_seq = 0;
         let from_old_ring: Vec<(NodeId, CommitEntry)> = token
             .members
             .iter()
-            .filter(|(id, entry)| self.memb.contains(id) && entry.ring == self.old_ring)
+            .filter(|(id, entry)| self.nodes.memb.contains(id) && entry.ring == self.old_ring)
             .copied()
             .collect();
         self.send_commit(token);
-        self.trans = from_old_ring.iter().map(|(id, _)| *id).collect();
+        self.nodes.trans = from_old_ring.iter().map(|(id, _)| *id).collect();
         if from_old_ring.iter().any(|(_, entry)| entry.received_flg == 0) {
-            self.deliver_from = self.trans.clone();
+            self.nodes.deliver_from = self.nodes.trans.clone();
             self.queue_old_messages(&from_old_ring);
         }
-        self.aru = 0;
-        self.high_seq = 0;
-        self.install_seq = 0;
-        self.last_released = 0;
-        self.last_aru = 0;
-        self.aru_count = 0;
-        self.seq_unchanged = 0;
-        self.retrans_flg_count = 0;
-        self.rotations = 0;
-        self.held = false;
+        self.seqs.aru = 0;
+        self.seqs.high_seq = 0;
+        self.install.install_seq = 0;
+        self.seqs.last_released = 0;
+        self.seqs.last_aru = 0;
+        self.seqs.aru_count = 0;
+        self.flow.seq_unchanged = 0;
+        self.install.retrans_flg_count = 0;
+        self.install.rotations = 0;
+        self.flow.held = false;
         self.restart_token_timer();
         self.restart_retransmit_timer();
         self.state = State::Recovery;
@@ -67,17 +67,17 @@ impl Totem {
         }
         for offset in 1..=range {
             if let Some(packet) = self.regular.get(low.wrapping_add(offset)) {
-                self.retrans_queue.push_back(packet.clone());
+                self.install.retrans_queue.push_back(packet.clone());
             }
         }
-        let text = format!("Originated {} messages in RECOVERY.", self.retrans_queue.len());
+        let text = format!("Originated {} messages in RECOVERY.", self.install.retrans_queue.len());
         self.note(Level::Debug, text);
     }
 
     /// The representative starts the new ring's token.
     pub(crate) fn send_first_token(&mut self) {
         self.note(Level::Debug, "Sending initial ORF token".to_owned());
-        self.set_retrans_flg = !self.retrans_queue.is_empty();
+        self.install.set_retrans_flg = !self.install.retrans_queue.is_empty();
         let token = OrfToken {
             seq: 0,
             token_seq: 0,
@@ -86,7 +86,7 @@ impl Totem {
             ring: self.ring,
             backlog: 0,
             fcc: 0,
-            retrans_flg: u32::from(self.set_retrans_flg),
+            retrans_flg: u32::from(self.install.set_retrans_flg),
             rtr: Vec::new(),
         };
         let bytes = wire::encode(self.native_header(), &Packet::OrfToken(token), &[]);
@@ -98,39 +98,39 @@ impl Totem {
 
     /// The part of a token visit that belongs to RECOVERY.
     pub(crate) fn advance_recovery(&mut self, token: &mut OrfToken) {
-        if !self.retrans_queue.is_empty() {
+        if !self.install.retrans_queue.is_empty() {
             if token.retrans_flg == 0 {
                 token.retrans_flg = 1;
-                self.set_retrans_flg = true;
+                self.install.set_retrans_flg = true;
             }
-        } else if token.retrans_flg != 0 && self.set_retrans_flg {
+        } else if token.retrans_flg != 0 && self.install.set_retrans_flg {
             token.retrans_flg = 0;
-            self.set_retrans_flg = false;
+            self.install.set_retrans_flg = false;
         }
         if token.retrans_flg == 0 {
-            self.retrans_flg_count += 1;
+            self.install.retrans_flg_count += 1;
         } else {
-            self.retrans_flg_count = 0;
+            self.install.retrans_flg_count = 0;
         }
-        if self.retrans_flg_count == QUIET_FOR_INSTALL {
-            self.install_seq = token.seq;
+        if self.install.retrans_flg_count == QUIET_FOR_INSTALL {
+            self.install.install_seq = token.seq;
         }
-        let all_have_all = !before(token.aru, self.install_seq);
-        if self.retrans_flg_count >= QUIET_FOR_ROTATIONS && all_have_all {
-            self.rotations += 1;
+        let all_have_all = !before(token.aru, self.install.install_seq);
+        if self.install.retrans_flg_count >= QUIET_FOR_ROTATIONS && all_have_all {
+            self.install.rotations += 1;
         } else {
-            self.rotations = 0;
+            self.install.rotations = 0;
         }
-        if self.rotations == ROTATIONS_TO_INSTALL {
-            self.rotations = 0;
-            self.retrans_flg_count = 0;
+        if self.install.rotations == ROTATIONS_TO_INSTALL {
+            self.install.rotations = 0;
+            self.install.retrans_flg_count = 0;
             self.enter_operational();
         }
     }
 
     /// Moves the old ring's messages that came encapsulated into the old ring's queue.
     pub(crate) fn unpack_recovered(&mut self) {
-        for seq in 1..=self.aru {
+        for seq in 1..=self.seqs.aru {
             let Some(packet) = self.recovery.get(seq) else { continue };
             let Some(inner) = packet.get(wire::MCAST_HEADER_LEN..) else { continue };
             let Ok((header, Packet::Mcast(_))) = wire::decode(packet) else { continue };

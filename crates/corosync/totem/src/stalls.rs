@@ -31,7 +31,7 @@ impl Totem {
     /// Sends a changed record to the other members. If the send queue is full, the next call tries again.
     pub(crate) fn announce_stall(&mut self) {
         let own = self.stalls.own;
-        let is_ready = self.state == State::Operational && self.is_among_kin() && !self.waiting_trans_ack;
+        let is_ready = self.state == State::Operational && self.is_relevo_ring() && !self.waiting_trans_ack;
         if own != self.stalls.announced
             && is_ready
             && self.send(self.now, GROUP, &[&announcement(own)]).is_ok()

@@ -7,12 +7,13 @@ use base::NodeId;
 use bytes::{Buf as _, Bytes};
 
 use crate::RingId;
-use crate::backoff::Unrest;
-use crate::capability::{self, Kin};
+use crate::backoff::Backoff;
+use crate::capability::{self, PeerCapabilities};
 use crate::config::{Config, Timing};
 use crate::detection::Detector;
 use crate::event::{Configuration, Delivery, Destination, Event, Level, Note, SendError, Stats, Transmit};
 use crate::pack::{Assembler, Body, MESSAGE_MAX, Packer, group_and_body, total, write_group_header};
+use crate::parts::{Assembly, Flow, Membership, Recovery, Sequence};
 use crate::queue::{SortQueue, Stored};
 use crate::stalls::Stalls;
 use crate::time::Instant;
@@ -59,102 +60,87 @@ pub(crate) enum Raw {
 pub struct Totem {
     pub(crate) config: Config,
     pub(crate) me: NodeId,
+    /// The time of the input that is being handled.
     pub(crate) now: Instant,
     pub(crate) state: State,
     pub(crate) timers: Timers,
+
+    // Rings and their members.
+    /// The ring that is installed or being installed.
     pub(crate) ring: RingId,
+    /// The ring that was installed last.
     pub(crate) old_ring: RingId,
+    /// The highest ring number seen; the next ring gets a higher one.
     pub(crate) ring_seq_max: u64,
     pub(crate) old: Option<OldRing>,
-
-    pub(crate) proc: BTreeSet<NodeId>,
-    pub(crate) failed: BTreeSet<NodeId>,
-    pub(crate) consensus: BTreeSet<NodeId>,
-    pub(crate) memb: BTreeSet<NodeId>,
-    pub(crate) new_memb: BTreeSet<NodeId>,
-    pub(crate) trans: BTreeSet<NodeId>,
-    pub(crate) deliver_from: BTreeSet<NodeId>,
-    pub(crate) leaving: BTreeSet<NodeId>,
-    /// Who has taken us for lost since our last ring.
-    pub(crate) accusers: BTreeSet<NodeId>,
-    /// Who wants to join the ring that is being formed without them.
-    pub(crate) callers: BTreeSet<NodeId>,
-    /// Nodes whose hosts have said that nobody listens on their port.
-    pub(crate) refusing: BTreeSet<NodeId>,
-    /// When we left the last ring to look for members of the next one.
-    pub(crate) gather_since: Instant,
+    pub(crate) nodes: Membership,
+    pub(crate) peers: PeerCapabilities,
     pub(crate) started_at: Instant,
-    /// When a candidate was heard of for the first time.
+    /// When this node left its last ring.
+    pub(crate) gather_since: Instant,
+    /// When a candidate was last heard of for the first time.
     pub(crate) last_arrival: Instant,
-    pub(crate) failed_to_receive: bool,
 
+    // The token.
+    /// The member to which this node passes the token.
     pub(crate) next_hop: NodeId,
+    /// This node has created the first token of the ring that is being installed.
     pub(crate) originated_token: bool,
+    /// The token as last sent, for retransmission.
     pub(crate) token_copy: Option<Bytes>,
-
-    pub(crate) regular: SortQueue,
-    pub(crate) recovery: SortQueue,
-    pub(crate) recovery_high: u32,
-    pub(crate) retrans_queue: VecDeque<Stored>,
-
-    pub(crate) aru: u32,
-    pub(crate) high_seq: u32,
-    pub(crate) high_delivered: u32,
-    pub(crate) last_released: u32,
-    /// Messages that were sent once more at the last visit of the token.
-    pub(crate) repeated: Vec<(RingId, u32)>,
-    pub(crate) last_aru: u32,
-    pub(crate) last_seq: u32,
+    /// The number of the last token accepted; a token that is not newer is a duplicate.
     pub(crate) last_token_seq: u32,
-    pub(crate) seq_unchanged: u32,
-    pub(crate) aru_count: u32,
-    pub(crate) install_seq: u32,
-    pub(crate) set_retrans_flg: bool,
-    pub(crate) retrans_flg_count: u32,
-    pub(crate) rotations: u32,
-    pub(crate) held: bool,
-    pub(crate) last_sent: u32,
-    pub(crate) last_backlog: u32,
-    pub(crate) backlog: u32,
-    pub(crate) global_seqno: u32,
     pub(crate) last_token_at: Instant,
-    /// When the token of the last ring was here last.
-    pub(crate) silent_since: Instant,
-    pub(crate) interruption: Duration,
-    pub(crate) last_to_everybody: Option<Instant>,
-    /// When the representative last sent the token on.
+    /// When the representative last passed the token on.
     pub(crate) let_go_at: Instant,
-    /// Packets that a rotation carries: their average, [`crate::token::CARRIED_SHARE`] times.
-    pub(crate) mean_carried: u32,
+    pub(crate) flow: Flow,
 
+    // Received messages.
+    /// The messages of the installed ring.
+    pub(crate) regular: SortQueue,
+    /// The messages of the ring that is being installed.
+    pub(crate) recovery: SortQueue,
+    pub(crate) seqs: Sequence,
+    pub(crate) install: Recovery,
+    pub(crate) inbox: Assembly,
+
+    // Messages to send.
     pub(crate) packer: Packer,
-    /// What stands before the message that is being sent.
+    /// The header of the message that is being sent; kept to reuse its buffer.
     group_header: Vec<u8>,
     pub(crate) queue: VecDeque<Body>,
+    /// Synchronisation messages, which are sent while `queue` waits.
     pub(crate) queue_trans: VecDeque<Body>,
+    /// The services have not yet finished synchronising on this ring.
     pub(crate) waiting_trans_ack: bool,
-    pub(crate) kin: Kin,
-    assembling_trans: bool,
-    /// Ring whose packets are being turned into events; it lags behind `ring`.
-    assembling_ring: Option<RingId>,
-    assembler: Assembler,
-    assembler_trans: Assembler,
+    /// When a packet last went to all configured nodes instead of only the members.
+    pub(crate) last_to_everybody: Option<Instant>,
 
-    pub(crate) raw: VecDeque<Raw>,
-    ready: VecDeque<Delivery>,
+    // Failure detection.
+    pub(crate) detector: Detector,
+    pub(crate) backoff: Backoff,
+    pub(crate) stalls: Stalls,
+    /// When the token of the last ring was last here.
+    pub(crate) silent_since: Instant,
+    /// How long the last membership change interrupted the ring.
+    pub(crate) interruption: Duration,
+    last_wakeup: Instant,
+    /// Membership packets handled at this instant were queued during a stall, and are ignored.
+    stale_at: Option<Instant>,
+    /// When this process resumed after a stall that was longer than the token timeout.
+    woke_at: Option<Instant>,
+    /// The node that has been probed after it was reported unreachable, and when.
+    probe: Option<(NodeId, Instant)>,
+
+    // Outputs.
     transmits: VecDeque<Transmit>,
+    /// Packets that this node has sent to itself.
     loopback: VecDeque<Bytes>,
+    /// A ring number that the caller must store before anything is sent.
     pub(crate) persist: Option<u64>,
     notes: VecDeque<Note>,
     pub(crate) stats: Stats,
-    last_wakeup: Instant,
-    stale_at: Option<Instant>,
-    /// When this process went on after standing still for longer than the others wait for it.
-    woke_at: Option<Instant>,
-    pub(crate) unrest: Unrest,
-    pub(crate) detector: Detector,
-    pub(crate) stalls: Stalls,
-    probe: Option<(NodeId, Instant)>,
+    /// The state of the pseudo-random generator.
     random: u64,
 }
 
@@ -169,6 +155,11 @@ impl Totem {
         let random = config.seed | 1;
         let mut totem = Self {
             me,
+            nodes: Membership::default(),
+            seqs: Sequence::default(),
+            install: Recovery::default(),
+            flow: Flow::default(),
+            inbox: Assembly { assembling_trans: true, ..Assembly::default() },
             now,
             state: State::Gather,
             timers: Timers::default(),
@@ -176,65 +167,26 @@ impl Totem {
             old_ring: RingId::default(),
             ring_seq_max: ring.seq,
             old: None,
-            proc: BTreeSet::new(),
-            failed: BTreeSet::new(),
-            consensus: BTreeSet::new(),
-            memb: BTreeSet::new(),
-            new_memb: BTreeSet::new(),
-            trans: BTreeSet::new(),
-            deliver_from: BTreeSet::new(),
-            leaving: BTreeSet::new(),
-            accusers: BTreeSet::new(),
-            callers: BTreeSet::new(),
-            refusing: BTreeSet::new(),
             gather_since: now,
             started_at: now,
             last_arrival: now,
-            failed_to_receive: false,
             next_hop: me,
             originated_token: false,
             token_copy: None,
             regular: SortQueue::new(),
             recovery: SortQueue::new(),
-            recovery_high: 0,
-            retrans_queue: VecDeque::new(),
-            aru: 0,
-            high_seq: 0,
-            high_delivered: 0,
-            last_released: 0,
-            repeated: Vec::new(),
-            last_aru: 0,
-            last_seq: 0,
             last_token_seq: u32::MAX,
-            seq_unchanged: 0,
-            aru_count: 0,
-            install_seq: 0,
-            set_retrans_flg: false,
-            retrans_flg_count: 0,
-            rotations: 0,
-            held: false,
-            last_sent: 0,
-            last_backlog: 0,
-            backlog: 0,
-            global_seqno: 0,
             last_token_at: now,
             silent_since: now,
             interruption: Duration::ZERO,
             last_to_everybody: None,
             let_go_at: now,
-            mean_carried: 0,
             packer,
             group_header: Vec::new(),
             queue: VecDeque::new(),
             queue_trans: VecDeque::new(),
             waiting_trans_ack: true,
-            kin: Kin::default(),
-            assembling_trans: true,
-            assembling_ring: None,
-            assembler: Assembler::default(),
-            assembler_trans: Assembler::default(),
-            raw: VecDeque::new(),
-            ready: VecDeque::new(),
+            peers: PeerCapabilities::default(),
             transmits: VecDeque::new(),
             loopback: VecDeque::new(),
             persist: None,
@@ -243,7 +195,7 @@ impl Totem {
             last_wakeup: now,
             stale_at: None,
             woke_at: None,
-            unrest: Unrest::new(now),
+            backoff: Backoff::new(now),
             detector: Detector::new(now),
             stalls: Stalls::default(),
             probe: None,
@@ -286,14 +238,14 @@ impl Totem {
             self.woke_at = Some(now);
             if self.state == State::Operational {
                 // If the others have a ring without us, they answer at once. Who is still in ours ignores this.
-                self.tell_of_ring();
+                self.announce_ring();
             }
         }
         Some(gap)
     }
 
     /// True if the ring is likely to have broken because this process stood still.
-    pub(crate) fn has_just_stood_still(&self) -> bool {
+    pub(crate) fn has_just_stalled(&self) -> bool {
         let recent = (self.token_timeout() + self.timeouts().consensus) * 2;
         self.woke_at.is_some_and(|at| self.now.since(at) <= recent)
     }
@@ -323,6 +275,7 @@ impl Totem {
         }
         let stale = self.stale_at == Some(now);
         self.dispatch(header, packet, bytes, stale);
+        self.assert_invariants();
     }
 
     /// Rubbish that happens to look like a packet must not make us wait for nodes that do not exist.
@@ -390,6 +343,7 @@ impl Totem {
             let Some(timer) = self.timers.take_expired(now) else { break };
             self.fire(timer);
         }
+        self.assert_invariants();
     }
 
     fn fire(&mut self, timer: Timer) {
@@ -421,10 +375,12 @@ impl Totem {
         self.now = now;
         let relevant = match self.state {
             State::Gather => {
-                self.proc.contains(&node) && !self.failed.contains(&node) && !self.consensus.contains(&node)
+                self.nodes.proc.contains(&node)
+                    && !self.nodes.failed.contains(&node)
+                    && !self.nodes.consensus.contains(&node)
             }
-            State::Commit | State::Recovery => self.new_memb.contains(&node),
-            State::Operational => self.memb.contains(&node),
+            State::Commit | State::Recovery => self.nodes.new_memb.contains(&node),
+            State::Operational => self.nodes.memb.contains(&node),
         };
         if !relevant || node == self.me {
             return;
@@ -447,13 +403,13 @@ impl Totem {
     /// A host answers that nobody listens on its port (ICMP port unreachable): the engine there has ended, the host
     /// goes on. To be called before [`Totem::peer_unreachable`], which is also for hosts that cannot be reached.
     pub fn host_answers(&mut self, node: NodeId) {
-        if self.memb.contains(&node) {
-            self.refusing.insert(node);
+        if self.nodes.memb.contains(&node) {
+            self.nodes.refusing.insert(node);
         }
     }
 
     pub(crate) fn is_host_up(&self, node: NodeId) -> bool {
-        self.refusing.contains(&node) || self.leaving.contains(&node)
+        self.nodes.refusing.contains(&node) || self.nodes.leaving.contains(&node)
     }
 
     /// A way to another node has opened: it is told at once that we exist.
@@ -466,7 +422,7 @@ impl Totem {
         let text =
             format!("Node {node} is gone: its host answers that nobody listens; forming new configuration.");
         self.note(Level::Notice, text);
-        self.failed.insert(node);
+        self.nodes.failed.insert(node);
         self.restore_old_ring();
         self.enter_gather("peer unreachable");
     }
@@ -524,7 +480,7 @@ impl Totem {
     /// True while the token goes round without pause, from one node to the next.
     #[must_use]
     pub fn is_rotating(&self) -> bool {
-        self.state == State::Operational && !self.held && self.memb.len() > 1
+        self.state == State::Operational && !self.flow.held && self.nodes.memb.len() > 1
     }
 
     /// Nothing of our own waits to be sent.
@@ -537,8 +493,8 @@ impl Totem {
     pub fn synchronised(&mut self, ring: RingId) {
         // The last packets of a ring may end its synchronisation when the next one is installed already; what
         // follows in them is ordinary, and the end of it comes in the next ring.
-        if self.assembling_ring == Some(ring) {
-            self.assembling_trans = false;
+        if self.inbox.assembling_ring == Some(ring) {
+            self.inbox.assembling_trans = false;
         }
         if ring != self.ring || self.state != State::Operational {
             return;
@@ -577,24 +533,24 @@ impl Totem {
     /// Next delivery or configuration.
     pub fn poll_event(&mut self) -> Option<Event> {
         loop {
-            if let Some(delivery) = self.ready.pop_front() {
+            if let Some(delivery) = self.inbox.ready.pop_front() {
                 return Some(Event::Delivery(delivery));
             }
-            match self.raw.pop_front()? {
+            match self.inbox.raw.pop_front()? {
                 Raw::Configuration(configuration) => {
                     for node in &configuration.left {
-                        self.assembler.forget(*node);
-                        self.assembler_trans.forget(*node);
+                        self.inbox.assembler.forget(*node);
+                        self.inbox.assembler_trans.forget(*node);
                     }
                     if !configuration.transitional {
-                        self.assembling_ring = Some(configuration.ring);
+                        self.inbox.assembling_ring = Some(configuration.ring);
                         self.forget_announcements();
                     }
                     return Some(Event::Configuration(configuration));
                 }
                 Raw::Switch => {
-                    self.assembling_trans = true;
-                    self.assembling_ring = None;
+                    self.inbox.assembling_trans = true;
+                    self.inbox.assembling_ring = None;
                 }
                 Raw::Packet(packet) => self.assemble(&packet),
             }
@@ -604,7 +560,11 @@ impl Totem {
     fn assemble(&mut self, packet: &Bytes) {
         let Ok((header, Packet::Mcast(_))) = wire::decode(packet) else { return };
         let body = packet.slice(MCAST_HEADER_LEN.min(packet.len())..);
-        let assembler = if self.assembling_trans { &mut self.assembler_trans } else { &mut self.assembler };
+        let assembler = if self.inbox.assembling_trans {
+            &mut self.inbox.assembler_trans
+        } else {
+            &mut self.inbox.assembler
+        };
         let messages = match assembler.add(header.nodeid, &body, header.order) {
             Ok(messages) => messages,
             Err(error) => {
@@ -631,7 +591,7 @@ impl Totem {
                 continue;
             }
             let (nodeid, order) = (header.nodeid, header.order);
-            self.ready.push_back(Delivery { nodeid, order, group: message, payload });
+            self.inbox.ready.push_back(Delivery { nodeid, order, group: message, payload });
         }
     }
 
@@ -667,8 +627,8 @@ impl Totem {
     #[must_use]
     pub fn ring_members(&self) -> &BTreeSet<NodeId> {
         match self.state {
-            State::Gather | State::Operational => &self.memb,
-            State::Commit | State::Recovery => &self.new_memb,
+            State::Gather | State::Operational => &self.nodes.memb,
+            State::Commit | State::Recovery => &self.nodes.new_memb,
         }
     }
 

@@ -42,17 +42,17 @@ impl Totem {
 
     fn retransmit_after(&self) -> Duration {
         let timing = &self.config.timing;
-        if self.is_forming_with_kin() {
-            repeat_pause(timing.kin_retransmit)
-        } else if self.is_among_kin() {
-            timing.kin_retransmit
+        if self.is_forming_with_relevo_peers() {
+            repeat_pause(timing.short_retransmit)
+        } else if self.is_relevo_ring() {
+            timing.short_retransmit
         } else {
             timing.token_retransmit
         }
     }
 
     /// Nobody holds the token of a ring that is being formed: if it is late, it is lost.
-    fn is_forming_with_kin(&self) -> bool {
+    fn is_forming_with_relevo_peers(&self) -> bool {
         matches!(self.state, State::Commit | State::Recovery) && self.has_only_relevo_peers()
     }
 
@@ -70,7 +70,7 @@ impl Totem {
             // The first repeat must wait for a representative that holds the token. Once one was due, the token is
             // likely lost; with every fifth packet lost and a stop in between, a few more tries would not do.
             let interval = self.retransmit_after();
-            let is_slow = self.config.announce && !self.is_forming_with_kin();
+            let is_slow = self.config.announce && !self.is_forming_with_relevo_peers();
             let again = if is_slow { repeat_pause(interval) } else { interval };
             self.timers.start(Timer::Retransmit, self.now, again);
         }
@@ -104,11 +104,11 @@ impl Totem {
 
     /// Something to send: a held token must move on.
     pub(crate) fn cancel_hold(&mut self) {
-        if !self.held {
+        if !self.flow.held {
             return;
         }
-        self.held = false;
-        self.seq_unchanged = 0;
+        self.flow.held = false;
+        self.flow.seq_unchanged = 0;
         self.stats.token_hold_cancel_tx += 1;
         self.broadcast(self.native_header(), &Packet::HoldCancel(self.ring));
         if self.is_rep() {
@@ -121,9 +121,9 @@ impl Totem {
         if ring != self.ring || self.state == State::Gather {
             return;
         }
-        self.seq_unchanged = 0;
-        if self.is_rep() && self.held {
-            self.held = false;
+        self.flow.seq_unchanged = 0;
+        if self.is_rep() && self.flow.held {
+            self.flow.held = false;
             self.timers.stop(Timer::Hold);
             self.release_held_token();
         }
@@ -160,7 +160,7 @@ impl Totem {
             self.release_messages(token.aru);
         }
         self.flush_packer();
-        let previous_aru = core::mem::replace(&mut self.last_aru, token.aru);
+        let previous_aru = core::mem::replace(&mut self.seqs.last_aru, token.aru);
 
         let mut allowed = self.allowed_messages(&token);
         let repeated = self.serve_retransmits(&mut token, allowed);
@@ -173,15 +173,15 @@ impl Totem {
         self.update_flow_control(&mut token, repeated + sent);
         let repairing = !token.rtr.is_empty() || repeated > 0;
         if sent > 0 || (repairing && self.config.cancel_token_hold_on_retransmit) {
-            self.held = false;
+            self.flow.held = false;
         }
         self.update_token_aru(&mut token);
         if token.aru == previous_aru && token.aru_addr != NodeId::NONE {
-            self.aru_count += 1;
+            self.seqs.aru_count += 1;
         } else {
-            self.aru_count = 0;
+            self.seqs.aru_count = 0;
         }
-        if self.aru_count > self.config.fail_recv_const && token.aru_addr == self.me {
+        if self.seqs.aru_count > self.config.fail_recv_const && token.aru_addr == self.me {
             self.fail_to_receive();
             return;
         }
@@ -195,7 +195,8 @@ impl Totem {
         if self.state == State::Operational {
             // An upstream representative may hold the token for most of a retransmit time.
             let timing = &self.config.timing;
-            let hold = if self.is_among_kin() { timing.kin_hold } else { timing.hold.max(timing.token / 4) };
+            let hold =
+                if self.is_relevo_ring() { timing.short_hold } else { timing.hold.max(timing.token / 4) };
             self.note_stall(interval.saturating_sub(hold));
         }
         let stats = &mut self.stats;
@@ -204,7 +205,7 @@ impl Totem {
         } else {
             (stats.mean_token_interval * (VISITS - 1) + interval) / VISITS
         };
-        let backlog = u64::from(stats.mean_backlog) * u64::from(VISITS - 1) + u64::from(self.backlog);
+        let backlog = u64::from(stats.mean_backlog) * u64::from(VISITS - 1) + u64::from(self.flow.backlog);
         stats.mean_backlog = u32::try_from(backlog / u64::from(VISITS)).unwrap_or(u32::MAX);
     }
 
@@ -212,8 +213,8 @@ impl Totem {
     /// do little but pass it on. A rotation that takes a little longer finds several at once. True: the token stays.
     fn paces_token(&mut self) -> bool {
         let away = self.now.since(self.let_go_at);
-        let is_loaded = self.mean_carried >= LOADED * CARRIED_SHARE;
-        let is_paced = is_loaded && away < ROTATION_MIN && self.is_among_kin() && self.memb.len() > 1;
+        let is_loaded = self.flow.mean_carried >= LOADED * CARRIED_SHARE;
+        let is_paced = is_loaded && away < ROTATION_MIN && self.is_relevo_ring() && self.nodes.memb.len() > 1;
         if is_paced {
             self.timers.start(Timer::Pace, self.now, ROTATION_MIN - away);
         }
@@ -229,27 +230,28 @@ impl Totem {
     }
 
     fn watch_activity(&mut self, token: &OrfToken) {
-        let carried = token.seq.wrapping_sub(self.last_seq).min(WINDOW);
-        self.mean_carried = self.mean_carried - self.mean_carried / CARRIED_SHARE + carried;
-        if token.seq == self.last_seq {
+        let carried = token.seq.wrapping_sub(self.seqs.last_seq).min(WINDOW);
+        self.flow.mean_carried = self.flow.mean_carried - self.flow.mean_carried / CARRIED_SHARE + carried;
+        if token.seq == self.seqs.last_seq {
             if !self.timers.is_running(Timer::Merge) {
                 self.timers.start(Timer::Merge, self.now, self.config.timing.merge);
             }
-            self.seq_unchanged = self.seq_unchanged.saturating_add(1);
+            self.flow.seq_unchanged = self.flow.seq_unchanged.saturating_add(1);
         } else {
             self.timers.stop(Timer::Merge);
             self.timers.stop(Timer::Hold);
-            self.seq_unchanged = 0;
+            self.flow.seq_unchanged = 0;
         }
-        self.last_seq = token.seq;
+        self.seqs.last_seq = token.seq;
         let limit = self.config.seqno_unchanged_const;
-        self.held = if self.is_rep() { self.seq_unchanged > limit } else { self.seq_unchanged >= limit };
+        self.flow.held =
+            if self.is_rep() { self.flow.seq_unchanged > limit } else { self.flow.seq_unchanged >= limit };
     }
 
     fn fail_to_receive(&mut self) {
         self.note(Level::Error, "FAILED TO RECEIVE".to_owned());
-        self.failed_to_receive = true;
-        self.failed.insert(self.me);
+        self.nodes.failed_to_receive = true;
+        self.nodes.failed.insert(self.me);
         self.restore_old_ring();
         self.enter_gather("failed to receive");
     }
@@ -260,7 +262,7 @@ impl Totem {
         if self.state == State::Recovery {
             self.advance_recovery(&mut token);
         }
-        let forward = !(self.is_rep() && self.held);
+        let forward = !(self.is_rep() && self.flow.held);
         let is_paced = forward && self.is_rep() && self.state == State::Operational && self.paces_token();
         let bytes = wire::encode(self.native_header(), &Packet::OrfToken(token), &[]);
         if forward && !is_paced {
@@ -269,7 +271,7 @@ impl Totem {
         }
         self.send_token_bytes(bytes.into(), forward && !is_paced);
         if self.state == State::Operational {
-            self.deliver(false, self.high_seq);
+            self.deliver(false, self.seqs.high_seq);
             self.start_nudge_timer();
         }
         self.restart_token_timer();
@@ -277,7 +279,7 @@ impl Totem {
         self.start_heartbeat_timer();
         if !forward {
             let timing = &self.config.timing;
-            let hold = if self.is_among_kin() { timing.kin_hold } else { timing.hold };
+            let hold = if self.is_relevo_ring() { timing.short_hold } else { timing.hold };
             self.timers.start(Timer::Hold, self.now, hold);
         }
     }
@@ -299,10 +301,10 @@ impl Totem {
     /// Frees what every member has.
     fn release_messages(&mut self, token_aru: u32) {
         let earlier = |a: u32, b: u32| if before(b, a) { b } else { a };
-        let to = earlier(earlier(token_aru, self.last_aru), self.high_delivered);
-        if before(self.last_released, to) {
+        let to = earlier(earlier(token_aru, self.seqs.last_aru), self.seqs.high_delivered);
+        if before(self.seqs.last_released, to) {
             self.regular.release(to);
-            self.last_released = to;
+            self.seqs.last_released = to;
         }
     }
 
@@ -310,7 +312,7 @@ impl Totem {
         let len = match self.state {
             State::Operational if self.waiting_trans_ack => self.queue_trans.len(),
             State::Operational => self.queue.len(),
-            State::Recovery => self.retrans_queue.len(),
+            State::Recovery => self.install.retrans_queue.len(),
             _ => 0,
         };
         u32::try_from(len).unwrap_or(u32::MAX)
@@ -320,9 +322,9 @@ impl Totem {
         let (window, most) = self.window();
         let free = window.checked_sub(token.fcc).unwrap_or(window);
         let allowed = most.min(free);
-        self.backlog = self.backlog_now();
-        let total = token.backlog.wrapping_add(self.backlog).wrapping_sub(self.last_backlog);
-        let share = window.wrapping_mul(self.last_backlog).checked_div(total).unwrap_or(0);
+        self.flow.backlog = self.backlog_now();
+        let total = token.backlog.wrapping_add(self.flow.backlog).wrapping_sub(self.flow.last_backlog);
+        let share = window.wrapping_mul(self.flow.last_backlog).checked_div(total).unwrap_or(0);
         if share > 0 { allowed.min(share) } else { allowed }
     }
 
@@ -335,8 +337,8 @@ impl Totem {
             self.note(Level::Notice, format!("Retransmit List: {} ", list.join(" ")));
         }
         let mut count = 0;
-        let earlier = core::mem::take(&mut self.repeated);
-        let is_among_kin = self.is_among_kin();
+        let earlier = core::mem::take(&mut self.seqs.repeated);
+        let is_relevo_ring = self.is_relevo_ring();
         let mut remaining = Vec::with_capacity(token.rtr.len());
         for (ring, seq) in core::mem::take(&mut token.rtr) {
             let packet = if ring == self.ring && count < allowed {
@@ -349,8 +351,8 @@ impl Totem {
                     self.mcast_bytes(packet);
                     self.stats.mcast_retx += 1;
                     count += 1;
-                    self.repeated.push((ring, seq));
-                    if is_among_kin && earlier.contains(&(ring, seq)) {
+                    self.seqs.repeated.push((ring, seq));
+                    if is_relevo_ring && earlier.contains(&(ring, seq)) {
                         remaining.push((ring, seq));
                     }
                 }
@@ -365,8 +367,8 @@ impl Totem {
     fn request_retransmits(&mut self, token: &mut OrfToken) {
         let ring = self.ring;
         let miss_limit = self.config.miss_count_const;
-        let range = token.seq.wrapping_sub(self.aru);
-        let aru = self.aru;
+        let range = token.seq.wrapping_sub(self.seqs.aru);
+        let aru = self.seqs.aru;
         if range > WINDOW {
             return;
         }
@@ -387,7 +389,7 @@ impl Totem {
 
     fn window_is_full(&self, allowed: u32, token_seq: u32) -> bool {
         let limit =
-            self.last_released.wrapping_add(WINDOW).wrapping_sub(allowed).wrapping_sub(self.window().0);
+            self.seqs.last_released.wrapping_add(WINDOW).wrapping_sub(allowed).wrapping_sub(self.window().0);
         before(limit, token_seq)
     }
 
@@ -403,20 +405,20 @@ impl Totem {
             let mcast = Mcast {
                 system_from: self.me,
                 seq: token.seq,
-                this_seqno: self.global_seqno,
+                this_seqno: self.seqs.global_seqno,
                 ring: self.ring,
                 node_id: NodeId::NONE,
                 guarantee: 0,
             };
-            self.global_seqno = self.global_seqno.wrapping_add(1);
+            self.seqs.global_seqno = self.seqs.global_seqno.wrapping_add(1);
             wire::encode_before(&mut body, Header::native(self.me, encapsulated), mcast);
             let bytes = Bytes::from(body);
             let seq = token.seq;
             self.current_queue().add(seq, bytes.clone());
             if encapsulated == ENCAPSULATED {
-                self.recovery_high = seq;
+                self.install.recovery_high = seq;
             }
-            self.high_seq = seq;
+            self.seqs.high_seq = seq;
             self.mcast_bytes(bytes);
             self.stats.mcast_tx += 1;
             sent += 1;
@@ -427,7 +429,7 @@ impl Totem {
 
     fn next_body(&mut self) -> Option<(u8, Body)> {
         if self.state == State::Recovery {
-            let old = self.retrans_queue.pop_front()?;
+            let old = self.install.retrans_queue.pop_front()?;
             return Some((ENCAPSULATED, [&[0; MCAST_HEADER_LEN], &*old].concat()));
         }
         let queue = if self.waiting_trans_ack { &mut self.queue_trans } else { &mut self.queue };
@@ -435,29 +437,29 @@ impl Totem {
     }
 
     fn update_flow_control(&mut self, token: &mut OrfToken, sent: u32) {
-        token.fcc = token.fcc.wrapping_add(sent).wrapping_sub(self.last_sent);
-        token.backlog = token.backlog.wrapping_add(self.backlog).wrapping_sub(self.last_backlog);
-        self.last_sent = sent;
-        self.last_backlog = self.backlog;
+        token.fcc = token.fcc.wrapping_add(sent).wrapping_sub(self.flow.last_sent);
+        token.backlog = token.backlog.wrapping_add(self.flow.backlog).wrapping_sub(self.flow.last_backlog);
+        self.flow.last_sent = sent;
+        self.flow.last_backlog = self.flow.backlog;
     }
 
     fn update_token_aru(&mut self, token: &mut OrfToken) {
         let mine = token.aru_addr == self.me || token.aru_addr == NodeId::NONE;
-        if before(self.aru, token.aru) || mine {
-            token.aru = self.aru;
+        if before(self.seqs.aru, token.aru) || mine {
+            token.aru = self.seqs.aru;
             token.aru_addr = if token.aru == token.seq { NodeId::NONE } else { self.me };
         }
     }
 
     /// Moves the aru over the contiguous prefix.
     pub(crate) fn update_aru(&mut self) {
-        let mut aru = self.aru;
-        let high = self.high_seq;
+        let mut aru = self.seqs.aru;
+        let high = self.seqs.high_seq;
         let queue = self.current_queue();
         while aru != high && queue.get(aru.wrapping_add(1)).is_some() {
             aru = aru.wrapping_add(1);
         }
-        self.aru = aru;
+        self.seqs.aru = aru;
     }
 
     pub(crate) fn handle_mcast(&mut self, header: Header, mcast: Mcast, bytes: &Bytes) {
@@ -477,16 +479,16 @@ impl Totem {
             return;
         }
         if self.current_queue().add(mcast.seq, bytes.clone()) {
-            if before(self.high_seq, mcast.seq) {
-                self.high_seq = mcast.seq;
+            if before(self.seqs.high_seq, mcast.seq) {
+                self.seqs.high_seq = mcast.seq;
             }
-            if encapsulated && before(self.recovery_high, mcast.seq) {
-                self.recovery_high = mcast.seq;
+            if encapsulated && before(self.install.recovery_high, mcast.seq) {
+                self.install.recovery_high = mcast.seq;
             }
         }
         self.update_aru();
         if self.state == State::Operational {
-            self.deliver(false, self.high_seq);
+            self.deliver(false, self.seqs.high_seq);
         }
     }
 }
@@ -525,7 +527,7 @@ mod tests {
         let timing = Timing::derive(&TimingSettings::default(), 1).expect("the defaults are valid");
         let mut now = Instant(1_000_000_000);
         let mut ring = Totem::new(Config::new(NodeId(1), timing), 0, now);
-        while !ring.held {
+        while !ring.flow.held {
             drain(&mut ring);
             now = now.max(ring.poll_timeout().expect("a ring always waits for something"));
             ring.handle_timeout(now);
@@ -541,7 +543,7 @@ mod tests {
         let sent = ring.stats.orf_token_tx;
         ring.send(now, GROUP, &[b"one"]).expect("there is room");
         ring.send(now, GROUP, &[b"two"]).expect("there is room");
-        assert!(!ring.held);
+        assert!(!ring.flow.held);
         assert_eq!((ring.stats.orf_token_tx, &ring.token_copy), (sent + 1, &held));
         // It comes round without any waiting, and takes both messages.
         ring.handle_timeout(now);
@@ -551,7 +553,7 @@ mod tests {
     #[test]
     fn a_long_life_of_the_old_ring_does_not_fill_the_window_of_the_next_recovery() {
         let (mut ring, _) = resting();
-        ring.last_released = 3 << 30;
+        ring.seqs.last_released = 3 << 30;
         let entry = wire::CommitEntry { ring: ring.ring, aru: 0, high_delivered: 0, received_flg: 1 };
         let members = vec![(ring.me, entry)];
         ring.enter_recovery(wire::CommitToken {

@@ -18,7 +18,7 @@ pub type Epochs = (u32, u32);
 
 /// How a copy of the CIB came about.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub struct Standing {
+pub struct Generation {
     /// The rest is true. Nothing is known of a file that somebody else wrote, or of a copy that lived under a real
     /// Pacemaker.
     pub is_known: bool,
@@ -32,10 +32,10 @@ pub struct Standing {
     pub made: Epochs,
 }
 
-impl Standing {
+impl Generation {
     /// As it travels in messages and stands in `cib.xml`.
     pub fn to_text(self) -> String {
-        let Standing { is_known, term, promised, is_minor, made } = self;
+        let Generation { is_known, term, promised, is_minor, made } = self;
         let (is_known, is_minor) = (u8::from(is_known), u8::from(is_minor));
         format!(
             "known={is_known} term={term} promised={promised} minor={is_minor} made={}.{}",
@@ -44,7 +44,7 @@ impl Standing {
     }
 
     /// `None` for what no version of ours has written.
-    pub fn parse(text: &str) -> Option<Standing> {
+    pub fn parse(text: &str) -> Option<Generation> {
         let value = |name: &str| {
             text.split_whitespace()
                 .find_map(|word| word.strip_prefix(name)?.strip_prefix('=').map(str::to_string))
@@ -52,7 +52,7 @@ impl Standing {
         let made = value("made")?;
         let (admin_epoch, epoch) = made.split_once('.')?;
         let term = value("term")?.parse().ok()?;
-        Some(Standing {
+        Some(Generation {
             is_known: value("known")? == "1",
             term,
             promised: value("promised")?.parse::<u64>().ok()?.max(term),
@@ -61,8 +61,8 @@ impl Standing {
         })
     }
 
-    pub(crate) fn order(&self, other: &Standing) -> Ordering {
-        let key = |standing: &Standing| (standing.term, standing.is_minor, standing.made);
+    pub(crate) fn order(&self, other: &Generation) -> Ordering {
+        let key = |standing: &Generation| (standing.term, standing.is_minor, standing.made);
         key(self).cmp(&key(other))
     }
 }
@@ -72,7 +72,7 @@ impl Standing {
 pub struct Claim {
     pub version: Version,
     /// `None`: the node runs a real Pacemaker.
-    pub standing: Option<Standing>,
+    pub standing: Option<Generation>,
 }
 
 impl Claim {
@@ -96,11 +96,11 @@ pub fn choose(claims: &[Claim]) -> Option<usize> {
         return best(&|_| true, &by_version);
     }
     let is_known = |claim: &Claim| claim.standing.is_some_and(|standing| standing.is_known);
-    let by_standing = |left: &Claim, right: &Claim| {
+    let by_generation = |left: &Claim, right: &Claim| {
         let of = |claim: &Claim| claim.standing.unwrap_or_default();
         of(left).order(&of(right)).then(by_version(left, right))
     };
-    let known = best(&is_known, &by_standing);
+    let known = best(&is_known, &by_generation);
     let unknown = best(&|claim| !is_known(claim), &by_version);
     match (known, unknown) {
         (Some(known), Some(unknown)) if claims[unknown].version > claims[known].version => Some(unknown),
@@ -114,7 +114,7 @@ pub fn choose(claims: &[Claim]) -> Option<usize> {
 const LINE: &str = "<!-- relevo 1 ";
 
 /// What is written to `cib.xml`.
-pub fn to_file(cib: &Document, standing: Standing) -> String {
+pub fn to_file(cib: &Document, standing: Generation) -> String {
     let mut text = cib.to_pretty();
     if !text.ends_with('\n') {
         text.push('\n');
@@ -127,7 +127,7 @@ pub fn to_file(cib: &Document, standing: Standing) -> String {
 ///
 /// # Errors
 /// [`CibError::Corrupt`] when it is no CIB.
-pub fn from_file(bytes: &[u8]) -> Result<(Document, Option<Standing>), CibError> {
+pub fn from_file(bytes: &[u8]) -> Result<(Document, Option<Generation>), CibError> {
     let cib = Document::parse_bytes(bytes).map_err(|_| CibError::Corrupt)?;
     if cib.name(cib.root()) != "cib" {
         return Err(CibError::Corrupt);
@@ -137,7 +137,7 @@ pub fn from_file(bytes: &[u8]) -> Result<(Document, Option<Standing>), CibError>
     let digest = line.and_then(|line| line.split_whitespace().find_map(|word| word.strip_prefix("digest=")));
     let standing = line
         .filter(|_| digest.is_some_and(|digest| cib.has_digest_on_disk(digest)))
-        .and_then(Standing::parse);
+        .and_then(Generation::parse);
     Ok((cib, standing))
 }
 
@@ -146,7 +146,7 @@ mod tests {
     use super::*;
 
     fn claim(term: u64, is_minor: bool, made: u32, epoch: u32) -> Claim {
-        let standing = Standing { is_known: true, term, promised: term, is_minor, made: (0, made) };
+        let standing = Generation { is_known: true, term, promised: term, is_minor, made: (0, made) };
         Claim { version: Version { admin_epoch: 0, epoch, num_updates: 0 }, standing: Some(standing) }
     }
 
@@ -155,7 +155,7 @@ mod tests {
     }
 
     fn unknown(epoch: u32) -> Claim {
-        Claim { standing: Some(Standing::default()), ..claim(0, false, 0, epoch) }
+        Claim { standing: Some(Generation::default()), ..claim(0, false, 0, epoch) }
     }
 
     #[test]
@@ -189,7 +189,7 @@ mod tests {
     #[test]
     fn the_file_keeps_the_standing_until_somebody_else_writes_it() {
         let cib = crate::empty_cib();
-        let standing = Standing { is_known: true, term: 7, promised: 8, is_minor: true, made: (1, 31) };
+        let standing = Generation { is_known: true, term: 7, promised: 8, is_minor: true, made: (1, 31) };
         let text = to_file(&cib, standing);
         assert!(text.starts_with("<cib "), "{text}");
         let (read, found) = from_file(text.as_bytes()).unwrap();

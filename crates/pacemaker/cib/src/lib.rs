@@ -26,9 +26,9 @@ pub mod upgrade;
 mod version;
 
 pub use edit::{as_update, rebase, with_a_twin};
-pub use generation::{Claim, Epochs, Standing, choose, from_file, to_file};
+pub use generation::{Claim, Epochs, Generation, choose, from_file, to_file};
 pub use patchset::{apply_patchset, make_patchset, starts_from, with_versions};
-pub use pending_replies::{Answers, Situation, Turn, hold};
+pub use pending_replies::{PendingReplies, Situation, Turn, hold};
 pub use perform::{
     Failure, Operation, Outcome, Request, is_configuration_change, perform, query, strip_text,
 };

@@ -7,11 +7,11 @@ use base::NodeId;
 use xml::{Document, Element};
 
 use crate::acl::User;
-use crate::generation::Standing;
+use crate::generation::Generation;
 use crate::perform::{Operation, Request};
 use crate::version::Version;
 
-/// How the copy in a message, or that of a node that joins, came about ([`Standing::to_text`]).
+/// How the copy in a message, or that of a node that joins, came about ([`Generation::to_text`]).
 pub const STANDING: &str = "relevo_standing";
 /// A change that is to be made only when all members have the same copy.
 pub const HOLD: &str = "relevo_hold";
@@ -116,7 +116,7 @@ pub(crate) fn copy(
     asker: &str,
     request: Element<'_>,
     cib: &Document,
-    standing: Standing,
+    standing: Generation,
 ) -> Document {
     let echo = |name: &str, usual: &'static str| request.attr(name).unwrap_or(usual).to_string();
     let copy = message(

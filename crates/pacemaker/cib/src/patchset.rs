@@ -61,7 +61,7 @@ pub fn starts_from(cib: &Document, patchset: Element<'_>) -> Result<(), CibError
 }
 
 /// Whether a patch leads to no newer version than it starts from. The reference takes such a one for old.
-pub(crate) fn is_standing_still(patchset: Element<'_>) -> bool {
+pub(crate) fn is_stalled(patchset: Element<'_>) -> bool {
     let version = |name| patchset.path(&["version", name]).map(Version::of);
     let (Some(source), Some(target)) = (version("source"), version("target")) else { return false };
     target.admin_epoch <= source.admin_epoch

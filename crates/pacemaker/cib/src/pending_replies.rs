@@ -60,9 +60,9 @@ struct Held {
     until_ms: u64,
 }
 
-/// The clients that wait. [`Answers::poll`] after everything that happens.
+/// The clients that wait. [`PendingReplies::poll`] after everything that happens.
 #[derive(Debug, Default)]
-pub struct Answers {
+pub struct PendingReplies {
     waiting: Vec<Waiting>,
     held: Vec<Held>,
     compare_at_ms: Option<u64>,
@@ -79,7 +79,7 @@ enum Quorum {
     LostAt(u64),
 }
 
-impl Answers {
+impl PendingReplies {
     /// When something here is due, in ms.
     pub fn poll_timeout(&self) -> Option<u64> {
         let waiting = self.waiting.iter().map(|waiting| waiting.until_ms);
@@ -174,14 +174,14 @@ pub fn hold(change: &mut Document, is_held: bool) {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{Event, Moment, Standing, State};
+    use crate::{Event, Generation, Moment, State};
 
     fn change() -> Document {
         Document::new("cib_command")
     }
 
     fn replica() -> Replica {
-        let state = State { cib: crate::empty_cib(), standing: Standing::default(), base: None };
+        let state = State { cib: crate::empty_cib(), standing: Generation::default(), base: None };
         Replica::new(NodeId(1), "n1", &[(NodeId(1), "n1".into()), (NodeId(2), "n2".into())], "life", state)
     }
 
@@ -192,7 +192,7 @@ mod tests {
 
     #[test]
     fn an_answer_comes_when_the_change_is_on_the_disk_and_at_the_latest_after_a_while() {
-        let (mut answers, replica) = (Answers::default(), replica());
+        let (mut answers, replica) = (PendingReplies::default(), replica());
         answers.made(0, change(), (0, 1), 1);
         answers.made(10, change(), (0, 2), 2);
         assert!(answers.poll(&at(20, 0, &replica)).is_none());
@@ -206,7 +206,7 @@ mod tests {
 
     #[test]
     fn with_quorum_the_own_disk_is_not_enough() {
-        let (mut answers, replica) = (Answers::default(), replica());
+        let (mut answers, replica) = (PendingReplies::default(), replica());
         answers.made(0, change(), (0, 1), 1);
         assert!(answers.poll(&Situation { is_quorate: true, ..at(20, 1, &replica) }).is_none());
         // Quorum is lost before the answer: the others may go on without the change.
@@ -217,7 +217,7 @@ mod tests {
 
     #[test]
     fn a_change_during_a_blink_is_not_confirmed_by_the_own_disk() {
-        let (mut answers, replica) = (Answers::default(), replica());
+        let (mut answers, replica) = (PendingReplies::default(), replica());
         let quorate = |now_ms| Situation { is_quorate: true, ..at(now_ms, 1, &replica) };
         assert!(answers.poll(&quorate(0)).is_none());
         assert!(answers.poll(&at(10, 1, &replica)).is_none(), "quorum is lost");
@@ -235,7 +235,7 @@ mod tests {
 
     #[test]
     fn the_last_change_of_a_term_is_not_confirmed_by_the_own_disk() {
-        let (mut answers, mut replica) = (Answers::default(), replica());
+        let (mut answers, mut replica) = (PendingReplies::default(), replica());
         let moment = Moment { written: "", expects_copy: false, dc: None };
         replica.handle_members(&[NodeId(1), NodeId(2)]);
         replica.handle_members(&[NodeId(1)]);
@@ -264,7 +264,7 @@ mod tests {
 
     #[test]
     fn overtaken_changes_are_made_again() {
-        let (mut answers, mut replica) = (Answers::default(), replica());
+        let (mut answers, mut replica) = (PendingReplies::default(), replica());
         replica.handle_members(&[NodeId(1), NodeId(2)]);
         answers.made(0, change(), (0, 1), 1);
         answers.overtaken(5);

@@ -5,7 +5,7 @@ use xml::{Changes, Document, Element, NodeId};
 
 use crate::acl::{Rights, User};
 use crate::ops::{self, OpFailure};
-use crate::patchset::{apply_in_place, is_standing_still, make_patchset, make_patchset_since};
+use crate::patchset::{apply_in_place, is_stalled, make_patchset, make_patchset_since};
 use crate::schema;
 use crate::sections::parent_of;
 use crate::version::Version;
@@ -202,7 +202,7 @@ fn change(cib: &mut Document, request: &Request<'_>) -> Result<(), Failure> {
         }
         Operation::ApplyPatch => {
             let patch = input.ok_or(CibError::Invalid)?;
-            if is_standing_still(patch) {
+            if is_stalled(patch) {
                 return Err(CibError::OldData.into());
             }
             apply_in_place(cib, patch)?;

@@ -11,7 +11,7 @@ use std::sync::Arc;
 use base::{CibError, NodeId};
 use xml::{Changes, Document, Element};
 
-use crate::generation::{Epochs, Standing};
+use crate::generation::{Epochs, Generation};
 use crate::message::{self, KEPT, STANDING, TERM, TERM_MINOR, TERM_NONE, calldata, is_copy, request_of};
 use crate::perform::{Operation, Outcome, Request, is_configuration_change, patch_between, perform};
 use crate::split_merge::meet;
@@ -23,14 +23,14 @@ use crate::version::Version;
 #[derive(Debug, Clone)]
 pub struct State {
     pub cib: Document,
-    pub standing: Standing,
+    pub standing: Generation,
     /// The configuration before the first change that was made without the others.
     pub base: Option<Arc<Document>>,
 }
 
 impl State {
     pub fn kept(&self) -> Kept {
-        let Standing { promised, term, .. } = self.standing;
+        let Generation { promised, term, .. } = self.standing;
         Kept { promised, term, epochs: Version::of(self.cib.root_element()).epochs() }
     }
 }
@@ -121,7 +121,7 @@ pub struct Replica {
     name: String,
     names: BTreeMap<NodeId, String>,
     cib: Document,
-    standing: Standing,
+    standing: Generation,
     base: Option<Arc<Document>>,
     transfers: Transfers<Document>,
     terms: Terms,
@@ -160,7 +160,7 @@ impl Replica {
         }
     }
 
-    pub fn standing(&self) -> Standing {
+    pub fn standing(&self) -> Generation {
         self.standing
     }
 
@@ -245,7 +245,7 @@ impl Replica {
         let root = message.root_element();
         let transfer = self.transfers.finish(from, &message::copy_request(root));
         let Some(copy) = calldata(root).filter(|copy| copy.name() == "cib") else { return Vec::new() };
-        let standing = root.attr(STANDING).and_then(Standing::parse);
+        let standing = root.attr(STANDING).and_then(Generation::parse);
         let is_for_us = match &transfer {
             _ if standing.is_none() => {
                 self.takes_foreign_copy(root, copy, transfer.is_some() && moment.expects_copy)
@@ -286,7 +286,7 @@ impl Replica {
     /// A copy was to take the place of ours, which has changes that a quorum made later. Clients were told that those are
     /// done, so all nodes get ours, whoever decided otherwise.
     fn keep_ours(&mut self, from: NodeId) -> Vec<Event> {
-        let (name, Standing { term, made, .. }) =
+        let (name, Generation { term, made, .. }) =
             (self.names.get(&from).map_or("", String::as_str), self.standing);
         let text = format!(
             "BROKEN INVARIANT: an older CIB, that of {name}, was to take the place of ours, which had quorum later (term \
@@ -305,10 +305,10 @@ impl Replica {
         is_expected || message::is_correction(message) || Version::of(copy) >= own
     }
 
-    fn adopt(&mut self, from: NodeId, cib: Document, standing: Standing) -> Vec<Event> {
+    fn adopt(&mut self, from: NodeId, cib: Document, standing: Generation) -> Vec<Event> {
         let mut events = Vec::new();
         let promised = self.standing.promised.max(standing.promised);
-        let mut standing = Standing { promised, ..standing };
+        let mut standing = Generation { promised, ..standing };
         match self.terms.begun() {
             // Changes of this term were made on top of the copy while it was on its way.
             Some(term) if term == standing.term => standing.made = Version::of(cib.root_element()).epochs(),
@@ -417,7 +417,7 @@ impl Replica {
     #[must_use]
     pub fn follow_foreign(&mut self) -> bool {
         self.terms.begin_mixed();
-        let nothing = Standing { promised: self.standing.promised, ..Standing::default() };
+        let nothing = Generation { promised: self.standing.promised, ..Generation::default() };
         self.base = None;
         std::mem::replace(&mut self.standing, nothing) != nothing
     }
@@ -463,7 +463,7 @@ impl Replica {
             return Vec::new();
         }
         let promised = self.standing.promised.max(term);
-        self.standing = Standing { is_known: true, term, promised, is_minor: false, made: self.epochs() };
+        self.standing = Generation { is_known: true, term, promised, is_minor: false, made: self.epochs() };
         // What was changed since the members changed is in more than half of the copies.
         self.base = None;
         vec![Event::Save]

@@ -11,7 +11,7 @@ use base::NodeId;
 use xml::Document;
 
 use crate::Outcome;
-use crate::generation::Standing;
+use crate::generation::Generation;
 use crate::perform::is_configuration_change;
 
 /// Most changes noted for one transfer. A transfer that takes longer is not completed; the DC begins another one when it
@@ -39,7 +39,7 @@ pub struct Transfer<M> {
     /// The changes to make again on top of the copy, oldest first.
     pub noted: Vec<M>,
     /// How our own copy stood when the other one was taken.
-    pub own: Standing,
+    pub own: Generation,
     /// Too much has happened since: the copy is of no use when it comes.
     is_void: bool,
 }
@@ -88,7 +88,7 @@ impl<M: Clone> Transfers<M> {
     }
 
     /// `source` was asked for its copy; ours stands like this.
-    pub fn begin(&mut self, source: NodeId, request: String, mut takers: BTreeSet<NodeId>, own: Standing) {
+    pub fn begin(&mut self, source: NodeId, request: String, mut takers: BTreeSet<NodeId>, own: Generation) {
         takers.insert(source);
         takers.retain(|node| self.members.contains(node));
         self.open.push(Transfer { source, request, takers, noted: Vec::new(), own, is_void: false });
@@ -169,10 +169,10 @@ mod tests {
     fn changes_between_request_and_copy_are_made_again() {
         let mut transfers = transfers(NodeId(3).0);
         transfers.note(&"too early");
-        transfers.begin(NodeId(2), "q".into(), BTreeSet::new(), Standing::default());
+        transfers.begin(NodeId(2), "q".into(), BTreeSet::new(), Generation::default());
         transfers.note(&"a");
-        transfers.begin(NodeId(2), "r".into(), BTreeSet::new(), Standing::default());
-        transfers.begin(NodeId(3), "q".into(), BTreeSet::new(), Standing::default());
+        transfers.begin(NodeId(2), "r".into(), BTreeSet::new(), Generation::default());
+        transfers.begin(NodeId(3), "q".into(), BTreeSet::new(), Generation::default());
         transfers.note(&"b");
         assert_eq!(transfers.finish(NodeId(2), "p"), None, "it was asked for before we were here");
         assert_eq!(transfers.finish(NodeId(2), "q").unwrap().noted, ["a", "b"]);
@@ -183,8 +183,8 @@ mod tests {
     #[test]
     fn what_a_node_sent_before_it_took_another_copy_is_of_no_use() {
         let mut transfers = transfers::<()>(NodeId(3).0);
-        transfers.begin(NodeId(1), "q".into(), BTreeSet::from([NodeId(2), NodeId(3)]), Standing::default());
-        transfers.begin(NodeId(2), "q".into(), BTreeSet::from([NodeId(1)]), Standing::default());
+        transfers.begin(NodeId(1), "q".into(), BTreeSet::from([NodeId(2), NodeId(3)]), Generation::default());
+        transfers.begin(NodeId(2), "q".into(), BTreeSet::from([NodeId(1)]), Generation::default());
         assert!(transfers.finish(NodeId(2), "q").is_some());
         assert_eq!(transfers.finish(NodeId(1), "q"), None);
         assert!(!transfers.is_in_step() && !transfers.is_any_open());
@@ -194,9 +194,9 @@ mod tests {
     fn a_copy_brings_those_into_step_who_take_it_and_stayed() {
         let mut transfers = transfers::<()>(NodeId(2).0);
         assert!(!transfers.is_in_step());
-        transfers.begin(NodeId(1), "q".into(), BTreeSet::from([NodeId(2)]), Standing::default());
+        transfers.begin(NodeId(1), "q".into(), BTreeSet::from([NodeId(2)]), Generation::default());
         assert!(transfers.finish(NodeId(1), "q").unwrap().is_for(NodeId(2)) && transfers.is_in_step());
-        transfers.begin(NodeId(1), "q".into(), BTreeSet::from([NodeId(2)]), Standing::default());
+        transfers.begin(NodeId(1), "q".into(), BTreeSet::from([NodeId(2)]), Generation::default());
         transfers.handle_members(&BTreeSet::from([NodeId(1), NodeId(3)]));
         transfers.handle_members(&BTreeSet::from([NodeId(1), NodeId(2), NodeId(3)]));
         assert!(!transfers.finish(NodeId(1), "q").unwrap().is_for(NodeId(2)), "it was away");
@@ -206,8 +206,8 @@ mod tests {
     #[test]
     fn transfers_end_with_their_source_and_do_not_grow_for_ever() {
         let mut transfers = transfers(NodeId(2).0);
-        transfers.begin(NodeId(1), "q".into(), BTreeSet::new(), Standing::default());
-        transfers.begin(NodeId(2), "q".into(), BTreeSet::new(), Standing::default());
+        transfers.begin(NodeId(1), "q".into(), BTreeSet::new(), Generation::default());
+        transfers.begin(NodeId(2), "q".into(), BTreeSet::new(), Generation::default());
         transfers.handle_members(&BTreeSet::from([NodeId(2)]));
         assert_eq!(transfers.finish(NodeId(1), "q"), None);
         for _ in 0..=MAX_NOTED {

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use base::NodeId;
-use cib::{Claim, Standing, Version};
+use cib::{Claim, Generation, Version};
 use xml::{Document, Element};
 
 use crate::core::{Controller, Env, Output, Role, SyncWait};
@@ -38,7 +38,7 @@ pub(crate) struct Claims {
     /// Nodes with a real Pacemaker among those that joined us, and the feature sets that they speak.
     foreign: BTreeMap<NodeId, String>,
     /// The DC runs a real Pacemaker, which speaks this feature set.
-    foreign_leader: Option<String>,
+    upstream_dc: Option<String>,
 }
 
 impl Claims {
@@ -68,7 +68,7 @@ impl Controller {
     pub fn may_begin_term(&self, members: &BTreeSet<NodeId>) -> bool {
         let is_known = self.membership_wait_ms.is_none()
             && self.peers.running().map(|peer| peer.id).eq(members.iter().copied());
-        self.role == Role::Leader && is_known && self.quorate
+        self.role == Role::Dc && is_known && self.quorate
     }
 
     /// A real Pacemaker takes part in the cluster that we lead.
@@ -83,16 +83,16 @@ impl Controller {
 
     /// The DC is a real Pacemaker.
     pub fn is_led_by_foreign(&self) -> bool {
-        self.dc.is_some_and(|dc| dc != self.config.id) && self.claims.foreign_leader.is_some()
+        self.dc.is_some_and(|dc| dc != self.config.id) && self.claims.upstream_dc.is_some()
     }
 
     /// The real Pacemakers among the members, and the feature sets that they speak. If one of them leads, it is the DC alone:
     /// none of them is older, or that one would lead.
     pub fn foreign_members<'a>(&'a self, cib: &'a Document) -> Vec<(&'a str, &'a str)> {
-        let known: Vec<(NodeId, &str)> = if self.role == Role::Leader {
+        let known: Vec<(NodeId, &str)> = if self.role == Role::Dc {
             self.claims.foreign.iter().map(|(id, set)| (*id, set.as_str())).collect()
         } else if self.is_led_by_foreign() {
-            self.dc.zip(self.claims.foreign_leader.as_deref()).into_iter().collect()
+            self.dc.zip(self.claims.upstream_dc.as_deref()).into_iter().collect()
         } else {
             let states = cib.root_element().child("status").into_iter().flat_map(Element::children);
             states.filter_map(|state| Some((state.attr("id")?.parse().ok()?, told_foreign(state)?))).collect()
@@ -112,15 +112,14 @@ impl Controller {
     }
 
     /// An offer has come; ours say that they are ours.
-    pub(crate) fn note_leader(&mut self, offer: Element<'_>) {
+    pub(crate) fn note_dc(&mut self, offer: Element<'_>) {
         let is_foreign = offer.attr(cib::message::STANDING).is_none();
-        self.claims.foreign_leader =
-            is_foreign.then(|| offer.attr("crm_feature_set").unwrap_or("").to_string());
+        self.claims.upstream_dc = is_foreign.then(|| offer.attr("crm_feature_set").unwrap_or("").to_string());
     }
 
     /// A node wants to join and says what it has.
     pub(crate) fn note_claim(&mut self, from: NodeId, request: Element<'_>) {
-        let standing = request.attr(cib::message::STANDING).and_then(Standing::parse);
+        let standing = request.attr(cib::message::STANDING).and_then(Generation::parse);
         if standing.is_none() {
             let feature_set = request.attr("crm_feature_set").unwrap_or("").to_string();
             self.claims.foreign.insert(from, feature_set);

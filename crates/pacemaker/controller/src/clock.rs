@@ -9,7 +9,7 @@ const FUTURE_S: i64 = 60;
 impl Controller {
     /// The wall clock was set. Rules and the expiry of failures may have another answer now.
     pub fn handle_clock_set(&mut self, env: &Env<'_>) {
-        self.request_decision("the clock was set");
+        self.request_transition("the clock was set");
         self.progress(env);
     }
 

@@ -11,16 +11,16 @@ use xml::{Document, Element};
 use crate::attribute_waits::Waits;
 use crate::election::{Age, Election};
 use crate::event;
-use crate::fence_race::{Tie, Untold};
+use crate::fence_race::{FenceRace, Untold};
 use crate::fencing::Fenced;
-use crate::invariants::Holders;
+use crate::invariants::ActiveNodes;
 use crate::isolation::Eviction;
 use crate::message::Messages;
 use crate::peers::{Join, Peers};
 use crate::quorum::QuorumHistory;
-use crate::quorum_loss::Withdrawal;
+use crate::quorum_loss::QuorumLoss;
 use crate::shutdown::Escalation;
-use crate::stop_retry::LastTries;
+use crate::stop_retry::StopRetry;
 use crate::transition::{Graph, Kind};
 
 /// How long a starter without a DC waits for an offer when all configured nodes are there, in ms.
@@ -73,7 +73,7 @@ pub struct Env<'a> {
     pub cib: &'a Document,
     /// How this copy of the CIB came about. What a node says of it decides whose copy goes on when nodes meet, so it must be
     /// true from the first word on.
-    pub standing: cib::Standing,
+    pub standing: cib::Generation,
 }
 
 impl Env<'_> {
@@ -100,7 +100,7 @@ impl Env<'_> {
 #[cfg(test)]
 impl<'a> Env<'a> {
     pub(crate) fn at_rest(cib: &'a Document, wall_s: i64) -> Self {
-        let (age, standing) = (Age { seconds: 0, nanoseconds: 0 }, cib::Standing::default());
+        let (age, standing) = (Age { seconds: 0, nanoseconds: 0 }, cib::Generation::default());
         Env { now_ms: 0, wall_s, zone: Zone::default(), age, cib, standing }
     }
 }
@@ -116,7 +116,7 @@ pub enum Output {
     SyncOurs,
     /// Ask a node to distribute its CIB.
     SyncFrom(String),
-    /// Run the scheduler on the current CIB; answer with [`Controller::handle_decision`].
+    /// Run the scheduler on the current CIB; answer with [`Controller::handle_graph`].
     Schedule(u32),
     /// Set (or with `None` delete) a transient attribute. `value` may be `value++`.
     Attribute { node: String, name: String, value: Option<String> },
@@ -124,8 +124,8 @@ pub enum Output {
     ClearFailures { resource: String, node: String, operation: Option<(String, u64)> },
     /// Fence a node, or with `on` let it in again; answer with [`Controller::handle_fenced`].
     Fence { action: i32, node: String, how: String, delay_s: i64, digests: [Option<String>; 2] },
-    /// Keep this for the next controller of this node ([`Controller::take_turns`]); with `None` forget it.
-    KeepTurns(Option<Tie>),
+    /// Keep this for the next controller of this node ([`Controller::restore_fence_race`]); with `None` forget it.
+    SaveFenceRace(Option<FenceRace>),
     /// Stopping has failed for good on this node, which is on its own and leaves: these resources may still run.
     StillRuns(Vec<String>),
     /// Reset this host now, because `no-quorum-policy` says so.
@@ -146,7 +146,7 @@ pub enum Role {
     /// Under another node's lead.
     Member,
     /// The DC.
-    Leader,
+    Dc,
 }
 
 /// A better copy of the CIB that the DC waits for.
@@ -186,20 +186,20 @@ pub struct Controller {
     /// Transitions on their way: the one that was decided on, and what another node must give up at once.
     pub(crate) graphs: Vec<Graph>,
     pub(crate) eviction: Option<Eviction>,
-    pub(crate) withdrawal: Withdrawal,
+    pub(crate) withdrawal: QuorumLoss,
     pub(crate) fenced: Fenced,
     /// SBD runs on this node.
     pub(crate) has_watchdog: bool,
     /// The others left because they went on without us; nobody leads us again yet.
-    pub(crate) has_stood_still: bool,
+    pub(crate) has_stalled: bool,
     /// Our engine is gone for good, and we stop what runs here.
     pub(crate) is_alone: bool,
-    pub(crate) last_tries: LastTries,
+    pub(crate) last_tries: StopRetry,
     pub(crate) untold: Untold,
     pub(crate) ring_since_ms: Option<u64>,
     /// An order was refused; until then nothing is decided again.
     pub(crate) refused_until_ms: Option<u64>,
-    pub(crate) wants_decision: Option<String>,
+    pub(crate) wants_transition: Option<String>,
     /// Something has changed since `transition-delay` last started.
     restarts_delay: bool,
     delayed_until_ms: Option<u64>,
@@ -245,15 +245,15 @@ impl Controller {
             is_instant: None,
             graphs: Vec::new(),
             eviction: None,
-            withdrawal: Withdrawal::default(),
+            withdrawal: QuorumLoss::default(),
             fenced: Fenced::default(),
-            has_stood_still: false,
+            has_stalled: false,
             is_alone: false,
-            last_tries: LastTries::default(),
+            last_tries: StopRetry::default(),
             untold: Untold::default(),
             ring_since_ms: None,
             refused_until_ms: None,
-            wants_decision: None,
+            wants_transition: None,
             restarts_delay: false,
             delayed_until_ms: None,
             scheduling: None,
@@ -282,7 +282,7 @@ impl Controller {
             self.escalation.deadline_ms(),
             self.election.deadline_ms(),
             self.graphs.iter().filter_map(Graph::deadline_ms).min(),
-            self.recheck_ms.filter(|_| self.role == Role::Leader),
+            self.recheck_ms.filter(|_| self.role == Role::Dc),
             self.sync_wait.map(|wait| wait.until_ms),
             self.membership_wait_ms,
             self.withdrawal.others_until_ms,
@@ -300,8 +300,8 @@ impl Controller {
         self.role
     }
 
-    pub fn is_leader(&self) -> bool {
-        self.role == Role::Leader
+    pub fn is_dc(&self) -> bool {
+        self.role == Role::Dc
     }
 
     /// Name of the DC, if one is known.
@@ -329,18 +329,18 @@ impl Controller {
             Role::Seeking if self.election.is_running() => "S_ELECTION",
             Role::Seeking => "S_PENDING",
             Role::Member => "S_NOT_DC",
-            Role::Leader if !self.is_integrated() => "S_INTEGRATION",
-            Role::Leader if !self.graphs.is_empty() => "S_TRANSITION_ENGINE",
-            Role::Leader if self.scheduling.is_some() || self.wants_decision.is_some() => "S_POLICY_ENGINE",
-            Role::Leader if self.quorum.deferred_until_ms.is_some() => "S_POLICY_ENGINE",
-            Role::Leader => "S_IDLE",
+            Role::Dc if !self.is_integrated() => "S_INTEGRATION",
+            Role::Dc if !self.graphs.is_empty() => "S_TRANSITION_ENGINE",
+            Role::Dc if self.scheduling.is_some() || self.wants_transition.is_some() => "S_POLICY_ENGINE",
+            Role::Dc if self.quorum.deferred_until_ms.is_some() => "S_POLICY_ENGINE",
+            Role::Dc => "S_IDLE",
         }
     }
 
     /// The cluster has nothing left to do: what tools wait for.
     pub fn is_idle(&self) -> bool {
         match self.role {
-            Role::Leader => self.state_name() == "S_IDLE",
+            Role::Dc => self.state_name() == "S_IDLE",
             Role::Member => true,
             _ => false,
         }
@@ -361,7 +361,7 @@ impl Controller {
         for id in members {
             self.peers.entry(*id);
         }
-        self.begin_or_end_turns(env, members);
+        self.update_fence_race(env, members);
         let mut changed = Vec::new();
         for peer in self.peers.0.values_mut() {
             let now = members.contains(&peer.id);
@@ -381,22 +381,22 @@ impl Controller {
                 self.quorum_gained(env);
                 self.end_withdrawal(env);
                 let is_here = |id: &NodeId| self.peers.0.get(id).is_some_and(|peer| peer.is_running);
-                if self.role == Role::Leader && !members.iter().all(is_here) {
+                if self.role == Role::Dc && !members.iter().all(is_here) {
                     self.membership_wait_ms.get_or_insert(env.now_ms + REUNION_WAIT_MS);
                 }
             }
             _ => {}
         }
-        if self.role == Role::Leader {
+        if self.role == Role::Dc {
             if quorum_changed {
                 self.write_root(env, &[("have-quorum", if quorate { "1" } else { "0" })]);
-                self.request_decision("quorum changed");
+                self.request_transition("quorum changed");
             }
             let others: Vec<NodeId> = changed.into_iter().filter(|id| *id != self.config.id).collect();
             let known = self.without_unseen(env, &others);
             if !others.is_empty() {
                 self.write_node_states(env, &known, "peer_update_callback");
-                self.request_decision("membership changed");
+                self.request_transition("membership changed");
             }
         }
         self.progress(env);
@@ -423,7 +423,7 @@ impl Controller {
         for peer in self.peers.0.values_mut() {
             if peer.is_running && !running.contains(&peer.id) {
                 // Nodes that went on without us are not off. In a pair, an engine that was restarted at once looks the same.
-                peer.is_host_up |= self.has_stood_still;
+                peer.is_host_up |= self.has_stalled;
                 let is_host_up = !dead.contains(&peer.id) || peer.is_host_up;
                 let wait_ms = if peer.is_host_up { RETURN_WAIT_MS } else { RESTART_WAIT_MS };
                 let is_unexpected = !peer.is_leaving && !may_go(env.cib, peer.id);
@@ -435,7 +435,7 @@ impl Controller {
                 left.push(peer.id);
             }
         }
-        joined.iter().for_each(|id| self.set_turns(*id, None));
+        joined.iter().for_each(|id| self.set_fence_race(*id, None));
         if dead.iter().any(|id| self.peers.0.get(id).is_some_and(|peer| peer.is_member)) {
             self.membership_wait_ms = Some(env.now_ms + MEMBERSHIP_WAIT_MS);
         }
@@ -465,7 +465,7 @@ impl Controller {
                 }
             }
         }
-        if self.has_stood_still {
+        if self.has_stalled {
             self.wait_for_others(env);
             return self.withdraw_after_pause(env, left.len());
         }
@@ -477,10 +477,10 @@ impl Controller {
             // Its offer will not come, and nobody else waits for one.
             self.log("Who was to be the DC is gone: electing another one");
             self.start_election(env);
-        } else if self.role == Role::Leader {
+        } else if self.role == Role::Dc {
             self.write_node_states(env, &self.without_unseen(env, left), "peer_update_callback");
             self.forget_attributes_of(left);
-            self.request_decision("a peer left");
+            self.request_transition("a peer left");
         }
         if self.election.is_running() {
             self.check_election(env);
@@ -488,9 +488,9 @@ impl Controller {
     }
 
     /// A decision is wanted; it is asked for as soon as nothing is in the way.
-    pub fn request_decision(&mut self, reason: &str) {
-        if self.role == Role::Leader {
-            self.wants_decision.get_or_insert_with(|| reason.to_string());
+    pub fn request_transition(&mut self, reason: &str) {
+        if self.role == Role::Dc {
+            self.wants_transition.get_or_insert_with(|| reason.to_string());
             self.restarts_delay = true;
             self.graphs.iter_mut().for_each(|graph| graph.abort(reason));
         }
@@ -498,7 +498,7 @@ impl Controller {
 
     /// Whether [`Controller::handle_cib_change`] needs the patch.
     pub fn reads_changes(&self) -> bool {
-        self.role == Role::Leader || self.is_withdrawing()
+        self.role == Role::Dc || self.is_withdrawing()
     }
 
     /// A change of the CIB was applied; `env.cib` is the state after it, and `patch` what was changed. `is_replaced`:
@@ -512,22 +512,22 @@ impl Controller {
     }
 
     fn read_change(&mut self, env: &Env<'_>, patch: Element<'_>, is_replaced: bool) {
-        if self.role == Role::Leader {
+        if self.role == Role::Dc {
             let found = event::digest(patch, env.cib, &self.graphs);
             for (node, name) in &found.attributes {
                 self.attribute_waits.end(node, name);
             }
             self.await_cleanups(env, &found);
             for mut result in found.results {
-                result.is_retold |= is_replaced;
+                result.is_repeated |= is_replaced;
                 self.handle_result(env, &result);
             }
             if let Some(reason) = found.reason {
-                self.request_decision(&reason);
+                self.request_transition(&reason);
             }
             self.confirm_removals(&found.removals);
             if self.is_claimed_by_another(env) {
-                self.request_decision("the CIB tells of another leader or quorum");
+                self.request_transition("the CIB tells of another leader or quorum");
             }
         } else if self.is_withdrawing() {
             self.go_on_withdrawing(env, patch);
@@ -549,7 +549,7 @@ impl Controller {
     }
 
     /// The scheduler's answer: the graph, and when to look again (ms from now).
-    pub fn handle_decision(&mut self, env: &Env<'_>, id: u32, graph: &Document, recheck_ms: Option<u64>) {
+    pub fn handle_graph(&mut self, env: &Env<'_>, id: u32, graph: &Document, recheck_ms: Option<u64>) {
         if self.take_eviction(id, graph) || self.take_withdrawal(env, id, graph) {
             return self.progress(env);
         }
@@ -563,11 +563,11 @@ impl Controller {
         let wait = [recheck_ms, Some(regular).filter(|ms| *ms > 0)].into_iter().flatten().min();
         self.recheck_ms = wait.map(|ms| env.now_ms.saturating_add(ms.max(1)));
         // What happened meanwhile may have made the answer stale: ask again rather than act on it.
-        if self.role == Role::Leader && self.wants_decision.is_none() {
+        if self.role == Role::Dc && self.wants_transition.is_none() {
             // Who is alone has nobody to fence or to send away.
             let mut graph =
                 Graph::read_some(graph, id as i32, |a| !self.is_alone || a.kind != Kind::Controller);
-            graph.holders = Holders::of(env.cib, &graph.starts());
+            graph.holders = ActiveNodes::of(env.cib, &graph.starts());
             if self.defers_fencing(env, &graph) {
                 self.log(&format!(
                     "Deferring transition {id}: nodes that it would fence may be about to join"
@@ -584,7 +584,7 @@ impl Controller {
     }
 
     /// The scheduler could not work; look again at the next regular time.
-    pub fn handle_no_decision(&mut self, env: &Env<'_>, id: u32, reason: &str) {
+    pub fn handle_scheduler_failure(&mut self, env: &Env<'_>, id: u32, reason: &str) {
         let nothing = Document::new("transition_graph");
         if self.take_eviction(id, &nothing) || self.take_withdrawal(env, id, &nothing) {
             return self.progress(env);
@@ -615,7 +615,7 @@ impl Controller {
         }
         if due(self.quorum.deferred_until_ms) {
             self.quorum.deferred_until_ms = None;
-            self.request_decision("absent nodes have not joined");
+            self.request_transition("absent nodes have not joined");
         }
         self.delayed_until_ms.take_if(|at| *at <= now);
         if due(self.join_deadline_ms) {
@@ -640,11 +640,11 @@ impl Controller {
         }
         if due(self.refused_until_ms) {
             self.refused_until_ms = None;
-            self.request_decision("an order was refused");
+            self.request_transition("an order was refused");
         }
         if due(self.recheck_ms) {
             self.recheck_ms = None;
-            self.request_decision("it is time for a regular look");
+            self.request_transition("it is time for a regular look");
         }
         self.expire_actions(env);
         self.progress(env);
@@ -661,7 +661,7 @@ impl Controller {
     /// Goes as far as possible: joins, graph, next decision.
     pub(crate) fn progress(&mut self, env: &Env<'_>) {
         self.run_graphs(env);
-        if self.role != Role::Leader {
+        if self.role != Role::Dc {
             return;
         }
         self.progress_join(env);
@@ -680,19 +680,19 @@ impl Controller {
             || self.peers.next_return_ms().is_some()
             || self.refused_until_ms.is_some()
             || !self.is_integrated();
-        if waiting || self.wants_decision.is_none() || self.corrects_cib(env) {
+        if waiting || self.wants_transition.is_none() || self.corrects_cib(env) {
             return;
         }
-        if let Some(reason) = self.wants_decision.take() {
+        if let Some(reason) = self.wants_transition.take() {
             self.corrections = 0;
-            let decision = self.next_decision();
+            let decision = self.next_scheduler_run();
             self.scheduling = Some(decision);
             self.log(&format!("Asking for decision {decision}: {reason}"));
             self.outputs.push_back(Output::Schedule(decision));
         }
     }
 
-    pub(crate) fn next_decision(&mut self) -> u32 {
+    pub(crate) fn next_scheduler_run(&mut self) -> u32 {
         self.counter += 1;
         self.counter
     }

@@ -30,7 +30,7 @@ impl Controller {
     pub(crate) fn announce(&mut self, env: &Env<'_>) {
         let route = Route { task: "join_announce", to: "dc", from: "crmd", host: None };
         let mut message = self.messages.request("do_cl_join_query", route, env.wall_s, None);
-        if self.has_stood_still {
+        if self.has_stalled {
             let root = message.root();
             message.set_attr(root, STOOD_STILL, "true");
         }
@@ -66,13 +66,13 @@ impl Controller {
             // The newcomer has not heard our vote and could never agree to it.
             self.start_election(env);
         }
-        if self.has_stood_still {
+        if self.has_stalled {
             return self.announce(env);
         }
         match self.role {
-            Role::Leader => {
+            Role::Dc => {
                 // What has been decided, or is being decided now, counts on their absence.
-                self.request_decision("a peer came");
+                self.request_transition("a peer came");
                 for id in others {
                     self.offer(env, id);
                 }
@@ -88,12 +88,12 @@ impl Controller {
     pub(crate) fn start_election(&mut self, env: &Env<'_>) {
         // A node that leaves does not stand for election while somebody leads. Without a leader it must: nobody else
         // may be left to move its resources, or all others leave too.
-        let led = self.dc.is_some() && self.role != Role::Leader;
+        let led = self.dc.is_some() && self.role != Role::Dc;
         if self.role == Role::Starting || self.shutting_down && led {
             return;
         }
         self.seek_deadline_ms = None;
-        if self.role != Role::Leader {
+        if self.role != Role::Dc {
             self.role = Role::Seeking;
         }
         let timeout_ms = env.duration_ms(&["election-timeout"]).unwrap_or(ROUND_TIMEOUT_MS);
@@ -139,7 +139,7 @@ impl Controller {
             age: Age { seconds: number("election-age-sec"), nanoseconds: number("election-age-nano-sec") },
             round: number("election-id") as u32,
         };
-        let stands = self.role == Role::Leader || self.election.is_running();
+        let stands = self.role == Role::Dc || self.election.is_running();
         let verdict = if self.shutting_down && !stands {
             Verdict::Lost
         } else {
@@ -149,7 +149,7 @@ impl Controller {
         match verdict {
             Verdict::Lost => {
                 self.election.stop();
-                if self.role == Role::Leader {
+                if self.role == Role::Dc {
                     self.log(&format!("{name} is preferred as DC: giving the lead away"));
                 }
                 self.resign();
@@ -160,7 +160,7 @@ impl Controller {
             }
             // Whom we agreed to, or who leads us, has heard this vote as well and answers it. With a vote of our own for
             // each one that is worse, many nodes that start together would never be done.
-            Verdict::Better if self.leaves_the_lead_to_another() => {
+            Verdict::Better if self.yields_dc_role() => {
                 if self.dc.is_none() {
                     self.election.concede(from);
                 }
@@ -174,7 +174,7 @@ impl Controller {
         }
     }
 
-    fn leaves_the_lead_to_another(&self) -> bool {
+    fn yields_dc_role(&self) -> bool {
         let awaits_candidate = self.seek_deadline_ms.is_some() && self.election.has_candidate();
         let is_led = self.role == Role::Member && self.dc.is_some();
         !self.election.is_running() && (is_led || self.role == Role::Seeking && awaits_candidate)
@@ -194,7 +194,7 @@ impl Controller {
         self.role = Role::Seeking;
         self.is_accepted = false;
         self.dc = None;
-        self.graphs.retain(|graph| graph.purpose == Purpose::Withdrawal);
+        self.graphs.retain(|graph| graph.purpose == Purpose::QuorumLoss);
         self.eviction = None;
         self.join_deadline_ms = None;
         self.finalization_deadline_ms = None;
@@ -207,12 +207,12 @@ impl Controller {
     /// We have won: lay claim to the cluster and invite everybody.
     fn take_over(&mut self, env: &Env<'_>) {
         self.log("This node is the DC now");
-        self.has_stood_still = false;
-        self.role = Role::Leader;
+        self.has_stalled = false;
+        self.role = Role::Dc;
         self.election.settle();
         self.dc = Some(self.config.id);
         self.seek_deadline_ms = None;
-        self.graphs.retain(|graph| graph.purpose == Purpose::Withdrawal);
+        self.graphs.retain(|graph| graph.purpose == Purpose::QuorumLoss);
         self.eviction = None;
         self.join_id += 1;
         self.lay_claim(env);
@@ -230,7 +230,7 @@ impl Controller {
         for id in running {
             self.offer(env, id);
         }
-        self.request_decision("a DC took over");
+        self.request_transition("a DC took over");
         if self.shutting_down {
             self.peer_wants_shutdown(env, self.config.id);
         }

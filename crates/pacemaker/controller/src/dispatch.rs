@@ -40,7 +40,7 @@ impl Controller {
             // Whatever stopped it, the goal has not been reached.
             let again = graph.aborted.or_else(|| self.is_alone.then(|| "is everything stopped?".to_string()));
             if let Some(reason) = again {
-                self.wants_decision.get_or_insert(reason);
+                self.wants_transition.get_or_insert(reason);
             }
         }
     }

@@ -45,7 +45,7 @@ pub struct OperationResult {
     pub status: OpStatus,
     pub rc: i32,
     /// It has been told before, and comes again with a node's history or with another copy of the CIB.
-    pub is_retold: bool,
+    pub is_repeated: bool,
 }
 
 impl OperationResult {
@@ -60,7 +60,7 @@ impl OperationResult {
             key: op.attr("transition-key").and_then(TransitionKey::parse),
             status: OpStatus::parse(op.attr("op-status")?)?,
             rc: i32::try_from(number("rc-code")?).ok()?,
-            is_retold: op.attr("crm-debug-origin") == Some(RETOLD),
+            is_repeated: op.attr("crm-debug-origin") == Some(RETOLD),
         })
     }
 }

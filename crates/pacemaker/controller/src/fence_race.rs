@@ -30,7 +30,7 @@ const UNTOLD_MS: u64 = 10_000;
 
 /// The turns in which this node may fence the other one, since it has lost it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Tie {
+pub struct FenceRace {
     /// When that was, in ms of the monotonic clock.
     pub since_ms: u64,
     /// Of the two nodes this one has the lower id.
@@ -38,7 +38,7 @@ pub struct Tie {
     pub waits: bool,
 }
 
-impl Tie {
+impl FenceRace {
     fn is_own(self, turn: u64) -> bool {
         let of_waiting = |is_first| if is_first { 1 } else { 2 };
         match self.waits {
@@ -106,38 +106,38 @@ impl Controller {
 
     /// An earlier controller of this node had lost the other one, and the turns since then still hold: that one counts them,
     /// too. They end when it is seen again.
-    pub fn take_turns(&mut self, now_ms: u64, turns: Tie) {
+    pub fn restore_fence_race(&mut self, now_ms: u64, turns: FenceRace) {
         if let Some(other) = self.other_of_two().filter(|_| turns.since_ms <= now_ms) {
             self.peers.entry(other).tie = Some(turns);
         }
     }
 
-    pub(crate) fn set_turns(&mut self, node: NodeId, turns: Option<Tie>) {
+    pub(crate) fn set_fence_race(&mut self, node: NodeId, turns: Option<FenceRace>) {
         let peer = self.peers.entry(node);
         if peer.tie != turns {
             peer.tie = turns;
-            self.outputs.push_back(Output::KeepTurns(turns));
+            self.outputs.push_back(Output::SaveFenceRace(turns));
         }
     }
 
     /// The engine's word on its members. Both nodes lose each other with the same ring, so their turns begin together, however
     /// long each of them takes to decide. What was known then counts: from then on each knows less of the other.
-    pub(crate) fn begin_or_end_turns(&mut self, env: &Env<'_>, members: &[NodeId]) {
+    pub(crate) fn update_fence_race(&mut self, env: &Env<'_>, members: &[NodeId]) {
         let Some(other) = self.other_of_two() else { return };
         let Some(peer) = self.peers.0.get(&other) else { return };
         match (peer.is_member, members.contains(&other)) {
-            (false, true) => self.set_turns(other, None),
-            (true, false) if peer.tie.is_none() => self.begin_turns(env, other),
+            (false, true) => self.set_fence_race(other, None),
+            (true, false) if peer.tie.is_none() => self.begin_fence_race(env, other),
             _ => {}
         }
     }
 
-    fn begin_turns(&mut self, env: &Env<'_>, other: NodeId) {
+    fn begin_fence_race(&mut self, env: &Env<'_>, other: NodeId) {
         let own = self.config.id;
         let is_first = own < other;
         let untold = self.untold.resources(env.now_ms);
         let waits = has_to_wait(env.cib, &untold, own, other, is_first);
-        self.set_turns(other, Some(Tie { since_ms: env.now_ms, is_first, waits }));
+        self.set_fence_race(other, Some(FenceRace { since_ms: env.now_ms, is_first, waits }));
     }
 
     /// The other one of two nodes has gone on without this one, and may have begun long ago to have it fenced: this node's
@@ -145,12 +145,12 @@ impl Controller {
     pub(crate) fn wait_after_pause(&mut self, env: &Env<'_>) {
         if let Some(other) = self.other_of_two() {
             let is_first = self.config.id < other;
-            self.set_turns(other, Some(Tie { since_ms: env.now_ms, is_first, waits: true }));
+            self.set_fence_race(other, Some(FenceRace { since_ms: env.now_ms, is_first, waits: true }));
         }
     }
 
     /// How long this node waits before it fences another one.
-    pub(crate) fn tie_delay_s(&mut self, env: &Env<'_>, target: &str, how: &str) -> i64 {
+    pub(crate) fn fence_race_delay_s(&mut self, env: &Env<'_>, target: &str, how: &str) -> i64 {
         let Some(other) = self.other_of_two() else { return 0 };
         let is_other =
             self.config.nodes.iter().any(|(id, name)| *id == other && name.eq_ignore_ascii_case(target));
@@ -163,7 +163,7 @@ impl Controller {
             let since_ms =
                 self.ring_since_ms.filter(|since_ms| *since_ms <= env.now_ms).unwrap_or(env.now_ms);
             let is_first = self.config.id < other;
-            self.set_turns(other, Some(Tie { since_ms, is_first, waits: true }));
+            self.set_fence_race(other, Some(FenceRace { since_ms, is_first, waits: true }));
         }
         self.peers.entry(other).tie.map_or(0, |turns| turns.delay_s(env.now_ms))
     }
@@ -265,8 +265,12 @@ mod tests {
 
     fn waits(cib: &Document, own: NodeId, untold: &[String]) -> i64 {
         let (is_first, untold) = (own == NodeId(1), untold.iter().map(String::as_str).collect());
-        Tie { since_ms: 0, is_first, waits: has_to_wait(cib, &untold, own, NodeId(3 - own.0), is_first) }
-            .delay_s(0)
+        FenceRace {
+            since_ms: 0,
+            is_first,
+            waits: has_to_wait(cib, &untold, own, NodeId(3 - own.0), is_first),
+        }
+        .delay_s(0)
     }
 
     /// Devices refuse after any time, and the orders are given again: those of the two nodes stay apart by more than a
@@ -276,7 +280,7 @@ mod tests {
         const END_MS: u64 = 200_000;
         // Times at which a node has its device asked, if each order fails after `pause_ms`.
         let orders = |is_first, waits, pause_ms: u64| {
-            let tie = Tie { since_ms: 0, is_first, waits };
+            let tie = FenceRace { since_ms: 0, is_first, waits };
             let at = |now_ms: u64| now_ms + 1_000 * u64::try_from(tie.delay_s(now_ms)).unwrap();
             let times = std::iter::successors(Some(at(0)), |last| Some(at(last + pause_ms)));
             times.take_while(|at_ms| *at_ms < END_MS).collect::<Vec<u64>>()
@@ -325,7 +329,7 @@ mod tests {
     /// When a controller that wants to fence the other node at this time has it done, in ms.
     fn shot_ms(controller: &mut Controller, cib: &Document, asked_ms: u64) -> u64 {
         let target = format!("n{}", 3 - controller.config.id.0);
-        let delay_s = controller.tie_delay_s(&env(cib, asked_ms), &target, "reboot");
+        let delay_s = controller.fence_race_delay_s(&env(cib, asked_ms), &target, "reboot");
         asked_ms + 1_000 * u64::try_from(delay_s).unwrap()
     }
 
@@ -351,12 +355,12 @@ mod tests {
         before.handle_membership(&env(&cib, 0), &[NodeId(1), NodeId(2)], true);
         before.handle_membership(&env(&cib, 1_000), &[NodeId(1)], true);
         let kept = std::iter::from_fn(|| before.poll_output()).find_map(|output| match output {
-            Output::KeepTurns(turns) => turns,
+            Output::SaveFenceRace(turns) => turns,
             _ => None,
         });
         for asked_ms in (2_000..30_000).step_by(900) {
             let mut after = controller(NodeId(1));
-            after.take_turns(asked_ms, kept.unwrap());
+            after.restore_fence_race(asked_ms, kept.unwrap());
             after.handle_membership(&env(&cib, asked_ms), &[NodeId(1)], true);
             assert_eq!(shot_ms(&mut after, &cib, asked_ms), shot_ms(&mut before, &cib, asked_ms));
             // Seen again, and lost again.

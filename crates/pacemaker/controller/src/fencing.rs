@@ -46,7 +46,7 @@ impl Controller {
     pub(crate) fn order_fencing(&mut self, env: &Env<'_>, id: i32, node: &str, order: Element<'_>) {
         let how = meta(order, "stonith_action").unwrap_or("reboot").to_string();
         let priority_s = meta(order, "priority_fencing_delay").and_then(|text| text.parse::<i64>().ok());
-        let delay_s = priority_s.unwrap_or(0).max(self.tie_delay_s(env, node, &how));
+        let delay_s = priority_s.unwrap_or(0).max(self.fence_race_delay_s(env, node, &how));
         let digests = ["digests_all", "digests_secure"].map(|name| meta(order, name).map(str::to_string));
         self.outputs.push_back(Output::Fence { action: id, node: node.to_string(), how, delay_s, digests });
     }
@@ -76,8 +76,8 @@ impl Controller {
             graph.confirm(action, !matches!(end, Fencing::Confirmed | Fencing::Unfenced));
         }
         match end {
-            Fencing::Failed => self.request_decision(&format!("fencing of {node} failed")),
-            Fencing::Confirmed if !is_ours => self.request_decision(&format!("{node} was fenced")),
+            Fencing::Failed => self.request_transition(&format!("fencing of {node} failed")),
+            Fencing::Confirmed if !is_ours => self.request_transition(&format!("{node} was fenced")),
             // What does not depend on it goes on in any case.
             _ => {}
         }
@@ -129,7 +129,7 @@ impl Controller {
         self.change_cib(Operation::Modify, Some("status"), options::CAN_CREATE, Some(state));
         let xpath = format!("//node_state[@id='{id}']/lrm|//node_state[@id='{id}']/transient_attributes");
         self.change_cib(Operation::Delete, Some(&xpath), options::XPATH | options::MULTIPLE, None);
-        if is_running && self.role == Role::Leader && id != self.config.id {
+        if is_running && self.role == Role::Dc && id != self.config.id {
             self.offer(env, id);
         }
     }

@@ -26,7 +26,7 @@ const PAUSE_MS: u64 = 2_000;
 
 /// On which nodes the resources that a transition starts are known to run.
 #[derive(Debug, Default)]
-pub(crate) struct Holders {
+pub(crate) struct ActiveNodes {
     nodes: HashMap<String, BTreeSet<String>>,
     /// A stop that failed counts as done somewhere in the configuration (`on-fail=ignore`): that is for the administrator to
     /// say, and then nobody knows what runs.
@@ -48,16 +48,16 @@ fn tells(operation: &Task, status: OpStatus, rc: i64) -> Option<bool> {
     }
 }
 
-impl Holders {
+impl ActiveNodes {
     fn tells(&self, operation: &Task, status: OpStatus, rc: i64) -> Option<bool> {
         let has_ended = *operation == Task::Stop && status != OpStatus::Pending;
         if self.ignores_failures && has_ended { Some(false) } else { tells(operation, status, rc) }
     }
 
     /// Looks these resources up in the status section. Nodes that have left in good order hold nothing.
-    pub fn of(cib: &Document, wanted: &HashSet<&str>) -> Holders {
+    pub fn of(cib: &Document, wanted: &HashSet<&str>) -> ActiveNodes {
         if wanted.is_empty() {
-            return Holders::default();
+            return ActiveNodes::default();
         }
         let is_ignored = |e: Element<'_>| {
             e.attr("on-fail") == Some("ignore")
@@ -66,7 +66,7 @@ impl Holders {
         let configuration = cib.root_element().child("configuration");
         let ignores_failures = configuration.is_some_and(|all| all.descendants().any(is_ignored));
         let nodes = wanted.iter().map(|id| (id.to_string(), BTreeSet::new())).collect();
-        let mut holders = Holders { nodes, ignores_failures, impatient: OnceCell::new() };
+        let mut holders = ActiveNodes { nodes, ignores_failures, impatient: OnceCell::new() };
         let status = cib.root_element().child("status");
         let states = status.into_iter().flat_map(|status| status.children_named("node_state"));
         for state in states {
@@ -135,7 +135,7 @@ impl Holders {
 /// an engine of its own.
 fn against_start(
     env: &Env<'_>,
-    holders: &Holders,
+    holders: &ActiveNodes,
     action: &Action,
     is_there: impl Fn(&str) -> Option<bool>,
 ) -> Option<String> {
@@ -265,7 +265,7 @@ mod tests {
         };
         let root = cib.root_element();
         let entries: Vec<Element<'_>> = root.path(&["configuration", "nodes"]).unwrap().children().collect();
-        let has_engine = |node: &str| {
+        let has_corosync = |node: &str| {
             entries
                 .iter()
                 .any(|e| e.attr("uname") == Some(node) && e.attr("type").is_none_or(|kind| kind != "remote"))
@@ -273,7 +273,7 @@ mod tests {
         let is_quorate = cib.attr(cib.root(), "have-quorum").is_none_or(is_true);
         let env = Env::at_rest(cib, NOW_S);
         let mut graph = Graph::read_some(graph, 1, |_| true);
-        graph.holders = Holders::of(cib, &graph.starts());
+        graph.holders = ActiveNodes::of(cib, &graph.starts());
         let mut found = Vec::new();
         loop {
             let fired = graph.fire(0);
@@ -283,7 +283,7 @@ mod tests {
             for id in fired {
                 let action = graph.action(id).unwrap();
                 found.extend(against_start(&env, &graph.holders, action, |node| {
-                    has_engine(node).then(|| is_there(node))
+                    has_corosync(node).then(|| is_there(node))
                 }));
                 let how = graph.element(id).unwrap().child("attributes");
                 let is_on = how.and_then(|meta| meta.attr("CRM_meta_stonith_action")) == Some("on");
@@ -307,7 +307,7 @@ mod tests {
                     key,
                     status,
                     rc,
-                    is_retold: false,
+                    is_repeated: false,
                 });
                 graph.confirm(id, false);
             }

@@ -2,7 +2,7 @@
 //!
 //! - The engine of another node is gone while its host is there: the others wait for it, as for a manager that crashed
 //!   ([`Controller::note_hosts_that_answer`]).
-//! - Our own engine is gone for good: we stop what runs here ([`Controller::handle_engine_lost`]).
+//! - Our own engine is gone for good: we stop what runs here ([`Controller::handle_corosync_lost`]).
 //! - The others went on without us, because we stood still or did not hear them: we say so ([`Controller::handle_own_pause`]), and their DC has
 //!   us stop what they have taken over before anything else.
 
@@ -15,7 +15,7 @@ use xml::{Document, Element};
 use crate::core::{Controller, Env, OFFER_WAIT_MS, Output, Role};
 use crate::history::{status_of, task_of};
 use crate::peers::Join;
-use crate::stop_retry::LastTries;
+use crate::stop_retry::StopRetry;
 use crate::transition::{Action, Graph, Kind, Purpose};
 
 /// Marks the announcement of a controller that stood still. Real Pacemaker takes it for an ordinary one.
@@ -49,7 +49,7 @@ impl Controller {
     /// To be called before [`Controller::handle_processes`]: the others are leaving because they went on without us, and
     /// may be back at once.
     pub fn handle_own_pause(&mut self) {
-        self.has_stood_still = true;
+        self.has_stalled = true;
         self.withdrawal.is_after_pause = true;
     }
 
@@ -103,7 +103,7 @@ impl Controller {
             "{name} was taken for lost and still runs {}: to be stopped there",
             list.join(" ")
         ));
-        let decision = self.next_decision();
+        let decision = self.next_scheduler_run();
         self.eviction = Some(Eviction { decision, node, resources });
         self.outputs.push_back(Output::Schedule(decision));
     }
@@ -131,14 +131,14 @@ impl Controller {
 
     /// Our own engine is gone and did not come back in time. The others will start elsewhere what runs here, so it is
     /// stopped; [`Output::Exit`] follows when that is done.
-    pub fn handle_engine_lost(&mut self, env: &Env<'_>) {
+    pub fn handle_corosync_lost(&mut self, env: &Env<'_>) {
         self.log("The engine has not come back: stopping all resources of this node");
         self.election.stop();
         self.resign();
         self.is_alone = true;
-        self.last_tries = LastTries::begin();
+        self.last_tries = StopRetry::begin();
         self.quorate = false;
-        self.role = Role::Leader;
+        self.role = Role::Dc;
         self.dc = Some(self.config.id);
         self.seek_deadline_ms = None;
         self.forget_waits();
@@ -149,7 +149,7 @@ impl Controller {
             peer.returns_by_ms = None;
             peer.join = if is_own { Join::Confirmed } else { Join::None };
         }
-        self.request_decision("the engine is gone");
+        self.request_transition("the engine is gone");
         self.progress(env);
     }
 }

@@ -222,7 +222,7 @@ impl Controller {
                     self.check_election(env);
                 }
             }
-            "join_announce" if self.role == Role::Leader => {
+            "join_announce" if self.role == Role::Dc => {
                 if root.attr(STOOD_STILL).is_some() {
                     self.evict(env, from);
                 }
@@ -231,10 +231,10 @@ impl Controller {
                 }
             }
             "join_offer" => self.receive_offer(env, from, root),
-            "join_request" if self.role == Role::Leader => self.receive_request(env, from, root),
+            "join_request" if self.role == Role::Dc => self.receive_request(env, from, root),
             "join_ack_nack" => self.receive_ack(env, from, root, history),
-            "join_confirm" if self.role == Role::Leader => self.receive_confirm(env, from, root),
-            "req_shutdown" if self.role == Role::Leader => self.peer_wants_shutdown(env, from),
+            "join_confirm" if self.role == Role::Dc => self.receive_confirm(env, from, root),
+            "req_shutdown" if self.role == Role::Dc => self.peer_wants_shutdown(env, from),
             "do_shutdown" if self.dc.is_none_or(|dc| dc == from) => self.told_to_shut_down(),
             "throttle" => self.receive_throttle(from, root),
             _ => {}
@@ -247,7 +247,7 @@ impl Controller {
     }
 
     fn receive_offer(&mut self, env: &Env<'_>, from: NodeId, message: Element<'_>) {
-        if from != self.config.id && self.role == Role::Leader {
+        if from != self.config.id && self.role == Role::Dc {
             // Two DCs met (a healed partition): the vote decides.
             self.start_election(env);
             return;
@@ -264,7 +264,7 @@ impl Controller {
             self.role = Role::Member;
         }
         self.is_accepted = false;
-        self.note_leader(message);
+        self.note_dc(message);
         let offered = message.attr(CLUSTER_FEATURE_SET).or_else(|| message.attr("crm_feature_set"));
         let (ours, theirs) = (feature_set_of(env.cib), offered.unwrap_or(""));
         self.feature_set = newer(ours, theirs).to_string();
@@ -272,7 +272,7 @@ impl Controller {
             // The DC may ask for our copy, and an older Pacemaker refuses one of a newer feature set.
             self.write_root(env, &[("crm_feature_set", theirs)]);
         }
-        self.has_stood_still = false;
+        self.has_stalled = false;
         let mut tuple = Document::new("generation_tuple");
         let root = tuple.root();
         for (name, value) in env.cib.attrs(env.cib.root()) {
@@ -433,7 +433,7 @@ impl Controller {
             self.join_deadline_ms = None;
             self.finalization_deadline_ms = None;
         }
-        self.request_decision(&format!("{name} joined"));
+        self.request_transition(&format!("{name} joined"));
     }
 
     /// Everybody who takes part has joined.
@@ -447,7 +447,7 @@ impl Controller {
     pub(crate) fn join_expired(&mut self, env: &Env<'_>) {
         let silent: Vec<NodeId> =
             self.peers.running().filter(|peer| peer.join == Join::Offered).map(|peer| peer.id).collect();
-        if self.role != Role::Leader || silent.is_empty() {
+        if self.role != Role::Dc || silent.is_empty() {
             return;
         }
         for id in &silent {
@@ -460,7 +460,7 @@ impl Controller {
             return self.start_election(env);
         }
         self.write_node_states(env, &silent, "do_state_transition");
-        self.request_decision("a join timed out");
+        self.request_transition("a join timed out");
     }
 
     /// `join-finalization-timeout` has expired. If an accepted node has not confirmed, the join starts over.
@@ -557,7 +557,7 @@ mod tests {
         controller.handle_timeout(&Env { now_ms: 30_000, ..env });
         controller.handle_processes(&env, &[NodeId(2)], &[NodeId(1)]);
         controller.handle_membership(&env, &[NodeId(2)], true);
-        assert_eq!(controller.role(), Role::Leader);
+        assert_eq!(controller.role(), Role::Dc);
         let said: Vec<String> = std::iter::from_fn(|| controller.poll_output())
             .filter_map(|output| match output {
                 Output::Cib { data: Some(data), .. } => Some(data.to_text()),

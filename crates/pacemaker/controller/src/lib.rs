@@ -40,7 +40,7 @@ pub use cib_selection::can_read;
 pub use core::{Config, Controller, Env, Output, Role};
 pub use election::Age;
 pub use event::{OperationResult, RETOLD, TransitionKey};
-pub use fence_race::Tie;
+pub use fence_race::FenceRace;
 pub use fencing::Fencing;
 pub use join::TOLD_AT_JOINING;
 pub use peers::Peer;

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use base::NodeId;
 
-use crate::fence_race::Tie;
+use crate::fence_race::FenceRace;
 use crate::throttle::Throttle;
 
 /// How far a node has come in joining the DC's cluster.
@@ -48,7 +48,7 @@ pub struct Peer {
     /// Its controller ended without a word while its host stayed: until then it may come back.
     pub returns_by_ms: Option<u64>,
     /// When we may fence it, since it was lost.
-    pub tie: Option<Tie>,
+    pub tie: Option<FenceRace>,
     /// Its capacity, if it has reported any.
     pub throttle: Option<Throttle>,
 }

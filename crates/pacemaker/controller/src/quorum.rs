@@ -37,7 +37,7 @@ pub(crate) fn fences_without_quorum(options: &ClusterOptions) -> bool {
 impl Controller {
     pub(crate) fn quorum_gained(&mut self, env: &Env<'_>) {
         self.quorum.was_quorate = true;
-        self.quorum.grace_until_ms = (self.role == Role::Leader).then_some(env.now_ms + FENCING_GRACE_MS);
+        self.quorum.grace_until_ms = (self.role == Role::Dc).then_some(env.now_ms + FENCING_GRACE_MS);
     }
 
     pub(crate) fn quorum_lost(&mut self, env: &Env<'_>) {

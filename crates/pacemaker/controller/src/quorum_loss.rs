@@ -28,7 +28,7 @@ const WITHOUT_FENCING: [(&str, &str); 3] =
 
 /// What a loss of quorum has set going.
 #[derive(Debug, Default)]
-pub(crate) struct Withdrawal {
+pub(crate) struct QuorumLoss {
     /// The decision that tells what this node must stop.
     decision: Option<u32>,
     /// The others went on without this node, which stood still, and their DC has not accepted it again.
@@ -37,7 +37,7 @@ pub(crate) struct Withdrawal {
     pub others_until_ms: Option<u64>,
 }
 
-impl Withdrawal {
+impl QuorumLoss {
     /// Other decisions come later.
     pub fn is_awaited(&self) -> bool {
         self.decision.is_some() || self.others_until_ms.is_some()
@@ -55,7 +55,7 @@ impl Controller {
     }
 
     fn ask_what_to_stop(&mut self) {
-        let decision = self.next_decision();
+        let decision = self.next_scheduler_run();
         self.withdrawal.decision = Some(decision);
         self.outputs.push_back(Output::Schedule(decision));
     }
@@ -75,7 +75,7 @@ impl Controller {
     pub(crate) fn end_pause(&mut self) {
         if core::mem::take(&mut self.withdrawal.is_after_pause) && self.quorate {
             self.withdrawal.decision = None;
-            self.graphs.retain(|graph| graph.purpose != Purpose::Withdrawal);
+            self.graphs.retain(|graph| graph.purpose != Purpose::QuorumLoss);
         }
     }
 
@@ -107,14 +107,14 @@ impl Controller {
             let mut graph = Graph::read_some(graph, decision as i32, is_wanted);
             // The rest is left to the DC of this part.
             graph.keep_to(&self.config.name);
-            graph.purpose = Purpose::Withdrawal;
+            graph.purpose = Purpose::QuorumLoss;
             self.begin_graph(graph);
         }
         true
     }
 
     pub(crate) fn is_withdrawing(&self) -> bool {
-        self.graphs.iter().any(|graph| graph.purpose == Purpose::Withdrawal)
+        self.graphs.iter().any(|graph| graph.purpose == Purpose::QuorumLoss)
     }
 
     /// Quorum is back before everything was stopped. The others may have started the rest meanwhile: their DC decides.
@@ -123,8 +123,8 @@ impl Controller {
         if !self.is_withdrawing() {
             return;
         }
-        self.graphs.retain(|graph| graph.purpose != Purpose::Withdrawal);
-        self.has_stood_still = true;
+        self.graphs.retain(|graph| graph.purpose != Purpose::QuorumLoss);
+        self.has_stalled = true;
         self.wait_for_others(env);
         self.announce(env);
     }

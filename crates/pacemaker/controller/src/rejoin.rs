@@ -12,7 +12,7 @@ impl Controller {
     /// What that copy says of our nodes is old or missing. A decision on it would start what runs already, so the DC
     /// decides nothing until all have confirmed what runs on them (the reference: `do_cib_replaced`).
     pub fn handle_cib_replaced(&mut self, env: &Env<'_>) {
-        if self.role != Role::Leader {
+        if self.role != Role::Dc {
             return;
         }
         self.log("The CIB was replaced: asking all nodes what runs on them");
@@ -24,6 +24,6 @@ impl Controller {
         for id in confirmed {
             self.offer(env, id);
         }
-        self.request_decision("the CIB was replaced");
+        self.request_transition("the CIB was replaced");
     }
 }

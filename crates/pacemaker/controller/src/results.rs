@@ -17,13 +17,13 @@ const CLEANUP_WAIT_MS: u64 = 500;
 impl Controller {
     /// A result of an operation, from the CIB or sent to us directly.
     pub fn handle_result(&mut self, env: &Env<'_>, result: &OperationResult) {
-        if self.role != Role::Leader {
+        if self.role != Role::Dc {
             return self.confirm_withdrawal(result);
         }
         self.graphs.iter_mut().for_each(|graph| graph.holders.note(result));
         let Some(key) = &result.key else {
             if result.status != OpStatus::Pending {
-                self.request_decision("a result without a transition key");
+                self.request_transition("a result without a transition key");
             }
             return;
         };
@@ -38,7 +38,7 @@ impl Controller {
         }
         if result.operation == Task::Delete {
             // What follows in the transition relies on the deleted history: the resource has to be probed first.
-            self.request_decision("resource history removal");
+            self.request_transition("resource history removal");
         }
         let is_as_expected = OcfExit(result.rc).effective() == OcfExit(key.target_rc);
         let is_bad = result.status.is_error() || (result.status == OpStatus::Done && !is_as_expected);
@@ -58,20 +58,20 @@ impl Controller {
         }
         if failed {
             let what = format!("{}_{}_{}", result.resource, result.operation, result.interval_ms);
-            if !result.is_retold {
+            if !result.is_repeated {
                 self.log(&format!(
                     "{what} on {}: result {} (expected {})",
                     result.node, result.rc, key.target_rc
                 ));
             }
-            self.request_decision(&format!("{what} failed on {}", result.node));
+            self.request_transition(&format!("{what} failed on {}", result.node));
             let meant = self.graphs.iter_mut().find(|graph| matched && ours && graph.id == key.transition);
             meant
                 .filter(|_| result.status != OpStatus::Invalid)
                 .into_iter()
                 .for_each(|graph| graph.keep_promises(key.action));
         } else if !matched && result.status == OpStatus::Done {
-            self.request_decision("a result that this transition does not know");
+            self.request_transition("a result that this transition does not know");
         }
     }
 
@@ -126,7 +126,7 @@ impl Controller {
         }
         for action in lost {
             self.log(&format!("No result of {action} within its timeout plus cluster-delay"));
-            self.request_decision("an action was not reported in time");
+            self.request_transition("an action was not reported in time");
         }
         for state in states {
             self.change_cib(cib::Operation::Modify, Some("status"), cib::options::CAN_CREATE, Some(state));
@@ -197,7 +197,7 @@ fn counts(result: &OperationResult, target_rc: i32) -> bool {
     let is_own_work = matches!(result.operation, Task::Start | Task::Stop | Task::Promote | Task::Demote)
         || result.operation.as_str() == "asyncmon";
     (is_own_work || result.interval_ms > 0)
-        && !result.is_retold
+        && !result.is_repeated
         && target_rc != -1
         && result.status != OpStatus::Invalid
 }

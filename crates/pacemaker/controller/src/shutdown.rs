@@ -43,7 +43,7 @@ impl Controller {
     pub fn request_shutdown(&mut self, env: &Env<'_>) {
         match self.role {
             Role::Starting => self.outputs.push_back(Output::Exit),
-            Role::Leader => self.peer_wants_shutdown(env, self.config.id),
+            Role::Dc => self.peer_wants_shutdown(env, self.config.id),
             Role::Seeking if self.peers.running().count() <= 1 => self.start_election(env),
             Role::Seeking | Role::Member => self.ask_to_leave(env),
         }
@@ -82,7 +82,7 @@ impl Controller {
         self.wait_for_attribute(env, &node, "shutdown");
         let value = Some(env.wall_s.to_string());
         self.outputs.push_back(Output::Attribute { node: node.clone(), name: "shutdown".into(), value });
-        self.request_decision(&format!("{node} is leaving"));
+        self.request_transition(&format!("{node} is leaving"));
     }
 
     /// The transition says that this node may go now.

@@ -23,7 +23,7 @@ const IS_LOCKED: &str = "@shutdown-lock!='0'";
 pub struct Locks(BTreeMap<String, String>);
 
 impl Locks {
-    pub fn note_order(&mut self, resource: &str, order: Element<'_>) {
+    pub fn note_action(&mut self, resource: &str, order: Element<'_>) {
         match order.attr(LOCK) {
             Some(since) => self.0.insert(resource.to_string(), since.to_string()),
             None => self.0.remove(resource),

@@ -16,7 +16,7 @@ const PAUSE_MS: u64 = 1_000;
 
 /// How far a node on its own has come with what did not stop.
 #[derive(Debug, Default)]
-pub(crate) struct LastTries {
+pub(crate) struct StopRetry {
     rounds: u32,
     /// The next decision is to have them tried.
     is_due: bool,
@@ -24,10 +24,10 @@ pub(crate) struct LastTries {
     pub next_ms: Option<u64>,
 }
 
-impl LastTries {
+impl StopRetry {
     /// What had failed to stop before the node was on its own is tried at once.
-    pub fn begin() -> LastTries {
-        LastTries { rounds: 1, is_due: true, next_ms: None }
+    pub fn begin() -> StopRetry {
+        StopRetry { rounds: 1, is_due: true, next_ms: None }
     }
 
     /// The scheduler has answered: what fails from now on waits for the next round.
@@ -83,7 +83,7 @@ impl Controller {
     }
 
     pub(crate) fn try_again(&mut self) {
-        self.last_tries = LastTries { rounds: self.last_tries.rounds + 1, is_due: true, next_ms: None };
-        self.request_decision("something did not stop");
+        self.last_tries = StopRetry { rounds: self.last_tries.rounds + 1, is_due: true, next_ms: None };
+        self.request_transition("something did not stop");
     }
 }

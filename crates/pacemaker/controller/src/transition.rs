@@ -6,7 +6,7 @@ use base::Task;
 use xml::{Document, Element, NodeId};
 
 use crate::event::{OperationResult, Removal};
-use crate::invariants::Holders;
+use crate::invariants::ActiveNodes;
 use crate::isolation::instance_of;
 use crate::job_limits::Slots;
 
@@ -149,7 +149,7 @@ pub(crate) enum Purpose {
     /// Another node gives up what has been taken over from it.
     Eviction,
     /// This node gives up what may not run without quorum, whoever leads.
-    Withdrawal,
+    QuorumLoss,
 }
 
 /// Node, resource, operation and interval of a monitor that is repeated.
@@ -187,7 +187,7 @@ pub(crate) struct Graph {
     pub slots: Slots,
     pub purpose: Purpose,
     /// Where that runs which it starts.
-    pub holders: Holders,
+    pub holders: ActiveNodes,
     /// Why no further action is started but those that are promised.
     pub aborted: Option<String>,
     /// How many actions were gone through to find some.
@@ -237,7 +237,7 @@ impl Graph {
             batch_limit: limit("batch-limit"),
             slots: Slots::new(limit("migration-limit")),
             purpose: Purpose::Goal,
-            holders: Holders::default(),
+            holders: ActiveNodes::default(),
             aborted: None,
             #[cfg(test)]
             looks: Default::default(),

@@ -14,7 +14,7 @@ pub fn is_watchdog(agent: &str) -> bool {
 
 /// Abilities of an agent. One that did not answer has none but to be tried.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Abilities {
+pub struct Capabilities {
     pub list: bool,
     pub on: bool,
     pub reboot: bool,
@@ -29,9 +29,9 @@ pub struct Abilities {
     pub takes_node_id: bool,
 }
 
-impl Abilities {
+impl Capabilities {
     /// Reads an agent's metadata; `None` if it is none.
-    pub fn read(text: &str) -> Option<Abilities> {
+    pub fn read(text: &str) -> Option<Capabilities> {
         // Some agents print a line before the document.
         let start = text.find("<?xml").or_else(|| text.find("<resource-agent"))?;
         let doc = Document::parse(text.get(start..)?).ok()?;
@@ -49,7 +49,7 @@ impl Abilities {
                 && (is_true(action.attr("automatic")) || is_true(action.attr("required")))
         });
         let on_target = actions().filter(|action| is_true(action.attr("on_target")));
-        Some(Abilities {
+        Some(Capabilities {
             list: named("action", "list"),
             on: named("action", "on"),
             reboot: named("action", "reboot"),
@@ -61,8 +61,8 @@ impl Abilities {
         })
     }
 
-    pub fn watchdog() -> Abilities {
-        Abilities { reboot: true, list: true, ..Abilities::default() }
+    pub fn watchdog() -> Capabilities {
+        Capabilities { reboot: true, list: true, ..Capabilities::default() }
     }
 }
 
@@ -75,7 +75,7 @@ mod tests {
         let text = "a word before\n<?xml version=\"1.0\"?>\n<resource-agent name='f'><parameters><parameter name='port'/>\
             </parameters><actions><action name='on' on_target='1' automatic='1'/><action name='off'/>\
             <action name='list'/></actions></resource-agent>";
-        let abilities = Abilities::read(text).unwrap();
+        let abilities = Capabilities::read(text).unwrap();
         assert!(
             abilities.on && abilities.list && abilities.unfences && !abilities.reboot && !abilities.status
         );
@@ -83,7 +83,7 @@ mod tests {
         for rubbish in
             ["", "fence_x: command not found", "<html/>", "<resource-agent", "<?xml version='1.0'?><a/>"]
         {
-            assert_eq!(Abilities::read(rubbish), None, "{rubbish}");
+            assert_eq!(Capabilities::read(rubbish), None, "{rubbish}");
         }
     }
 }

@@ -5,17 +5,17 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use base::NodeId;
 use xml::{Document, Element};
 
-use crate::capabilities::Abilities;
+use crate::capabilities::Capabilities;
 use crate::config::Settings;
 use crate::device::Device;
 use crate::execute::{Command, Ended};
-use crate::incarnations::{self, Lives};
+use crate::incarnations::{self, Incarnations};
 use crate::message::{named, options};
 use crate::metadata::Questions;
 use crate::operation::Operation;
 use crate::outcome::{Outcome, exit};
 use crate::request::{Held, Sender, Trust};
-use crate::rng::Dice;
+use crate::rng::Rng;
 use crate::search::Search;
 use crate::timer::{Timer, Timers};
 use crate::topology::Topology;
@@ -103,11 +103,11 @@ pub enum Output {
 #[derive(Debug)]
 pub struct Fencer {
     pub(crate) config: Config,
-    pub(crate) dice: Dice,
+    pub(crate) dice: Rng,
     pub(crate) names: BTreeMap<NodeId, String>,
     /// Nodes with a fencer.
     pub(crate) members: BTreeSet<NodeId>,
-    lives: Lives,
+    lives: Incarnations,
     /// When this fencer joined the others for the first time, in ms.
     born_ms: Option<u64>,
     /// When the nodes that are gone left, in seconds since 1970.
@@ -116,7 +116,7 @@ pub struct Fencer {
     pub(crate) devices: BTreeMap<String, Device>,
     pub(crate) topology: Topology,
     /// What agents have said of themselves.
-    pub(crate) abilities: BTreeMap<String, Abilities>,
+    pub(crate) abilities: BTreeMap<String, Capabilities>,
     pub(crate) questions: Questions,
     pub(crate) held: VecDeque<Held>,
     pub(crate) commands: BTreeMap<u64, Command>,
@@ -134,11 +134,11 @@ impl Fencer {
     pub fn new(config: Config) -> Fencer {
         let names = config.nodes.iter().cloned().chain([(config.id, config.name.clone())]).collect();
         Fencer {
-            dice: Dice::new(config.seed),
+            dice: Rng::new(config.seed),
             names,
             config,
             members: BTreeSet::new(),
-            lives: Lives::default(),
+            lives: Incarnations::default(),
             born_ms: None,
             left_s: BTreeMap::new(),
             settings: Settings::default(),

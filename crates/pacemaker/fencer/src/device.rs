@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, VecDeque};
 
 use xml::Element;
 
-use crate::capabilities::{Abilities, is_watchdog};
+use crate::capabilities::{Capabilities, is_watchdog};
 use crate::parameters::{self, BadMapping, Parameters, hosts};
 use crate::unmapped_nodes::plugs_text;
 
@@ -64,7 +64,7 @@ impl Registration {
 #[derive(Debug, Clone)]
 pub struct Device {
     pub given: Registration,
-    pub abilities: Abilities,
+    pub abilities: Capabilities,
     /// The agent has said what it can do.
     pub is_known: bool,
     /// The agent cannot list its plugs though it says so.
@@ -100,7 +100,7 @@ impl Device {
         let mut targets = get("pcmk_host_list").map(hosts).unwrap_or_default();
         targets.extend(plugs.values().cloned());
         let mut device = Device {
-            abilities: Abilities::default(),
+            abilities: Capabilities::default(),
             is_known: false,
             cannot_list: false,
             complaint: None,
@@ -116,7 +116,7 @@ impl Device {
             given,
         };
         if is_watchdog(&device.given.agent) {
-            device.learn(&Abilities::watchdog());
+            device.learn(&Capabilities::watchdog());
         }
         (device, bad)
     }
@@ -129,7 +129,7 @@ impl Device {
         self.given.parameters.get(name).map(String::as_str)
     }
 
-    pub fn learn(&mut self, abilities: &Abilities) {
+    pub fn learn(&mut self, abilities: &Capabilities) {
         self.is_known = true;
         self.abilities = abilities.clone();
         self.abilities.unfences |= self.given.unfences;
@@ -277,7 +277,7 @@ impl Device {
 mod tests {
     use super::*;
 
-    fn device(attributes: &str, abilities: Abilities) -> Device {
+    fn device(attributes: &str, abilities: Capabilities) -> Device {
         let text = format!("<st_device_id id='d' agent='fence_x'><attributes {attributes}/></st_device_id>");
         let doc = xml::Document::parse(&text).unwrap();
         let (mut device, _) = Device::new(Registration::read(doc.root_element()).unwrap());
@@ -293,7 +293,7 @@ mod tests {
     /// FenceAgentAPI.md of the fence-agents: options on standard input, `nodename` always, the plug as the agent names it.
     #[test]
     fn options_of_agents() {
-        let plain = Abilities { host_argument: Some("port"), reboot: true, ..Abilities::default() };
+        let plain = Capabilities { host_argument: Some("port"), reboot: true, ..Capabilities::default() };
         let d = device(
             "ip='1.2.3.4' pcmk_host_map='N1:7' pcmk_off_timeout='3' action='on' CRM_meta_x='1'",
             plain.clone(),
@@ -308,13 +308,13 @@ mod tests {
             input(&device("port='dynamic'", plain), "off", Some("n1")),
             "action=off nodename=n1 port=n1"
         );
-        let d = device("passwd='a&#10;action=status'", Abilities::default());
+        let d = device("passwd='a&#10;action=status'", Capabilities::default());
         assert_eq!(d.input("off", Some("n1")), Err(UnsafeParameter("passwd".into())));
     }
 
     #[test]
     fn who_is_a_target() {
-        let lists = Abilities { list: true, status: true, ..Abilities::default() };
+        let lists = Capabilities { list: true, status: true, ..Capabilities::default() };
         let check = |attributes: &str| device(attributes, lists.clone()).host_check();
         assert_eq!(check("pcmk_host_list='a'"), HostCheck::Static);
         assert_eq!(check("pcmk_host_map='a:1'"), HostCheck::Static);
@@ -327,7 +327,7 @@ mod tests {
 
     #[test]
     fn who_may_act() {
-        let d = device("ip='a'", Abilities { on_target: vec!["on".into()], ..Abilities::default() });
+        let d = device("ip='a'", Capabilities { on_target: vec!["on".into()], ..Capabilities::default() });
         assert!(
             d.may_act("off", false, false) && !d.may_act("off", true, false) && d.may_act("off", true, true)
         );

@@ -451,8 +451,9 @@ impl Fencer {
             return self.give_up(now, key, &node);
         }
         // What is missing here is missing a second later as well; a start does not wait for a second try to list plugs.
-        let is_look = self.commands.get(&key).is_some_and(|command| command.purpose == Purpose::Plugs);
-        let is_final = is_look || matches!(outcome.status, Status::NotInstalled | Status::NoSecrets);
+        let is_orphan_probe =
+            self.commands.get(&key).is_some_and(|command| command.purpose == Purpose::Plugs);
+        let is_final = is_orphan_probe || matches!(outcome.status, Status::NotInstalled | Status::NoSecrets);
         if is_final || outcome.is_success() || !self.tries_again(now, key, &outcome) {
             self.finish(now, key, outcome, pid);
         }

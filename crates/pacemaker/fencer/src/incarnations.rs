@@ -21,7 +21,7 @@ struct Life {
 
 /// Nodes that have left again are in it as well.
 #[derive(Debug, Default)]
-pub struct Lives(BTreeMap<NodeId, Life>);
+pub struct Incarnations(BTreeMap<NodeId, Life>);
 
 pub fn greeting(age_ms: u64) -> Document {
     let mut message = command("poke", 0, 0);
@@ -30,7 +30,7 @@ pub fn greeting(age_ms: u64) -> Document {
     message
 }
 
-impl Lives {
+impl Incarnations {
     pub fn node_came(&mut self, id: NodeId, now_ms: u64) {
         self.0.insert(id, Life { came_ms: now_ms, born_ms: None });
     }

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::capabilities::{Abilities, is_watchdog};
+use crate::capabilities::{Capabilities, is_watchdog};
 use crate::core::{Fencer, Level, Now, Output, Run};
 use crate::execute::{End, Ended};
 use crate::timer::Timer;
@@ -78,7 +78,7 @@ impl Fencer {
         let Some(agent) = self.questions.running.remove(&run) else { return false };
         self.timers.clear(&Timer::Agent(run));
         let text = ended.filter(|ended| ended.end == End::Exited(0)).map(|ended| ended.output.as_str());
-        match text.and_then(Abilities::read) {
+        match text.and_then(Capabilities::read) {
             Some(abilities) => {
                 let own = self.devices.values_mut().filter(|device| device.given.agent == agent);
                 own.for_each(|device| device.learn(&abilities));

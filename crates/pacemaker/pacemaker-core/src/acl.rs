@@ -10,9 +10,9 @@ use cib::{Operation, Request, options};
 use xml::{Document, Element};
 
 use crate::clients::{Client, Request as ClientRequest, Service, Watcher};
-use crate::core::Manager;
+use crate::core::Pacemaker;
 
-impl Manager {
+impl Pacemaker {
     /// The user whose groups have to come with a request, as the access rules ask for them.
     pub fn asks_groups_for(&self, request: &ClientRequest) -> Option<String> {
         let client = self.clients.client(request.service, request.conn)?;
@@ -144,7 +144,7 @@ impl Manager {
     }
 }
 
-impl Manager {
+impl Pacemaker {
     /// Whether the rules forbid this client to ask a controller for something. Questions are free. Who wants the results of a
     /// resource forgotten must be allowed to delete them; all else is for those whom no rules bind.
     pub(crate) fn may_not_command(

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use base::NodeId;
 use controller::alerts::{Alert, Event};
 
-use crate::core::Manager;
+use crate::core::Pacemaker;
 use crate::output::Output;
 
 /// The alerts of this node.
@@ -18,7 +18,7 @@ pub(crate) struct Alerts {
     members: BTreeSet<NodeId>,
 }
 
-impl Manager {
+impl Pacemaker {
     /// Something has happened that alerts may want to tell of.
     pub(crate) fn alert(&mut self, event: &Event) {
         for alert in self.alerts.configured.iter().filter(|alert| alert.wants(event)) {

@@ -7,13 +7,13 @@ use xml::{Document, Element};
 
 use crate::acl::user_of;
 use crate::clients::{Request, Service, Watcher};
-use crate::core::Manager;
+use crate::core::Pacemaker;
 use crate::output::Group;
 
 /// Call number of changes whose end nobody waits for.
 const NO_CALL: u32 = 0;
 
-impl Manager {
+impl Pacemaker {
     /// A request on one of the CIB's endpoints.
     pub(crate) fn cib_request(&mut self, mut request: Request) {
         let Some(message) = request.message.take() else {
@@ -174,7 +174,7 @@ impl Manager {
         self.send(Group::Cib, None, change.to_text());
     }
 
-    /// As [`Manager::internal_cib`] when nobody waits for the end.
+    /// As [`Pacemaker::internal_cib`] when nobody waits for the end.
     pub(crate) fn write_cib(
         &mut self,
         operation: Operation,

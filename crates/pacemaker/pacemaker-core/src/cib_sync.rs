@@ -9,13 +9,13 @@ use controller::Env;
 use jiff::tz::{Offset, TimeZone};
 use xml::{Document, Element};
 
-use crate::core::{Manager, Now, env};
+use crate::core::{Now, Pacemaker, env};
 use crate::output::{Group, Output};
 use crate::results;
 
 const LOG_NAME: &str = "pacemaker-based";
 
-impl Manager {
+impl Pacemaker {
     /// A message of the CIB's process group.
     pub(crate) fn cib_message(&mut self, node: NodeId, from: &str, message: Document) {
         let written = self.written_now();
@@ -42,7 +42,7 @@ impl Manager {
                 self.answers.compare_later(now_ms);
                 if is_replaced {
                     // Another copy may have other devices, alerts and resources under the same epoch.
-                    (self.fences.looked_at, self.options_read, self.strays_looked_for) = (None, None, None);
+                    (self.fences.looked_at, self.options_read, self.orphans_probed) = (None, None, None);
                     self.controller.handle_cib_replaced(&env!(self));
                     self.attributes.write_again();
                 }
@@ -118,7 +118,7 @@ impl Manager {
         }
         self.serve_waiting();
         if self.answers.is_time_to_compare(self.now.ms)
-            && self.controller.is_leader()
+            && self.controller.is_dc()
             && self.cib.members().len() > 1
         {
             if !self.cib.is_in_step() {

@@ -61,7 +61,7 @@ pub struct Request {
     /// `None` when the text is not XML.
     #[serde(with = "maybe")]
     pub message: Option<Document>,
-    /// Groups of the user that [`Manager::asks_groups_for`](crate::Manager::asks_groups_for) names, separated by spaces.
+    /// Groups of the user that [`Pacemaker::asks_groups_for`](crate::Pacemaker::asks_groups_for) names, separated by spaces.
     pub groups: Option<String>,
 }
 

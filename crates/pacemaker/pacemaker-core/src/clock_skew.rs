@@ -3,14 +3,14 @@
 
 use xml::Element;
 
-use crate::core::Manager;
+use crate::core::Pacemaker;
 
 /// A node's time in its answer, in seconds since 1970. Real Pacemakers send none.
 const TIME: &str = "relevo_time_s";
 /// Answers take a moment, and seconds are whole: what is less is no difference, in s.
 const DIFFERENCE_S: i64 = 3;
 
-impl Manager {
+impl Pacemaker {
     /// An answer to the comparison of copies, on its way out.
     pub(crate) fn date_answer(&self, message: &mut xml::Document) {
         let root = message.root();
@@ -21,7 +21,7 @@ impl Manager {
 
     /// A node has answered: its attribute says how far its clock is from ours, if it is.
     pub(crate) fn note_clock(&mut self, from: &str, message: Element<'_>) {
-        let theirs = message.attr(TIME).filter(|_| is_answer(message) && self.controller.is_leader());
+        let theirs = message.attr(TIME).filter(|_| is_answer(message) && self.controller.is_dc());
         let Some(theirs_s) = theirs.and_then(|time| time.parse::<i64>().ok()) else { return };
         self.set_clock(from, theirs_s.saturating_sub(self.now.wall_s));
     }

@@ -8,14 +8,14 @@ use controller::{Env, OperationResult};
 use xml::{Document, Element};
 
 use crate::clients::Request;
-use crate::core::{Manager, env};
+use crate::core::{Pacemaker, env};
 use crate::history::History;
 use crate::output::Group;
 
 /// Status of an acknowledgement that says "an answer follows".
 const INDETERMINATE: i32 = 112;
 
-impl Manager {
+impl Pacemaker {
     /// Sends to one node's controller or to all; to ourselves without the detour over the ring.
     pub(crate) fn send_controller(&mut self, host: Option<&str>, message: Document) {
         if host == Some(self.identity.name.as_str()) {
@@ -93,7 +93,7 @@ impl Manager {
             ("ping", "dc")
                 if node != self.identity.id
                     && root.attr("crm_host_to").is_none()
-                    && !self.controller.is_leader() => {}
+                    && !self.controller.is_dc() => {}
             ("clear_failcount", _) => self.clear_failures(root),
             ("lrm_invoke", "tengine") => self.direct_results(root),
             ("lrm_invoke", _) => {

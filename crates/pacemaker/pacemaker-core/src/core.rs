@@ -14,15 +14,15 @@ use xml::Document;
 
 use crate::alerts::Alerts;
 use crate::clients::{Clients, Request, Service};
-use crate::corosync_loss::Alone;
+use crate::corosync_loss::CorosyncLoss;
 use crate::fence::Fences;
 use crate::history::History;
-use crate::metadata_cache::Described;
+use crate::metadata_cache::MetadataCache;
 use crate::output::{Group, Log, Members, Output};
 use crate::results::Results;
 use crate::short_timeouts::ShortTimeouts;
 use crate::start_params::{Start, Started};
-use crate::virtual_ips::Floating;
+use crate::virtual_ips::VirtualIps;
 
 /// A wall clock that has gone so much more or less than the monotonic one between two turns, in s, was set by somebody.
 const CLOCK_SET_S: i64 = 5;
@@ -74,7 +74,7 @@ pub struct Config {
 /// The manager of one node. The order of its outputs is the order in which to fulfil them; an output may be answered
 /// while others wait.
 #[derive(Debug)]
-pub struct Manager {
+pub struct Pacemaker {
     pub(crate) config: Config,
     pub(crate) identity: Identity,
     /// The time of the last input.
@@ -85,22 +85,22 @@ pub struct Manager {
     pub(crate) save: u64,
     pub(crate) saved: u64,
     /// Clients of the CIB that wait for their answer.
-    pub(crate) answers: cib::Answers,
+    pub(crate) answers: cib::PendingReplies,
     pub(crate) controller: Controller,
     pub(crate) executor: Executor,
     pub(crate) attributes: Attributes,
     pub(crate) attribute_members: crate::attrd::Membership,
     pub(crate) shutdown: crate::pacemakerd::Shutdown,
-    pub(crate) described: Described,
+    pub(crate) described: MetadataCache,
     pub(crate) started: Started,
     pub(crate) observer: event_log::Observer,
     /// The host's one-minute load average, in hundredths.
     pub(crate) load: u32,
     /// Version of the configuration in which strays were looked for last.
-    pub(crate) strays_looked_for: Option<[String; 2]>,
+    pub(crate) orphans_probed: Option<[String; 2]>,
     pub(crate) locks: controller::Locks,
     /// Strays whose agents did not say whether they run, and the version of the CIB then.
-    pub(crate) unclear_strays: BTreeMap<String, [String; 2]>,
+    pub(crate) unresolved_orphans: BTreeMap<String, [String; 2]>,
     /// Whether this node has joined since its manager was started.
     pub(crate) has_joined: bool,
     pub(crate) alerts: Alerts,
@@ -110,13 +110,13 @@ pub struct Manager {
     /// Messages that we sent to ourselves.
     pub(crate) loopback: VecDeque<Document>,
     pub(crate) fences: Fences,
-    pub(crate) floating: Floating,
+    pub(crate) floating: VirtualIps,
     pub(crate) short_timeouts: ShortTimeouts,
     pub(crate) results: Results,
     pub(crate) log: Log,
     pub(crate) outputs: VecDeque<Output>,
     /// The engine is gone.
-    pub(crate) alone: Option<Alone>,
+    pub(crate) alone: Option<CorosyncLoss>,
     /// The time of the last turn.
     last_turn: Now,
     /// Something has happened since the copy of the CIB was looked after.
@@ -138,7 +138,7 @@ macro_rules! env {
 }
 pub(crate) use env;
 
-impl Manager {
+impl Pacemaker {
     /// The manager of a node with what was on its disk, and with what the resources that run there were started with.
     pub fn new(
         now: Now,
@@ -146,7 +146,7 @@ impl Manager {
         config: Config,
         state: cib::State,
         started: BTreeMap<String, Start>,
-    ) -> Manager {
+    ) -> Pacemaker {
         let mut controller = Controller::new(controller::Config {
             id: identity.id,
             name: identity.name.clone(),
@@ -158,32 +158,32 @@ impl Manager {
         if let Some(agents) = config.agents {
             controller.set_builtin_agents(agents.is_instant);
         }
-        Manager {
+        Pacemaker {
             now,
             clients: Clients::new(&config.uuid),
             cib: cib::Replica::new(identity.id, &identity.name, &identity.nodes, &config.uuid, state),
             save: 0,
             saved: 0,
-            answers: cib::Answers::default(),
+            answers: cib::PendingReplies::default(),
             controller,
             executor: Executor::new(),
             attributes: Attributes::new(),
             attribute_members: Default::default(),
             shutdown: Default::default(),
-            described: Described::new(config.agents),
+            described: MetadataCache::new(config.agents),
             started: Started::new(started),
             observer: event_log::Observer::default(),
             load: 0,
-            strays_looked_for: None,
+            orphans_probed: None,
             locks: controller::Locks::default(),
-            unclear_strays: BTreeMap::new(),
+            unresolved_orphans: BTreeMap::new(),
             has_joined: false,
             alerts: Alerts::default(),
             options_read: None,
             history: History::new(identity.id),
             loopback: VecDeque::new(),
             fences: Fences::new(&identity, &config),
-            floating: Floating::default(),
+            floating: VirtualIps::default(),
             short_timeouts: ShortTimeouts::default(),
             results: Results::default(),
             log: Log::default(),
@@ -224,7 +224,7 @@ impl Manager {
             self.answers.poll_timeout(),
             self.results.poll_timeout(),
             self.short_timeouts.poll_timeout(),
-            self.alone.as_ref().and_then(Alone::poll_timeout),
+            self.alone.as_ref().and_then(CorosyncLoss::poll_timeout),
         ];
         next.into_iter().flatten().min()
     }
@@ -255,8 +255,8 @@ impl Manager {
         if due(self.fences.poll_timeout()) {
             self.fences_timeout(now.ms);
         }
-        if due(self.alone.as_ref().and_then(Alone::poll_timeout)) {
-            self.handle_engine_lost(now);
+        if due(self.alone.as_ref().and_then(CorosyncLoss::poll_timeout)) {
+            self.handle_corosync_lost(now);
         }
         if due(self.short_timeouts.poll_timeout()) {
             self.schedule_deferred();
@@ -266,7 +266,7 @@ impl Manager {
             self.controller.force_shutdown();
         }
         self.follow_configuration();
-        self.look_for_strays();
+        self.probe_orphans();
         self.configure_fencer();
     }
 
@@ -352,7 +352,7 @@ impl Manager {
             && is_direct
             && let Some(order) = crate::malformed::salvage(text)
         {
-            self.refuse_order(order.root_element(), "the order is not XML");
+            self.refuse_action(order.root_element(), "the order is not XML");
         }
     }
 
@@ -368,7 +368,7 @@ impl Manager {
         }
     }
 
-    pub(crate) fn handle_decision(
+    pub(crate) fn handle_graph(
         &mut self,
         now: Now,
         id: u32,
@@ -377,9 +377,9 @@ impl Manager {
         self.begin(now);
         match decision {
             Ok((graph, recheck_ms)) => {
-                self.controller.handle_decision(&env!(self), id, graph, recheck_ms);
+                self.controller.handle_graph(&env!(self), id, graph, recheck_ms);
             }
-            Err(reason) => self.controller.handle_no_decision(&env!(self), id, reason),
+            Err(reason) => self.controller.handle_scheduler_failure(&env!(self), id, reason),
         }
     }
 
@@ -446,7 +446,7 @@ impl Manager {
             Wish::Fence { action, node, how, delay_s, digests } => {
                 self.fence(action, &node, &how, delay_s, digests);
             }
-            Wish::KeepTurns(turns) => self.outputs.push_back(Output::KeepTurns(turns)),
+            Wish::SaveFenceRace(turns) => self.outputs.push_back(Output::SaveFenceRace(turns)),
             Wish::StillRuns(resources) => self.leave_behind(&resources),
             Wish::SelfFence => {
                 self.log.error(
@@ -464,7 +464,7 @@ impl Manager {
             Wish::Log(text) if text.starts_with("BROKEN") => self.log.error("pacemaker-controld", &text),
             Wish::Log(text) => self.log.notice("pacemaker-controld", &text),
         }
-        self.attributes.set_writer(self.controller.is_leader());
+        self.attributes.set_writer(self.controller.is_dc());
     }
 
     pub(crate) fn send(&mut self, group: Group, to: Option<&str>, text: String) {

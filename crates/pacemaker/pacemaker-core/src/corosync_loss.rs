@@ -9,7 +9,7 @@ use std::collections::VecDeque;
 use controller::{Env, Role};
 use xml::Document;
 
-use crate::core::{Manager, Now, env};
+use crate::core::{Now, Pacemaker, env};
 use crate::output::{Group, Output};
 
 /// How long the engine may be away before the resources are stopped, in ms. The others wait for five seconds; what is
@@ -18,13 +18,13 @@ pub const ENGINE_WAIT_MS: u64 = 2_000;
 
 /// State of a manager without an engine.
 #[derive(Debug, Default)]
-pub(crate) struct Alone {
+pub(crate) struct CorosyncLoss {
     own_messages: VecDeque<(Group, String)>,
     /// `None`: everything is being stopped.
     stop_at_ms: Option<u64>,
 }
 
-impl Alone {
+impl CorosyncLoss {
     pub fn poll_timeout(&self) -> Option<u64> {
         self.stop_at_ms
     }
@@ -37,9 +37,9 @@ impl Alone {
     }
 }
 
-impl Manager {
+impl Pacemaker {
     /// The engine has not gone, or the manager has not parted from it.
-    pub fn has_engine(&self) -> bool {
+    pub fn has_corosync(&self) -> bool {
         self.alone.is_none()
     }
 
@@ -48,18 +48,18 @@ impl Manager {
         self.alone.as_ref().is_some_and(|alone| alone.stop_at_ms.is_none())
     }
 
-    pub(crate) fn handle_engine_gone(&mut self, now: Now) {
+    pub(crate) fn handle_corosync_gone(&mut self, now: Now) {
         self.begin(now);
         self.results.forget_sent();
         let stop_at_ms = Some(now.ms + ENGINE_WAIT_MS);
-        self.alone.get_or_insert(Alone { own_messages: VecDeque::new(), stop_at_ms });
+        self.alone.get_or_insert(CorosyncLoss { own_messages: VecDeque::new(), stop_at_ms });
     }
 
-    pub(crate) fn handle_engine_lost(&mut self, now: Now) {
+    pub(crate) fn handle_corosync_lost(&mut self, now: Now) {
         self.begin(now);
         self.results.forget_sent();
         self.alone.get_or_insert_default().stop_at_ms = None;
-        self.controller.handle_engine_lost(&env!(self));
+        self.controller.handle_corosync_lost(&env!(self));
     }
 
     /// The administrator wants this node to leave. Usually the DC moves its resources away first. A manager that has not met
@@ -70,12 +70,12 @@ impl Manager {
         if self.controller.role() != Role::Starting || !runs_something {
             return self.controller.handle_shutdown_request(&env!(self));
         }
-        if self.has_engine() {
+        if self.has_corosync() {
             let text = "This node leaves before it has met the others: stopping by itself what runs here";
             self.log.notice("pacemaker-controld", text);
             self.outputs.push_back(Output::Part { is_asked: true });
         } else if !self.gives_up() {
-            self.handle_engine_lost(now);
+            self.handle_corosync_lost(now);
         }
     }
 

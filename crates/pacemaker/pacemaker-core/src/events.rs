@@ -5,10 +5,10 @@ use controller::{Env, Role};
 use event_log::{Entry, Event};
 use xml::{Document, Element};
 
-use crate::core::{Manager, env};
+use crate::core::{Pacemaker, env};
 use crate::output::{Members, Output};
 
-impl Manager {
+impl Pacemaker {
     fn wall_ms(&self) -> i64 {
         self.now.wall_s.saturating_mul(1_000).saturating_add(i64::from(self.now.wall_ns / 1_000_000))
     }

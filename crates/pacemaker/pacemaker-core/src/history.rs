@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use base::NodeId;
 use xml::{Document, Element};
 
-use crate::core::{Identity, Manager};
+use crate::core::{Identity, Pacemaker};
 
 /// The content of `<lrm>`. Each resource has a document of its own, so a result costs the same however many there are.
 #[derive(Debug)]
@@ -105,7 +105,7 @@ fn results_of(resource: Element<'_>) -> BTreeSet<[Option<&str>; 3]> {
     resource.children().map(|op| ["id", "call-id", "transition-magic"].map(|name| op.attr(name))).collect()
 }
 
-impl Manager {
+impl Pacemaker {
     /// The DC has written what this node told when it joined. Results that came between are older in the CIB than that, and
     /// are written again: otherwise an operation that has ended would seem to run for ever.
     pub(crate) fn restore_history(&mut self, change: &Document) {

@@ -1,17 +1,17 @@
-//! What can happen to a manager, as one type: the driver gives it to [`Manager::handle`], and a recording is a list of it.
+//! What can happen to a manager, as one type: the driver gives it to [`Pacemaker::handle`], and a recording is a list of it.
 
 use std::collections::BTreeSet;
 use std::net::IpAddr;
 
 use base::NodeId;
 use cib::Kept;
-use controller::Tie;
+use controller::FenceRace;
 use executor::{Agent, Finish, Stamp};
 use serde::{Deserialize, Serialize};
 use xml::Document;
 
 use crate::clients::{Request, Service};
-use crate::core::{Manager, Now};
+use crate::core::{Now, Pacemaker};
 use crate::output::{Group, Members};
 use crate::recording::format::{KeptOnDisk, text};
 
@@ -24,15 +24,16 @@ pub enum Input {
     SavedAttributes(#[serde(with = "text")] Document),
     /// The first one.
     Start,
-    /// The second one, if an earlier manager of this node has left it: [`Output::KeepTurns`](crate::Output::KeepTurns).
-    Turns(Tie),
+    /// The second one, if an earlier manager of this node has left it: [`Output::SaveFenceRace`](crate::Output::KeepTurns).
+    #[serde(rename = "turns")]
+    FenceRace(FenceRace),
     /// The engine's present ring has stood since then, in ms of the monotonic clock. Given behind those two, if it is known.
     Ring {
         since_ms: u64,
     },
     /// To be given once in each turn of the driver: it also does what a change of the configuration asks for.
     Timeout,
-    /// [`Manager::write_collected`] has something to write.
+    /// [`Pacemaker::write_collected`] has something to write.
     Collected,
     /// A client has connected; `name` is what to call it until it says its name.
     Connected {
@@ -90,7 +91,7 @@ pub enum Input {
         call_id: i32,
         finish: Finish,
     },
-    /// The file of an agent: [`Output::LookAtAgent`](crate::Output::LookAtAgent) asks for it.
+    /// The file of an agent: [`Output::StatAgent`](crate::Output::LookAtAgent) asks for it.
     AgentFile {
         agent: Agent,
         stamp: Option<Stamp>,
@@ -121,19 +122,21 @@ pub enum Input {
     /// Somebody wants this node to leave the cluster.
     ShutdownRequest,
     /// The engine has closed its connections. It may come back soon: then the driver begins anew with another manager.
-    EngineGone,
+    #[serde(rename = "engine_gone")]
+    CorosyncGone,
     /// The engine is gone for good: everything that runs here is stopped, then the manager leaves. It comes to this by
-    /// itself some time after [`Input::EngineGone`].
-    EngineLost,
+    /// itself some time after [`Input::CorosyncGone`].
+    #[serde(rename = "engine_lost")]
+    CorosyncLost,
 }
 
-impl Manager {
-    /// Takes what has happened. What follows from it comes out of [`Manager::poll_output`].
+impl Pacemaker {
+    /// Takes what has happened. What follows from it comes out of [`Pacemaker::poll_output`].
     pub fn handle(&mut self, now: Now, input: Input) {
         match input {
             Input::SavedAttributes(saved) => self.restore_attributes(now, &saved),
             Input::Start => self.handle_start(now),
-            Input::Turns(turns) => self.controller.take_turns(now.ms, turns),
+            Input::FenceRace(turns) => self.controller.restore_fence_race(now.ms, turns),
             Input::Ring { since_ms } => self.controller.note_ring(since_ms),
             Input::Timeout => self.handle_timeout(now),
             Input::Collected => {
@@ -154,9 +157,9 @@ impl Manager {
                 self.handle_unreadable(now, group, &from, is_direct, &text);
             }
             Input::Decision { id, recheck_ms, graph } => {
-                self.handle_decision(now, id, Ok((&graph, recheck_ms)));
+                self.handle_graph(now, id, Ok((&graph, recheck_ms)));
             }
-            Input::NoDecision { id, reason } => self.handle_decision(now, id, Err(&reason)),
+            Input::NoDecision { id, reason } => self.handle_graph(now, id, Err(&reason)),
             Input::OperationEnd { call_id, finish } => self.handle_operation_end(now, call_id, finish),
             Input::AgentFile { agent, stamp } => self.handle_agent_file(now, &agent, stamp),
             Input::FenceAgentEnd { run, ended } => self.handle_fence_agent_end(now, run, ended),
@@ -168,8 +171,8 @@ impl Manager {
             Input::Load(load) => self.handle_load(now, load),
             Input::Saved { number, kept } => self.handle_saved(now, number, kept),
             Input::ShutdownRequest => self.handle_shutdown_request(now),
-            Input::EngineGone => self.handle_engine_gone(now),
-            Input::EngineLost => self.handle_engine_lost(now),
+            Input::CorosyncGone => self.handle_corosync_gone(now),
+            Input::CorosyncLost => self.handle_corosync_lost(now),
         }
     }
 }

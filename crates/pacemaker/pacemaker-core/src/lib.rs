@@ -1,9 +1,9 @@
 //! The manager of one node as a sans-IO core: the copy of the CIB, the history, the controller, the executor, node
 //! attributes, the fencer, and all that passes between them. The daemon and the simulator drive the same one.
 //!
-//! Read [`Manager`] first. Give it what arrives ([`Manager::handle`]), and after each [`Input`] carry out [`Manager::poll_output`]
+//! Read [`Pacemaker`] first. Give it what arrives ([`Pacemaker::handle`]), and after each [`Input`] carry out [`Pacemaker::poll_output`]
 //! until there is nothing left; some outputs want an answer, which may be given at once. When all that waits has been
-//! handled, [`Manager::write_collected`] writes what the turn has brought together. [`Manager::poll_timeout`] tells
+//! handled, [`Pacemaker::write_collected`] writes what the turn has brought together. [`Pacemaker::poll_timeout`] tells
 //! when [`Input::Timeout`] is due at the latest.
 
 mod acl;
@@ -35,7 +35,7 @@ mod start_params;
 mod virtual_ips;
 
 pub use clients::{Answer, Client, Clients, DAEMON_USER, Request, Service};
-pub use core::{Config, Identity, Manager, Now};
+pub use core::{Config, Identity, Now, Pacemaker};
 pub use corosync_loss::ENGINE_WAIT_MS;
 pub use input::Input;
 pub use output::{Group, Level, Line, Members, Output};

@@ -8,7 +8,7 @@ use controller::{Env, TransitionKey};
 use executor::{Agent, Finish, FinishStatus, Kill, Operation, Output as Wish, Report, Stamp};
 use xml::{Document, Element, NodeId};
 
-use crate::core::{Manager, Now, env};
+use crate::core::{Now, Pacemaker, env};
 use crate::metadata_cache::Admission;
 use crate::orphans::is_configured;
 use crate::output::Output;
@@ -19,7 +19,7 @@ const POSTPONED_MS: u64 = 300_000;
 /// Stands for the DC's UUID in the transition key of a result that no transition asked for.
 const NO_DC: &str = "xxxxxxxx-xxxx-xxxx-xxxx-xxxxxxxxxxxx";
 
-impl Manager {
+impl Pacemaker {
     /// An operation that the DC asks for.
     pub(crate) fn invoke(&mut self, op: Element<'_>) {
         match op.attr("operation") {
@@ -33,14 +33,14 @@ impl Manager {
                     ..self.acknowledgement(op, "start", 0)
                 };
                 self.controller.request_shutdown(&env!(self));
-                self.tell_dc(&record);
+                self.send_to_dc(&record);
             }
             _ => match Operation::read(op) {
                 Ok(operation) => {
-                    self.locks.note_order(&operation.resource, op);
+                    self.locks.note_action(&operation.resource, op);
                     self.order(operation);
                 }
-                Err(error) => self.refuse_order(op, &error.to_string()),
+                Err(error) => self.refuse_action(op, &error.to_string()),
             },
         }
     }
@@ -50,7 +50,7 @@ impl Manager {
         self.started.apply(&self.cib, &mut operation);
         match self.described.admit(operation) {
             Admission::Run(operation) => self.execute(operation),
-            Admission::Look(agent) => self.outputs.push_back(Output::LookAtAgent(agent)),
+            Admission::Look(agent) => self.outputs.push_back(Output::StatAgent(agent)),
             Admission::Wait => {}
         }
     }
@@ -83,12 +83,12 @@ impl Manager {
         let call_id = self.executor.execute(now, self.now.wall_s, operation);
         if let Some(operation) = early {
             let finish = Finish::new(FinishStatus::Done, operation.target_rc, "");
-            self.tell_dc(&self.record_of(&self.report(operation, call_id, finish)));
+            self.send_to_dc(&self.record_of(&self.report(operation, call_id, finish)));
         }
     }
 
     /// An order that cannot be carried out: whoever waits for its end hears at once that it has failed.
-    pub(crate) fn refuse_order(&mut self, op: Element<'_>, reason: &str) {
+    pub(crate) fn refuse_action(&mut self, op: Element<'_>, reason: &str) {
         let key = op.attr("operation_key").unwrap_or("");
         let named = key.rsplitn(3, '_').nth(2).unwrap_or("");
         let resource = op.child("primitive").and_then(|p| p.attr("id")).unwrap_or(named).to_string();
@@ -100,7 +100,7 @@ impl Manager {
         let call_id = self.executor.next_call();
         let report = self.report(operation, call_id, finish);
         if report.operation.resource.is_empty() || report.operation.agent.class.is_empty() {
-            self.tell_dc(&self.record_of(&report));
+            self.send_to_dc(&self.record_of(&report));
         } else {
             self.record(&report);
         }
@@ -114,13 +114,13 @@ impl Manager {
         let known = self.executor.cancel(self.now.wall_s, resource, &name.into(), interval_ms);
         self.remove_entry(resource, &controller::history::operation_key(resource, name, interval_ms));
         let call_id = known.map_or(-1, |(call_id, _)| call_id);
-        self.tell_dc(&Record { call_id, ..self.acknowledgement(op, name, interval_ms) });
+        self.send_to_dc(&Record { call_id, ..self.acknowledgement(op, name, interval_ms) });
     }
 
     fn delete(&mut self, op: Element<'_>) {
         let Some(resource) = op.child("primitive").and_then(|p| p.attr("id")) else { return };
         self.forget_resource(resource);
-        self.tell_dc(&self.acknowledgement(op, "delete", 0));
+        self.send_to_dc(&self.acknowledgement(op, "delete", 0));
     }
 
     /// The successful result of an action that needs no agent.
@@ -130,7 +130,7 @@ impl Manager {
     }
 
     /// Sends a result that is not kept in the history to the DC, or to this node's controller if it asked itself.
-    fn tell_dc(&mut self, record: &Record) {
+    fn send_to_dc(&mut self, record: &Record) {
         let is_own =
             TransitionKey::parse(&record.transition_key).is_some_and(|key| key.uuid == self.config.uuid);
         let dc = if is_own { Some(self.identity.name.as_str()) } else { self.controller.dc_name() };
@@ -221,7 +221,10 @@ impl Manager {
         if report.finish.is_some() {
             self.alert_result(&record);
         }
-        self.note_look(&report.operation, record.status == OpStatus::Done && matches!(record.rc, 0 | 7 | 8));
+        self.note_orphan_probe(
+            &report.operation,
+            record.status == OpStatus::Done && matches!(record.rc, 0 | 7 | 8),
+        );
         if record.status == OpStatus::Done {
             self.floating.note(&report.operation, record.rc);
         }
@@ -233,7 +236,7 @@ impl Manager {
             if record.status != OpStatus::Pending {
                 self.forget_beginning(&record);
                 let record = self.without_failed_notification(record);
-                self.tell_dc(&record);
+                self.send_to_dc(&record);
             }
             return;
         }
@@ -301,7 +304,7 @@ impl Manager {
             self.forget_start(resource);
         }
         self.forget_history(resource);
-        self.strays_looked_for = None;
+        self.orphans_probed = None;
     }
 
     /// Removes all results of a resource, here and in the CIB.

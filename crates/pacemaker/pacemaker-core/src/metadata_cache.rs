@@ -22,7 +22,7 @@ struct Known {
 
 /// Metadata of the agents of this node.
 #[derive(Debug)]
-pub(crate) struct Described {
+pub(crate) struct MetadataCache {
     agents: Option<OwnAgents>,
     /// By provider and type.
     known: BTreeMap<(String, String), Known>,
@@ -42,9 +42,9 @@ pub(crate) enum Admission {
     Wait,
 }
 
-impl Described {
-    pub fn new(agents: Option<OwnAgents>) -> Described {
-        Described {
+impl MetadataCache {
+    pub fn new(agents: Option<OwnAgents>) -> MetadataCache {
+        MetadataCache {
             agents,
             known: BTreeMap::new(),
             own: BTreeMap::new(),
@@ -184,7 +184,7 @@ mod tests {
 
     #[test]
     fn an_agent_is_asked_once_and_orders_keep_their_order() {
-        let mut described = Described::new(None);
+        let mut described = MetadataCache::new(None);
         let Admission::Look(agent) = described.admit(order("a", "start")) else { panic!("not asked") };
         let file = Some((1, 2, 3));
         let question = described.looked(&agent, file).remove(0);

@@ -3,9 +3,9 @@
 
 use xml::{Document, Element};
 
-use crate::core::Manager;
+use crate::core::Pacemaker;
 
-impl Manager {
+impl Pacemaker {
     /// Why a change must not be made, if a member cannot read what comes of it: as the details of a refusal.
     pub(crate) fn unreadable_elsewhere(&self, change: &Document) -> Option<Document> {
         let schema = wanted_schema(change.root_element())?;

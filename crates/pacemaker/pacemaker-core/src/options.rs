@@ -6,7 +6,7 @@ use cib_model::rules::RuleInput;
 use controller::alerts::Alert;
 use controller::{Env, Load, Throttle};
 
-use crate::core::{Manager, Now, env};
+use crate::core::{Now, Pacemaker, env};
 
 /// Agents that run at once for each processor, when nothing is configured.
 const AGENTS_PER_PROCESSOR: usize = 2;
@@ -16,7 +16,7 @@ const OVERLOAD_FACTOR: usize = 4;
 /// Default of `load-threshold`, in percent.
 const LOAD_THRESHOLD: f64 = 80.0;
 
-impl Manager {
+impl Pacemaker {
     /// To be called often: it does something only when the configuration has changed.
     pub(crate) fn follow_configuration(&mut self) {
         let epochs = self.cib.epochs();

@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 use executor::Operation;
 use xml::Document;
 
-use crate::core::Manager;
+use crate::core::Pacemaker;
 
 /// Key of a look that no transition has asked for; 7 is "not running".
 const NOBODYS_KEY: &str = "-1:-1:7:00000000-0000-0000-0000-000000000000";
@@ -21,19 +21,19 @@ pub(crate) fn is_configured(cib: &Document, resource: &str) -> bool {
         .is_some_and(|resources| resources.find_id(id).is_some())
 }
 
-impl Manager {
+impl Pacemaker {
     /// To be called often: it does something only when the configuration has changed.
-    pub(crate) fn look_for_strays(&mut self) {
+    pub(crate) fn probe_orphans(&mut self) {
         if self.controller.dc_name().is_none() {
             return;
         }
         let root = self.cib.root();
         let version =
             ["admin_epoch", "epoch"].map(|name| self.cib.attr(root, name).unwrap_or("").to_string());
-        if self.strays_looked_for.as_ref() == Some(&version) {
+        if self.orphans_probed.as_ref() == Some(&version) {
             return;
         }
-        self.strays_looked_for = Some(version.clone());
+        self.orphans_probed = Some(version.clone());
         let unknown: Vec<&str> =
             self.started.resources().map(|(id, _)| id).filter(|id| !self.history.contains(id)).collect();
         if unknown.is_empty() {
@@ -45,10 +45,10 @@ impl Manager {
             .flat_map(|all| all.descendants())
             .filter_map(|rsc| rsc.attr("id"))
             .collect();
-        let is_stray = |id: &str| !configured.contains(id.split(':').next().unwrap_or(id));
+        let is_orphan = |id: &str| !configured.contains(id.split(':').next().unwrap_or(id));
         // To ask again at once gets the same answer, without an end.
-        let is_unclear = |id: &str| self.unclear_strays.get(id) == Some(&version);
-        let strays = unknown.into_iter().filter(|id| is_stray(id) && !is_unclear(id));
+        let is_unclear = |id: &str| self.unresolved_orphans.get(id) == Some(&version);
+        let strays = unknown.into_iter().filter(|id| is_orphan(id) && !is_unclear(id));
         let strays: Vec<String> = strays.map(str::to_string).collect();
         for id in strays {
             let text = format!("{id} was started here and is in no configuration any more: looking at it");
@@ -58,10 +58,10 @@ impl Manager {
     }
 
     /// An agent that cannot tell whether the resource runs is asked again when the configuration has changed.
-    pub(crate) fn note_look(&mut self, operation: &Operation, is_clear: bool) {
+    pub(crate) fn note_orphan_probe(&mut self, operation: &Operation, is_clear: bool) {
         let says_nothing = operation.transition_key == NOBODYS_KEY && !is_clear;
-        if let Some(version) = self.strays_looked_for.clone().filter(|_| says_nothing) {
-            self.unclear_strays.insert(operation.resource.clone(), version);
+        if let Some(version) = self.orphans_probed.clone().filter(|_| says_nothing) {
+            self.unresolved_orphans.insert(operation.resource.clone(), version);
         }
     }
 

@@ -3,7 +3,7 @@
 use std::collections::VecDeque;
 
 use base::NodeId;
-use controller::Tie;
+use controller::FenceRace;
 use controller::alerts::{Alert, Event};
 use executor::{Agent, Operation};
 use serde::{Deserialize, Serialize};
@@ -93,15 +93,15 @@ pub enum Output {
         call_id: i32,
     },
     /// Look at an agent's file; answer with [`Input::AgentFile`](crate::Input::AgentFile).
-    LookAtAgent(Agent),
+    StatAgent(Agent),
     /// Keep what a resource is started with for the next manager of this node, or (`None`) forget it.
     Remember {
         resource: String,
         start: Option<Start>,
     },
     /// Keep the turns of two nodes that have lost each other for the next manager of this node, which gets them as
-    /// [`Input::Turns`](crate::Input::Turns), or (`None`) forget them.
-    KeepTurns(Option<Tie>),
+    /// [`Input::FenceRace`](crate::Input::FenceRace), or (`None`) forget them.
+    SaveFenceRace(Option<FenceRace>),
     /// Save this node's transient attributes for a restart after a crash, or (`None`) discard them. They must not outlive
     /// the Corosync process.
     SaveAttributes(Option<Document>),
@@ -109,7 +109,7 @@ pub enum Output {
     RunFenceAgent(fencer::Run),
     KillFenceAgent(u64),
     /// See whether a watchdog's daemon runs; answer with [`Input::Watchdog`](crate::Input::Watchdog).
-    LookForWatchdog,
+    CheckWatchdog,
     /// Call an alert's program; `number` counts this node's calls.
     Alert {
         alert: Alert,
@@ -135,7 +135,7 @@ pub enum Output {
     /// End this host at once.
     EndHost,
     /// Hear and tell the other nodes nothing any more, and answer with
-    /// [`Input::EngineLost`](crate::Input::EngineLost). It is a failure unless an administrator has asked for it.
+    /// [`Input::CorosyncLost`](crate::Input::CorosyncLost). It is a failure unless an administrator has asked for it.
     Part {
         is_asked: bool,
     },

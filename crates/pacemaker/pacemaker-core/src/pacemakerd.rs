@@ -9,7 +9,7 @@ use controller::message::response;
 use xml::{Document, Element};
 
 use crate::clients::{Answer, Clients, Request, Service};
-use crate::core::Manager;
+use crate::core::Pacemaker;
 use crate::input::Input;
 
 const INDETERMINATE: i32 = 112;
@@ -51,7 +51,7 @@ pub(crate) struct Shutdown {
     pub has_failed: bool,
 }
 
-impl Manager {
+impl Pacemaker {
     pub(crate) fn manager_request(&mut self, request: Request) {
         let state = match self.controller.role() {
             _ if self.controller.is_shutting_down() => State::ShuttingDown,

@@ -12,7 +12,7 @@ use cib::{Operation, options};
 use controller::history::status_of;
 use xml::{Document, Element, NodeId};
 
-use crate::core::{Manager, Now};
+use crate::core::{Now, Pacemaker};
 
 /// Call number of these changes: the last one that a real Pacemaker reads.
 pub(crate) const CALL: u32 = i32::MAX.unsigned_abs();
@@ -106,8 +106,8 @@ fn place_of(op: Element<'_>) -> Option<String> {
     Some(format!("{} {}", op.parent()?.attr("id")?, op.attr("id")?))
 }
 
-impl Manager {
-    /// Takes an `<lrm_resource>` with new results; [`Manager::write_results`] writes it.
+impl Pacemaker {
+    /// Takes an `<lrm_resource>` with new results; [`Pacemaker::write_results`] writes it.
     pub(crate) fn add_result(&mut self, entry: &Document) {
         let mut results = std::mem::take(&mut self.results);
         if !results.add(entry, || self.empty_state()) {

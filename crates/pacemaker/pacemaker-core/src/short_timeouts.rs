@@ -6,7 +6,7 @@
 
 use xml::{Document, Element};
 
-use crate::core::Manager;
+use crate::core::Pacemaker;
 use crate::output::Output;
 
 /// Agents that only assign an address, as provider and type.
@@ -60,7 +60,7 @@ impl ShortTimeouts {
     }
 }
 
-impl Manager {
+impl Pacemaker {
     /// True while a false failure verdict can do no damage in this cluster. The driver tells Corosync before it carries
     /// out the next output.
     pub fn wants_short_timeouts(&self) -> bool {

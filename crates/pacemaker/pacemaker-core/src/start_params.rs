@@ -12,7 +12,7 @@ use executor::{Agent, Operation, is_meta};
 use serde::{Deserialize, Serialize};
 use xml::Document;
 
-use crate::core::Manager;
+use crate::core::Pacemaker;
 use crate::lrm::is_probe;
 use crate::orphans::is_configured;
 use crate::output::Output;
@@ -97,7 +97,7 @@ impl Started {
     }
 }
 
-impl Manager {
+impl Pacemaker {
     pub(crate) fn remember_start(&mut self, operation: &Operation, source: Source) {
         if let Some(start) = self.started.remember(operation, source) {
             let resource = operation.resource.clone();

@@ -8,9 +8,9 @@ use executor::Operation;
 
 /// Which resource holds which address here.
 #[derive(Debug, Default)]
-pub(crate) struct Floating(BTreeMap<IpAddr, String>);
+pub(crate) struct VirtualIps(BTreeMap<IpAddr, String>);
 
-impl Floating {
+impl VirtualIps {
     /// Takes note of a result: a start or a monitor that succeeded holds the address, a stop frees it.
     pub fn note(&mut self, operation: &Operation, rc: i32) {
         if operation.agent.kind != "IPaddr2" {

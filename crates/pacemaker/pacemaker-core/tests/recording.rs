@@ -10,7 +10,7 @@ use cib_model::iso8601::Zone;
 use controller::Age;
 use executor::{Agent, Finish, FinishStatus, OwnAgents};
 use pacemaker_core::recording::{Ending, Origin, Problem, Recorder, Replay, Step};
-use pacemaker_core::{Config, Group, Identity, Input, Manager, Now, Output, Request, Service, Start};
+use pacemaker_core::{Config, Group, Identity, Input, Now, Output, Pacemaker, Request, Service, Start};
 use xml::Document;
 
 const NO_AGENTS: OwnAgents = OwnAgents { is_instant: |_| false, metadata: |_| None };
@@ -40,13 +40,13 @@ fn parts(resources: &str) -> (Identity, Config, cib::State) {
          <configuration><crm_config/><nodes><node id='1' uname='n1'/><node id='2' uname='n2'/></nodes>\
          <resources>{resources}</resources><constraints/></configuration><status/></cib>"
     );
-    let standing = cib::Standing::default();
+    let standing = cib::Generation::default();
     (identity, config, cib::State { cib: Document::parse(&cib).unwrap(), standing, base: None })
 }
 
 /// A manager whose configuration has secrets, and its recording up to now.
 struct Played {
-    manager: Manager,
+    manager: Pacemaker,
     recorder: Recorder,
     text: String,
 }
@@ -64,7 +64,7 @@ impl Played {
         let origin =
             Origin { now: now(1), identity: &identity, config: &config, state: &state, started: &started };
         let (recorder, text) = Recorder::start(&origin, BTreeSet::from(["door".to_string()]));
-        let manager = Manager::new(now(1), identity, config, state, started);
+        let manager = Pacemaker::new(now(1), identity, config, state, started);
         let mut played = Played { manager, recorder, text };
         played.hear(2, Input::Start);
         let (name, user) = ("9".into(), "root".into());
@@ -241,8 +241,8 @@ fn a_damaged_recording_is_played_or_refused() {
 fn who_loses_its_engine_before_it_has_joined_looks_for_what_runs() {
     let (identity, config, state) =
         parts("<primitive id='vip' class='ocf' provider='pacemaker' type='Dummy'/>");
-    let mut manager = Manager::new(now(1), identity, config, state, BTreeMap::new());
-    manager.handle(now(1), Input::EngineLost);
+    let mut manager = Pacemaker::new(now(1), identity, config, state, BTreeMap::new());
+    manager.handle(now(1), Input::CorosyncLost);
     let mut outputs = std::iter::from_fn(|| manager.poll_output());
     let cib = outputs.find_map(|output| match output {
         Output::Schedule { cib, .. } => Some(cib),

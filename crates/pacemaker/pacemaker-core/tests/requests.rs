@@ -8,7 +8,7 @@ use base::NodeId;
 use cib::{Operation, options};
 use cib_model::iso8601::Zone;
 use controller::Age;
-use pacemaker_core::{Config, Group, Identity, Input, Manager, Members, Now, Output, Request, Service};
+use pacemaker_core::{Config, Group, Identity, Input, Members, Now, Output, Pacemaker, Request, Service};
 use xml::Document;
 
 /// `reader` may read everything except the device `hidden`, and may change `shown`.
@@ -24,7 +24,7 @@ const ROOT: u64 = 1;
 const READER: u64 = 2;
 const NOW: Now = Now { ms: 1, wall_s: 1_800_000_000, wall_ns: 0, age: Age { seconds: 0, nanoseconds: 1 } };
 
-struct Node(Manager);
+struct Node(Pacemaker);
 
 impl Node {
     fn new() -> Node {
@@ -46,7 +46,7 @@ impl Node {
         };
         let state =
             cib::State { cib: Document::parse(CIB).unwrap(), standing: Default::default(), base: None };
-        let mut node = Node(Manager::new(NOW, identity, config, state, BTreeMap::new()));
+        let mut node = Node(Pacemaker::new(NOW, identity, config, state, BTreeMap::new()));
         node.handle(Input::Start);
         node.handle(Input::Members {
             group: Group::Cib,

@@ -38,7 +38,7 @@ pub struct Member {
 
 /// What a group reports.
 #[derive(Debug)]
-pub enum BusEvent {
+pub enum GroupEvent {
     Message {
         node: NodeId,
         message: PeerMessage,
@@ -114,14 +114,14 @@ impl Member {
     ///
     /// # Errors
     /// What the engine says; the connection is of no more use then.
-    pub fn poll(&mut self) -> Result<Option<BusEvent>, Error> {
+    pub fn poll(&mut self) -> Result<Option<GroupEvent>, Error> {
         next(|| self.cpg.poll_event())
     }
 }
 
 /// The next event that means something. `None` only when nothing is left: until then the engine takes us for awake
 /// and does not wake us.
-fn next(mut poll: impl FnMut() -> Result<Option<CpgEvent>, Error>) -> Result<Option<BusEvent>, Error> {
+fn next(mut poll: impl FnMut() -> Result<Option<CpgEvent>, Error>) -> Result<Option<GroupEvent>, Error> {
     while let Some(event) = poll()? {
         if let Some(event) = report(event) {
             return Ok(Some(event));
@@ -131,16 +131,16 @@ fn next(mut poll: impl FnMut() -> Result<Option<CpgEvent>, Error>) -> Result<Opt
 }
 
 /// What an event of the group means for the manager, if anything: the quorum service tells of changes of the ring.
-fn report(event: CpgEvent) -> Option<BusEvent> {
+fn report(event: CpgEvent) -> Option<GroupEvent> {
     match event {
         CpgEvent::Message { node, data, .. } => Some(match PeerMessage::decode(&data) {
-            Ok(message) => BusEvent::Message { node, message },
-            Err(error) => BusEvent::Garbled { node, reason: error.to_string() },
+            Ok(message) => GroupEvent::Message { node, message },
+            Err(error) => GroupEvent::Garbled { node, reason: error.to_string() },
         }),
         CpgEvent::Membership { members, left, .. } => {
             let Losses { dead, hosts_up, after_pause } = Losses::of(&left);
             let nodes = members.iter().map(|member| member.node).collect();
-            Some(BusEvent::Members(Members { nodes, dead, hosts_up, after_pause }))
+            Some(GroupEvent::Members(Members { nodes, dead, hosts_up, after_pause }))
         }
         CpgEvent::Ring { .. } => None,
     }
@@ -163,7 +163,7 @@ mod tests {
             CpgEvent::Message { group: b"cib\0".to_vec(), node: NodeId(2), pid: 5, data: vec![1, 2, 3] };
         let mut waiting = VecDeque::from([ring(), ring(), message, ring()]);
         let first = next(|| Ok(waiting.pop_front())).unwrap();
-        assert!(matches!(first, Some(BusEvent::Garbled { node: NodeId(2), .. })), "{first:?}");
+        assert!(matches!(first, Some(GroupEvent::Garbled { node: NodeId(2), .. })), "{first:?}");
         assert!(next(|| Ok(waiting.pop_front())).unwrap().is_none());
         assert!(waiting.is_empty(), "the ring's event was left");
     }

@@ -12,7 +12,7 @@ use cib_model::iso8601::Zone;
 use controller::Age;
 use corosync_client::{Cfg, CfgEvent, Quorum, QuorumEvent};
 use pacemaker_core::recording::Origin;
-use pacemaker_core::{Group, Identity, Input, Level, Manager, Now, Output, Request};
+use pacemaker_core::{Group, Identity, Input, Level, Now, Output, Pacemaker, Request};
 use runner::{Runner, own_agents};
 use sys::accounts::groups_of;
 use sys::poll::{Interest, Poller, Ready};
@@ -22,9 +22,9 @@ use xml::Document;
 
 use crate::addresses::{Network, Vanished};
 use crate::alerts::Alerts;
-use crate::cpg::{BusEvent, Member};
+use crate::cpg::{GroupEvent, Member};
 use crate::endpoints::{Endpoints, SERVICES};
-use crate::event_store::{self, Story};
+use crate::event_store::{self, EventStore};
 use crate::event_sync::{self, Gap, Told};
 use crate::fence::agents::Agents;
 use crate::load::LoadSampler;
@@ -32,7 +32,7 @@ use crate::log::Log;
 use crate::pe_inputs::Series;
 use crate::recording::Recording;
 use crate::saver::Saver;
-use crate::scheduler_thread::{Decision, Policy};
+use crate::scheduler_thread::{Decision, SchedulerThread};
 use crate::settings::{EMERGENCY_KEYS, Settings, end_host, is_on_host};
 use crate::short_timeouts::ShortTimeouts;
 use crate::{attributes, debug, fence_race, start_params};
@@ -78,17 +78,17 @@ pub struct Daemon {
     pub(crate) cfg: Cfg,
     pub(crate) bus: Vec<Member>,
     pub(crate) endpoints: Endpoints,
-    pub(crate) manager: Manager,
+    pub(crate) manager: Pacemaker,
     /// What happens to the manager, written down if the administrator wants it.
     recording: Option<Recording>,
     pub(crate) saver: Saver,
-    pub(crate) story: Story,
+    pub(crate) story: EventStore,
     /// What this node has not seen, until another one is asked for it.
     missed: Option<Gap>,
     pub(crate) runner: Runner,
     pub(crate) fence_agents: Agents,
     pub(crate) alerts: Alerts,
-    pub(crate) policy: Policy,
+    pub(crate) policy: SchedulerThread,
     load: LoadSampler,
     /// Without it (no netlink) lost addresses are noticed at the next monitor only.
     pub(crate) watcher: Option<Watcher>,
@@ -100,7 +100,7 @@ pub struct Daemon {
     pub(crate) learn_at_ms: Option<u64>,
     pub(crate) exit: Option<i32>,
     /// The engine is gone.
-    pub(crate) orphan: Option<crate::reconnect::Orphan>,
+    pub(crate) orphan: Option<crate::reconnect::Reconnect>,
 }
 
 pub(crate) fn now() -> Now {
@@ -147,7 +147,7 @@ impl Daemon {
         if let Some(watcher) = &watcher {
             poller.add(watcher, TOKEN_ADDRESSES, Interest::READ)?;
         }
-        let policy = Policy::start()?;
+        let policy = SchedulerThread::start()?;
         poller.add(policy.wake(), TOKEN_POLICY, Interest::READ)?;
         let mut quorum = Quorum::open()?;
         quorum.track(true, true)?;
@@ -167,7 +167,7 @@ impl Daemon {
         let (now, config) = (now(), facts(&settings, uuid));
         let origin = Origin { now, identity: &identity, config: &config, state: &state, started: &started };
         let recording = Recording::start(&settings, &log, &origin);
-        let manager = Manager::new(now, identity.clone(), config, state, started);
+        let manager = Pacemaker::new(now, identity.clone(), config, state, started);
         log.notice("pacemakerd", &format!("Started on {} (node {})", identity.name, identity.id));
         Ok(Daemon {
             identity,
@@ -184,7 +184,7 @@ impl Daemon {
             manager,
             recording,
             saver,
-            story: Story::start(Path::new(event_store::DIRECTORY)),
+            story: EventStore::start(Path::new(event_store::DIRECTORY)),
             missed: Some(missed),
             alerts: Alerts::default(),
             policy,
@@ -250,7 +250,7 @@ impl Daemon {
             self.tell(crate::sbd::look());
         }
         if let Some(turns) = fence_race::read(Path::new(fence_race::FILE)) {
-            self.tell(Input::Turns(turns));
+            self.tell(Input::FenceRace(turns));
         }
         if let Some(since_ms) = crate::node::ring_since_ms(self.identity.id, sys::clock::monotonic_ms()) {
             self.tell(Input::Ring { since_ms });
@@ -286,7 +286,7 @@ impl Daemon {
             self.alerts.poll_timeout(),
             self.short_timeouts.poll_timeout(),
             self.vanished.poll_timeout(),
-            self.orphan.as_ref().and_then(crate::reconnect::Orphan::poll_timeout),
+            self.orphan.as_ref().and_then(crate::reconnect::Reconnect::poll_timeout),
         ];
         let wait = next.into_iter().flatten().min().map(|at| Duration::from_millis(at.saturating_sub(now)));
         if self.bus.iter().any(Member::has_queue) {
@@ -302,8 +302,8 @@ impl Daemon {
         if due(self.alerts.poll_timeout()) {
             self.alerts_timeout(now_ms);
         }
-        if due(self.orphan.as_ref().and_then(crate::reconnect::Orphan::poll_timeout)) {
-            self.look_for_engine(now_ms);
+        if due(self.orphan.as_ref().and_then(crate::reconnect::Reconnect::poll_timeout)) {
+            self.try_reconnect(now_ms);
         }
         if due(self.learn_at_ms) {
             self.learn_nodes();
@@ -319,7 +319,7 @@ impl Daemon {
         self.tell(Input::Timeout);
         for index in 0..self.bus.len() {
             if let Err(error) = self.bus[index].flush() {
-                self.lost_engine(&error);
+                self.lost_corosync(&error);
             }
         }
     }
@@ -388,7 +388,7 @@ impl Daemon {
                 }
                 Ok(Some(QuorumEvent::Nodes { .. })) => {}
                 Ok(None) => return,
-                Err(error) => return self.lost_engine(&error),
+                Err(error) => return self.lost_corosync(&error),
             }
         }
     }
@@ -402,11 +402,11 @@ impl Daemon {
                     let text = "The engine was asked to end; refused as long as the manager runs";
                     self.log.notice("pacemakerd", text);
                     if let Err(error) = self.cfg.reply_to_shutdown(false) {
-                        return self.lost_engine(&error);
+                        return self.lost_corosync(&error);
                     }
                 }
                 Ok(None) => return,
-                Err(error) => return self.lost_engine(&error),
+                Err(error) => return self.lost_corosync(&error),
             }
         }
     }
@@ -421,23 +421,23 @@ impl Daemon {
                     self.pump();
                 }
                 Ok(None) => return,
-                Err(error) => return self.lost_engine(&error),
+                Err(error) => return self.lost_corosync(&error),
             }
         }
     }
 
-    fn bus_event(&mut self, group: Group, event: BusEvent) {
+    fn bus_event(&mut self, group: Group, event: GroupEvent) {
         match event {
-            BusEvent::Members(members) => {
+            GroupEvent::Members(members) => {
                 if group == Group::Manager {
                     self.ask_what_was_missed(&members.nodes);
                 }
                 self.tell(Input::Members { group, members });
             }
-            BusEvent::Garbled { node, reason } => {
+            GroupEvent::Garbled { node, reason } => {
                 self.log.error("pacemakerd", &format!("A message of node {node} cannot be read: {reason}"));
             }
-            BusEvent::Message { node, message } => {
+            GroupEvent::Message { node, message } => {
                 let is_direct = !message.to_name.is_empty();
                 if is_direct && message.to_name != self.identity.name {
                     return;

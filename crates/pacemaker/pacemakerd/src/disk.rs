@@ -273,7 +273,7 @@ mod tests {
     fn state(epoch: u32) -> State {
         let text =
             format!("<cib admin_epoch='0' epoch='{epoch}' num_updates='0'><configuration/><status/></cib>");
-        let standing = cib::Standing { promised: 5, ..Default::default() };
+        let standing = cib::Generation { promised: 5, ..Default::default() };
         State { cib: Document::parse(&text).unwrap(), standing, base: None }
     }
 

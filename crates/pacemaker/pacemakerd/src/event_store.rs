@@ -29,14 +29,14 @@ pub fn file() -> PathBuf {
 }
 
 /// Where entries go.
-pub struct Story(SyncSender<Entry>);
+pub struct EventStore(SyncSender<Entry>);
 
-impl Story {
-    pub fn start(directory: &Path) -> Story {
+impl EventStore {
+    pub fn start(directory: &Path) -> EventStore {
         let (entries, waiting) = sync_channel(WAITING_MAX);
         let directory = directory.to_path_buf();
         std::thread::spawn(move || write(&directory, &waiting));
-        Story(entries)
+        EventStore(entries)
     }
 
     pub fn note(&self, entry: Entry) {

@@ -5,7 +5,7 @@ use std::fs;
 use std::io;
 use std::path::Path;
 
-use controller::Tie;
+use controller::FenceRace;
 use xml::Document;
 
 pub const FILE: &str = "/run/relevo/turns.xml";
@@ -13,14 +13,14 @@ pub const FILE: &str = "/run/relevo/turns.xml";
 const FORMAT: &str = "1";
 
 /// Reads what an earlier manager of this node has left.
-pub fn read(file: &Path) -> Option<Tie> {
+pub fn read(file: &Path) -> Option<FenceRace> {
     let doc = Document::parse(&fs::read_to_string(file).ok()?).ok()?;
     let root = doc.root_element();
     let is_true = |name: &str| root.attr(name)?.parse::<bool>().ok();
     if root.attr("version") != Some(FORMAT) {
         return None;
     }
-    Some(Tie {
+    Some(FenceRace {
         since_ms: root.attr("since")?.parse().ok()?,
         is_first: is_true("first")?,
         waits: is_true("waits")?,
@@ -31,7 +31,7 @@ pub fn read(file: &Path) -> Option<Tie> {
 ///
 /// # Errors
 /// What the system says.
-pub fn keep(file: &Path, turns: Option<Tie>) -> io::Result<()> {
+pub fn keep(file: &Path, turns: Option<FenceRace>) -> io::Result<()> {
     let Some(turns) = turns else {
         return match fs::remove_file(file) {
             Err(error) if error.kind() != io::ErrorKind::NotFound => Err(error),
@@ -57,7 +57,7 @@ mod tests {
         let directory = std::env::temp_dir().join(format!("relevo-turns-{}", std::process::id()));
         let file = directory.join("turns.xml");
         assert_eq!(read(&file), None);
-        let turns = Tie { since_ms: 12_345, is_first: false, waits: true };
+        let turns = FenceRace { since_ms: 12_345, is_first: false, waits: true };
         keep(&file, Some(turns)).unwrap();
         assert_eq!(read(&file), Some(turns));
         fs::write(&file, fs::read_to_string(&file).unwrap().replace("version=\"1\"", "version=\"2\""))

@@ -1,4 +1,4 @@
-//! The manager daemon: the manager ([`pacemaker_core::Manager`]) with its sockets, files and processes.
+//! The manager daemon: the manager ([`pacemaker_core::Pacemaker`]) with its sockets, files and processes.
 //!
 //! Read [`daemon::Daemon`] first: one thread, one poller. Every input (a client's request, a message
 //! from another node, an agent's end, a timer) is handled to its end; what the manager wants is then
@@ -75,12 +75,12 @@ pub fn run(verbose: bool) -> i32 {
                 reconnect::ENGINE_IS_BACK => start = std::time::Instant::now(),
                 status => {
                     if status == EXIT_FATAL {
-                        end_engine();
+                        stop_corosync();
                     }
                     return status;
                 }
             },
-            Err(daemon::StartError::Engine(error)) if start.elapsed() < ENGINE_WAIT => {
+            Err(daemon::StartError::Services(error)) if start.elapsed() < ENGINE_WAIT => {
                 if verbose {
                     sys::errln!("pacemakerd: waiting for corosync: {error}");
                 }
@@ -89,7 +89,7 @@ pub fn run(verbose: bool) -> i32 {
             Err(error) => {
                 sys::errln!("pacemakerd: {error}");
                 return match error {
-                    daemon::StartError::Engine(_) => 69,
+                    daemon::StartError::Services(_) => 69,
                     _ => EXIT_FATAL,
                 };
             }
@@ -109,7 +109,7 @@ fn prepare_process() {
 }
 
 /// This manager ends for good, and what it ran is for others. As long as its engine is in the ring they wait for it.
-fn end_engine() {
+fn stop_corosync() {
     let ended = corosync_client::Cfg::open()
         .and_then(|mut cfg| cfg.try_shutdown(corosync_client::ShutdownKind::Immediate));
     if let Err(error) = ended {

@@ -26,12 +26,12 @@ impl Daemon {
             Output::Send { group, to, text } => self.send(group, to.as_deref(), text),
             Output::Run { call_id, operation } => self.run_agent(call_id, operation),
             Output::Kill { call_id } => self.runner.kill(call_id),
-            Output::LookAtAgent(agent) => {
+            Output::StatAgent(agent) => {
                 let stamp = stamp(&agent);
                 self.tell(Input::AgentFile { agent, stamp });
             }
             Output::Remember { resource, start } => self.remember(&resource, start.as_ref()),
-            Output::KeepTurns(kept) => {
+            Output::SaveFenceRace(kept) => {
                 if let Err(error) = fence_race::keep(Path::new(fence_race::FILE), kept) {
                     let text = format!(
                         "When the other node was lost cannot be kept in {}: {error}",
@@ -55,7 +55,7 @@ impl Daemon {
                 }
             }
             Output::KillFenceAgent(run) => self.fence_agents.kill(run),
-            Output::LookForWatchdog => self.tell(sbd::look()),
+            Output::CheckWatchdog => self.tell(sbd::look()),
             Output::Alert { alert, event, number } => self.alert(&alert, &event, number),
             Output::Schedule { id, cib, now_s } => {
                 if !self.policy.ask(id, cib, now_s) {
@@ -80,7 +80,7 @@ impl Daemon {
     pub(crate) fn send(&mut self, group: Group, to: Option<&str>, text: String) {
         let member = self.bus.iter_mut().find(|member| member.group == group);
         if let Some(Err(error)) = member.map(|member| member.send(to, text)) {
-            self.lost_engine(&error);
+            self.lost_corosync(&error);
         }
     }
 

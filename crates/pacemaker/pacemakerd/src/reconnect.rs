@@ -1,4 +1,4 @@
-//! The engine is gone. What the manager does then is its own business (`pacemaker_core::Input::EngineGone`); the daemon looks for
+//! The engine is gone. What the manager does then is its own business (`pacemaker_core::Input::CorosyncGone`); the daemon looks for
 //! the engine, and begins anew with it when it is back in time.
 
 use pacemaker_core::{ENGINE_WAIT_MS, Input};
@@ -14,7 +14,7 @@ const EXIT_DISCONNECTED: i32 = 102;
 const LOOK_EVERY_MS: u64 = 20;
 
 /// State of a daemon without an engine.
-pub(crate) struct Orphan {
+pub(crate) struct Reconnect {
     /// `None`: its engine is of no use any more.
     next_look_ms: Option<u64>,
     /// Status with which the daemon ends when everything is stopped.
@@ -23,14 +23,14 @@ pub(crate) struct Orphan {
     starter: Option<Child>,
 }
 
-impl Orphan {
+impl Reconnect {
     pub fn poll_timeout(&self) -> Option<u64> {
         self.next_look_ms
     }
 }
 
 impl Daemon {
-    pub(crate) fn lost_engine(&mut self, error: &corosync_client::Error) {
+    pub(crate) fn lost_corosync(&mut self, error: &corosync_client::Error) {
         if self.exit.is_some() || self.orphan.is_some() {
             return;
         }
@@ -42,8 +42,8 @@ impl Daemon {
         // A service manager starts it with this daemon, which does not end. Without one it must come back by itself.
         let starter = Spawn::new("systemctl").arg("start").arg("corosync").start().ok();
         let next_look_ms = Some(sys::clock::monotonic_ms());
-        self.disconnect(Orphan { next_look_ms, exit: EXIT_DISCONNECTED, starter });
-        self.tell(Input::EngineGone);
+        self.disconnect(Reconnect { next_look_ms, exit: EXIT_DISCONNECTED, starter });
+        self.tell(Input::CorosyncGone);
     }
 
     /// Leaves the others for good: everything that runs here is stopped, then the daemon ends with this status.
@@ -51,11 +51,11 @@ impl Daemon {
         if self.exit.is_some() || self.orphan.is_some() {
             return;
         }
-        self.disconnect(Orphan { next_look_ms: None, exit, starter: None });
-        self.tell(Input::EngineLost);
+        self.disconnect(Reconnect { next_look_ms: None, exit, starter: None });
+        self.tell(Input::CorosyncLost);
     }
 
-    fn disconnect(&mut self, orphan: Orphan) {
+    fn disconnect(&mut self, orphan: Reconnect) {
         // Closed connections would be reported for ever.
         let _ = self.poller.remove(self.quorum.fd());
         let _ = self.poller.remove(self.cfg.fd());
@@ -63,7 +63,7 @@ impl Daemon {
         self.orphan = Some(orphan);
     }
 
-    pub(crate) fn look_for_engine(&mut self, now_ms: u64) {
+    pub(crate) fn try_reconnect(&mut self, now_ms: u64) {
         let Some(orphan) = &mut self.orphan else { return };
         if orphan.starter.as_mut().is_some_and(|child| !matches!(child.try_wait(), Ok(None))) {
             orphan.starter = None;

@@ -212,7 +212,7 @@ impl Writer {
 }
 
 fn load(store: &Store, log: &Log) -> State {
-    let empty = || State { cib: cib::empty_cib(), standing: cib::Standing::default(), base: None };
+    let empty = || State { cib: cib::empty_cib(), standing: cib::Generation::default(), base: None };
     let mut state = match store.load() {
         Loaded::Current(state) => state,
         Loaded::History(state, reason) => {
@@ -252,7 +252,7 @@ mod tests {
     fn state(epoch: u32) -> Box<State> {
         let text = format!("<cib admin_epoch='0' epoch='{epoch}' num_updates='0'><configuration/></cib>");
         let cib = Document::parse(&text).expect("a CIB");
-        Box::new(State { cib, standing: cib::Standing::default(), base: None })
+        Box::new(State { cib, standing: cib::Generation::default(), base: None })
     }
 
     /// Waits until nobody has to wait for this state any longer; gives the lines for the log.

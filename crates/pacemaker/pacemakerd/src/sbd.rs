@@ -5,7 +5,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use base::is_true;
-use pacemaker_core::{HandshakeEnd, Input, Manager, SbdHandshake, Service};
+use pacemaker_core::{HandshakeEnd, Input, Pacemaker, SbdHandshake, Service};
 use sys::env_file::assignments;
 use sys::poll::{Interest, Poller};
 use sys::signal::SignalFd;
@@ -77,7 +77,7 @@ pub(crate) fn await_start(signals: &SignalFd) -> Result<HandshakeEnd, StartError
 }
 
 /// Tells sbd of a clean shutdown. After any other end sbd is not told, and resets the host if it has no disk.
-pub(crate) fn report_shutdown(manager: &Manager, mut endpoints: Endpoints, log: &Log) {
+pub(crate) fn report_shutdown(manager: &Pacemaker, mut endpoints: Endpoints, log: &Log) {
     if !manager.has_shut_down_cleanly() || !runs() || !is_synchronised().unwrap_or(manager.has_sbd_pinged()) {
         return;
     }

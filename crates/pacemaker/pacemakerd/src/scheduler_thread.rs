@@ -29,16 +29,16 @@ struct Question {
 }
 
 /// The worker thread and its mail boxes.
-pub struct Policy {
+pub struct SchedulerThread {
     questions: Sender<Question>,
     answers: Receiver<Decision>,
     wake: Arc<EventFd>,
 }
 
-impl Policy {
+impl SchedulerThread {
     /// # Errors
     /// When no event descriptor can be had.
-    pub fn start() -> Result<Policy, sys::Errno> {
+    pub fn start() -> Result<SchedulerThread, sys::Errno> {
         let (questions, inbox) = channel::<Question>();
         let (outbox, answers) = channel();
         let wake = Arc::new(EventFd::new()?);
@@ -53,7 +53,7 @@ impl Policy {
                 bell.notify();
             }
         });
-        Ok(Policy { questions, answers, wake })
+        Ok(SchedulerThread { questions, answers, wake })
     }
 
     /// Asks; `false` when the worker is gone.

@@ -2,7 +2,7 @@
 
 use base::NodeId;
 use bytes::Bytes;
-use corosync_core::{Action, Client, Engine, Map, Output, Service};
+use corosync_core::{Action, Client, Map, Output, Service, Services};
 use totem::{Configuration, Destination, Event, Instant, RingId, State, Totem, Transmit};
 
 use crate::node_ids;
@@ -83,7 +83,7 @@ impl Node {
         let nodes = usize::try_from(options.nodes).unwrap_or(1);
         let timing = totem::Timing::derive(&options.timing_settings(id), nodes).map_err(|e| e.to_string())?;
         let config = corosync_core::Config { nodeid: id, ..corosync_core::Config::default() };
-        let engine = Engine::new(config, map_of(id, options), now)?;
+        let engine = Services::new(config, map_of(id, options), now)?;
         let mut rules = totem::Config::new(id, timing);
         rules.announce = !options.strangers.contains(&id);
         rules.known_nodes = node_ids(options.nodes).collect();

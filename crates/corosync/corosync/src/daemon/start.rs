@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::mpsc::sync_channel;
 
-use corosync_core::{Engine, Map, Service};
+use corosync_core::{Map, Service, Services};
 use sys::{EventFd, Interest, Poller, SignalFd};
 use totem::{Level, Totem};
 
@@ -226,7 +226,7 @@ pub fn check(map: &Map) -> Result<(), StartError> {
     }
     settings.publish(&mut copy);
     let config = corosync_core::Config { nodeid: settings.nodeid, ..corosync_core::Config::default() };
-    Engine::new(config, copy, now()).map(drop).map_err(StartError::Services)
+    Services::new(config, copy, now()).map(drop).map_err(StartError::Services)
 }
 
 /// Logs to syslog, because a service has no terminal and the configured log is not known yet.
@@ -278,7 +278,7 @@ struct Parts {
     poller: Poller,
     signals: SignalFd,
     ring: Totem,
-    engine: Engine,
+    engine: Services,
     transport: Transport,
     servers: Servers,
     reloader: Reloader,
@@ -378,13 +378,13 @@ fn start_services(
     transport: &Transport,
     state: &StateDir,
     logger: &mut Logger,
-) -> Result<Engine, StartError> {
+) -> Result<Services, StartError> {
     let config = corosync_core::Config {
         nodeid: settings.nodeid,
         nodes: transport.links(settings, now()),
         stored_ev_tracking: state.ev_tracking(),
     };
-    let engine = Engine::new(config, map, now()).map_err(StartError::Services)?;
+    let engine = Services::new(config, map, now()).map_err(StartError::Services)?;
     for (name, number) in [
         ("configuration map access", 0),
         ("configuration service", 1),

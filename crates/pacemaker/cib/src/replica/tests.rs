@@ -23,7 +23,7 @@ fn names(size: u32) -> Vec<(NodeId, String)> {
 
 impl Cluster {
     fn new(size: u32) -> Cluster {
-        let standing = Standing { is_known: true, ..Standing::default() };
+        let standing = Generation { is_known: true, ..Generation::default() };
         let fresh = State { cib: crate::empty_cib(), standing, base: None };
         let nodes = (1..=size)
             .map(NodeId)

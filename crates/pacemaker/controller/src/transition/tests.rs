@@ -150,7 +150,7 @@ fn a_result_costs_the_same_among_many_actions() {
             key: None,
             status: base::OpStatus::Done,
             rc: 0,
-            is_retold: false,
+            is_repeated: false,
         };
         assert!(graph.confirm_recurring(&result, false) && !graph.confirm_recurring(&result, false));
         graph.looks.get()

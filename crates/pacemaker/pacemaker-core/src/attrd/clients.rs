@@ -8,7 +8,7 @@ use xml::{Document, Element};
 
 use super::{DAEMON, REFRESH};
 use crate::clients::Request;
-use crate::core::Manager;
+use crate::core::Pacemaker;
 
 /// Why a request is not carried out.
 #[derive(Debug, thiserror::Error)]
@@ -38,7 +38,7 @@ impl Refusal {
     }
 }
 
-impl Manager {
+impl Pacemaker {
     pub(crate) fn attribute_request(&mut self, request: Request) {
         let Some(message) = &request.message else {
             return self.clients.acknowledge(&request, ExitCode::PROTOCOL.0);

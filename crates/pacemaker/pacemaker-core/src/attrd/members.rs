@@ -13,7 +13,7 @@ use controller::message::{Messages, Route};
 use xml::{Document, Element};
 
 use super::DAEMON;
-use crate::core::{Manager, Now};
+use crate::core::{Now, Pacemaker};
 use crate::output::{Group, Members, Output};
 
 const PROTOCOL_ATTRIBUTE: &str = "#attrd-protocol";
@@ -56,7 +56,7 @@ impl Membership {
     }
 }
 
-impl Manager {
+impl Pacemaker {
     /// Takes the values that an earlier daemon on this node saved before it crashed.
     pub(crate) fn restore_attributes(&mut self, now: Now, saved: &Document) {
         self.begin(now);
@@ -87,7 +87,7 @@ impl Manager {
         if self.attribute_members.is_leaving {
             return None;
         }
-        if self.controller.is_shutting_down() || !self.has_engine() {
+        if self.controller.is_shutting_down() || !self.has_corosync() {
             self.attribute_members.is_leaving = true;
             return Some(Output::SaveAttributes(None));
         }
@@ -140,7 +140,7 @@ impl Manager {
         }
         self.log.notice(DAEMON, &format!("Removing all {node} attributes for peer loss"));
         self.attributes.remove_node(node);
-        if self.controller.is_leader() {
+        if self.controller.is_dc() {
             self.erase_attributes(node);
         }
     }
@@ -153,7 +153,7 @@ impl Manager {
     /// Sends our own values and those that we kept for the nodes that have `joined`; the DC sends all.
     fn send_table(&mut self, joined: &[String]) {
         let is_sent = |node: &str| {
-            self.controller.is_leader() || self.is_own_node(node) || joined.iter().any(|name| name == node)
+            self.controller.is_dc() || self.is_own_node(node) || joined.iter().any(|name| name == node)
         };
         let mut table = message::sync(self.attributes.entries(is_sent));
         let kind = if self.attribute_members.is_restored { SAVED } else { COMPLETE };

@@ -14,7 +14,7 @@ use controller::alerts::Event;
 pub(crate) use members::Membership;
 use xml::{Document, Element};
 
-use crate::core::Manager;
+use crate::core::Pacemaker;
 use crate::output::Group;
 
 const DAEMON: &str = "pacemaker-attrd";
@@ -23,7 +23,7 @@ const CONTROLLER: &str = "pacemaker-controld";
 /// Marks an empty table that asks all nodes to end their write delays. Pacemaker ignores it.
 const REFRESH: &str = "relevo_refresh";
 
-impl Manager {
+impl Pacemaker {
     /// Sets an attribute on behalf of the controller; `None` deletes it.
     pub(crate) fn send_attribute(&mut self, node: &str, name: &str, value: Option<&str>) {
         self.send_defined_attribute(node, name, value, Definition::default());
@@ -165,7 +165,7 @@ impl Manager {
     /// The writer sends an alert for each value that it writes.
     fn alert_attributes(&mut self) {
         while let Some(change) = self.attributes.poll_published() {
-            if self.controller.is_leader() && !self.attribute_members.has_foreign_writer() {
+            if self.controller.is_dc() && !self.attribute_members.has_foreign_writer() {
                 let value = change.new.as_deref().unwrap_or("");
                 self.alert(&Event::attribute(&change.node, &change.node_id, &change.name, value));
             }

@@ -6,13 +6,13 @@ use cib_model::nvset::{NvPair, SetKind, own_pairs};
 use fencer::{Configuration, Parameters, Registration, Settings, WATCHDOG};
 use xml::{Document, Element};
 
-use crate::core::Manager;
+use crate::core::Pacemaker;
 use crate::fence::watchdog::{Sbd, Wait};
 use crate::output::Output;
 
 const WATCHDOG_AGENT: &str = "fence_watchdog";
 
-impl Manager {
+impl Pacemaker {
     /// To be called often: it does something only when the configuration has changed, or this node has joined.
     pub(crate) fn configure_fencer(&mut self) {
         self.follow_fencing();
@@ -37,7 +37,7 @@ impl Manager {
         self.fences.configured = Some(text);
         if Wait::of(&relevant, self.moment()).is_some() {
             self.fences.awaits_watchdog = Some(relevant);
-            self.outputs.push_back(Output::LookForWatchdog);
+            self.outputs.push_back(Output::CheckWatchdog);
         } else {
             self.set_fencing(&relevant, Sbd::default());
         }

@@ -21,7 +21,7 @@ pub(crate) use watchdog::Sbd;
 use xml::Document;
 
 use crate::clients::Request;
-use crate::core::{Config, Identity, Manager, Now, env};
+use crate::core::{Config, Identity, Now, Pacemaker, env};
 use crate::output::{Group, Level, Output};
 
 const DAEMON: &str = "pacemaker-fenced";
@@ -104,7 +104,7 @@ impl Fences {
     }
 }
 
-impl Manager {
+impl Pacemaker {
     pub(crate) fn fencer_request(&mut self, request: Request) {
         let readable = self.readable_resources(&request);
         self.fences.service.request(self.now.of_fencer(), &mut self.clients, request, readable);
@@ -189,7 +189,7 @@ impl Manager {
         let may_have_led = self.controller.dc_name().is_none_or(|dc| dc == target);
         // The answer to an order of our own came just before this, and said the same.
         let is_known = self.fences.just_confirmed.take().as_ref() == Some(&target);
-        if !self.confirm_orders(&target) && !is_known && (self.controller.is_leader() || may_have_led) {
+        if !self.confirm_orders(&target) && !is_known && (self.controller.is_dc() || may_have_led) {
             self.fences.unrecorded.insert(target);
         }
     }

@@ -6,7 +6,7 @@ use controller::{Env, Fencing};
 use fencer::{Outcome, Status, is_fencing, options};
 use xml::Document;
 
-use crate::core::{Manager, env};
+use crate::core::{Pacemaker, env};
 use crate::fence::fencing_option;
 
 /// What the DC calls itself as a client of the fencer.
@@ -59,7 +59,7 @@ fn most_attempts(text: &str) -> Option<u32> {
     }
 }
 
-impl Manager {
+impl Pacemaker {
     /// The DC wants a node isolated (`off`, `reboot`) or let in again (`on`).
     pub(crate) fn fence(
         &mut self,
@@ -223,7 +223,7 @@ impl Manager {
     /// The CIB shows as gone who was fenced on somebody else's behalf. The DC writes it; if it was the DC that was
     /// fenced, the next one does.
     pub(super) fn record_fenced(&mut self) {
-        if self.fences.unrecorded.is_empty() || !self.controller.is_leader() {
+        if self.fences.unrecorded.is_empty() || !self.controller.is_dc() {
             return;
         }
         for node in std::mem::take(&mut self.fences.unrecorded) {

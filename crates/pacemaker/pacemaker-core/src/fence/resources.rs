@@ -5,7 +5,7 @@ use executor::{Finish, FinishStatus, Operation, is_meta};
 use fencer::{Outcome, Status, options};
 use xml::Document;
 
-use crate::core::Manager;
+use crate::core::Pacemaker;
 
 const CLIENT: &str = "pacemaker-execd";
 const RUNNING_NOT: i32 = 7;
@@ -20,7 +20,7 @@ pub(crate) struct Running {
     then_monitors: Option<(String, i64)>,
 }
 
-impl Manager {
+impl Pacemaker {
     /// Carries out an operation on a fence device.
     pub(crate) fn operate_device(&mut self, call_id: i32, operation: &Operation) {
         let id = operation.resource.as_str();

@@ -8,7 +8,7 @@ use cib_model::iso8601::Moment;
 use fencer::{NO_WATCHDOG, Settings, WATCHDOG};
 use xml::{Document, Element};
 
-use crate::core::{Manager, Now};
+use crate::core::{Now, Pacemaker};
 use crate::fence::{DAEMON, fencing_option};
 
 /// SBD on this node.
@@ -67,7 +67,7 @@ fn listed_nodes(cib: &Document) -> Vec<String> {
     list.and_then(|pair| pair.attr("value")).map(fencer::hosts).unwrap_or_default()
 }
 
-impl Manager {
+impl Pacemaker {
     pub(crate) fn handle_watchdog(&mut self, now: Now, sbd: Sbd) {
         self.begin(now);
         self.controller.set_watchdog(sbd.runs);

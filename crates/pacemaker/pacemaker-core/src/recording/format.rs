@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use cib::{Epochs, Kept, Standing, State};
+use cib::{Epochs, Generation, Kept, State};
 use cib_model::iso8601::Zone;
 use controller::Age;
 use executor::OwnAgents;
@@ -115,7 +115,7 @@ impl Beginning {
     /// What was on the disk; `None` if nobody can read its standing.
     pub fn state(&self) -> Option<State> {
         let base = self.base.clone().map(std::sync::Arc::new);
-        Some(State { cib: self.cib.clone(), standing: Standing::parse(&self.standing)?, base })
+        Some(State { cib: self.cib.clone(), standing: Generation::parse(&self.standing)?, base })
     }
 }
 

@@ -10,7 +10,7 @@ use crate::input::Input;
 use crate::output::Output;
 use crate::recording::format::{Beginning, FORMAT, Line};
 use crate::recording::secrets::Secrets;
-use crate::recording::words;
+use crate::recording::text;
 use crate::start_params::Start;
 
 /// All that a manager begins with.
@@ -76,7 +76,7 @@ impl Recorder {
         line(&Line::At { time: now.into(), amid, input })
     }
 
-    /// The line of what [`Manager::poll_output`](crate::Manager::poll_output) has given; `None` for its end.
+    /// The line of what [`Pacemaker::poll_output`](crate::Pacemaker::poll_output) has given; `None` for its end.
     pub fn output(&mut self, output: Option<&Output>) -> Option<String> {
         self.is_drained = output.is_none();
         let output = output?;

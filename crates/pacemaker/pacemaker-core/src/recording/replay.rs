@@ -7,12 +7,12 @@ use executor::OwnAgents;
 use scheduler::digest::HIDDEN_DIGEST;
 use xml::Document;
 
-use crate::core::{Identity, Manager, Now};
+use crate::core::{Identity, Now, Pacemaker};
 use crate::input::Input;
 use crate::output::Output;
 use crate::recording::format::{Beginning, FORMAT, Head, Line, Time};
 use crate::recording::secrets::{self, Secrets};
-use crate::recording::words;
+use crate::recording::text;
 
 /// Wishes that are told of a difference.
 const TOLD_MAX: usize = 8;
@@ -81,7 +81,7 @@ pub struct Replay<'a> {
     lines: std::iter::Peekable<std::iter::Enumerate<std::str::Lines<'a>>>,
     is_whole: bool,
     title: String,
-    manager: Manager,
+    manager: Pacemaker,
     /// Has seen what the recorder had seen.
     secrets: Secrets,
     last: Time,
@@ -111,7 +111,7 @@ impl<'a> Replay<'a> {
         let config = first.config(agents);
         let Identity { name, cluster_name, .. } = &first.identity;
         let title = format!("{name} of cluster {cluster_name}, written by relevo {}", first.program);
-        let manager = Manager::new(now, first.identity, config, state, first.started);
+        let manager = Pacemaker::new(now, first.identity, config, state, first.started);
         Ok(Replay {
             lines,
             is_whole: text.ends_with('\n'),
@@ -138,7 +138,7 @@ impl<'a> Replay<'a> {
     }
 
     /// The manager as it is now.
-    pub fn manager(&self) -> &Manager {
+    pub fn manager(&self) -> &Pacemaker {
         &self.manager
     }
 
@@ -227,7 +227,7 @@ impl<'a> Replay<'a> {
 
     fn input(&mut self, line: usize, now: Now, input: Input) {
         let otherwise = match &input {
-            Input::Decision { id, graph, .. } => self.other_decision(line, *id, graph),
+            Input::Decision { id, graph, .. } => self.other_graph(line, *id, graph),
             _ => None,
         };
         let text = text::of_input(&input);
@@ -235,7 +235,7 @@ impl<'a> Replay<'a> {
         self.steps.push_back(Step::Input { line, now, text, otherwise });
     }
 
-    fn other_decision(&mut self, line: usize, id: u32, graph: &Document) -> Option<Difference> {
+    fn other_graph(&mut self, line: usize, id: u32, graph: &Document) -> Option<Difference> {
         let (mut cib, now_s) = self.asked.remove(&id)?;
         forget_hidden_digests(&mut cib);
         let zone = Zone::Fixed(self.utc_offset_s);

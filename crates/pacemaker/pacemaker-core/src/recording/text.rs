@@ -107,7 +107,7 @@ pub(crate) fn of_input(input: &Input) -> Option<String> {
         Input::SavedAttributes(_) => "attributes were saved before a crash".into(),
         Input::Start => "the manager starts".into(),
         Input::Ring { since_ms } => format!("the ring has stood since {since_ms} ms"),
-        Input::Turns(turns) => format!("an earlier manager lost the other node at {} ms", turns.since_ms),
+        Input::FenceRace(turns) => format!("an earlier manager lost the other node at {} ms", turns.since_ms),
         Input::Connected { service, conn, name, user, .. } => {
             format!("client {conn} connects to {}: process {name} of {user}", service_name(*service))
         }
@@ -166,8 +166,8 @@ pub(crate) fn of_input(input: &Input) -> Option<String> {
         Input::NetworkForgets(None) => "the network manager leaves addresses alone".into(),
         Input::Saved { number, .. } => format!("the disk has state {number}"),
         Input::ShutdownRequest => "this node is told to leave".into(),
-        Input::EngineGone => "the engine is gone".into(),
-        Input::EngineLost => "the engine is gone for good".into(),
+        Input::CorosyncGone => "the engine is gone".into(),
+        Input::CorosyncLost => "the engine is gone for good".into(),
     };
     Some(text)
 }
@@ -207,22 +207,22 @@ pub(crate) fn of_output(output: &Output, secrets: &mut Secrets) -> String {
         }
         Output::Run { call_id, operation } => of_operation(*call_id, operation, secrets),
         Output::Kill { call_id } => format!("end operation {call_id}"),
-        Output::LookAtAgent(agent) => format!("look at the file of {}", agent.kind),
+        Output::StatAgent(agent) => format!("look at the file of {}", agent.kind),
         Output::Remember { resource, start: Some(_) } => format!("remember what {resource} is started with"),
         Output::Remember { resource, start: None } => format!("forget what {resource} was started with"),
-        Output::KeepTurns(Some(turns)) => {
+        Output::SaveFenceRace(Some(turns)) => {
             format!("remember that the other node was lost at {} ms", turns.since_ms)
         }
         Output::SaveAttributes(Some(_)) => "save this node's attributes".into(),
         Output::SaveAttributes(None) => "discard the saved attributes".into(),
-        Output::KeepTurns(None) => "forget when the other node was lost".into(),
+        Output::SaveFenceRace(None) => "forget when the other node was lost".into(),
         Output::RunFenceAgent(order) => {
             let mut input = order.input.clone();
             secrets.hide_parameters(&mut input);
             format!("run fence agent {} as {}: {}{}", order.agent, order.run, order.action, pairs(&input))
         }
         Output::KillFenceAgent(run) => format!("end fence agent {run}"),
-        Output::LookForWatchdog => "look for the watchdog's daemon".into(),
+        Output::CheckWatchdog => "look for the watchdog's daemon".into(),
         Output::Alert { alert, number, .. } => format!("call alert {} ({number})", alert.id),
         Output::Schedule { id, cib, .. } => {
             let root = cib.root_element();

@@ -6,7 +6,7 @@ use base::{NodeId, Task};
 use cib_model::iso8601::Zone;
 use controller::Age;
 use executor::{Finish, FinishStatus, Operation};
-use pacemaker_core::{Config, Group, Identity, Input, Manager, Members, Now, Output};
+use pacemaker_core::{Config, Group, Identity, Input, Members, Now, Output, Pacemaker};
 use xml::Document;
 
 const START_S: i64 = 1_800_000_000;
@@ -51,7 +51,7 @@ pub struct Cluster {
     pub sent: Vec<(Option<String>, String)>,
     /// What clients were told, alerts, log lines and requests to end, each with its node.
     pub notes: Vec<(NodeId, String)>,
-    managers: BTreeMap<NodeId, Manager>,
+    managers: BTreeMap<NodeId, Pacemaker>,
     names: Vec<(NodeId, String)>,
     inputs: VecDeque<(NodeId, Input)>,
     /// Agents that are running, by the time of their end.
@@ -108,11 +108,11 @@ impl Cluster {
                 processors: 2,
                 agents: None,
             };
-            let (cib, standing) = (Document::parse(&text).unwrap(), cib::Standing::default());
+            let (cib, standing) = (Document::parse(&text).unwrap(), cib::Generation::default());
             let state = cib::State { cib, standing, base: None };
             cluster
                 .managers
-                .insert(id, Manager::new(cluster.now(), identity, config, state, BTreeMap::new()));
+                .insert(id, Pacemaker::new(cluster.now(), identity, config, state, BTreeMap::new()));
         }
         cluster
     }
@@ -268,7 +268,7 @@ impl Cluster {
                 let graph = scheduler::schedule(&cib, &options).unwrap().to_xml();
                 self.inputs.push_back((node, Input::Decision { id, recheck_ms: None, graph }));
             }
-            Output::LookAtAgent(agent) => {
+            Output::StatAgent(agent) => {
                 self.inputs.push_back((node, Input::AgentFile { agent, stamp: None }))
             }
             Output::Run { call_id, operation } => {

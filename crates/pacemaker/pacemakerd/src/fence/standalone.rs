@@ -12,7 +12,7 @@ use sys::poll::{Interest, Poller, Ready};
 use sys::signal::SignalFd;
 use xml::Document;
 
-use crate::cpg::{BusEvent, Member};
+use crate::cpg::{GroupEvent, Member};
 use crate::daemon::now;
 use crate::endpoints::Endpoints;
 use crate::fence::agents::{self, Agents};
@@ -220,16 +220,16 @@ impl Alone {
             }
             self.group.flush()?;
             match self.group.poll()? {
-                Some(BusEvent::Members(members)) => {
+                Some(GroupEvent::Members(members)) => {
                     self.service.core.handle_members(now().of_fencer(), &members.nodes);
                 }
-                Some(BusEvent::Message { node, message }) => {
+                Some(GroupEvent::Message { node, message }) => {
                     let is_ours = message.to_name.is_empty() || message.to_name == self.host;
                     if let Some(content) = Document::parse(&message.text).ok().filter(|_| is_ours) {
                         self.service.core.handle_peer(now().of_fencer(), node, &message.from_name, content);
                     }
                 }
-                Some(BusEvent::Garbled { .. }) => {}
+                Some(GroupEvent::Garbled { .. }) => {}
                 None => return Ok(()),
             }
         }

@@ -129,7 +129,7 @@ impl Cluster {
     fn is_together(&self) -> bool {
         let leaders: Option<BTreeSet<&str>> = (self.hosts.values())
             .map(|host| {
-                let controller = host.manager.as_ref().filter(|manager| manager.has_engine())?.controller();
+                let controller = host.manager.as_ref().filter(|manager| manager.has_corosync())?.controller();
                 controller.dc_name().filter(|_| !controller.is_shutting_down())
             })
             .collect();
@@ -193,7 +193,7 @@ impl Cluster {
         let mut managers = Vec::new();
         for host in self.hosts.values() {
             let id = name(host.id);
-            let Some(manager) = host.manager.as_ref().filter(|manager| manager.has_engine()) else {
+            let Some(manager) = host.manager.as_ref().filter(|manager| manager.has_corosync()) else {
                 return Some(format!("{id} has no manager"));
             };
             let controller = manager.controller();
@@ -205,7 +205,7 @@ impl Cluster {
             }
             managers.push(manager);
         }
-        let leaders = managers.iter().filter(|manager| manager.controller().is_leader()).count();
+        let leaders = managers.iter().filter(|manager| manager.controller().is_dc()).count();
         if leaders != 1 {
             return Some(format!("{leaders} nodes lead"));
         }
@@ -224,9 +224,8 @@ impl Cluster {
 
     /// With all nodes there the CIB says who leads, that there is quorum, and that each node takes part and wants to stay.
     fn what_the_cib_says_wrong(&self, cib: &Document) -> Option<String> {
-        let leads = |host: &&super::Host| {
-            host.manager.as_ref().is_some_and(|manager| manager.controller().is_leader())
-        };
+        let leads =
+            |host: &&super::Host| host.manager.as_ref().is_some_and(|manager| manager.controller().is_dc());
         let leader = self.hosts.values().find(leads).map(|host| host.id.to_string());
         let root = cib.root_element();
         let (dc, quorum) = (root.attr("dc-uuid"), root.attr("have-quorum"));

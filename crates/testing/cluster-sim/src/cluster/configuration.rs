@@ -249,7 +249,7 @@ pub(crate) fn initial(layout: &Layout) -> Result<cib::State, String> {
     let mut cib = cib::empty_cib();
     let place = cib::section_path(&cib, Some("configuration")).ok_or("no such section")?;
     cib::merge(&mut cib, place, part.root_element());
-    Ok(cib::State { cib, standing: cib::Standing::default(), base: None })
+    Ok(cib::State { cib, standing: cib::Generation::default(), base: None })
 }
 
 fn option_xml(name: &str, value: &str) -> String {

@@ -66,7 +66,7 @@ impl Cluster {
     fn leader(&self) -> NodeId {
         let leads = |id: &NodeId| {
             let manager = self.hosts.get(id).and_then(|host| host.manager.as_ref());
-            manager.is_some_and(|manager| manager.controller().is_leader())
+            manager.is_some_and(|manager| manager.controller().is_dc())
         };
         node_ids(self.nodes).find(leads).unwrap()
     }
@@ -205,7 +205,7 @@ fn a_lost_candidate_is_not_waited_for() {
         let agrees = |cluster: &Cluster, id| cluster.has_said(id, 0, "crm_task=\"no-vote\"");
         cluster.until("somebody agrees", |cluster| agrees(cluster, NodeId(1)) || agrees(cluster, NodeId(2)));
         let voter = if agrees(&cluster, NodeId(1)) { NodeId(1) } else { NodeId(2) };
-        if cluster.hosts[&successor(voter, 2)].manager.as_ref().unwrap().controller().is_leader() {
+        if cluster.hosts[&successor(voter, 2)].manager.as_ref().unwrap().controller().is_dc() {
             continue;
         }
         checked += 1;
@@ -213,7 +213,7 @@ fn a_lost_candidate_is_not_waited_for() {
         // The ring is formed anew first.
         cluster.pass(Duration::from_secs(3));
         let manager = cluster.hosts[&voter].manager.as_ref().unwrap();
-        assert!(manager.controller().is_leader(), "seed {seed}\n{}", cluster.told());
+        assert!(manager.controller().is_dc(), "seed {seed}\n{}", cluster.told());
     }
     assert!(checked > 2, "{checked}");
 }

@@ -6,7 +6,7 @@ use base::NodeId;
 use cib_model::iso8601::Zone;
 use controller::Age;
 use pacemaker_core::recording::Origin;
-use pacemaker_core::{Config, Group, Identity, Input, Level, Manager, Now, Output, Request, Service};
+use pacemaker_core::{Config, Group, Identity, Input, Level, Now, Output, Pacemaker, Request, Service};
 use xml::Document;
 
 use super::configuration::{fence_order, name, option, set_option};
@@ -84,7 +84,7 @@ impl Cluster {
             let tape = Tape::start(&Origin { now, identity, config, state, started });
             tapes.push(std::mem::replace(&mut host.tape, tape));
         }
-        host.manager = Some(Manager::new(now, identity, config, state, host.started.clone()));
+        host.manager = Some(Pacemaker::new(now, identity, config, state, host.started.clone()));
         for (service, conn) in [CLIENT, ATTRIBUTE_CLIENT, FENCING_CLIENT] {
             let (name, user) = ("sim".into(), "root".into());
             self.with(id, Input::Connected { service, conn, name, uid: 0, user });
@@ -103,7 +103,7 @@ impl Cluster {
         }
         self.with(id, Input::Start);
         if let Some(turns) = turns {
-            self.with(id, Input::Turns(turns));
+            self.with(id, Input::FenceRace(turns));
         }
         if let Some(since) = self.ring.ring_since.get(&id) {
             self.with(id, Input::Ring { since_ms: since.0 / 1_000_000 });
@@ -157,7 +157,7 @@ impl Cluster {
             self.drain(id);
         }
         if let Some(host) = self.hosts.get_mut(&id) {
-            host.next_ms = host.manager.as_ref().and_then(Manager::poll_timeout);
+            host.next_ms = host.manager.as_ref().and_then(Pacemaker::poll_timeout);
         }
     }
 
@@ -203,7 +203,7 @@ impl Cluster {
                 let after = self.random.micros(100, 2_000);
                 self.plan(after, Future::OperationKilled { host: id, life, call: call_id });
             }
-            Output::LookAtAgent(agent) => {
+            Output::StatAgent(agent) => {
                 self.with_undrained(id, Input::AgentFile { agent, stamp: None });
             }
             Output::Remember { resource, start } => {
@@ -213,7 +213,7 @@ impl Cluster {
                     None => host.started.remove(&resource),
                 };
             }
-            Output::KeepTurns(turns) => {
+            Output::SaveFenceRace(turns) => {
                 if let Some(host) = self.hosts.get_mut(&id) {
                     host.turns = turns;
                 }
@@ -225,7 +225,7 @@ impl Cluster {
             }
             Output::RunFenceAgent(order) => self.run_fence_agent(id, order),
             Output::KillFenceAgent(run) => self.kill_fence_agent(id, run),
-            Output::LookForWatchdog => {
+            Output::CheckWatchdog => {
                 self.with_undrained(id, Input::Watchdog { runs: false, timeout_ms: None })
             }
             Output::Alert { .. } | Output::Keep(_) | Output::Note(_) => {}
@@ -289,7 +289,7 @@ impl Cluster {
             _ => text,
         };
         if let Some(to) = to.as_deref().filter(|_| group == Group::Controller) {
-            self.note_order(to, &text);
+            self.note_action(to, &text);
         }
         let number = self.messages.len() as u64;
         self.messages.push(Posted { from: id, to, content: None, text });
@@ -301,13 +301,13 @@ impl Cluster {
     pub(super) fn part(&mut self, id: NodeId, at_once: bool) {
         let Some(host) = self.hosts.get(&id) else { return };
         let Some(manager) = &host.manager else { return };
-        let (life, has_engine) = (host.life, manager.has_engine());
-        if has_engine {
+        let (life, has_corosync) = (host.life, manager.has_corosync());
+        if has_corosync {
             self.disconnect(id);
         }
         let (input, wait) = match at_once {
-            true => (Input::EngineLost, Duration::ZERO),
-            false => (Input::EngineGone, ENGINE_WAIT),
+            true => (Input::CorosyncLost, Duration::ZERO),
+            false => (Input::CorosyncGone, ENGINE_WAIT),
         };
         self.plan(wait + TIME_TO_STOP, Future::MustHaveStopped { host: id, life });
         self.with(id, input);
@@ -329,10 +329,10 @@ impl Cluster {
     fn manager_left(&mut self, id: NodeId) {
         self.tell(format!("{}: its manager has left", name(id)));
         let Some(host) = self.hosts.get_mut(&id) else { return };
-        let has_engine = host.manager.as_ref().is_some_and(Manager::has_engine);
+        let has_corosync = host.manager.as_ref().is_some_and(Pacemaker::has_corosync);
         let left = self.checks.not_warned_of(host);
         host.lose_manager();
-        if has_engine {
+        if has_corosync {
             self.disconnect(id);
         }
         if !left.is_empty() {

@@ -206,7 +206,7 @@ impl Cluster {
         self.tell(format!("{}: its engine starts", name(id)));
         // A manager that has not begun to stop everything begins anew.
         let Some(host) = self.hosts.get_mut(&id) else { return };
-        if host.manager.as_ref().is_some_and(|manager| !manager.has_engine() && !manager.gives_up()) {
+        if host.manager.as_ref().is_some_and(|manager| !manager.has_corosync() && !manager.gives_up()) {
             host.lose_manager();
         }
         self.plan(Duration::from_millis(20), Future::ManagerStart(id));

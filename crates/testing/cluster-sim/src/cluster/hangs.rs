@@ -33,7 +33,7 @@ impl Cluster {
     }
 
     /// A controller sends a message to a node. If it is a stop for a hung manager, that node must be fenced.
-    pub(super) fn note_order(&mut self, to: &str, text: &str) {
+    pub(super) fn note_action(&mut self, to: &str, text: &str) {
         let Some(host) = number(to).filter(|id| self.is_hung(*id) && text.contains("operation=\"stop\""))
         else {
             return;
@@ -56,7 +56,7 @@ impl Cluster {
     pub(super) fn evacuate_hung_member(&mut self) -> Result<(), String> {
         let leads = |id: &NodeId| {
             let manager = self.hosts.get(id).and_then(|host| host.manager.as_ref());
-            manager.is_some_and(|manager| manager.controller().is_leader())
+            manager.is_some_and(|manager| manager.controller().is_dc())
         };
         let (leaders, members): (Vec<NodeId>, Vec<NodeId>) = node_ids(self.nodes).partition(leads);
         let (Some(&leader), Some(&member)) = (leaders.first(), self.random.pick(&members)) else {

@@ -3,9 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use base::NodeId;
-use controller::Tie;
+use controller::FenceRace;
 use executor::Operation;
-use pacemaker_core::{Group, Manager, Start};
+use pacemaker_core::{Group, Pacemaker, Start};
 use xml::Document;
 
 use crate::cluster::promotable::Instances;
@@ -24,7 +24,7 @@ pub(crate) struct Host {
     pub clock_s: i64,
     /// Number of the manager's run, unique in the cluster; what was planned for an earlier one is void.
     pub life: u64,
-    pub manager: Option<Manager>,
+    pub manager: Option<Pacemaker>,
     /// What happened to it, if that is recorded.
     pub tape: Tape,
     /// The manager runs, but handles nothing.
@@ -41,7 +41,7 @@ pub(crate) struct Host {
     pub instances: Instances,
     pub started: BTreeMap<String, Start>,
     /// Since when the other one of two nodes is lost.
-    pub turns: Option<Tie>,
+    pub turns: Option<FenceRace>,
     /// The transient attributes that the manager has saved for a restart.
     pub attributes: Option<Document>,
     pub disk: cib::State,

@@ -10,7 +10,7 @@ use totem::{Config, Destination, Event, Instant, RingId, State, Totem, wire};
 
 /// Where the recorded node stood when the capture began.
 #[derive(Debug)]
-pub struct Standing {
+pub struct Generation {
     pub ring: RingId,
     pub members: BTreeSet<NodeId>,
     /// Sequence number of the last message.
@@ -34,7 +34,7 @@ struct Net {
 }
 
 /// A node `config.nodeid` that stands where the recorded one stood.
-pub fn running(config: &Config, standing: &Standing) -> Totem {
+pub fn running(config: &Config, standing: &Generation) -> Totem {
     let before = |at: Instant, time: Duration| Instant(at.0 - u64::try_from(time.as_nanos()).unwrap());
     let last_activity = before(standing.released_at, config.timing.hold);
     // Once to see how long agreeing on the membership takes, once to have it done in time.
@@ -48,7 +48,7 @@ pub fn running(config: &Config, standing: &Standing) -> Totem {
 }
 
 /// The node and when its ring was there, with all messages sent.
-fn rehearse(config: &Config, standing: &Standing, start: Instant) -> (Totem, Instant) {
+fn rehearse(config: &Config, standing: &Generation, start: Instant) -> (Totem, Instant) {
     let me = config.nodeid;
     let mut net = Net { now: start, mtu: config.net_mtu, nodes: BTreeMap::new(), wire: VecDeque::new() };
     // Alone first, in a ring of its own before the recorded one: there it sends what it had sent before.

@@ -7,7 +7,7 @@ use base::NodeId;
 use totem::wire::{self, Packet};
 use totem::{Instant, RingId, Timing};
 
-use crate::boot::Standing;
+use crate::boot::Generation;
 use crate::story::{Event, Story};
 
 /// A packet with its time, sender and, for tokens, receiver.
@@ -25,7 +25,7 @@ fn lines(story: &Story) -> Vec<Line> {
 }
 
 /// Read from the first packets; None if they do not tell.
-pub fn standing(story: &Story, timing: &Timing) -> Option<Standing> {
+pub fn standing(story: &Story, timing: &Timing) -> Option<Generation> {
     let me = story.node;
     let lines = lines(story);
     let ring = lines.iter().find_map(|(_, from, _, packet)| match packet {
@@ -70,5 +70,5 @@ pub fn standing(story: &Story, timing: &Timing) -> Option<Standing> {
     let released_at = released_at.or(lines.first().map(|(at, ..)| *at))?;
     let alone = story.unseen_ring().map_or(0, |ring| story.sent_unseen(ring));
     let own_messages = own_messages.unwrap_or(0).saturating_sub(alone);
-    Some(Standing { ring, members, seq, own_messages, released_at })
+    Some(Generation { ring, members, seq, own_messages, released_at })
 }

@@ -65,7 +65,7 @@ impl Cluster {
             }
             Fact::Option { name: option, value } => {
                 let has = |host: &&crate::cluster::Host| {
-                    let cib = host.manager.as_ref().map(pacemaker_core::Manager::copy);
+                    let cib = host.manager.as_ref().map(pacemaker_core::Pacemaker::copy);
                     cib.is_some_and(|cib| ClusterOptions::of(cib, ANY_TIME).get(option) == Some(value))
                 };
                 let hosts = self.hosts.values().filter(has).map(|host| host.id);

@@ -246,8 +246,8 @@ impl Cluster {
     fn side_goes_on(&self, side: &BTreeSet<NodeId>) -> Option<String> {
         let hosts = || side.iter().filter_map(|id| self.hosts.get(id));
         let is_busy = |host: &&Host| {
-            let controller = host.manager.as_ref().map(pacemaker_core::Manager::controller);
-            host.manager.as_ref().is_some_and(|manager| !manager.has_engine())
+            let controller = host.manager.as_ref().map(pacemaker_core::Pacemaker::controller);
+            host.manager.as_ref().is_some_and(|manager| !manager.has_corosync())
                 || controller.is_some_and(|core| !core.is_idle() || core.is_shutting_down())
                 || host.agents.values().any(|operation| operation.interval_ms == 0)
                 || !host.fence_agents.is_empty()
@@ -255,9 +255,9 @@ impl Cluster {
         if let Some(host) = hosts().find(is_busy) {
             return Some(format!("{} is busy", name(host.id)));
         }
-        let managers: Vec<&pacemaker_core::Manager> =
+        let managers: Vec<&pacemaker_core::Pacemaker> =
             hosts().filter_map(|host| host.manager.as_ref()).collect();
-        let leaders = managers.iter().filter(|manager| manager.controller().is_leader()).count();
+        let leaders = managers.iter().filter(|manager| manager.controller().is_dc()).count();
         if leaders != usize::from(!managers.is_empty()) {
             return Some(format!("{leaders} nodes of {side:?} lead"));
         }
