@@ -26,51 +26,9 @@ pub fn invalid_characters(id: &str) -> impl Iterator<Item = (usize, char)> {
     id.chars().enumerate().filter(|&(at, c)| !(if at == 0 { is_first(c) } else { is_later(c) }))
 }
 
-/// Checks an id that the user chose; `what` says what it is an id of ("constraint id").
-///
-/// # Errors
-/// The message that names the first wrong character.
-pub fn validate(what: &str, id: &str) -> Result<(), String> {
-    faults(what, id).into_iter().next().map_or(Ok(()), Err)
-}
-
-/// A message for each character that may not be where it is.
-pub fn faults(what: &str, id: &str) -> Vec<String> {
-    if id.is_empty() {
-        return vec![format!("{what} cannot be empty")];
-    }
-    let fault = |(at, c): (usize, char)| match at {
-        0 if !is_first(c) => {
-            Some(format!("invalid {what} '{id}', '{c}' is not a valid first character for a {what}"))
-        }
-        1.. if !is_later(c) => {
-            Some(format!("invalid {what} '{id}', '{c}' is not a valid character for a {what}"))
-        }
-        _ => None,
-    };
-    id.chars().enumerate().filter_map(fault).collect()
-}
-
-/// What is wrong with an id for something new: its characters, or else that it is taken.
-pub fn faults_of_new(doc: &Document, what: &str, id: &str) -> Vec<String> {
-    match faults(what, id) {
-        none if none.is_empty() && exists(doc, id) => vec![format!("'{id}' already exists")],
-        found => found,
-    }
-}
-
 /// Whether this id is taken in the configuration. References to ids and the status section do not count.
 pub fn exists(doc: &Document, id: &str) -> bool {
     find(doc, id).is_some()
-}
-
-/// What to say when no such thing (`what`) has this id: nothing has, or something else.
-pub fn absent(doc: &Document, what: &str, id: &str) -> String {
-    if !exists(doc, id) {
-        return format!("{what} '{id}' does not exist").trim_start().to_string();
-    }
-    let article = if what.starts_with("ACL") { "an" } else { "a" };
-    format!("'{id}' is not {article} {what}")
 }
 
 /// The configuration element with this id. The name of a guest node counts as an id, because the cluster creates a
@@ -159,12 +117,9 @@ mod tests {
             Document::parse("<cib><configuration><a id='x'/><b id='x-1'/></configuration></cib>").unwrap();
         assert_eq!(unique(&doc, "x"), "x-2");
         assert_eq!(unique(&doc, "y"), "y");
-        assert_eq!(
-            validate("resource name", "1a").unwrap_err(),
-            "invalid resource name '1a', '1' is not a valid first character for a resource name"
-        );
-        assert!(validate("resource name", "a b").is_err());
-        assert!(validate("resource name", "a.b-c_d").is_ok());
+        let invalid = |id| invalid_characters(id).collect::<Vec<_>>();
+        assert_eq!((invalid("1a"), invalid("a b")), (vec![(0, '1')], vec![(1, ' ')]));
+        assert!(invalid("a.b-c_d").is_empty());
         assert_eq!(
             sanitize("location-A-nodo1.example.com-+INFINITY"),
             "location-A-nodo1.example.com-INFINITY"
