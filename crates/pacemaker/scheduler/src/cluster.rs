@@ -1,4 +1,4 @@
-//! The cluster as the scheduler sees it: configuration, state and, once scheduled, the decision.
+//! The scheduler's view of the cluster: configuration, state and, after scheduling, the result.
 
 mod places;
 mod scores;
@@ -18,14 +18,14 @@ use crate::expand::{BundlePlan, Expanded};
 use crate::model::*;
 use crate::trail::Step;
 
-/// What the caller knows and the CIB does not.
+/// Scheduler inputs that are not part of the CIB.
 #[derive(Debug, Clone, Default)]
 pub struct Options {
-    /// The time to decide for, in seconds since 1970 UTC.
+    /// The effective time, in seconds since 1970 UTC.
     pub now_s: i64,
-    /// Zone in which times are shown.
+    /// Time zone for display.
     pub zone: Zone,
-    /// Zone in which rules look at the time, and of times without one, if it is another.
+    /// Time zone for rule evaluation and for times without a zone, if it differs from the display zone.
     pub rule_zone: Option<Zone>,
     /// Secret parameters were removed from the input; compare secure digests.
     pub sanitized: bool,
@@ -35,7 +35,7 @@ pub struct Options {
     pub utilization: bool,
     /// Record the trail: why each score changed.
     pub trail: bool,
-    /// Ids of resources that are to count as having no stickiness, with all that is in them.
+    /// IDs of resources to treat as having no stickiness, including their children.
     pub loose: std::collections::HashSet<String>,
 }
 
@@ -50,7 +50,7 @@ pub enum NoQuorum {
     Fence,
 }
 
-/// Strategy for the use of utilization.
+/// The placement strategy, which determines how utilization is used.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub enum Placement {
     #[default]
@@ -90,32 +90,32 @@ pub struct Config {
     pub health: Health,
 }
 
-/// How serious a message is.
+/// Severity of a message.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Level {
     Notice,
-    /// A warning that says nothing about the configuration: what a decision had to do.
+    /// A warning about something the scheduler had to do, as opposed to a configuration problem.
     Situation,
     Warning,
     Error,
 }
 
-/// How deep guests may run on guests before their hosts are not looked at any more.
+/// Maximum nesting depth of guests on guests that is followed when checking their hosts.
 const MAX_GUEST_NESTING: u32 = 8;
 
-/// Something that an administrator should know.
+/// A message for the administrator.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Message {
     pub level: Level,
     pub text: String,
 }
 
-/// The text of the error that fencing is enabled without a device.
+/// Error text for when fencing is enabled but no fence device is configured.
 pub const NO_FENCE_DEVICES_MESSAGE: &str = "Resource start-up disabled since no fencing resources have been defined. Either configure \
      some or disable fencing with the fencing-enabled option. NOTE: Clusters with shared data need \
      fencing to ensure data integrity.";
 
-/// One line of the scores or utilization output, in the order in which it came up.
+/// One line of the scores or utilization output, in the order produced.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Line {
     Score { stage: &'static str, rsc: Str, node: Str, score: i32 },
@@ -158,10 +158,10 @@ pub struct Cluster {
     pub lines: Vec<Line>,
     pub trail: Vec<Step>,
     pub(crate) singletons: FastMap<Str, ActIx>,
-    /// Orderings of actions that have many: flags by first and then.
+    /// Index of the orderings of actions that have many: flags by (first, then).
     pub(crate) related: FastMap<(ActIx, ActIx), OrderFlags>,
     pub(crate) by_id: FastMap<Str, RscIx>,
-    /// Resources that the history has, or once had, under another name.
+    /// Resources by a different name that they have, or once had, in the history.
     pub(crate) by_history: FastMap<Str, Vec<RscIx>>,
     pub(crate) node_by_name: HashMap<String, NodeIx>,
     pub(crate) templates: HashMap<Str, Vec<Str>>,
@@ -179,13 +179,13 @@ pub struct Cluster {
     pub(crate) ops_cache: HashMap<NodeId, Arc<Vec<OpConfig>>>,
     pub(crate) history_cache: HashMap<NodeId, HashMap<Str, Vec<NodeId>>>,
     pub(crate) known_digests: crate::digest::Known,
-    /// Work so far on walks along colocations, in scores looked at.
+    /// Work spent so far traversing colocations, in scores visited.
     pub walked: u64,
-    /// Parts of collective resources looked at while orderings were followed.
+    /// Number of children of collective resources visited while following orderings.
     pub parts_seen: u64,
     pub(crate) pulls: crate::assign::pulls::Pulls,
     pub(crate) settled: crate::order::settled::Settled,
-    /// What the histories were found to be about, by the node's state.
+    /// Resolved history entries, by node state element.
     pub(crate) histories: HashMap<NodeId, Vec<HistoryEntry>>,
     /// Operations of history entries that have several, oldest first.
     pub(crate) known_ops: FastMap<NodeId, Vec<NodeId>>,
@@ -195,7 +195,7 @@ pub struct Cluster {
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct HistoryEntry {
     pub entry: NodeId,
-    /// The resource, if the entry says that its agent is the one that is configured.
+    /// The resource, if the entry's agent matches the configured one.
     pub same_agent: Option<RscIx>,
 }
 
@@ -270,7 +270,7 @@ impl Cluster {
         self.messages.push(Message { level: Level::Warning, text: text.into() });
     }
 
-    /// A warning that says nothing about the configuration.
+    /// Records a warning that is not about the configuration.
     pub(crate) fn situation(&mut self, text: impl Into<String>) {
         self.messages.push(Message { level: Level::Situation, text: text.into() });
     }
@@ -373,8 +373,7 @@ impl Cluster {
         self.can_fence_within(node, MAX_GUEST_NESTING)
     }
 
-    /// As [`Cluster::can_fence`], for guests nested at most this deep: a wrong history can put a guest
-    /// on itself.
+    /// As [`Cluster::can_fence`], with a limit on guest nesting, because an invalid history can place a guest on itself.
     fn can_fence_within(&self, node: Option<NodeIx>, depth: u32) -> bool {
         if let Some(launcher) = node.and_then(|n| self.guest_launcher(n)) {
             let hosts = &self.rscs[launcher].active_nodes;
@@ -483,7 +482,7 @@ impl Cluster {
 
     /// Target role, where it restricts the resource.
     pub(crate) fn target_role(&mut self, rsc: RscIx) -> Option<Role> {
-        // Asked for every history entry.
+        // Fast path: this is called for every history entry.
         if !self.rscs[rsc].is(ResourceFlags::TARGET_ROLE) {
             return None;
         }
@@ -577,8 +576,7 @@ impl Cluster {
     pub fn find_rsc(&self, id: &str) -> Option<RscIx> {
         let (exact, named) = (self.by_id.get(id), self.by_history.get(id));
         let Some(named) = named else { return exact.copied() };
-        // What has been removed may bear the name that the history gives to an instance: the first one in the list of
-        // resources counts.
+        // A removed resource may have the same name as an instance's history ID. The first in the resource list wins.
         let mut tops = named.iter().chain(exact).map(|rsc| self.top_of(*rsc, true));
         let first = tops.next()?;
         if tops.all(|top| top == first) {
@@ -587,7 +585,7 @@ impl Cluster {
         self.top.iter().find_map(|r| self.find_history(*r, id))
     }
 
-    /// Remembers under what name the history knows a resource.
+    /// Records the name that a resource has in the history.
     pub(crate) fn set_history_id(&mut self, rsc: RscIx, id: &str) {
         let id = Str::from(id);
         let named = self.by_history.entry(id.clone()).or_default();
@@ -605,7 +603,7 @@ impl Cluster {
         r.children.iter().find_map(|c| self.find_history(*c, id))
     }
 
-    /// Under `rsc`, the part of a clone instance that is called `id` in the configuration.
+    /// Finds the part of a clone instance under `rsc` whose configured ID is `id`.
     pub(crate) fn find_in_clone(&self, rsc: RscIx, id: &str, on: Option<NodeIx>) -> Option<RscIx> {
         let r = &self.rscs[rsc];
         let matches = self.is_clone(self.top_of(rsc, false)) && (&*r.id == id || &*r.xml_id == id);

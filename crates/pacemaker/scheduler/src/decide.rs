@@ -1,4 +1,4 @@
-//! The whole run: unpack, constraints, assign, actions, order, graph.
+//! A complete scheduler run: unpack, constraints, assign, actions, order, graph.
 
 use std::sync::Arc;
 
@@ -10,32 +10,32 @@ use crate::cluster::{Cluster, Options};
 use crate::graph::Graph;
 use crate::model::*;
 
-/// Why there is no decision.
+/// Why the input cannot be scheduled.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum Error {
     /// The input is not a CIB.
     #[error("the document is <{0}>, not <cib>: give the scheduler a whole CIB")]
     NotACib(String),
-    /// The CIB was written by a newer manager.
+    /// The CIB was written by a newer version of Pacemaker.
     #[error("the CIB has feature set {0}, newer than {1}: upgrade this node's manager first")]
     TooNew(String, String),
 }
 
-/// What the scheduler decided.
+/// The result of a scheduler run.
 #[derive(Debug)]
 pub struct Decision {
-    /// Everything it knows, after the decision.
+    /// The scheduler's state after the run.
     pub cluster: Cluster,
     pub graph: Graph,
 }
 
-/// Highest major feature set that is understood.
+/// Highest supported major version of the feature set.
 const MAX_FEATURE_MAJOR: i64 = 3;
 
-/// Decides what has to be done.
+/// Computes the transition for a CIB.
 ///
 /// # Errors
-/// When the input is no CIB, or was written by a manager that is too new.
+/// If the input is not a CIB, or was written by a version of Pacemaker that is too new.
 pub fn schedule(cib: &Document, opts: &Options) -> Result<Decision, Error> {
     check_input(cib)?;
     schedule_shared(Arc::new(cib.clone()), opts)
@@ -54,7 +54,7 @@ pub fn schedule_shared(cib: Arc<Document>, opts: &Options) -> Result<Decision, E
     }))
 }
 
-/// Refuses what cannot be scheduled.
+/// Rejects input that cannot be scheduled.
 ///
 /// # Errors
 /// See [`Error`].
@@ -71,7 +71,7 @@ pub fn check_input(cib: &Document) -> Result<(), Error> {
 }
 
 impl Decision {
-    /// The transition as the manager's `<transition_graph>`.
+    /// The transition as Pacemaker's `<transition_graph>`.
     pub fn to_xml(&self) -> Document {
         self.cluster.graph_xml(&self.graph)
     }
@@ -83,7 +83,7 @@ impl Decision {
 }
 
 impl Cluster {
-    /// Decides, once the cluster is unpacked. To be called once.
+    /// Schedules an unpacked cluster. Must be called only once.
     pub fn decide(&mut self) -> Graph {
         self.apply_node_health();
         self.unpack_constraints();
@@ -193,7 +193,7 @@ impl Cluster {
         }
     }
 
-    /// Name under which an action is shown in a drawing of the graph.
+    /// The label of an action in a diagram of the graph.
     pub fn action_label(&self, action: ActIx) -> String {
         let a = &self.actions[action];
         let host = match a.node {
@@ -201,7 +201,7 @@ impl Cluster {
             None if !a.is(ActionFlags::PSEUDO) => Some(Str::lit("<none>")),
             None => None,
         };
-        // An operation may be configured under the name "cancel": then it cancels nothing, but looks like it.
+        // A configured operation may be named "cancel". It cancels nothing, but is labelled like a cancellation.
         let (prefix, task) = match a.task == Task::Cancel {
             true => ("Cancel ", a.cancel_task.as_ref().unwrap_or(&a.task)),
             false => ("", &a.task),

@@ -1,12 +1,12 @@
-//! Room for recursion: orderings are followed as deep as the configuration chains them.
+//! A large stack for the scheduler, whose recursion is as deep as the longest chain of orderings.
 
 use std::thread;
 
-/// Stack of the thread that decides, in bytes. It is only reserved: memory is used as far as the
-/// recursion goes. The kernel refuses to reserve more than the host has, so smaller sizes are tried next.
+/// Stack sizes to try for the scheduler thread, in bytes. The stack is only reserved; memory is used as the recursion
+/// deepens. The kernel refuses to reserve more than the host has, so smaller sizes are tried next.
 const STACK_BYTES: [usize; 3] = [1 << 30, 1 << 28, 1 << 26];
 
-/// Runs a function on a thread with a large stack, or here if there can be none.
+/// Runs a function on a thread with a large stack, or on the current thread if none can be created.
 pub fn with_deep_stack<T: Send>(function: impl FnOnce() -> T + Send) -> T {
     let (mut function, mut result) = (Some(function), None);
     for bytes in STACK_BYTES {

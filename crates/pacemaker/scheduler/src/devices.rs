@@ -1,4 +1,4 @@
-//! The fence devices that a node may use, with their parameters there: what its fencer has to know.
+//! The fence devices that a node may use, with their parameters on that node, for its fencer.
 
 use crate::cluster::{Cluster, Options};
 use crate::model::*;
@@ -9,12 +9,12 @@ use xml::Document;
 pub struct FenceDevice {
     pub id: String,
     pub agent: String,
-    /// Nodes have to be unfenced with it before they may run anything.
+    /// Nodes must be unfenced with this device before they may run resources.
     pub unfences: bool,
     pub parameters: Vec<(String, String)>,
 }
 
-/// Reads them from a CIB. Those that are disabled, or banned from the node, are left out.
+/// Reads a node's fence devices from a CIB, skipping those that are disabled or banned from the node.
 pub fn fence_devices(cib: &Document, node: &str, opts: &Options) -> Vec<FenceDevice> {
     let mut cluster = Cluster::unpack(cib, opts);
     cluster.unpack_constraints();

@@ -1,4 +1,4 @@
-//! Digests of operation parameters: whether a resource runs with the parameters it should have.
+//! Digests of operation parameters, used to detect that a resource's configuration has changed.
 
 use std::cmp::Ordering;
 use std::collections::BTreeMap;
@@ -20,7 +20,7 @@ pub enum Match {
     Same,
     /// Different; the resource may be able to reload.
     Mismatch,
-    /// Different in what needs a restart.
+    /// A parameter that requires a restart differs.
     Restart,
     /// Nothing was recorded.
     Unknown,
@@ -48,25 +48,25 @@ impl Digested {
     }
 }
 
-/// All that decides whether a resource has the parameters it should have, for who asks.
+/// The digests that determine whether a resource's parameters are up to date, for external callers.
 #[derive(Debug, Clone)]
 pub struct Digests {
     pub all: Digested,
-    /// Without those that are secret.
+    /// Excludes secret parameters.
     pub open: Digested,
-    /// Those whose change needs a restart, if the agent can take others while it runs.
+    /// The parameters whose change requires a restart, if the agent can reload the others.
     pub restart: Option<Digested>,
 }
 
-/// Secret where no agent has said what is.
+/// Parameters treated as secret if the agent does not declare any.
 const USUALLY_SECRET: &str = " passwd password user ";
 
-/// Stands where a digest stood whose parameters are hidden: they count as the same.
+/// Placeholder for a digest whose parameters are hidden. They are treated as unchanged.
 pub const HIDDEN_DIGEST: &str = "hidden";
 /// Operation under whose name the digests for unfencing are computed.
 const FENCE_TASK: &str = "stonith-on";
 
-/// MD5 of the `<parameters>` element with these attributes, as the reference computes it.
+/// MD5 of the `<parameters>` element with these attributes, as upstream computes it.
 pub fn params_digest(params: &BTreeMap<Str, Str>) -> Str {
     xml::digest_of_pairs(pairs(params)).into()
 }
@@ -75,7 +75,7 @@ fn pairs(params: &BTreeMap<Str, Str>) -> impl Iterator<Item = (&str, &str)> {
     params.iter().map(|(name, value)| (&**name, &**value))
 }
 
-/// Digests by what they are of: most operations have the same parameters on every node.
+/// Cache of digests by input, because most operations have the same parameters on every node.
 #[derive(Debug, Default)]
 pub(crate) struct Known(FastMap<String, Str>);
 
@@ -90,7 +90,8 @@ impl Known {
         digest
     }
 
-    /// The digest as the version made it that has `recorded` one: an apostrophe in a parameter changes nothing that runs.
+    /// Computes the digest in the same way as the Pacemaker version that produced `recorded`, so that an apostrophe in a
+    /// parameter does not affect running resources.
     fn digest_as(&mut self, params: &BTreeMap<Str, Str>, recorded: Option<&str>) -> Str {
         let digest = self.digest(pairs(params));
         let Some(recorded) = recorded.filter(|recorded| *digest != **recorded) else { return digest };
@@ -101,7 +102,7 @@ impl Known {
     }
 }
 
-/// Leaves out what does not count for a digest.
+/// Removes the parameters that are excluded from digests.
 pub fn filter_params(params: &mut BTreeMap<Str, Str>) {
     let interval = params.get("CRM_meta_interval").and_then(|v| parse_int(v)).unwrap_or(0);
     let timeout = params.get("CRM_meta_timeout").cloned().filter(|_| interval != 0);
@@ -113,7 +114,7 @@ pub fn filter_params(params: &mut BTreeMap<Str, Str>) {
     }
 }
 
-/// Adds those meta-attributes that [`filter_params`] looks at.
+/// Adds the meta-attributes that [`filter_params`] uses.
 fn add_meta(params: &mut BTreeMap<Str, Str>, meta: &Table) {
     for (name, full_name) in [("interval", "CRM_meta_interval"), ("timeout", "CRM_meta_timeout")] {
         if let Some(value) = meta.get_str(name) {
@@ -130,7 +131,7 @@ fn is_fence_param(name: &str) -> bool {
 impl Cluster {
     /// Whether a connection resource gets its address from where its container runs.
     pub(crate) fn needs_remote_name(&mut self, rsc: RscIx) -> bool {
-        // Asked of every resource: its parameters may have a say in when to decide again.
+        // Evaluated for every resource, because rules in its parameters may affect the recheck time.
         let params = self.params(rsc, None);
         self.rscs[rsc].is(ResourceFlags::REMOTE_CONNECTION)
             && params.get("addr").is_some_and(|a| a.eq_ignore_ascii_case("#uname"))
@@ -184,8 +185,8 @@ impl Cluster {
         params.iter().map(|(name, value)| (name.to_string(), value.to_string())).collect()
     }
 
-    /// Digests of a resource's parameters on a node, for this operation of its history or for a start. Those that are
-    /// `given` count instead of the configured ones.
+    /// Digests of a resource's parameters on a node, for the given history operation or for a start. Parameters in `given`
+    /// override the configured ones.
     pub fn digests(
         &mut self,
         rsc: RscIx,
@@ -211,8 +212,7 @@ impl Cluster {
         Digests { all: Digested::of(all), open: Digested::of(open), restart }
     }
 
-    /// Adds the parameters of an operation that count for digests to those that are there; tells whether some are for this
-    /// operation only.
+    /// Adds the operation's parameters that are relevant to digests. Returns whether any are specific to this operation.
     fn add_parameters(
         &mut self,
         rsc: RscIx,
@@ -262,7 +262,7 @@ impl Cluster {
         };
         let is_secret = |name: &str| secret.is_some_and(|secret| secret.split(' ').any(|n| n == name));
         if !old {
-            // What is left of `all` if it is filtered again, now that it has no interval.
+            // The result of filtering `all` again, now that it has no interval.
             let left = pairs(all).filter(|(name, _)| *name != "CRM_meta_timeout" && !is_secret(name));
             return self.known_digests.digest(left);
         }
@@ -276,7 +276,7 @@ impl Cluster {
         self.known_digests.digest(pairs(&secure))
     }
 
-    /// The digest under this key, computed at first.
+    /// The digest for this key, computed on first use.
     fn digest(
         &mut self,
         key: &Str,
@@ -363,8 +363,8 @@ impl Cluster {
 }
 
 impl Cluster {
-    /// The digests with which the operations of a resource on a node would be recorded if they were carried out now, by the
-    /// ids of their records. Who changes parameters that need no restart brings the records up to date with them.
+    /// The digests that would be recorded for a resource's operations on a node if they ran now, by history entry ID.
+    /// Callers use them to update the history after a parameter change that needs no restart.
     pub fn operation_digests(&mut self, resource: &str, node: &str) -> Vec<(String, Digest)> {
         let Some((rsc, node)) = self.find_rsc(resource).zip(self.node_named(node)) else { return Vec::new() };
         let doc = self.doc.clone();
@@ -386,7 +386,7 @@ impl Cluster {
             .collect()
     }
 
-    /// The same for what a node was unfenced with.
+    /// The digest that would be recorded if the node were unfenced with this device now.
     pub fn unfencing_digest(&mut self, device: &str, node: &str) -> Option<Digest> {
         let (rsc, node) = self.find_rsc(device).zip(self.node_named(node))?;
         Some(self.calculate_digest(rsc, &FENCE_TASK.into(), 0, node, None))
@@ -403,7 +403,7 @@ mod tests {
 
     /// Pacemaker up to 2.1.7 takes the digest of `&apos;`, later ones of the character itself.
     #[test]
-    fn a_resource_that_another_version_started_goes_on_running() {
+    fn resource_started_by_another_version_is_not_restarted() {
         let params = BTreeMap::from([(Str::lit("options"), Str::lit("--mode='x'"))]);
         let digest = |value: &str| xml::md5_hex(format!(" <parameters options=\"{value}\"/>\n").as_bytes());
         let mut known = Known::default();

@@ -1,6 +1,5 @@
-//! First stage: the configuration with everything implied written out. Templates are merged into
-//! what refers to them, guest nodes and bundles get the resources that the cluster adds for them.
-//! The result is read-only for all later stages.
+//! The first stage: expands everything that the configuration implies. Templates are merged into the resources that refer to
+//! them, and the implicit resources of guest nodes and bundles are added. The result is read-only for all later stages.
 
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
@@ -13,7 +12,8 @@ const REMOTE_PORT: &str = "3121";
 const REMOTE_KEY: &str = "/etc/pacemaker/authkey";
 const REMOTED: &str = "/usr/sbin/pacemaker-remoted";
 const BUNDLE_LOG_DIR: &str = "/var/log/pacemaker/bundles";
-/// A configuration that asks for more replicas than this is refused: each replica is told of all the others.
+/// A configuration with more replicas than this is rejected, because each replica is configured with the names of all
+/// others.
 const MAX_REPLICAS: i32 = 1_000;
 
 /// The expanded configuration.
@@ -35,20 +35,20 @@ pub struct BundlePlan {
     pub promoted_max: i32,
     pub replicas: i32,
     pub per_host: i32,
-    /// More than one replica for each host was asked for.
+    /// More than one replica per host is configured.
     pub unique: bool,
     pub image: Option<Str>,
     /// The implied clone, with the bundled primitive in it.
     pub clone: Option<NodeId>,
     pub parts: Vec<ReplicaPlan>,
-    /// Why the bundle cannot be used.
+    /// Whether the bundle is unusable.
     pub invalid: bool,
 }
 
 #[derive(Debug, Clone)]
 pub struct ReplicaPlan {
     pub ipaddr: Option<Str>,
-    /// What containers are told about this replica's address.
+    /// The container option that gives this replica's address.
     pub host_option: String,
     pub container: NodeId,
     pub ip: Option<NodeId>,
@@ -68,7 +68,7 @@ pub fn section(doc: &Document, name: &str) -> Option<NodeId> {
     configuration.and_then(|c| doc.child(c, name)).or_else(|| doc.child(doc.root(), name))
 }
 
-/// Whether a configuration implies more than it says. Most do not, and are used as they are.
+/// Whether a configuration needs expansion. Most do not, and are used unchanged.
 fn implies_more(doc: &Document, resources: NodeId) -> bool {
     let more = |e: xml::Element<'_>| match e.name() {
         "bundle" | "master" => true,
@@ -446,7 +446,7 @@ fn bundle_config(
     }
 }
 
-/// The address of each replica, with the option that tells containers about it.
+/// The address of each replica, with the container option that announces it.
 fn replica_addresses(config: &BundleConfig, count: i32) -> Vec<(Option<String>, String)> {
     let mut last: Option<String> = None;
     let mut out = Vec::new();
@@ -463,21 +463,20 @@ fn replica_addresses(config: &BundleConfig, count: i32) -> Vec<(Option<String>, 
             (Some(_), true) => format!(" --add-host={name}:{shown}"),
             (Some(_), false) => format!(" --hosts-entry={shown}={name}"),
         };
-        // After one without an address, the next begins the range again.
+        // After a replica without an address, the next one starts at the beginning of the range again.
         last = ip.clone();
         out.push((ip, option));
     }
     out
 }
 
-/// An address as the reference writes it into names and options: of a replica beyond the range's end it
-/// writes what C's library makes of nothing.
+/// An address as upstream formats it in names and options. For a replica beyond the end of the range, this is the C
+/// library's rendering of a null pointer.
 fn shown_ip(ip: Option<&str>) -> &str {
     ip.unwrap_or("(null)")
 }
 
-/// The address after this one, or none: what is no IPv4 address has no next one, nor has the end of the
-/// second last octet's range.
+/// The address after this one. Returns `None` if the input is not an IPv4 address or its third octet is above 253.
 fn next_ip(ip: &str) -> Option<String> {
     let mut rest = ip;
     let mut octets = [0_u32; 4];
@@ -494,8 +493,8 @@ fn next_ip(ip: &str) -> Option<String> {
     }
 }
 
-/// A number at the start as C's `scanf("%u")` reads it, and what follows: spaces and a sign may stand
-/// before it, and of a number too large the low 32 bits count.
+/// Parses a leading number as C's `scanf("%u")` does, and returns it with the remaining text. Leading spaces and a sign are
+/// allowed, and a number that is too large is truncated to its low 32 bits.
 fn scanned(text: &str) -> Option<(u32, &str)> {
     let text = text.trim_start_matches([' ', '\t', '\n', '\r', '\x0b', '\x0c']);
     let (negative, text) = match text.strip_prefix('-') {
@@ -535,7 +534,7 @@ fn bundle_clone(
     clone
 }
 
-/// Turns a text into a valid XML id, as the reference does.
+/// Converts a string to a valid XML ID, as upstream does.
 fn sanitize_id(id: &str) -> String {
     let start = |c: char| c.is_alphabetic() || matches!(c, '_' | ':');
     let name = |c: char| start(c) || c.is_numeric() || matches!(c, '-' | '.' | '\u{b7}');

@@ -1,4 +1,4 @@
-//! Stage "graph": the transition, as the manager executes it.
+//! The "graph" stage: builds the transition graph that the controller executes.
 
 use std::collections::BTreeMap;
 
@@ -9,33 +9,32 @@ use xml::{Document, NodeId};
 use crate::cluster::Cluster;
 use crate::model::*;
 
-/// A transition: actions in order of the ids of their synapses.
+/// A transition: actions ordered by synapse ID.
 #[derive(Debug, Clone, Default)]
 pub struct Graph {
     pub actions: Vec<ActIx>,
-    /// When to decide again, as far as was known before the parameters of actions were looked at;
-    /// [`Cluster::recheck_by`] may be earlier.
+    /// The recheck time as known before action parameters were evaluated; [`Cluster::recheck_by`] may be earlier.
     pub recheck_by: Option<i64>,
 }
 
-/// What the XML of an action says beyond the action itself.
+/// Additional data for an action's XML.
 #[derive(Debug, Clone, Default)]
 struct Details {
     attributes: BTreeMap<Str, Str>,
-    /// Parameters whose names are no XML names.
+    /// Parameters whose names are not valid XML names.
     params: BTreeMap<Str, Str>,
 }
 
 impl Details {
-    /// Adds what is not there yet, in the form in which every node can read it: options may have any name.
+    /// Adds an entry unless it exists. Options may have any name, so it is stored in a form that every node can parse.
     fn add(&mut self, name: Str, value: Str) {
         let place = if is_attribute_name(&name) { &mut self.attributes } else { &mut self.params };
         place.entry(name).or_insert(value);
     }
 }
 
-/// Whether every XML parser takes a name for that of an attribute. Names with colons and with letters beyond ASCII may
-/// be right as well; they need not be told apart.
+/// Whether every XML parser accepts this as an attribute name. Some names with colons or non-ASCII characters are valid too,
+/// but there is no need to recognize them.
 fn is_attribute_name(name: &str) -> bool {
     let is_first = |byte: u8| byte.is_ascii_alphabetic() || byte == b'_';
     let is_next = |byte: u8| is_first(byte) || byte.is_ascii_digit() || matches!(byte, b'-' | b'.');
@@ -52,7 +51,7 @@ fn element_of(action: &Action) -> &'static str {
     }
 }
 
-/// The id by which the transition names a resource, and that of its instance where that is another.
+/// The resource's ID in the transition, and its instance ID if that differs.
 fn ids_of(resource: &Resource) -> (&Str, Option<&Str>) {
     match &resource.history_id {
         Some(history) if resource.is(ResourceFlags::REMOVED) => (history, Some(&resource.id)),
@@ -64,16 +63,16 @@ fn ids_of(resource: &Resource) -> (&Str, Option<&Str>) {
     }
 }
 
-/// A call of a primitive's agent that a transition has.
+/// A resource agent call in a transition.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct AgentCall<'a> {
     pub operation: &'a str,
-    /// With the number of its instance only in a clone whose instances differ.
+    /// Includes the instance number only for globally unique clones.
     pub resource: &'a str,
     pub node: &'a str,
 }
 
-/// Number that transitions have until the manager gives them one.
+/// Placeholder transition number, used until the controller assigns one.
 const TRANSITION_ID: &str = "1";
 
 impl Cluster {
@@ -155,7 +154,7 @@ impl Cluster {
         keep
     }
 
-    /// Whether an action is, by this input, among the inputs of its own inputs.
+    /// Whether this input makes an action depend on itself.
     pub(crate) fn graph_has_loop(&mut self, action: ActIx, at: usize) -> bool {
         let mut marked = Vec::new();
         let found = self.leads_back(action, action, at, &mut marked);
@@ -165,7 +164,7 @@ impl Cluster {
         found
     }
 
-    /// Looks at each action once: what did not lead back before does not do so by another way.
+    /// Visits each action only once: if it did not lead back before, it will not by another path.
     fn leads_back(&mut self, init: ActIx, action: ActIx, at: usize, marked: &mut Vec<ActIx>) -> bool {
         let Some(input) = self.actions[action].before.get(at).copied() else { return false };
         if self.actions[input.action].is(ActionFlags::DETECT_LOOP) || !self.input_in_graph(action, at) {
@@ -180,7 +179,7 @@ impl Cluster {
         (0..inputs).rev().any(|next| self.leads_back(init, input.action, next, marked))
     }
 
-    /// Merges several orderings with the same action; the rest is sorted by id.
+    /// Merges duplicate orderings with the same action and sorts the result by ID.
     fn deduplicate_inputs(&mut self, action: ActIx) {
         if self.actions[action].before.len() < 2 {
             return;
@@ -217,7 +216,7 @@ impl Cluster {
         graph.actions.push(action);
     }
 
-    /// Sees to it that the parameters that an action shows are known.
+    /// Ensures that the parameters included in an action's XML have been evaluated.
     fn prepare_params(&mut self, action: ActIx) {
         let a = &self.actions[action];
         let (Some(rsc), node) = (a.rsc, a.node) else { return };
@@ -277,8 +276,8 @@ impl Cluster {
         }
     }
 
-    /// What is active somewhere although its history ended with a stop (after a migration that failed, say)
-    /// counts as started from now on: for notifications, and for what is shown.
+    /// Marks a resource as started if it is active although its history ended with a stop (for example, after a failed
+    /// migration). This affects notifications and display.
     fn correct_roles(&mut self) {
         for rsc in self.rscs.indices() {
             let r = &mut self.rscs[rsc];
@@ -304,7 +303,7 @@ impl Cluster {
         graph
     }
 
-    /// Remote nodes whose recorded maintenance state is not the real one.
+    /// Remote nodes whose recorded maintenance state differs from the actual one.
     fn maintenance_changes(&self) -> Vec<(Str, bool)> {
         let differs = |n: &&Node| n.is_remote && n.maintenance != n.is(NodeFlags::REMOTE_MAINT);
         let nodes = self.node_order.iter().map(|n| &self.nodes[*n]);
@@ -398,7 +397,7 @@ impl Cluster {
         }
     }
 
-    /// What agents are called for in a transition, in its order.
+    /// The agent calls of a transition, in transition order.
     pub fn agent_calls<'a>(&'a self, graph: &'a Graph) -> impl Iterator<Item = AgentCall<'a>> {
         let actions = graph.actions.iter().map(|action| &self.actions[*action]);
         actions.filter(|action| element_of(action) == "rsc_op").filter_map(|action| {
@@ -410,7 +409,7 @@ impl Cluster {
 
     // XML
 
-    /// The transition as the manager's `<transition_graph>`.
+    /// The transition as Pacemaker's `<transition_graph>`.
     pub fn graph_xml(&self, graph: &Graph) -> Document {
         let mut doc = Document::new("transition_graph");
         let root = doc.root();
@@ -532,7 +531,7 @@ impl Cluster {
         }
     }
 
-    /// Nodes that are gone once this action is done.
+    /// Lists the nodes that will be down once this action completes.
     fn downed_xml(&self, doc: &mut Document, element: NodeId, action: ActIx) {
         let a = &self.actions[action];
         let Some(node) = a.node else { return };
@@ -574,7 +573,7 @@ mod tests {
 
     use crate::Options;
 
-    /// An order that another node cannot read would never be answered.
+    /// A node would never reply to a request that it cannot parse.
     #[test]
     fn options_of_any_name_can_be_sent() {
         const NAMES: [&str; 7] = ["my option", "a/b", "a@b", "$id", "1st", "a:b", "xmlns"];
@@ -595,11 +594,11 @@ mod tests {
             pairs("m"),
             pairs("b").replace("value='", "value='b")
         );
-        // With time 0 the node would count as no member: `in_ccm='true'` means "since now".
+        // At time 0 the node would not count as a member, because `in_ccm='true'` means "since now".
         let options = Options { now_s: 1_000, ..Options::default() };
         let decision = crate::schedule(&Document::parse(&cib).unwrap(), &options).unwrap();
         let graph = Document::parse(&decision.to_xml().to_text()).unwrap();
-        // Others that wait for the start name it too, without what it needs.
+        // Actions that wait for the start also refer to it, but without its parameters.
         let mut starts =
             graph.root_element().descendants().filter(|op| op.attr("operation") == Some("start"));
         let attributes = starts.find_map(|op| op.child("attributes")).unwrap();

@@ -1,8 +1,8 @@
-//! The order in which the reference's hash tables list their keys.
+//! The iteration order of upstream's hash tables.
 //!
-//! In a few places it takes the first of equals from such a table, so its answers depend on it. The
-//! tables are GLib's: open addressing with triangular probing, a power of two of places, the home
-//! place taken modulo a prime.
+//! In a few places upstream breaks ties by taking the first entry of a hash table, so its results depend on this order. The
+//! tables are GLib's: open addressing with triangular probing, a power-of-two number of buckets, and the initial bucket
+//! taken modulo a prime.
 
 const PRIMES: [u32; 16] = [1, 2, 3, 7, 13, 31, 61, 127, 251, 509, 1021, 2039, 4093, 8191, 16381, 32749];
 const MIN_SHIFT: usize = 3;
@@ -12,7 +12,7 @@ fn hash(key: &str) -> u32 {
     h.max(2)
 }
 
-/// Lists items that were inserted in this order as the table lists them.
+/// Returns the items, given in insertion order, in the table's iteration order.
 pub(crate) fn order<'a, T: Copy>(items: &[T], key: impl Fn(T) -> &'a str) -> Vec<T> {
     let mut places: Vec<Option<T>> = vec![None; 1 << MIN_SHIFT];
     let mut shift = MIN_SHIFT;
@@ -54,7 +54,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn nothing_is_lost() {
+    fn every_item_is_listed() {
         let names: Vec<String> = (0..100).map(|n| format!("node{n}")).collect();
         let listed = order(&(0..100).collect::<Vec<usize>>(), |n| &names[n]);
         let mut sorted = listed.clone();

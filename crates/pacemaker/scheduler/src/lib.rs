@@ -1,21 +1,21 @@
-//! The scheduler: a pure function from a CIB and a time to a decision.
+//! The scheduler: a pure function from a CIB and a time to a transition.
 //!
 //! Read [`schedule`] first. It goes through stages, each in its own module, over one set of arenas
 //! ([`Cluster`]):
 //!
-//! 1. `expand`: writes out what the configuration implies (templates, guests, bundles);
-//! 2. `unpack`: nodes, resources and history become arenas;
-//! 3. `constraints`: what is wanted where, with what, in which order;
-//! 4. `assign`: which node gets which resource;
-//! 5. `actions`: what has to be done for that;
-//! 6. `order`: in which order, and what each action implies for others;
-//! 7. `graph`: the transition.
+//! 1. `expand`: expands what the configuration implies (templates, guests, bundles);
+//! 2. `unpack`: loads nodes, resources and history into the arenas;
+//! 3. `constraints`: unpacks location, colocation and ordering constraints;
+//! 4. `assign`: assigns resources to nodes;
+//! 5. `actions`: creates the required actions;
+//! 6. `order`: orders the actions and propagates their effects on each other;
+//! 7. `graph`: builds the transition graph.
 //!
-//! Status tools need only [`Cluster::unpack`]. There is no clock and no input or output here: the
-//! time is an argument, messages are collected in [`Cluster::messages`].
+//! Status tools need only [`Cluster::unpack`]. This crate reads no clock and does no I/O: the time is an argument, and
+//! messages are collected in [`Cluster::messages`].
 //!
-//! Behaviour is that of Pacemaker 3.0 (Pacemaker Explained); where an answer depends on the order of
-//! lists or hash tables there, the order is kept.
+//! Behaviour matches Pacemaker 3.0 (Pacemaker Explained). Where an upstream result depends on the order of lists or hash
+//! tables, that order is reproduced.
 
 mod actions;
 mod assign;

@@ -1,7 +1,7 @@
 //! The arenas: nodes, resources, actions and constraints, addressed by index.
 //!
-//! Lists to which the reference prepends are kept here in order of insertion and are walked from
-//! their end; so what is added during a walk is not seen by that walk, as there.
+//! Lists that upstream prepends to are stored in insertion order and iterated in reverse. As upstream, an iteration
+//! therefore does not see elements added while it runs.
 
 mod action;
 mod flags;
@@ -72,7 +72,7 @@ impl<I: Copy + From<usize> + Into<usize>, T> Arena<I, T> {
         I::from(self.items.len() - 1)
     }
 
-    /// Makes room for so many more.
+    /// Reserves capacity for `more` additional elements.
     pub(crate) fn reserve(&mut self, more: usize) {
         self.items.reserve(more);
     }
@@ -89,7 +89,7 @@ impl<I: Copy + From<usize> + Into<usize>, T> Arena<I, T> {
         self.items.iter()
     }
 
-    /// While this stays the same, so does everything in here.
+    /// A change counter. While it is unchanged, so are the contents.
     pub(crate) fn changes(&self) -> u64 {
         self.changes
     }
@@ -141,7 +141,7 @@ impl Role {
         }
     }
 
-    /// The words of today and the older ones, whatever their case; `Unknown` for anything else.
+    /// Parses current and legacy role names, ignoring case. Anything else is `Unknown`.
     pub fn parse(text: Option<&str>) -> Role {
         let Some(text) = text else { return Role::Unknown };
         let is = |word: &str| text.eq_ignore_ascii_case(word);
@@ -159,7 +159,7 @@ impl Role {
     }
 }
 
-/// What a resource consists of.
+/// The kind of a resource.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Variant {
     Primitive,
@@ -179,7 +179,7 @@ impl Variant {
     }
 }
 
-/// Whether the cluster looks for a resource on a node (resource-discovery).
+/// Whether the cluster probes for a resource on a node (resource-discovery).
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default)]
 pub enum ProbeMode {
     #[default]
@@ -202,14 +202,14 @@ pub struct Slot {
 /// Scores of one resource on all nodes, dense; nodes beyond its end are not in the table.
 pub type Row = Vec<Slot>;
 
-/// A resource's row. It is changed through the cluster, which keeps account of what follows from it.
+/// A resource's row. It is modified only through the cluster, which invalidates cached values derived from it.
 #[derive(Debug, Clone, Default)]
 pub struct OwnRow {
     row: Row,
 }
 
 impl OwnRow {
-    /// For [`crate::Cluster`]'s `row_mut` alone.
+    /// Only for use by [`crate::Cluster`]'s `row_mut`.
     pub(crate) fn change(&mut self) -> &mut Row {
         &mut self.row
     }
@@ -227,7 +227,7 @@ pub fn slot(row: &Row, node: NodeIx) -> Option<&Slot> {
     row.get(usize::from(node)).filter(|s| s.present)
 }
 
-/// Looks up a node in a row, to change it.
+/// Looks up a node in a row for modification.
 pub fn slot_mut(row: &mut Row, node: NodeIx) -> Option<&mut Slot> {
     row.get_mut(usize::from(node)).filter(|s| s.present)
 }
@@ -246,7 +246,7 @@ pub fn put(row: &mut Row, node: NodeIx, mut value: Slot) {
 
 /// Nodes that are in a row, by index.
 pub fn row_nodes(row: &Row) -> Vec<NodeIx> {
-    // Room for all at once: most rows have every node.
+    // Allocate for all nodes up front, because most rows contain every node.
     let mut nodes = Vec::with_capacity(row.len());
     nodes.extend(row.iter().enumerate().filter(|(_, s)| s.present).map(|(at, _)| NodeIx::from(at)));
     nodes
@@ -305,7 +305,7 @@ pub enum OnFail {
     Fence,
 }
 
-/// What to do with a resource that is active on more nodes than it may.
+/// What to do with a resource that is active on more nodes than allowed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub enum MultiplyActive {
     #[default]
@@ -328,7 +328,7 @@ pub struct OpConfig {
     pub timeout: Option<Str>,
 }
 
-/// What is particular to clones.
+/// Clone-specific data.
 #[derive(Debug, Clone, Default)]
 pub struct CloneData {
     pub max: i32,
@@ -346,7 +346,7 @@ pub struct CloneData {
     pub child_xml: Option<xml::NodeId>,
 }
 
-/// What is particular to groups.
+/// Group-specific data.
 #[derive(Debug, Clone, Default)]
 pub struct GroupData {
     pub ordered: bool,
@@ -365,10 +365,10 @@ pub struct Replica {
     pub remote: Option<RscIx>,
 }
 
-/// What is particular to bundles.
+/// Bundle-specific data.
 #[derive(Debug, Clone, Default)]
 pub struct BundleData {
-    /// How often it is being assigned just now.
+    /// Current recursion depth of the bundle's assignment.
     pub nested: u32,
     pub promoted_max: i32,
     pub replicas_total: i32,
@@ -379,7 +379,7 @@ pub struct BundleData {
     pub replicas: Vec<Replica>,
 }
 
-/// A resource, with its configuration, history and decision.
+/// A resource, with its configuration, history and scheduling result.
 #[derive(Debug, Clone)]
 pub struct Resource {
     pub id: Str,
@@ -463,12 +463,11 @@ impl Resource {
     }
 }
 
-/// An ordering that is wanted.
+/// An ordering that has yet to be applied to actions.
 #[derive(Debug, Clone)]
 pub enum Ordering {
     Ends(Ends),
-    /// Each probe of a row of actions (up to `end`, which is not one) before the starts of what it is
-    /// about.
+    /// Orders each probe in a range of actions (`end` is exclusive) before the starts of its resource.
     Probes {
         first: ActIx,
         end: ActIx,
@@ -509,7 +508,7 @@ pub struct Location {
     pub rsc: RscIx,
     pub role_filter: Role,
     pub probe: ProbeMode,
-    /// In the reference's order.
+    /// In upstream's order.
     pub nodes: Vec<(NodeIx, Slot)>,
 }
 
@@ -540,7 +539,7 @@ pub struct RscTicket {
     pub role: Role,
 }
 
-/// What is collected for the notifications around one kind of action.
+/// Data collected for the notifications around one kind of action.
 #[derive(Debug, Clone)]
 pub struct NotifyData {
     pub action: Task,

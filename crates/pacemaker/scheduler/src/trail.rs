@@ -1,7 +1,7 @@
-//! The trail: which cause moved which score, from what to what.
+//! The trail: a log of score changes, each with its cause and its old and new value.
 //!
-//! Recorded when [`Options::trail`](crate::Options::trail) is set. For one resource and one node the
-//! steps form a chain: each begins with the score at which the one before ended.
+//! Recorded when [`Options::trail`](crate::Options::trail) is set. The steps for one resource and node form a chain: each
+//! starts from the score at which the previous one ended.
 
 use std::collections::HashMap;
 
@@ -10,16 +10,16 @@ use cib_model::text::Str;
 use crate::cluster::{Cluster, add_scores};
 use crate::model::{NodeIx, Row, RscIx, slot, slot_mut};
 
-/// One step of the trail: what changed a score, from what to what.
+/// One score change in the trail.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Step {
     pub rsc: RscIx,
     pub node: NodeIx,
-    /// Id of a constraint, or the scheduler's own word for the cause.
+    /// A constraint ID, or the scheduler's internal name for the cause.
     pub cause: Str,
-    /// Nothing: the node was not in the resource's table.
+    /// `None` if the node was not in the resource's table.
     pub from: Option<i32>,
-    /// Nothing: the node was taken out of the table.
+    /// `None` if the node was removed from the table.
     pub to: Option<i32>,
 }
 
@@ -70,7 +70,7 @@ impl Cluster {
         }
     }
 
-    /// Notes everything in which a row differs from what it was.
+    /// Records every difference between a resource's row and `old`.
     pub(crate) fn note_row(&mut self, rsc: RscIx, old: &Row, cause: &Str) {
         for node in self.nodes.indices() {
             let new = slot(&self.rscs[rsc].allowed, node).map(|s| s.score);
@@ -79,7 +79,7 @@ impl Cluster {
         }
     }
 
-    /// Takes back what was noted since `mark` about resources whose rows are restored.
+    /// Discards the steps recorded since `mark` for resources whose rows are being restored.
     pub(crate) fn forget_steps(&mut self, mark: usize, restored: &HashMap<RscIx, Row>) {
         let mut at = 0;
         self.trail.retain(|step| {

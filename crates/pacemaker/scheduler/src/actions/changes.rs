@@ -35,7 +35,7 @@ impl Cluster {
             });
             let doc = self.doc.clone();
             for HistoryEntry { entry, same_agent } in known {
-                // What is not active and has the same agent needs no closer look.
+                // An inactive resource whose agent is unchanged needs no further checks.
                 let idle = |rsc: RscIx| {
                     alone.get(usize::from(rsc)) == Some(&true) && !self.rscs[rsc].active_nodes.contains(&node)
                 };

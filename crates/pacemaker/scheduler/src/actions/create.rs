@@ -10,7 +10,7 @@ use cib_model::text::{Str, Table, op_key, parse_op_key};
 use crate::cluster::{Cluster, NoQuorum};
 use crate::model::*;
 
-/// Up to so many orderings of an action are looked through; more are indexed.
+/// An action with at most this many orderings is searched linearly; beyond that, its orderings are indexed.
 const FEW_ORDERINGS: usize = 8;
 
 /// Whether a key is that of a resource's probes.
@@ -19,7 +19,7 @@ fn is_probe_key(rsc: &str, key: &str) -> bool {
 }
 
 impl Cluster {
-    /// The action of this name (on this node), new if there is none yet.
+    /// Returns the action with this key (on this node), creating it if needed.
     pub(crate) fn custom_action(
         &mut self,
         rsc: Option<RscIx>,
@@ -77,8 +77,8 @@ impl Cluster {
         }
     }
 
-    /// Actions of a resource with this name, oldest first; without a node, those of any node.
-    /// An action that has no node yet gets this one.
+    /// Returns a resource's actions with this key, oldest first. If no node is given, any node matches. A matching action
+    /// that has no node yet is assigned to the given node.
     pub(crate) fn find_actions(&mut self, rsc: RscIx, key: &str, node: Option<NodeIx>) -> Vec<ActIx> {
         let mut found = Vec::new();
         let probe = is_probe_key(&self.rscs[rsc].id, key);
@@ -121,7 +121,7 @@ impl Cluster {
         self.keyed(rsc, key).iter().copied().filter(fits).collect()
     }
 
-    /// The actions of a resource among which those with a key are.
+    /// The subset of a resource's actions to search for this key.
     fn keyed(&self, rsc: RscIx, key: &str) -> &[ActIx] {
         let r = &self.rscs[rsc];
         if is_probe_key(&r.id, key) { &r.actions } else { &r.action_index.others }
@@ -196,7 +196,7 @@ impl Cluster {
         ix
     }
 
-    /// The operation of this name, new if no action has had it yet.
+    /// Returns the operation with this key, creating it if no action uses it yet.
     fn operation(&mut self, rsc: RscIx, key: &Str, task: &Task, node: Option<NodeIx>) -> Arc<Operation> {
         let known = &self.rscs[rsc].action_index.operations;
         if let Some(op) = known.iter().find(|op| op.key == *key && op.task == *task) {
@@ -216,7 +216,7 @@ impl Cluster {
             probe: *task == Task::Monitor && is_probe_key(&r.id, key),
             ..Operation::new(task.clone(), key.clone())
         });
-        // The parameters of a fence device, and with them its time-outs, may depend on the node.
+        // A fence device's parameters, and therefore its timeouts, may depend on the node.
         if !r.is(ResourceFlags::FENCE_DEVICE) || r.params_static {
             self.rscs[rsc].action_index.operations.push(op.clone());
         }
@@ -356,7 +356,7 @@ impl Cluster {
         self.simple_action(rsc, Task::Demote, node, optional)
     }
 
-    /// Sets why an action is done; a reason that is there stays, unless `overwrite`.
+    /// Sets the reason for an action. An existing reason is kept unless `overwrite` is set.
     pub(crate) fn set_reason(&mut self, action: ActIx, reason: impl Into<ActionReason>, overwrite: bool) {
         let action = &mut self.actions[action];
         if action.reason().is_none() || overwrite {
@@ -364,7 +364,7 @@ impl Cluster {
         }
     }
 
-    /// Orders two actions. Tells whether that was new.
+    /// Orders two actions. Returns whether the ordering is new.
     pub(crate) fn order_actions(&mut self, first: ActIx, then: ActIx, flags: OrderFlags) -> bool {
         if flags == OrderFlags::empty() {
             return false;
@@ -390,7 +390,7 @@ impl Cluster {
         after.iter().filter(|r| r.action == then).fold(OrderFlags::empty(), |known, r| known | r.flags)
     }
 
-    /// Keeps the orderings of an action that has many where they are found at once.
+    /// Indexes the orderings of an action that has many, for fast lookup.
     fn index_ordering(&mut self, first: ActIx) {
         let after = &self.actions[first].after;
         let new = if after.len() == FEW_ORDERINGS + 1 { 0 } else { after.len() - 1 };

@@ -8,7 +8,7 @@ use crate::digest::Match;
 use crate::model::*;
 
 impl Cluster {
-    /// Wants a node fenced: a guest by restarting what runs it, another by its fence device.
+    /// Requests fencing of a node. A guest node is fenced by restarting its launcher, any other node by a fence device.
     pub(crate) fn fence_node(&mut self, node: NodeIx, reason: &str, priority_delay: bool) {
         if self.nodes[node].is(NodeFlags::NEVER_CONNECTED) {
             return;
@@ -45,7 +45,7 @@ impl Cluster {
         }
     }
 
-    /// The fencing action for a node, new if need be.
+    /// Returns the fencing action for a node, creating it if needed.
     pub(crate) fn fence_op(
         &mut self,
         node: NodeIx,
@@ -90,7 +90,7 @@ impl Cluster {
         action
     }
 
-    /// Records with what parameters devices would unfence; tells whether a definition changed.
+    /// Records the digests of the parameters that devices would unfence with. Returns whether a definition changed.
     fn add_device_digests(&mut self, action: ActIx, node: NodeIx) -> bool {
         let mut devices = Vec::new();
         for rsc in self.top.clone() {
@@ -178,7 +178,7 @@ impl Cluster {
         }
     }
 
-    /// Orders everything that depends on it after a fencing action.
+    /// Orders all actions that depend on a fencing action after it.
     pub(crate) fn order_vs_fencing(&mut self, fencing: ActIx) {
         for rsc in self.top.clone() {
             self.rsc_vs_fencing(rsc, fencing);
@@ -279,7 +279,7 @@ impl Cluster {
         }
     }
 
-    /// Shows the restart of a guest as fencing of it, so that it counts as such.
+    /// Represents the restart of a guest as a fencing action, so that it is treated as fencing.
     pub(crate) fn fence_guest(&mut self, node: NodeIx) {
         let launcher = self.guest_launcher(node);
         let stop = launcher.and_then(|l| self.first_action(l, &Task::Stop, None));

@@ -1,4 +1,4 @@
-//! Stage "actions": what has to be done, action by action.
+//! The "actions" stage: creates the actions that the transition requires.
 
 pub(crate) mod cancel;
 pub(crate) mod changes;

@@ -1,4 +1,4 @@
-//! Notifications of clone instances before and after what happens to the others.
+//! Notifications sent to clone instances before and after actions on other instances.
 
 use base::Task;
 use cib_model::text::{Str, notify_key};
@@ -27,7 +27,7 @@ impl Cluster {
         meta.set(Str::lit("notify_operation"), task);
     }
 
-    /// Pseudo-actions around an action of a collective that wants notifications.
+    /// Creates the pseudo-actions around an action of a collective resource that has notifications enabled.
     pub(crate) fn notify_ops(
         &mut self,
         rsc: RscIx,
@@ -71,7 +71,7 @@ impl Cluster {
         Some(Box::new(data))
     }
 
-    /// Notifications that imply a stop by fencing.
+    /// Creates the notifications for a stop that is implied by fencing.
     pub(crate) fn notify_after_fencing(&mut self, stop: ActIx, rsc: RscIx, fencing: ActIx) {
         let Some(mut data) = self.notify_ops(rsc, Task::Stop, None, Some(fencing)) else { return };
         self.collect_notify(rsc, false, &mut data);
@@ -143,7 +143,7 @@ impl Cluster {
         }
     }
 
-    /// Nodes in a row, sorted by name.
+    /// The nodes of a score row, sorted by name.
     pub(crate) fn row_by_name(&self, row: &Row) -> Vec<NodeIx> {
         self.node_order.iter().copied().filter(|n| slot(row, *n).is_some()).collect()
     }

@@ -1,4 +1,4 @@
-//! Actions that bring a primitive from the role it has to the role it shall have.
+//! Actions that move a primitive from its current role to its next role.
 
 use base::Task;
 
@@ -14,7 +14,7 @@ enum Move {
     Demote,
 }
 
-/// The role that is next on the way from one role to another.
+/// The next intermediate role when moving from one role to another.
 fn next_step(from: Role, to: Role) -> Role {
     use Role::*;
     match (from, to) {
@@ -35,7 +35,7 @@ fn next_step(from: Role, to: Role) -> Role {
     }
 }
 
-/// What makes the step; `None` if nothing does or needs to.
+/// The action that performs this role change; `None` if there is none or none is needed.
 fn step_action(from: Role, to: Role) -> Option<Move> {
     use Role::*;
     match (from, to) {
@@ -176,7 +176,8 @@ impl Cluster {
         }
     }
 
-    /// A multiply active resource stays where it is expected, and is stopped elsewhere.
+    /// Whether this is the node where a multiply active resource is expected. It keeps running there and is stopped
+    /// elsewhere.
     fn is_expected_on(&self, rsc: RscIx, node: Option<NodeIx>) -> bool {
         let r = &self.rscs[rsc];
         r.is(ResourceFlags::STOP_UNEXPECTED | ResourceFlags::RESTARTING)
@@ -261,7 +262,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_promoted_resource_goes_down_in_two_steps() {
+    fn promoted_resource_is_demoted_before_it_stops() {
         assert_eq!(next_step(Role::Promoted, Role::Stopped), Role::Unpromoted);
         assert_eq!(next_step(Role::Unpromoted, Role::Stopped), Role::Stopped);
         assert_eq!(next_step(Role::Stopped, Role::Promoted), Role::Unpromoted);

@@ -1,4 +1,4 @@
-//! Probes: finding out what is already running where.
+//! Probes, which detect where resources are already running.
 
 use std::cmp::Ordering as Cmp;
 
@@ -31,7 +31,8 @@ impl Cluster {
         }
     }
 
-    /// A list that grows by and by is copied again and again, and these are the longest of all.
+    /// Reserves capacity for the probes up front, because these are the longest lists and growing them would copy them
+    /// repeatedly.
     fn make_room_for_probes(&mut self) {
         let online = self.nodes.iter().filter(|n| n.online).count();
         let mut all = 0;
@@ -94,7 +95,7 @@ impl Cluster {
         true
     }
 
-    /// Whether the guest behind a node stays up, so that something in it can be probed.
+    /// Whether a guest node's launcher stays up, so that resources on the node can be probed.
     fn guest_probeable(&mut self, node: NodeIx, guest: RscIx, top: RscIx) -> bool {
         let start = op_key(&self.rscs[top].id, &Task::Start, 0);
         let g = &self.rscs[guest];
@@ -191,7 +192,7 @@ impl Cluster {
     }
 
     pub(crate) fn sort_children_by_number(&mut self, rsc: RscIx) {
-        // They mostly are sorted: this is asked for on each node.
+        // This runs once per node, so the instances are usually sorted already.
         if self.rscs[rsc].children.iter().map(|c| self.instance_number(*c)).is_sorted() {
             return;
         }
@@ -224,7 +225,7 @@ impl Cluster {
             }
             if self.create_probe(replica.container, node) {
                 any = true;
-                // These hold for the probes on all nodes.
+                // These orderings apply to the probes on all nodes.
                 let key = op_key(&self.rscs[replica.container].id, &Task::Monitor, 0);
                 if single && self.find_actions(replica.container, &key, None).len() == 1 {
                     self.order_replicas_after_probe(&replicas, replica.container);
@@ -260,7 +261,7 @@ impl Cluster {
         }
     }
 
-    // Orderings that come from probes
+    // Orderings implied by probes
 
     pub(crate) fn order_probes(&mut self) {
         let leads = self.lead_to_restarts();
@@ -270,8 +271,8 @@ impl Cluster {
         self.order_probes_before_stops();
     }
 
-    /// Which actions a restart depends on, directly or through others: a walk along the orderings
-    /// finds nothing from the others. (The orderings that the walks add are none that they follow.)
+    /// Marks the actions that a restart depends on, directly or indirectly. Traversing the orderings from any other action
+    /// would find nothing. (The traversals never follow the orderings that they add.)
     fn lead_to_restarts(&self) -> Vec<bool> {
         let restarts = |action: &ActIx| {
             let a = &self.actions[*action];
@@ -294,7 +295,7 @@ impl Cluster {
                 _ => continue,
             }
             let chained = self.actions[then].rsc;
-            // An ordering without flags may have been switched off on this side only.
+            // An ordering without flags may have been disabled on this side only.
             let followed = |input: &&Related| {
                 input.flags == OrderFlags::empty()
                     || input.flags.contains(OrderFlags::FIRST_IMPLIES_THEN)

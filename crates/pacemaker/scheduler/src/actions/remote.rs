@@ -1,4 +1,4 @@
-//! Actions on remote and guest nodes, relative to the connections that they go through.
+//! Ordering and routing of actions on remote and guest nodes, relative to their connection resources.
 
 use std::collections::BTreeMap;
 
@@ -182,14 +182,14 @@ impl Cluster {
         }
     }
 
-    /// Whether a resource is what runs a guest node.
+    /// Whether a resource is the launcher of a guest node.
     pub(crate) fn runs_guest(&self, rsc: Option<RscIx>, node: Option<NodeIx>) -> bool {
         let (Some(rsc), Some(node)) = (rsc, node) else { return false };
         !self.rscs[rsc].launched.is_empty()
             && self.nodes[node].remote.is_some_and(|r| self.rscs[r].launcher == Some(rsc))
     }
 
-    /// Cluster node through which an action on a remote node goes.
+    /// The cluster node through which an action on a remote node is routed.
     pub(crate) fn router_node(&self, action: ActIx) -> Option<NodeIx> {
         let a = &self.actions[action];
         let node = a.node.filter(|n| self.nodes[*n].is_remote && a.task != Task::Fence)?;
@@ -207,7 +207,7 @@ impl Cluster {
         Some(if early && !partial { began } else { ended })
     }
 
-    /// Adds what an agent in a guest has to know about the host.
+    /// Adds the meta-attributes that tell an agent in a guest about its host.
     pub(crate) fn add_guest_meta(&self, action: ActIx, attrs: &mut BTreeMap<Str, Str>) {
         let a = &self.actions[action];
         let Some(launcher) = a.node.and_then(|n| self.guest_launcher(n)) else { return };

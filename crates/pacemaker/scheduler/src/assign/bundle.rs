@@ -1,11 +1,11 @@
-//! Assignment of bundles: containers first, then what belongs to each of them.
+//! Assignment of bundles: containers first, then the other resources of each replica.
 
 use cib_model::text::merge_sort;
 
 use crate::cluster::{Cluster, add_scores};
 use crate::model::*;
 
-/// How often a bundle is assigned while it is being assigned.
+/// Maximum recursion depth when assigning a bundle.
 const MOST_NESTED: u32 = 4;
 
 impl Cluster {
@@ -44,8 +44,8 @@ impl Cluster {
         None
     }
 
-    /// Whether a bundle may be assigned once more. It may while it is being assigned, for what it
-    /// contains; with a colocation of it with what it contains the reference never comes back.
+    /// Whether assignment of a bundle may be re-entered. Re-entry is needed for the resources it contains, but must be
+    /// limited: if a bundle is colocated with a resource it contains, upstream recurses forever.
     fn enter_bundle(&mut self, bundle: RscIx) -> bool {
         let Some(data) = &mut self.rscs[bundle].bundle else { return false };
         let may = data.nested < MOST_NESTED;

@@ -1,4 +1,4 @@
-//! What a colocation does to its dependent, and which colocations apply to a resource.
+//! The effect of a colocation on its dependent, and which colocations apply to a resource.
 
 use super::scores::same_value;
 use crate::cluster::{Cluster, add_scores};
@@ -148,7 +148,7 @@ impl Cluster {
         self.rsc_in_container(rsc).unwrap_or(rsc)
     }
 
-    /// What a colocation affects, between these two parts of its resources.
+    /// What a colocation affects for this particular dependent and primary.
     pub(crate) fn affects(
         &self,
         dependent: RscIx,
@@ -203,7 +203,7 @@ impl Cluster {
             (Variant::Group, false) => self.colocate_with_group(dependent, primary, colocation),
             (Variant::Clone, false) => self.colocate_with_clone(dependent, primary, colocation),
             (Variant::Bundle, false) => self.colocate_with_bundle(dependent, primary, colocation),
-            // Instances are assigned on their own, and look at the colocations of their clone then.
+            // Instances are assigned individually, and their clone's colocations are applied at that point.
             (Variant::Clone | Variant::Bundle, true) => 0,
         }
     }
@@ -264,7 +264,7 @@ impl Cluster {
         delta
     }
 
-    /// Keeps only nodes on which the primary is; with `merge`, adds the scores given with them.
+    /// Keeps only the nodes where the primary is located. With `merge`, also adds the scores given for them.
     pub(crate) fn intersect_nodes(
         &mut self,
         dependent: RscIx,
@@ -362,7 +362,7 @@ impl Cluster {
         });
     }
 
-    /// All resources that have to be on one node together with this one.
+    /// Collects all resources that must run on the same node as this one.
     pub(crate) fn colocated_resources(&mut self, rsc: RscIx, orig: Option<RscIx>, list: &mut Vec<RscIx>) {
         let orig = orig.unwrap_or(rsc);
         if self.rscs[rsc].variant == Variant::Group {

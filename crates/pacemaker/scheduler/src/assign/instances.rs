@@ -1,4 +1,4 @@
-//! Assignment of the instances of clones and bundles, and what instances have in common.
+//! Assignment of clone and bundle instances, and helpers shared by both.
 
 use std::cmp::Ordering as Cmp;
 use std::collections::HashMap;
@@ -54,7 +54,7 @@ impl Cluster {
         r.is(ResourceFlags::FAILED) || r.children.iter().any(|c| self.did_fail(*c))
     }
 
-    /// Which instance is to be assigned first: the one that should rather stay where it is.
+    /// Compares instances for assignment order. The one with the stronger claim to stay on its node comes first.
     pub(super) fn compare_instances(&mut self, a: RscIx, b: RscIx) -> Cmp {
         let (mut node_a, count_a, _) = self.active_node(a);
         let (mut node_b, count_b, _) = self.active_node(b);
@@ -93,7 +93,7 @@ impl Cluster {
         pull_b.cmp(&pull_a).then(self.compare_numbers(a, b))
     }
 
-    /// How much what an instance is colocated with wants it where it is.
+    /// The score that colocated resources contribute to an instance's current node.
     fn colocated_pull(&mut self, rsc: RscIx) -> i32 {
         let Some(node) = self.current_node(rsc) else { return 0 };
         let mut row = Row::new();
@@ -181,7 +181,7 @@ impl Cluster {
         }
     }
 
-    /// Tries to keep an instance where it is, with room left for the others. Tells whether it stays.
+    /// Tries to keep an instance on its current node while leaving room for the others. Returns whether it stays.
     fn assign_early(&mut self, instance: RscIx, current: NodeIx, max_per_node: i32, available: i32) -> bool {
         if !self.slot_up(&self.rscs[instance].allowed, current) {
             return false;
@@ -267,7 +267,7 @@ impl Cluster {
         }
     }
 
-    // What instances have to do with those of other collectives
+    // Relations between the instances of different collective resources
 
     pub(crate) fn instances(&self, rsc: RscIx) -> Vec<RscIx> {
         if self.rscs[rsc].variant == Variant::Bundle {
@@ -306,7 +306,7 @@ impl Cluster {
         }
     }
 
-    /// The instance of a collective that a resource goes together with.
+    /// The instance of a collective resource that a resource is paired with.
     pub(crate) fn compatible_instance(
         &self,
         matched: RscIx,
@@ -323,7 +323,7 @@ impl Cluster {
         if let Some(node) = self.place(matched, place) {
             return on(&instances, node);
         }
-        // Before a first start all are nowhere, and need not be asked again for each node.
+        // Before the first start no instance has a node. Drop those here instead of checking them again for each node.
         instances.retain(|instance| self.place(*instance, place).is_some());
         if instances.is_empty() {
             return None;
@@ -332,7 +332,7 @@ impl Cluster {
         self.sorted_nodes(row, None).into_iter().find_map(|node| on(&instances, node))
     }
 
-    /// Pseudo-actions of a collective, from what its instances do.
+    /// Creates a collective resource's pseudo-actions from the actions of its instances.
     pub(crate) fn create_instance_actions(&mut self, collective: RscIx, instances: &[RscIx]) {
         let mut state = State::default();
         for instance in instances {

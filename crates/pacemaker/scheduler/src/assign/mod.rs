@@ -1,4 +1,4 @@
-//! Stage "assign": which node gets which resource.
+//! The "assign" stage: assigns resources to nodes.
 
 mod bundle;
 mod colocation;
@@ -39,7 +39,7 @@ impl Cluster {
         self.show_capacities("Remaining");
     }
 
-    /// Assigns a resource. With `stop_if_fail`, one that can run nowhere is to stop.
+    /// Assigns a resource. With `stop_if_fail`, a resource that cannot run anywhere is stopped.
     pub(crate) fn assign(
         &mut self,
         rsc: RscIx,
@@ -54,7 +54,7 @@ impl Cluster {
         }
     }
 
-    /// Scores that do not come from other resources.
+    /// Applies the scores that do not come from other resources.
     pub(crate) fn apply_node_criteria(&mut self) {
         if self.config.shutdown_lock {
             for rsc in self.top.clone() {
@@ -116,7 +116,7 @@ impl Cluster {
         }
     }
 
-    /// What is to be banned because a resource failed too often on a node.
+    /// The resource to ban, if this one has reached its migration threshold on the node.
     pub(crate) fn threshold_reached(&mut self, rsc: RscIx, node: NodeIx) -> Option<RscIx> {
         let threshold = self.rscs[rsc].migration_threshold;
         if threshold == 0 || self.rscs[rsc].is(ResourceFlags::IGNORE_FAILURE) {

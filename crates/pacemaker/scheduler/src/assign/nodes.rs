@@ -18,8 +18,8 @@ impl Cluster {
     /// The nodes of a row, best first.
     pub(super) fn sorted_nodes(&self, row: &Row, active: Option<NodeIx>) -> Vec<NodeIx> {
         let mut nodes = match self.config.placement {
-            // Capacities may be in a circle (more of one thing, less of another), so it counts in
-            // which order the nodes were: the reference lists its table from the end.
+            // Capacity comparison is not transitive (a node may have more of one attribute and less of another), so the
+            // initial order matters. Upstream lists its hash table in reverse.
             Placement::Balanced => self.hash_order(row).into_iter().rev().collect(),
             _ => row_nodes(row),
         };
@@ -32,13 +32,13 @@ impl Cluster {
         if self.config.placement == Placement::Balanced {
             return self.sorted_nodes(row, active).first().copied();
         }
-        // Any other order is a total one: one look at each node finds the first.
+        // Every other strategy gives a total order, so a single pass finds the best node.
         let present = row.iter().enumerate().filter(|(_, cell)| cell.present);
         let mut nodes = present.map(|(at, _)| NodeIx::from(at));
         let mut best = nodes.next()?;
         let mut best_score = self.usable_score(row, best);
         for node in nodes {
-            // Scores come first in the comparison, and mostly decide it.
+            // Scores are compared first and usually decide the result.
             let score = self.usable_score(row, node);
             if score > best_score
                 || (score == best_score && self.compare_nodes(best, node, row, active) == Cmp::Greater)
@@ -49,7 +49,7 @@ impl Cluster {
         Some(best)
     }
 
-    /// A node's score in a row, as far as the node can be used.
+    /// A node's score in a row, taking into account whether the node is usable.
     fn usable_score(&self, row: &Row, node: NodeIx) -> i32 {
         match slot(row, node) {
             Some(cell) if self.node_up(node) => cell.score,
@@ -84,13 +84,13 @@ impl Cluster {
         self.nodes[a].name.as_bytes().cmp(self.nodes[b].name.as_bytes())
     }
 
-    /// Sorts resources by priority, then by how much they want to stay and how well they fit.
+    /// Sorts resources by priority, then by their score on their current node, then by their scores on the other nodes.
     pub(super) fn sort_resources(&mut self) {
         let base_row: Row = self.full_row();
         let mut nodes = self.node_order.clone();
         self.sort_nodes(&mut nodes, &base_row, None);
         let mut top = self.top.clone();
-        // Nothing is assigned yet: what a resource and its colocations want stays the same.
+        // Nothing is assigned yet, so the combined scores of a resource and its colocations can be cached.
         let mut rows = FastMap::default();
         merge_sort(&mut top, &mut |a, b| self.compare_resources(a, b, &nodes, &mut rows));
         self.top = top;

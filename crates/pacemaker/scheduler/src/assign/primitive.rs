@@ -25,7 +25,7 @@ impl Cluster {
                 .parent
                 .is_some_and(|p| self.is_clone(p) && self.rscs[p].is(ResourceFlags::UNIQUE));
             if !unique && score(best) > 0 && self.node_up(best) {
-                // The running node comes from the history: its own score decides, not the row's.
+                // The current node comes from the history, so its base score applies, not its score in the row.
                 let stays = running.filter(|n| self.nodes[*n].base.score >= 0 && self.node_up(*n));
                 chosen = stays.filter(|n| score(*n) == score(best)).or(chosen);
             }
@@ -116,8 +116,8 @@ impl Cluster {
         }
     }
 
-    /// Assigns a resource, with everything in it, to a node (given with its score) or to none.
-    /// Tells whether that changed anything.
+    /// Assigns a resource and its children to a node (given with its score), or unassigns them. Returns whether anything
+    /// changed.
     pub(crate) fn assign_to(
         &mut self,
         rsc: RscIx,

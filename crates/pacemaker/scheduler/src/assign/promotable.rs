@@ -309,7 +309,7 @@ impl Cluster {
         }
     }
 
-    /// Score with which the first part of a resource was assigned.
+    /// The score with which the resource's first assigned child was assigned.
     fn assigned_score(&self, rsc: RscIx) -> i32 {
         let r = &self.rscs[rsc];
         match r.children.iter().find(|c| !self.places(**c, PlaceFlags::ASSIGNED).is_empty()) {

@@ -1,9 +1,9 @@
-//! How strongly everything that follows a resource pulls it, added up once for each colocation.
+//! Cache of the scores that dependents contribute to their primary ("pulls"), summed once per colocation.
 //!
-//! Followers have followers, so a chain of colocations would be walked to its end for each of its
-//! resources. Mandatory colocations by node of plain resources only add up, in any order, as long as
-//! no sum leaves the range of finite scores: for these, what is behind a colocation is remembered
-//! until a score behind it changes. Anything else is walked.
+//! Dependents have dependents of their own, so without a cache a colocation chain would be traversed to its end for each of
+//! its resources. Mandatory colocations of plain resources by node name simply add up, in any order, as long as no sum
+//! leaves the finite score range. For these, the sum over a colocation's dependents is cached until one of their scores
+//! changes. All other cases are traversed in full.
 
 use std::sync::Arc;
 
@@ -12,13 +12,13 @@ use cib_model::fast_hash::FastMap;
 use crate::cluster::Cluster;
 use crate::model::*;
 
-/// What a colocation and all behind it add to the score of one node.
+/// The contribution of a colocation and its transitive dependents to one node's score.
 #[derive(Debug, Clone, Copy, Default)]
 struct Pull {
     sum: i32,
-    /// The negative summands, as a positive number.
+    /// Sum of the negative terms, as a positive number.
     negative: i32,
-    /// The absolute values of all summands.
+    /// Sum of the absolute values of all terms.
     magnitude: i32,
     infinite: bool,
     minus_infinite: bool,
@@ -43,7 +43,7 @@ impl Pull {
         self.minus_infinite |= other.minus_infinite;
     }
 
-    /// Adds it to a score; `None` when the order of the summands may matter.
+    /// Adds the contribution to a score. Returns `None` if the order of the terms could affect the result.
     fn apply(&self, score: i32) -> Option<i32> {
         if score <= -base::INFINITY || self.minus_infinite {
             return Some(-base::INFINITY);
@@ -58,15 +58,15 @@ impl Pull {
     }
 }
 
-/// What was added up so far: by colocation, and whether it pulls or (reversed) pushes.
+/// Cached sums, keyed by colocation and by whether its sign is reversed.
 #[derive(Debug, Default)]
 pub(crate) struct Pulls {
-    /// Nothing: what is behind the colocation has to be walked.
+    /// `None` means that the colocation's dependents must be traversed.
     known: FastMap<(ColocIx, bool), Option<Arc<Vec<Pull>>>>,
 }
 
 impl Cluster {
-    /// The scores of a resource, to change them.
+    /// Mutable access to a resource's scores.
     pub(crate) fn row_mut(&mut self, rsc: RscIx) -> &mut Row {
         if !self.pulls.known.is_empty() {
             self.forget_pulls(rsc);
@@ -74,11 +74,11 @@ impl Cluster {
         self.rscs[rsc].allowed.change()
     }
 
-    /// Forgets every sum that the scores of a resource are part of.
+    /// Invalidates every cached sum that includes this resource's scores.
     fn forget_pulls(&mut self, rsc: RscIx) {
         let mut queue = vec![rsc];
         while let Some(rsc) = queue.pop() {
-            // Sums are not kept for what nothing follows, but for what is in front of it.
+            // A resource without dependents has no cached sum, but its primaries may.
             let last = self.rscs[rsc].with_this.is_empty();
             for at in 0..self.rscs[rsc].this_with.len() {
                 let Some(colocation) = self.rscs[rsc].this_with.get(at).copied() else { continue };
@@ -97,12 +97,12 @@ impl Cluster {
         }
     }
 
-    /// Forgets everything: colocations were added.
+    /// Clears the cache after colocations were added.
     pub(crate) fn forget_all_pulls(&mut self) {
         self.pulls.known.clear();
     }
 
-    /// The row of `primary` with all that a colocation pulls; `None` if that has to be walked.
+    /// The row of `primary` with a colocation's contribution added; `None` if a full traversal is needed.
     pub(super) fn pulled(&mut self, colocation: ColocIx, primary: RscIx) -> Option<Row> {
         let c = &self.colocations[colocation];
         if self.config.have_remote_nodes || self.rscs[c.dependent].with_this.is_empty() {
@@ -110,7 +110,7 @@ impl Cluster {
         }
         let pulls = self.pulls_behind(colocation, c.score < 0)?;
         let row = &*self.rscs[primary].allowed;
-        // Where no node would stay usable, the walk stops half-way.
+        // The full traversal stops early if no node would remain usable.
         let stays = |node: NodeIx, cell: &Slot| {
             let pull = pulls.get(usize::from(node)).copied().unwrap_or_default();
             !pull.minus_infinite && cell.score >= pull.negative && self.node_up(node)
@@ -130,7 +130,7 @@ impl Cluster {
         if let Some(known) = self.pulls.known.get(&key) {
             return known.clone();
         }
-        // Should the walk come back here, there is a circle: not a sum.
+        // If the traversal returns here, the colocations form a cycle and cannot be summed.
         self.pulls.known.insert(key, None);
         let pulls = Arc::new(self.add_up(colocation, reversed)?);
         self.pulls.known.insert(key, Some(pulls.clone()));
@@ -157,7 +157,7 @@ impl Cluster {
         Some(pulls)
     }
 
-    /// What the dependent of a colocation itself wants.
+    /// The contribution of the colocation's direct dependent alone.
     fn own_pull(&self, colocation: ColocIx, reversed: bool) -> Option<Vec<Pull>> {
         let c = &self.colocations[colocation];
         let (d, p) = (&self.rscs[c.dependent], &self.rscs[c.primary]);

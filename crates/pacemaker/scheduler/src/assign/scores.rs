@@ -1,4 +1,4 @@
-//! How far resources pull those they are colocated with towards the nodes they prefer.
+//! Propagation of node preferences between colocated resources.
 
 use cib_model::text::Str;
 
@@ -9,31 +9,30 @@ bitflags::bitflags! {
     /// How the scores of a colocated resource are added.
     #[derive(Debug, Clone, Copy, PartialEq, Eq)]
     pub(crate) struct PullFlags: u8 {
-        /// Follow the colocations of the source with others; without it, those of others with the source.
+        /// Follow the source's "this with" colocations. If unset, follow its "with this" colocations.
         const THIS_WITH = 1;
         /// Do not let a node's score drop below zero because of a colocated resource.
         const NONNEGATIVE = 1 << 1;
-        /// Ignore resources that can run nowhere.
+        /// Ignore resources that cannot run anywhere.
         const ACTIVE = 1 << 2;
     }
 }
 
-/// Work that one decision may spend on walks along colocations, in scores and colocations looked at: the
-/// least and the most. Circles have so many ways through them that walking all would not end; the
-/// reference tries nevertheless.
+/// Lower and upper bound of the work that one scheduler run may spend traversing colocations, counted in scores and
+/// colocations visited. Cycles contain too many paths to enumerate in practice; upstream has no such limit.
 const WALK_WORK: (u64, u64) = (10_000_000, 100_000_000);
 
-/// Between these, the work for each score that there is: large clusters need more without any circle.
+/// Work allowed per score, within those bounds. Large clusters need more work even without cycles.
 const WALK_WORK_PER_SCORE: u64 = 100;
 
-/// Work of a step of such a walk, beside a score for each node.
+/// Fixed cost of one traversal step, in addition to one unit per node.
 const STEP_WORK: u64 = 16;
 
 /// Marks a node whose score would have become negative.
 const WOULD_BE_NEGATIVE: i32 = base::INFINITY * -100;
 
 impl Cluster {
-    /// Value of a node attribute as a colocation sees it.
+    /// The value of a node attribute for the purposes of a colocation.
     pub(crate) fn colocation_attr(&self, node: NodeIx, attr: &str, rsc: RscIx) -> Option<Str> {
         if !self.config.have_remote_nodes {
             return self.nodes[node].attrs.get(attr).cloned();
@@ -63,8 +62,8 @@ impl Cluster {
         c.influence || r.active_nodes.is_empty()
     }
 
-    /// The row of a resource; for a later member of a group that is itself colocated explicitly,
-    /// with what the group's location constraints say.
+    /// A resource's row. For a non-first group member that is explicitly colocated itself, includes the group's location
+    /// constraints.
     fn row_for_matching(&mut self, colocation: Option<ColocIx>, rsc: RscIx) -> Row {
         let row = (*self.rscs[rsc].allowed).clone();
         let Some(c) = colocation.map(|c| &self.colocations[c]) else { return row };
@@ -122,7 +121,7 @@ impl Cluster {
         let row = self.row_for_matching(Some(colocation), source);
         let by_name = attr == "#uname" && !self.config.have_remote_nodes;
         for node in row_nodes(work) {
-            // By name, a node is its own match: no value is needed.
+            // When matching by node name, each node matches only itself, so no value is needed.
             let value = if by_name { None } else { self.colocation_attr(node, &attr, target) };
             let score = self.best_matching(&row, source, &attr, value.as_deref(), node);
             if factor < 0.0
@@ -157,7 +156,7 @@ impl Cluster {
         (scores * WALK_WORK_PER_SCORE).clamp(WALK_WORK.0, WALK_WORK.1)
     }
 
-    /// Adds to `nodes` what `source` and all that is colocated with it prefer.
+    /// Adds the preferences of `source`, and of all resources colocated with it, to `nodes`.
     pub(crate) fn add_colocated_scores(
         &mut self,
         source: RscIx,
@@ -170,7 +169,7 @@ impl Cluster {
         if self.rscs[source].is(ResourceFlags::UPDATING_NODES) {
             return;
         }
-        // So far behind finite scores that nothing is left of them.
+        // The chain of finite scores is so long that the factor has shrunk to zero.
         if factor == 0.0 && nodes.is_some() && !flags.intersects(PullFlags::NONNEGATIVE) {
             return;
         }
@@ -261,7 +260,7 @@ impl Cluster {
         *nodes = Some(work);
     }
 
-    /// Whether a colocation is one of the resource's own that is looked at.
+    /// Whether a colocation belongs directly to the resource being evaluated.
     fn is_direct(&self, colocation: ColocIx, target: Option<RscIx>, flags: PullFlags) -> bool {
         let c = &self.colocations[colocation];
         target.is_some_and(|t| {
@@ -269,7 +268,7 @@ impl Cluster {
         })
     }
 
-    /// Lets the dependent of a colocation pull its primary.
+    /// Adds the preferences of a colocation's dependent to its primary.
     pub(crate) fn add_dependent_scores(&mut self, colocation: ColocIx, primary: RscIx) {
         if !self.has_influence(colocation, None) {
             return;

@@ -1,11 +1,11 @@
-//! Utilization: what resources need and nodes have.
+//! Utilization: resource requirements and node capacities.
 
 use cib_model::text::{Str, Table, parse_int};
 
 use crate::cluster::{Cluster, Line, Placement};
 use crate::model::*;
 
-/// An amount; what is no number is the least one, as with the reference.
+/// Parses a utilization value. As upstream, non-numeric text yields the minimum value.
 fn value(text: Option<&str>) -> i32 {
     let number = text.map_or(0, |text| parse_int(text).unwrap_or(i64::from(i32::MIN)));
     number.clamp(i64::from(i32::MIN), i64::from(i32::MAX)) as i32
@@ -19,7 +19,7 @@ fn add(table: &mut Table, amounts: &Table, sign: i64) {
     }
 }
 
-/// Amounts in the order in which the reference lists them.
+/// Utilization values in the order in which upstream lists them.
 pub(super) fn listed(amounts: &Table) -> Vec<(Str, Str)> {
     let all: Vec<(&Str, &Str)> = amounts.iter().collect();
     let ordered = crate::hash_order::order(&all, |(name, _)| name);
@@ -95,8 +95,8 @@ impl Cluster {
         }
     }
 
-    /// Bans nodes that cannot hold a resource and all that has to be with it. If no node can hold
-    /// all, the node with most capacity is returned, and only the resource itself counts.
+    /// Bans nodes that lack capacity for a resource and everything colocated with it. If no node can hold them all, only the
+    /// resource itself is considered, and the node with the most capacity is returned.
     pub(super) fn ban_insufficient_capacity(&mut self, rsc: RscIx) -> Option<NodeIx> {
         if self.config.placement == Placement::Default {
             return None;
@@ -132,8 +132,7 @@ impl Cluster {
         if any_capable { None } else { most }
     }
 
-    /// Nodes of a row in the order in which the reference's hash table lists them: where nodes are
-    /// equally good, its decisions depend on it.
+    /// The nodes of a row in upstream's hash table order, which upstream uses to break ties between nodes.
     pub(super) fn hash_order(&self, row: &Row) -> Vec<NodeIx> {
         crate::hash_order::order(&self.row_by_name(row), |node| &self.nodes[node].id)
     }

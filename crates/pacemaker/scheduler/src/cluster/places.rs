@@ -1,11 +1,11 @@
-//! Where resources are, in which role, and where they are going to be.
+//! Current and next locations and roles of resources.
 
 use crate::cluster::Cluster;
 use crate::model::*;
 use std::borrow::Cow;
 
 impl Cluster {
-    /// Whether a resource is active; with `all`, whether all of it is.
+    /// Whether a resource is active; with `all`, whether all of its children are.
     pub fn is_active(&self, rsc: RscIx, all: bool) -> bool {
         let r = &self.rscs[rsc];
         match r.variant {
@@ -44,7 +44,7 @@ impl Cluster {
         }
     }
 
-    /// Nodes where a resource is, is going to be, or is being changed ([`at`]).
+    /// Nodes where a resource is active, is assigned, or has a pending action ([`PlaceFlags`]).
     pub fn places(&self, rsc: RscIx, place: PlaceFlags) -> Vec<NodeIx> {
         let r = &self.rscs[rsc];
         let mut out: Vec<NodeIx> = Vec::new();
@@ -71,10 +71,10 @@ impl Cluster {
         out
     }
 
-    /// The only place of a resource; `None` if there is none or more than one.
+    /// A resource's only location; `None` if there is none or more than one.
     pub fn place(&self, rsc: RscIx, place: PlaceFlags) -> Option<NodeIx> {
         let r = &self.rscs[rsc];
-        // Clones that go together ask this of each pair of their instances.
+        // Fast path: colocated clones call this for every pair of instances.
         if place == PlaceFlags::ASSIGNED && r.children.is_empty() {
             return r.assigned;
         }
@@ -84,8 +84,7 @@ impl Cluster {
         }
     }
 
-    /// The node that counts as the one where a resource is active, with the number of all nodes
-    /// where it is and of the clean ones among them.
+    /// The resource's main active node, the total number of nodes where it is active, and how many of those are clean.
     pub fn active_node(&self, rsc: RscIx) -> (Option<NodeIx>, u32, u32) {
         let r = &self.rscs[rsc];
         let nodes: Cow<'_, [NodeIx]> = match (&r.bundle, r.variant) {
@@ -130,7 +129,7 @@ impl Cluster {
         self.active_node(rsc).0
     }
 
-    /// Number of nodes where a resource is active, of those that matter for what it requires.
+    /// Number of nodes where a resource is active, counting only those relevant to its `requires` setting.
     pub(crate) fn active_count(&self, rsc: RscIx) -> u32 {
         let (_, all, clean) = self.active_node(rsc);
         if self.rscs[rsc].is(ResourceFlags::NEEDS_FENCING) { all } else { clean }

@@ -1,11 +1,11 @@
-//! Rows of scores: what changes one, and how scores are added.
+//! Updating score rows, and score arithmetic.
 
 use cib_model::text::Str;
 
 use crate::cluster::{Cluster, Line};
 use crate::model::*;
 
-/// Why a resource may run everywhere if nothing else is said.
+/// The cause recorded when a resource may run on every node by default.
 pub(crate) const SYMMETRIC_DEFAULT: &str = "symmetric_default";
 
 impl Cluster {
@@ -53,7 +53,7 @@ impl Cluster {
         }
     }
 
-    /// As [`Cluster::node_score`] for each node, where nothing was said before: most resources begin so.
+    /// Equivalent to calling [`Cluster::node_score`] for each node on an empty row, which is how most resources start.
     fn fill_row(&mut self, rsc: RscIx, score: i32, cause: &Str) {
         let is_default = *cause == SYMMETRIC_DEFAULT;
         let skip_all = is_default && self.rscs[rsc].is(ResourceFlags::EXCLUSIVE_PROBES);

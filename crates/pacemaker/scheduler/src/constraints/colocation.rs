@@ -10,7 +10,7 @@ use super::sets::Set;
 use crate::cluster::Cluster;
 use crate::model::*;
 
-/// What a new colocation is made from.
+/// Parameters of a new colocation.
 pub(crate) struct NewColocation<'a> {
     pub id: &'a str,
     pub attribute: Option<&'a str>,
@@ -51,8 +51,8 @@ impl Cluster {
         self.insert_colocation(list, new, true);
     }
 
-    /// Adds a list. As in the reference, to a list that is not empty the first element of the
-    /// addition is added once for each of its elements: decisions depend on it.
+    /// Appends a list of colocations. As upstream, if the target is not empty, the first element of `addition` is added once
+    /// for each of its elements. Placement results depend on this quirk.
     pub(crate) fn add_colocations(&self, list: &mut Vec<ColocIx>, addition: &[ColocIx], by_dependent: bool) {
         if list.is_empty() {
             list.extend(addition);
@@ -275,8 +275,8 @@ impl Cluster {
                 previous = Some(rsc);
                 continue;
             }
-            // As in the reference: a member that is named by the instance of a clone never ends
-            // this, so its clone is kept away from all members of the set.
+            // As upstream, this loop never stops at a member named by a clone instance, so its clone is anti-colocated with
+            // all members of the set.
             for other in &set.members {
                 if *other == self.rscs[rsc].id {
                     break;

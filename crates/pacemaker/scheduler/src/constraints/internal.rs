@@ -1,4 +1,4 @@
-//! Constraints that follow from what resources are: stop before start, members in order, and so on.
+//! Implicit constraints: stop before start, group members in order, and so on.
 
 use base::Task;
 use cib_model::text::op_key;
@@ -7,7 +7,7 @@ use super::colocation::NewColocation;
 use crate::cluster::{Cluster, Placement};
 use crate::model::*;
 
-/// Score by which a connection that may run on remote nodes follows its container.
+/// Score for colocating a connection that may run on remote nodes with its container.
 const NESTED_CONNECTION: i32 = 10_000;
 
 impl Cluster {
@@ -53,7 +53,7 @@ impl Cluster {
             &Task::Monitor,
             OrderFlags::IF_ON_SAME_NODE | OrderFlags::THEN_CANCELS_FIRST,
         );
-        // Few resources need to know where they may run.
+        // The list of allowed nodes is needed only for a few resources.
         let allowed = match unfencing || utilization || launcher.is_some() {
             true => self.row_by_name(&self.rscs[rsc].allowed),
             false => Vec::new(),

@@ -1,4 +1,4 @@
-//! Location constraints and what else bans or prefers nodes.
+//! Location constraints and other sources of node bans and preferences.
 
 use cib_model::rules::{RuleInput, Verdict, evaluate, expand_submatches, parse_combine, resolve};
 use cib_model::text::Str;
@@ -198,13 +198,13 @@ impl Cluster {
             .fold(base, |sum, score| add_scores(score, sum))
     }
 
-    /// Whether a node's health alone keeps every resource away.
+    /// Whether a node's health alone bans all resources from it.
     pub fn is_unhealthy(&self, node: NodeIx) -> bool {
         let strategy = self.option("node-health-strategy").to_ascii_lowercase();
         matches!(strategy.as_str(), "migrate-on-red" | "only-green") && self.node_health(node, 0) < 0
     }
 
-    /// Lets the health of nodes attract and repel resources.
+    /// Applies node health scores to resources.
     pub(crate) fn apply_node_health(&mut self) {
         let strategy = self.option("node-health-strategy");
         if strategy.eq_ignore_ascii_case("none") {
@@ -248,7 +248,7 @@ impl Cluster {
         }
     }
 
-    /// Members after the first of a colocated group follow it: they only take the probe mode.
+    /// In a colocated group, later members follow the first, so only the probe mode is applied to them.
     fn apply_group_location(&mut self, group: RscIx, location: &Location) {
         self.apply_location_here(group, location);
         let colocated = self.group_colocated(group);

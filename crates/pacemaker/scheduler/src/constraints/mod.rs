@@ -1,4 +1,4 @@
-//! Stage "constraints": what the administrator wants where, with what, and in which order.
+//! The "constraints" stage: location, colocation and ordering constraints.
 
 pub(crate) mod colocation;
 mod internal;
@@ -14,7 +14,7 @@ use crate::expand;
 use crate::model::*;
 
 impl Cluster {
-    /// Unpacks the constraints. To be called once; [`Cluster::decide`] does it itself.
+    /// Unpacks the constraints. Must be called only once; [`Cluster::decide`] calls it.
     pub fn unpack_constraints(&mut self) {
         let doc = self.doc.clone();
         let Some(section) = expand::section(&doc, "constraints") else { return };
@@ -33,13 +33,13 @@ impl Cluster {
         }
     }
 
-    /// The resource that a constraint names; an instance's name stands for its clone.
+    /// The resource that a constraint refers to. An instance name resolves to its clone.
     pub(crate) fn constraint_rsc(&self, id: &str) -> Option<RscIx> {
         let found = self.find_rsc(id)?;
         if &*self.rscs[found].id == id { Some(found) } else { Some(self.uber_parent(found)) }
     }
 
-    /// What a template or tag of this name stands for.
+    /// The resources that a template or tag with this ID refers to.
     pub(crate) fn constraint_refs(&mut self, id: &str) -> Option<Vec<Str>> {
         if let Some(refs) = self.templates.get(id) {
             return (!refs.is_empty()).then(|| refs.clone());
@@ -51,7 +51,7 @@ impl Cluster {
         None
     }
 
-    /// A role in a constraint; `Err` if it is none.
+    /// Parses a role in a constraint; `Err` if it is invalid.
     pub(crate) fn constraint_role(&mut self, id: &str, text: Option<&str>) -> Result<Role, ()> {
         match Role::parse(text) {
             Role::Unknown if text.is_some() => {
@@ -63,7 +63,7 @@ impl Cluster {
         }
     }
 
-    /// Constraints that come from what resources are.
+    /// Creates the implicit constraints of all resources.
     pub(crate) fn internal_constraints(&mut self) {
         for rsc in self.top.clone() {
             self.internal_constraints_of(rsc);

@@ -216,7 +216,7 @@ impl Cluster {
         self.order_rsc_actions(then, &inverse_then, first, &inverse_first, flags);
     }
 
-    /// How many instances must run before what comes then; 0 for all.
+    /// How many instances must be running before the "then" action; 0 means all.
     fn minimum_instances(&self, first: RscIx, xml: NodeId) -> i32 {
         if !self.is_clone(first) {
             return 0;
@@ -354,7 +354,7 @@ impl Cluster {
             }
             return Ok(());
         }
-        // Of a sequential set only the end that touches the other set matters.
+        // In a sequential set, only the member adjacent to the other set matters.
         let inverse = symmetry == Symmetry::Inverse;
         let edge = |members: Vec<RscIx>, set: &Set, want_first: bool| {
             if set.sequential != Some(true) {

@@ -1,4 +1,4 @@
-//! Resource sets in constraints, with tags and templates written out.
+//! Resource sets in constraints, with tags and templates expanded.
 
 use base::{Task, parse_bool};
 use cib_model::rules::resolve;
@@ -23,8 +23,8 @@ pub(super) struct Set {
     pub ordering: Option<Str>,
 }
 
-/// Elements of a constraint's sets. As the reference has it, a set by `id-ref` is followed by those that
-/// follow the set it refers to, not by those that follow the reference. `None`: a reference names nothing.
+/// The set elements of a constraint. As upstream, after an `id-ref` iteration continues with the siblings of the referenced
+/// set, not those of the referring element. Returns `None` if an `id-ref` cannot be resolved.
 fn set_elements(doc: &Document, constraint: NodeId) -> Option<Vec<NodeId>> {
     let is_set = |at: &NodeId| doc.name(*at) == "resource_set";
     let children = |parent: NodeId| doc.child_elements(parent).into_iter().filter(is_set);
@@ -33,7 +33,7 @@ fn set_elements(doc: &Document, constraint: NodeId) -> Option<Vec<NodeId>> {
     while let Some(set) = next {
         let set = resolve(doc, set)?;
         if found.contains(&set) {
-            break; // The reference would go round for ever.
+            break; // Upstream would loop forever.
         }
         found.push(set);
         next = doc.parent(set).and_then(|parent| children(parent).skip_while(|at| *at != set).nth(1));
@@ -69,8 +69,7 @@ impl Cluster {
         Ok(sets)
     }
 
-    /// Replaces tags and templates in sets by what they stand for; with a bad reference anywhere,
-    /// none is replaced.
+    /// Expands tags and templates in sets. If any reference is invalid, nothing is expanded.
     fn expand_set_tags(&mut self, constraint: NodeId, sets: &mut [Set]) {
         let mut expanded = Vec::new();
         for set in sets.iter() {
@@ -95,8 +94,8 @@ impl Cluster {
         }
     }
 
-    /// A set that stands for the tag, template or (with `also_rsc`) resource in an attribute.
-    /// `Ok(None)`: the attribute can be used as it is. `Err`: it names nothing.
+    /// Converts the tag, template or (with `also_rsc`) resource named in an attribute to a set. Returns `Ok(None)` if the
+    /// attribute can be used unchanged, and `Err` if it cannot be resolved.
     pub(super) fn tag_to_set(
         &mut self,
         constraint: NodeId,

@@ -1,4 +1,4 @@
-//! Tickets: permission, granted by the outside, to run something at this site.
+//! Tickets: externally granted permission to run resources at this site.
 
 use cib_model::text::Str;
 use xml::NodeId;

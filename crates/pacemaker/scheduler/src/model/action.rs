@@ -1,5 +1,5 @@
-//! Actions and what relates them. A cluster has one probe for each node and primitive, so an action
-//! is small: what many actions have in common is in an operation that they share.
+//! Actions and their orderings. A cluster has one probe per node and primitive, so actions are kept small: common data is
+//! stored in a shared operation.
 
 use std::ops::{Deref, DerefMut};
 use std::sync::Arc;
@@ -19,7 +19,7 @@ pub enum Needs {
     Fencing,
 }
 
-/// One end of an ordering, as an action sees it.
+/// The other end of one of an action's orderings.
 #[derive(Debug, Clone, Copy)]
 pub struct Related {
     pub action: ActIx,
@@ -33,13 +33,13 @@ impl Related {
     }
 }
 
-/// The orderings on one side of an action, oldest first: mostly none or one.
+/// The orderings on one side of an action, oldest first. There is usually at most one.
 #[derive(Debug, Clone, Default)]
 pub enum Edges {
     #[default]
     None,
     One(Related),
-    // A vector would make each of a million actions a third larger.
+    // Boxed because an inline vector would make each of a million actions a third larger.
     #[allow(clippy::box_collection)]
     Many(Box<Vec<Related>>),
 }
@@ -85,7 +85,7 @@ impl DerefMut for Edges {
     }
 }
 
-/// What is to be done, wherever it is done.
+/// The node-independent part of an action.
 #[derive(Debug, Clone)]
 pub struct Operation {
     pub task: Task,
@@ -121,20 +121,20 @@ impl Operation {
     }
 }
 
-/// Finds a resource's actions. Probes are apart: there is one for each node.
+/// Index of a resource's actions. Probes are tracked separately because there is one per node.
 #[derive(Debug, Clone, Default)]
 pub struct ActionIndex {
     /// All but probes, oldest first.
     pub(crate) others: Vec<ActIx>,
-    /// There is a stop among them.
+    /// Whether `others` contains a stop.
     pub(crate) any_stop: bool,
-    /// Nodes with a probe, as bits.
+    /// Bit set of the nodes that have a probe.
     probed: Vec<u64>,
     /// There may be a probe without a node.
     pub(crate) loose_probe: bool,
-    /// Operations so far, for more actions.
+    /// Operations created so far, for reuse by further actions.
     pub(crate) operations: Vec<Arc<Operation>>,
-    /// Of those, variants that expect an exit status.
+    /// Variants of those operations with an expected exit status.
     pub(crate) expecting: Vec<(Arc<Operation>, i32, Arc<Operation>)>,
 }
 
@@ -193,7 +193,7 @@ impl std::fmt::Display for ActionReason {
     }
 }
 
-/// Something that may have to be done: an operation on a node.
+/// An operation on a node that may have to be executed.
 #[derive(Debug, Clone)]
 pub struct Action {
     pub rsc: Option<RscIx>,
@@ -223,7 +223,7 @@ impl Action {
         self.flags.intersects(flags)
     }
 
-    /// Why it is done, or cannot be done.
+    /// Why the action is required or cannot run.
     pub fn reason(&self) -> Option<&ActionReason> {
         self.reason.as_deref()
     }
@@ -232,7 +232,7 @@ impl Action {
         self.reason = reason.map(Arc::new);
     }
 
-    /// The operation, to change it for this action alone.
+    /// Mutable access to the operation; changes affect only this action.
     pub(crate) fn op_mut(&mut self) -> &mut Operation {
         Arc::make_mut(&mut self.op)
     }

@@ -101,13 +101,13 @@ bitflags! {
         const IF_REQUIRED_ON_SAME_NODE = 1 << 23;
         const GUEST_ALLOWED = 1 << 24;
         const THEN_CANCELS_FIRST = 1 << 25;
-        /// Not of an ordering: the graph has it as an input.
+        /// Not an ordering type: marks an ordering that is an input in the graph.
         const GRAPHED = 1 << 31;
     }
 }
 
 bitflags! {
-    /// Which of a resource's places is meant.
+    /// Selects which of a resource's locations to consider.
     #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Hash)]
     pub struct PlaceFlags: u32 {
         const ASSIGNED = 1;

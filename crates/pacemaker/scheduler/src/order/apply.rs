@@ -1,4 +1,4 @@
-//! From orderings of operations to orderings of actions.
+//! Converts orderings of operations to orderings of actions.
 
 use base::Task;
 use cib_model::text::{op_key, parse_op_key};
@@ -8,7 +8,7 @@ use crate::model::*;
 
 impl Cluster {
     pub(crate) fn apply_orderings(&mut self) {
-        // Orderings that come up meanwhile are not for this pass.
+        // Orderings created during this pass are not processed by it.
         let orderings = std::mem::take(&mut self.orderings);
         for ordering in &orderings {
             self.apply_ordering(ordering);
@@ -44,7 +44,7 @@ impl Cluster {
         }
     }
 
-    /// Orders a probe before the starts of what it is about, and before its reload.
+    /// Orders a probe before the starts and the reload of its resource.
     fn order_probe(&mut self, probe: ActIx, flags: OrderFlags) {
         let Some(rsc) = self.actions[probe].rsc else { return };
         let top = Some(self.uber_parent(rsc)).filter(|top| self.is_clone(*top)).unwrap_or(rsc);
@@ -59,7 +59,7 @@ impl Cluster {
         }
     }
 
-    /// Actions for an operation's name, also if the name was made for another instance.
+    /// The actions for an operation key, even if the key was built for another instance.
     fn actions_for_key(&mut self, rsc: RscIx, key: &str) -> Vec<ActIx> {
         let found = self.find_actions(rsc, key, None);
         if !found.is_empty() {
@@ -151,7 +151,7 @@ impl Cluster {
         }
     }
 
-    /// Orders what must not happen after a node's shutdown before it.
+    /// Creates a node's shutdown action and orders the actions that must precede it.
     pub(crate) fn shutdown_action(&mut self, node: NodeIx) -> ActIx {
         let key = format!("do_shutdown-{}", self.nodes[node].name);
         let shutdown = self.custom_action(None, key.into(), Task::Shutdown, Some(node), false);

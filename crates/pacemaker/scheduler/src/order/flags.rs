@@ -1,4 +1,4 @@
-//! Flags of actions: of a primitive its own, of a collective those of its parts together.
+//! Effective action flags. A primitive's action has its own; a collective resource's action combines those of its children.
 
 use base::Task;
 use cib_model::text::parse_op_key;
@@ -11,7 +11,7 @@ const ALL: ActionFlags = ActionFlags::OPTIONAL.union(ActionFlags::RUNNABLE).unio
 /// A task that no action has.
 const NO_ACTION: &str = "no_action";
 
-/// What a collective's task is for its parts: a primitive has no "stopped", only "stop".
+/// Maps a collective resource's task to its children's. For example, a primitive has no "stopped", only "stop".
 fn part_task(task: &Task, primitive: bool) -> Task {
     match task {
         Task::Stopped if primitive => Task::Stop,

@@ -1,4 +1,4 @@
-//! Stage "order": orderings between actions, and what each implies for the others.
+//! The "order" stage: orders actions and propagates their effects on each other.
 
 mod apply;
 mod flags;
@@ -11,7 +11,7 @@ use base::Task;
 use crate::cluster::Cluster;
 use crate::model::*;
 
-/// Tasks that the scheduler itself gives a meaning.
+/// Whether a task has a special meaning to the scheduler.
 pub(crate) fn is_known_task(task: &Task) -> bool {
     const TASKS: [Task; 13] = [
         Task::Stop,

@@ -1,8 +1,8 @@
-//! Nodes of actions that were only named by constraints.
+//! Assigns nodes to actions that exist only because a constraint names them.
 //!
-//! An ordering may name an action that nobody needs; it then exists without a node. The reference
-//! gives such actions the node on which it looks for them when it lists what each resource does,
-//! just before the graph is made. Only drawings show the difference.
+//! An ordering may name an action that is not needed, which then exists without a node. Upstream assigns a node to such
+//! actions as a side effect of looking them up when it lists each resource's actions, just before building the graph. The
+//! difference is visible only in diagrams of the graph.
 
 use base::Task;
 use cib_model::text::op_key;
@@ -11,7 +11,7 @@ use crate::cluster::Cluster;
 use crate::model::*;
 
 impl Cluster {
-    /// Gives actions without a node the node where their resource would do them.
+    /// Assigns each action without a node to the node where its resource would run it.
     pub(crate) fn settle_action_nodes(&mut self) {
         for rsc in self.top.clone() {
             self.settle(rsc);

@@ -1,7 +1,7 @@
-//! What is known about the actions of collective resources, for as long as nothing changes.
+//! Cached results for the actions of collective resources, valid until something changes.
 //!
-//! Each instance of a clone is ordered with the clone's own actions, and what holds for these follows
-//! from all instances: looking at all again for each of them would take the square of their number.
+//! Each clone instance is ordered relative to the clone's own actions, whose flags are derived from all instances.
+//! Recomputing them for each instance would take quadratic time.
 
 use cib_model::fast_hash::FastMap;
 
@@ -17,7 +17,7 @@ pub(crate) struct Settled {
 }
 
 impl Cluster {
-    /// While this stays the same, so do all actions, resources and nodes.
+    /// A change counter. While it is unchanged, so are all actions, resources and nodes.
     pub(super) fn changes(&self) -> u64 {
         self.actions.changes() + self.rscs.changes() + self.nodes.changes()
     }
@@ -44,8 +44,7 @@ impl Cluster {
         }
     }
 
-    /// Lets the actions of all instances that go with a collective's action take over the flags of
-    /// their parts.
+    /// For each instance action that corresponds to a collective resource's action, updates its flags from its children.
     pub(super) fn settle_instances(&mut self, action: ActIx, collective: RscIx, node: Option<NodeIx>) {
         if self.settled.instances.get(&(action, node)) == Some(&self.changes()) {
             return;
@@ -60,14 +59,14 @@ impl Cluster {
         self.settled.instances.insert((action, node), self.changes());
     }
 
-    /// Clears a flag; what has not got it is not touched, and so does not count as changed.
+    /// Clears a flag. An action without the flag is not touched, so it does not count as changed.
     pub(super) fn clear_flag(&mut self, action: ActIx, flag: ActionFlags) {
         if self.actions[action].any(flag) {
             self.actions[action].flags &= !flag;
         }
     }
 
-    /// Sets a flag, as carefully.
+    /// Sets a flag. An action that already has it is not touched.
     pub(super) fn set_flag(&mut self, action: ActIx, flag: ActionFlags) {
         if !self.actions[action].is(flag) {
             self.actions[action].flags |= flag;

@@ -1,4 +1,4 @@
-//! What an ordering implies: the flags of one action change those of another, until nothing changes.
+//! Propagates action flags along orderings until nothing changes.
 
 use base::Task;
 use cib_model::text::{Str, notify_key, op_key, parse_op_key};
@@ -15,7 +15,7 @@ struct Changed: u8 {
     }
 }
 
-/// One ordering, in the course of an update.
+/// An ordering being processed by an update.
 #[derive(Clone, Copy)]
 struct Update {
     first: ActIx,
@@ -48,7 +48,7 @@ impl Cluster {
         self.action_flags(action, node) | (flags & ActionFlags::RUNNABLE)
     }
 
-    /// For a collective's action, the one that says that it is done everywhere.
+    /// Maps a collective resource's action to the pseudo-action that marks its completion on all nodes.
     fn action_for_ordering(&self, action: ActIx) -> ActIx {
         let a = &self.actions[action];
         let Some(rsc) = a.rsc.filter(|r| self.rscs[*r].variant >= Variant::Group) else { return action };
@@ -77,7 +77,7 @@ impl Cluster {
         }
     }
 
-    /// Applies all orderings before an action, and goes on with whatever that changes.
+    /// Applies all orderings that precede an action, then updates every action affected by the changes.
     pub(crate) fn update_action(&mut self, then: ActIx) {
         if self.is_settled(then) {
             return;
@@ -598,7 +598,7 @@ impl Cluster {
         }
     }
 
-    /// What cannot start or be promoted keeps those that must be with it from doing so.
+    /// If a resource cannot start or be promoted, blocks the same action for its mandatory colocation dependents.
     pub(crate) fn block_colocation_dependents(&mut self, action: ActIx) {
         let a = &self.actions[action];
         let is_start = a.task == Task::Start;

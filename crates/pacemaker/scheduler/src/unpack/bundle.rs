@@ -1,4 +1,4 @@
-//! Bundles: containers, their addresses and connections, and what runs in them.
+//! Bundles: containers, their IP addresses and connections, and the resources inside them.
 
 use std::sync::Arc;
 
@@ -50,8 +50,8 @@ impl Cluster {
         true
     }
 
-    /// Takes the names of replicas that there are not out of what the others are told: an agent that
-    /// cannot have several instances on a node limits their number to that of the nodes.
+    /// Removes the host names of nonexistent replicas from the options of the others. If an agent cannot run several
+    /// instances on one node, the number of replicas is limited to the number of nodes.
     fn forget_hosts(&mut self, parts: &[ReplicaPlan], count: usize) {
         let missing: String = parts.iter().skip(count).map(|part| part.host_option.as_str()).collect();
         if missing.is_empty() {
@@ -139,7 +139,7 @@ impl Cluster {
         true
     }
 
-    /// The node that a replica's connection makes; no other resource may run there.
+    /// The node created by a replica's connection. No other resource may run there.
     fn bundle_node(&mut self, name: &Str) -> NodeIx {
         let node = match self.find_node(name) {
             Some(node) => node,

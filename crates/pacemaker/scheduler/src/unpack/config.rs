@@ -1,4 +1,4 @@
-//! What the cluster options mean for a decision.
+//! Unpacks the cluster options that affect scheduling.
 
 use cib_model::ClusterOptions;
 use cib_model::rules::{Health, parse_score};
@@ -112,7 +112,7 @@ impl Cluster {
         }
     }
 
-    /// Score of a text; `None` if it is none.
+    /// Parses a score; `None` if it is invalid.
     pub fn parse_score(&self, text: &str) -> Option<i32> {
         parse_score(text, &self.config.health)
     }

@@ -39,8 +39,8 @@ impl Cluster {
         found
     }
 
-    /// Fail count of a resource on a node. `effective`: an expired one counts as none; `launched`:
-    /// with what runs inside; `op`: the history entry that is looked at.
+    /// Fail count of a resource on a node. With `effective`, an expired count is zero. With `launched`, resources launched
+    /// by this one are included. `op` is the history entry being evaluated.
     pub(crate) fn fail_count(
         &mut self,
         node: NodeIx,
@@ -91,7 +91,7 @@ impl Cluster {
         found
     }
 
-    /// Whether a failure of an operation with on-fail=block is behind the fail count.
+    /// Whether the fail count includes a failure of an operation with on-fail=block.
     fn failure_blocks(&mut self, node: NodeIx, rsc: RscIx, op: Option<NodeId>) -> bool {
         let doc = self.doc.clone();
         let name = clone_strip(&self.rscs[rsc].id).to_string();

@@ -1,4 +1,4 @@
-//! Resource history: which resource an entry is about, and what its operations say about it.
+//! Resource history: matches entries to resources and derives resource state from their operations.
 
 use std::cmp::Ordering;
 
@@ -28,7 +28,7 @@ impl Cluster {
             let last = reader.order.get(known.len()).copied().unwrap_or_default();
             let rsc = self.unpack_lrm_resource(&doc, reader, node, (entry, id), last.rsc);
             let agent = Some(reader.agent(&doc, entry));
-            // The same words about the same resource as on the last node need no reading.
+            // Skip the check if the resource and agent are the same as on the previous node.
             let is_known = rsc == last.rsc && agent == last.agent;
             let same_agent =
                 rsc.filter(|r| self.is_same(*r, id) && (is_known || self.has_agent(*r, &doc, agent)));
@@ -48,13 +48,13 @@ impl Cluster {
         self.histories.insert(state, known);
     }
 
-    /// Whether an entry of this id is about this very resource.
+    /// Whether an entry with this ID refers to exactly this resource.
     fn is_same(&self, rsc: RscIx, id: Option<&str>) -> bool {
         let r = &self.rscs[rsc];
         !r.is(ResourceFlags::REMOVED) && id == Some(&r.id)
     }
 
-    /// Whether these are class, provider and type that are configured.
+    /// Whether the class, provider and type match the configured ones.
     fn has_agent(&self, rsc: RscIx, doc: &Document, agent: Option<AgentRow>) -> bool {
         let r = &self.rscs[rsc];
         let configured = [&r.class, &r.provider, &r.agent].map(|word| word.as_deref());
@@ -106,7 +106,7 @@ impl Cluster {
         let saved_role = std::mem::replace(&mut r.role, Role::Unknown);
         let mut on_fail = OnFail::Ignore;
         if r.failure_timeout_ms == 0 && only.is_some_and(|op| reader.is_idle_probe(doc, op)) {
-            // What the long way comes to for these.
+            // This is the result that the general path would produce for such entries.
             r.role = Role::Stopped;
             self.set_next_role(rsc, Role::Unknown);
         } else {
@@ -132,8 +132,8 @@ impl Cluster {
         Some(rsc)
     }
 
-    /// Whether [`Cluster::find_history_rsc`], which found this resource for an entry before, finds it
-    /// for this id on every node. A removed one may be one of several of that name.
+    /// Whether [`Cluster::find_history_rsc`], having returned this resource for an earlier entry, would return it for this
+    /// ID on every node. Several removed resources may share a name.
     fn is_found_by(&self, rsc: RscIx, id: &str) -> bool {
         let r = &self.rscs[rsc];
         *r.id == *id && !r.is(ResourceFlags::REMOVED) && !self.is_anonymous_clone(self.uber_parent(rsc))
@@ -263,7 +263,7 @@ impl Cluster {
         self.custom_action(Some(rsc), key, Task::LrmDelete, Some(node), false);
     }
 
-    /// The resource that a history entry is about.
+    /// The resource that a history entry refers to.
     fn find_history_rsc(&mut self, node: NodeIx, id: &str) -> Option<RscIx> {
         let (mut rsc, parent) = match self.find_rsc(id) {
             Some(rsc) if self.rscs[rsc].variant != Variant::Primitive => return None,
@@ -377,7 +377,7 @@ impl Cluster {
         }
     }
 
-    /// Draws the consequences of what the history of a resource on a node came to.
+    /// Acts on the state that a resource's history on a node resulted in.
     fn apply_state(&mut self, rsc: RscIx, node: NodeIx, on_fail: OnFail) {
         let known_active = self.rscs[rsc].role > Role::Stopped;
         if self.rscs[rsc].role != Role::Unknown {

@@ -1,4 +1,4 @@
-//! Where a resource is after a live migration that may not have ended well.
+//! Determines where a resource is active after a live migration that may have failed.
 
 use std::cmp::Ordering;
 
@@ -95,7 +95,7 @@ impl Cluster {
         monitor.is_some_and(|m| self.newer(m, op))
     }
 
-    /// Names of source and target; `None` (and a message) if the entry does not fit its node.
+    /// Names of the source and target. Returns `None` and records a message if the entry does not match its node.
     fn migration_nodes(&mut self, history: &History, source: bool) -> Option<(String, String)> {
         let doc = self.doc.clone();
         let (Some(from), Some(to)) =

@@ -1,4 +1,4 @@
-//! Stage "unpack": from XML to arenas. Configuration first, then the state of nodes, then history.
+//! The "unpack" stage: loads the XML into the arenas. Configuration comes first, then node state, then history.
 
 mod bundle;
 mod config;
@@ -23,10 +23,10 @@ use xml::{Document, Element, NodeId};
 use crate::cluster::{Cluster, Options};
 use crate::expand;
 
-/// Elements of which the first of their name counts, wherever it is.
+/// Elements for which the first occurrence anywhere in the document is used.
 const SECTIONS: [&str; 6] = ["op_defaults", "rsc_defaults", "crm_config", "nodes", "tags", "status"];
 
-/// The first element of each such name. Histories hold none: they are passed over.
+/// Finds the first element with each of these names. Histories contain none and are skipped.
 fn sections(doc: &Document) -> HashMap<&'static str, NodeId> {
     fn walk(element: Element<'_>, found: &mut HashMap<&'static str, NodeId>) {
         for child in element.children() {
@@ -44,13 +44,13 @@ fn sections(doc: &Document) -> HashMap<&'static str, NodeId> {
 }
 
 impl Cluster {
-    /// Unpacks configuration and state of a CIB; nothing is decided yet.
+    /// Unpacks the configuration and status of a CIB without scheduling anything.
     pub fn unpack(cib: &Document, opts: &Options) -> Cluster {
         Cluster::unpack_shared(Arc::new(cib.clone()), opts)
     }
 
-    /// As [`Cluster::unpack`], without a copy of the CIB unless the configuration has to be changed.
-    /// A configuration of an older schema is brought to the present one first.
+    /// As [`Cluster::unpack`], but copies the CIB only if the configuration has to be changed. A configuration with an older
+    /// schema is upgraded first.
     pub fn unpack_shared(mut cib: Arc<Document>, opts: &Options) -> Cluster {
         let mut notes = Vec::new();
         if upgrade::is_needed(&cib, Goal::V4) {

@@ -11,7 +11,7 @@ use xml::NodeId;
 use crate::cluster::Cluster;
 use crate::model::*;
 
-/// Time-out of operations that have none configured, in milliseconds.
+/// Default operation timeout, in milliseconds.
 const DEFAULT_TIMEOUT_MS: i64 = 20_000;
 
 impl Cluster {
@@ -34,7 +34,7 @@ impl Cluster {
         table
     }
 
-    /// Parameters that were asked for before.
+    /// A resource's parameters, if they have already been evaluated.
     pub(crate) fn known_params(&self, rsc: RscIx, node: Option<NodeIx>) -> Option<&Table> {
         let r = &self.rscs[rsc];
         r.params.get(if r.params_static { &None } else { &node }).map(|table| &**table)
@@ -100,11 +100,11 @@ impl Cluster {
         table
     }
 
-    /// Time that the cluster gives to an operation which does not recur, in ms.
+    /// Timeout of a non-recurring operation, in milliseconds.
     pub fn timeout_ms(&mut self, rsc: RscIx, task: &Task) -> u64 {
         let config = self.op_config(rsc, task, 0, true).map(|op| op.xml);
         let meta = self.action_meta(rsc, None, task, 0, config);
-        // There it is in ms, without a unit.
+        // The meta-attribute is in milliseconds, without a unit.
         let ms = meta.get("timeout").and_then(|text| text.parse().ok());
         ms.unwrap_or(DEFAULT_TIMEOUT_MS.unsigned_abs())
     }

@@ -1,6 +1,6 @@
-//! How histories are read. A large cluster has a million operations, written alike, and nearly all of
-//! them say that something does not run on a node: so names are numbers here, and what was found for
-//! one node is the first guess for the next.
+//! Fast reading of resource histories. A large cluster has a million similar operations, nearly all of which say that a
+//! resource is not running on a node. Names are therefore compared as numbers, and the result for one node is used as the
+//! first guess for the next.
 
 use crate::model::RscIx;
 use xml::{Columns, Document, Key, NodeId, Row};
@@ -13,25 +13,24 @@ pub(super) struct Reader {
     agent: Columns<3>,
     op: Columns<6>,
     result: Columns<4>,
-    /// What the last probe said that found nothing: an operation that says the same needs no reading.
+    /// The attributes of the last probe that found its resource inactive. An identical operation need not be parsed.
     nothing_found: Option<Row<4>>,
-    /// Resources by the place of their entry in the last node's history: mostly the next node's has
-    /// the same order.
+    /// Resources by their position in the previous node's history. The next node usually has the same order.
     pub order: Vec<Place>,
 }
 
-/// What stood at one place of the last node's history.
+/// The entry at one position of the previous node's history.
 #[derive(Debug, Clone, Copy, Default)]
 pub(super) struct Place {
     pub rsc: Option<RscIx>,
-    /// The agent that the entry named, if that was the one that is configured for the resource.
+    /// The entry's agent, if it matched the resource's configured agent.
     pub agent: Option<AgentRow>,
 }
 
-/// Class, provider and type as an entry says them.
+/// Class, provider and type as recorded in an entry.
 pub(super) type AgentRow = Row<3>;
 
-/// What an `<lrm_rsc_op>` says about itself, as written.
+/// The unparsed attributes of an `<lrm_rsc_op>`.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct OpText<'d> {
     pub id: Option<&'d str>,
@@ -69,7 +68,7 @@ impl Reader {
         self.agent.row(doc, entry)
     }
 
-    /// The operation of a history entry that has but one, as most have.
+    /// The operation of a history entry that has exactly one, as most do.
     pub fn only_op(&self, doc: &Document, entry: NodeId) -> Option<NodeId> {
         let first = doc.first_child(entry)?;
         (doc.is_named(first, self.op_name) && doc.next_sibling(first).is_none()).then_some(first)
@@ -80,8 +79,8 @@ impl Reader {
         OpText { id, task, status, exit, interval, key }
     }
 
-    /// Whether this is a probe that found nothing, and no entry kept for a failure: what it means does
-    /// not depend on what was expected.
+    /// Whether this is a probe that found its resource inactive and is not a last-failure entry. The meaning of such a probe
+    /// does not depend on the expected result.
     pub fn is_idle_probe(&mut self, doc: &Document, op: NodeId) -> bool {
         const NOTHING_FOUND: [Option<&str>; 4] = [Some("monitor"), Some("0"), Some("7"), Some("0")];
         let result = Some(self.result.row(doc, op));
@@ -95,7 +94,7 @@ impl Reader {
     }
 }
 
-/// How the id of the entry ends that is kept for the last failure.
+/// ID suffix of the entry that records the last failure.
 pub(super) const LAST_FAILURE: &str = "_last_failure_0";
 
 #[cfg(test)]
@@ -103,7 +102,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn words_that_were_read_before_mean_the_same() {
+    fn cached_history_entries_give_the_same_result() {
         let mut text = String::from("<all>");
         let words = [("monitor", "0", "7", "0"), ("monitor", "0", "0", "0"), ("start", "0", "7", "0")];
         for (at, (task, status, exit, interval)) in words.iter().cycle().take(12).enumerate() {

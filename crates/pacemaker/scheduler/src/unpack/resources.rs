@@ -11,7 +11,8 @@ use crate::cluster::{Cluster, NO_FENCE_DEVICES_MESSAGE, NoQuorum};
 use crate::expand::is_remote_connection;
 use crate::model::*;
 
-/// Instances of a clone with more of them than nodes. Each costs time and memory even if it can run nowhere.
+/// Limit on the instances of a clone that has more instances than nodes. Each costs time and memory even if it cannot run
+/// anywhere.
 const MOST_INSTANCES: i32 = 1_000;
 
 impl Cluster {
@@ -50,11 +51,12 @@ impl Cluster {
         }
     }
 
-    /// Makes a resource and its parts known by id.
+    /// Indexes a resource and its children by ID.
     pub(super) fn register(&mut self, rsc: RscIx) {
         let id = self.rscs[rsc].id.clone();
         let known = self.by_id.entry(id).or_insert(rsc);
-        // What only the history knows comes last in the list of resources, even if it was met before the instance.
+        // A resource that exists only in the history comes last in the resource list, even if it was seen before the
+        // instance.
         let only_history = |r: &Resource| r.parent.is_none() && r.is(ResourceFlags::REMOVED);
         if self.rscs[rsc].parent.is_some() && only_history(&self.rscs[*known]) {
             *known = rsc;
@@ -300,7 +302,7 @@ impl Cluster {
         self.rscs[rsc].meta = meta;
     }
 
-    /// Sets flags from meta-attributes; tells whether this is a guest's or a remote node's connection.
+    /// Sets flags from meta-attributes. Returns whether this is the connection of a guest node, and of a remote node.
     fn unpack_flags(&mut self, rsc: RscIx) -> (bool, bool) {
         let remote_connection = is_remote_connection(&self.doc, self.rscs[rsc].xml);
         let top_is_clone = self.is_clone(self.top_of(rsc, false));
@@ -330,7 +332,7 @@ impl Cluster {
         if top_is_clone {
             let unique = match meta.get("globally-unique") {
                 Some(v) => is_true(Some(v)),
-                // A number that is too large is none here.
+                // A number that is too large is treated as invalid here.
                 None => meta
                     .get("clone-node-max")
                     .and_then(parse_int)
@@ -522,7 +524,7 @@ impl Cluster {
         let meta = &mut self.rscs[rsc].meta;
         meta.add(Str::lit("resource-stickiness"), Str::lit("1"));
         meta.set(Str::lit("globally-unique"), Str::lit(unique));
-        // At least one; the first one may show that there can be fewer than was asked for.
+        // Create at least one instance, because the first may reveal that fewer are possible than were configured.
         loop {
             if self.create_clone_child(rsc).is_none() {
                 return false;
@@ -533,7 +535,7 @@ impl Cluster {
         }
     }
 
-    /// Adds an instance to a clone; one too many is a removed instance.
+    /// Adds an instance to a clone. An instance beyond the maximum is marked as removed.
     pub(super) fn create_clone_child(&mut self, rsc: RscIx) -> Option<RscIx> {
         let data = self.rscs[rsc].clone.as_ref()?;
         let (child_xml, number, max) = (data.child_xml?, data.total, data.max);

@@ -34,7 +34,7 @@ pub(super) struct History {
     pub interval_ms: u32,
     /// A monitor that does not recur.
     pub probe: bool,
-    /// A probe whose failure only says that the resource cannot be there.
+    /// A probe whose failure only means that the resource cannot be active on the node.
     masked: bool,
     /// The entry that is kept for the last failure.
     last_failure: bool,
@@ -43,7 +43,7 @@ pub(super) struct History {
     pub status: OpStatus,
 }
 
-/// Whether a history entry of this task says anything about its resource.
+/// Whether a history entry with this task affects its resource's state.
 fn is_state_change(task: &Task) -> bool {
     use Task::{Demote, MigrateFrom, MigrateTo, Monitor, Promote, Start, Stop};
     matches!(task, Monitor | Start | Stop | Promote | Demote | MigrateTo | MigrateFrom)
@@ -175,7 +175,7 @@ impl Cluster {
         self.doc.attr(op, "operation") == Some("monitor") && parse_uint(self.doc.attr(op, "interval")) == 0
     }
 
-    /// A probe whose failure only says that the resource cannot be there.
+    /// Whether this is a probe whose failure only means that the resource cannot be active on the node.
     pub fn is_masked_probe(&self, op: NodeId) -> bool {
         let number = |name: &str| self.doc.attr(op, name).and_then(parse_int);
         self.is_probe(op)
@@ -287,7 +287,7 @@ impl Cluster {
         self.rscs[history.rsc].flags |= ResourceFlags::BLOCKED;
     }
 
-    /// Brings exit and execution status of all kinds of histories to what they amount to.
+    /// Normalizes the exit status and execution status of a history entry.
     fn remap(&mut self, history: &mut History, on_fail: &mut OnFail, expired: bool) {
         let node = &self.nodes[history.node];
         let effective = match history.exit {
@@ -371,7 +371,7 @@ impl Cluster {
         }
     }
 
-    /// Whether a failure is so old that it does not count any more. Schedules what clears it.
+    /// Whether a failure has expired. Also schedules the action that clears it.
     fn op_expired(&mut self, history: &mut History) -> bool {
         let (rsc, node, op) = (history.rsc, history.node, history.xml);
         let is_last_failure = history.last_failure;

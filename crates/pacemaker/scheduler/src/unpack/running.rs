@@ -1,4 +1,4 @@
-//! Notes that a resource is active on a node, with what follows when it is active on too many.
+//! Marks a resource as active on a node, and handles resources that are active on too many nodes.
 
 use crate::cluster::Cluster;
 use crate::model::*;

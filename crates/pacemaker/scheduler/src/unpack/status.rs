@@ -10,7 +10,7 @@ use super::reader::Reader;
 use crate::cluster::{Cluster, NoQuorum};
 use crate::model::*;
 
-/// What a node state says about membership: when the node became a member and its manager joined.
+/// Membership data from a node state: when the node joined the cluster and when its controller joined.
 struct Presence<'a> {
     member_since: i64,
     online_since: i64,
@@ -76,7 +76,7 @@ impl Cluster {
         }
     }
 
-    /// The ticket of this name, new if need be.
+    /// Returns the ticket with this ID, creating it if needed.
     pub(crate) fn ticket(&mut self, id: &str) -> TicketIx {
         let found = self.tickets.indices().find(|t| &*self.tickets[*t].id == id);
         found.unwrap_or_else(|| {
@@ -152,7 +152,7 @@ impl Cluster {
         }
     }
 
-    /// Whether a node is online, and what is wrong with it if it is not.
+    /// Determines whether a node is online and, if it is not, why.
     pub(super) fn online_status(&mut self, node: NodeIx, state: NodeId) {
         let doc = self.doc.clone();
         self.nodes[node].shutdown = self.shutdown_requested(node);
@@ -247,7 +247,7 @@ impl Cluster {
         member
     }
 
-    /// Whether a remote or guest node is online: that follows from its connection.
+    /// Determines whether a remote or guest node is online, from the state of its connection.
     pub(super) fn remote_online_status(&mut self, node: NodeIx) {
         let Some(rsc) = self.nodes[node].remote else {
             self.nodes[node].online = false;
@@ -306,7 +306,7 @@ impl Cluster {
         }
     }
 
-    /// Unpacks histories that can be unpacked now; tells whether any was. With `fence`, all are.
+    /// Unpacks the histories that are ready, or all of them with `fence`. Returns whether any was unpacked.
     fn unpack_histories(&mut self, reader: &mut Reader, states: &[NodeId], fence: bool) -> bool {
         let doc = self.doc.clone();
         let mut any = false;

@@ -1,6 +1,6 @@
 //! Remote nodes, guest nodes and bundles in a cluster whose DC is Relevo, which cannot connect to them yet.
 //!
-//! Pacemaker takes a failed connection for a failed node and fences it. Relevo's refusal to connect says nothing about the
+//! Pacemaker treats a failed connection as a failed node and fences it. Relevo's refusal to connect says nothing about the
 //! node, so it must not have that effect.
 
 use xml::{Element, NodeId};
@@ -54,7 +54,7 @@ impl Cluster {
 }
 
 #[cfg(test)]
-#[allow(clippy::unwrap_used, reason = "a test says what it expects by panicking")]
+#[allow(clippy::unwrap_used, reason = "tests report failure by panicking")]
 mod tests {
     use xml::Document;
 
