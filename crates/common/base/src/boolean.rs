@@ -12,7 +12,7 @@ pub fn parse_bool(text: &str) -> Option<bool> {
     }
 }
 
-/// Whether `text` is a boolean and true. Anything that is no boolean is false.
+/// Whether `text` is a true boolean. Anything that is not a boolean is false.
 pub fn is_true(text: &str) -> bool {
     parse_bool(text) == Some(true)
 }

@@ -1,6 +1,6 @@
 //! Exit statuses of the command line tools and result codes of configuration changes.
 
-/// Exit status of a manager's tool (crm_error -X lists them).
+/// Exit status of a Pacemaker command-line tool (`crm_error -X` lists them).
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub struct ExitCode(pub i32);
 
@@ -39,7 +39,7 @@ impl ExitCode {
     pub const UNSATISFIED: ExitCode = ExitCode(113);
     pub const TIMEOUT: ExitCode = ExitCode(124);
 
-    /// The text that the reference prints for it.
+    /// The description that upstream prints for this status.
     pub fn text(self) -> &'static str {
         match self.0 {
             0 => "OK",
@@ -91,8 +91,8 @@ impl ExitCode {
     }
 }
 
-/// Why an operation on the configuration was refused; [`CibError::code`] is what goes over IPC
-/// (`cib_rc`): a negative errno, or one of the manager's own numbers from 201 on.
+/// Why a CIB operation was rejected. [`CibError::code`] is the value sent over IPC (`cib_rc`): a negative errno, or one of
+/// Pacemaker's own codes, which start at 201.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, thiserror::Error)]
 pub enum CibError {
     #[error("No such device or address")]
@@ -169,7 +169,7 @@ impl CibError {
         ERRORS.iter().find(|(error, ..)| *error == self).map_or(-22, |(_, code, _)| *code)
     }
 
-    /// The error of a `cib_rc`; `None` for success. Numbers that we do not know are invalid arguments.
+    /// The error for a `cib_rc`; `None` for success. Unknown codes map to "invalid argument".
     pub fn from_code(code: i32) -> Option<CibError> {
         if code >= 0 {
             return None;
@@ -178,7 +178,7 @@ impl CibError {
         Some(known.map_or(CibError::Invalid, |(error, ..)| *error))
     }
 
-    /// Exit status of a tool that ends because of it.
+    /// The exit status of a tool that fails with this error.
     pub fn exit(self) -> ExitCode {
         ERRORS.iter().find(|(error, ..)| *error == self).map_or(ExitCode::ERROR, |(_, _, exit)| *exit)
     }

@@ -1,10 +1,10 @@
 //! Integers as C's `strtoll` reads them, which is how Pacemaker reads its configuration.
 
-/// A number of so many digits fits into 64 bits with a sign.
+/// A number with this many digits always fits in a signed 64-bit integer.
 const SAFE_DIGITS: usize = 18;
 
-/// Leading integer (after white space, with sign), and what follows it. `None` when there is none.
-/// Numbers that do not fit are clipped.
+/// Parses a leading integer, with optional white space and sign, and returns it with the remaining text. Returns `None` if
+/// there is none. Out-of-range numbers are clamped.
 pub fn leading_int(text: &str) -> Option<(i64, &str)> {
     let blanks = text.bytes().take_while(|byte| matches!(byte, b' ' | b'\t'..=b'\r')).count();
     let text = text.get(blanks..)?;

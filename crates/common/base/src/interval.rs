@@ -7,7 +7,7 @@ use crate::leading_int;
 const UNITS: [&str; 11] = ["", "us", "usec", "ms", "msec", "s", "sec", "m", "min", "h", "hr"];
 const DAY_S: u64 = 86_400;
 
-/// Parses an interval that a user has typed and can be told about, in milliseconds. Stored values are read by
+/// Strictly parses an interval in user input, where an error can be reported, to milliseconds. Stored values are read by
 /// [`configured_interval_ms`].
 pub fn parse_interval_ms(text: &str) -> Option<u64> {
     let text = text.trim();
@@ -88,15 +88,15 @@ mod tests {
     }
 
     #[test]
-    fn nonsense_is_refused() {
+    fn invalid_input_is_rejected() {
         for text in ["", "s", "10 parsecs", "P", "PT", "P5", "PT5", "-5s"] {
             assert_eq!(ms(text), None, "{text}");
         }
     }
 
-    /// Pacemaker drops decimals, and looks at the first letters of a unit in any case.
+    /// Pacemaker drops decimals, and matches only the first letters of a unit, ignoring case.
     #[test]
-    fn what_is_stored_is_read_as_pacemaker_reads_it() {
+    fn stored_intervals_are_parsed_as_in_pacemaker() {
         for (text, expected) in [
             ("13MIN", 780_000),
             ("5 minutes", 300_000),
@@ -112,7 +112,7 @@ mod tests {
         }
     }
 
-    /// What an ISO 8601 duration means, part by part.
+    /// Builds an ISO 8601 duration from its parts, with its expected value.
     fn iso(parts: &[(u64, char)]) -> (String, u128) {
         let seconds = |unit: char| match unit {
             'W' => 604_800,
@@ -131,7 +131,7 @@ mod tests {
     }
 
     proptest! {
-        /// Numbers with a unit are what exact arithmetic makes of them; like Pacemaker, the parser saturates at `i64::MAX`.
+        /// Numbers with a unit match exact arithmetic. Like Pacemaker, the parser saturates at `i64::MAX`.
         #[test]
         fn numbers_with_units(number: u64, unit in 0..UNITS.len(), gap in " {0,2}", plus in "[+]?") {
             let (name, multiply, divide) = UNITS[unit];
@@ -154,7 +154,7 @@ mod tests {
             prop_assert_eq!(ms(&text), expected);
         }
 
-        /// Whatever is accepted begins with a digit, a plus or a P, and a sign is never swallowed.
+        /// Accepted input always begins with a digit, a plus sign or a P, and a sign is never silently dropped.
         #[test]
         fn anything(text in "\\PC{0,20}", near in "[+P]?[0-9]{0,22}[ a-zA-Z0-9]{0,6}") {
             for text in [&text, &near] {

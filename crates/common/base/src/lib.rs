@@ -1,4 +1,4 @@
-//! Node ids, scores, exit codes, durations and named limits: the vocabulary of every other crate.
+//! Node IDs, scores, exit codes, durations and named limits: basic types shared by all other crates.
 //!
 //! Read [`Score`] and [`ExitCode`] first.
 
@@ -31,17 +31,17 @@ pub use secret::{
 };
 pub use task::Task;
 
-/// Feature set that we announce and write into histories: that of Pacemaker 2.1.5's interface.
+/// The feature set that Relevo announces and records in histories, which is that of Pacemaker 2.1.5.
 pub const CRM_FEATURE_SET: &str = "3.16.1";
-/// How many seconds a node's clock is ahead of that of the DC, as a transient attribute of the node; only while they differ.
+/// Transient node attribute: how many seconds the node's clock is ahead of the DC's. Set only while the clocks differ.
 pub const CLOCK_ATTRIBUTE: &str = "#clock-ahead";
 /// Attribute of the `<node_state>` of a node that runs Pacemaker, written by a Relevo DC. Its value is that node's feature set.
 pub const FOREIGN_MARK: &str = "relevo_foreign";
-/// The file because of which a node's network manager will take floating addresses away, as a transient attribute of the node.
+/// Transient node attribute: the configuration file that will cause the node's network manager to remove virtual IPs.
 pub const NETWORK_ATTRIBUTE: &str = "#network-forgets";
 /// Schema that new configurations are validated with.
 pub const CURRENT_SCHEMA: &str = "pacemaker-3.9";
-/// The version of Pacemaker that we stand in for, with our own after it: what tools, the CIB and alerts are told.
+/// The Pacemaker version that Relevo emulates, followed by its own. Reported in tools, the CIB and alerts.
 pub const PACEMAKER_VERSION: &str = concat!("2.1.5-relevo.", env!("CARGO_PKG_VERSION"));
-/// Our own version, shown wherever the reference shows its own.
+/// Relevo's version, shown wherever upstream shows its own.
 pub const VERSION: &str = env!("CARGO_PKG_VERSION");

@@ -1,7 +1,7 @@
-//! The word that was meant: for "did you mean" in messages.
+//! Suggestions for "did you mean" messages.
 
-/// The candidate nearest to `word`, when one is near enough to be what was meant: a typing error, or a host's name with or
-/// without its domain.
+/// The candidate closest to `word`, if it is close enough to be a likely match: a typo, or a host name with or without its
+/// domain.
 pub fn nearest<'a>(word: &str, candidates: impl IntoIterator<Item = &'a str>) -> Option<&'a str> {
     let limit = (word.chars().count() / 3).max(1);
     candidates
@@ -22,7 +22,7 @@ fn is_same_host(a: &str, b: &str) -> bool {
     !a.is_empty() && (is_short_for(a, b) || is_short_for(b, a))
 }
 
-/// Edits (insert, delete, replace, swap of neighbours) between two words.
+/// Edit distance between two words (insertions, deletions, substitutions and adjacent transpositions).
 fn distance(a: &str, b: &str) -> usize {
     let (a, b): (Vec<char>, Vec<char>) = (a.chars().collect(), b.chars().collect());
     let width = b.len() + 1;
@@ -57,7 +57,7 @@ mod tests {
     }
 
     #[test]
-    fn hosts_go_by_short_names_as_well() {
+    fn short_host_names_match() {
         let names = ["node1.example.com", "node2.example.com"];
         assert_eq!(nearest("node2", names), Some("node2.example.com"));
         assert_eq!(nearest("node2.example.com", ["node1", "node2"]), Some("node2"));

@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 pub struct NodeId(pub u32);
 
 impl NodeId {
-    /// No node, or every node where a destination is meant.
+    /// No node or, as a destination, all nodes.
     pub const NONE: NodeId = NodeId(0);
 }
 

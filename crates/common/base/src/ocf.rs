@@ -20,7 +20,7 @@ impl OcfExit {
     /// Not from an agent: no result is known yet.
     pub const UNKNOWN: OcfExit = OcfExit(193);
 
-    /// What it counts as: a service that is degraded still runs, and is left alone.
+    /// The status that this one is treated as. A degraded service is still running and is not recovered.
     pub fn effective(self) -> OcfExit {
         match self {
             OcfExit::DEGRADED => OcfExit::OK,
@@ -29,7 +29,7 @@ impl OcfExit {
         }
     }
 
-    /// The text that the reference prints for it.
+    /// The description that upstream prints for this status.
     pub fn text(self) -> &'static str {
         match self.0 {
             0 => "ok",

@@ -4,7 +4,7 @@ use std::fmt;
 use std::ops::{Add, AddAssign, Neg};
 use std::str::FromStr;
 
-/// The value at which a score stops being a preference and becomes a rule.
+/// The value at which a score becomes mandatory instead of a preference.
 pub const INFINITY: i32 = 1_000_000;
 
 /// A preference between -INFINITY and +INFINITY. Addition saturates, and -INFINITY always wins.
@@ -16,7 +16,7 @@ impl Score {
     pub const INFINITY: Score = Score(INFINITY);
     pub const MINUS_INFINITY: Score = Score(-INFINITY);
 
-    /// Values beyond the infinities are the infinities.
+    /// Values beyond the infinities are clamped.
     pub const fn new(value: i64) -> Score {
         if value >= INFINITY as i64 {
             Score::INFINITY
@@ -70,7 +70,7 @@ impl fmt::Display for Score {
     }
 }
 
-/// A text that is neither a number nor one of the words for a score.
+/// A text that is neither a number nor a score keyword.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("'{0}' is not a score: use an integer, INFINITY, or -INFINITY")]
 pub struct NotAScore(String);
@@ -116,7 +116,7 @@ mod tests {
         assert!("".parse::<Score>().is_err());
     }
 
-    /// A score as text, by comparison of digits instead of arithmetic.
+    /// A naive score parser that compares digits instead of using arithmetic.
     fn slowly(text: &str) -> Option<i32> {
         let (sign, digits) = match text.as_bytes().first()? {
             b'-' => (-1, &text[1..]),
@@ -150,7 +150,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn anything_is_read_as_the_slow_reader_does(
+        fn parser_matches_the_naive_parser(
             text in "\\PC{0,12}",
             near in "[+-]{0,2}(0{0,3}[0-9]{0,24}|INFINITY|red|yellow|green)[ a]?",
         ) {
@@ -160,7 +160,7 @@ mod tests {
         }
 
         #[test]
-        fn what_is_written_is_read_again(score in score()) {
+        fn formatted_scores_round_trip(score in score()) {
             prop_assert_eq!(score.to_string().parse(), Ok(score));
         }
 

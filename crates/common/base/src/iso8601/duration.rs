@@ -1,4 +1,4 @@
-//! Lengths of time and periods.
+//! Durations and periods.
 
 use std::fmt;
 
@@ -6,7 +6,7 @@ use super::parse::{DateError, is_space};
 use super::{DAY_S, MAX_YEAR, Time, days_before_year};
 use crate::leading_int;
 
-/// A length of time as ISO 8601 writes it (`P1Y2M3DT4H`).
+/// An ISO 8601 duration (`P1Y2M3DT4H`).
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct Duration {
     pub years: i64,
@@ -21,7 +21,7 @@ fn because(text: &str, reason: String) -> DateError {
     DateError::Because { text: text.into(), kind: KIND, reason }
 }
 
-/// A whole number with a sign and at most ten digits, and what follows it.
+/// Parses a signed integer of at most ten digits, and returns it with the remaining text.
 fn integer(text: &str) -> Option<(i32, &str)> {
     let unsigned = text.strip_prefix(['-', '+', ':']).unwrap_or(text);
     let digits = unsigned.bytes().take(10).take_while(u8::is_ascii_digit).count();
@@ -31,10 +31,10 @@ fn integer(text: &str) -> Option<(i32, &str)> {
 }
 
 impl Duration {
-    /// Parses a duration; what follows a blank or `/` is left alone.
+    /// Parses a duration, ignoring anything after a space or `/`.
     ///
     /// # Errors
-    /// The text is no duration; what is wrong with it.
+    /// If the text is not a valid duration. The error says why.
     pub fn parse(text: &str) -> Result<Duration, DateError> {
         let out = Duration::parse_allowing_zero(text)?;
         if out == Duration::default() {
@@ -108,7 +108,7 @@ impl Duration {
         Ok(())
     }
 
-    /// As the reference counts intervals (crm_time_get_seconds): months have 30 days, and the first year and
+    /// Total seconds as upstream computes intervals (`crm_time_get_seconds`): months have 30 days, and the first year and
     /// the first day add nothing, as if the duration were a date.
     pub fn seconds_total(&self) -> i64 {
         let years = days_before_year(self.years.max(1));
@@ -117,19 +117,19 @@ impl Duration {
     }
 }
 
-/// Why a number and its unit are not taken.
+/// Why a number and its unit are rejected.
 enum Fault {
     Unit,
     Range(&'static str),
 }
 
-/// `s` after anything but one.
+/// The plural suffix: `s` unless the number is one.
 fn plural(number: i64) -> &'static str {
     if number == 1 { "" } else { "s" }
 }
 
 impl fmt::Display for Duration {
-    /// As the reference's tools show it, blanks at the end included.
+    /// Formats as upstream's tools do, including trailing spaces.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         if self.years != 0 {
             write!(f, "{:4} year{} ", self.years, plural(self.years))?;
@@ -151,7 +151,7 @@ impl fmt::Display for Duration {
         let shown = parts.into_iter().filter(|(number, _)| *number != 0);
         let words: Vec<String> = shown
             .map(|(number, unit)| {
-                // The reference asks the whole duration whether its seconds are many.
+                // Upstream chooses the plural of "second" from the duration's entire seconds field.
                 let many = if unit == "second" { self.seconds } else { number };
                 format!("{number} {unit}{}", plural(many))
             })
@@ -160,7 +160,7 @@ impl fmt::Display for Duration {
     }
 }
 
-/// From a moment to another.
+/// The period between two points in time.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Period {
     pub start: Time,
@@ -171,7 +171,7 @@ impl Period {
     /// Parses `start/end`, `start/duration`, `duration/end`, or a duration that begins now.
     ///
     /// # Errors
-    /// The text is no period; which part of it is wrong.
+    /// If the text is not a valid period. The error says which part is wrong.
     pub fn parse(text: &str, now: Time) -> Result<Period, DateError> {
         const KIND: &str = "time period";
         if text.is_empty() {
@@ -222,7 +222,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn durations_in_words() {
+    fn durations_are_formatted() {
         let text = |text: &str| Duration::parse(text).unwrap().to_string();
         assert_eq!(text("P2Y5MT6M"), "   2 years  5 months 360 seconds (6 minutes)");
         assert_eq!(text("P-1H"), "-3600 seconds (1 hour)");
@@ -231,7 +231,7 @@ mod tests {
     }
 
     #[test]
-    fn wrong_durations_say_why() {
+    fn invalid_durations_report_the_reason() {
         let why = |text: &str| Duration::parse(text).unwrap_err().to_string();
         assert!(why("P").ends_with("because nothing follows 'P'"), "{}", why("P"));
         assert!(why("P0D").ends_with("because no amounts and units given"));

@@ -1,4 +1,4 @@
-//! Dates, times and durations as ISO 8601 writes them (the subset in the manual's chapter on rules).
+//! ISO 8601 dates, times and durations (the subset in the chapter on rules in Pacemaker Explained).
 
 mod duration;
 mod parse;
@@ -8,16 +8,16 @@ use std::cmp::Ordering;
 pub use duration::{Duration, Period};
 pub use parse::DateError;
 
-/// After these the calendar begins anew.
+/// The Gregorian calendar repeats after this many days.
 const DAYS_OF_400_YEARS: i64 = 146_097;
 const DAY_S: i64 = 86_400;
-/// Later years are no dates.
+/// Later years are rejected.
 const YEAR_MAX: i64 = 1_000_000;
 /// Seconds from 0001-01-01 to 1970-01-01.
 const EPOCH_S: i64 = 62_135_596_800;
 const MAX_YEAR: i64 = 9999;
 
-/// A point in time, kept as the parts that rules ask for.
+/// A point in time, stored as the components that rules use.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Time {
     pub year: i64,
@@ -29,13 +29,13 @@ pub struct Time {
     pub offset_s: i64,
 }
 
-/// Where a time is shown in.
+/// A time zone.
 #[derive(Debug, Clone, Copy)]
 pub enum Zone {
-    /// So many seconds east of UTC, the year round.
+    /// A fixed offset, in seconds east of UTC.
     Fixed(i32),
-    /// Seconds east of UTC at a moment, in seconds since 1970 UTC: summer and winter may differ. Asked only when a
-    /// date matters, as the answer is in a file.
+    /// Maps a time (seconds since 1970 UTC) to its offset in seconds east of UTC, which varies with daylight saving time.
+    /// Called only when a date is needed, because it reads a file.
     Local(fn(i64) -> i32),
 }
 
@@ -47,7 +47,7 @@ impl Default for Zone {
 }
 
 impl Zone {
-    /// A moment, given in seconds since 1970 UTC, as this zone shows it.
+    /// Converts seconds since 1970 UTC to a time in this zone.
     pub fn time(self, epoch_s: i64) -> Time {
         let offset_s = match self {
             Zone::Fixed(offset_s) => offset_s,
@@ -57,7 +57,7 @@ impl Zone {
     }
 }
 
-/// A moment and the zone in which rules look at it.
+/// A point in time and the time zone in which rules evaluate it.
 #[derive(Debug, Clone, Copy)]
 pub struct Moment {
     /// Seconds since 1970 UTC.
@@ -149,7 +149,7 @@ impl Time {
         (self.second / 3600, self.second / 60 % 60, self.second % 60)
     }
 
-    /// Every part that a `date_spec` can limit, by the name that it has there.
+    /// Every component that a `date_spec` can restrict, with its attribute name.
     pub fn spec_parts(&self) -> [(&'static str, i64); 10] {
         let (year, month, day) = self.calendar();
         let (hour, minute, second) = self.clock();
@@ -208,7 +208,7 @@ impl Time {
         self.year = self.year.saturating_add(years).clamp(1, i64::from(i32::MAX));
     }
 
-    /// Years, months and days by the calendar, then seconds.
+    /// Adds a duration: years, months and days by the calendar, then seconds.
     pub fn plus(mut self, length: &Duration) -> Time {
         self.add_years(length.years);
         self.add_months(length.months);
@@ -217,7 +217,7 @@ impl Time {
         self
     }
 
-    /// As [`Time::plus`], the other way.
+    /// As [`Time::plus`], but subtracts.
     pub fn minus(self, length: &Duration) -> Time {
         let Duration { years, months, days, seconds } = *length;
         self.plus(&Duration { years: -years, months: -months, days: -days, seconds: -seconds })
@@ -233,7 +233,7 @@ impl Time {
         self.text(DateForm::Calendar)
     }
 
-    /// In its own zone; [`Time::utc`] first for the usual form.
+    /// Formats the time in its own zone. Call [`Time::utc`] first for the usual form.
     pub fn text(&self, form: DateForm) -> String {
         let date = match form {
             DateForm::Calendar => {
@@ -260,7 +260,7 @@ impl Time {
     }
 }
 
-/// How a day is written.
+/// The format of a date.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum DateForm {
     /// `2005-01-20`
@@ -271,7 +271,7 @@ pub enum DateForm {
     Week,
 }
 
-/// The last moment that the manual allows in a date.
+/// The latest time that Pacemaker Explained allows in a date.
 pub fn end_of_time() -> Time {
     Time { year: MAX_YEAR, day: 365, second: DAY_S - 1, offset_s: 0 }
 }
@@ -285,7 +285,7 @@ mod tests {
     }
 
     #[test]
-    fn absurd_numbers_are_no_date() {
+    fn out_of_range_dates_are_rejected() {
         for text in
             ["01:-8888888888888888888", "9223372036854775807-W01-1", "9999999-020", "24:-1:60", "25:00"]
         {
@@ -309,7 +309,7 @@ mod tests {
     }
 
     #[test]
-    fn nonsense_is_refused() {
+    fn invalid_input_is_rejected() {
         for text in ["", "x", "2005-13-01", "2005-02-30", "2005", "2005-400", "2005-01-01T25:00"] {
             assert!(Time::parse(text, now()).is_err(), "{text}");
         }

@@ -1,8 +1,8 @@
-//! Reading dates and times as the reference does: number by number, in the manner of `scanf`.
+//! Parses dates and times as upstream does: number by number, in the manner of `scanf`.
 
 use super::{DAY_S, Time, YEAR_MAX, jan1_weekday, month_days, weeks_in_year, year_days};
 
-/// Why a text is no date, time, duration or period.
+/// Why a text is not a valid date, time, duration or period.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum DateError {
     #[error("No ISO 8601 {0} given")]
@@ -11,7 +11,7 @@ pub enum DateError {
     Unknown(String, &'static str),
     #[error("'{text}' is not a valid ISO 8601 {kind} because {reason}")]
     Because { text: String, kind: &'static str, reason: String },
-    /// The reference puts no marks around a time of the day.
+    /// Upstream does not quote a time of day in this message.
     #[error("{text} is not a valid ISO 8601 time specification because {number} is not a valid {part}")]
     Clock { text: String, number: u32, part: &'static str },
 }
@@ -22,7 +22,7 @@ fn bad_date(text: &str, reason: String) -> DateError {
     DateError::Because { text: text.into(), kind: DATE, reason }
 }
 
-/// A place in a text from which numbers are read.
+/// A cursor for reading numbers from a text.
 struct Scan<'a>(&'a [u8]);
 
 impl<'a> Scan<'a> {
@@ -30,8 +30,8 @@ impl<'a> Scan<'a> {
         Self(text.as_bytes())
     }
 
-    /// `%u`, or `%NNu` with a width: blanks before it are skipped, a sign is taken and, as in C, a negative number
-    /// wraps and one that is too large becomes the largest.
+    /// `%u`, or `%NNu` with a width. Skips leading white space and accepts a sign. As in C, a negative number wraps and one
+    /// that is too large saturates.
     fn number(&mut self, width: usize) -> Option<u32> {
         let from = self.0.iter().position(|c| !is_space(*c))?;
         let text = self.0.get(from..)?;
@@ -57,12 +57,12 @@ impl<'a> Scan<'a> {
     }
 }
 
-/// C's `isspace`, which knows one more than `is_ascii_whitespace`.
+/// C's `isspace`, which accepts one more character than `is_ascii_whitespace`.
 pub(super) fn is_space(c: u8) -> bool {
     c.is_ascii_whitespace() || c == 0x0b
 }
 
-/// Numbers with a mark between two of them; as many as could be read.
+/// Reads as many numbers as possible, with the given separators between them.
 fn numbers(text: &str, marks: [&str; 2], widths: [usize; 3]) -> Vec<u32> {
     let mut scan = Scan::new(text);
     let mut found = Vec::with_capacity(3);
@@ -83,7 +83,7 @@ impl Time {
     /// means today, so `now` is needed; without a zone, `now`'s zone is taken.
     ///
     /// # Errors
-    /// The text is no date; which part of it is wrong.
+    /// If the text is not a valid date. The error says which part is wrong.
     pub fn parse(text: &str, now: Time) -> Result<Time, DateError> {
         if text.is_empty() {
             return Err(DateError::Empty(DATE));
@@ -137,7 +137,7 @@ fn parse_date(text: &str) -> Result<Time, DateError> {
     if let [year, month, day] = parts[..] {
         return calendar_date(text, year, month, day);
     }
-    // Only two: a time that follows a blank is no third number.
+    // Use only two numbers: a time after a space must not be read as a third.
     if let [year, day, ..] = numbers(text, ["-", ""], ANY)[..] {
         return ordinal_date(text, year, day);
     }
