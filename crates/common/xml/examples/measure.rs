@@ -1,5 +1,5 @@
-//! Measures what a manager does with its document: `measure FILE [ROUNDS]`. The fastest of all rounds
-//! counts, as the machine only ever makes a round slower.
+//! Benchmarks the operations that the Pacemaker daemon performs on its document: `measure FILE [ROUNDS]`. The fastest round
+//! is reported, because noise can only make a round slower.
 
 use std::hint::black_box;
 use std::time::Instant;
@@ -51,7 +51,7 @@ fn main() {
     }
 }
 
-/// Most memory that this process has had, in bytes.
+/// Peak memory use of this process, in bytes.
 fn peak_bytes() -> Option<usize> {
     let text = std::fs::read_to_string("/proc/self/status").ok()?;
     let line = text.lines().find_map(|line| line.strip_prefix("VmHWM:"))?;

@@ -1,22 +1,22 @@
-//! MD5 digests of XML as the manager compares them between nodes and across restarts
-//! (behaviour: reference `lib/common/digest.c`, versions 1 and 2).
+//! MD5 digests of XML, which Pacemaker compares between nodes and across restarts (see upstream `lib/common/digest.c`,
+//! versions 1 and 2).
 
 use md5::{Digest, Md5};
 
 use crate::Document;
 use crate::write::{Escapes, write_attribute};
 
-/// Attributes that differ between nodes without meaning and stay out of a filtered digest.
+/// Attributes whose differences between nodes are insignificant. They are excluded from a filtered digest.
 const FILTERED: &[&str] =
     &["crm-debug-origin", "cib-last-written", "update-origin", "update-client", "update-user"];
 
 const MD5_DIGITS: usize = 32;
-/// All ways to write what a digest is taken of, the likeliest first. [`Escapes::Xml`] is that of our first releases.
+/// All known escaping schemes for digest input, most likely first. [`Escapes::Xml`] was used by Relevo's first releases.
 const KNOWN: [Escapes; 3] = [Escapes::Old, Escapes::New, Escapes::Xml];
 
 /// MD5 as 32 hexadecimal digits.
 pub fn md5_hex(bytes: &[u8]) -> String {
-    // The scheduler asks for one for each operation that is active.
+    // Hot path: the scheduler computes a digest for every active operation.
     let digit = |value: u8| char::from(if value < 10 { b'0' + value } else { b'a' + value - 10 });
     let mut text = String::with_capacity(MD5_DIGITS);
     for byte in Md5::digest(bytes) {
@@ -26,16 +26,16 @@ pub fn md5_hex(bytes: &[u8]) -> String {
     text
 }
 
-/// Digest of an operation's parameters, given in ascending order of their names: as
-/// [`Document::digest_of_parameters`] of an element with them, without the element.
+/// Digest of an operation's parameters, which must be sorted by name. Equivalent to [`Document::digest_of_parameters`]
+/// without building an element.
 pub fn digest_of_pairs<'a>(pairs: impl IntoIterator<Item = (&'a str, &'a str)>) -> String {
     md5_hex(parameters_text(pairs, Escapes::Old).as_bytes())
 }
 
-/// Most operations have parameters of fewer bytes.
+/// The parameters of most operations fit in this many bytes.
 const USUAL_PARAMETERS_BYTES: usize = 128;
 
-/// What [`digest_of_pairs`] is the digest of.
+/// The text that [`digest_of_pairs`] hashes.
 pub fn parameters_text<'a>(pairs: impl IntoIterator<Item = (&'a str, &'a str)>, escapes: Escapes) -> String {
     let mut text = String::with_capacity(USUAL_PARAMETERS_BYTES);
     text.push_str(" <parameters");
@@ -47,12 +47,12 @@ pub fn parameters_text<'a>(pairs: impl IntoIterator<Item = (&'a str, &'a str)>, 
 }
 
 impl Document {
-    /// Digest of what lies on disk (version 1): a blank, the text on one line, a line end.
+    /// The on-disk digest (version 1), computed over a space, the XML on one line, and a newline.
     pub fn digest_on_disk(&self) -> String {
         self.disk_digest_with(self.escapes())
     }
 
-    /// Whether this is the digest of the file, whichever version of Pacemaker or of ours has made it.
+    /// Whether this is the file's digest as computed by any version of Pacemaker or Relevo.
     pub fn has_digest_on_disk(&self, digest: &str) -> bool {
         KNOWN.iter().any(|escapes| self.disk_digest_with(*escapes) == digest)
     }
@@ -64,7 +64,7 @@ impl Document {
         md5_hex(text.as_bytes())
     }
 
-    /// Those of the version of Pacemaker that the cluster has.
+    /// The escaping scheme of the cluster's Pacemaker version.
     fn escapes(&self) -> Escapes {
         Escapes::of(self.attr(self.root(), "crm_feature_set").unwrap_or(""))
     }
@@ -85,7 +85,7 @@ impl Document {
         self.filtered_digest_with(self.escapes())
     }
 
-    /// Whether this is the digest of this document for any version of Pacemaker or of ours.
+    /// Whether this is the document's digest as computed by any version of Pacemaker or Relevo.
     pub fn has_digest_filtered(&self, digest: &str) -> bool {
         KNOWN.iter().any(|escapes| self.filtered_digest_with(*escapes) == digest)
     }
@@ -101,9 +101,9 @@ impl Document {
 mod tests {
     use super::*;
 
-    /// The values are from the tutorial's reference output (op-digest of start and of monitor).
+    /// The expected values are Pacemaker's `op-digest` for a start and a monitor.
     #[test]
-    fn digests_of_operations_are_the_reference_ones() {
+    fn operation_digests_match_pacemaker() {
         let start = Document::parse("<parameters ip='172.31.0.100' cidr_netmask='16'/>").unwrap();
         assert_eq!(start.digest_of_parameters(), "f4ea98b11d53f473970260f9d538c6d4");
         let monitor = "<parameters ip='172.31.0.100' cidr_netmask='16' CRM_meta_timeout='20000'/>";
@@ -120,10 +120,10 @@ mod tests {
         ("a'ü'&lt;", "3fce6ecfb49537e5d08e6da235e7243a", "a4f40f272e3ecd700d5c4af99fa8c1c7"),
     ];
 
-    /// An apostrophe in a description must not make a file of the reference look damaged, nor ours to it. The digests are those
-    /// that Debian's `cibadmin` 2.1.5 tells with `--md5-sum` and `--md5-sum-versioned`.
+    /// An apostrophe in a description must not make Pacemaker's files look corrupt to Relevo, or the reverse. The expected
+    /// digests come from Debian's `cibadmin` 2.1.5 with `--md5-sum` and `--md5-sum-versioned`.
     #[test]
-    fn odd_characters_count_as_for_the_reference() {
+    fn digests_of_special_characters_match_pacemaker() {
         for (value, on_disk, filtered) in DIGESTS {
             let cib =
                 Document::parse(&format!("<cib epoch='1' crm_feature_set='3.16.1'><a b=\"{value}\"/></cib>"));

@@ -2,7 +2,7 @@
 
 use crate::{Document, NodeId, NodeKind};
 
-/// An element of a document: what readers hold. Cheap to copy.
+/// A read-only handle to an element of a document. Cheap to copy.
 #[derive(Clone, Copy, Debug)]
 pub struct Element<'a> {
     doc: &'a Document,
@@ -73,7 +73,7 @@ impl<'a> Element<'a> {
         self.doc.find_id(self.id, id).map(|id| self.doc.element(id))
     }
 
-    /// The text directly inside, joined.
+    /// The concatenated text of the direct children.
     pub fn text(self) -> String {
         let mut text = String::new();
         let mut next = self.doc.first_child(self.id);

@@ -1,6 +1,6 @@
-//! What can be wrong with a text that should be XML.
+//! XML parsing errors.
 
-/// Why a text was refused. Nothing is changed by a refused text.
+/// Why input was rejected. Rejected input changes nothing.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum XmlError {
     /// The text is not well-formed; the position is in bytes from its start.
@@ -21,7 +21,7 @@ pub enum XmlError {
     /// Compressed data that expand to more than [`base::MAX_STREAM_BYTES`].
     #[error("the decompressed data exceed the limit of {} MiB; if they are a real CIB, decompress the file first", base::MAX_STREAM_BYTES >> 20)]
     TooLargeDecompressed,
-    /// The bytes cannot be made text: packed or encoded in a way that is unknown, or damaged.
+    /// The bytes cannot be decoded: the compression or encoding is unknown, or the data is corrupt.
     #[error("{0}")]
     Form(String),
 }

@@ -1,9 +1,8 @@
-//! Arena DOM that keeps order: the form in which the cluster information base lives in memory.
+//! An order-preserving arena DOM, used as the in-memory form of the cluster information base (CIB).
 //!
-//! Read [`Document`] first: an arena of elements, text and comments addressed by [`NodeId`];
-//! [`Element`] is a borrowed cursor over it for reading. Parsing ([`Document::parse`]) has limits on
-//! size and depth and refuses entity declarations; serialising gives the reference's two layouts
-//! (one line, or indented by two blanks).
+//! Read [`Document`] first: an arena of elements, text and comments addressed by [`NodeId`]; [`Element`] is a borrowed
+//! cursor over it for reading. Parsing ([`Document::parse`]) limits size and depth and rejects entity declarations.
+//! Serialising produces either of Pacemaker's two layouts (one line, or indented by two spaces).
 
 mod digest;
 mod dom;

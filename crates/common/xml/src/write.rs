@@ -1,10 +1,10 @@
-//! [`Document`] to text, in the reference's two layouts (libxml2's, as Pacemaker writes them).
+//! Serialises a [`Document`] in Pacemaker's two layouts (which are libxml2's).
 
 use crate::{Document, NodeId, NodeKind};
 
-/// What a name, quotes and blanks add to a value, about.
+/// Approximate bytes that the name, quotes and spaces add to a value.
 const BYTES_AROUND_VALUE: usize = 16;
-/// What a tag takes beside its attributes, about.
+/// Approximate bytes of a tag, excluding its attributes.
 const BYTES_PER_TAG: usize = 24;
 
 impl Document {
@@ -20,7 +20,7 @@ impl Document {
         out
     }
 
-    /// The whole document, indented by two blanks per level, each element on a line of its own.
+    /// The whole document, indented by two spaces per level, each element on its own line.
     pub fn to_pretty(&self) -> String {
         self.node_to_pretty(self.root())
     }
@@ -38,7 +38,7 @@ impl Document {
         Writer { doc: self, out, without, escapes, depth: 0, flat: Flat::Always }.write(id);
     }
 
-    /// For the whole document, room for nearly all of it.
+    /// An output buffer. For the whole document, nearly all of the required capacity is reserved.
     fn room_for(&self, id: NodeId) -> String {
         if id != self.root() {
             return String::new();
@@ -46,7 +46,7 @@ impl Document {
         String::with_capacity(self.text_bytes())
     }
 
-    /// About how long the whole document is as a text. It takes no time to tell.
+    /// The approximate serialised size of the document, in constant time.
     pub fn text_bytes(&self) -> usize {
         let (attributes, bytes) = self.size();
         bytes + attributes * BYTES_AROUND_VALUE + self.len() * BYTES_PER_TAG
@@ -65,7 +65,7 @@ pub(crate) fn write_attribute(name: &str, value: &str, escapes: Escapes, out: &m
     out.push('"');
 }
 
-/// How values are written. Texts of which Pacemaker takes digests are no XML that anybody reads, and have rules of their own.
+/// How values are escaped. The text that Pacemaker hashes for digests is never parsed, and has its own escaping rules.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Escapes {
     Xml,
@@ -76,7 +76,7 @@ pub enum Escapes {
 }
 
 impl Escapes {
-    /// Those of the digests of a Pacemaker with this feature set.
+    /// The escaping that Pacemaker with this feature set uses for digests.
     pub fn of(feature_set: &str) -> Escapes {
         const FIRST_NEW: [u32; 3] = [3, 19, 5];
         let parts = feature_set.split('.').map(|part| part.parse().unwrap_or(0));
@@ -84,11 +84,11 @@ impl Escapes {
     }
 }
 
-/// White space may not be added beside text.
+/// Where indentation is suppressed, because white space must not be added next to text.
 #[derive(Clone, Copy, PartialEq)]
 enum Flat {
     No,
-    /// Inside of this element, as it has text.
+    /// Inside this element, because it contains text.
     Inside(NodeId),
     Always,
 }
@@ -203,8 +203,8 @@ pub fn escape_attribute(value: &str) -> String {
     out
 }
 
-/// Control characters, but for those that the callers deal with before: XML has no way to say them, and whoever got one,
-/// say with the coloured words of an agent, could read nothing of the message. So they are left out.
+/// Start of the range of control characters that are dropped, unless the caller has already handled them. XML cannot
+/// represent them, and a single one (from an agent's coloured output, say) would make the whole message unparsable.
 const FORBIDDEN_LOW: u8 = 0;
 const FORBIDDEN_HIGH: u8 = b' ' - 1;
 const DELETE: u8 = 127;
@@ -223,7 +223,7 @@ fn escape_into(value: &str, out: &mut String) {
     });
 }
 
-/// What comes after the first character that is not of ASCII stays as it is.
+/// Everything after the first non-ASCII character is left unescaped.
 fn escape_as_old(value: &str, out: &mut String) {
     let end = value.bytes().position(|byte| !byte.is_ascii()).unwrap_or(value.len());
     let (ascii, rest) = value.split_at(end);
@@ -270,7 +270,7 @@ fn escape_text(text: &str, out: &mut String) {
     });
 }
 
-/// Writes what lies between two bytes that need words of their own in one piece.
+/// Escapes text, copying each run between two escaped bytes in one piece.
 #[inline]
 fn escape(text: &str, out: &mut String, words: impl Fn(u8) -> Option<&'static str>) {
     let mut rest = text;
@@ -295,7 +295,7 @@ mod tests {
     }
 
     #[test]
-    fn what_xml_cannot_say_is_left_out() {
+    fn forbidden_characters_are_dropped() {
         let mut doc = Document::new("a");
         let root = doc.root();
         doc.set_attr(root, "reason", "\u{1b}[31mno\0 \u{8}disk\u{1f}\n");

@@ -1,54 +1,53 @@
-//! Building a document from its start to its end, as a parser does.
+//! Builds a document sequentially, for the parser.
 
 use super::names::Name;
 use super::span::Span;
 use super::{Attribute, Document, NodeId};
 
-/// From measured CIBs: so many bytes of text for each attribute, and for each node. What was reserved
-/// in vain is never touched.
+/// Input bytes per attribute and per node, measured on CIBs and used to reserve capacity. Excess capacity is never touched.
 const BYTES_PER_ATTRIBUTE: usize = 32;
 const BYTES_PER_NODE: usize = 128;
-/// Of a text, this is in values.
+/// The input size divided by this estimates the total size of the values.
 const VALUES_DIVISOR: usize = 2;
 
-/// A document under construction: its last element is the one that gets attributes.
+/// A document under construction. Attributes are added to its last element.
 pub(crate) struct Appender {
     pub(crate) doc: Document,
     by_name: Vec<Use>,
     last: Name,
 }
 
-/// Why something is no part of a document.
+/// Why something cannot be appended to a document.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum NotAppended {
     NoName,
     Twice,
 }
 
-/// What is remembered of a name.
+/// Per-name state used to predict the input.
 #[derive(Clone, Copy)]
 struct Use {
-    /// The two names that followed it last, and so are likely to follow again: elements of two kinds may take turns,
-    /// each with an `id` at first.
+    /// The last two names that followed this one, which are likely to follow it again. Two are kept because elements of two
+    /// kinds may alternate, each starting with `id`.
     next: [Option<Name>; 2],
     /// The last element that had it as an attribute.
     holder: NodeId,
-    /// Its last [`Value::Usual`]; an empty one at first.
+    /// Its last [`Value::Usual`], initially empty.
     value: Span,
 }
 
-/// What an attribute says.
+/// An attribute value.
 #[derive(Clone, Copy)]
 pub(crate) enum Value<'t> {
-    /// What the attribute of this name said the last time.
+    /// The same value as the previous attribute with this name.
     Again,
-    /// Stands between double quotes and means what it says, so it is known when it comes again.
+    /// A double-quoted value that needs no unescaping, so a repetition can be recognized in the raw input.
     Usual(&'t str),
     Other(&'t str),
 }
 
 impl Appender {
-    /// A document with a root of this name, out of a text of `size` bytes.
+    /// Creates a document with the given root name, sized for `size` bytes of input.
     pub(crate) fn new(root: &str, size: usize) -> Result<Appender, NotAppended> {
         if !is_name(root) {
             return Err(NotAppended::NoName);
@@ -98,8 +97,8 @@ impl Appender {
         Ok(())
     }
 
-    /// What follows a value, if the text (after a double quote) begins with the value that the attribute had the last
-    /// time: there is no need to look for its end, nor to keep it twice.
+    /// If the text (after a double quote) starts with this attribute's previous value, returns the rest. This avoids
+    /// searching for the end of the value and storing it twice.
     pub(crate) fn strip_again<'t>(&self, name: Name, text: &'t str) -> Option<&'t str> {
         let last = self.by_name.get(name.index())?.value;
         text.strip_prefix(self.doc.text.get(last))?.strip_prefix('"')
@@ -109,8 +108,8 @@ impl Appender {
         self.doc.names.letters(name)
     }
 
-    /// Takes off the name that followed the last one before, if the text begins with it and an equals
-    /// sign. Documents repeat themselves: mostly it does.
+    /// If the text starts with the predicted next name and an equals sign, strips them. Documents are repetitive, so the
+    /// prediction is usually right.
     pub(crate) fn strip_expected<'t>(&mut self, text: &'t str) -> Option<(Name, &'t str)> {
         let expected = self.by_name.get(self.last.index())?.next;
         let (name, rest) = expected.into_iter().flatten().find_map(|name| {
@@ -149,7 +148,7 @@ impl Appender {
     }
 }
 
-/// Whether XML takes this for a name (section 2.3; letters beyond ASCII are not told apart).
+/// Whether this is a valid XML name (section 2.3). Non-ASCII characters are not checked.
 fn is_name(letters: &str) -> bool {
     let is_start = |byte: u8| byte.is_ascii_alphabetic() || matches!(byte, b'_' | b':') || !byte.is_ascii();
     let is_more = |byte: u8| is_start(byte) || byte.is_ascii_digit() || matches!(byte, b'-' | b'.');

@@ -1,32 +1,32 @@
-//! Reading many elements that are written alike: names compared as numbers, places remembered.
+//! Fast reading of many similar elements: names are compared as numbers and attribute positions are cached.
 
 use super::names::Name;
 use super::span::Span;
 use super::{Document, NodeId};
 
-/// A name as it is known to one document, as that stands: to compare it is to compare a number.
+/// An interned name, valid for one document in its current state. Comparing keys compares numbers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Key(Name);
 
-/// Some attributes, to be read from one element after the other. Each is first looked for where it was
-/// the last time, as programs write their elements alike.
+/// A set of attributes to read from a sequence of elements. Each is first looked for at its previous position, because
+/// generated elements usually have the same layout.
 #[derive(Debug, Clone)]
 pub struct Columns<const N: usize> {
     wanted: [(Name, u32); N],
 }
 
-/// What some attributes of one element say, by where that stands. Documents have a value that comes again and again
-/// only once, so that most elements that say the same have the same row: and equal rows always say the same.
+/// The locations of some attribute values of one element. Repeated values are stored once, so elements with equal values
+/// usually have equal rows. Equal rows always have equal values.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Row<const N: usize>([Span; N]);
 
-/// In place of an attribute that is not there.
+/// Marks a missing attribute.
 const ABSENT: Span = Span { start: u32::MAX, len: u32::MAX };
 
 impl Document {
-    /// A name to compare others with; no element has it if the document does not know it.
+    /// The key for a name. If the document does not contain the name, the key matches no element.
     pub fn key(&self, name: &str) -> Key {
-        // No element has the name of texts.
+        // No element has the name reserved for text nodes.
         Key(self.names.find(name).unwrap_or(Name::TEXT))
     }
 
@@ -35,7 +35,7 @@ impl Document {
         key.0.is_element() && self.node(id).name == key.0
     }
 
-    /// To read these attributes from many elements. It holds for the document as it stands.
+    /// Prepares to read these attributes from many elements. Valid until the document changes.
     pub fn columns<const N: usize>(&self, names: [&str; N]) -> Columns<N> {
         Columns { wanted: names.map(|name| (self.key(name).0, 0)) }
     }
@@ -47,7 +47,7 @@ impl<const N: usize> Columns<N> {
         self.row(doc, id).values(doc)
     }
 
-    /// As [`Columns::read`], to be compared with other rows before anybody looks at the letters.
+    /// As [`Columns::read`], but returns a row that can be compared with others without reading the values.
     #[inline]
     pub fn row(&mut self, doc: &Document, id: NodeId) -> Row<N> {
         let all = doc.attributes_of(id);
@@ -78,7 +78,7 @@ mod tests {
     use crate::Document;
 
     #[test]
-    fn attributes_are_found_wherever_they_stand() {
+    fn attributes_are_found_at_any_position() {
         let text = "<a><b x='1' y='2'/><b y='3' x='4'/><c/><b y='5' z='6'/>text<!--comment--></a>";
         let doc = Document::parse(text).unwrap();
         let mut columns = doc.columns(["x", "y", "unknown"]);

@@ -1,11 +1,11 @@
-//! Attributes and texts: where they lie, and how what was replaced is got rid of.
+//! Storage of attributes and text, and compaction of replaced content.
 
 use super::names::{Name, Wanted};
 use super::span::Span;
 use super::store::Store;
 use super::{Attribute, Document, NodeId};
 
-/// So many dead entries and bytes are never worth the effort.
+/// Fewer dead entries and bytes than this are never worth compacting.
 pub(super) const SLACK: usize = 4096;
 
 impl Document {
@@ -22,8 +22,8 @@ impl Document {
         all.map(|attribute| (self.names.letters(attribute.name), self.text.get(attribute.value)))
     }
 
-    /// False when no attribute has this value; that is known far sooner than by a walk through the tree. A value that has
-    /// been replaced or removed may still count.
+    /// Returns false if no attribute has this value, much faster than a tree traversal. May return true for a value that has
+    /// been replaced or removed.
     pub fn may_have_value(&self, value: &str) -> bool {
         let is_it = |entry: &Attribute| {
             entry.value.len as usize == value.len() && self.text.get(entry.value) == value
@@ -54,7 +54,7 @@ impl Document {
         }
     }
 
-    /// Removes an attribute; tells whether it was there.
+    /// Removes an attribute. Returns whether it existed.
     pub fn remove_attr(&mut self, id: NodeId, name: &str) -> bool {
         let wanted = Wanted::new(name);
         let mut all = self.attributes_of(id).iter().enumerate();
@@ -97,8 +97,8 @@ impl Document {
         }
     }
 
-    /// Appends an attribute that the element does not have. The element's attributes move to the end of
-    /// the list unless they are there.
+    /// Appends an attribute that the element does not have yet. The element's attributes are first moved to the end of the
+    /// list if necessary.
     pub(super) fn push_attr(&mut self, id: NodeId, name: Name, value: &str) {
         let old = self.node(id).content;
         let mut content = old;
@@ -121,7 +121,8 @@ impl Document {
         if node.name.is_element() && node.content.len > 0 { self.attributes.get(node.content) } else { &[] }
     }
 
-    /// The attributes of an element, to be changed. Those that copies share move to the end of the list.
+    /// Mutable access to an element's attributes. If they are shared with copies, they are first copied to the end of the
+    /// list.
     fn attributes_mut(&mut self, id: NodeId) -> &mut [Attribute] {
         let node = &mut self.nodes[id.0 as usize];
         if !node.name.is_element() || node.content.len == 0 {
@@ -135,7 +136,7 @@ impl Document {
         all
     }
 
-    /// Counts what a node says as dead, and leaves it without.
+    /// Clears a node's content and counts it as dead.
     pub(super) fn forget_content(&mut self, at: u32) {
         let id = NodeId(at);
         let node = self.node(id);
@@ -154,13 +155,13 @@ impl Document {
         (self.attributes.len() - self.dead_attributes as usize, self.all_bytes() - self.dead_bytes)
     }
 
-    /// Bytes of all values and texts, also of those that nobody uses any more.
+    /// Total bytes of all values and text, including dead ones.
     fn all_bytes(&self) -> usize {
         self.text.len() + self.shared_bytes as usize
     }
 
-    /// Writes list and buffer anew when more than half of one is dead. The effort is in proportion to
-    /// what was changed since the last time, as looking at each node is counted in.
+    /// Compacts the list and the buffer when more than half of either is dead. The threshold includes the cost of visiting
+    /// every node, so the work is proportional to the changes since the last compaction.
     pub(super) fn tidy(&mut self) {
         let least = SLACK + self.nodes.len();
         let is_dead = |dead: usize, all: usize| dead > least && dead > all / 2;
@@ -174,7 +175,7 @@ impl Document {
     pub(super) fn compact(&mut self) {
         let mut text = String::with_capacity(self.text.len().saturating_sub(self.dead_bytes));
         let mut shared_bytes = 0;
-        // By name, the last value: where it was and where it is now.
+        // For each name, the old and new location of its last value.
         let mut last = vec![(Span::default(), Span::default()); self.names.len()];
         let mut attributes = Vec::with_capacity(self.attributes.len() - self.dead_attributes as usize);
         for node in self.nodes.iter_mut().filter(|node| node.content.len > 0) {

@@ -1,13 +1,14 @@
-//! Copies between documents and inside of one.
+//! Copying within and between documents.
 
 use super::names::{Name, Names};
 use super::span::Span;
 use super::{Attribute, Document, NodeId, NodeKind};
 
-/// A source with more names has each looked up: to make room for all of them would take longer.
+/// If the source has more names than this, each is looked up on use, because allocating a map for all of them would be
+/// slower.
 const MOST_MAPPED_NAMES: usize = 1024;
 
-/// What the names of one document are in another.
+/// Maps the names of one document to those of another.
 struct NameMap {
     known: Vec<Option<Name>>,
 }
@@ -118,7 +119,7 @@ impl Document {
                     (None, None) => {}
                     _ => return false,
                 }
-                // Both are as deep below their tops.
+                // Both nodes are at the same depth in their subtrees.
                 match (self.parent(here), other.parent(there)) {
                     (Some(up), Some(other_up)) => (here, there) = (up, other_up),
                     _ => return false,
@@ -135,7 +136,7 @@ impl Document {
             && (self.shares_attrs(node, other, other_node) || self.attrs(node).eq(other.attrs(other_node)))
     }
 
-    /// Copies that share the attributes of an element need not read them to know that they are the same.
+    /// Whether two elements share their attribute storage, in which case the attributes are equal without being read.
     fn shares_attrs(&self, node: NodeId, other: &Document, other_node: NodeId) -> bool {
         let place = self.node(node).content;
         place == other.node(other_node).content
@@ -162,7 +163,7 @@ impl Document {
         }
     }
 
-    /// To an element without attributes.
+    /// Copies attributes to an element that has none.
     fn copy_attrs(&mut self, target: NodeId, source: &Document, node: NodeId, names: &mut NameMap) {
         let all = source.attributes_of(node);
         self.nodes[target.0 as usize].content = Span::new(self.attributes.len(), all.len());

@@ -1,8 +1,8 @@
-//! The arena: nodes linked as a tree, with their attributes and all text in one list and one buffer.
+//! The arena: nodes linked as a tree, with all attributes in one list and all text in one buffer.
 //!
-//! Nothing is allocated for a single node, so that a copy of a document is a copy of a few blocks of
-//! memory; [`Document::share`] makes the larger ones common to all copies. What is replaced or removed stays behind in list and buffer until it is more than what is in
-//! use; then both are written anew ([`Document::set_attr`] and others do that by the way).
+//! There are no per-node allocations, so cloning a document copies only a few blocks of memory; [`Document::share`] lets all
+//! copies share the larger ones. Replaced or removed content stays in the list and the buffer until it exceeds the live
+//! content. Both are then compacted, as a side effect of [`Document::set_attr`] and other mutators.
 
 mod appender;
 mod columns;
@@ -31,7 +31,7 @@ pub struct NodeId(pub(crate) u32);
 
 const NONE: u32 = u32::MAX;
 
-/// What a node is.
+/// The kind of a node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum NodeKind {
     Element,
@@ -41,15 +41,15 @@ pub enum NodeKind {
 
 #[derive(Debug, Clone, Copy)]
 struct Node {
-    /// An element's name; tells the other kinds as well.
+    /// An element's name, or a reserved value for the other kinds of node.
     name: Name,
     parent: u32,
     first: u32,
     last: u32,
     prev: u32,
     next: u32,
-    /// Element: its attributes in the list. Text, comment: what it says, in the buffer. A free node:
-    /// its start is the next free node.
+    /// For an element, its attributes in the list. For a text or comment, its content in the buffer. For a free node,
+    /// `start` is the next free node.
     content: Span,
 }
 
@@ -64,14 +64,14 @@ struct Attribute {
 pub struct Document {
     nodes: Vec<Node>,
     names: Names,
-    /// Each element's attributes stand together.
+    /// Each element's attributes are contiguous.
     attributes: Store<Vec<Attribute>>,
     text: Store<String>,
-    /// Entries of `attributes` and bytes of values and texts that nobody uses any more.
+    /// Unused entries of `attributes`, and unused bytes of values and text.
     dead_attributes: u32,
     dead_bytes: usize,
-    /// By so many bytes all values and texts together are longer than `text`: a value that an attribute has in one
-    /// element after the other stands there once. Only reading a text adds to it, and none has more than 1 GiB.
+    /// Bytes saved in `text` by storing a value once when an attribute repeats it in consecutive elements. Only parsing
+    /// increases this, and no input exceeds 1 GiB.
     shared_bytes: u32,
     first_free: u32,
     free_count: u32,
@@ -80,7 +80,7 @@ pub struct Document {
     watch: Option<Box<Watch>>,
 }
 
-/// Most copies are made to be changed a little: so there is room for that.
+/// Reserves spare capacity, because most copies are then modified slightly.
 impl Clone for Document {
     fn clone(&self) -> Self {
         let room = |len: usize| len + len / 64 + 8;
@@ -114,8 +114,8 @@ impl Document {
         doc
     }
 
-    /// Makes copies cheap from now on: they share attributes and text as they are now. For a document that is copied again
-    /// and again, each time to be changed a little.
+    /// Makes later copies cheap by letting them share the current attributes and text. Intended for a document that is
+    /// repeatedly copied and slightly modified.
     pub fn share(&mut self) {
         self.attributes.share();
         self.text.share();
@@ -134,7 +134,7 @@ impl Document {
         false
     }
 
-    /// Whether there is text beside elements and comments.
+    /// Whether the document contains any text nodes.
     pub fn has_text(&self) -> bool {
         self.text_count > 0
     }
@@ -256,7 +256,7 @@ impl Document {
         }
     }
 
-    /// Frees a subtree that hangs nowhere: what lies deeper first, without recursion.
+    /// Frees a detached subtree, deepest nodes first and without recursion.
     fn free_subtree(&mut self, top: u32) {
         let mut at = top;
         loop {
@@ -412,7 +412,7 @@ impl Document {
         }
     }
 
-    /// Takes a node out of its parent without freeing it; it must be moved back somewhere.
+    /// Detaches a node from its parent without freeing it. The caller must reattach it.
     pub(crate) fn unlink(&mut self, id: NodeId) {
         self.detach(id);
     }

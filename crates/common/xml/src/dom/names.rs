@@ -1,39 +1,39 @@
-//! Names of elements and attributes, each stored once. A document has many uses of few names.
+//! Interned element and attribute names. A document uses a few names many times.
 
 use hashbrown::{DefaultHashBuilder, HashTable};
 use std::hash::BuildHasher;
 
 use super::span::Span;
 
-/// Up to so many names are compared one after the other; beyond, there is a hash table. Messages and results are many
-/// documents with few names, which so do without one.
+/// Up to this many names are searched linearly; beyond that, a hash table is built. Messages and results are numerous and
+/// have few names, so they avoid the table.
 const FEW_NAMES: usize = 32;
 
-/// Bits of a [`Name`] that depend on its letters only.
+/// Number of bits in a [`Name`] that depend only on its characters.
 const TAG_BITS: u32 = 5;
 
-/// A name by its number in [`Names`], and a few bits of its letters: most comparisons of names end at
-/// these bits. A text of 1 GiB cannot have more names than the other bits can count.
+/// A name's index in [`Names`], plus a few tag bits derived from its characters that decide most comparisons. The index bits
+/// are enough for all names in 1 GiB of input.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Name(u32);
 
 impl Name {
-    /// In place of the name of a text.
+    /// Reserved value for text nodes.
     pub(crate) const TEXT: Name = Name(u32::MAX);
-    /// In place of the name of a comment.
+    /// Reserved value for comments.
     pub(crate) const COMMENT: Name = Name(u32::MAX - 1);
 
     pub(crate) fn is_element(self) -> bool {
         self.0 < Name::COMMENT.0
     }
 
-    /// Its number in [`Names`]: they count from 0 without a gap.
+    /// Its index in [`Names`]. Indices are consecutive from 0.
     pub(crate) fn index(self) -> usize {
         (self.0 >> TAG_BITS) as usize
     }
 }
 
-/// What a name is looked for by: the letters and the tag computed from them.
+/// A lookup key: the name and the tag computed from it.
 #[derive(Clone, Copy)]
 pub(crate) struct Wanted<'a> {
     letters: &'a str,
@@ -57,7 +57,7 @@ fn tag(letters: &str) -> u32 {
 pub(crate) struct Names {
     letters: String,
     spans: Vec<Span>,
-    /// Numbers of names, by hash; empty while there are few.
+    /// Name indices by hash; empty while there are few names.
     table: HashTable<u32>,
     hasher: DefaultHashBuilder,
 }
@@ -67,7 +67,7 @@ impl Names {
         self.spans.len()
     }
 
-    /// The letters; "" for texts and comments.
+    /// The name as a string; "" for text and comments.
     pub(crate) fn letters(&self, name: Name) -> &str {
         self.spans.get(name.index()).map_or("", |span| span.of(&self.letters))
     }
@@ -95,7 +95,7 @@ impl Names {
     pub(crate) fn add(&mut self, letters: &str) -> Name {
         let index = self.spans.len() as u32;
         let name = Name(index << TAG_BITS | tag(letters));
-        // Far beyond what memory holds; a number that wraps would make one name out of two.
+        // Memory runs out long before this can fail, but a wrapped index would make two names equal.
         assert!(name.is_element() && name.index() == index as usize, "more names than a document can have");
         self.spans.push(Span::append(&mut self.letters, letters));
         match self.spans.len() {

@@ -12,7 +12,7 @@ impl Span {
         Span { start: narrow(start), len: narrow(len) }
     }
 
-    /// Appends to a buffer, and says where.
+    /// Appends text to a buffer and returns its span.
     pub(crate) fn append(buffer: &mut String, text: &str) -> Span {
         let span = Span::new(buffer.len(), text.len());
         buffer.push_str(text);
@@ -34,8 +34,8 @@ impl Span {
     }
 }
 
-/// A document cannot outgrow 4 GiB, as a vector cannot outgrow memory: texts of at most 1 GiB are read,
-/// and of what was replaced no more is kept than of what is in use.
+/// A document cannot exceed 4 GiB: input is limited to at most 1 GiB, and dead content never exceeds live content. Overflow
+/// is therefore treated like a vector running out of memory.
 fn narrow(value: usize) -> u32 {
     assert!(value <= u32::MAX as usize, "a document of more than 4 GiB");
     value as u32

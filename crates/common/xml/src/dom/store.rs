@@ -1,16 +1,15 @@
-//! Where a document has its attributes and its text: most of it in a part that copies share, and what was added since in
-//! one of its own.
+//! Storage for a document's attributes and text: a part shared between copies, and a private part for later additions.
 
 use std::sync::Arc;
 
 use super::Attribute;
 use super::span::Span;
 
-/// What a [`Store`] is made of.
+/// The underlying container of a [`Store`].
 pub(super) trait Block: Default {
     fn size(&self) -> usize;
     fn with_room(size: usize) -> Self;
-    /// Copies everything of another one to the end.
+    /// Appends the contents of another block.
     fn take_in(&mut self, other: &Self);
     fn clear(&mut self);
 }
@@ -51,16 +50,16 @@ impl Block for Vec<Attribute> {
     }
 }
 
-/// Grows at its end. A span lies in one of the two parts, never in both.
+/// Append-only storage. A span lies entirely in one of the two parts.
 #[derive(Debug, Default)]
 pub(super) struct Store<B> {
     shared: Option<Arc<B>>,
-    /// Size of the shared part: where the own one begins.
+    /// Size of the shared part, which is the offset of the private part.
     border: usize,
     own: B,
 }
 
-/// Most copies are made to be changed a little: so there is room for that.
+/// Reserves spare capacity, because most copies are then modified slightly.
 impl<B: Block> Clone for Store<B> {
     fn clone(&self) -> Self {
         let mut own = B::with_room(self.own.size() + self.len() / 64 + 8);
@@ -78,8 +77,8 @@ impl<B: Block> Store<B> {
         self.border + self.own.size()
     }
 
-    /// Copies that are made from now on share what is here now. The effort is in proportion to what was added since the
-    /// last time; while a copy still has the shared part, more is added to it only when that is worth a new one.
+    /// Lets later copies share the current contents. The cost is proportional to what was added since the last call. While a
+    /// copy still holds the shared part, it is extended only if the additions justify allocating a new one.
     pub(super) fn share(&mut self) {
         if self.own.size() == 0 {
             return;
@@ -106,7 +105,7 @@ impl<B: Block> Store<B> {
         self.shared.as_deref().into_iter().chain([&self.own])
     }
 
-    /// Whether both have this span in one and the same memory.
+    /// Whether both stores hold this span in the same memory.
     pub(super) fn shares(&self, other: &Self, span: Span) -> bool {
         let both = self.shared.as_ref().zip(other.shared.as_ref());
         !self.is_own(span) && both.is_some_and(|(ours, theirs)| Arc::ptr_eq(ours, theirs))
@@ -137,7 +136,7 @@ impl Store<String> {
         part.get(range).unwrap_or("")
     }
 
-    /// Adds a text, and says where it is.
+    /// Appends text and returns its span.
     pub(super) fn append(&mut self, text: &str) -> Span {
         let span = Span::new(self.len(), text.len());
         self.own.push_str(text);
@@ -164,12 +163,12 @@ impl Store<Vec<Attribute>> {
         self.own.reserve(entries);
     }
 
-    /// Whether an entry can be added to these: they are the last ones, and ours.
+    /// Whether an entry can be appended to this span, which must be at the end of the private part.
     pub(super) fn can_grow(&self, span: Span) -> bool {
         self.is_own(span) && span.end() == self.len()
     }
 
-    /// Copies entries to the end, and says where they are.
+    /// Copies entries to the end and returns their new span.
     pub(super) fn repeat(&mut self, span: Span) -> Span {
         let copy = Span::new(self.len(), span.len as usize);
         match &self.shared {
@@ -184,7 +183,7 @@ impl Store<Vec<Attribute>> {
         copy
     }
 
-    /// Entries to be changed. Those that copies share have to be repeated before: the second value says where they are.
+    /// Mutable access to entries. Shared entries are first copied to the end; the second value is their current span.
     pub(super) fn get_mut(&mut self, span: Span) -> (&mut [Attribute], Span) {
         let span = if self.is_own(span) { span } else { self.repeat(span) };
         let range = self.own_range(span);

@@ -30,7 +30,7 @@ fn overwrite_takes_name_attributes_and_children() {
 }
 
 #[test]
-fn a_document_that_lives_long_does_not_grow() {
+fn long_lived_document_does_not_grow() {
     let mut doc = Document::parse("<cib><status><node id='1'/><node id='2'/></status></cib>").unwrap();
     let status = doc.child(doc.root(), "status").unwrap();
     let nodes = doc.child_elements(status);
@@ -55,7 +55,7 @@ fn a_document_that_lives_long_does_not_grow() {
 }
 
 #[test]
-fn hundreds_of_thousands_of_changes_take_no_time() {
+fn hundreds_of_thousands_of_changes_are_fast() {
     let mut doc = Document::new("cib");
     let root = doc.root();
     let nodes: Vec<NodeId> = (0..1_000).map(|_| doc.append(root, "node")).collect();
@@ -69,7 +69,7 @@ fn hundreds_of_thousands_of_changes_take_no_time() {
 }
 
 #[test]
-fn what_is_deep_is_copied_compared_and_removed() {
+fn deep_trees_are_copied_compared_and_removed() {
     let mut doc = Document::new("a");
     let mut at = doc.root();
     for _ in 0..200_000 {
@@ -86,7 +86,7 @@ fn what_is_deep_is_copied_compared_and_removed() {
     assert_eq!(doc.to_text(), "<a/>");
 }
 
-/// What a document is, without any art.
+/// A naive model of a document.
 #[derive(Debug, Clone, Default, PartialEq)]
 struct Tree {
     kind: u8,
@@ -181,7 +181,7 @@ fn change() -> impl Strategy<Value = Change> {
     ]
 }
 
-/// Does the same to both; `nth` picks the node.
+/// Applies the same operation to the document and the model; `nth` selects the node.
 fn both(doc: &mut Document, tree: &mut Tree, other: &Document, nth: usize, change: &Change) {
     let all: Vec<NodeId> =
         std::iter::successors(Some(doc.root()), |id| doc.next_in_order(doc.root(), *id)).collect();
@@ -273,7 +273,7 @@ fn both(doc: &mut Document, tree: &mut Tree, other: &Document, nth: usize, chang
     }
 }
 
-/// What is not among the changes is what it was.
+/// Checks that everything not listed in the changes is unchanged.
 fn changes_tell_all(old: &Document, new: &Document, changes: &Changes) {
     let same = new.is_same(new.root(), old, old.root());
     assert_eq!(new.is_same_since(new.root(), old, old.root(), changes), same);
@@ -306,7 +306,7 @@ fn sweep(tree: &mut Tree) {
 }
 
 #[test]
-fn copies_share_what_is_there_and_keep_their_own_changes() {
+fn copies_share_storage_and_keep_changes_private() {
     let mut doc = Document::parse("<a><b id='one' x='old'/><b id='two'/></a>").unwrap();
     doc.share();
     let mut copy = doc.clone();
@@ -323,7 +323,7 @@ fn copies_share_what_is_there_and_keep_their_own_changes() {
 
 proptest! {
     #[test]
-    fn values_kept_once_are_changed_one_by_one(
+    fn deduplicated_values_change_independently(
         values in prop::collection::vec("[ab]{0,2}", 1..40),
         changes in prop::collection::vec((any::<prop::sample::Index>(), "[abc]{0,3}"), 0..40),
     ) {
@@ -344,7 +344,7 @@ proptest! {
     }
 
     #[test]
-    fn a_document_is_what_a_naive_tree_is(changes in prop::collection::vec((any::<usize>(), change()), 0..60)) {
+    fn document_matches_a_naive_tree(changes in prop::collection::vec((any::<usize>(), change()), 0..60)) {
         let other = Document::parse("<o e='1' x='&amp;'><a id='1'>t</a><!--c--><b><c name-z='2'/></b></o>").unwrap();
         let mut doc = Document::new("cib");
         let mut tree = Tree { name: "cib".into(), ..Tree::default() };
@@ -375,7 +375,7 @@ proptest! {
 }
 
 #[test]
-fn values_are_known_in_what_copies_share_and_in_their_own() {
+fn values_are_found_in_shared_and_private_storage() {
     let mut doc = Document::parse("<a x='old'><b id='kept'/></a>").unwrap();
     doc.share();
     let mut copy = doc.clone();
@@ -385,11 +385,11 @@ fn values_are_known_in_what_copies_share_and_in_their_own() {
 }
 
 #[test]
-fn copies_that_share_are_told_apart_by_what_each_has_changed() {
+fn shared_copies_with_different_changes_are_unequal() {
     let mut doc = Document::parse("<a x='1' y='2'><b x='1'/></a>").unwrap();
     doc.share();
     let is_same = |one: &Document, other: &Document| one.is_same(one.root(), other, other.root());
-    // Both changes take the same place, each in the own part of its copy.
+    // Both changes get the same offset, each in the private part of its copy.
     let [one, other] = ["3", "4"].map(|value| {
         let mut copy = doc.clone();
         copy.set_attr(copy.root(), "y", value);

@@ -1,15 +1,15 @@
-//! What was changed since a copy was made: lets a comparison look at nothing else.
+//! Tracks changes made since a copy was taken, so that a comparison can skip everything else.
 
 use hashbrown::HashSet;
 
 use super::{Document, NodeId};
 
-/// Notes of changes, in order; a node may stand here many times.
+/// The change log, in order. A node may appear many times.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Watch {
-    /// Nodes whose own words changed (name, attributes, text), and new nodes.
+    /// New nodes, and nodes whose name, attributes or text changed.
     content: Vec<u32>,
-    /// Elements that got, lost or moved children.
+    /// Elements whose children were added, removed or moved.
     children: Vec<u32>,
 }
 
@@ -27,13 +27,13 @@ impl Watch {
     }
 }
 
-/// What was changed in a document since [`Document::watch`]. It tells about the document as it is now; a
-/// node that is not in here is the same, with the same node id, in the copy made before.
+/// The changes made to a document since [`Document::watch`], in terms of its current state. A node that is not listed is
+/// identical, with the same node ID, in the earlier copy.
 #[derive(Debug, Default)]
 pub struct Changes {
     content: HashSet<NodeId>,
     children: HashSet<NodeId>,
-    /// Those of both, and everything above them.
+    /// The nodes of both sets, and all their ancestors.
     around: HashSet<NodeId>,
 }
 
@@ -43,12 +43,12 @@ impl Changes {
         self.around.is_empty()
     }
 
-    /// Whether a subtree is as it was before.
+    /// Whether a subtree is unchanged.
     pub fn is_untouched(&self, top: NodeId) -> bool {
         !self.around.contains(&top)
     }
 
-    /// Whether a node is as it was before, whatever became of its children.
+    /// Whether a node itself is unchanged, regardless of its children.
     pub(crate) fn has_old_content(&self, node: NodeId) -> bool {
         !self.content.contains(&node)
     }
@@ -58,9 +58,9 @@ impl Changes {
         !self.children.contains(&node)
     }
 
-    /// Children with a change in them or below, in document order.
+    /// Children whose subtree contains a change, in document order.
     pub(crate) fn touched_children(&self, doc: &Document, parent: NodeId) -> Vec<NodeId> {
-        // One of the two is small.
+        // Iterate over whichever of the two sets is small.
         if self.around.len() < SOME_NODES {
             let below = self.around.iter().copied().filter(|node| doc.parent(*node) == Some(parent));
             let mut found: Vec<NodeId> = below.collect();
@@ -72,17 +72,17 @@ impl Changes {
     }
 }
 
-/// With fewer nodes around changes, it is better to look at these than at all children.
+/// With fewer affected nodes than this, iterating over them is faster than iterating over all children.
 const SOME_NODES: usize = 16;
 
 impl Document {
-    /// Forgets what was noted of changes, and notes them from now on. Copies inherit the notes.
+    /// Clears the change log and starts recording changes. Copies inherit the log.
     pub fn watch(&mut self) {
         self.watch = Some(Box::default());
     }
 
-    /// Ends [`Document::watch`]; `None` if this document was not watched, or if that many changes were
-    /// made that it is better to look at all of it.
+    /// Ends [`Document::watch`]. Returns `None` if the document was not watched, or if there were so many changes that a
+    /// full comparison is faster.
     pub fn unwatch(&mut self) -> Option<Changes> {
         let watch = self.watch.take()?;
         if watch.content.len().saturating_add(watch.children.len()) > SOME_NODES.max(self.len() / 2) {
@@ -101,8 +101,7 @@ impl Document {
         Some(Changes { content, children, around })
     }
 
-    /// As [`Document::is_same`], for a document that was copied from `old` and then changed as told: only
-    /// what was changed is compared.
+    /// As [`Document::is_same`], for a copy of `old` with the given changes. Only the changed parts are compared.
     pub fn is_same_since(&self, node: NodeId, old: &Document, old_node: NodeId, changes: &Changes) -> bool {
         let mut open = vec![(node, old_node)];
         while let Some((here, there)) = open.pop() {

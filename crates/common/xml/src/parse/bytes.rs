@@ -1,5 +1,5 @@
-//! Bytes of a file to text: what is packed is unpacked, and the byte-order mark or the first line says in which
-//! encoding the text is (XML 1.0, appendix F).
+//! Converts a file's bytes to text: decompresses them, then decodes them according to the byte-order mark or the XML
+//! declaration (XML 1.0, appendix F).
 
 use std::borrow::Cow;
 use std::io::Read;
@@ -11,16 +11,16 @@ use yore::{CodePage, code_pages};
 
 use crate::XmlError;
 
-/// The declaration that names the encoding is looked for in so many bytes.
+/// Number of leading bytes searched for the encoding declaration.
 const DECLARATION_BYTES: usize = 200;
 
-/// First bytes of packed files that neither we nor the reference's programs unpack.
+/// Magic numbers of compression formats that neither Relevo nor upstream supports.
 const UNKNOWN_PACKERS: &[(&[u8], &str)] = &[(b"\x28\xb5\x2f\xfd", "zstd"), (b"PK\x03\x04", "zip")];
 
-/// Most memory that unpacking xz may take, in KiB. `xz -9` asks for 64 MiB, and a damaged file for anything.
+/// Memory limit for xz decompression, in KiB. `xz -9` needs 64 MiB, but a corrupt file may request any amount.
 const MAX_XZ_MEMORY_KIB: u32 = 256 << 10;
 
-/// Encodings of a PC's command line, which editors there still write. The web does not know them.
+/// PC console code pages, which console editors still write. They are not among the web encodings.
 const CODE_PAGES: &[(&str, &dyn CodePage)] = &[
     ("437", &code_pages::CP437),
     ("737", &code_pages::CP737),
@@ -37,7 +37,7 @@ const CODE_PAGES: &[(&str, &dyn CodePage)] = &[
     ("869", &code_pages::CP869),
 ];
 
-/// Whether a file is packed in one of the ways that are understood (bzip2, gzip, xz).
+/// Whether a file is compressed in a supported format (bzip2, gzip, xz).
 pub fn is_packed(bytes: &[u8]) -> bool {
     is_bzip2(bytes) || is_gzip(bytes) || is_xz(bytes)
 }
@@ -54,10 +54,10 @@ fn is_xz(bytes: &[u8]) -> bool {
     bytes.starts_with(b"\xfd7zXZ\0")
 }
 
-/// The file's bytes, unpacked if they are packed.
+/// The file's bytes, decompressed if necessary.
 ///
 /// # Errors
-/// When they are damaged, too many, or packed in an unknown way.
+/// If the data is corrupt, too large, or compressed in an unsupported format.
 pub(super) fn unpacked(bytes: &[u8]) -> Result<Cow<'_, [u8]>, XmlError> {
     if is_bzip2(bytes) {
         return drain(bzip2::read::MultiBzDecoder::new(bytes), "bzip2").map(Cow::Owned);
@@ -86,19 +86,19 @@ fn drain(packed: impl Read, packer: &str) -> Result<Vec<u8>, XmlError> {
     if out.len() > MAX_STREAM_BYTES { Err(XmlError::TooLargeDecompressed) } else { Ok(out) }
 }
 
-/// How the text of a file is written.
+/// A file's character encoding.
 enum Written {
-    /// One of the encodings that browsers know.
+    /// One of the encodings that web browsers support.
     Web(&'static Encoding),
     Page(&'static dyn CodePage),
-    /// Four bytes for each letter.
+    /// Four bytes per character.
     Wide(fn([u8; 4]) -> u32),
 }
 
 /// The text, without a byte-order mark.
 ///
 /// # Errors
-/// When the encoding is unknown, or the bytes are not in it.
+/// If the encoding is unknown, or the bytes are not valid in it.
 pub(super) fn text(bytes: &[u8]) -> Result<Cow<'_, str>, XmlError> {
     let (written, rest) = match (wide(bytes), Encoding::for_bom(bytes)) {
         (Some(order), _) => (Written::Wide(order), bytes),
@@ -128,8 +128,7 @@ fn utf_8(bytes: &[u8]) -> Result<Cow<'_, str>, XmlError> {
     })
 }
 
-/// The order of bytes in UTF-32, if the text begins as one does: with its mark, or with a tag. Its mark begins with that
-/// of UTF-16.
+/// Detects UTF-32 and its byte order from a leading byte-order mark or tag. The UTF-32 mark starts with the UTF-16 mark.
 fn wide(bytes: &[u8]) -> Option<fn([u8; 4]) -> u32> {
     match bytes.first_chunk()? {
         b"\xff\xfe\0\0" | b"<\0\0\0" => Some(u32::from_le_bytes),
@@ -149,7 +148,7 @@ fn without_mark(bytes: &[u8]) -> Result<Written, XmlError> {
     match bytes {
         [b'<', 0, ..] => return Ok(Written::Web(UTF_16LE)),
         [0, b'<', ..] => return Ok(Written::Web(UTF_16BE)),
-        // "<?xm" on a mainframe.
+        // "<?xm" in EBCDIC.
         [0x4c, 0x6f, 0xa7, 0x94, ..] => {
             return Err(XmlError::Form("the file is in EBCDIC: save it as UTF-8".into()));
         }
@@ -163,8 +162,8 @@ fn without_mark(bytes: &[u8]) -> Result<Written, XmlError> {
         let label = String::from_utf8_lossy(label);
         return Err(XmlError::Form(format!("the encoding '{label}' is unknown: save the file as UTF-8")));
     };
-    // Who could read the name of the encoding has no UTF-16 before him: the file was converted, its first line was
-    // not. And what the standard of the web takes for windows-1252 must be ASCII if it says so.
+    // If the declaration was readable as single bytes, the file is not UTF-16: it was converted without updating the
+    // declaration. Also, the web standard maps ASCII to windows-1252, but a file declared as ASCII must be ASCII.
     let is_ascii = label.eq_ignore_ascii_case(b"us-ascii") || label.eq_ignore_ascii_case(b"ascii");
     let is_wide = encoding == UTF_16LE || encoding == UTF_16BE;
     Ok(Written::Web(if is_ascii || is_wide { UTF_8 } else { encoding }))
@@ -177,7 +176,7 @@ fn code_page(label: &[u8]) -> Option<&'static dyn CodePage> {
     CODE_PAGES.iter().find(|(known, _)| *known == number).map(|(_, page)| *page)
 }
 
-/// What the declaration in the first line says about the encoding.
+/// The encoding named in the XML declaration.
 fn declared(bytes: &[u8]) -> Option<&[u8]> {
     let start = bytes.iter().position(|byte| !byte.is_ascii_whitespace())?;
     let head = bytes.get(start..)?;
@@ -197,7 +196,7 @@ mod tests {
 
     use crate::{Document, XmlError};
 
-    /// A name with letters that every encoding writes in its own way.
+    /// A name with characters that differ between encodings.
     const NAME: &str = "Jos\u{e9} M\u{fc}ller";
 
     fn name(bytes: &[u8]) -> Result<String, XmlError> {
@@ -215,7 +214,7 @@ mod tests {
             let bytes = [head.as_bytes(), b"\xe9 M\xfcller\"/>"].concat();
             assert_eq!(name(&bytes).unwrap(), NAME, "{label}");
         }
-        // What Python's "cp850" and "cp852" make of the name.
+        // The name as encoded by Python's "cp850" and "cp852" codecs.
         for label in ["IBM850", "cp852", "437"] {
             let head = format!("<?xml version='1.0' encoding='{label}'?><cib n='Jos");
             assert_eq!(name(&[head.as_bytes(), b"\x82 M\x81ller'/>"].concat()).unwrap(), NAME, "{label}");
@@ -225,7 +224,7 @@ mod tests {
     }
 
     #[test]
-    fn a_byte_order_mark_counts_more() {
+    fn byte_order_mark_takes_precedence() {
         let text = format!("<?xml version=\"1.0\" encoding=\"UTF-16\"?><cib n=\"{NAME}\"/>");
         let marked = format!("\u{feff}{text}");
         for unit in [u16::to_le_bytes, u16::to_be_bytes] {
@@ -242,7 +241,7 @@ mod tests {
     }
 
     #[test]
-    fn what_cannot_be_told_is_refused_with_the_cause() {
+    fn undecodable_input_is_rejected_with_the_reason() {
         let cases: &[(&[u8], &str)] = &[
             (b"<cib n='\xe9'/>", "encoding=\"ISO-8859-1\""),
             (b"<?xml version='1.0' encoding='ascii'?><cib n='\xe9'/>", "not UTF-8"),
@@ -263,7 +262,7 @@ mod tests {
     }
 
     #[test]
-    fn packed_files_are_unpacked() {
+    fn compressed_files_are_decompressed() {
         let text = format!("<cib n=\"{NAME}\"/>");
         let mut gzip = flate2::write::GzEncoder::new(Vec::new(), flate2::Compression::fast());
         gzip.write_all(text.as_bytes()).unwrap();

@@ -1,4 +1,4 @@
-//! Text to [`Document`]: quick-xml finds the tags, limits and policy are ours.
+//! Parses text into a [`Document`]. quick-xml does the tokenising; this module applies limits and policy.
 
 mod bytes;
 
@@ -28,11 +28,11 @@ impl Document {
         tokenise(text)
     }
 
-    /// As [`Document::parse`], for a file's bytes: packed with gzip or bzip2 or not, in any encoding that its
-    /// byte-order mark or its first line names.
+    /// As [`Document::parse`], for a file's bytes. They may be compressed (bzip2, gzip or xz), and in any encoding named by
+    /// the byte-order mark or the XML declaration.
     ///
     /// # Errors
-    /// As [`Document::parse`]; also for bytes that are not what the file says they are.
+    /// As [`Document::parse`], and if the bytes are not valid in the declared format.
     pub fn parse_bytes(bytes: &[u8]) -> Result<Document, XmlError> {
         let bytes = bytes::unpacked(bytes)?;
         let text = bytes::text(&bytes)?;
@@ -44,8 +44,8 @@ impl Document {
     }
 }
 
-/// Where the first control character is that no XML may have: C programs that read what we pass on would
-/// stop at a zero. Looked for in blocks, which are gone through many bytes at a time.
+/// Position of the first control character that XML forbids. C programs reading forwarded XML would stop at a NUL. The
+/// search works in blocks so that many bytes are checked at a time.
 fn control_character(bytes: &[u8]) -> Option<usize> {
     const BLOCK: usize = 4096;
     let is_bad = |byte: u8| (byte < b' ') & (byte != b'\t') & (byte != b'\n') & (byte != b'\r');
@@ -203,7 +203,7 @@ fn attributes(tree: &mut Appender, id: NodeId, tag: &BytesStart<'_>) -> Result<(
         tree.attribute(id, name, value).map_err(|why| refused(why, tree.letters(name)))?;
         rest = after;
     }
-    // The appender sees what is there twice.
+    // The appender detects duplicates.
     for attribute in Attributes::new(tag, tag.len() - rest.len()).with_checks(false) {
         let attribute = attribute.map_err(fault)?;
         let key = attribute.key.into_inner();
@@ -228,9 +228,9 @@ fn refused(why: NotAppended, name: &str) -> Fault {
     })
 }
 
-/// An attribute as programs write it: a blank, the name, a value that means what it says. Returns name,
-/// value and what comes after; `None` leaves the matter to the tokeniser. Nearly all are like this, and
-/// to look at each byte once takes half the time.
+/// Fast path for a typical generated attribute: a space, the name, and a value that needs no unescaping. Returns the name,
+/// the value and the remaining text, or `None` to fall back to the tokeniser. Nearly all attributes qualify, and reading
+/// each byte only once halves the time.
 fn usual_attribute<'t>(tree: &mut Appender, text: &'t str) -> Option<(Name, Value<'t>, &'t str)> {
     let text = text.strip_prefix(' ')?;
     let (name, rest) = match tree.strip_expected(text) {
@@ -256,17 +256,17 @@ fn usual_attribute<'t>(tree: &mut Appender, text: &'t str) -> Option<(Name, Valu
     is_end.then_some((name, value, rest.get(1..)?))
 }
 
-/// What has another meaning in a value, or none that is allowed.
+/// Whether a byte has a special meaning in a value, or is forbidden there.
 fn is_special(byte: u8) -> bool {
     matches!(byte, b'&' | b'<' | b'\n' | b'\t' | b'\r')
 }
 
-/// Whether a value means what it says.
+/// Whether a value needs no unescaping.
 fn is_plain(raw: &str) -> bool {
     !raw.bytes().any(is_special)
 }
 
-/// Resolves references and turns literal white space into blanks, as XML 1.0 section 3.3.3 asks.
+/// Resolves references and normalises literal white space to spaces, as XML 1.0 section 3.3.3 requires.
 fn unescape(raw: &str) -> Result<String, Fault> {
     let spaced = raw.replace("\r\n", " ").replace(['\n', '\t', '\r'], " ");
     let text = quick_xml::escape::unescape(&spaced).map_err(|error| match error {
@@ -300,7 +300,7 @@ mod tests {
     }
 
     #[test]
-    fn a_value_that_comes_again_is_kept_once() {
+    fn repeated_value_is_stored_once() {
         let text =
             "<a><b x=\"same\" y=\"1\"/><b x=\"same\" y=\"12\"/><b x=\"same\" y=\"\"/><b x='same'/></a>";
         let doc = Document::parse(text).unwrap();
@@ -313,7 +313,7 @@ mod tests {
     }
 
     #[test]
-    fn the_last_value_excuses_nothing() {
+    fn repeated_values_do_not_bypass_validation() {
         for text in [
             "<a x='p\"q'><b x=\"p\"q\"/></a>",
             "<a x=\"&lt;\"><b x=\"<\"/></a>",
@@ -334,7 +334,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_not_well_formed_is_refused() {
+    fn malformed_xml_is_rejected() {
         for text in [
             "<a>",
             "<a></b>",
@@ -360,7 +360,7 @@ mod tests {
 
     proptest::proptest! {
         #[test]
-        fn no_bytes_make_it_panic(bytes in proptest::collection::vec(proptest::num::u8::ANY, 0..200)) {
+        fn arbitrary_bytes_never_panic(bytes in proptest::collection::vec(proptest::num::u8::ANY, 0..200)) {
             let _ = Document::parse_bytes(&bytes);
         }
 

@@ -1,9 +1,9 @@
-//! Carrying out a patch. Either all of it is applied or the document is left untouched.
+//! Applies a patch atomically: on error, the document is unchanged.
 
 use super::{resolve, resolve_any};
 use crate::{Document, Element, NodeId};
 
-/// Why a patch does not fit; the document is unchanged.
+/// Why a patch does not apply. The document is unchanged.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum PatchError {
     #[error("the patch changes {0}, which does not exist here")]
@@ -13,7 +13,7 @@ pub enum PatchError {
 }
 
 enum Placed<'p> {
-    /// Also a comment.
+    /// Also used for comments.
     Create {
         parent: NodeId,
         patch: &'p Document,
@@ -25,11 +25,11 @@ enum Placed<'p> {
     },
 }
 
-/// Applies a `<diff format="2">`: deletions and attribute changes in order, then creations and moves
-/// by rising position, as the reference does.
+/// Applies a `<diff format="2">` as upstream does: deletions and attribute changes in order, then creations and moves by
+/// ascending position.
 ///
 /// # Errors
-/// [`PatchError`] when a path is not there or the patch cannot be read.
+/// [`PatchError`] if a path does not exist or the patch is malformed.
 pub fn apply(doc: &mut Document, patch: Element<'_>) -> Result<(), PatchError> {
     let mut work = doc.clone();
     apply_in_place(&mut work, patch)?;
@@ -37,8 +37,7 @@ pub fn apply(doc: &mut Document, patch: Element<'_>) -> Result<(), PatchError> {
     Ok(())
 }
 
-/// As [`apply`], without a copy: a document that the patch does not fit is left half changed, to be
-/// thrown away.
+/// As [`apply`], without a copy. On error the document is left partly modified and must be discarded.
 ///
 /// # Errors
 /// As [`apply`].
@@ -97,7 +96,7 @@ fn modify(doc: &mut Document, node: NodeId, change: Element<'_>) -> Result<(), P
 
 fn place(doc: &mut Document, mut placed: Vec<(usize, Placed<'_>)>) {
     placed.sort_by_key(|(position, _)| *position);
-    // Nodes that will move must not count as neighbours while others are put in their places.
+    // Nodes that are about to move must not count as siblings while others are being positioned.
     for (_, entry) in &placed {
         if let Placed::Move { node, .. } = entry {
             doc.unlink(*node);

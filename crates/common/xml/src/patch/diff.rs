@@ -1,4 +1,4 @@
-//! Making a patch: elements are the same when name and id are; order counts.
+//! Creates a patch. Elements are matched by name and ID, and their order is significant.
 
 use hashbrown::{HashMap, HashSet};
 
@@ -12,8 +12,7 @@ pub fn diff(old: &Document, new: &Document) -> Option<Document> {
     Work::new(old, new, None).run().unwrap_or_default()
 }
 
-/// As [`diff`], for a document that was copied from `old` and then changed as told. The effort is in
-/// proportion to the changes.
+/// As [`diff`], for a copy of `old` with the given changes. The cost is proportional to the changes.
 pub fn diff_since(old: &Document, new: &Document, changes: &Changes) -> Option<Document> {
     match Work::new(old, new, Some(changes)).run() {
         Ok(patch) => patch,
@@ -21,7 +20,7 @@ pub fn diff_since(old: &Document, new: &Document, changes: &Changes) -> Option<D
     }
 }
 
-/// The changes alone do not tell how paths will be understood.
+/// The change log alone is not enough to know how paths will resolve.
 #[derive(Debug)]
 struct Unclear;
 
@@ -29,16 +28,16 @@ struct Work<'a> {
     old: &'a Document,
     new: &'a Document,
     changes: Option<&'a Changes>,
-    /// Patches with a part of the changes each: deletions come first.
+    /// Partial patches, one per kind of change. Deletions come first.
     deletes: Document,
     others: Document,
 }
 
-/// What happened to an element's children when those that it had are there as before and others follow them.
+/// Describes an element whose existing children are unchanged and are followed by new ones.
 struct Appended {
     touched: Vec<NodeId>,
     added: Vec<NodeId>,
-    /// Place of the first that was added.
+    /// Position of the first added child.
     position: usize,
 }
 
@@ -119,15 +118,15 @@ impl<'a> Work<'a> {
         Ok(())
     }
 
-    /// Whether two subtrees are known to be the same without a look at them.
+    /// Whether the change log shows two subtrees to be equal, without comparing them.
     fn is_untouched(&self, old: NodeId, new: NodeId) -> bool {
         old == new && self.changes.is_some_and(|changes| changes.is_untouched(new))
     }
 
-    /// Goes on in those children of an element that have changes, when it has the same children as before.
+    /// Recurses into the changed children of an element whose list of children is unchanged.
     fn touched(&mut self, changes: &Changes, parent: NodeId) -> Result<(), Unclear> {
         let touched = changes.touched_children(self.new, parent);
-        // One look at all children, instead of one for each of many that were changed.
+        // If many children changed, check all children once instead of once per change.
         let are_named = touched.len() > 2
             && touched.iter().all(|child| key(self.old, *child) == key(self.new, *child))
             && unique_keys(self.new, parent);
@@ -143,7 +142,7 @@ impl<'a> Work<'a> {
         Ok(())
     }
 
-    /// Whether name and id lead to this child, before and after.
+    /// Whether name and ID identify this child in both the old and the new document.
     fn is_named(&self, changes: &Changes, parent: NodeId, child: NodeId) -> bool {
         let wanted = key(self.new, child);
         let is_first = |doc: &Document| {
@@ -158,8 +157,8 @@ impl<'a> Work<'a> {
             && is_first(self.new)
     }
 
-    /// Whether an element has only got more children behind those that it had. To be asked of elements whose children
-    /// name and id tell apart.
+    /// Checks whether an element's only change is children appended after the existing ones. Its children must be unique by
+    /// name and ID.
     fn appended(&self, old: NodeId, new: NodeId) -> Option<Appended> {
         let (old_doc, new_doc) = (self.old, self.new);
         let changes = self.changes.filter(|_| old == new)?;
@@ -226,7 +225,7 @@ impl<'a> Work<'a> {
         patch.append_with(result, new_doc.name(new), &attributes);
     }
 
-    /// New children whose partner must change its place: those outside a longest rising sequence.
+    /// New children whose old counterpart must move: those outside a longest increasing subsequence.
     fn moved(&self, old: &[NodeId], pairs: &[(NodeId, Option<NodeId>)]) -> HashSet<NodeId> {
         let index: HashMap<NodeId, usize> = old.iter().enumerate().map(|(i, id)| (*id, i)).collect();
         let kept: Vec<(usize, NodeId)> =
@@ -242,7 +241,7 @@ fn change(patch: &mut Document, operation: &str, path: &str) -> NodeId {
     patch.append_with(root, "change", &[("operation", operation), ("path", path)])
 }
 
-/// Child elements with their places among all children.
+/// Child elements with their positions among all children.
 fn elements_with_places(doc: &Document, parent: NodeId) -> Vec<(usize, NodeId)> {
     let all = std::iter::successors(doc.first_child(parent), |node| doc.next_sibling(*node));
     all.enumerate().filter(|(_, node)| doc.kind(*node) == NodeKind::Element).collect()
@@ -252,13 +251,13 @@ fn key(doc: &Document, node: NodeId) -> Key<'_> {
     (doc.name(node), doc.attr(node, "id"))
 }
 
-/// So many children are compared with each other; more are looked up in a table.
+/// Up to this many children are compared pairwise; beyond that, a hash table is used.
 const FEW_CHILDREN: usize = 6;
 
-/// Whether children can be told apart by name and id.
+/// Whether the children are unique by name and ID.
 pub(super) fn unique_keys(doc: &Document, node: NodeId) -> bool {
     let keys: Vec<Key<'_>> = doc.child_elements(node).into_iter().map(|child| key(doc, child)).collect();
-    // A path without an id names the first of that name, whatever ids the others have.
+    // A path without an ID selects the first element of that name, whatever IDs the others have.
     let ambiguous = keys.iter().any(|(name, id)| match id {
         None => keys.iter().filter(|(other, _)| other == name).count() > 1,
         Some(id) => id.contains('\''),
@@ -273,7 +272,7 @@ pub(super) fn unique_keys(doc: &Document, node: NodeId) -> bool {
     keys.into_iter().all(|key| seen.insert(key))
 }
 
-/// Whether two elements of one key can be patched into each other instead of replaced.
+/// Whether one of two elements with the same key can be patched into the other instead of being replaced.
 fn comparable(old_doc: &Document, old: NodeId, new_doc: &Document, new: NodeId) -> bool {
     other_nodes(old_doc, old) == other_nodes(new_doc, new)
         && unique_keys(old_doc, old)
@@ -295,7 +294,7 @@ fn other_nodes(doc: &Document, node: NodeId) -> Vec<(usize, NodeKind, &str)> {
     found
 }
 
-/// Indices of one longest strictly rising subsequence.
+/// Indices of one longest strictly increasing subsequence.
 fn longest_rising(values: &[usize]) -> HashSet<usize> {
     let mut tails: Vec<usize> = Vec::new();
     let mut before: Vec<Option<usize>> = vec![None; values.len()];

@@ -1,7 +1,8 @@
-//! A patch as `crm_diff` prints it: the smallest steps, comments included, in the reference's order.
+//! A patch as `crm_diff` prints it: minimal changes, including comments, in upstream's order.
 //!
-//! Nodes send each other [`diff`](super::diff), which is quicker to make; either can be applied by both. The order in which
-//! places are counted decides what counts as moved, so it is kept as it is there (Pacemaker `lib/common/xml.c`).
+//! Nodes exchange the output of [`diff`](super::diff), which is faster to compute; Relevo and Pacemaker can both apply
+//! either form. The order in which positions are counted determines which nodes count as moved, so it follows upstream
+//! (Pacemaker `lib/common/xml.c`).
 
 use std::collections::VecDeque;
 
@@ -10,8 +11,8 @@ use hashbrown::{HashMap, HashSet};
 use super::apply;
 use crate::{Document, NodeId, NodeKind};
 
-/// The steps from `old` to `new`, or `None` when nothing differs. Whether attributes are in another order counts only if
-/// asked for. What the steps cannot tell, such as an exchange of texts, is told by [`diff`](super::diff) instead.
+/// The changes from `old` to `new`, or `None` if there are none. Attribute order is compared only on request. Falls back to
+/// [`diff`](super::diff) for changes that this form cannot express, such as replaced text.
 pub fn fine_diff(old: &Document, new: &Document, attribute_order: bool) -> Option<Document> {
     if old.name(old.root()) != new.name(new.root()) {
         return None;
@@ -58,7 +59,7 @@ struct Work<'a> {
     old: &'a Document,
     new: &'a Document,
     attribute_order: bool,
-    /// Paths, and the places of comments.
+    /// Paths, with positions for comments.
     deletes: Vec<(String, Option<usize>)>,
     marks: HashMap<NodeId, Mark>,
     moved: HashSet<NodeId>,
@@ -68,7 +69,7 @@ fn children(doc: &Document, node: NodeId) -> Vec<NodeId> {
     std::iter::successors(doc.first_child(node), |child| doc.next_sibling(*child)).collect()
 }
 
-/// By what a child is found again: an element by name and id, a comment by its place and words.
+/// The key for matching a child: name and ID for an element, position and text for a comment.
 fn key(doc: &Document, place: usize, node: NodeId) -> (Option<usize>, &str, Option<&str>) {
     match doc.kind(node) {
         NodeKind::Element => (None, doc.name(node), doc.attr(node, "id")),
@@ -76,14 +77,14 @@ fn key(doc: &Document, place: usize, node: NodeId) -> (Option<usize>, &str, Opti
     }
 }
 
-/// Numbers of siblings that count, before each place.
+/// The number of counted siblings before each position.
 struct Counts {
     sums: Vec<usize>,
 }
 
 impl Counts {
     fn new(length: usize) -> Counts {
-        // Each cell of a Fenwick tree covers as many places as its lowest bit says.
+        // Each cell of a Fenwick tree covers as many positions as the value of its lowest set bit.
         Counts { sums: (1..=length).map(|at| at & at.wrapping_neg()).collect() }
     }
 
@@ -231,7 +232,7 @@ impl Work<'_> {
     }
 }
 
-/// Of a comment: that of its element, and `comment`.
+/// A node's path. For a comment, this is its parent's path followed by `comment`.
 fn path(doc: &Document, node: NodeId) -> String {
     match doc.parent(node).filter(|_| doc.kind(node) != NodeKind::Element) {
         Some(parent) => format!("{}/{}", doc.xpath_of(parent), super::COMMENT),

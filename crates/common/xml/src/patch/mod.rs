@@ -1,7 +1,7 @@
-//! Patches between two states of a document, in the reference's format 2.
+//! Patches between two states of a document, in Pacemaker's patch format 2.
 //!
-//! [`diff`] makes one, [`apply`] carries one out; both work on the `<diff format="2">` element as it
-//! travels. Version numbers around a patch are the business of the `cib` crate.
+//! [`diff`] creates a patch and [`apply`] applies one. Both use the `<diff format="2">` element as it is sent between nodes.
+//! The version numbers around a patch are handled by the `cib` crate.
 
 mod apply;
 mod diff;
@@ -58,11 +58,11 @@ pub fn resolve(doc: &Document, path: &str) -> Option<NodeId> {
     })
 }
 
-/// What the last step of a path calls a comment.
+/// The last path step for a comment.
 const COMMENT: &str = "comment";
 
-/// The node that a change is about: an element, or a comment at a place among all that its element holds (the first
-/// one, if there is no place).
+/// The node that a change refers to: an element, or a comment at a given position among its parent's children (the first
+/// comment if no position is given).
 fn resolve_any(doc: &Document, path: &str, place: Option<usize>) -> Option<NodeId> {
     let element = resolve(doc, path);
     let parent = path.strip_suffix(COMMENT).and_then(|path| path.strip_suffix('/'));

@@ -9,7 +9,7 @@ fn between(old: &str, new: &str) -> (Document, Document, Option<Document>) {
 }
 
 #[test]
-fn the_four_operations_as_the_reference_writes_them() {
+fn the_four_operations_match_pacemaker() {
     let (_, _, patch) = between(
         "<cib epoch='1'><r><p id='a'/><p id='b'/><p id='c'/><p id='e'/></r></cib>",
         "<cib epoch='2'><r><p id='e' x='1'/><p id='a'/><p id='c'/><p id='d'/></r></cib>",
@@ -26,9 +26,9 @@ fn the_four_operations_as_the_reference_writes_them() {
     assert_eq!(patch.unwrap().to_text(), want);
 }
 
-/// As Pacemaker 3.0's `crm_diff` tells these changes: comments by their places, attributes by their order.
+/// Matches the output of Pacemaker 3.0's `crm_diff`: comments by position, attributes by order.
 #[test]
-fn fine_steps_as_the_reference_writes_them() {
+fn fine_diff_matches_crm_diff() {
     let parse = |text: &str| Document::parse(text).unwrap();
     let old =
         parse("<c><!--1--><a/><!--2--><r><p id='a' x='1' y='2'/><p id='b' t='1' n='m'/><!--4--></r></c>");
@@ -53,7 +53,7 @@ fn fine_steps_as_the_reference_writes_them() {
 }
 
 #[test]
-fn a_patch_that_does_not_fit_changes_nothing() {
+fn inapplicable_patch_changes_nothing() {
     let mut doc = Document::parse("<cib><r><p id='a'/></r></cib>").unwrap();
     let before = doc.to_text();
     let patch = Document::parse(
@@ -104,7 +104,7 @@ fn change_at(doc: &mut Document, nth: usize, other: usize, what: u8) {
 
 proptest! {
     #[test]
-    fn a_difference_since_a_copy_is_as_good_as_one_of_the_whole(
+    fn incremental_diff_is_equivalent_to_full_diff(
         old in prop::collection::vec(tree(), 0..6), changes in prop::collection::vec(any::<(usize, usize, u8)>(), 0..6),
     ) {
         let mut old = Document::parse(&format!("<cib>{}</cib>", old.concat())).unwrap();
@@ -133,7 +133,7 @@ proptest! {
     }
 
     #[test]
-    fn applying_fine_steps_gives_the_new_document(
+    fn applying_a_fine_diff_gives_the_new_document(
         old in prop::collection::vec(tree(), 0..5), new in prop::collection::vec(tree(), 0..5),
     ) {
         let parse = |parts: &[String]| Document::parse(&format!("<cib><c>{}</c></cib>", parts.concat())).unwrap();
@@ -145,7 +145,7 @@ proptest! {
     }
 
     #[test]
-    fn applying_a_difference_gives_the_new_document(
+    fn applying_a_diff_gives_the_new_document(
         old in prop::collection::vec(tree(), 0..5), new in prop::collection::vec(tree(), 0..5),
     ) {
         let (mut old, new, patch) =
@@ -161,7 +161,7 @@ proptest! {
     }
 
     #[test]
-    fn no_patch_makes_it_panic(path in "(/(a|b|cib)(\\[@id='[12]'\\]?)?){0,4}", op in "(create|move|delete|modify)") {
+    fn arbitrary_patches_never_panic(path in "(/(a|b|cib)(\\[@id='[12]'\\]?)?){0,4}", op in "(create|move|delete|modify)") {
         let mut doc = Document::parse("<cib><a id='1'><b/></a></cib>").unwrap();
         let mut patch = Document::new("diff");
         let root = patch.root();

@@ -83,7 +83,7 @@ impl Axis {
         })
     }
 
-    /// Positions in a predicate count against document order on these.
+    /// Whether predicate positions on this axis count in reverse document order.
     pub(super) fn is_reverse(self) -> bool {
         matches!(self, Axis::Ancestor | Axis::AncestorOrSelf | Axis::Preceding | Axis::PrecedingSibling)
     }

@@ -1,4 +1,4 @@
-//! Evaluation: node sets stay in document order; every look at a node counts against a budget.
+//! Evaluation. Node sets stay in document order, and every node visit counts against a budget.
 
 use std::collections::HashMap;
 
@@ -103,7 +103,7 @@ impl<'a> Evaluator<'a> {
     fn steps(&mut self, mut nodes: Vec<Match>, steps: &[Step]) -> Result<Vec<Match>, XPathError> {
         let mut steps = steps.iter().peekable();
         while let Some(step) = steps.next() {
-            // `//x` is short for two steps, of which the first finds everything there is.
+            // `//x` abbreviates two steps, the first of which selects every node.
             let joined = steps.peek().and_then(|next| joined(step, next));
             if joined.is_some() {
                 steps.next();
@@ -217,7 +217,8 @@ impl<'a> Evaluator<'a> {
     }
 }
 
-/// `descendant-or-self::node()/child::x` in one step: the same nodes, unless a predicate counts them.
+/// Merges `descendant-or-self::node()/child::x` into one step, which selects the same nodes unless a predicate uses
+/// positions.
 fn joined(step: &Step, next: &Step) -> Option<Step> {
     let finds_all =
         step.axis == Axis::DescendantOrSelf && step.test == Test::Node && step.predicates.is_empty();
@@ -225,8 +226,7 @@ fn joined(step: &Step, next: &Step) -> Option<Step> {
     is_short.then(|| Step { axis: Axis::Descendant, ..next.clone() })
 }
 
-/// Whether a predicate is true or false whatever the place of a node among others: a comparison of attributes and
-/// constants, or several of them.
+/// Whether a predicate is independent of a node's position: one or more comparisons of attributes and constants.
 fn is_condition(predicate: &Expr) -> bool {
     let is_plain = |side: &Expr| match side {
         Expr::Literal(_) | Expr::Number(_) => true,
@@ -282,7 +282,7 @@ fn subtree(doc: &Document, node: Match) -> Box<dyn Iterator<Item = Match> + '_> 
     Box::new(std::iter::successors(first, move |id| doc.next_in_order(top, *id)).map(Match::Node))
 }
 
-/// The following axis, or the preceding one from the nearest back.
+/// The following axis, or the preceding axis with the nearest node first.
 fn beside(doc: &Document, id: NodeId, forward: bool) -> Vec<Match> {
     let mut found = Vec::new();
     for ancestor in std::iter::successors(Some(id), |id| doc.parent(*id)) {

@@ -18,9 +18,9 @@ use crate::{Document, NodeId};
 pub const MAX_EXPRESSION_BYTES: usize = 64 << 10;
 /// Deepest nesting of parentheses, predicates and calls accepted.
 pub const MAX_NESTING: usize = 100;
-/// Most operators accepted (a chain of them nests as deep as it is long).
+/// Maximum number of operators (a chain of operators nests as deep as it is long).
 pub const MAX_OPERATORS: usize = 500;
-/// Most nodes looked at in one evaluation.
+/// Maximum number of nodes visited in one evaluation.
 pub const MAX_STEPS: u64 = 50_000_000;
 
 /// Why an expression was refused or could not be evaluated.
@@ -50,7 +50,7 @@ pub struct XPath {
 
 impl XPath {
     /// # Errors
-    /// [`XPathError::Syntax`] with the place, or [`XPathError::TooComplex`].
+    /// [`XPathError::Syntax`] with the position, or [`XPathError::TooComplex`].
     pub fn parse(text: &str) -> Result<XPath, XPathError> {
         if text.len() > MAX_EXPRESSION_BYTES {
             return Err(XPathError::TooComplex);
@@ -102,8 +102,8 @@ impl XPath {
 }
 
 impl Document {
-    /// The place of an element as the reference writes it in patches and logs:
-    /// names from the root, with `[@id='…']` where there is an id.
+    /// An element's path as Pacemaker writes it in patches and logs: names from the root, with `[@id='…']` where there is an
+    /// ID.
     pub fn xpath_of(&self, node: NodeId) -> String {
         let mut steps: Vec<NodeId> = std::iter::successors(Some(node), |id| self.parent(*id)).collect();
         steps.reverse();

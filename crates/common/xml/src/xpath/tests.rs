@@ -61,7 +61,7 @@ fn names_that_are_operators_elsewhere() {
 }
 
 #[test]
-fn faults_are_told_with_their_place() {
+fn errors_report_their_position() {
     for wrong in ["//", "//a[", "a b", "foo::a", "'x", "a[1", "@", "$", "1 +", "!", "a//"] {
         assert!(XPath::parse(wrong).is_err(), "{wrong}");
     }
@@ -73,7 +73,7 @@ fn faults_are_told_with_their_place() {
 }
 
 #[test]
-fn place_of_an_element() {
+fn path_of_an_element() {
     let doc = Document::parse(CIB).unwrap();
     let c = doc.find_id(doc.root(), "c").unwrap();
     assert_eq!(doc.xpath_of(c), "/cib/configuration/resources/group[@id='g']/primitive[@id='c']");
@@ -81,7 +81,7 @@ fn place_of_an_element() {
 
 proptest::proptest! {
     #[test]
-    fn no_text_makes_it_panic(text in "([/@*.()\\[\\]|=<!'\" ]|a|id|count|div|and|or|node|1|::|-|\\$){0,20}") {
+    fn arbitrary_expressions_never_panic(text in "([/@*.()\\[\\]|=<!'\" ]|a|id|count|div|and|or|node|1|::|-|\\$){0,20}") {
         let doc = Document::parse(CIB).unwrap();
         if let Ok(path) = XPath::parse(&text) {
             let _ = path.evaluate(&doc);
