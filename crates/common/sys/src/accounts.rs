@@ -1,10 +1,10 @@
-//! Users and groups, as the name services of this system know them: `/etc/passwd`, LDAP, SSSD …
+//! User and group lookup through the system's name services: `/etc/passwd`, LDAP, SSSD and so on.
 
 use std::ffi::CString;
 
 use nix::unistd::{Gid, Group, Uid, User, getgrouplist};
 
-/// The number of a user.
+/// The UID of a user.
 pub fn user_id(name: &str) -> Option<u32> {
     User::from_name(name).ok().flatten().map(|user| user.uid.as_raw())
 }
@@ -14,12 +14,12 @@ pub fn user_name(id: u32) -> Option<String> {
     User::from_uid(Uid::from_raw(id)).ok().flatten().map(|user| user.name)
 }
 
-/// The number of a group.
+/// The GID of a group.
 pub fn group_id(name: &str) -> Option<u32> {
     Group::from_name(name).ok().flatten().map(|group| group.gid.as_raw())
 }
 
-/// Names of the groups that a user belongs to, its own group among them. An unknown user has none.
+/// Names of a user's groups, including the primary group. An unknown user has none.
 pub fn groups_of(user: &str) -> Vec<String> {
     let Some(own) = User::from_name(user).ok().flatten() else { return Vec::new() };
     let Ok(name) = CString::new(user) else { return Vec::new() };
@@ -32,7 +32,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn root_is_known_and_strangers_are_not() {
+    fn root_is_found_and_unknown_users_are_not() {
         assert_eq!(user_id("root"), Some(0));
         assert_eq!(user_name(0).as_deref(), Some("root"));
         assert_eq!(group_id("root"), Some(0));

@@ -9,7 +9,7 @@ use std::os::unix::ffi::OsStringExt;
 /// The only argument of a program whose real arguments precede the rest of its standard input.
 pub const FROM_STDIN: &str = "--arguments-from-stdin";
 
-/// Most bytes of all arguments together. The kernel's usual limit for a command line is 2 MiB.
+/// Maximum total size of the arguments, in bytes. The kernel's usual limit for a command line is 2 MiB.
 const MAX_BYTES: u64 = 16 << 20;
 
 /// What to write to the program: the number of arguments, then the arguments, each followed by a zero byte.

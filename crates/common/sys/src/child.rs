@@ -9,7 +9,7 @@ use std::os::unix::process::CommandExt;
 use std::path::PathBuf;
 use std::process::{Command, Stdio};
 
-/// This program, or the one that an upgrade has put in its place while it runs.
+/// The path of this program, or of its replacement if it was upgraded while running.
 pub fn own_program() -> PathBuf {
     replaced(std::env::current_exe().unwrap_or_else(|_| "/usr/sbin/relevo".into()))
 }
@@ -20,15 +20,15 @@ fn replaced(path: PathBuf) -> PathBuf {
     path.to_str().and_then(|text| text.strip_suffix(MARK)).map(PathBuf::from).unwrap_or(path)
 }
 
-/// What a child's output goes to.
+/// Where a child's output goes.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Output {
-    /// Collected by [`Child::read_output`], standard output and error apart.
+    /// Collected by [`Child::read_output`], with standard output and standard error kept separate.
     #[default]
     Collect,
     /// /dev/null.
     Discard,
-    /// Where our own goes.
+    /// Inherited from this process.
     Inherit,
 }
 
@@ -40,10 +40,10 @@ pub struct Spawn {
     /// The whole environment if `clear_environment`, else additions to ours.
     pub environment: Vec<(OsString, OsString)>,
     pub clear_environment: bool,
-    /// Variables of ours that the program does not get.
+    /// Variables to remove from the inherited environment.
     pub removed_environment: Vec<OsString>,
     pub directory: Option<PathBuf>,
-    /// Bytes for standard input (written at once: at most the 64 KiB that a pipe holds); else /dev/null.
+    /// Data for standard input, written in one call and so limited to a pipe's 64 KiB. If unset, /dev/null is used.
     pub stdin: Option<Vec<u8>>,
     pub output: Output,
     /// Bytes kept of each stream; the rest is read and thrown away.
@@ -52,15 +52,15 @@ pub struct Spawn {
     pub user: Option<(u32, u32)>,
 }
 
-/// Bytes kept of each stream when the caller names no limit.
+/// Default number of bytes kept of each stream.
 pub const DEFAULT_OUTPUT_LIMIT_BYTES: usize = 256 * 1024;
-/// Most that may be given on standard input: the size of a pipe.
+/// Maximum size of standard input: the capacity of a pipe.
 pub const MAX_STDIN_BYTES: usize = 64 * 1024;
 /// Bytes read per stream and [`Child::read_output`] call.
 const READ_BUDGET_BYTES: usize = 256 * 1024;
 
-/// Has the program start with no signal blocked and SIGPIPE at its default: blocked signals are inherited, and a
-/// program that is started by one which uses [`crate::SignalFd`] would otherwise never see SIGTERM or SIGCHLD.
+/// Makes the program start with no signals blocked and SIGPIPE at its default. The signal mask is inherited, so a child of a
+/// process that uses [`crate::SignalFd`] would otherwise never receive SIGTERM or SIGCHLD.
 pub fn reset_signals(command: &mut Command) {
     // SAFETY: the closure runs between fork and exec and calls only async-signal-safe functions.
     unsafe {
@@ -170,7 +170,7 @@ struct Stream {
 }
 
 impl Stream {
-    /// Reads what is there; true at the end of the stream.
+    /// Reads the available data. Returns true at the end of the stream.
     fn drain(&mut self, limit: usize) -> bool {
         let mut buffer = [0u8; 16 * 1024];
         let mut budget = READ_BUDGET_BYTES;
@@ -193,7 +193,7 @@ impl Stream {
     }
 }
 
-/// A running child. Dropping it does not end the process; it does not reap it either.
+/// A running child. Dropping it neither kills nor reaps the process.
 #[derive(Debug)]
 pub struct Child {
     pid: i32,
@@ -231,22 +231,22 @@ impl Child {
         (self.stdout.drain(self.limit), self.stderr.drain(self.limit))
     }
 
-    /// What was collected so far, cut at the limit.
+    /// The standard output collected so far, truncated at the limit.
     pub fn stdout(&self) -> &[u8] {
         &self.stdout.kept
     }
 
-    /// What was collected so far, cut at the limit.
+    /// The standard error collected so far, truncated at the limit.
     pub fn stderr(&self) -> &[u8] {
         &self.stderr.kept
     }
 
-    /// Bytes written by the child in all, also those thrown away (standard output, standard error).
+    /// Total bytes that the child wrote to (standard output, standard error), including discarded ones.
     pub fn output_total_bytes(&self) -> (u64, u64) {
         (self.stdout.total_bytes, self.stderr.total_bytes)
     }
 
-    /// How it ended, reaping it; `None` while it runs. The answer is kept.
+    /// Reaps the child and returns its exit status, or `None` while it runs. The result is cached.
     pub fn try_wait(&mut self) -> Result<Option<ChildExit>> {
         if self.exit.is_some() {
             return Ok(self.exit);
@@ -264,8 +264,8 @@ impl Child {
         Ok(self.exit)
     }
 
-    /// Sends a signal to the whole process group, for instance SIGTERM first and SIGKILL later. A group that is gone
-    /// is no error. After the leader was reaped nothing is sent, because the id may belong to somebody else.
+    /// Sends a signal to the whole process group, for instance SIGTERM first and SIGKILL later. It is not an error if the
+    /// group no longer exists. Nothing is sent after the leader has been reaped, because its ID may have been reused.
     pub fn signal_group(&self, number: i32) -> Result<()> {
         if self.exit.is_some() {
             return Ok(());
@@ -332,10 +332,11 @@ mod tests {
         let masks = |status: &str| -> Vec<u64> {
             let of_signals = status.lines().filter(|l| l.starts_with("SigBlk") || l.starts_with("SigIgn"));
             let mask = |line: &str| u64::from_str_radix(line.split_whitespace().last().unwrap(), 16).unwrap();
-            // Signals 32 and up are the C library's own business.
+            // Signals 32 and up are managed by the C library.
             of_signals.map(|line| mask(line) & 0x7FFF_FFFF).collect()
         };
-        // What was ignored before us (under nohup, say) stays so. Rust itself ignores SIGPIPE, but not for children.
+        // Signals that this process inherited as ignored (under nohup, say) stay ignored. Rust itself ignores SIGPIPE, but
+        // not in children.
         let ignored = masks(&std::fs::read_to_string("/proc/self/status").unwrap())[1] & !(1 << (13 - 1));
         let blocked = std::thread::spawn(|| {
             let _fd = crate::SignalFd::new(&[signal::SIGTERM, signal::SIGCHLD]).unwrap();

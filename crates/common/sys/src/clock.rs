@@ -16,8 +16,8 @@ pub fn monotonic_ms() -> u64 {
     monotonic_ns() / 1_000_000
 }
 
-/// Nanoseconds of CLOCK_BOOTTIME: like monotonic but goes on through a suspend, so that the difference between
-/// the two tells that the machine slept.
+/// Nanoseconds of CLOCK_BOOTTIME, which unlike the monotonic clock advances during suspend. The difference between the two
+/// reveals that the machine was suspended.
 pub fn boottime_ns() -> u64 {
     nanoseconds(ClockId::Boottime)
 }
@@ -27,8 +27,8 @@ pub fn realtime_ns() -> u64 {
     nanoseconds(ClockId::Realtime)
 }
 
-/// Seconds since 1970 UTC of the wall clock. For short commands: the first call of the others looks for the kernel's
-/// own function, which takes longer than the call.
+/// Wall clock time in seconds since 1970 UTC. Intended for short-lived commands: the first call to the other clocks looks up
+/// the kernel's vDSO function, which takes longer than the call itself.
 pub fn now_s() -> i64 {
     let since = std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH).unwrap_or_default();
     i64::try_from(since.as_secs()).unwrap_or(i64::MAX)
@@ -45,8 +45,8 @@ pub fn local_now() -> jiff::Zoned {
     jiff::Timestamp::now().to_zoned(zone().clone())
 }
 
-/// The local time zone, as tzset(3) finds it, once in a process: `TZ`, else `/etc/localtime`. jiff would look
-/// through all zones that the system has first, which takes longer than a short command.
+/// The local time zone, determined once per process as tzset(3) does: `TZ`, else `/etc/localtime`. jiff would first scan all
+/// of the system's zones, which takes longer than a short command.
 pub fn zone() -> &'static TimeZone {
     static ZONE: OnceLock<TimeZone> = OnceLock::new();
     ZONE.get_or_init(|| {

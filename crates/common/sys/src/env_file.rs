@@ -1,7 +1,7 @@
-//! Files of `NAME=value` lines, such as those in `/etc/default`: systemd and shells read them, and daemons that were
-//! started without either.
+//! Files of `NAME=value` lines, such as those in `/etc/default`. They are read by systemd, by shells, and by daemons started
+//! without either.
 
-/// The assignments of a file in their order; comments and other lines are left out.
+/// A file's assignments, in order. Comments and other lines are skipped.
 pub fn assignments(text: &str) -> impl Iterator<Item = (String, String)> {
     text.lines().filter_map(assignment)
 }
@@ -25,7 +25,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn as_shells_read_them() {
+    fn assignments_are_parsed_as_in_shells() {
         let file =
             "# A=0\nA=1\n  export B=\"two words\" # here\nC='x # y'\nD=a, b # c\nE=\nnot a line\n=x\nF G=1\n";
         let found: Vec<(String, String)> = assignments(file).collect();

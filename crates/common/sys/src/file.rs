@@ -74,7 +74,7 @@ impl Staged {
     /// Sets the owner before the file becomes visible.
     ///
     /// # Errors
-    /// When the process may not give the file away.
+    /// When the process is not permitted to change the owner.
     pub fn chown(&self, user: Option<u32>, group: Option<u32>) -> io::Result<()> {
         std::os::unix::fs::fchown(&self.file, user, group)
     }

@@ -1,7 +1,7 @@
 //! System calls: the only crate with unsafe code.
 //!
-//! Everything here is a thin, safe wrapper for one kernel facility. Nothing decides, nothing logs. Errors are
-//! [`Errno`], which turns into `std::io::Error` by `into()`.
+//! Everything here is a thin, safe wrapper for one kernel facility, with no policy and no logging. Errors are [`Errno`],
+//! which converts to `std::io::Error` with `into()`.
 
 pub mod accounts;
 pub mod arguments;

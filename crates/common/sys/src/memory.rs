@@ -2,22 +2,22 @@
 
 use crate::{Result, check};
 
-/// Locks memory (mlockall): each page stays once it was touched, and the program's own code is brought in at once, so
-/// that a path taken for the first time in an emergency needs no disk. Untouched parts of large buffers, such as
-/// the rings of the IPC, cost nothing.
+/// Locks memory (mlockall). Each page stays resident once touched, and the program's code is loaded immediately, so that a
+/// code path first taken in an emergency needs no disk access. Untouched parts of large buffers, such as the IPC rings, cost
+/// nothing.
 pub fn lock_all() -> Result<()> {
     use rustix::mm::{MlockAllFlags, mlockall};
     mlockall(MlockAllFlags::CURRENT | MlockAllFlags::FUTURE | MlockAllFlags::ONFAULT)?;
     let maps = std::fs::read_to_string("/proc/self/maps").unwrap_or_default();
     for (start, end) in maps.lines().filter_map(code_range) {
-        // SAFETY: only reads pages of a mapping that exists; a range that is gone meanwhile gives an error, which
-        // like an old kernel's means that the pages come in when they are needed.
+        // SAFETY: only reads pages of an existing mapping. If the range has since been unmapped, or the kernel is too old,
+        // the call fails and the pages are loaded on demand.
         let _ = unsafe { libc::madvise(start as *mut libc::c_void, end - start, libc::MADV_POPULATE_READ) };
     }
     Ok(())
 }
 
-/// Start and end of a mapping of a file with code, from a line of /proc/PID/maps.
+/// Start and end of an executable file mapping, from a line of /proc/PID/maps.
 fn code_range(line: &str) -> Option<(usize, usize)> {
     let mut words = line.split_whitespace();
     let (range, rights) = (words.next()?, words.next()?);
@@ -49,7 +49,7 @@ pub fn round_robin(priority: i32) -> Result<()> {
         .map(drop)
 }
 
-/// Lowers the process' `nice` value (negative is more urgent, -20 to 19).
+/// Sets the process's `nice` value (-20 to 19; lower means higher priority).
 pub fn set_nice(nice: i32) -> Result<()> {
     // SAFETY: plain call; 0 is the calling process.
     check(unsafe { libc::setpriority(libc::PRIO_PROCESS, 0, nice) }).map(drop)
@@ -93,7 +93,7 @@ mod tests {
         rustix::fs::ftruncate(&file, 64 << 20).unwrap();
         let map = crate::shm::SharedMap::twice(&file, 64 << 20).unwrap();
         map.store(0, 1).unwrap();
-        // Other tests run beside this one: far less than the 16,384 pages of the buffer.
+        // Allow for other tests running concurrently. The margin is far below the buffer's 16,384 pages.
         assert!(resident() < before + 8_000);
     }
 }

@@ -1,4 +1,4 @@
-//! Addresses of hosts, as the name services of this system find them.
+//! Host name resolution through the system's name services.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -7,10 +7,10 @@ use std::net::{IpAddr, ToSocketAddrs as _};
 /// Addresses by host.
 pub type Addresses = BTreeMap<String, Vec<IpAddr>>;
 
-/// Looks up hosts one after the other. An unknown one has no addresses; addresses are their own names.
+/// Resolves hosts sequentially. An unknown host has no addresses, and an IP address resolves to itself.
 ///
 /// # Errors
-/// When the name services themselves fail. Name servers that do not answer may take long.
+/// When the name services themselves fail. Unresponsive name servers can make this slow.
 pub fn addresses<'a>(hosts: impl IntoIterator<Item = &'a str>) -> io::Result<Addresses> {
     let mut found = Addresses::new();
     for host in hosts {
@@ -38,7 +38,7 @@ pub fn address(host: &str) -> io::Result<Vec<IpAddr>> {
                 }
             }
         }
-        // The standard library has no kind for "no such host"; a fault of the system has a number.
+        // The standard library has no error kind for "no such host", but only system failures have an OS error code.
         Err(error) if error.raw_os_error().is_some() => return Err(error),
         Err(_) => {}
     }

@@ -51,8 +51,9 @@ pub fn enter(namespace: impl AsFd, kind: Kinds) -> Result<()> {
     check(unsafe { libc::setns(namespace.as_fd().as_raw_fd(), kind.0) }).map(drop)
 }
 
-/// Moves the calling thread into all namespaces of a process that differ from its own, and to its root directory: who
-/// enters a mount namespace is at the root of that, which is the whole machine's when the process was started in a chroot.
+/// Moves the calling thread into all namespaces of a process that differ from its own, and into its root directory. Entering
+/// a mount namespace alone sets the root to that of the namespace, which is the host's root if the process was started in a
+/// chroot.
 pub fn enter_all_of(pid: i32) -> Result<()> {
     use rustix::fs::{Mode, OFlags};
     let flags = OFlags::PATH | OFlags::DIRECTORY | OFlags::CLOEXEC;
@@ -80,19 +81,19 @@ pub fn identity(path: &str) -> Result<(u64, u64)> {
     Ok((stat.st_dev, stat.st_ino))
 }
 
-/// Writes the maps of a fresh user namespace: one user and one group of outside become root inside.
+/// Writes the ID maps of a new user namespace, mapping one outside user and group to root.
 pub fn map_single_user(outside_uid: u32, outside_gid: u32) -> std::io::Result<()> {
     std::fs::write("/proc/self/setgroups", "deny")?;
     std::fs::write("/proc/self/uid_map", format!("0 {outside_uid} 1"))?;
     std::fs::write("/proc/self/gid_map", format!("0 {outside_gid} 1"))
 }
 
-/// Keeps mounts made from now on from showing outside.
+/// Stops later mounts from propagating outside the namespace.
 pub fn make_mounts_private() -> Result<()> {
     rustix::mount::mount_change("/", MountPropagationFlags::REC | MountPropagationFlags::PRIVATE)
 }
 
-/// Shows `source` (file or directory, with what is mounted below it) at `target`, which must exist.
+/// Recursively bind-mounts `source` (a file or directory) at `target`, which must exist.
 pub fn bind(source: &Path, target: &Path) -> Result<()> {
     rustix::mount::mount_bind_recursive(source, target)
 }

@@ -1,4 +1,4 @@
-//! Netlink: messages, attributes, request and answer. What the messages mean is in [`crate::rtnl`].
+//! Netlink messages, attributes, requests and replies. Their meaning is handled in [`crate::rtnl`].
 
 use crate::{Errno, Result, check};
 use std::os::fd::{AsFd, AsRawFd, BorrowedFd, FromRawFd, OwnedFd};
@@ -6,7 +6,7 @@ use std::time::Duration;
 
 const HEADER_BYTES: usize = 16;
 const RECEIVE_BYTES: usize = 64 * 1024;
-/// Longest wait for the kernel's answer.
+/// Timeout for the kernel's reply.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(5);
 /// Attribute type bit: nested.
 const NESTED: u16 = libc::NLA_F_NESTED as u16;
@@ -146,7 +146,7 @@ pub fn u32_at(bytes: &[u8], at: usize) -> Option<u32> {
     Some(u32::from_ne_bytes(bytes.get(at..at + 4)?.try_into().ok()?))
 }
 
-/// Splits what was received into messages; a malformed rest is dropped.
+/// Splits received data into messages. Malformed trailing data is dropped.
 pub fn parse(mut bytes: &[u8]) -> Vec<Reply> {
     let mut replies = Vec::new();
     while let (Some(length), Some(kind), Some(flags), Some(sequence)) =
@@ -244,7 +244,7 @@ impl Socket {
         Ok(())
     }
 
-    /// What the kernel has sent by itself; empty if nothing is there. `NOBUFS`: notifications were lost.
+    /// Receives unsolicited messages from the kernel, if any. `NOBUFS` means that notifications were lost.
     pub fn receive(&mut self) -> Result<Vec<Reply>> {
         let mut buffer = vec![0u8; RECEIVE_BYTES];
         match crate::socket::receive(&self.fd, &mut buffer) {

@@ -1,31 +1,31 @@
-//! What `systemd-networkd` does with the addresses that others have added: each time it sets an interface up anew,
-//! it removes them from the interfaces that it manages, unless `KeepConfiguration=` of their `.network` file says otherwise.
-//! NetworkManager and ifupdown leave them where they are until somebody takes the whole connection down.
+//! Detects whether `systemd-networkd` will remove addresses added by other programs. It does so whenever it reconfigures an
+//! interface that it manages, unless `KeepConfiguration=` in the `.network` file says otherwise. NetworkManager and ifupdown
+//! keep such addresses until the whole connection is taken down.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use crate::env_file::assignments;
 
-/// The service manager has this link while the service runs.
+/// systemd keeps this symbolic link while the service is running.
 const RUNS: &str = "run/systemd/units/invocation:systemd-networkd.service";
-/// Where its settings are. Of files with one name the last one counts.
+/// networkd's configuration directories. Among files with the same name, the last one takes precedence.
 const PLACES: [&str; 4] = [
     "usr/lib/systemd/network",
     "usr/local/lib/systemd/network",
     "run/systemd/network",
     "etc/systemd/network",
 ];
-/// A root directory on one of these is enough for networkd to leave all addresses alone.
+/// If the root file system has one of these types, networkd keeps all addresses.
 const REMOTE: [&str; 6] = ["nfs", "nfs4", "cifs", "smb3", "ceph", "fuse.glusterfs"];
 
-/// Whether it runs. `root` is the directory that has `/etc` and `/run`.
+/// Whether networkd is running. `root` is the directory that contains `/etc` and `/run`.
 pub fn runs(root: &Path) -> bool {
-    // The link leads nowhere: only it is there.
+    // The link is dangling, so only its existence is checked.
     std::fs::symlink_metadata(root.join(RUNS)).is_ok()
 }
 
-/// The name of the `.network` file because of which an interface loses others' addresses; nothing where they stay.
+/// The name of the `.network` file that makes networkd remove foreign addresses from an interface; `None` if they are kept.
 pub fn forgetful(root: &Path, index: u32) -> Option<String> {
     if !runs(root) {
         return None;
@@ -42,7 +42,7 @@ pub fn forgetful(root: &Path, index: u32) -> Option<String> {
     (!keeps).then_some(name)
 }
 
-/// The command that makes an interface with this file keep them.
+/// The command that makes interfaces configured by this file keep foreign addresses.
 pub fn remedy(file: &str) -> String {
     let path = format!("/etc/systemd/network/{file}.d/keep.conf");
     format!(
@@ -50,7 +50,7 @@ pub fn remedy(file: &str) -> String {
     )
 }
 
-/// Files that add to this one, in the order in which they are read.
+/// The drop-ins for this file, in the order in which they are read.
 fn additions(root: &Path, name: &str) -> Vec<PathBuf> {
     let mut found = BTreeMap::new();
     for place in PLACES {
@@ -64,7 +64,7 @@ fn additions(root: &Path, name: &str) -> Vec<PathBuf> {
     found.into_values().collect()
 }
 
-/// What a file says last of foreign addresses, if it says anything.
+/// A file's last setting for keeping foreign addresses, if it has one.
 fn keeps(text: &str) -> Option<bool> {
     let mut section = "";
     let mut found = None;
@@ -92,7 +92,7 @@ fn has_remote_root(root: &Path) -> bool {
 mod tests {
     use super::*;
 
-    /// A host whose interface 2 is managed by a file that netplan has made.
+    /// A host whose interface 2 is managed by a file that netplan generated.
     fn host(name: &str, files: &[(&str, &str)]) -> PathBuf {
         let root = std::env::temp_dir().join(format!("relevo-networkd-{name}-{}", std::process::id()));
         let _ = std::fs::remove_dir_all(&root);
@@ -115,7 +115,7 @@ mod tests {
     }
 
     #[test]
-    fn only_what_will_be_removed_is_named() {
+    fn file_is_reported_only_if_addresses_would_be_removed() {
         const FILE: &str = "10-netplan-eth0.network";
         let root = host("plain", &[]);
         assert_eq!(forgetful(&root, 2).as_deref(), Some(FILE));
@@ -130,7 +130,7 @@ mod tests {
         assert_eq!(with("yes", "yes"), None);
         assert_eq!(with("dhcp", "dhcp").as_deref(), Some(FILE), "that is about leases");
 
-        // The administrator's file of the same name stands for the package's.
+        // The administrator's file overrides the package's file of the same name.
         let other = format!("usr/lib/systemd/network/{FILE}.d/keep.conf");
         let files = [(other.as_str(), kept("yes")), (addition.as_str(), kept("no"))];
         let files: Vec<(&str, &str)> = files.iter().map(|(path, text)| (*path, text.as_str())).collect();

@@ -1,4 +1,4 @@
-//! The one use of nftables here: dropping a share of the frames that pass an interface.
+//! Simulates packet loss with nftables, by dropping a fraction of an interface's frames.
 
 use crate::netlink::{Message, Socket};
 use crate::{Errno, Result};
@@ -14,7 +14,7 @@ const BATCH_END: u16 = 0x11;
 const FAMILY_NETDEV: u8 = 5;
 const HOOK_INGRESS: u32 = 0;
 const HOOK_EGRESS: u32 = 1;
-/// Frames are judged by a random number below this.
+/// Each frame draws a random number below this value.
 const SCALE: u32 = 10_000;
 const REGISTER: u32 = 1;
 const LESS_THAN: u32 = 2;
@@ -23,8 +23,8 @@ const RANDOM: u32 = 1;
 const ACCEPT: u32 = 1;
 const DROP: u32 = 0;
 
-/// Drops a share of the frames in both directions of an interface of the calling thread's network namespace.
-/// `share` is in hundredths of a percent (0 to 10000); 0 takes the rule away. One rule per interface.
+/// Drops a fraction of the frames in both directions on an interface in the calling thread's network namespace. `share` is
+/// in hundredths of a percent (0 to 10000); 0 removes the rule. There is one rule per interface.
 pub fn set_loss(interface: &str, share: u32) -> Result<()> {
     let mut socket = Socket::open(libc::NETLINK_NETFILTER, 0)?;
     let table = format!("{TABLE}_{interface}");
@@ -131,7 +131,7 @@ mod tests {
             rtnl.set_up(lo.index, true).unwrap();
             assert_eq!(received(1000), 1000);
             set_loss("lo", 3000).unwrap();
-            // Out and in: 0.7 × 0.7.
+            // The loss applies both outbound and inbound: 0.7 × 0.7.
             let share = received(2000);
             assert!((800..1150).contains(&share), "{share}");
             set_loss("lo", 0).unwrap();

@@ -27,7 +27,8 @@ struct Conversation {
     data: *mut c_void,
 }
 
-// The library by its full name is on every system with PAM; the short name would need PAM's development package.
+// Link by the library's full name, which exists on every system with PAM. The short name would require PAM's development
+// package.
 #[link(name = "libpam.so.0", kind = "dylib", modifiers = "+verbatim")]
 unsafe extern "C" {
     fn pam_start(
@@ -41,7 +42,7 @@ unsafe extern "C" {
     fn pam_end(handle: *mut c_void, status: c_int) -> c_int;
 }
 
-/// Why somebody is not let in.
+/// Why authentication failed.
 #[derive(Debug, thiserror::Error, PartialEq, Eq)]
 pub enum PamError {
     #[error("a name or password with a NUL byte")]
@@ -79,7 +80,7 @@ extern "C" fn answer(
 /// Whether the password is the user's and the account may be used now.
 ///
 /// # Errors
-/// Anything but a clear yes.
+/// Any PAM result other than success.
 pub fn check_password(service: &str, user: &str, password: &str) -> Result<(), PamError> {
     let text = |text: &str| CString::new(text).map_err(|_| PamError::Nul);
     let (service, user, password) = (text(service)?, text(user)?, text(password)?);
@@ -107,7 +108,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn nobody_gets_in_with_a_wrong_password() {
+    fn wrong_password_is_rejected() {
         let refused = check_password("login", "no-such-user", "wrong");
         assert!(matches!(refused, Err(PamError::Refused(_))), "{refused:?}");
         assert_eq!(check_password("login", "root\0x", "wrong"), Err(PamError::Nul));

@@ -33,7 +33,7 @@ pub struct Ready {
     pub token: u64,
     pub readable: bool,
     pub writable: bool,
-    /// The other side is gone for good (EPOLLHUP).
+    /// The peer has hung up (EPOLLHUP).
     pub hangup: bool,
     /// An error is pending on the descriptor (EPOLLERR), for instance in a socket's error queue.
     pub error: bool,
@@ -121,7 +121,7 @@ pub(crate) fn timespec(d: Duration) -> libc::timespec {
     }
 }
 
-/// Waits until `fd` is ready as wished, at most `timeout` (`None`: for ever). `Ok(None)` means the time is over.
+/// Waits at most `timeout` (`None`: indefinitely) until `fd` is ready for `interest`. Returns `Ok(None)` on timeout.
 pub fn wait_one(fd: impl AsFd, interest: Interest, timeout: Option<Duration>) -> Result<Option<Ready>> {
     let deadline = timeout.map(|t| crate::clock::monotonic_ns().saturating_add(t.as_nanos() as u64));
     loop {
@@ -168,7 +168,7 @@ impl EventFd {
 
     /// Makes the descriptor readable. Never blocks.
     pub fn notify(&self) {
-        // A full counter (EAGAIN) is readable already, which is all that is wanted.
+        // A full counter (EAGAIN) is already readable, so the error can be ignored.
         let _ = rustix::io::write(&self.0, &1u64.to_ne_bytes());
     }
 
@@ -198,7 +198,7 @@ impl TimerFd {
         Ok(TimerFd(unsafe { OwnedFd::from_raw_fd(fd) }))
     }
 
-    /// Fires once after `delay` (zero fires at once); `None` disarms.
+    /// Fires once after `delay` (immediately if zero); `None` disarms.
     pub fn set(&self, delay: Option<Duration>) -> Result<()> {
         let value = match delay {
             None => Duration::ZERO,

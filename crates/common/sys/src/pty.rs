@@ -3,7 +3,7 @@
 use crate::{Result, check};
 use std::os::fd::{AsFd, AsRawFd, FromRawFd, OwnedFd};
 
-/// A terminal: the side of the person (non-blocking), and the side of the program.
+/// A pseudo-terminal: the user's side (non-blocking) and the program's side.
 #[derive(Debug)]
 pub struct Terminal {
     pub person: OwnedFd,

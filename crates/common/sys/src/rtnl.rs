@@ -35,7 +35,7 @@ impl Link {
         self.flags & libc::IFF_UP as u32 != 0
     }
 
-    /// Up, and the cable carries.
+    /// Whether the link is up and has carrier.
     pub fn is_running(&self) -> bool {
         self.is_up() && self.flags & libc::IFF_RUNNING as u32 != 0
     }
@@ -66,7 +66,8 @@ pub struct AddressOptions {
     pub label: Option<String>,
     /// IFA_F_* bits, for instance no duplicate address detection.
     pub flags: u32,
-    /// Preferred lifetime in seconds; `None` for ever. 0 makes it deprecated: never used as source by choice.
+    /// Preferred lifetime in seconds; `None` means forever. 0 deprecates the address, so it is not chosen as a source
+    /// address.
     pub preferred_s: Option<u32>,
     /// Do not add the subnet's route.
     pub no_prefix_route: bool,
@@ -97,7 +98,7 @@ pub struct Neighbour {
     pub state: u16,
 }
 
-/// Something changed in the kernel.
+/// A change notification from the kernel.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Change {
     AddressAdded(Address),
@@ -105,11 +106,11 @@ pub enum Change {
     /// State or name of a link changed.
     Link(Link),
     LinkRemoved(Link),
-    /// Notifications were lost: look at everything again.
+    /// Notifications were lost, so the caller must reread the full state.
     Lost,
 }
 
-/// Asks and changes.
+/// A socket for querying and changing the network configuration.
 #[derive(Debug)]
 pub struct Rtnl(Socket);
 
@@ -144,7 +145,7 @@ impl Rtnl {
         self.change_link(index, if up { bit } else { 0 }, bit, |m| m)
     }
 
-    /// Puts a link under a bridge.
+    /// Attaches a link to a bridge.
     pub fn set_master(&mut self, index: u32, master: u32) -> Result<()> {
         self.change_link(index, 0, 0, |m| m.attribute(libc::IFLA_MASTER, &master.to_ne_bytes()))
     }
@@ -153,7 +154,7 @@ impl Rtnl {
         self.change_link(index, 0, 0, |m| m.attribute(libc::IFLA_ADDRESS, &mac))
     }
 
-    /// Has a bridge forward frames of a port or none at all. Takes effect at once; the link itself stays up.
+    /// Enables or disables forwarding on a bridge port. Takes effect immediately; the link itself stays up.
     pub fn set_port_forwarding(&mut self, index: u32, forward: bool) -> Result<()> {
         let mut body = link_body(index, 0, 0);
         body[0] = libc::AF_BRIDGE as u8;
@@ -175,7 +176,7 @@ impl Rtnl {
         self.0.request(message).map(drop)
     }
 
-    /// Makes a cable: `name` here, `peer` with `peer_mac` in another network namespace.
+    /// Creates a veth pair: `name` here, and `peer` with `peer_mac` in another network namespace.
     pub fn add_veth(
         &mut self,
         name: &str,
@@ -429,7 +430,7 @@ mod tests {
 
     #[test]
     fn addresses_come_and_go_and_are_watched() {
-        // A thread of its own: its network namespace ends with it.
+        // Use a separate thread, so that the network namespace ends with it.
         std::thread::spawn(|| {
             if unshare(Kinds::NET).is_err() {
                 test_support::skip!("no right to make a network namespace");
@@ -466,7 +467,7 @@ mod tests {
         .unwrap();
     }
 
-    /// Types that no reader here knows.
+    /// Attribute types that no parser here knows.
     const UNKNOWN: std::ops::Range<u16> = 200..300;
 
     type Extras = Vec<(u16, Vec<u8>)>;
@@ -483,7 +484,7 @@ mod tests {
         prop_oneof![any::<Ipv4Addr>().prop_map(IpAddr::V4), any::<Ipv6Addr>().prop_map(IpAddr::V6)]
     }
 
-    /// A message with these attributes, and between them what others might add.
+    /// A message with these attributes, interleaved with unrelated ones.
     fn sent(kind: u16, body: &[u8], attributes: &[(u16, &[u8])], extras: &Extras) -> Reply {
         let mut message = Message::new(kind, 0, body);
         let mut extras = extras.iter();
@@ -516,7 +517,7 @@ mod tests {
             prop_assert_eq!(parse_change(&reply), Some(Change::Link(link)));
         }
 
-        /// Where both ends of a link are told, the address is the local end.
+        /// If both ends of a point-to-point link are given, the address is the local end.
         #[test]
         fn addresses(
             local in ip(), peer: Option<Ipv4Addr>, broadcast: Option<Ipv4Addr>, prefix: u8, index: u32,
@@ -575,7 +576,7 @@ mod tests {
             prop_assert_eq!(parse_neighbour(&reply), Some(Neighbour { index, ip, mac, state }));
         }
 
-        /// Whatever comes, what is understood is in the bytes: an address or a name is never made up.
+        /// For any input, every parsed address or name occurs in the input bytes.
         #[test]
         fn anything(
             kind in 16u16..32,

@@ -1,4 +1,4 @@
-//! What a service tells the service manager that started it. (sd_notify(3))
+//! Notifications to the service manager that started this process (sd_notify(3)).
 
 use std::ffi::OsStr;
 use std::io;
@@ -8,12 +8,12 @@ use std::os::unix::net::{SocketAddr, UnixDatagram};
 /// Tells a service manager that waits for it (`Type=notify`) that this process is ready.
 pub fn ready() {
     if let Some(target) = std::env::var_os("NOTIFY_SOCKET") {
-        // A manager that does not listen will say itself that it has waited in vain.
+        // If the notification fails, the service manager reports the timeout itself.
         let _ = tell_ready(&target);
     }
 }
 
-/// The target is a path, or a name without a file after `@`.
+/// The target is a path, or an abstract socket name prefixed with `@`.
 fn tell_ready(target: &OsStr) -> io::Result<()> {
     let address = match target.as_encoded_bytes().strip_prefix(b"@") {
         Some(name) => SocketAddr::from_abstract_name(name)?,
@@ -22,7 +22,7 @@ fn tell_ready(target: &OsStr) -> io::Result<()> {
     UnixDatagram::unbound()?.send_to_addr(b"READY=1\n", &address).map(|_| ())
 }
 
-/// These come with this program, wherever the service manager has their units.
+/// Relevo ships these services, wherever their unit files are installed.
 const OWN: [&str; 3] = ["corosync", "pacemaker", "pcsd"];
 
 /// Whether the service manager knows the service.
@@ -37,7 +37,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn both_kinds_of_sockets_hear_it() {
+    fn readiness_reaches_both_kinds_of_socket() {
         let name = format!("relevo-ready-{}", std::process::id());
         let path = std::env::temp_dir().join(&name);
         let by_name = SocketAddr::from_abstract_name(&name).unwrap();

@@ -1,9 +1,9 @@
 //! Memory shared with other processes: mappings, futexes, and semaphores in glibc's layout.
 //!
-//! Another process may change or *truncate* the memory at any time. So no reference into a mapping ever leaves
-//! this module: bytes are copied in and out, words go through atomics, every offset is checked. A truncated file
-//! would raise SIGBUS on the next touch; a handler then puts an empty private page there and marks the mapping as
-//! [`SharedMap::is_poisoned`], so that one bad client cannot end the process.
+//! Another process may change or *truncate* the memory at any time, so no reference into a mapping ever leaves this module:
+//! bytes are copied in and out, words go through atomics, and every offset is checked. Accessing a truncated file raises
+//! SIGBUS. A handler then maps an empty private page there and marks the mapping as [`SharedMap::is_poisoned`], so that one
+//! bad client cannot crash the process.
 
 use crate::{Errno, Result, check};
 use std::os::fd::{AsFd, AsRawFd};
@@ -12,7 +12,7 @@ use std::sync::Once;
 use std::sync::atomic::{AtomicBool, AtomicU32, AtomicU64, AtomicUsize, Ordering};
 use std::time::Duration;
 
-/// Mappings that may exist at once in a process (guards against SIGBUS are kept in a fixed table).
+/// Maximum number of simultaneous mappings in a process (the SIGBUS guards are kept in a fixed table).
 pub const MAX_MAPPINGS: usize = 16 * 1024;
 
 struct Guard {
@@ -175,7 +175,7 @@ impl SharedMap {
         self.length
     }
 
-    /// True once the file was truncated under us: what is read is no longer shared with anybody.
+    /// True once another process has truncated the file. The data read is then no longer shared.
     pub fn is_poisoned(&self) -> bool {
         GUARDS.get(self.slot).is_some_and(|g| g.poisoned.load(Ordering::Acquire))
     }
@@ -218,7 +218,7 @@ impl SharedMap {
         Ok(())
     }
 
-    /// Replaces an aligned 32-bit word if it has a certain value. True: it had.
+    /// Compare-and-swap on an aligned 32-bit word. Returns whether it was replaced.
     pub fn exchange(&self, offset: usize, from: u32, to: u32) -> Result<bool> {
         let outcome = self.word(offset)?.compare_exchange(from, to, Ordering::AcqRel, Ordering::Acquire);
         Ok(outcome.is_ok())
@@ -249,8 +249,8 @@ impl SharedMap {
     pub fn read_vec(&self, offset: usize, length: usize) -> Result<Vec<u8>> {
         let at = self.range(offset, length)?;
         let mut bytes: Vec<u8> = Vec::with_capacity(length);
-        // SAFETY: the range was checked; the fresh memory has room for `length` bytes and cannot overlap a mapping of
-        // ours; all of them are written before the length says so.
+        // SAFETY: the range was checked; the new allocation has room for `length` bytes and cannot overlap a mapping of
+        // ours; all bytes are written before the length is set.
         unsafe {
             std::ptr::copy_nonoverlapping(at, bytes.as_mut_ptr(), length);
             bytes.set_len(length);
@@ -289,7 +289,7 @@ pub struct Semaphore<'a> {
 }
 
 const ONE_WAITER: u64 = 1 << 32;
-/// glibc keeps the flag that it *removes* from its futex calls: with it they work between processes.
+/// glibc stores the flag that it *removes* from its futex calls. Storing this value makes them work between processes.
 const PROCESS_SHARED: u32 = libc::FUTEX_PRIVATE_FLAG as u32;
 const VALUE_MASK: u64 = 0xFFFF_FFFF;
 
@@ -300,12 +300,12 @@ impl Semaphore<'_> {
         self.state.store(u64::from(value), Ordering::Release);
     }
 
-    /// The value now: how many waits would succeed.
+    /// The current value: how many waits would succeed.
     pub fn value(&self) -> u32 {
         (self.state.load(Ordering::Acquire) & VALUE_MASK) as u32
     }
 
-    /// Adds one and wakes a waiter. A value at its limit stays there (a client that posts without end).
+    /// Increments the value and wakes a waiter. The value saturates, in case a client posts endlessly.
     pub fn post(&self) {
         let before = self.state.load(Ordering::Relaxed);
         if before & VALUE_MASK >= i32::MAX as u64 {
@@ -318,12 +318,12 @@ impl Semaphore<'_> {
         }
     }
 
-    /// Takes one without waiting; false if there is none.
+    /// Decrements the value without waiting. Returns false if it is zero.
     pub fn try_wait(&self) -> bool {
         self.take(1)
     }
 
-    /// Takes one, waiting at most `timeout`; false if the time passed.
+    /// Decrements the value, waiting at most `timeout`. Returns false on timeout.
     pub fn wait(&self, timeout: Duration) -> bool {
         if self.take(1) {
             return true;
@@ -365,10 +365,10 @@ impl Semaphore<'_> {
     }
 }
 
-/// Opens a file that another process made to be shared, and nothing else.
+/// Opens a file that another process created for sharing. Does not follow a symbolic link or block.
 ///
 /// # Errors
-/// There is no such file, or it is none.
+/// The file is missing or is a symbolic link.
 pub fn open_shared(path: &str) -> Result<std::os::fd::OwnedFd> {
     use rustix::fs::{Mode, OFlags};
     let flags = OFlags::RDWR | OFlags::NOFOLLOW | OFlags::NONBLOCK | OFlags::CLOEXEC;
@@ -380,8 +380,8 @@ pub fn create_file(dir: impl AsFd, name: &str, length: u64, mode: u32) -> Result
     use rustix::fs::{Mode, OFlags};
     let flags = OFlags::RDWR | OFlags::CREATE | OFlags::EXCL | OFlags::NOFOLLOW | OFlags::CLOEXEC;
     let fd = rustix::fs::openat(&dir, name, flags, Mode::from_raw_mode(mode))?;
-    // Pages come with their first use: most of a ring is never touched. A full file system then shows as a poisoned
-    // mapping, not as a signal.
+    // Pages are allocated on first use, because most of a ring is never touched. A full file system then results in a
+    // poisoned mapping, not a signal.
     if let Err(e) = rustix::fs::ftruncate(&fd, length) {
         let _ = rustix::fs::unlinkat(&dir, name, rustix::fs::AtFlags::empty());
         return Err(e);
@@ -407,7 +407,7 @@ mod tests {
     }
 
     #[test]
-    fn second_half_is_the_first() {
+    fn double_mapping_aliases_both_halves() {
         let page = rustix::param::page_size();
         let map = SharedMap::twice(memory_file(page as u64), page).unwrap();
         map.write(page - 2, b"abcd").unwrap();

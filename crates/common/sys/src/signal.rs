@@ -66,7 +66,7 @@ pub fn ignore_sigpipe() {
     unsafe { libc::signal(libc::SIGPIPE, libc::SIG_IGN) };
 }
 
-/// Lets a write to a closed pipe end the program quietly, as command-line tools do.
+/// Lets a write to a closed pipe terminate the program silently, as is usual for command-line tools.
 pub fn default_sigpipe() {
     // SAFETY: SIG_DFL is a valid disposition.
     unsafe { libc::signal(libc::SIGPIPE, libc::SIG_DFL) };
@@ -115,7 +115,7 @@ pub fn description(signal: i32) -> String {
     unsafe { std::ffi::CStr::from_ptr(text) }.to_string_lossy().into_owned()
 }
 
-/// Has this process receive `signal` when the thread that started it ends.
+/// Arranges for this process to receive `signal` when the thread that started it exits.
 pub fn set_parent_death_signal(signal: i32) -> Result<()> {
     // SAFETY: plain call.
     check(unsafe { libc::prctl(libc::PR_SET_PDEATHSIG, signal as libc::c_ulong) }).map(drop)

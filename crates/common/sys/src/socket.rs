@@ -5,7 +5,7 @@ use std::io;
 use std::os::fd::{AsFd, AsRawFd, FromRawFd, OwnedFd};
 use std::path::Path;
 
-/// Who is on the other side of a Unix socket, as the kernel saw it when the connection was made.
+/// The credentials of a Unix socket's peer, as recorded by the kernel at connection time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Credentials {
     pub pid: i32,
@@ -16,7 +16,7 @@ pub struct Credentials {
 /// Address of a Unix socket.
 #[derive(Clone, Copy, Debug)]
 pub enum UnixAddress<'a> {
-    /// Abstract name, padded with NUL bytes to the full length of the structure, as libqb has it.
+    /// An abstract name, padded with NUL bytes to the full length of the structure as in libqb.
     Abstract(&'a str),
     Path(&'a Path),
 }
@@ -117,7 +117,7 @@ pub fn send(socket: impl AsFd, bytes: &[u8]) -> Result<usize> {
     usize::try_from(n).map_err(|_| crate::last_errno())
 }
 
-/// Receives what is there, without blocking; 0 is the end of the stream.
+/// Receives the available data without blocking; 0 means end of stream.
 pub fn receive(socket: impl AsFd, into: &mut [u8]) -> Result<usize> {
     // SAFETY: pointer and length describe `into`.
     let n = unsafe {
@@ -244,7 +244,7 @@ pub(crate) fn socket_address(raw: &libc::sockaddr_storage) -> Option<std::net::S
     }
 }
 
-/// The name that the system's tables and name servers have for an address. May wait for a name server.
+/// Reverse lookup of an address through the system's name services. May block on a name server.
 pub fn host_name(address: std::net::IpAddr) -> Option<String> {
     let (raw, length) = raw_address(std::net::SocketAddr::new(address, 0));
     let mut name = [0u8; libc::NI_MAXHOST as usize];
@@ -283,14 +283,14 @@ pub(crate) fn raw_address(address: std::net::SocketAddr) -> (libc::sockaddr_stor
     (raw, length as libc::socklen_t)
 }
 
-/// Datagrams that go out with one call at most.
+/// Maximum number of datagrams sent in one call.
 pub const BATCH_MAX: usize = 64;
 
 /// Sends datagrams with one call, without blocking. Returns how many were sent, at least one. `is_reached`: as with
 /// [`crate::udp::send`].
 ///
 /// # Errors
-/// Of the first datagram, if that one was not sent.
+/// The error for the first datagram, if it could not be sent.
 pub fn send_batch(
     socket: impl AsFd,
     datagrams: &[(std::net::SocketAddr, &[u8])],
@@ -335,7 +335,7 @@ pub struct Multicast {
     pub interface_index: u32,
     /// Time to live, 0 to 255.
     pub ttl: u8,
-    /// Whether the own host receives what it sends.
+    /// Whether sent datagrams are looped back to the local host.
     pub loopback: bool,
 }
 
@@ -385,7 +385,7 @@ mod tests {
     use std::time::Duration;
 
     #[test]
-    fn abstract_socket_tells_credentials() {
+    fn abstract_socket_reports_credentials() {
         let name = format!("relevo-sys-test-{}", std::process::id());
         let address = UnixAddress::Abstract(&name);
         assert_eq!(unix_connect(address).unwrap_err(), Errno::CONNREFUSED);

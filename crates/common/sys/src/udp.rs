@@ -7,20 +7,20 @@ use std::io::IoSlice;
 use std::net::SocketAddr;
 use std::os::fd::{AsFd, AsRawFd};
 
-/// Most segments of one send; the kernel's limit.
+/// Maximum segments per send (the kernel's limit).
 pub const SEGMENTS_MAX: usize = 64;
-/// Most bytes of one send.
+/// Maximum bytes per send.
 pub const SEND_BYTES_MAX: usize = 65_000;
-/// Coalesced datagrams that one call takes.
+/// Maximum coalesced datagrams received in one call.
 const SLOTS: usize = 8;
 /// Largest coalesced datagram.
 const SLOT_BYTES: usize = 65_536;
 /// Room for the control messages of one datagram, in words of 8 bytes.
 const CONTROL_WORDS: usize = 8;
 
-/// How a datagram is sent. With `is_reached` (MSG_CONFIRM) the kernel learns that who is addressed has had datagrams
-/// sent before, so that it does not ask the network where that one is (ARP, neighbour discovery): where many packets
-/// are lost, such questions remain unanswered and nothing can be sent for seconds.
+/// The flags for sending a datagram. `is_reached` (MSG_CONFIRM) tells the kernel that earlier datagrams reached the
+/// destination, so that it does not resolve the address again (ARP, neighbour discovery). Under heavy packet loss those
+/// queries go unanswered, and nothing can be sent for seconds.
 #[must_use]
 pub(crate) fn send_flags(is_reached: bool) -> libc::c_int {
     libc::MSG_DONTWAIT | libc::MSG_NOSIGNAL | if is_reached { libc::MSG_CONFIRM } else { 0 }
@@ -29,7 +29,7 @@ pub(crate) fn send_flags(is_reached: bool) -> libc::c_int {
 /// Sends one datagram, without blocking.
 ///
 /// # Errors
-/// It was not sent.
+/// The datagram was not sent.
 pub fn send(socket: impl AsFd, to: SocketAddr, bytes: &[u8], is_reached: bool) -> Result<()> {
     let (address, length) = raw_address(to);
     // SAFETY: the pointers are to buffers of these lengths that live for the call, which only reads them.
@@ -83,7 +83,7 @@ pub fn send_segments(
     if sent < 0 { Err(last_errno()) } else { Ok(()) }
 }
 
-/// UDP_GRO: datagrams of one flow may come coalesced; [`Datagrams`] takes them apart.
+/// UDP_GRO: datagrams of one flow may arrive coalesced; [`Datagrams`] splits them.
 pub fn set_coalescing(socket: impl AsFd) -> Result<()> {
     set_option(socket, libc::SOL_UDP, libc::UDP_GRO, 1)
 }
@@ -91,12 +91,12 @@ pub fn set_coalescing(socket: impl AsFd) -> Result<()> {
 #[derive(Clone, Copy, Default)]
 struct Slot {
     length: usize,
-    /// Size of the datagrams in it; 0: one.
+    /// Size of each coalesced datagram; 0 if there is only one.
     segment: usize,
     from: Option<SocketAddr>,
 }
 
-/// Buffers for what arrives.
+/// Receive buffers.
 pub struct Datagrams {
     bytes: Vec<u8>,
     slots: [Slot; SLOTS],
@@ -116,10 +116,10 @@ impl Default for Datagrams {
 }
 
 impl Datagrams {
-    /// Takes what has arrived, without blocking, in place of what was taken before.
+    /// Receives pending datagrams without blocking, replacing the previous batch.
     ///
     /// # Errors
-    /// AGAIN when nothing is there; else also the error of an earlier send.
+    /// AGAIN if nothing is pending. May also report the error of an earlier send.
     pub fn receive(&mut self, socket: impl AsFd) -> Result<()> {
         self.used = 0;
         let mut control = [[0u64; CONTROL_WORDS]; SLOTS];
@@ -161,12 +161,12 @@ impl Datagrams {
         Ok(())
     }
 
-    /// True if more may wait than was taken last.
+    /// Whether more datagrams may be pending after the last batch.
     pub fn may_have_more(&self) -> bool {
         self.used == SLOTS
     }
 
-    /// The datagrams taken last, in order, each with its sender.
+    /// The datagrams of the last batch, in order, each with its sender.
     pub fn iter(&self) -> impl Iterator<Item = (&[u8], SocketAddr)> {
         let slots = self.slots.iter().take(self.used).zip(self.bytes.chunks(SLOT_BYTES));
         slots.flat_map(|(slot, chunk)| {
@@ -199,7 +199,7 @@ mod tests {
     use std::time::Duration;
 
     #[test]
-    fn segments_come_apart_again() {
+    fn segments_arrive_as_separate_datagrams() {
         let sender = std::net::UdpSocket::bind("127.0.0.1:0").unwrap();
         let receiver = std::net::UdpSocket::bind("127.0.0.1:0").unwrap();
         if let Err(errno) = set_coalescing(&receiver) {
