@@ -1,4 +1,4 @@
-//! The calling side.
+//! The client side.
 
 use crate::error::{ConnectError, Error};
 use crate::handshake::{Hello, REPLY_BYTES, Reply, TYPE_SHARED_MEMORY};
@@ -9,12 +9,12 @@ use std::time::Duration;
 use sys::socket::UnixAddress;
 use sys::{Errno, Interest};
 
-/// Longest wait for the server's answer to a new connection.
+/// Timeout for the server's reply to a new connection.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
-/// While waiting for an answer, how often to look whether the server is still there: at first and at last.
+/// Initial and maximum interval for checking that the server is alive while waiting for a response.
 const LIVENESS_MIN: Duration = Duration::from_millis(10);
 const LIVENESS_MAX: Duration = Duration::from_millis(200);
-/// Wake-up bytes read at once, and events after which they are read at the latest.
+/// The number of wake-up bytes read in one call, and the maximum number of events between such reads.
 const WAKEUPS_MAX: usize = 256;
 
 /// A connection to a service. All calls wait at most the time given.
@@ -27,7 +27,7 @@ pub struct Client {
     event: Ring,
     paths: [String; 3],
     max_message_size: usize,
-    /// Events taken since the wake-up bytes were last read away.
+    /// Events received since the wake-up bytes were last drained.
     taken: usize,
     open: bool,
 }
@@ -86,17 +86,17 @@ impl Client {
         })
     }
 
-    /// Who serves. Check it before believing answers, where a wrong server would matter.
+    /// The server's credentials. Check them before trusting responses if an impostor would matter.
     pub fn server(&self) -> Credentials {
         self.server
     }
 
-    /// Bytes of the largest message on this connection.
+    /// Maximum message size on this connection, in bytes.
     pub fn max_message_size(&self) -> usize {
         self.max_message_size
     }
 
-    /// False once the server was found gone.
+    /// False once the server is known to have disconnected.
     pub fn is_connected(&mut self) -> bool {
         self.open = self.open && !self.server_gone();
         self.open
@@ -113,7 +113,7 @@ impl Client {
         self.send_parts(&[bytes])
     }
 
-    /// [`Client::send`] of one message that lies in several pieces.
+    /// As [`Client::send`], for a message given in several parts.
     pub fn send_parts(&mut self, parts: &[&[u8]]) -> Result<(), Error> {
         if !self.open || self.request.references() != 2 {
             self.open = false;
@@ -135,7 +135,7 @@ impl Client {
                 Ok(_) => return Ok(()),
                 Err(Errno::INTR) => {}
                 Err(Errno::AGAIN) => {
-                    // Thousands of unread wake-ups: the server is far behind, wait until it has read some.
+                    // Thousands of wake-ups are unread, so the server is far behind. Wait until it has read some.
                     sys::poll::wait_one(&self.socket, Interest::WRITE, None)?;
                 }
                 Err(_) => {
@@ -157,7 +157,7 @@ impl Client {
                 return Ok(bytes);
             }
             if !self.is_connected() {
-                // The answer may have come just before the end.
+                // The response may have arrived just before the disconnect.
                 return self.response.read(Duration::ZERO)?.ok_or(Error::Disconnected);
             }
             if left.is_zero() {
@@ -167,8 +167,8 @@ impl Client {
         }
     }
 
-    /// Readable when an event waits or the server is gone. Follow with [`Client::recv_event`] until `None`: who
-    /// stops earlier may not be told of what is left.
+    /// Readable when an event is pending or the server has disconnected. Then call [`Client::recv_event`] until it returns
+    /// `None`; a caller that stops earlier may not be woken for the remaining events.
     pub fn event_fd(&self) -> BorrowedFd<'_> {
         self.socket.as_fd()
     }
@@ -191,8 +191,8 @@ impl Client {
         }
     }
 
-    /// Looks into the ring. The server sends a byte after each event that it has written, so an event that comes after
-    /// the bytes were read away is either seen by the second look or wakes us.
+    /// Takes an event from the ring. The server sends a byte after writing each event, so an event written after the bytes
+    /// were drained is either found by the second check or causes a wake-up.
     fn take_event(&mut self) -> Result<Option<Vec<u8>>, Error> {
         let mut event = self.event.read(Duration::ZERO)?;
         if event.is_none() {
@@ -202,14 +202,14 @@ impl Client {
         if event.is_some() {
             self.taken += 1;
             if self.taken >= WAKEUPS_MAX {
-                // Unread bytes fill the socket, and the server would have to wait with the next ones.
+                // Unread bytes would fill the socket and delay the server's next wake-ups.
                 self.read_wakeups()?;
             }
         }
         Ok(event)
     }
 
-    /// Bytes that were sent for events that have been taken would only wake us again.
+    /// Drains the wake-up bytes of events already received, which would otherwise cause spurious wake-ups.
     fn read_wakeups(&mut self) -> Result<(), Error> {
         self.taken = 0;
         match sys::socket::receive(&self.socket, &mut [0u8; WAKEUPS_MAX]) {
@@ -236,7 +236,7 @@ impl Drop for Client {
         for ring in [&self.request, &self.response, &self.event] {
             ring.release();
         }
-        // A server that was killed leaves its files behind; they are ours to remove then.
+        // A killed server leaves its files behind, so the client removes them.
         if !self.is_connected() && self.server.pid > 1 && !sys::signal::process_exists(self.server.pid) {
             for path in &self.paths {
                 for suffix in ["header", "data"] {

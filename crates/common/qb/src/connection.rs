@@ -10,9 +10,9 @@ use std::os::fd::OwnedFd;
 use std::time::Duration;
 use sys::{Errno, Interest};
 
-/// A client that took something within this time counts as one that reads.
+/// A client that has read something within this time counts as actively reading.
 const READS_WITHIN_NS: u64 = 5_000_000_000;
-/// So many times the limit of the others may wait for it.
+/// An actively reading client's queue limit is this multiple of the normal limit.
 const READER_FACTOR: usize = 8;
 
 /// Names tried for a connection's directory before giving up.
@@ -25,12 +25,12 @@ pub(crate) enum Channel {
     Event,
 }
 
-/// What the connection's next request is.
+/// The result of reading a connection's next request.
 #[derive(Debug)]
 pub(crate) enum NextRequest {
     Nothing,
     Message(Vec<u8>),
-    /// The client said goodbye or broke the protocol.
+    /// The client disconnected or violated the protocol.
     Close,
 }
 
@@ -41,9 +41,9 @@ pub struct ConnectionStats {
     pub responses: u64,
     /// Events, those that wait in the queue included.
     pub events: u64,
-    /// Messages that did not fit into a ring at once.
+    /// Messages that did not fit into a ring immediately.
     pub send_retries: u64,
-    /// Times that the client was stopped.
+    /// How often flow control stopped the client.
     pub stops: u64,
     /// Messages that wait in the queue now.
     pub queued: u32,
@@ -67,12 +67,12 @@ pub(crate) struct Connection {
     pub(crate) queued_bytes: usize,
     /// When something last moved from the queue into a ring, on the monotonic clock.
     pub(crate) moved_ns: u64,
-    /// Wake-up bytes owed to the client because its socket was full.
+    /// Wake-up bytes not yet sent because the client's socket was full.
     owed_wakeups: usize,
 }
 
 impl Connection {
-    /// Makes the rings; the reply to send comes back with the connection.
+    /// Creates the rings. Returns the connection and the reply to send.
     pub(crate) fn create(
         socket: OwnedFd,
         service: &str,
@@ -153,7 +153,7 @@ impl Connection {
         self.request.waiting() > 0
     }
 
-    /// Reads away the client's wake-up bytes. False: the client has closed its end.
+    /// Drains the client's wake-up bytes. Returns false if the client has closed its end.
     pub(crate) fn drain_wakeups(&self) -> bool {
         let mut buffer = [0u8; 4096];
         match sys::socket::receive(&self.socket, &mut buffer) {
@@ -178,7 +178,7 @@ impl Connection {
         self.counters = ConnectionStats::default();
     }
 
-    /// Sends or queues a message. `Again`: the queue is over its limit, the client does not read.
+    /// Sends or queues a message. Returns `Again` if the queue is over its limit because the client is not reading.
     pub(crate) fn send(&mut self, channel: Channel, parts: &[&[u8]], max_queue: usize) -> Result<(), Error> {
         let queue_is_empty = match channel {
             Channel::Response => {
@@ -212,7 +212,7 @@ impl Connection {
         Ok(())
     }
 
-    /// Who reads, only slowly, may fall behind further than who has stopped reading.
+    /// A slow reader may fall further behind than a client that has stopped reading.
     fn queue_limit(&self, max_queue: usize) -> usize {
         let silent_ns = sys::clock::monotonic_ns().saturating_sub(self.moved_ns);
         if self.queued_bytes > 0 && silent_ns < READS_WITHIN_NS {
@@ -237,7 +237,7 @@ impl Connection {
         Ok(())
     }
 
-    /// Sends the wake-up bytes that are owed, as far as the socket takes them.
+    /// Sends as many pending wake-up bytes as the socket accepts.
     pub(crate) fn pay_wakeups(&mut self) -> Result<(), Error> {
         const BYTES: [u8; 256] = [0; 256];
         while self.owed_wakeups > 0 {
@@ -333,7 +333,7 @@ impl Files {
             }
             let flags = OFlags::RDONLY | OFlags::DIRECTORY | OFlags::NOFOLLOW | OFlags::CLOEXEC;
             let directory = rustix::fs::open(&path, flags, Mode::empty())?;
-            // Whatever the umask says.
+            // Set the mode explicitly, to override the umask.
             rustix::fs::fchmod(&directory, Mode::from_raw_mode(0o770))?;
             return Ok(Files { directory, path, rings: Vec::new(), removed: false });
         }

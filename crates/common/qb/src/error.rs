@@ -5,7 +5,7 @@ use sys::Errno;
 /// Why a connection could not be made.
 #[derive(Debug, thiserror::Error)]
 pub enum ConnectError {
-    /// Nobody listens under this name.
+    /// No server is listening on this name.
     #[error("service {name} is not running on this node")]
     NotRunning { name: String },
     /// The server refuses this user.
@@ -17,7 +17,7 @@ pub enum ConnectError {
     /// The server did not answer in time.
     #[error("service {name} does not answer")]
     Timeout { name: String },
-    /// The server's answer makes no sense.
+    /// The server's reply is invalid.
     #[error("service {name} answered with something that is not libqb IPC: {reason}")]
     Protocol { name: String, reason: &'static str },
     #[error("cannot connect to service {name}: {errno}")]
@@ -27,19 +27,19 @@ pub enum ConnectError {
 /// Why a message could not be sent or received.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Error {
-    /// The other side is gone; the connection is of no more use.
+    /// The peer has disconnected, and the connection is unusable.
     #[error("the connection is closed")]
     Disconnected,
     /// Flow control or a full ring: nothing was sent, try again a little later.
     #[error("the other side is busy, try again")]
     Again,
-    /// The time passed without an answer.
+    /// Timed out waiting for a response.
     #[error("no answer in time")]
     Timeout,
     /// The message is larger than what was negotiated.
     #[error("message of {bytes} bytes is larger than the limit of {limit} bytes")]
     TooBig { bytes: usize, limit: usize },
-    /// The ring holds what no correct peer would write.
+    /// The ring's contents are corrupt.
     #[error("the shared ring is damaged")]
     Damaged,
     #[error("system error: {0}")]

@@ -4,15 +4,15 @@ use crate::header::{RequestHeader, ResponseHeader, Truncated, word};
 
 /// Message id of both: authenticate.
 pub(crate) const ID_AUTHENTICATE: i32 = -1;
-/// Message id by which a client announces its leaving.
+/// Message ID with which a client announces that it is disconnecting.
 pub(crate) const ID_DISCONNECT: i32 = -3;
 /// Transport: rings in shared memory.
 pub(crate) const TYPE_SHARED_MEMORY: i32 = 1;
 pub(crate) const HELLO_BYTES: usize = 24;
 pub(crate) const REPLY_BYTES: usize = 12328;
-/// Room of each path in the reply, and in a ring's header.
+/// Size of each path field in the reply and in a ring's header.
 pub(crate) const PATH_BYTES: usize = 4096;
-/// Longest name that libqb clients keep of a ring.
+/// The longest ring name that libqb clients store.
 const NAME_MAX: usize = 255;
 
 /// Client's first message.
@@ -40,7 +40,7 @@ impl Hello {
 /// Server's answer.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Reply {
-    /// 0, or a negative errno; the rest counts only with 0.
+    /// 0, or a negative errno. The other fields are valid only if this is 0.
     pub(crate) error: i32,
     pub(crate) transport: i32,
     pub(crate) max_message_size: u32,

@@ -43,7 +43,7 @@ pub struct ResponseHeader {
     pub id: i32,
     /// Length of the whole message in bytes, header included.
     pub size: i32,
-    /// Meaning is the service's own; negative values are usually errno.
+    /// Service-specific; negative values are usually an errno.
     pub error: i32,
 }
 

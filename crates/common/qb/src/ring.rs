@@ -1,7 +1,7 @@
 //! One ring in shared memory: chunks of bytes from one writer to one reader.
 //!
-//! Two files: a header (pointers, semaphore, flow control word) and the data, which is mapped twice in a row.
-//! Nothing that the other side can write is trusted: size, pointers and lengths are checked at each step.
+//! A ring consists of two files: a header (pointers, semaphore, flow control word) and the data, which is mapped twice
+//! consecutively. Nothing that the peer can write is trusted: size, pointers and lengths are checked at each step.
 
 use crate::error::Error;
 use crate::handshake::PATH_BYTES;
@@ -27,7 +27,7 @@ const MAGIC_READY: u32 = 0xA1A1_A1A1;
 const MAGIC_WRITING: u32 = 0xA110_CED0;
 const MAGIC_DEAD: u32 = 0xD0D0_D0D0;
 
-/// Bytes of the data file for a largest message: libqb's formula.
+/// Size of the data file for a given maximum message size, by libqb's formula.
 pub(crate) fn data_bytes(max_message_size: usize) -> usize {
     let page = rustix::param::page_size();
     (max_message_size + CHUNK_MARGIN_BYTES + 1).next_multiple_of(page)
@@ -43,8 +43,8 @@ pub(crate) struct Ring {
 }
 
 impl Ring {
-    /// Makes the files `<name>-header` and `<name>-data` in the directory `dir`, whose path is `path`, and gives
-    /// them to a user.
+    /// Creates the files `<name>-header` and `<name>-data` in the directory `dir`, whose path is `path`, and sets their
+    /// owner.
     pub(crate) fn create(
         dir: impl AsFd,
         path: &str,
@@ -63,7 +63,8 @@ impl Ring {
         ring.header.semaphore(SEMAPHORE)?.init(0);
         ring.header.store(REFERENCES, 1)?;
         for file in [&header_file, &data_file] {
-            // Only root may give files away; without that right only a client of our own user can open them.
+            // Only root may change a file's owner. Without that privilege, only clients running as the same user can open
+            // them.
             match sys::shm::change_owner(file, owner.0, owner.1) {
                 Ok(()) | Err(sys::Errno::PERM | sys::Errno::INVAL) => {}
                 Err(e) => return Err(e),
@@ -108,12 +109,12 @@ impl Ring {
         self.header.load(REFERENCES).unwrap_or(0)
     }
 
-    /// Gives up one side's reference.
+    /// Releases one side's reference.
     pub(crate) fn release(&self) {
         let _ = self.header.fetch_add(REFERENCES, u32::MAX);
     }
 
-    /// Flow control word: 0 go, else stop.
+    /// The flow control word: nonzero stops the client.
     pub(crate) fn flow(&self) -> u32 {
         self.header.load(FLOW).unwrap_or(0)
     }
@@ -236,7 +237,7 @@ mod tests {
     }
 
     #[test]
-    fn full_ring_says_again_and_empties() {
+    fn full_ring_returns_again_until_drained() {
         let (writer, reader) = pair(1000);
         let mut sent = 0u32;
         while writer.write(&[&[7; 990], &sent.to_ne_bytes()]).is_ok() {
@@ -269,7 +270,7 @@ mod tests {
         }
 
         #[test]
-        fn rubbish_in_the_ring_never_panics(
+        fn corrupt_ring_never_panics(
             header in proptest::collection::vec(any::<u32>(), 3),
             semaphore in 0u32..5,
             words in proptest::collection::vec(any::<u32>(), 64),

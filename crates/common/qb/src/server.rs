@@ -13,7 +13,7 @@ use sys::{Errno, EventFd, Interest, Poller, Ready, TimerFd};
 
 /// Connections that may wait in the kernel to be accepted.
 const LISTEN_BACKLOG: i32 = 128;
-/// Accepted sockets that have not said hello yet; the oldest is dropped beyond this.
+/// Maximum accepted sockets that have not completed the handshake. Beyond this, the oldest is dropped.
 const MAX_PENDING: usize = 128;
 /// Connections accepted per [`Server::dispatch`].
 const ACCEPTS_PER_TURN: usize = 16;
@@ -21,8 +21,9 @@ const ACCEPTS_PER_TURN: usize = 16;
 const REQUESTS_PER_TURN: usize = 32;
 /// Bytes of requests after which it is another connection's turn.
 const BYTES_PER_TURN: usize = 64 * 1024;
-/// Queued bytes from which on a client lags, and how long after its last step it still counts as reading. A client that
-/// is held up while it waits for answers to its own requests does not read; this must be short enough not to matter then.
+/// The queue size at which a client counts as lagging, and how long after its last progress it still counts as reading. A
+/// client that is blocked waiting for responses to its own requests does not read, so this time must be short enough to be
+/// harmless in that case.
 const LAGGING_BYTES: usize = 2 * 1024 * 1024;
 const LAGGING_FOR_NS: u64 = 20_000_000;
 /// First and longest pause between two attempts to empty the queue of a client whose ring is full.
@@ -34,7 +35,7 @@ const TOKEN_TIMER: u64 = 1;
 const TOKEN_WAKE: u64 = 2;
 const FIRST_CONNECTION: u64 = 16;
 
-/// Names a connection for the life of the server; never used again.
+/// Identifies a connection for the life of the server; never reused.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct ConnId(pub u64);
 
@@ -48,7 +49,7 @@ pub enum ServerEvent {
     Disconnected(ConnId),
 }
 
-/// Decides whether a client may connect; the error is an errno that it is told (EAGAIN: not ready, EACCES: no).
+/// Decides whether a client may connect. The error is an errno sent to the client (EAGAIN: not ready; EACCES: denied).
 pub type Access = Box<dyn Fn(&Credentials) -> Result<(), i32> + Send>;
 
 /// Limits and policy of a server.
@@ -56,7 +57,7 @@ pub struct ServerOptions {
     /// Bytes of the largest message; clients that ask for more get what they ask, up to 64 MiB.
     pub max_message_size: usize,
     pub access: Access,
-    /// Connections at once; further ones are refused with EMFILE.
+    /// Maximum simultaneous connections; further ones are refused with EMFILE.
     pub max_connections: usize,
     /// Bytes kept per client when its ring is full; a client that lags further is disconnected.
     pub max_queue_bytes: usize,
@@ -106,7 +107,7 @@ pub struct Server {
     work: BTreeSet<u64>,
     /// Connections with messages that did not fit into a ring.
     queued: BTreeSet<u64>,
-    /// Connections with events that they have not been told of.
+    /// Connections with events for which no wake-up has been sent yet.
     unannounced: BTreeSet<u64>,
     retry: Duration,
     events: VecDeque<ServerEvent>,
@@ -139,7 +140,7 @@ impl Server {
         })?;
         if let Some(path) = &socket_file {
             use std::os::unix::fs::PermissionsExt;
-            // The access check decides, not the file's mode.
+            // Access is controlled by the access check, not by the file's mode.
             let _ = std::fs::set_permissions(path, std::fs::Permissions::from_mode(0o777));
         }
         Self::assemble(name, socket_file, options, listener)
@@ -186,7 +187,7 @@ impl Server {
         &self.name
     }
 
-    /// Clients that connect from now on can take and send messages of so many bytes, up to 64 MiB.
+    /// Sets the maximum message size for new connections, up to 64 MiB.
     pub fn set_max_message_size(&mut self, bytes: usize) {
         self.options.max_message_size = bytes.clamp(MIN_MESSAGE_BYTES, MAX_MESSAGE_BYTES);
     }
@@ -206,7 +207,7 @@ impl Server {
         self.connections.iter().map(|(id, connection)| (ConnId(*id), connection.pid, connection.stats()))
     }
 
-    /// All counters start anew.
+    /// Resets all counters.
     pub fn clear_stats(&mut self) {
         self.connections.values_mut().for_each(Connection::clear_stats);
     }
@@ -245,15 +246,15 @@ impl Server {
         Ok(())
     }
 
-    /// [`Server::event`] for many events in a row, each given in parts: the client is told of all of them by
-    /// [`Server::wake_clients`], which must follow.
+    /// As [`Server::event`], for batching events, each given in parts. Does not wake the client; [`Server::wake_clients`]
+    /// must be called afterwards.
     pub fn event_quietly(&mut self, conn: ConnId, parts: &[&[u8]]) -> Result<(), Error> {
         self.send(conn, Channel::Event, parts)?;
         self.unannounced.insert(conn.0);
         Ok(())
     }
 
-    /// Tells the clients of the events that were sent quietly.
+    /// Wakes the clients whose events were sent without a wake-up.
     pub fn wake_clients(&mut self) {
         self.refill();
         while let Some(id) = self.unannounced.pop_first() {
@@ -269,7 +270,7 @@ impl Server {
         }
     }
 
-    /// True while a client that does read has much left to read: a reason to send it less.
+    /// True while an actively reading client has a large backlog, so the caller should send less.
     pub fn is_lagging(&self) -> bool {
         let now_ns = sys::clock::monotonic_ns();
         self.queued.iter().filter_map(|id| self.connections.get(id)).any(|connection| {
@@ -297,7 +298,7 @@ impl Server {
         }
     }
 
-    /// Ends a connection. No `Disconnected` follows.
+    /// Closes a connection. No `Disconnected` event follows.
     pub fn disconnect(&mut self, conn: ConnId) {
         self.forget(conn.0);
         self.events.retain(|event| match event {
@@ -317,7 +318,7 @@ impl Server {
                 }
                 Ok(())
             }
-            // The caller's mistake, not the client's.
+            // This is the caller's error, not the client's.
             Err(error @ Error::TooBig { .. }) => Err(error),
             Err(_) => {
                 self.lose(conn.0);
@@ -406,7 +407,7 @@ impl Server {
             alive &= connection.drain_wakeups();
         }
         if !alive || event.hangup {
-            // Requests that the client wrote before it left still count.
+            // Requests that the client wrote before disconnecting are still delivered.
             for _ in 0..REQUESTS_PER_TURN {
                 match connection.next_request() {
                     NextRequest::Message(bytes) if !connection.stopped => {
@@ -480,7 +481,7 @@ impl Server {
         }
     }
 
-    /// Tells the poller what the connection needs, if that changed.
+    /// Updates the connection's poller registration if its interest changed.
     fn watch(&mut self, id: u64) {
         let Some(connection) = self.connections.get_mut(&id) else { return };
         let wanted = connection.wanted_interest();
@@ -510,7 +511,7 @@ impl Server {
     }
 }
 
-/// Takes some requests of one connection; false if the client is to be given up.
+/// Reads a batch of requests from one connection. Returns false if the client must be disconnected.
 fn take_some(connection: &mut Connection, id: u64, events: &mut VecDeque<ServerEvent>) -> bool {
     let mut bytes_taken = 0;
     for _ in 0..REQUESTS_PER_TURN {

@@ -69,12 +69,12 @@ fn answer(server: &mut Server, conn: ConnId, bytes: &[u8]) {
 }
 
 #[test]
-fn nobody_listening_is_told_apart() {
+fn missing_server_has_its_own_error() {
     assert!(matches!(Client::connect(&name(), 8192), Err(ConnectError::NotRunning { .. })));
 }
 
 #[test]
-fn refusals_are_told_apart() {
+fn refusals_have_distinct_errors() {
     let name = name();
     let answers = Arc::new(AtomicU32::new(0));
     let count = Arc::clone(&answers);
@@ -132,7 +132,7 @@ fn events_beyond_the_ring_arrive_in_order() {
 }
 
 #[test]
-fn a_client_that_never_reads_is_dropped_and_others_live() {
+fn only_the_client_that_never_reads_is_dropped() {
     let name = name();
     let mut options = ServerOptions::new(16 * 1024);
     options.max_queue_bytes = 100_000;
@@ -185,16 +185,16 @@ fn flow_control_stops_and_resumes() {
 }
 
 #[test]
-fn rubbish_ends_only_its_sender() {
+fn garbage_disconnects_only_its_sender() {
     let name = name();
     let echo = Echo::start(&name, ServerOptions::new(16 * 1024));
     let mut good = Client::connect(&name, 8192).unwrap();
-    // Rubbish instead of a greeting, a half greeting, a greeting that never comes.
+    // Garbage instead of a handshake, a partial handshake, and no handshake at all.
     let socket = || sys::socket::unix_connect(sys::socket::UnixAddress::Abstract(&name)).unwrap();
     let (a, b, _c) = (socket(), socket(), socket());
     sys::socket::send(&a, &[0x55; 4000]).unwrap();
     sys::socket::send(&b, &[0xFF; 7]).unwrap();
-    // Headers that lie about the length.
+    // Headers with a wrong length.
     for (id, size) in [(1, 1_000_000), (1, -5), (1, 3), (1, 17), (-3, 16)] {
         let mut bad = Client::connect(&name, 8192).unwrap();
         bad.send(&RequestHeader { id, size }.encode()).unwrap();
@@ -208,7 +208,7 @@ fn rubbish_ends_only_its_sender() {
 }
 
 #[test]
-fn truncated_rings_end_only_their_owner() {
+fn truncated_rings_disconnect_only_their_owner() {
     let name = name();
     let echo = Echo::start(&name, ServerOptions::new(16 * 1024));
     let mut good = Client::connect(&name, 8192).unwrap();
@@ -228,7 +228,7 @@ fn truncated_rings_end_only_their_owner() {
     assert_eq!(own_directories(&name).len(), 0);
 }
 
-/// Directories of rings of a service between this process and itself.
+/// The ring directories of a service's connections from this process to itself.
 fn own_directories(service: &str) -> Vec<std::path::PathBuf> {
     let prefix = format!("qb-{0}-{0}-", std::process::id());
     std::fs::read_dir("/dev/shm")
@@ -274,7 +274,7 @@ fn no_request_of_a_busy_client_is_overlooked() {
         let mut client = Client::connect(&name, 10_000).unwrap();
         for number in 0..5_001u32 {
             if number == 5_000 {
-                // The last one comes when the server has gone to sleep.
+                // The last one arrives after the server has gone idle.
                 std::thread::sleep(Duration::from_millis(300));
             }
             let request = message(1, &number.to_ne_bytes());
@@ -299,7 +299,7 @@ fn no_request_of_a_busy_client_is_overlooked() {
 }
 
 #[test]
-fn sleeping_clients_are_told_of_every_event() {
+fn sleeping_clients_are_woken_for_every_event() {
     let name = name();
     let mut server = Server::bind(&name, ServerOptions::new(10_000)).unwrap();
     let client = std::thread::spawn(move || {

@@ -1,4 +1,4 @@
-//! The reference's own client program against a small server of ours.
+//! Corosync's own client program against a minimal Relevo server.
 
 #![allow(clippy::unwrap_used)]
 
@@ -61,12 +61,12 @@ fn serve(server: &mut Server, child: &mut std::process::Child) -> Vec<ServerEven
 }
 
 #[test]
-fn the_reference_client_reads_a_key_from_our_server() {
+fn upstream_client_reads_a_key_from_our_server() {
     if !std::path::Path::new(PROGRAM).exists() {
         test_support::skip!("{PROGRAM} is not installed");
         return;
     }
-    // Abstract sockets belong to a network namespace: a private one keeps away from a real cluster.
+    // Abstract sockets belong to a network namespace, so a private one isolates the test from any real cluster.
     if unshare(Kinds::NET).is_err() {
         test_support::skip!("no right to make a network namespace");
         return;
