@@ -1,7 +1,7 @@
 //! The cluster options that are in force.
 //!
-//! The scheduler decides by them, and the controller and the fencer act by them. All read them here: if two of them disagreed,
-//! for example on whether fencing is on, a resource could run twice.
+//! The scheduler, the controller and the fencer all read the options through this module. If two of them disagreed, for
+//! example on whether fencing is enabled, a resource could run twice.
 
 use base::iso8601::{Moment, Time};
 use base::parse_bool;
@@ -11,7 +11,7 @@ use crate::nvset::SetKind;
 use crate::rules::{RuleInput, unpack_table};
 use crate::text::{Table, is_int, is_interval};
 
-/// Id of the set of cluster options that outranks all others, whatever their scores.
+/// ID of the cluster option set that takes precedence over all others, regardless of score.
 pub const FIRST_SET: &str = "cib-bootstrap-options";
 
 /// Name, older name and default of a cluster option that the scheduler reads.
@@ -95,7 +95,7 @@ impl Known {
     }
 }
 
-/// The values of all sets whose rules hold at one moment, each from the set with the highest rank.
+/// The option values at one point in time, each from the highest-priority set whose rule is satisfied.
 #[derive(Debug, Clone, Default)]
 pub struct ClusterOptions(Table);
 
@@ -105,7 +105,7 @@ impl ClusterOptions {
         ClusterOptions::unpack(cib, section.map(|section| section.id()), now, &mut None)
     }
 
-    /// `next_change` becomes the earliest time at which a rule may give another answer.
+    /// Sets `next_change` to the earliest time at which a rule's result may change.
     pub fn unpack(
         cib: &Document,
         section: Option<NodeId>,
@@ -117,7 +117,8 @@ impl ClusterOptions {
         ClusterOptions(values)
     }
 
-    /// An option of the scheduler is also found under its older name, and has its default if it is missing or not valid.
+    /// Looks up an option. A scheduler option is also found under its legacy name, and falls back to its default if it is
+    /// missing or invalid.
     pub fn get(&self, name: &str) -> Option<&str> {
         let Some(known) = KNOWN.iter().find(|known| known.name == name) else { return self.0.get(name) };
         Some(known.configured(&self.0).filter(|value| valid(known.kind, value)).unwrap_or(known.default))
@@ -165,7 +166,7 @@ mod tests {
 
     /// The order is that of Pacemaker Explained, "Cluster Options" and "Using Rules to Control Cluster Options".
     #[test]
-    fn the_set_with_the_highest_rank_counts_if_its_rule_holds() {
+    fn highest_priority_set_wins_if_its_rule_is_satisfied() {
         let until =
             |end: &str| format!("<rule id='r'><date_expression id='d' operation='lt' end='{end}'/></rule>");
         let value = |sets: &[(&str, &str, &str)]| options("dc-deadtime", sets).interval_ms("dc-deadtime");
@@ -180,7 +181,7 @@ mod tests {
     }
 
     #[test]
-    fn a_typing_error_does_not_switch_fencing_off() {
+    fn a_typo_does_not_disable_fencing() {
         let is_on = |value| options("stonith-enabled", &[("id='a'", "", value)]).is_on("fencing-enabled");
         assert_eq!(["false", "No", "0", "flase", ""].map(is_on), [false, false, false, true, true]);
     }

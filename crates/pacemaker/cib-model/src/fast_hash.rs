@@ -1,10 +1,10 @@
-//! The maps of a decision: they are asked for every history entry, and some are walked through, so the same
-//! configuration must always give the same order.
+//! Hash maps for the scheduler. They are queried for every history entry, so they must be fast. Some are iterated, so the
+//! same configuration must always give the same order.
 
 use std::collections::HashMap;
 
 use foldhash::fast::FixedState;
 
-/// A map with a quick hash that has no chance in it. It does not withstand made-up collisions: its keys come from
-/// whoever may change the configuration, and may do worse.
+/// A map with a fast, deterministic hash. It is not resistant to crafted collisions, but its keys come from users who can
+/// change the configuration and could already do worse.
 pub type FastMap<K, V> = HashMap<K, V, FixedState>;

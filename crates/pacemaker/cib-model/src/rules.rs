@@ -12,7 +12,7 @@ use crate::text::{
     Str, Table, compare_versions, fitting_int, interval_ms, is_interval, parse_double, parse_int,
 };
 
-/// What a rule may ask about.
+/// The inputs that a rule can test.
 #[derive(Clone, Copy)]
 pub struct RuleInput<'a> {
     pub now: Moment,
@@ -70,7 +70,7 @@ pub fn evaluate(
     Evaluation::new(doc, input, next_change).rule(rule, 0)
 }
 
-/// The expressions because of which a rule holds; none if it does not hold.
+/// The expressions that satisfy a rule; empty if the rule is not satisfied.
 pub fn satisfied_expressions(doc: &Document, rule: NodeId, input: &RuleInput<'_>) -> Vec<NodeId> {
     let mut next_change = None;
     let mut evaluation = Evaluation::new(doc, input, &mut next_change);
@@ -449,7 +449,7 @@ pub fn unpack_table(
     })
 }
 
-/// Boolean attribute of an element; `None` if absent or no boolean.
+/// A boolean attribute of an element; `None` if it is absent or not a boolean.
 pub fn bool_attr(doc: &Document, node: NodeId, name: &str) -> Option<bool> {
     doc.attr(node, name).and_then(parse_bool)
 }
@@ -485,7 +485,7 @@ mod tests {
 
     /// Pacemaker 3.0.2's answers to "is `a` less than, is it equal to `b`?".
     #[test]
-    fn values_that_are_hardly_numbers() {
+    fn numeric_comparison_edge_cases() {
         for (a, b, kind, order) in [
             ("10", "0x10", "number", Ordering::Less),
             ("0X1.8p1", "2abc", "number", Ordering::Greater),
@@ -507,7 +507,7 @@ mod tests {
     }
 
     #[test]
-    fn a_bad_interval_is_not_that_of_a_probe() {
+    fn invalid_interval_does_not_match_a_probe() {
         let doc = |interval: &str| {
             let text =
                 format!("<rule id='r'><op_expression id='o' name='monitor' interval='{interval}'/></rule>");

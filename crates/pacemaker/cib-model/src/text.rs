@@ -1,4 +1,4 @@
-//! Shared strings, and the small parsers for what administrators and histories write.
+//! Shared strings, and small parsers for values in the configuration and in histories.
 
 use std::borrow::Borrow;
 use std::cmp::Ordering;
@@ -162,7 +162,7 @@ pub fn parse_int(text: &str) -> Option<i64> {
     leading_int(text).map(|(value, _)| value)
 }
 
-/// As the reference's "scan with minimum": clipped to 32 bits, `minimum` if absent, bad or smaller.
+/// As upstream's "scan with minimum": clamps to 32 bits, and returns `minimum` if the value is absent, invalid or smaller.
 pub fn min_int(text: Option<&str>, minimum: i32) -> i32 {
     let value = text.and_then(parse_int).unwrap_or(i64::from(minimum));
     value.clamp(i64::from(minimum), i64::from(i32::MAX)) as i32
@@ -174,12 +174,12 @@ pub fn parse_uint(text: Option<&str>) -> u32 {
     u32::try_from(value).unwrap_or(0)
 }
 
-/// An interval or time-out in milliseconds. 0 if bad.
+/// An interval or timeout in milliseconds; 0 if invalid.
 pub fn interval_ms(text: Option<&str>) -> u32 {
     text.and_then(scheduler_interval_ms).map_or(0, |ms| ms.clamp(0, i64::from(u32::MAX)) as u32)
 }
 
-/// Whether a cluster option that is an interval may have this value; others count as not given.
+/// Whether this is a valid value for an interval cluster option. Invalid values are treated as unset.
 pub fn is_interval(text: &str) -> bool {
     scheduler_interval_ms(text).is_some_and(|ms| ms >= 0) && (text.starts_with('P') || is_int(text))
 }
@@ -205,13 +205,13 @@ pub fn parse_double(text: &str) -> Option<f64> {
     if value.is_infinite() && !is_word {
         return None;
     }
-    // The reference takes each zero for too small a number that is written with anything else than these.
+    // Upstream treats a zero result as underflow if the text contains any characters other than these.
     let read = text.get(..text.len() - rest.len())?;
     let is_small = value.abs() <= f64::MIN_POSITIVE && !read.chars().all(|c| "0.eE".contains(c));
     (!is_small).then_some(sign * value)
 }
 
-/// The longest decimal number, or word for one, at the start of a text, and what follows it.
+/// The longest decimal number, or keyword for one, at the start of a text, and the remaining text.
 fn leading_decimal(text: &str) -> Option<(f64, &str)> {
     let begins_with = |word: &&str| text.get(..word.len()).is_some_and(|t| t.eq_ignore_ascii_case(word));
     let word = ["infinity", "inf", "nan"].into_iter().find(begins_with);
@@ -273,7 +273,7 @@ fn exponent(text: &str) -> Option<(i32, &str)> {
     Some((value.clamp(-5000, 5000) as i32, rest))
 }
 
-/// Whole seconds of a time-out: rounded, but never 0 unless the time-out is 0.
+/// A timeout in whole seconds: rounded, but never 0 unless the timeout is 0.
 pub fn ms_to_s(ms: u32) -> u32 {
     match ms {
         0 => 0,
@@ -282,7 +282,7 @@ pub fn ms_to_s(ms: u32) -> u32 {
     }
 }
 
-/// Compares names as the reference sorts nodes: case-blind, runs of digits by value.
+/// Compares names as upstream sorts nodes: case-insensitively, with runs of digits compared by value.
 pub fn numeric_cmp(a: &str, b: &str) -> Ordering {
     let (mut a, mut b) = (a.as_bytes(), b.as_bytes());
     while let (Some(x), Some(y)) = (a.first(), b.first()) {
@@ -328,7 +328,7 @@ pub fn compare_versions(a: &str, b: &str) -> Ordering {
     }
 }
 
-/// The numbers of a version, up to the first point that no digit follows, or to anything else.
+/// The numeric components of a version, up to the first dot not followed by a digit, or any other character.
 fn version_parts(text: &str) -> impl Iterator<Item = i64> {
     let text = text.trim_start();
     let end = text.bytes().take_while(|byte| byte.is_ascii_digit() || *byte == b'.').count();
@@ -337,14 +337,14 @@ fn version_parts(text: &str) -> impl Iterator<Item = i64> {
 
 /// `RSC_TASK_INTERVAL`: the name of an operation.
 pub fn op_key(rsc: &str, task: impl AsRef<str>, interval_ms: u32) -> Str {
-    // A large cluster makes a million of these, and formatting takes longer than the rest.
+    // A large cluster creates a million keys, and formatting would dominate the cost.
     let mut key = SmolStrBuilder::new();
     for part in [rsc, "_", task.as_ref()] {
         key.push_str(part);
     }
     match interval_ms {
         0 => key.push_str("_0"),
-        // Memory takes any number.
+        // Writing to memory cannot fail.
         _ => drop(write!(key, "_{interval_ms}")),
     }
     Str(key.finish())
@@ -425,8 +425,7 @@ pub fn meta_name(name: &str) -> Str {
     format!("CRM_meta_{}", name.replace('-', "_")).into()
 }
 
-/// Sorts exactly as the reference's merge sort does, also when the order is not a total one:
-/// which element wins then is visible in its decisions.
+/// Sorts exactly as upstream's merge sort does, even if the order is not total, because the result then affects scheduling.
 pub fn merge_sort<T: Copy>(list: &mut [T], cmp: &mut dyn FnMut(T, T) -> Ordering) {
     let n = list.len();
     if n < 2 {
@@ -451,7 +450,7 @@ pub fn merge_sort<T: Copy>(list: &mut [T], cmp: &mut dyn FnMut(T, T) -> Ordering
     list.copy_from_slice(&merged);
 }
 
-/// A duration in the units that fit it.
+/// Formats a duration in suitable units.
 pub fn readable_interval(ms: u32) -> String {
     const UNITS: [(u32, &str); 3] = [(86_400_000, "d"), (3_600_000, "h"), (60_000, "m")];
     let (mut out, mut rest) = (String::new(), ms);
@@ -478,9 +477,9 @@ mod tests {
 
     use super::*;
 
-    /// Every text of these letters: the number is the longest beginning that is one.
+    /// For every string of these characters, the parsed number is the longest valid prefix.
     #[test]
-    fn a_number_ends_where_it_must() {
+    fn longest_numeric_prefix_is_parsed() {
         let mut texts = vec![String::new()];
         for _ in 0..5 {
             let longer = texts.iter().flat_map(|text| "1.e-+x".chars().map(move |c| format!("{text}{c}")));
@@ -522,7 +521,7 @@ mod tests {
     }
 
     #[test]
-    fn options_that_are_no_interval_count_as_not_given() {
+    fn invalid_interval_options_count_as_unset() {
         let all =
             ["0", "5", "1h", "-0", "PT5S", "-5", "-1min", "P", "PT-5S", "x", "", "99999999999999999999s"];
         let good: Vec<&str> = all.into_iter().filter(|text| is_interval(text)).collect();

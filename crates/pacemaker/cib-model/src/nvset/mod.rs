@@ -33,7 +33,7 @@ pub fn append_with_id(
     set
 }
 
-/// Meta attributes of something that is being made. An empty value is one here, which hides a default.
+/// Adds the meta-attributes of a newly created element. An empty value is stored here, and overrides a default.
 pub fn first_meta(doc: &mut Document, owner: NodeId, pairs: &[(&str, &str)]) {
     if !pairs.is_empty() {
         let set = append(doc, owner, "meta_attributes", &[]);
@@ -41,7 +41,7 @@ pub fn first_meta(doc: &mut Document, owner: NodeId, pairs: &[(&str, &str)]) {
     }
 }
 
-/// So many characters of its name are in the id of a property, of a default, and of what `resource meta` adds.
+/// How many characters of the name appear in the ID of a property, a default, or a pair added by `resource meta`.
 const BRIEF_NAME_CHARS: usize = 20;
 
 /// Sets, changes, or (empty value) removes one pair.
@@ -49,7 +49,7 @@ pub fn set_pair(doc: &mut Document, set: NodeId, name: &str, value: &str) {
     put_pair(doc, set, name, value, name);
 }
 
-/// The same where ids are kept short. Further pairs of the name, which other tools may have left, go.
+/// As [`set_pair`], with a shortened ID. Duplicate pairs with this name, which other tools may have left, are removed.
 pub fn set_brief_pair(doc: &mut Document, set: NodeId, name: &str, value: &str) {
     let named = doc.element(set).children_named("nvpair").filter(|pair| pair.attr("name") == Some(name));
     let further: Vec<NodeId> = named.skip(1).map(Element::id).collect();
@@ -78,13 +78,13 @@ fn pair_id(doc: &Document, set: NodeId, end: &str) -> String {
     id::sanitize(&format!("{}-{end}", doc.attr(set, "id").unwrap_or_default()))
 }
 
-/// The owner's first set of this kind; it is made at the end when one of these pairs has a value to be stored.
+/// The owner's first set of this kind. If there is none, one is appended when any of these pairs has a value to store.
 pub fn set_for(doc: &mut Document, owner: NodeId, kind: &str, pairs: &[(&str, &str)]) -> Option<NodeId> {
     let is_needed = pairs.iter().any(|(_, value)| !value.is_empty());
     doc.child(owner, kind).or_else(|| is_needed.then(|| append(doc, owner, kind, &[])))
 }
 
-/// Changes the owner's first set of this kind, making it at the end when a value is to be stored.
+/// Updates the owner's first set of this kind, appending one if needed to store a value.
 pub fn update(doc: &mut Document, owner: NodeId, kind: &str, pairs: &[(&str, &str)]) {
     let Some(set) = set_for(doc, owner, kind, pairs) else { return };
     for (name, value) in pairs {
@@ -92,13 +92,12 @@ pub fn update(doc: &mut Document, owner: NodeId, kind: &str, pairs: &[(&str, &st
     }
 }
 
-/// Sets or (empty value) removes a meta attribute by which the cluster is told what to do with a resource. A new set
-/// for it comes first.
+/// Sets a meta-attribute that controls a resource, or removes it if the value is empty. A newly created set is placed first.
 pub fn set_meta(doc: &mut Document, owner: NodeId, name: &str, value: &str) {
     set_meta_of_all(doc, [owner], name, value);
 }
 
-/// The same for many resources.
+/// As [`set_meta`], for many resources.
 pub fn set_meta_of_all(
     doc: &mut Document,
     owners: impl IntoIterator<Item = NodeId>,
@@ -146,7 +145,7 @@ pub fn update_first(doc: &mut Document, owner: NodeId, kind: &str, pairs: &[(&st
     }
 }
 
-/// Value in any of the owner's sets of this kind; the first one counts.
+/// Looks up a value in the owner's sets of this kind; the first match wins.
 pub fn value<'a>(owner: Element<'a>, kind: &'a str, name: &str) -> Option<&'a str> {
     owner
         .children_named(kind)
@@ -168,12 +167,12 @@ pub fn pairs(set: Element<'_>) -> Vec<(String, String)> {
     all
 }
 
-/// Pairs of a set for programs: in ascending order of their ids, which is nearly that of their names.
+/// A set's pairs for machine-readable output, sorted by ID, which is nearly the same as by name.
 pub fn in_order(set: Element<'_>) -> Vec<(&str, &str)> {
     by_id(set).into_iter().filter_map(|pair| Some((pair.attr("name")?, pair.attr("value")?))).collect()
 }
 
-/// A pair with an empty id has been added for the display, and comes last.
+/// A pair with an empty ID was added only for display, and sorts last.
 pub fn by_id(set: Element<'_>) -> Vec<Element<'_>> {
     let mut pairs: Vec<Element<'_>> = set.children_named("nvpair").collect();
     pairs.sort_by_key(|pair| (pair.attr("id") == Some(""), pair.attr("id")));
