@@ -1,5 +1,5 @@
-//! `Dummy`: a resource that does nothing but remember whether it was started. For trying things out. Two packages have
-//! an agent of this name; they differ in details, which these two share.
+//! `Dummy`: a resource for testing that only records whether it was started. Two packages provide an agent with this name,
+//! and the two variants here reproduce their differences.
 
 use std::path::{Path, PathBuf};
 
@@ -28,7 +28,7 @@ pub(crate) const OF_PACEMAKER: Agent = Agent {
     is_instant: |_, _| true,
 };
 
-/// Deeper looks and these parameters are for tests of the manager: they take time or fail on purpose.
+/// Higher check levels and these parameters exist for testing Pacemaker: they delay or fail on purpose.
 fn foreign(parameters: &Parameters) -> Option<String> {
     let odd = ["op_sleep", "fail_start_on", "envfile"]
         .into_iter()
@@ -38,11 +38,11 @@ fn foreign(parameters: &Parameters) -> Option<String> {
     Some(format!("{odd} is for the agent of the package pacemaker-resource-agents only"))
 }
 
-/// Where agents keep their state: of the package resource-agents, and of Pacemaker.
+/// The state directories of the resource-agents package and of Pacemaker.
 const HEARTBEAT_STATES: &str = "/run/resource-agents";
 const PACEMAKER_STATES: &str = "/run";
 
-/// Where an instance remembers its state: where the packaged agent does, so that each finds what the other has started.
+/// An instance's state file. It is the same as the packaged agent's, so that each agent detects what the other started.
 pub(crate) fn state_file(agent: &str, parameters: &Parameters) -> PathBuf {
     if let Some(path) = parameters.text("state") {
         return PathBuf::from(path);
@@ -58,7 +58,7 @@ pub(crate) fn state_file(agent: &str, parameters: &Parameters) -> PathBuf {
     Path::new(PACEMAKER_STATES).join(format!("{agent}-{name}.state"))
 }
 
-/// Writes a state; only the directory of the agents' own states is made for it.
+/// Writes the state file. Only the agents' default state directory is created if missing.
 pub(crate) fn remember(file: &Path, text: &str) -> Result<(), Outcome> {
     let parent = file.parent().filter(|parent| *parent == Path::new(HEARTBEAT_STATES));
     let written = parent.map_or(Ok(()), std::fs::create_dir_all).and_then(|()| std::fs::write(file, text));
@@ -72,7 +72,7 @@ fn run(action: &Task, parameters: &Parameters) -> Outcome {
         Task::Start | Task::MigrateFrom => start(&file),
         Task::ReloadAgent if is_pacemakers => start(&file),
         Task::Stop | Task::MigrateTo => {
-            // What cannot be removed is seen by the next monitor, as with the packaged agents.
+            // As with the packaged agents, the next monitor detects a file that could not be removed.
             let _ = std::fs::remove_file(&file);
             Outcome::of(OcfExit::OK)
         }
@@ -165,9 +165,9 @@ mod tests {
         assert_eq!(run(&"dance".into(), &parameters).exit, OcfExit::UNIMPLEMENTED);
     }
 
-    /// A live migration ends it here and begins it there.
+    /// A live migration stops the resource on the source and starts it on the target.
     #[test]
-    fn a_migration_moves_it() {
+    fn migration_moves_the_resource() {
         let file = std::env::temp_dir().join(format!("relevo-dummy-moved-{}", std::process::id()));
         let parameters = Parameters::new("d", [("state".to_string(), file.display().to_string())]);
         assert_eq!(run(&Task::MigrateFrom, &parameters).exit, OcfExit::OK);
@@ -177,7 +177,7 @@ mod tests {
     }
 
     #[test]
-    fn states_lie_where_the_packaged_agents_have_them() {
+    fn state_file_paths_match_the_packaged_agents() {
         let of = |provider: &str, instance: &str, unique: &str| {
             let meta = [("CRM_meta_globally_unique".to_string(), unique.to_string())];
             let parameters = Parameters::new(instance, meta).of_provider(provider);

@@ -1,4 +1,4 @@
-//! The OCF interface of a program: action as first word, parameters in the environment.
+//! The OCF calling convention: the action is the first argument, and parameters are in the environment.
 
 use std::collections::BTreeMap;
 use std::ffi::OsString;
@@ -11,7 +11,7 @@ use crate::{Agent, Outcome};
 const PREFIX: &str = "OCF_RESKEY_";
 pub(crate) const PROVIDER: &str = "OCF_RESOURCE_PROVIDER";
 const REASON: &str = "ocf-exit-reason:";
-/// How closely a monitor looks: the one parameter without the prefix.
+/// The monitor's check level, which is the only parameter without the prefix.
 pub(crate) const CHECK_LEVEL: &str = "OCF_CHECK_LEVEL";
 
 /// Parameters of a resource by name, `CRM_meta_*` included, the name of the instance, and that of the agent's provider.
@@ -53,7 +53,7 @@ impl Parameters {
     }
 
     pub fn is_true(&self, name: &str, default: bool) -> bool {
-        // What the packaged agents take for true.
+        // The values that the packaged agents treat as true.
         match self.text(name) {
             Some("yes" | "true" | "1" | "YES" | "TRUE" | "True" | "ja" | "on" | "ON") => true,
             Some(_) => false,
@@ -61,13 +61,13 @@ impl Parameters {
         }
     }
 
-    /// A number, or the default; `None` when the text is no number.
+    /// A numeric parameter, or the default if it is unset. Returns `None` if it is not a number.
     pub fn number(&self, name: &str, default: u64) -> Option<u64> {
         self.text(name).map_or(Some(default), |text| text.parse().ok())
     }
 }
 
-/// Runs an agent as a program; gives its exit status.
+/// Runs an agent as a program and returns its exit status.
 pub fn run_as_program(agent: &Agent, arguments: &[OsString]) -> i32 {
     let action = arguments.first().and_then(|word| word.to_str()).unwrap_or("");
     if matches!(action, "meta-data" | "metadata") {
@@ -81,7 +81,7 @@ pub fn run_as_program(agent: &Agent, arguments: &[OsString]) -> i32 {
     let (action, parameters) = (&Task::from(action), Parameters::from_environment());
     let Outcome { exit, reason } = match ((agent.foreign)(&parameters), action) {
         (None, _) => (agent.run)(action, &parameters),
-        // What could not be started is not running.
+        // A resource that could not have been started is not running.
         (Some(_), Task::Stop) => Outcome::of(OcfExit::OK),
         (Some(_), Task::Monitor | Task::Status) => Outcome::of(OcfExit::NOT_RUNNING),
         (Some(reason), _) => Outcome::because(OcfExit::NOT_CONFIGURED, reason),
@@ -97,14 +97,14 @@ pub(crate) struct Described {
     pub name: &'static str,
     pub kind: &'static str,
     pub required: bool,
-    /// What else is to be known of it, as attributes: `unique="1"`, `reloadable="1"`.
+    /// Additional XML attributes: `unique="1"`, `reloadable="1"`.
     pub marks: &'static str,
     pub default: &'static str,
     pub short: &'static str,
     pub long: &'static str,
 }
 
-/// Metadata of an agent, with the version of the interface that it follows. Actions: name, time-out, interval, role.
+/// An agent's metadata, with the OCF version that it implements. Each action is (name, timeout, interval, role).
 pub(crate) fn metadata(
     (name, version): (&str, &str),
     short: &str,

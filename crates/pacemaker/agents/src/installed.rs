@@ -1,4 +1,4 @@
-//! Which OCF agents this node has: packaged ones, and where those are missing the ones in this program.
+//! The OCF agents available on this node: packaged ones, with the built-in ones as a fallback.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -9,7 +9,8 @@ use crate::{AGENTS, Agent, find};
 
 /// Where packages put OCF agents.
 pub const DIRECTORY: &str = "/usr/lib/ocf/resource.d";
-/// Provider under which our agents are always there. Lists leave it out: they show what to configure.
+/// The provider under which the built-in agents are always available. Listings omit it, because they show the names to
+/// configure.
 const OWN_PROVIDER: &str = "relevo";
 
 /// An agent of this node.
@@ -20,7 +21,8 @@ pub enum Installed {
 }
 
 impl Installed {
-    /// The agent of that name below these directories. Ours stand in only where agents of packages belong.
+    /// Finds an agent in these directories. Built-in agents are a fallback only for the directory where packages install
+    /// agents.
     pub fn find(directories: &[PathBuf], provider: &str, name: &str) -> Option<Installed> {
         let is_plain = |part: &str| !part.is_empty() && !part.contains('/') && !part.starts_with('.');
         if !is_plain(provider) || !is_plain(name) {
@@ -31,7 +33,7 @@ impl Installed {
         packaged.or_else(|| own(directories, provider, name).map(Installed::Own))
     }
 
-    /// The program, without the action that it shall take.
+    /// The command that runs the agent, without the action argument.
     pub fn command(&self) -> Command {
         match self {
             Installed::Packaged(path) => Command::new(path),
@@ -64,12 +66,12 @@ pub fn all(directories: &[PathBuf]) -> BTreeSet<(String, String)> {
     found
 }
 
-/// Our agent of that name, whether or not a package has one too.
+/// The built-in agent with this name, even if a package also provides one.
 pub fn own(directories: &[PathBuf], provider: &str, name: &str) -> Option<&'static Agent> {
     find(provider, name).filter(|_| has_own(directories))
 }
 
-/// The administrator prefers the packaged agents to our own: `RELEVO_AGENTS=packaged` in the environment.
+/// Whether the administrator prefers packaged agents to built-in ones (`RELEVO_AGENTS=packaged` in the environment).
 pub fn prefers_packaged() -> bool {
     std::env::var_os("RELEVO_AGENTS").is_some_and(|choice| choice == "packaged")
 }
@@ -89,7 +91,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn ours_are_there_without_any_package_and_only_where_agents_belong() {
+    fn built_in_agents_need_no_package_but_only_in_the_default_directory() {
         let usual = [PathBuf::from(DIRECTORY)];
         for (provider, name) in [("heartbeat", "IPaddr2"), ("pacemaker", "Stateful"), ("relevo", "Dummy")] {
             assert!(Installed::find(&usual, provider, name).is_some(), "{provider}:{name}");

@@ -1,5 +1,5 @@
-//! Agents that ship with Relevo: ordinary OCF programs that any manager can run, and library calls
-//! for our own executor, which then needs no process.
+//! Agents that ship with Relevo. They are ordinary OCF programs that any cluster manager can run, and also library calls
+//! that Relevo's executor can make without starting a process.
 //!
 //! Read [`Agent`] first: a name, metadata, and a function from action and parameters to a [`Result`].
 //! [`find`] looks one up by provider and type.
@@ -16,12 +16,12 @@ use std::ffi::OsString;
 use base::Task;
 pub use environment::{Parameters, run_as_program};
 
-/// How an action ended.
+/// The result of an action.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Outcome {
     /// Exit status of the OCF API.
     pub exit: base::OcfExit,
-    /// Why, for people; empty when all is well.
+    /// A human-readable exit reason; empty on success.
     pub reason: String,
 }
 
@@ -35,19 +35,19 @@ impl Outcome {
     }
 }
 
-/// An agent in this program.
+/// A built-in agent.
 #[derive(Debug, Clone, Copy)]
 pub struct Agent {
     pub name: &'static str,
-    /// Providers under which it stands in for the packaged agent of the same name.
+    /// Providers for which it replaces the packaged agent of the same name.
     pub providers: &'static [&'static str],
     pub metadata: fn() -> String,
     pub run: fn(&Task, &Parameters) -> Outcome,
-    /// Why these parameters are left to the packaged agent, if they are.
+    /// The reason to delegate to the packaged agent for these parameters, if any.
     pub foreign: fn(&Parameters) -> Option<String>,
-    /// Whether the resource is certainly stopped, even with parameters that are left to the packaged agent.
+    /// Whether the resource is certainly stopped, even with parameters that only the packaged agent supports.
     pub is_stopped: fn(&Parameters) -> bool,
-    /// Whether an action never waits for anything: the executor may call it without a process.
+    /// Whether an action never blocks, so that the executor may call it in-process.
     pub is_instant: fn(&Task, &Parameters) -> bool,
 }
 
@@ -62,12 +62,12 @@ impl Agent {
 /// All agents.
 pub const AGENTS: &[Agent] = &[ipaddr2::AGENT, dummy::OF_HEARTBEAT, dummy::OF_PACEMAKER, stateful::AGENT];
 
-/// The agent that stands for `ocf:provider:name`.
+/// The built-in agent for `ocf:provider:name`.
 pub fn find(provider: &str, name: &str) -> Option<&'static Agent> {
     AGENTS.iter().find(|agent| agent.name == name && agent.providers.contains(&provider))
 }
 
-/// A program: the words after its name, to an exit status.
+/// A program's entry point: takes the arguments after its name and returns an exit status.
 pub type Entry = fn(Vec<OsString>) -> i32;
 
 /// Names under which the agents can be called as programs.
@@ -84,12 +84,12 @@ fn dummy_of_caller() -> &'static Agent {
     find(&provider, "Dummy").unwrap_or(&dummy::OF_HEARTBEAT)
 }
 
-/// As a program the agent ends before its announcements do; a copy of it sends the rest.
+/// When run as a program, the agent exits before all announcements are sent, so a second process sends the rest.
 fn ipaddr2_program(arguments: &[OsString]) -> i32 {
     let status = run_as_program(&ipaddr2::AGENT, arguments);
     let started = arguments.first().is_some_and(|action| action == Task::Start.as_str()) && status == 0;
     if started && let Ok(own) = std::env::current_exe() {
-        // Without it the neighbours learn a little later.
+        // If this fails, the neighbours only learn of the move a little later.
         let _ = std::process::Command::new(own)
             .args(["IPaddr2", "announce"])
             .stdin(std::process::Stdio::null())

@@ -1,4 +1,4 @@
-//! `Stateful`: as `Dummy`, with two roles. For trying out promotable clones.
+//! `Stateful`: like `Dummy`, but with two roles, for testing promotable clones.
 
 use std::path::Path;
 use std::time::Duration;
@@ -9,7 +9,7 @@ use crate::dummy::{remember, state_file};
 use crate::environment::{Described, metadata};
 use crate::{Agent, Outcome, Parameters};
 
-/// Sets its node's promotion score, for which it calls a program: so it needs a process itself.
+/// This agent runs a program to set its node's promotion score, so it needs its own process.
 pub(crate) const AGENT: Agent = Agent {
     name: "Stateful",
     providers: &["pacemaker", "relevo"],
@@ -41,7 +41,7 @@ fn run(action: &Task, parameters: &Parameters) -> Outcome {
             if state == Some(PROMOTED) {
                 return Outcome::of(OcfExit::RUNNING_PROMOTED);
             }
-            // What cannot be removed is seen by the next monitor, as with the packaged agent.
+            // As with the packaged agent, the next monitor detects a file that could not be removed.
             let _ = std::fs::remove_file(&file);
             Outcome::of(OcfExit::OK)
         }
@@ -79,7 +79,7 @@ fn monitor(parameters: &Parameters, state: Option<&str>) -> Outcome {
             return Outcome::because(OcfExit::UNKNOWN_ERROR, format!("'{other}' is no state"));
         }
     };
-    // A probe may be the first that this cluster hears of it.
+    // A probe may be the first time that this cluster sees the resource.
     if parameters.number("CRM_meta_interval", 0) == Some(0) {
         tell_score(parameters, &["-U", score(state.unwrap_or(UNPROMOTED))]);
     }
@@ -88,7 +88,7 @@ fn monitor(parameters: &Parameters, state: Option<&str>) -> Outcome {
 
 fn tell_score(parameters: &Parameters, words: &[&str]) {
     let name = format!("master-{}", parameters.instance.split(':').next().unwrap_or(""));
-    // Without a cluster (somebody tries the agent by hand) there is nobody to tell.
+    // Errors are ignored because the agent may be run by hand, without a cluster.
     let _ = std::process::Command::new("attrd_updater")
         .args(["-n", &name])
         .args(words)

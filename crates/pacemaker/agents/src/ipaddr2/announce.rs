@@ -1,5 +1,5 @@
-//! Telling the neighbours that the address has moved: gratuitous ARP, unsolicited neighbour
-//! advertisements (RFC 5227 section 3, RFC 4861 section 7.2.6).
+//! Announces to neighbours that the address has moved, with gratuitous ARP or unsolicited neighbour advertisements (RFC 5227
+//! section 3, RFC 4861 section 7.2.6).
 
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 use std::time::Duration;
@@ -15,8 +15,8 @@ use crate::Outcome;
 const BROADCAST: [u8; 6] = [0xff; 6];
 const MAC_BYTES: usize = 6;
 
-/// Sends `count` announcements, one per `interval`: the first at once, the rest on a thread of their
-/// own, so that the caller can say that the address is up.
+/// Sends `count` announcements, one per `interval`. The first is sent immediately and the rest from a background thread, so
+/// that the caller can report the address as up without waiting.
 pub fn announce_in_background(link: &Link, ip: IpAddr, count: u32, interval: Duration) {
     send(link, ip, count.min(1), Duration::ZERO);
     if count > 1 {
@@ -30,7 +30,7 @@ pub fn announce_in_background(link: &Link, ip: IpAddr, count: u32, interval: Dur
     }
 }
 
-/// Sends announcements now. An interface that takes none (a loop-back, a lost right) needs none: the
+/// Sends announcements now. It is not an error if the interface cannot send them (loopback, missing privilege), because the
 /// address itself is up.
 pub(super) fn send(link: &Link, ip: IpAddr, count: u32, interval: Duration) {
     let Ok(mac) = <[u8; MAC_BYTES]>::try_from(link.mac.as_slice()) else {
@@ -44,13 +44,13 @@ pub(super) fn send(link: &Link, ip: IpAddr, count: u32, interval: Duration) {
     for round in 0..count {
         if round > 0 {
             std::thread::sleep(interval);
-            // It may have moved to another node meanwhile: announcing it from here would lead the traffic astray.
+            // The address may have moved to another node, in which case announcing it here would misdirect traffic.
             if !is_here(link, ip) {
                 return;
             }
         }
         for frame in frames(mac, ip) {
-            // A full queue or a link that is down now: the next round may do better.
+            // The queue may be full or the link down; the next round may succeed.
             let _ = socket.send(&frame);
         }
     }
@@ -126,7 +126,7 @@ fn checksum(source: Ipv6Addr, destination: Ipv6Addr, body: &[u8]) -> u16 {
     !(sum as u16)
 }
 
-/// The announcements after the first, in this process.
+/// Sends the announcements after the first, in this process.
 pub(super) fn rest(kernel: &mut Rtnl, config: &Config) -> Outcome {
     let place = match place::find(kernel, config) {
         Ok(place) => place,
@@ -147,7 +147,7 @@ mod tests {
     const MAC: [u8; 6] = [2, 0, 0, 0, 0, 9];
 
     #[test]
-    fn an_address_that_is_gone_is_announced_no_more() {
+    fn removed_address_is_no_longer_announced() {
         use std::os::fd::AsFd;
         std::thread::spawn(|| {
             if sys::namespace::unshare(sys::namespace::Kinds::NET).is_err() {
@@ -172,7 +172,7 @@ mod tests {
             std::thread::sleep(interval * 2);
             assert!(count() >= 4);
             kernel.delete_address(far.index, ip, 16).unwrap();
-            // One that was on its way already.
+            // Allow for an announcement that was already in flight.
             std::thread::sleep(Duration::from_millis(5));
             count();
             std::thread::sleep(interval * 4);

@@ -1,4 +1,4 @@
-//! The agent's parameters, checked.
+//! Parsing and validation of the agent's parameters.
 
 use std::net::{IpAddr, Ipv4Addr};
 use std::time::Duration;
@@ -7,9 +7,9 @@ use crate::Parameters;
 
 const DEFAULT_ARP_COUNT: u64 = 5;
 const DEFAULT_ARP_INTERVAL_MS: u64 = 200;
-/// Most announcements, whatever is configured.
+/// Upper limit on the configured number of announcements.
 const MAX_ARP_COUNT: u64 = 1_000;
-/// Longest label, with the interface's name and the colon between them: what the kernel takes.
+/// The kernel's maximum label length, including the interface name and the colon.
 const MAX_LABEL: usize = 15;
 /// Networks from this length on have no room for a broadcast address.
 const NO_BROADCAST_FROM: u8 = 31;
@@ -68,7 +68,7 @@ impl Config {
     pub fn read(parameters: &Parameters) -> Result<Config, ConfigError> {
         let ip = parameters.text("ip").ok_or(ConfigError::MissingAddress)?;
         let ip: IpAddr = ip.parse().map_err(|_| ConfigError::invalid("ip", ip, "an address"))?;
-        // "netmask" is what the parameter was called once.
+        // "netmask" is the parameter's legacy name.
         let mask = parameters.text("cidr_netmask").or_else(|| parameters.text("netmask"));
         let broadcast = match parameters.text("broadcast") {
             None => Broadcast::OfInterface,
@@ -83,7 +83,7 @@ impl Config {
             value.ok_or_else(|| ConfigError::invalid(name, parameters.text(name).unwrap_or(""), "a number"))
         };
         let (nic, label) = match parameters.text("nic").map(|nic| nic.split_once(':').ok_or(nic)) {
-            // An older way to give a label; it goes first.
+            // The legacy way to specify a label, which takes precedence.
             Some(Ok((nic, label))) => (Some(nic), Some(label)),
             Some(Err(nic)) => (Some(nic), parameters.text("iflabel")),
             None => (None, parameters.text("iflabel")),

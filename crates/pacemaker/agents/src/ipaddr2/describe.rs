@@ -1,4 +1,4 @@
-//! The agent's metadata: names, types and defaults of the packaged agent, described in our words.
+//! The agent's metadata: the packaged agent's names, types and defaults, with Relevo's own descriptions.
 
 use crate::environment::{Described, metadata};
 

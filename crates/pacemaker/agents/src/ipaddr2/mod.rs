@@ -1,7 +1,7 @@
-//! `IPaddr2`: a floating address, with netlink and raw frames instead of a shell.
+//! `IPaddr2`: a virtual IP address, managed with netlink and raw frames instead of a shell.
 //!
-//! [`run`] carries out an action. Parameters, their meaning and the exit statuses are those of the packaged agent
-//! (`man ocf_heartbeat_IPaddr2`); what is not understood here is left to that one ([`AGENT`]`.foreign`).
+//! [`run`] executes an action. Parameters, their meaning and the exit statuses are those of the packaged agent (`man
+//! ocf_heartbeat_IPaddr2`). Unsupported configurations are delegated to that agent ([`AGENT`]`.foreign`).
 
 mod announce;
 mod config;
@@ -30,15 +30,15 @@ pub const AGENT: Agent = Agent {
     is_instant,
 };
 
-/// No duplicate address detection (IFA_F_NODAD), its failure, and while it lasts.
+/// Address flags for duplicate address detection: disabled (IFA_F_NODAD), failed, and in progress.
 const NODAD: u32 = 0x02;
 const DADFAILED: u32 = 0x08;
 const TENTATIVE: u32 = 0x40;
-/// How long to wait for it, and how often to look.
+/// Timeout and polling interval for duplicate address detection.
 const DAD_WAIT: Duration = Duration::from_secs(10);
 const DAD_POLL: Duration = Duration::from_millis(50);
 
-/// Parameters for what only the packaged agent does.
+/// Parameters for features that only the packaged agent supports.
 const FOREIGN: &[&str] = &[
     "mac",
     "clusterip_hash",
@@ -102,17 +102,17 @@ fn is_stopped(parameters: &Parameters) -> bool {
     }
 }
 
-/// All but a start that has to wait for duplicate address detection.
+/// Every action is instant except a start that must wait for duplicate address detection.
 fn is_instant(action: &Task, parameters: &Parameters) -> bool {
     let is_ipv6 = parameters.text("ip").is_some_and(|ip| ip.contains(':'));
     *action != Task::Start || !is_ipv6 || parameters.is_true("nodad", false)
 }
 
-/// Carries out an action.
+/// Executes an action.
 pub fn run(action: &Task, parameters: &Parameters) -> Outcome {
     let config = match Config::read(parameters) {
         Ok(config) => config,
-        // What cannot be configured cannot be running either.
+        // A resource with an invalid configuration cannot be running.
         Err(_) if *action == Task::Stop => return Outcome::of(OcfExit::OK),
         Err(reason) => return Outcome::because(OcfExit::NOT_CONFIGURED, reason.to_string()),
     };
@@ -127,7 +127,7 @@ pub fn run(action: &Task, parameters: &Parameters) -> Outcome {
             monitor(&mut kernel, &config, parameters.number("CRM_meta_interval", 0))
         }
         Task::ValidateAll => placed(&mut kernel, &config).map(|_| Outcome::of(OcfExit::OK)),
-        // Only as a program: the rest of the announcements, after the agent has answered.
+        // Used only when run as a program: sends the remaining announcements after the agent has returned.
         Task::Other(name) if &**name == "announce" => return announce::rest(&mut kernel, &config),
         other => return Outcome::because(OcfExit::UNIMPLEMENTED, format!("no action '{other}'")),
     };
@@ -150,14 +150,15 @@ fn links(kernel: &mut Rtnl) -> Result<Vec<Link>, Outcome> {
     kernel.links().map_err(failed("cannot list interfaces"))
 }
 
-/// The address in its place. On another interface, or in a network of another length, it is somebody else's.
+/// Finds the address on its expected interface. On another interface, or with another prefix length, it does not belong to
+/// this resource.
 fn served(kernel: &mut Rtnl, config: &Config, place: &Place) -> Result<Option<Address>, Outcome> {
     let addresses = kernel.addresses().map_err(failed("cannot list addresses"))?;
     let is_ours = |a: &Address| a.ip == config.ip && a.index == place.link.index && a.prefix == place.prefix;
     Ok(addresses.into_iter().find(is_ours))
 }
 
-/// `interval_ms` is that of the operation: 0 for a probe, which asks whether the resource runs at all.
+/// `interval_ms` is the operation's interval. It is 0 for a probe, which checks whether the resource is running at all.
 fn monitor(kernel: &mut Rtnl, config: &Config, interval_ms: Option<u64>) -> Result<Outcome, Outcome> {
     let is_probe = interval_ms == Some(0);
     let place = match place::find(kernel, config) {
@@ -182,7 +183,7 @@ fn stop(kernel: &mut Rtnl, config: &Config) -> Result<Outcome, Outcome> {
     };
     if let Some(address) = ours {
         match kernel.delete_address(address.index, address.ip, address.prefix) {
-            // Somebody else was faster.
+            // The address may already have been removed by another process.
             Ok(()) | Err(sys::Errno::ADDRNOTAVAIL) => {}
             Err(error) => return Err(failed(&format!("cannot remove {}", config.ip))(error)),
         }
@@ -190,7 +191,7 @@ fn stop(kernel: &mut Rtnl, config: &Config) -> Result<Outcome, Outcome> {
     Ok(Outcome::of(OcfExit::OK))
 }
 
-/// Where the address belongs, with its label there; what is wrong with the configuration shows here.
+/// The interface and label for the address. Configuration errors are detected here.
 fn placed(kernel: &mut Rtnl, config: &Config) -> Result<(Place, Option<String>), Outcome> {
     let place = place::find(kernel, config).map_err(|unplaced| unplaced.outcome(true))?;
     let label = config.label_on(&place.link.name);
@@ -228,7 +229,7 @@ fn start(kernel: &mut Rtnl, config: &Config) -> Result<Outcome, Outcome> {
     Ok(Outcome::of(OcfExit::OK))
 }
 
-/// An IPv6 address cannot be used before the kernel has asked whether somebody else has it.
+/// An IPv6 address is unusable until the kernel has completed duplicate address detection.
 fn wait_until_usable(kernel: &mut Rtnl, config: &Config, place: &Place) -> Result<(), Outcome> {
     let begin = Instant::now();
     while begin.elapsed() < DAD_WAIT {
@@ -255,7 +256,7 @@ mod tests {
     }
 
     #[test]
-    fn wrong_parameters_are_refused_and_stop_is_not() {
+    fn invalid_parameters_are_rejected_except_for_stop() {
         assert_eq!(run(&Task::Start, &with(&[("ip", "172.31.0.300")])).exit, OcfExit::NOT_CONFIGURED);
         assert_eq!(run(&Task::Monitor, &with(&[("ip", "")])).exit, OcfExit::NOT_CONFIGURED);
         assert_eq!(run(&Task::Stop, &with(&[("ip", "x")])).exit, OcfExit::OK);
@@ -263,7 +264,7 @@ mod tests {
     }
 
     #[test]
-    fn what_only_the_packaged_agent_does_is_left_to_it() {
+    fn unsupported_features_are_delegated_to_the_packaged_agent() {
         let ip = ("ip", "10.0.0.1");
         let left = |name: &str, value: &str| foreign(&with(&[ip, (name, value)])).is_some();
         assert!(!left("lvs_support", "false") && left("lvs_support", "true"));

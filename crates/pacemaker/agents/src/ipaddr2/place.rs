@@ -1,5 +1,4 @@
-//! Where the address belongs: on which interface, in a network of which length. As configured, else as the nearest route
-//! says.
+//! Determines the interface and prefix length for the address, from the configuration or else from the most specific route.
 
 use std::net::{IpAddr, Ipv4Addr};
 
@@ -15,7 +14,7 @@ pub(super) struct Place {
     pub prefix: u8,
 }
 
-/// Why there is no place for it.
+/// Why no interface was found for the address.
 pub(super) enum Unplaced {
     NoInterface(String),
     NoRoute(String),
@@ -23,7 +22,7 @@ pub(super) enum Unplaced {
 }
 
 impl Unplaced {
-    /// `is_checked`: the action looks at the configuration itself, so a wrong interface is its fault.
+    /// `is_checked` means that the action validates the configuration, so a wrong interface is a configuration error.
     pub fn outcome(self, is_checked: bool) -> Outcome {
         match self {
             Unplaced::NoInterface(text) if is_checked => Outcome::because(OcfExit::NOT_CONFIGURED, text),
@@ -59,12 +58,12 @@ pub(super) fn find(kernel: &mut Rtnl, config: &Config) -> Result<Place, Unplaced
     Ok(Place { link: link.clone(), prefix })
 }
 
-/// The longest route to the address's network that needs no gateway.
+/// The most specific route to the address's network that needs no gateway.
 fn nearest(kernel: &mut Rtnl, config: &Config, only: Option<u32>) -> Result<Option<Route>, Outcome> {
     let longest = if config.ip.is_ipv6() { 128 } else { 32 };
     let most = config.prefix.unwrap_or(longest);
     let fits = |route: &Route| {
-        // A route to one host says nothing about a network.
+        // A host route does not identify a network.
         let is_network = route.prefix > 0 && route.prefix < longest && route.prefix <= most;
         route.gateway.is_none()
             && route.ipv6 == config.ip.is_ipv6()
@@ -76,7 +75,7 @@ fn nearest(kernel: &mut Rtnl, config: &Config, only: Option<u32>) -> Result<Opti
     Ok(routes.into_iter().filter(fits).max_by_key(|route| route.prefix))
 }
 
-/// The broadcast address of the interface's own address in the network that the floating one belongs to.
+/// The broadcast address of the interface's own address in the virtual IP's network.
 pub(super) fn own_broadcast(
     kernel: &mut Rtnl,
     config: &Config,
@@ -91,7 +90,7 @@ pub(super) fn own_broadcast(
     Ok(addresses.iter().find(own).and_then(|address| address.broadcast))
 }
 
-/// The address on an interface where it has no place any more: that one has lost its routes.
+/// Finds the address on an interface that can no longer be matched because it has lost its routes.
 pub(super) fn forlorn(kernel: &mut Rtnl, config: &Config) -> Result<Option<Address>, Outcome> {
     let links = links(kernel)?;
     let may_be = |index: u32| {

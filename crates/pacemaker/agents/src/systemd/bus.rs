@@ -1,4 +1,4 @@
-//! Units by way of systemd's own interface (org.freedesktop.systemd1).
+//! Manages units through systemd's D-Bus interface (org.freedesktop.systemd1).
 
 use std::future::poll_fn;
 use std::pin::Pin;
@@ -19,11 +19,11 @@ const JOB: &str = "org.freedesktop.systemd1.Job";
 const PROPERTIES: &str = "org.freedesktop.DBus.Properties";
 const JOBS_END: &str = "type='signal',sender='org.freedesktop.systemd1',interface='org.freedesktop.systemd1.Manager',\
     member='JobRemoved'";
-/// The unit in which the cluster's manager runs.
+/// The unit in which Pacemaker runs.
 const MANAGER_UNIT: &str = "pacemaker.service";
-/// A job that takes longer may have to be given up.
+/// A job that takes longer than this may have to be abandoned.
 const PATIENCE: Duration = Duration::from_secs(1);
-/// The error that means that somebody has forbidden the unit on this host.
+/// The error returned for a unit that is masked on this host.
 const MASKED: &str = "org.freedesktop.systemd1.UnitMasked";
 /// Errors that mean that there is no such unit.
 const MISSING: [&str; 3] = [
@@ -52,7 +52,7 @@ async fn on_bus(connection: &Connection, action: &Task, unit: &Unit) -> Outcome 
     ended.unwrap_or_else(|error| {
         let kind = if let zbus::Error::MethodError(name, ..) = &error { name.as_str() } else { "" };
         match (MISSING.contains(&kind), action) {
-            // What there is not is stopped.
+            // Stopping a missing unit succeeds.
             (true, &Task::Stop) => Outcome::of(OcfExit::OK),
             (true, _) => Outcome::because(OcfExit::NOT_INSTALLED, format!("there is no unit {}", unit.name)),
             _ if kind == MASKED => masked(unit),
@@ -68,7 +68,7 @@ where
     connection.call_method(Some(NAME), PATH, Some(MANAGER), method, body).await
 }
 
-/// A text that systemd has about a unit.
+/// A string property of a unit.
 async fn property(connection: &Connection, unit: &Unit, name: &str) -> zbus::Result<String> {
     let loaded = call(connection, "LoadUnit", &unit.name.as_str()).await?;
     text_of(connection, &loaded.body().deserialize()?, (UNIT, name)).await
@@ -84,7 +84,7 @@ async fn text_of(
     String::try_from(answer.body().deserialize::<OwnedVariant>()?)
 }
 
-/// Waits while the unit is on its way: whoever asks has a time-out.
+/// Waits while the unit is in a transitional state. The caller enforces the timeout.
 async fn monitor(connection: &Connection, unit: &Unit) -> zbus::Result<Outcome> {
     loop {
         let text = property(connection, unit, "ActiveState").await?;
@@ -95,7 +95,7 @@ async fn monitor(connection: &Connection, unit: &Unit) -> zbus::Result<Outcome> 
     }
 }
 
-/// The end of the job says that systemd is done; whether the service then runs shows in its state.
+/// Job completion only means that systemd is done. The unit's state shows whether the service is running.
 async fn start(connection: &Connection, unit: &Unit) -> zbus::Result<Outcome> {
     if unit.take() {
         reload(connection).await;
@@ -121,14 +121,14 @@ async fn stop(connection: &Connection, unit: &Unit) -> zbus::Result<Outcome> {
     Ok(ended)
 }
 
-/// A drop-in that systemd has not read costs nothing but its effect.
+/// If the reload fails, the only consequence is that the drop-in has no effect.
 async fn reload(connection: &Connection) {
     let _ = call(connection, "Reload", &()).await;
 }
 
-/// Has systemd do something and waits for the end of that job.
+/// Submits a job to systemd and waits for it to complete.
 async fn job(connection: &Connection, method: &str, unit: &Unit) -> zbus::Result<Outcome> {
-    // Before the job begins, or its end may be missed.
+    // Subscribe before submitting the job, or its completion could be missed.
     let mut ends = MessageStream::for_match_rule(JOBS_END, connection, None).await?;
     call(connection, "Subscribe", &()).await?;
     let answer = call(connection, method, &(unit.name.as_str(), "replace")).await?;
@@ -160,8 +160,8 @@ async fn job(connection: &Connection, method: &str, unit: &Unit) -> zbus::Result
     Ok(Outcome::because(OcfExit::UNKNOWN_ERROR, "the system bus has closed the connection"))
 }
 
-/// Whether a job is put off until the cluster's manager has ended, which waits for this very job: the drop-in orders the unit
-/// before the manager, and systemd does all stops before a start.
+/// Whether a job is deferred until Pacemaker has stopped, while Pacemaker is waiting for this job. This deadlock arises
+/// because the drop-in orders the unit before Pacemaker, and systemd runs all stops before a start.
 async fn waits_for_our_end(connection: &Connection, job: &OwnedObjectPath) -> zbus::Result<bool> {
     let manager = Unit::new(MANAGER_UNIT, "");
     Ok(text_of(connection, job, (JOB, "State")).await? == "waiting"
@@ -178,7 +178,7 @@ mod tests {
 
     use super::*;
 
-    /// Stands in for systemd: each unit's name says how it behaves.
+    /// A mock systemd. Each unit's name determines its behaviour.
     async fn systemd(socket: UnixStream) {
         let builder = Builder::unix_stream(socket).server(Guid::generate()).p2p();
         let mut calls = builder.build_message_stream().await.unwrap();
@@ -226,7 +226,7 @@ mod tests {
                     } else {
                         running.remove(&path)
                     };
-                    // Somebody else's job ends first.
+                    // An unrelated job completes first.
                     for (number, result) in [(6, "canceled"), (7, result)] {
                         let end = (number, job(number), name.as_str(), result);
                         let nobody: Option<&str> = None;
@@ -239,7 +239,7 @@ mod tests {
     }
 
     #[test]
-    fn units_by_way_of_the_bus() {
+    fn units_are_managed_over_dbus() {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
         runtime.block_on(async {
             let (ours, theirs) = UnixStream::pair().unwrap();

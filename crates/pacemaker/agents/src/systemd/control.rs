@@ -1,4 +1,4 @@
-//! Units by way of `systemctl`, where no bus is.
+//! Manages units through `systemctl`, for hosts without D-Bus.
 
 use std::process::{Command, Output, Stdio};
 
@@ -7,7 +7,7 @@ use base::{OcfExit, Task};
 use super::{POLL, State, Unit, after_start};
 use crate::Outcome;
 
-/// Exit status of `systemctl` for a unit that there is not.
+/// Exit status of `systemctl` for a unit that does not exist.
 const NO_SUCH_UNIT: i32 = 5;
 
 pub(super) fn run(action: &Task, unit: &Unit) -> Outcome {
@@ -24,7 +24,7 @@ pub(super) fn run(action: &Task, unit: &Unit) -> Outcome {
             if unit.give_back() {
                 reload();
             }
-            // What there is not is stopped.
+            // Stopping a missing unit succeeds.
             told(ask("stop", unit), OcfExit::OK)
         }
         Task::MetaData => {
@@ -37,7 +37,7 @@ pub(super) fn run(action: &Task, unit: &Unit) -> Outcome {
     }
 }
 
-/// Waits while the unit is on its way.
+/// Waits while the unit is in a transitional state.
 fn monitor(unit: &Unit) -> Outcome {
     loop {
         let Ok(answer) = ask("is-active", unit) else { return unreachable_outcome() };
@@ -53,7 +53,7 @@ fn ask(word: &str, unit: &Unit) -> std::io::Result<Output> {
     Command::new("systemctl").args([word, &unit.name]).stdin(Stdio::null()).output()
 }
 
-/// A drop-in that systemd has not read costs nothing but its effect.
+/// If the reload fails, the only consequence is that the drop-in has no effect.
 fn reload() {
     let _ = Command::new("systemctl").arg("daemon-reload").stdin(Stdio::null()).output();
 }

@@ -1,8 +1,9 @@
-//! Units of systemd as resources: a program that carries out one action and ends when the unit has got there. It asks
-//! systemd itself (D-Bus), and `systemctl` where there is no bus. Asked for its metadata, it describes the unit as agents do.
+//! systemd units as resources: a program that executes one action and exits when the unit has reached the target state. It
+//! uses D-Bus, or `systemctl` if there is no bus. For the metadata action, it describes the unit in the same format as an
+//! agent.
 //!
-//! While a resource runs, a drop-in of its unit says two things: systemd does not restart it by itself, and at a shutdown
-//! it waits until the cluster has stopped it.
+//! While a resource runs, a drop-in for its unit stops systemd from restarting it, and makes systemd wait at shutdown until
+//! the cluster has stopped it.
 
 mod bus;
 mod control;
@@ -15,10 +16,10 @@ use base::{OcfExit, Task};
 
 use crate::Outcome;
 
-/// Where systemd looks for what holds until the next boot. Without it, systemd does not run this host.
+/// systemd's directory for runtime units, which last until the next boot. If it is missing, the host is not running systemd.
 const RUNTIME_UNITS: &str = "/run/systemd/system";
 const DROP_IN: &str = "50-pacemaker.conf";
-/// How often a unit that is on its way is looked at.
+/// Polling interval for a unit in a transitional state.
 const POLL: Duration = Duration::from_millis(250);
 const SUFFIXES: [&str; 5] = [".service", ".socket", ".mount", ".timer", ".path"];
 
@@ -41,13 +42,13 @@ pub(crate) fn main(arguments: &[OsString]) -> i32 {
     exit.0
 }
 
-/// A unit and the place of its drop-in.
+/// A unit and the location of its drop-in.
 pub(super) struct Unit {
     pub name: String,
     directory: PathBuf,
 }
 
-/// Where a unit is, of the states that systemd knows.
+/// A unit's state, derived from systemd's states.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum State {
     Running,
@@ -64,7 +65,7 @@ impl State {
         }
     }
 
-    /// The end of a monitor; `None` while there is none.
+    /// The result of a monitor; `None` while the state is transitional.
     pub fn outcome(self, text: &str) -> Option<Outcome> {
         match self {
             State::Running => Some(Outcome::of(OcfExit::OK)),
@@ -74,13 +75,13 @@ impl State {
     }
 }
 
-/// The end of a start on a host whose administrator has forbidden the unit. There is one, so it is not "not installed".
+/// The result of starting a masked unit. The unit exists, so the result is not "not installed".
 fn masked(unit: &Unit) -> Outcome {
     let text = format!("{0} is masked on this host: systemctl unmask {0}", unit.name);
     Outcome::because(OcfExit::UNKNOWN_ERROR, text)
 }
 
-/// The end of a start, from what the first monitor after it has seen.
+/// The result of a start, given the result of the first monitor after it.
 pub(super) fn after_start(unit: &Unit, seen: Outcome) -> Outcome {
     match seen.exit {
         OcfExit::NOT_RUNNING => {
@@ -98,7 +99,7 @@ impl Unit {
         Unit { name, directory: directory.into() }
     }
 
-    /// Prints what an agent says of itself. Of a unit that there is not, systemd has no description but its name.
+    /// Prints agent metadata for the unit. For a missing unit, systemd's description is just its name.
     pub fn describe(&self, description: &str) -> Outcome {
         sys::outln!("{}", self.metadata(description));
         Outcome::of(OcfExit::OK)
@@ -131,8 +132,8 @@ impl Unit {
         self.directory.join(format!("{}.d", self.name)).join(DROP_IN)
     }
 
-    /// Writes the drop-in; tells whether systemd has to read it. A unit can be started without, so a failure is only
-    /// mentioned.
+    /// Writes the drop-in and returns whether systemd must reload. A unit can start without it, so a failure is only
+    /// reported.
     pub fn take(&self) -> bool {
         if !self.directory.is_dir() {
             return false;
@@ -156,7 +157,7 @@ impl Unit {
         std::fs::write(&path, text)
     }
 
-    /// Removes the drop-in; tells whether there was one.
+    /// Removes the drop-in. Returns whether it existed.
     pub fn give_back(&self) -> bool {
         std::fs::remove_file(self.drop_in()).is_ok()
     }
@@ -176,7 +177,7 @@ mod tests {
     }
 
     #[test]
-    fn a_unit_describes_itself_as_agents_do() {
+    fn unit_metadata_has_the_agent_format() {
         let text = Unit::new("web@1", "/x").metadata("Shop & \"co\"");
         assert!(
             text.contains(r#"<resource-agent name="web@1" "#) && text.contains(">Shop &amp; &quot;co&quot;<")
@@ -185,7 +186,7 @@ mod tests {
     }
 
     #[test]
-    fn the_drop_in_is_there_while_the_cluster_runs_the_unit() {
+    fn drop_in_exists_while_the_cluster_runs_the_unit() {
         let directory = std::env::temp_dir().join(format!("relevo-units-{}", std::process::id()));
         assert!(!Unit::new("web", &directory).take(), "systemd does not run this host");
         std::fs::create_dir_all(&directory).unwrap();
