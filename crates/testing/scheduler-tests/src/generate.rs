@@ -1,5 +1,5 @@
-//! Made configurations of any size, for measurements: every second pair of primitives colocated and
-//! ordered, a location preference for each.
+//! Synthetic configurations of any size, for benchmarks. Every second pair of primitives is colocated and ordered, and each
+//! primitive has a location preference.
 
 use xml::{Document, NodeId};
 

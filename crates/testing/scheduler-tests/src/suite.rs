@@ -1,5 +1,4 @@
-//! Runs Pacemaker's scheduler regression suite: for each case the input, and what is expected of
-//! summary, scores, graph and drawing.
+//! Runs Pacemaker's scheduler regression suite. Each case has an input and the expected summary, scores, graph and dot file.
 
 use scheduler::{Line, schedule};
 use simulate::{record, render, sim};
@@ -8,7 +7,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use xml::Document;
 
-/// Data that the reference's own runner does not run.
+/// Cases that Pacemaker's own test runner does not run.
 const NOT_RUN: [&str; 2] = ["bundle-interleave-down", "bundle-order-partial"];
 
 /// Effective times of cases that depend on one.
@@ -19,7 +18,7 @@ const DATES: [(&str, &str); 4] = [
     ("origin", "2014-05-07 00:28:00"),
 ];
 
-/// Time at which all other cases run, in seconds since 1970: any after those in the cases.
+/// Effective time of all other cases, in seconds since 1970. Any time later than those in the inputs would do.
 const NOW_S: i64 = 1_785_000_000;
 
 /// Outcome of one case.
@@ -124,7 +123,7 @@ fn scores(cluster: &scheduler::Cluster) -> String {
     lines.map(|line| render::line(line) + "\n").collect()
 }
 
-/// Lines without white space, blank ones left out, without what differs between versions.
+/// Normalises output: drops white space, blank lines, and text that differs between versions.
 pub(crate) fn plain(text: &str) -> Vec<String> {
     let mut out = Vec::new();
     for line in text.lines() {
@@ -194,12 +193,12 @@ pub(crate) fn difference(expected: &[String], got: &[String]) -> String {
     out
 }
 
-/// Where the suite belongs.
+/// The suite's directory.
 pub fn directory() -> PathBuf {
     test_support::upstream_path(test_support::SCHEDULER_SUITE)
 }
 
-/// The suite as a command, `[--diff] [DIR] [NAME…]`: whether all passed, and what to print.
+/// Runs the suite as a command, `[--diff] [DIR] [NAME…]`. Returns whether all cases passed, and the text to print.
 pub fn command(args: &[String]) -> (bool, String) {
     let verbose = args.iter().any(|a| a == "--diff");
     let mut words: Vec<String> = args.iter().filter(|a| *a != "--diff").cloned().collect();

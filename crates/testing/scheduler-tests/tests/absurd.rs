@@ -1,14 +1,15 @@
-//! Absurd numbers, times and sizes in every place that has one: a decision or a refusal, never a panic.
+//! Extreme numbers, times and sizes in every field that takes one. The input must be scheduled or rejected, never cause a
+//! panic.
 
 use scheduler_tests::random::cib;
 use simulate::sim::{self, Request};
 use std::collections::BTreeSet;
 use xml::{Document, NodeId};
 
-/// Random configurations that are gone through.
+/// Seeds of the random configurations to test.
 const SEEDS: std::ops::Range<u64> = 900_000..900_003;
 
-/// What a number, a score, a duration or a date may be given as.
+/// Values to try for a number, score, duration or date.
 const VALUES: [&str; 16] = [
     "0",
     "-1",
@@ -35,7 +36,7 @@ fn is_number(text: &str) -> bool {
     text.contains(|c: char| c.is_ascii_digit()) || text.ends_with("INFINITY")
 }
 
-/// Names of others are no numbers, even with digits in them.
+/// Attributes that hold names are not numeric, even if they contain digits.
 const NAMES: [&str; 18] = [
     "id",
     "rsc",
@@ -80,7 +81,7 @@ fn absurd_values_in_every_place_that_has_a_number() {
         let all = places(&whole);
         let kinds: BTreeSet<&Place> = all.iter().map(|(_, place)| place).collect();
         for (number, kind) in kinds.into_iter().enumerate() {
-            // Every value meets every third place, and another third with each configuration.
+            // Each value is tried in every third place, with a different third for each configuration.
             for value in VALUES.iter().skip((number + seed as usize) % 3).step_by(3) {
                 let mut doc = whole.clone();
                 let attribute = if kind.0 == "nvpair" { "value" } else { &kind.1 };
@@ -98,7 +99,7 @@ fn absurd_values_in_every_place_that_has_a_number() {
 }
 
 #[test]
-fn any_time_is_a_time() {
+fn any_effective_time_is_accepted() {
     for seed in SEEDS {
         let doc = cib(seed).unwrap_or_else(|e| panic!("{seed}: {e}"));
         for now_s in [
@@ -118,9 +119,9 @@ fn any_time_is_a_time() {
     }
 }
 
-/// Without a limit each of these is a billion resources: the reference, and the machine, end there.
+/// Without a limit, each of these creates a billion resources, which brings down Pacemaker and the machine.
 #[test]
-fn a_clone_has_no_billion_instances() {
+fn clone_instance_count_is_limited() {
     for unique in ["true", "false"] {
         let text = format!(
             "<cib crm_feature_set='3.16.1' validate-with='none' have-quorum='1'><configuration><crm_config/>\
@@ -139,7 +140,7 @@ fn a_clone_has_no_billion_instances() {
     }
 }
 
-/// Members of a set that is too large for anybody.
+/// Size of a resource set that is far larger than any real one.
 const MEMBERS: usize = 2_000;
 
 fn many(constraints: impl Fn(&str) -> String) -> Document {
@@ -160,7 +161,7 @@ fn many(constraints: impl Fn(&str) -> String) -> Document {
 }
 
 #[test]
-fn huge_sets_are_decided() {
+fn huge_sets_are_scheduled() {
     for constraint in ["rsc_order", "rsc_colocation"] {
         let attributes = if constraint == "rsc_order" { "kind='Mandatory'" } else { "score='INFINITY'" };
         let doc = many(|members| {

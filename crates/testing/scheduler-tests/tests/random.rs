@@ -1,7 +1,6 @@
-//! Random clusters and their histories: the answers are those that Pacemaker 3.0.2 gave.
+//! Random clusters and their histories, checked against results recorded from Pacemaker 3.0.2.
 //!
-//! When the generator has changed, the file of digests (of summary, scores, graph and drawing) is made
-//! anew from the reference:
+//! After changing the generator, regenerate the file of digests (of summary, scores, graph and dot file) from Pacemaker:
 //!
 //! ```text
 //! cargo xtask scheduler-random --reference PROGRAM --seeds 250 --steps 4 --record random-answers.txt
@@ -13,17 +12,17 @@
 use scheduler_tests::random::{Answer, Pool, REFUSED, Start, inputs, own_history};
 use std::collections::HashMap;
 
-/// Two pairs in the status section have the same id: injecting something, the reference takes them for one.
+/// Two pairs in the status section have the same ID, and Pacemaker treats them as one when injecting events.
 const DIFFERENT: [&str; 1] = ["mutated 198-1"];
 
-/// Digests of the reference's answers, by seed and step.
+/// Digests of Pacemaker's results, by seed and step.
 type Answers = HashMap<&'static str, &'static str>;
 
 fn answers(text: &'static str) -> Answers {
     text.lines().filter_map(|line| line.split_once(' ')).collect()
 }
 
-/// Compares one history with the answers; returns the number compared, and what differs.
+/// Compares one history with the recorded results. Returns the number of steps compared, and the differences.
 fn history(
     answers: &Answers,
     seed: u64,
@@ -35,11 +34,11 @@ fn history(
     own_history(seed, start, steps, |number, _, _, ours| {
         let name = format!("{seed}-{number}");
         let is_known = is_mutated && DIFFERENT.contains(&format!("mutated {name}").as_str());
-        // The reference does not survive each of these.
+        // Some steps have no recorded result because Pacemaker fails on them.
         if let Some(theirs) = answers.get(name.as_str()) {
             compared += 1;
             let digests = ours.map_or_else(|_| REFUSED.to_string(), Answer::digests);
-            // A known difference that is none any more goes out of the list.
+            // A known difference that has disappeared must be removed from the list.
             if (*theirs != digests) != is_known {
                 let reason = ours.err().unwrap_or_default();
                 different.push(format!("{name}: {theirs} expected, {digests} found {reason}"));
@@ -56,28 +55,28 @@ fn all_equal(results: impl Iterator<Item = (usize, Vec<String>)>, least: usize) 
         different.extend(others);
     }
     assert!(different.is_empty(), "summary, scores, graph, drawing of\n{}", different.join("\n"));
-    // The generator makes what was recorded.
+    // Check that the generator still produces the recorded inputs.
     assert!(compared >= least, "only {compared} answers compared");
 }
 
 #[test]
-fn decisions_are_the_references() {
+fn transitions_match_pacemaker() {
     let answers = answers(include_str!("random-answers.txt"));
     let start = |seed| Start::random(seed).unwrap_or_else(|e| panic!("seed {seed}: {e}"));
     all_equal((1..=250).map(|seed| history(&answers, seed, start(seed), 4, false)), 850);
 }
 
-/// Rules about everything, at many dates.
+/// Rules in every context, at many dates.
 #[test]
-fn decisions_by_rules_are_the_references() {
+fn transitions_with_rules_match_pacemaker() {
     let answers = answers(include_str!("ruled-answers.txt"));
     let start = |seed| Start::ruled(seed).unwrap_or_else(|e| panic!("seed {seed}: {e}"));
     all_equal((1..=250).map(|seed| history(&answers, seed, start(seed), 2, false)), 400);
 }
 
-/// Inputs of the suite with values, options, histories and constraints changed: refusals too.
+/// Suite inputs with mutated values, options, histories and constraints. Rejections are compared too.
 #[test]
-fn decisions_on_changed_inputs_are_the_references() {
+fn transitions_for_mutated_inputs_match_pacemaker() {
     let Some(dir) = test_support::upstream_data(test_support::SCHEDULER_SUITE) else { return };
     let inputs = inputs(&dir.join("xml")).expect("the suite is readable");
     let pool = Pool::new(inputs);

@@ -1,4 +1,4 @@
-//! Damaged input: a decision or a refusal, never a panic.
+//! Corrupted input must be scheduled or rejected, never cause a panic.
 
 use scheduler_tests::suite;
 use simulate::sim::{self, Request};
@@ -8,13 +8,13 @@ use xml::{Document, NodeId};
 /// Damaged copies of each input, unless `RELEVO_DAMAGE` says otherwise.
 const COPIES: u64 = 1;
 
-/// Every so many-th input is used, unless `RELEVO_DAMAGE` asks for more copies.
+/// Only every Nth input is used, unless `RELEVO_DAMAGE` requests more copies.
 const STRIDE: usize = 12;
 
 /// Changes made to one copy.
 const CHANGES: u64 = 8;
 
-/// Values that configurations have and code may stumble over.
+/// Values that occur in configurations and may expose bugs.
 const VALUES: [&str; 20] = [
     "",
     "0",
@@ -38,7 +38,7 @@ const VALUES: [&str; 20] = [
     "PT99999H",
 ];
 
-/// A generator of numbers that is the same everywhere (xorshift).
+/// A random number generator (xorshift) that gives the same sequence on every platform.
 struct Dice(u64);
 
 impl Dice {
@@ -105,7 +105,7 @@ fn damaged_inputs_do_not_panic() {
 }
 
 #[test]
-fn what_is_no_cib_is_refused() {
+fn non_cib_input_is_rejected() {
     for text in ["<a/>", "<cib crm_feature_set=\"99.0\"/>"] {
         let doc = Document::parse(text).unwrap_or_else(|e| panic!("{text}: {e}"));
         assert!(sim::run(&doc, &Request::full(0, None)).is_err());
@@ -113,7 +113,7 @@ fn what_is_no_cib_is_refused() {
 }
 
 #[test]
-fn an_empty_cib_is_decided() {
+fn empty_cib_is_scheduled() {
     let doc = Document::parse("<cib/>").unwrap_or_else(|e| panic!("{e}"));
     assert!(sim::run(&doc, &Request::full(0, None)).is_ok_and(|run| run.complete));
 }
@@ -154,9 +154,9 @@ fn starts(doc: &Document) -> Vec<String> {
     all
 }
 
-/// What Pacemaker 3.0.2 decides on the same input.
+/// The expected results are those of Pacemaker 3.0.2.
 #[test]
-fn contradictions_are_decided_as_by_the_reference() {
+fn conflicting_constraints_resolve_as_in_pacemaker() {
     let order =
         |id: &str, first: &str, then: &str| format!("<rsc_order id='{id}' first='{first}' then='{then}'/>");
     let with = |id: &str, rsc: &str, with: &str, score: &str| {
@@ -180,7 +180,7 @@ fn contradictions_are_decided_as_by_the_reference() {
 }
 
 #[test]
-fn what_names_nothing_is_left_out() {
+fn dangling_references_are_skipped() {
     for constraint in [
         "<rsc_colocation id='x' rsc='a' with-rsc='nosuch' score='INFINITY'/>",
         "<rsc_order id='x' first='a' then='nosuch'/>",
@@ -207,7 +207,7 @@ fn nested_rules_are_followed_to_the_end() {
 }
 
 #[test]
-fn growing_entities_are_refused() {
+fn entity_expansion_is_rejected() {
     let mut text = String::from("<!DOCTYPE cib [<!ENTITY e0 'aaaaaaaaaa'>");
     for n in 1..10 {
         text += &format!("<!ENTITY e{n} '{}'>", format!("&e{};", n - 1).repeat(10));

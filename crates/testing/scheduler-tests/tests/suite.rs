@@ -1,9 +1,9 @@
-//! Every case of Pacemaker's scheduler regression suite, as a test of its own name.
+//! Runs each case of Pacemaker's scheduler regression suite as a separately named test.
 
 use libtest_mimic::{Arguments, Failed, Trial};
 use scheduler_tests::suite;
 
-/// Cases that fail for now, one a line. What passes has to leave the list.
+/// Cases that are known to fail, one per line. A case that passes must be removed from the list.
 const KNOWN_FAILURES: &str = include_str!("known-failures.txt");
 
 fn check(name: &str, known: bool) -> Result<(), Failed> {

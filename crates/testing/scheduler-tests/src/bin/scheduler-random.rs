@@ -1,4 +1,4 @@
-//! Decides random clusters and compares with the reference's crm_simulate.
+//! Schedules random clusters and compares the results with Pacemaker's `crm_simulate`.
 
 use scheduler_tests::random::{
     Answer, Pool, REFUSED, Reference, Start, Step, Verdict, history, inputs, installed, minimise, own_history,
@@ -81,7 +81,7 @@ fn parse() -> Result<Args, lexopt::Error> {
     Ok(args)
 }
 
-/// Writes an input whose answers differ.
+/// Saves an input for which the results differ.
 fn keep(args: &Args, reference: &Reference, name: &str, step: &Step, found: &[(&'static str, String)]) {
     let wanted = args.only.as_ref().is_none_or(|only| only == name);
     let Some(dir) = args.keep.as_ref().filter(|_| wanted) else { return };
@@ -102,7 +102,7 @@ fn keep(args: &Args, reference: &Reference, name: &str, step: &Step, found: &[(&
 }
 
 impl Count {
-    /// Goes through one history and counts.
+    /// Runs one history and updates the counts.
     fn history(&mut self, args: &Args, reference: &Reference, start: (String, Start), seed: u64) {
         let (prefix, start) = start;
         history(reference, seed, start, args.steps, |step| {
@@ -128,7 +128,7 @@ impl Count {
     }
 }
 
-/// Where histories start.
+/// The source of the histories' initial inputs.
 enum Starts {
     Random,
     Ruled,
@@ -146,7 +146,7 @@ impl Starts {
         })
     }
 
-    /// Starts of a seed, each after what its name begins with.
+    /// The initial inputs for a seed, each preceded by its name prefix.
     fn of(&self, seed: u64) -> Vec<(String, Start)> {
         let named = |(name, cib): (String, Document)| (format!("{name}-"), Start::given(cib));
         let made = match self {
@@ -160,8 +160,8 @@ impl Starts {
     }
 }
 
-/// Digests of the reference's answers, one a line, after the number of steps; what the reference does
-/// not answer is left out.
+/// Digests of Pacemaker's results, one per line, after the number of steps. Steps for which Pacemaker gives no result are
+/// skipped.
 fn record(args: &Args, starts: &Starts, reference: &Reference) -> String {
     let mut out = String::new();
     for seed in args.first..args.first.saturating_add(args.seeds) {

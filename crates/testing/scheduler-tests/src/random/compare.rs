@@ -1,4 +1,4 @@
-//! The reference's answer beside ours.
+//! Compares Pacemaker's results with Relevo's.
 
 use super::config::NOW_S;
 use super::evolve::Events;
@@ -11,13 +11,13 @@ use std::process::Command;
 use std::sync::Arc;
 use xml::{Document, NodeId};
 
-/// Title of the list whose order does not count.
+/// Heading of the list whose order is ignored.
 const SCORES: &str = "Assignment Scores and Utilization Information:";
 
-/// Real clocks are later than the pretended time by at least this.
+/// The real time is at least this much later than the simulated time.
 const REAL_S: i64 = 100_000_000;
 
-/// Where the reference is and where it may write.
+/// The location of Pacemaker's tool, and a directory that it may write to.
 #[derive(Debug, Clone)]
 pub struct Reference {
     pub program: PathBuf,
@@ -33,7 +33,7 @@ pub struct Answer {
     pub drawing: String,
 }
 
-/// How each output is read: as lines whose order counts, or does not.
+/// How each output is split into lines for comparison, with or without regard to order.
 type Reader = (&'static str, fn(&Answer) -> &str, fn(&str) -> Vec<String>);
 const READERS: [Reader; 4] = [
     ("summary", |a| &a.summary, plain),
@@ -43,7 +43,7 @@ const READERS: [Reader; 4] = [
 ];
 
 impl Answer {
-    /// A short digest of each output, as far as it counts.
+    /// A short digest of the significant part of each output.
     pub fn digests(&self) -> String {
         let digest = |text: &str| xml::md5_hex(text.as_bytes()).chars().take(8).collect::<String>();
         let all = READERS.iter().map(|(_, text, lines)| digest(&lines(text(self)).join("\n")));
@@ -51,20 +51,20 @@ impl Answer {
     }
 }
 
-/// What came of a comparison.
+/// The result of a comparison.
 #[derive(Debug)]
 pub enum Verdict {
-    /// The same; with the document after the pretended execution.
+    /// The outputs match. Holds the CIB after the simulated execution.
     Same(Option<Document>),
-    /// Outputs that differ, each with its differences; and the document.
+    /// The outputs that differ, each with its differences, and the resulting CIB.
     Different(Vec<(&'static str, String)>, Option<Document>),
-    /// The reference refuses the input.
+    /// Pacemaker rejects the input.
     Refused(String),
-    /// The reference crashes or hangs.
+    /// Pacemaker crashes or hangs.
     Broken(String),
 }
 
-/// A line without the real time, which the two sides cannot have in common.
+/// Strips the real time from a line, since it differs between the two runs.
 fn without_time(line: &str) -> &str {
     match line.split_once("attribute last-failure-").and_then(|_| line.split_once('=')) {
         Some((before, _)) => before,
@@ -72,8 +72,9 @@ fn without_time(line: &str) -> &str {
     }
 }
 
-/// Options whose names cannot be those of XML attributes are sent as `<param>` elements; the reference makes attributes of
-/// them, which nobody can read, except of those that begin with a digit. Everything else has to be the same.
+/// Relevo sends options whose names are not valid XML attribute names as `<param>` elements. Pacemaker does so only for
+/// names that begin with a digit, and writes the others as unparsable attributes. This converts to Pacemaker's form, since
+/// everything else must match.
 fn name_as_the_reference(graph: &mut Document) {
     let places = graph.root_element().descendants().filter(|element| element.name() == "attributes");
     let places: Vec<NodeId> = places.map(|element| element.id()).collect();
@@ -93,7 +94,7 @@ fn name_as_the_reference(graph: &mut Document) {
     }
 }
 
-/// A graph without the time of the next check if that depends on the real time.
+/// Strips the recheck time from a graph if it depends on the real time.
 fn without_recheck(graph: &str) -> String {
     let Some((before, rest)) = graph.split_once("recheck-by=\"") else { return graph.to_string() };
     let Some((time, after)) = rest.split_once('"') else { return graph.to_string() };
@@ -118,10 +119,10 @@ fn split(text: &str) -> (String, String) {
 }
 
 impl Reference {
-    /// The reference's answer, and the document after the pretended execution.
+    /// Pacemaker's result, and the CIB after the simulated execution.
     ///
     /// # Errors
-    /// When it refuses or fails.
+    /// If Pacemaker rejects the input or fails.
     pub fn run(&self, cib: &Document, events: &Events) -> Result<(Answer, Option<Document>), Box<Verdict>> {
         let file = |name: &str| self.scratch.join(name);
         let broken = |error: std::io::Error| Box::new(Verdict::Broken(error.to_string()));
@@ -153,7 +154,7 @@ impl Reference {
             drawing: text("dot"),
         };
         let answer = answer(split(&String::from_utf8_lossy(&output.stdout)));
-        // 70: it gave up while it pretended to execute (a node has two states, say).
+        // Exit status 70: it aborted the simulated execution (because a node has two states, say).
         if answer.graph.is_empty() || output.status.code().is_none_or(|code| code == 70 || code >= 128) {
             let errors = String::from_utf8_lossy(&output.stderr).to_string();
             let refused = matches!(output.status.code(), Some(65 | 66 | 78));
@@ -167,13 +168,13 @@ impl Reference {
     }
 }
 
-/// What is recorded for an input that is refused.
+/// The value recorded for a rejected input.
 pub const REFUSED: &str = "refused";
 
-/// Our answer, and the document after the pretended execution.
+/// Relevo's result, and the CIB after the simulated execution.
 ///
 /// # Errors
-/// When the configuration does not conform to its schema, or there is no decision.
+/// If the configuration does not conform to its schema, or cannot be scheduled.
 pub fn ours(cib: &Document, events: &Events) -> Result<(Answer, Option<Document>), String> {
     if let Err(faults) = cib::schema::validate_upgradable(cib) {
         return Err(faults.first().map(ToString::to_string).unwrap_or_default());
@@ -201,7 +202,7 @@ fn sorted(text: &str) -> Vec<String> {
     lines
 }
 
-/// Compares the answers to one question.
+/// Compares both schedulers' results for one input.
 pub fn compare(reference: &Reference, cib: &Document, events: &Events) -> Verdict {
     let ours = ours(cib, events);
     let (theirs, next) = match reference.run(cib, events) {
@@ -230,7 +231,7 @@ pub fn compare(reference: &Reference, cib: &Document, events: &Events) -> Verdic
     }
 }
 
-/// Where the reference is, unless somebody says: beside the other administrator's programs.
+/// The default location of Pacemaker's tool, among the other system administration programs.
 pub fn installed() -> Option<PathBuf> {
     let named = std::env::var_os("RELEVO_REFERENCE_CRM_SIMULATE").map(PathBuf::from);
     named.or_else(|| Some(PathBuf::from("/usr/sbin/crm_simulate"))).filter(|path| Path::new(path).exists())

@@ -1,11 +1,11 @@
-//! Random configurations: options, nodes and the frame of the document.
+//! Random configurations: options, nodes and the document skeleton.
 
 use super::dice::Dice;
 use super::rules::Place;
 use super::{constraints, resources, rules, status, themes};
 use xml::{Document, XmlError};
 
-/// Name-value pairs of which one is chosen: how often of a hundred, the name, the values.
+/// A randomly chosen name-value pair: its probability in percent, its name, and its possible values.
 pub type Choice = (usize, &'static str, &'static [&'static str]);
 
 /// Cluster options.
@@ -75,7 +75,7 @@ const NODE_ATTRS: [Choice; 9] = [
     (15, "version", &["1.2.3", "1.10", "2"]),
 ];
 
-/// A configuration in the making.
+/// A configuration under construction.
 pub struct Maker {
     pub dice: Dice,
     pub text: String,
@@ -113,7 +113,7 @@ impl Maker {
         self.add(&format!("<nvpair id=\"{id}\" name=\"{name}\" value=\"{value}\"/>"));
     }
 
-    /// Chosen pairs, in a block if there are any.
+    /// Adds randomly chosen pairs in a block, if any are chosen.
     pub fn block(&mut self, element: &str, choices: &[Choice], rule: Option<Place>) {
         let chosen = self.choose(choices);
         if chosen.is_empty() {
@@ -135,7 +135,7 @@ impl Maker {
         self.add(&format!("</{element}>"));
     }
 
-    /// One or two blocks of chosen pairs, with a rule now and then.
+    /// Adds one or two blocks of randomly chosen pairs, occasionally with a rule.
     pub fn blocks(&mut self, element: &str, choices: &[Choice], place: Place) {
         for _ in 0..if self.dice.chance(15) { 2 } else { 1 } {
             let rule = self.dice.chance(20).then_some(place);
@@ -154,17 +154,17 @@ impl Maker {
     }
 }
 
-/// Time at which all of it happens, in seconds since 1970: before any real clock's, so that what the
-/// reference records with the real time is later than this in each run.
+/// The simulated time, in seconds since 1970. It is in the past, so that timestamps which Pacemaker takes from the real
+/// clock are always later.
 pub const NOW_S: i64 = 1_577_880_000;
 
 /// The same as text.
 pub const NOW: &str = "2020-01-01 12:00:00Z";
 
-/// The configuration of a seed, with a first status.
+/// The configuration for a seed, with an initial status.
 ///
 /// # Errors
-/// When the text made is no XML: a fault of this generator.
+/// If the generated text is not valid XML, which is a bug in the generator.
 pub fn cib(seed: u64) -> Result<Document, XmlError> {
     let mut dice = Dice::new(seed);
     let nodes = (1..=if dice.chance(15) { dice.between(6, 9) } else { dice.between(1, 5) })

@@ -30,7 +30,7 @@ pub fn constraints(m: &mut Maker) {
     }
 }
 
-/// A resource, or, seldom, a tag or a template.
+/// A resource or, rarely, a tag or a template.
 fn target(m: &mut Maker) -> String {
     if m.dice.chance(6) {
         let mut others = m.tags.clone();
@@ -162,7 +162,7 @@ fn colocation(m: &mut Maker) {
 
 fn order(m: &mut Maker) {
     let (first, then) = (target(m), target(m));
-    // The reference does not survive an order of a resource's action with itself.
+    // Pacemaker cannot handle ordering a resource's action with itself.
     if first == then || m.tags.contains(&first) || m.tags.contains(&then) {
         return;
     }

@@ -1,4 +1,4 @@
-//! A generator of numbers that is the same everywhere.
+//! A random number generator that gives the same sequence on every platform.
 
 /// SplitMix64.
 #[derive(Debug, Clone)]
@@ -27,7 +27,7 @@ impl Dice {
         low + self.roll(high + 1 - low.min(high))
     }
 
-    /// True in so many cases of a hundred.
+    /// True with the given probability in percent.
     pub fn chance(&mut self, percent: usize) -> bool {
         self.roll(100) < percent
     }

@@ -1,4 +1,4 @@
-//! What happens to a cluster between two decisions.
+//! Changes to a cluster between two scheduler runs.
 
 use std::collections::{BTreeMap, HashSet};
 
@@ -11,10 +11,10 @@ use xml::{Document, NodeId};
 use super::config::{NOW, NOW_S};
 use super::dice::Dice;
 
-/// Made-up events for one run.
+/// Injected events for one run.
 #[derive(Debug, Clone)]
 pub struct Events {
-    /// The time that is pretended.
+    /// The simulated time.
     pub date: &'static str,
     pub injections: Injections,
     /// Operations that fail when executed.
@@ -28,7 +28,7 @@ impl Default for Events {
 }
 
 impl Events {
-    /// The same as options of `crm_simulate`.
+    /// The events as `crm_simulate` options.
     pub fn options(&self) -> Vec<String> {
         let i = &self.injections;
         let mut out = vec!["-t".to_string(), self.date.to_string()];
@@ -81,7 +81,7 @@ pub(super) fn remotes(doc: &Document) -> Vec<String> {
     names.map(str::to_string).collect()
 }
 
-/// Events that fit a document.
+/// Generates events that are applicable to a document.
 pub fn events(doc: &Document, dice: &mut Dice) -> Events {
     let mut out = Events::default();
     let mut nodes = values(doc, "node", "uname");
@@ -170,7 +170,7 @@ fn operation(doc: &Document, dice: &mut Dice) -> Option<String> {
     Some(format!("{rsc}_{task}_{interval}@{node}={code}"))
 }
 
-/// Replaces the real time in what was recorded.
+/// Replaces real timestamps in the history.
 fn set_times(doc: &mut Document, dice: &mut Dice) {
     for op in elements(doc, "lrm_rsc_op") {
         let ago = dice.roll(4000) as i64;
@@ -188,7 +188,7 @@ fn set_times(doc: &mut Document, dice: &mut Dice) {
     }
 }
 
-/// Changes the result of a simulation into the next input.
+/// Turns the result of a simulation into the next input.
 pub fn evolve(doc: &mut Document, dice: &mut Dice) {
     set_times(doc, dice);
     for _ in 0..dice.roll(4) {
@@ -223,7 +223,7 @@ pub fn evolve(doc: &mut Document, dice: &mut Dice) {
     }
 }
 
-/// A resource runs, or ran, on a further node as well.
+/// Makes a resource active, now or in the past, on an additional node.
 fn run_elsewhere(doc: &mut Document, dice: &mut Dice) {
     let Some(history) = one(dice, &elements(doc, "lrm_resource")) else { return };
     let Some(to) = one(dice, &elements(doc, "lrm_resources")) else { return };
@@ -246,7 +246,7 @@ fn node_of(doc: &Document, mut at: NodeId) -> Option<String> {
     doc.attr(at, "uname").map(str::to_string)
 }
 
-/// A migration of which only the first part, or the first two, are done.
+/// Adds a partial migration, with only the first one or two steps completed.
 pub(super) fn begin_migration(doc: &mut Document, dice: &mut Dice) -> Option<()> {
     let source = one(dice, &elements(doc, "lrm_resource"))?;
     let target = one(dice, &elements(doc, "lrm_resources"))?;
@@ -305,7 +305,7 @@ fn remove_duplicates(doc: &mut Document, history: NodeId, op: NodeId) {
     }
 }
 
-/// A failure that is long ago, or still to come.
+/// Moves a failure time far into the past, or into the future.
 fn failure_time(doc: &mut Document, dice: &mut Dice) {
     let (ops, all) = (elements(doc, "lrm_rsc_op"), elements(doc, "nvpair"));
     let failures =
@@ -395,7 +395,7 @@ fn remove_one(doc: &mut Document, dice: &mut Dice, names: &[&str], percent: usiz
     }
 }
 
-/// Removes what refers to resources that are gone: the reference refuses such documents.
+/// Removes references to deleted resources, because Pacemaker rejects such documents.
 fn remove_dangling(doc: &mut Document) {
     const REFERENCES: [&str; 5] = ["rsc", "with-rsc", "first", "then", "template"];
     let configuration = doc.root_element().child("configuration");
@@ -420,7 +420,7 @@ fn remove_dangling(doc: &mut Document) {
     dangling.into_iter().for_each(|id| remove_with_empty(doc, id));
 }
 
-/// Removes an element and what becomes empty by that.
+/// Removes an element and any ancestors that become empty.
 fn remove_with_empty(doc: &mut Document, element: NodeId) {
     let parent = doc.parent(element);
     doc.remove(element);

@@ -1,11 +1,11 @@
-//! Makes a question on which the answers differ as small as it can be.
+//! Minimises an input for which the results differ.
 
 use super::compare::{Reference, Verdict, compare};
 use super::evolve::Events;
 use std::collections::HashSet;
 use xml::{Document, NodeId};
 
-/// What must not be removed: the frame of the document.
+/// The document skeleton, which must not be removed.
 const FRAME: [&str; 8] =
     ["cib", "configuration", "crm_config", "nodes", "resources", "constraints", "status", "lrm_resources"];
 
@@ -22,7 +22,7 @@ fn differs(reference: &Reference, doc: &Document, events: &Events, wanted: &Hash
     }
 }
 
-/// Removes what is not needed for at least one of these differences.
+/// Removes everything that is not needed to reproduce at least one of these differences.
 pub fn minimise(
     reference: &Reference,
     doc: &Document,

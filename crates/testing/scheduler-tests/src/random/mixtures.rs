@@ -1,5 +1,5 @@
-//! Themes of things that are seldom side by side: connections inside groups and clones, tags in the place of
-//! resources, rules that a pattern's parts go into, options said twice, device lists that nodes were unfenced with.
+//! Themes that combine features rarely used together: connections inside groups and clones, tags in place of resources,
+//! rules with pattern submatches, duplicate options, and lists of devices that nodes were unfenced with.
 
 use std::collections::BTreeMap;
 
@@ -12,7 +12,8 @@ use super::dice::Dice;
 use super::evolve::{elements, one, remotes, set_pair, values};
 use super::themes::{ROLES, SCORES, configuration, ids, option, resources};
 
-/// Primitives move into groups, resources into new groups and clones: with them what runs nodes.
+/// Moves primitives into groups, and resources into new groups and clones, including the resources that run remote and guest
+/// nodes.
 pub fn nested(doc: &mut Document, dice: &mut Dice) -> Option<()> {
     let section = configuration(doc, &["resources"])?;
     let top = |doc: &Document, kinds: &[&str]| -> Vec<NodeId> {
@@ -38,8 +39,8 @@ pub fn nested(doc: &mut Document, dice: &mut Dice) -> Option<()> {
     Some(())
 }
 
-/// Tags of resources, of parts of others and of other tags, in constraints of all kinds but orders: the
-/// reference does not survive those of a resource with itself.
+/// Uses tags of resources, of child resources and of other tags in all constraints except orderings, because Pacemaker
+/// cannot handle ordering a resource with itself.
 pub fn tagged(doc: &mut Document, dice: &mut Dice) -> Option<()> {
     let everything = ids(doc, &resources(doc, &["primitive", "group", "clone", "bundle", "template"]));
     let (parent, constraints) = (configuration(doc, &[])?, configuration(doc, &["constraints"])?);
@@ -78,7 +79,7 @@ pub fn tagged(doc: &mut Document, dice: &mut Dice) -> Option<()> {
     Some(())
 }
 
-/// Locations by patterns whose parts stand in the attributes' names of their rules.
+/// Location constraints with patterns whose submatches are used in the attribute names of their rules.
 pub fn patterns(doc: &mut Document, dice: &mut Dice) -> Option<()> {
     let constraints = configuration(doc, &["constraints"])?;
     for node in elements(doc, "node") {
@@ -151,7 +152,7 @@ pub fn options_twice(doc: &mut Document, dice: &mut Dice) -> Option<()> {
     Some(())
 }
 
-/// Nodes that some devices have let in, with the parameters that these have now, or had once.
+/// Marks nodes as unfenced by some devices, with those devices' current or former parameters.
 pub fn unfenced(doc: &mut Document, dice: &mut Dice) -> Option<()> {
     option(doc, "stonith-enabled", "true")?;
     let all = resources(doc, &["primitive"]).into_iter();
@@ -202,7 +203,7 @@ pub fn unfenced(doc: &mut Document, dice: &mut Dice) -> Option<()> {
     Some(())
 }
 
-/// Resources that are together by what their nodes have in common, which not every node has.
+/// Colocations by a node attribute that only some nodes have.
 pub fn neighbours(doc: &mut Document, dice: &mut Dice) -> Option<()> {
     let constraints = configuration(doc, &["constraints"])?;
     let mut owners = elements(doc, "node");

@@ -1,8 +1,7 @@
-//! Random clusters and what befalls them, decided by the reference and by us.
+//! Random clusters and events, scheduled by both Pacemaker and Relevo.
 //!
-//! A seed gives a configuration with every feature now and then, and a history: the reference's own
-//! pretended executions, with failures and changes of the configuration in between. Each step is a
-//! question to both.
+//! A seed determines a configuration, in which every feature occurs occasionally, and a history: Pacemaker's own simulated
+//! executions, with failures and configuration changes in between. Each step is an input to both schedulers.
 
 mod compare;
 mod config;
@@ -29,7 +28,7 @@ pub use mutate::{Pool, inputs};
 use dice::Dice;
 use xml::{Document, XmlError};
 
-/// One question of a history.
+/// One step of a history.
 #[derive(Debug)]
 pub struct Step {
     pub seed: u64,
@@ -39,7 +38,7 @@ pub struct Step {
     pub verdict: Verdict,
 }
 
-/// Where a history starts, and the date that is pretended in all of it.
+/// A history's initial input, and the date simulated throughout it.
 #[derive(Debug, Clone)]
 pub struct Start {
     pub cib: Document,
@@ -47,7 +46,7 @@ pub struct Start {
 }
 
 impl Start {
-    /// At the usual time.
+    /// Starts from the given CIB at the default time.
     pub fn given(cib: Document) -> Start {
         Start { cib, date: config::NOW }
     }
@@ -55,7 +54,7 @@ impl Start {
     /// The random configuration of a seed.
     ///
     /// # Errors
-    /// When it is no XML: a fault of the generator.
+    /// If it is not valid XML, which is a bug in the generator.
     pub fn random(seed: u64) -> Result<Start, XmlError> {
         config::cib(seed).map(Start::given)
     }
@@ -69,7 +68,7 @@ impl Start {
     }
 }
 
-/// Goes through the history of a seed, of so many steps; hands over each.
+/// Runs the given number of steps of a seed's history, passing each to the callback.
 pub fn history(reference: &Reference, seed: u64, start: Start, steps: usize, mut each: impl FnMut(Step)) {
     let Start { mut cib, date } = start;
     let mut dice = Dice::new(!seed);
@@ -91,8 +90,8 @@ pub fn history(reference: &Reference, seed: u64, start: Start, steps: usize, mut
     }
 }
 
-/// Goes through the history of a seed by our own pretended executions, so that it is the same
-/// wherever it is done; hands over each question with our answer, or why we refuse it.
+/// Runs a seed's history with Relevo's own simulated executions, so that it is reproducible on any machine. Passes each step
+/// to the callback with Relevo's result, or the reason for rejecting it.
 pub fn own_history(
     seed: u64,
     start: Start,

@@ -1,13 +1,13 @@
-//! Changed copies of given inputs: what somebody once found worth a test, and something else beside it.
+//! Mutated copies of existing test inputs, which cover cases close to known interesting ones.
 //!
-//! New values are those that any of the inputs has in the same place, so that most copies are valid.
+//! Replacement values are taken from the same position in any of the inputs, so that most copies are valid.
 
 use super::dice::Dice;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use xml::{Document, NodeId};
 
-/// Attributes that name other things: other names are seldom valid.
+/// Attributes that refer to other objects. A replacement would rarely be valid.
 const NAMES: [&str; 22] = [
     "id",
     "rsc",
@@ -33,7 +33,7 @@ const NAMES: [&str; 22] = [
     "name",
 ];
 
-/// Elements that are the frame of the document, or without which it says nothing.
+/// Elements that form the document skeleton, or without which it is meaningless.
 const FRAME: [&str; 10] = [
     "configuration",
     "status",
@@ -56,13 +56,13 @@ const STATUSES: [&str; 10] = ["0", "0", "4", "1", "2", "3", "-1", "6", "7", "8"]
 const TASKS: [&str; 8] =
     ["start", "stop", "monitor", "promote", "demote", "migrate_to", "migrate_from", "notify"];
 
-/// Nodes of the largest document that is used: more takes the reference long.
+/// Maximum number of XML nodes in an input. Pacemaker is too slow on larger ones.
 const MOST_NODES: usize = 2000;
 
-/// Values in use, by what they are values of.
+/// Observed values, by the position where they occur.
 type Values<K> = BTreeMap<K, BTreeSet<String>>;
 
-/// Names and contents of the `.xml` files in a directory, in order; what is no XML is left out.
+/// Names and contents of the `.xml` files in a directory, sorted. Files that are not valid XML are skipped.
 ///
 /// # Errors
 /// When something cannot be read.
@@ -93,7 +93,7 @@ pub struct Pool {
 }
 
 impl Pool {
-    /// Gathers the values of these inputs, each with its name; large ones are left out.
+    /// Collects the values in these named inputs, skipping large ones.
     pub fn new(mut inputs: Vec<(String, Document)>) -> Pool {
         inputs.retain(|(_, doc)| doc.len() <= MOST_NODES);
         let mut pool = Pool { inputs, ..Pool::default() };
@@ -127,7 +127,7 @@ impl Pool {
         Some((name.clone(), doc))
     }
 
-    /// One change, if there is something that it applies to.
+    /// Applies one mutation, if there is anything to apply it to.
     fn mutate(&self, doc: &mut Document, dice: &mut Dice, number: usize) -> Option<()> {
         match dice.roll(100) {
             0..22 => self.attribute(doc, dice),
@@ -140,8 +140,8 @@ impl Pool {
         }
     }
 
-    /// Another value of an attribute. The kind of attribute is chosen first, so that what is rare
-    /// changes as often as what is frequent.
+    /// Changes an attribute's value. The kind of attribute is chosen first, so that rare kinds change as often as common
+    /// ones.
     fn attribute(&self, doc: &mut Document, dice: &mut Dice) -> Option<()> {
         let mut there: BTreeMap<(&str, &str), Vec<NodeId>> = BTreeMap::new();
         for element in doc.root_element().descendants() {
@@ -158,7 +158,7 @@ impl Pool {
         Some(())
     }
 
-    /// Another value of a name-value pair.
+    /// Changes the value of a name-value pair.
     fn pair(&self, doc: &mut Document, dice: &mut Dice) -> Option<()> {
         let at = one(dice, &elements(doc, &["nvpair"]))?;
         let block = doc.parent(at).map_or("", |parent| doc.name(parent)).to_string();
@@ -168,7 +168,7 @@ impl Pool {
         Some(())
     }
 
-    /// A further name-value pair, before all others of its block.
+    /// Inserts a name-value pair at the start of its block.
     fn option(&self, doc: &mut Document, dice: &mut Dice, number: usize) -> Option<()> {
         let (block, owners): (&str, &[&str]) = match dice.roll(3) {
             0 => ("cluster_property_set", &[]),
@@ -214,7 +214,7 @@ fn to_front(doc: &mut Document, parent: NodeId, node: NodeId) {
     }
 }
 
-/// The block of an element, made if there is none.
+/// An element's block, created if missing.
 fn set_of(doc: &mut Document, owner: NodeId, block: &str, number: usize) -> NodeId {
     doc.child(owner, block).unwrap_or_else(|| {
         let id = format!("mutated-set-{number}");
@@ -237,7 +237,7 @@ fn remove(doc: &mut Document, dice: &mut Dice) -> Option<()> {
     Some(())
 }
 
-/// Another result, action, order or owner of a recorded operation.
+/// Changes the result, action, order or owner of a recorded operation.
 fn history(doc: &mut Document, dice: &mut Dice) -> Option<()> {
     let op = one(dice, &elements(doc, &["lrm_rsc_op"]))?;
     match dice.roll(20) {
@@ -280,7 +280,7 @@ fn node_state(doc: &mut Document, dice: &mut Dice) -> Option<()> {
     Some(())
 }
 
-/// A further constraint between what is there.
+/// Adds a constraint between existing resources.
 fn constraint(doc: &mut Document, dice: &mut Dice, number: usize) -> Option<()> {
     let configuration = doc.root_element().child("configuration")?;
     let all = configuration.child("constraints")?.id();

@@ -1,4 +1,4 @@
-//! Histories that no execution of ours has made: what an unlucky cluster may have come to.
+//! Random resource histories that simulated execution does not produce, but that a failing cluster could have.
 
 use super::config::NOW_S;
 use super::dice::Dice;

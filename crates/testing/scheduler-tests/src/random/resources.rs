@@ -62,7 +62,7 @@ const GUEST: [Choice; 4] = [
     (15, "remote-allow-migrate", &["true", "false"]),
 ];
 
-/// What a primitive is to be.
+/// The kind of primitive to generate.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Kind {
     Plain,
@@ -188,7 +188,7 @@ pub fn primitive(m: &mut Maker, id: &str, kind: Kind) {
     m.primitives.push(id.to_string());
 }
 
-/// Instance attributes, with a rule now and then.
+/// Instance attributes, occasionally with a rule.
 fn parameters(m: &mut Maker) {
     let set = m.id("params");
     m.add(&format!("<instance_attributes id=\"{set}\">"));

@@ -1,5 +1,5 @@
-//! Configurations full of rules: several scored blocks for the same names, each under conditions about
-//! date, node, resource and operation, decided at one of many dates.
+//! Rule-heavy configurations: several scored blocks for the same names, each conditional on date, node, resource and
+//! operation, scheduled at one of many dates.
 
 use cib_model::iso8601::{Time, Zone};
 use xml::{Document, NodeId, XmlError};
@@ -9,7 +9,7 @@ use super::dice::Dice;
 use super::evolve::{elements, set_pair, values};
 use super::themes::{configuration, ids, option, resources};
 
-/// Ends of years, months, weeks and days, in several forms and zones; all before any real clock's time.
+/// Ends of years, months, weeks and days, in several formats and zones. All are in the past.
 const DATES: [&str; 12] = [
     "2020-01-01 12:00:00Z",
     "2019-12-30T00:00:00Z",
@@ -27,7 +27,7 @@ const DATES: [&str; 12] = [
 
 const SCORES: [&str; 8] = ["INFINITY", "-INFINITY", "100", "-100", "7", "0", "1", "1"];
 
-/// Attributes with values that are more or less numbers and versions.
+/// Attribute values that are, or resemble, numbers and versions.
 const VALUES: [&str; 22] = [
     "1",
     "2",
@@ -89,7 +89,7 @@ const OPTIONS: Pairs = &[
     ("maintenance-mode", &["false", "false", "true"]),
 ];
 
-/// Where rules go: the elements that have them, their blocks, and how many of a hundred get some.
+/// Where rules are added: the elements, their blocks, and the probability in percent.
 const PLACES: [(&str, &str, Pairs, usize); 15] = [
     ("primitive", "meta_attributes", METAS, 35),
     ("primitive", "instance_attributes", PARAMETERS, 50),
@@ -115,7 +115,7 @@ struct Ruler<'a> {
     last_id: usize,
 }
 
-/// The configuration of a seed with many rules, and the date at which to decide.
+/// The rule-heavy configuration for a seed, and the date at which to schedule it.
 ///
 /// # Errors
 /// As [`config::cib`].
@@ -176,11 +176,11 @@ impl Ruler<'_> {
         }
     }
 
-    /// Blocks with values for the same names, of which the rules and scores choose.
+    /// Adds blocks that set the same names, so that rules and scores select among them.
     fn blocks(&mut self, owner: NodeId, name: &str, pairs: Pairs) {
         for _ in 0..self.dice.between(1, 3) {
             let block = self.append(owner, name, &[]);
-            // Elsewhere blocks stand before what the owner contains.
+            // In other elements, blocks precede the owner's children.
             if let Some(first) = self.doc.first_child(owner).filter(|first| *first != block) {
                 self.doc.move_to(block, owner, Some(first));
             }
@@ -281,7 +281,7 @@ impl Ruler<'_> {
         }
     }
 
-    /// A moment near the present one, seldom far away, in one of the forms that people write.
+    /// A time that is usually close to the simulated one, in one of the common formats.
     fn moment(&mut self) -> String {
         const UNITS: [i64; 6] = [0, 1, 3600, 86_400, 2_678_400, 31_622_400];
         let unit = UNITS.get(self.dice.roll(UNITS.len())).copied().unwrap_or_default();
@@ -289,7 +289,7 @@ impl Ruler<'_> {
         let zones = [0, 0, 7200, -12_600];
         let offset = zones.get(self.dice.roll(zones.len())).copied().unwrap_or_default();
         let epoch_s = self.now.epoch() + away;
-        // The reference takes such a midnight for the end of the day before (see docs/reference/differences.md).
+        // Pacemaker treats such a midnight as the end of the previous day (see docs/reference/differences.md).
         let offset = if epoch_s % 86_400 < 60 { offset.max(0) } else { offset };
         let time = Zone::Fixed(offset).time(epoch_s);
         let ((year, month, day), (hour, minute, second)) = (time.calendar(), time.clock());
@@ -340,7 +340,7 @@ impl Ruler<'_> {
         }
     }
 
-    /// Ranges around the present values of some fields.
+    /// Ranges around the current values of some fields.
     fn spec(&mut self, parent: NodeId) {
         let at = self.append(parent, "date_spec", &[]);
         for (name, value) in self.now.spec_parts() {

@@ -3,11 +3,11 @@
 use super::config::Maker;
 use super::constraints::{ROLES, SCORES, any_node};
 
-/// How deep rules are nested at most.
+/// Maximum nesting depth of rules.
 const DEPTH: usize = 3;
 
-/// Points in time before and after [`super::config::NOW`], in the forms that people write. Those
-/// without an offset are a day away: local time must not matter.
+/// Times before and after [`super::config::NOW`], in common formats. Those without an offset are a day away, so that the
+/// local time zone does not matter.
 const TIMES: [&str; 18] = [
     "2019-06-01",
     "2019-12-30",
@@ -29,7 +29,7 @@ const TIMES: [&str; 18] = [
     "2050-12-31 23:59:59Z",
 ];
 
-/// Ranges for each field of a date specification; most of them hold sometimes.
+/// Ranges for each field of a date specification; most of them sometimes match.
 const SPEC: [(&str, &[&str]); 10] = [
     ("years", &["2020", "2019-", "-2020", "2021-2030", "2019-2020"]),
     ("months", &["1", "1-6", "2-12", "12"]),
@@ -53,7 +53,7 @@ const DURATION: [(&str, &[&str]); 7] = [
     ("seconds", &["1", "100000"]),
 ];
 
-/// Where a rule is: what may be in it.
+/// A rule's context, which determines the expressions allowed in it.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Place {
     Location,

@@ -1,4 +1,4 @@
-//! A random first status: who is there, transient attributes, tickets.
+//! A random initial status: node membership, transient attributes and tickets.
 
 use super::config::{Choice, Maker, NOW_S};
 

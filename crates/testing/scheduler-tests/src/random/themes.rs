@@ -1,7 +1,7 @@
-//! Themes: features that only show together, put into a random configuration in numbers.
+//! Themes: features that only have an effect in combination, added to a random configuration in bulk.
 //!
-//! What a configuration has of a feature by chance is seldom enough for two of its kind to meet; a theme
-//! gives it to most resources or nodes at once.
+//! A random configuration rarely has enough instances of a feature for two of them to interact, so a theme applies it to
+//! most resources or nodes.
 
 use super::dice::Dice;
 use super::evolve::{elements, one, remotes, set_pair, values};
@@ -53,7 +53,7 @@ pub fn themes(doc: &mut Document, dice: &mut Dice) {
     }
 }
 
-/// Whether an order is one of a resource with itself or a part of it, which the reference seldom survives.
+/// Whether a constraint orders a resource with itself or one of its children, which Pacemaker usually cannot handle.
 fn is_with_itself(doc: &Document, order: NodeId) -> bool {
     let within = doc.element(order).descendants();
     let names = within.flat_map(|e| {
@@ -82,7 +82,7 @@ pub fn configuration(doc: &Document, path: &[&str]) -> Option<NodeId> {
     Some(at)
 }
 
-/// Resources of these kinds, inside and outside of others.
+/// Resources of these kinds, at any nesting level.
 pub fn resources(doc: &Document, kinds: &[&str]) -> Vec<NodeId> {
     let all = configuration(doc, &["resources"]).map(|at| doc.element(at));
     let all = all.iter().flat_map(|r| r.descendants());
@@ -93,7 +93,7 @@ pub fn ids(doc: &Document, all: &[NodeId]) -> Vec<String> {
     all.iter().filter_map(|at| doc.attr(*at, "id")).map(str::to_string).collect()
 }
 
-/// A child of an element, made if there is none.
+/// A child of an element, created if missing.
 fn section(doc: &mut Document, parent: NodeId, name: &str) -> NodeId {
     doc.child(parent, name).unwrap_or_else(|| doc.append(parent, name))
 }
@@ -118,7 +118,7 @@ pub fn option(doc: &mut Document, name: &str, value: &str) -> Option<()> {
     Some(())
 }
 
-/// Chosen meta-attributes for so many of a hundred of these resources.
+/// Adds randomly chosen meta-attributes to the given percentage of these resources.
 fn metas(doc: &mut Document, dice: &mut Dice, of: &[NodeId], percent: usize, from: &[(&str, &[&str])]) {
     for rsc in of {
         for (name, values) in from {
@@ -227,7 +227,7 @@ fn utilization(doc: &mut Document, dice: &mut Dice) -> Option<()> {
     Some(())
 }
 
-/// What is known of remote and guest nodes beside their connections.
+/// Adds data about remote and guest nodes other than their connections.
 fn remote_nodes(doc: &mut Document, dice: &mut Dice) -> Option<()> {
     let nodes = configuration(doc, &["nodes"])?;
     let status = doc.child(doc.root_element().id(), "status")?;
@@ -235,7 +235,7 @@ fn remote_nodes(doc: &mut Document, dice: &mut Dice) -> Option<()> {
         option(doc, "fence-remote-without-quorum", dice.pick(&["true", "false"]))?;
     }
     for name in remotes(doc) {
-        // Nobody has a node twice; this theme may be there twice.
+        // This theme may be applied twice, but a node must not be listed twice.
         let is_listed = values(doc, "node", "uname").contains(&name);
         if dice.chance(60) && !is_listed {
             let node = doc.append_with(nodes, "node", &[("id", &name), ("uname", &name), ("type", "remote")]);
@@ -400,7 +400,7 @@ fn migration(doc: &mut Document, dice: &mut Dice) -> Option<()> {
     for _ in 0..dice.between(1, 4) {
         super::evolve::begin_migration(doc, dice).unwrap_or_default();
     }
-    // What runs has to go elsewhere.
+    // Force running resources to move.
     for node in elements(doc, "node") {
         if dice.chance(40) {
             set_pair(doc, node, "instance_attributes", "standby", "on");
@@ -527,7 +527,7 @@ fn sets(doc: &mut Document, dice: &mut Dice) -> Option<()> {
         let name = dice.pick(&["rsc_order", "rsc_colocation", "rsc_location", "rsc_order"]);
         let id = format!("theme-sets-{number}");
         let at = doc.append_with(constraints, name, &[("id", &id)]);
-        // No resource twice: the reference does not survive orders of a resource with itself.
+        // Use each resource only once, because Pacemaker cannot handle ordering a resource with itself.
         let all = constrained(doc);
         let mut left = dice.some(&all, all.len());
         for inner in 0..dice.between(1, 4) {

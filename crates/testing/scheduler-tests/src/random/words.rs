@@ -1,11 +1,11 @@
-//! The same said in other words: references to ids, words of older schemas, and odd forms of values.
+//! Alternative ways to write a configuration: ID references, syntax of older schemas, and unusual value formats.
 
 use super::dice::Dice;
 use super::evolve::{elements, one, set_pair};
 use super::themes::{configuration, option, resources};
 use xml::{Document, NodeId};
 
-/// Blocks, operations, rules and sets that are those of somebody else, by `id-ref`.
+/// Shares blocks, operations, rules and sets between elements with `id-ref`.
 pub fn references(doc: &mut Document, dice: &mut Dice) -> Option<()> {
     for _ in 0..dice.between(1, 5) {
         let name = dice.pick(&[
@@ -28,9 +28,9 @@ fn within(doc: &Document, from: &[NodeId], at: NodeId) -> bool {
     from.iter().any(|f| doc.element(*f).descendants().any(|e| e.id() == at))
 }
 
-/// Lets one element of this name refer to another one, beside or instead of its own.
+/// Makes one element with this name refer to another, in addition to or instead of its own.
 fn reference(doc: &mut Document, dice: &mut Dice, name: &str) -> Option<()> {
-    // Pacemaker 3.0 does not find a block or rule that a resource refers to: it looks for it in that resource.
+    // Pacemaker 3.0 does not find a block or rule that a resource refers to, because it searches only within that resource.
     let sections: &[&str] = match name {
         "operations" | "nvpair" => &["resources", "nodes"],
         _ => &["constraints", "nodes", "rsc_defaults", "op_defaults"],
@@ -48,7 +48,7 @@ fn reference(doc: &mut Document, dice: &mut Dice, name: &str) -> Option<()> {
     }
     let id = doc.attr(to, "id")?.to_string();
     let owner = |doc: &Document, at: NodeId| doc.parent(at).map(|p| doc.name(p).to_string());
-    // What is referred to must not be removed together with what refers; nor be of another kind.
+    // The target must be of the same kind, and must not be removed along with the referring element.
     let place = |doc: &Document, at: NodeId| {
         matches!(owner(doc, at).as_deref(), Some("op" | "node" | "rsc_location"))
     };
@@ -72,7 +72,7 @@ fn reference(doc: &mut Document, dice: &mut Dice, name: &str) -> Option<()> {
     Some(())
 }
 
-/// An older schema, with what only it has.
+/// Switches to an older schema and uses features that only it has.
 pub fn old_words(doc: &mut Document, dice: &mut Dice) -> Option<()> {
     let root = doc.root_element().id();
     doc.set_attr(root, "validate-with", dice.pick(&["pacemaker-3.10", "pacemaker-3.10", "pacemaker-3.9"]));
@@ -201,7 +201,7 @@ fn rule(doc: &mut Document, dice: &mut Dice, parent: NodeId, id: &str) -> NodeId
     rule
 }
 
-/// Other forms of the same values, and values that are none.
+/// Alternative formats of the same values, and invalid values.
 pub fn odd_values(doc: &mut Document, dice: &mut Dice) -> Option<()> {
     for element in doc_elements(doc, &["rsc_location", "rsc_colocation", "rule"]) {
         if doc.attr(element, "score").is_some() && dice.chance(40) {
