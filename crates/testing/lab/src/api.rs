@@ -1,4 +1,4 @@
-//! The lab as a library: for tests, benches, the tour and the command line.
+//! The lab as a library, for tests, benchmarks, the tour and the command line.
 
 use crate::control;
 use crate::error::{Context, Error, Result};
@@ -9,7 +9,7 @@ use std::io::{BufRead, BufReader, Read};
 use std::path::PathBuf;
 use std::process::{Child, Command, Output, Stdio};
 
-/// How to make a lab.
+/// Options for creating a lab.
 #[derive(Clone, Debug)]
 pub struct LabOptions {
     /// Number of nodes, 1 to 64.
@@ -17,12 +17,12 @@ pub struct LabOptions {
     pub stack: Stack,
     /// The multi-call program; usually the running one.
     pub program: PathBuf,
-    /// Where to keep it; `None`: the usual place.
+    /// The lab's directory; `None` for the default.
     pub dir: Option<PathBuf>,
 }
 
 impl LabOptions {
-    /// Two nodes with our own stack, run by `program`.
+    /// Two nodes with the Relevo stack, run by `program`.
     pub fn new(program: impl Into<PathBuf>) -> LabOptions {
         LabOptions {
             nodes: crate::layout::DEFAULT_NODES,
@@ -33,7 +33,7 @@ impl LabOptions {
     }
 }
 
-/// A lab that is up. Dropping it leaves it up; see [`Lab::down`].
+/// A running lab. Dropping it leaves it running; see [`Lab::down`].
 #[derive(Clone, Debug)]
 pub struct Lab {
     layout: Layout,
@@ -41,7 +41,7 @@ pub struct Lab {
 }
 
 impl Lab {
-    /// Makes a lab and switches all its hosts on.
+    /// Creates a lab and powers on all its hosts.
     pub fn up(options: &LabOptions) -> Result<Lab> {
         let layout = match &options.dir {
             Some(dir) => Layout { dir: dir.clone() },
@@ -57,7 +57,7 @@ impl Lab {
             return Err(Error::AlreadyUp(layout.dir));
         }
         crate::reference::ensure(options.stack)?;
-        // What a lab left that ended without being taken down.
+        // Remove leftovers from a lab that was not shut down cleanly.
         let _ = std::fs::remove_dir_all(&layout.dir);
         let program = std::fs::canonicalize(&options.program)
             .context(|| format!("cannot find {}", options.program.display()))?;
@@ -72,7 +72,7 @@ impl Lab {
         Ok(lab)
     }
 
-    /// The lab that is up in the usual place or in `dir`.
+    /// Attaches to the lab running in `dir` or the default directory.
     pub fn attach(dir: Option<PathBuf>) -> Result<Lab> {
         let layout = dir.map_or_else(Layout::usual, |dir| Layout { dir });
         let plan = layout.plan()?;
@@ -95,7 +95,7 @@ impl Lab {
             .context(|| format!("cannot start {}", self.plan.program.display()))?;
         let mut said = String::new();
         if let Some(stdout) = keeper.stdout.take() {
-            // A keeper that dies closes the pipe: an empty answer.
+            // If the keeper dies, the pipe closes and the reply is empty.
             let _ = BufReader::new(stdout).take(64).read_line(&mut said);
         }
         if said == "ready\n" {
@@ -135,14 +135,14 @@ impl Lab {
         self.order(&[what, &host.name]).map(drop)
     }
 
-    /// Number of a host's process 1.
+    /// The PID of a host's init process.
     pub fn pid(&self, host: &str) -> Result<i32> {
         let name = self.plan.host(host)?.name;
         let text = self.order(&["pid", &name])?;
         text.parse().map_err(|_| Error::Failed("the lab's keeper talks nonsense".into()))
     }
 
-    /// Ends all processes of the lab and removes its files.
+    /// Terminates all processes of the lab and removes its files.
     pub fn down(&self) -> Result<()> {
         self.order(&["down"]).map(drop)
     }
@@ -162,17 +162,17 @@ impl Lab {
         self.order_for("heal", host)
     }
 
-    /// A power cut: every process ends at once, and nothing more leaves the host.
+    /// Simulates a power cut: all of the host's processes are killed immediately, and it sends nothing more.
     pub fn kill(&self, host: &str) -> Result<()> {
         self.order_for("kill", host)
     }
 
-    /// Switches a host on; its /etc, /var/lib and /var/log are as they were.
+    /// Powers a host on. Its /etc, /var/lib and /var/log are preserved.
     pub fn boot(&self, host: &str) -> Result<()> {
         self.order_for("boot", host)
     }
 
-    /// Stops every process of a host where it is (its kernel goes on answering pings).
+    /// Suspends all processes of a host (its kernel keeps answering pings).
     pub fn freeze(&self, host: &str) -> Result<()> {
         self.order_for("freeze", host)
     }
@@ -181,18 +181,18 @@ impl Lab {
         self.order_for("thaw", host)
     }
 
-    /// Gives a power strip a fault, a delay or a password, in the words of `relevo lab strip`: "jammed delay=100".
+    /// Sets a power strip's fault, delay or password, in the syntax of `relevo lab strip`: "jammed delay=100".
     pub fn strip(&self, strip: &str, words: &str) -> Result<()> {
         let words = words.split_whitespace();
         self.order(&["strip", strip].into_iter().chain(words).collect::<Vec<_>>()).map(drop)
     }
 
-    /// How the power strips are, a line each, then what they did: `strip-a reboot nodo1 for nodo2`.
+    /// The state of each power strip, one per line, followed by their event log: `strip-a reboot nodo1 for nodo2`.
     pub fn strips(&self) -> Result<String> {
         self.order(&["strips"])
     }
 
-    /// Loses a share of a host's frames in both directions; 0 to 100, to two decimals.
+    /// Drops a percentage of a host's frames in both directions; 0 to 100, to two decimals.
     pub fn loss(&self, host: &str, percent: f64) -> Result<()> {
         if !(0.0..=100.0).contains(&percent) {
             return Err(Error::Usage("the loss is a number from 0 to 100".into()));
@@ -234,7 +234,7 @@ impl Lab {
     }
 }
 
-/// A watch that is under way.
+/// A watch in progress.
 #[derive(Debug)]
 pub struct Watch {
     child: Child,
@@ -243,7 +243,7 @@ pub struct Watch {
 impl Watch {
     /// Ends the watch now and returns what it saw.
     pub fn finish(mut self) -> Result<WatchReport> {
-        // The end of its standard input ends it.
+        // The watch stops when its standard input is closed.
         drop(self.child.stdin.take());
         let output = self.child.wait_with_output().context(|| "cannot wait for the watch".into())?;
         let text = String::from_utf8_lossy(&output.stdout).into_owned();

@@ -1,4 +1,4 @@
-//! Switching a host on: namespaces, cable, process 1.
+//! Boots a host: creates its namespaces, network link and init process.
 
 use crate::error::{Context, Error, Result};
 use crate::files::HostFiles;
@@ -14,23 +14,23 @@ use std::process::{Command, Stdio};
 use sys::namespace::{self, Kinds};
 use sys::rtnl::{AddressOptions, Rtnl};
 
-/// Directory inside a host that holds what belongs to the lab.
+/// Directory inside a host for the lab's own files.
 pub(crate) const RUN_DIRECTORY: &str = "/run/relevo";
-/// Where the supervisor of a host takes orders.
+/// The control socket of a host's supervisor.
 pub(crate) const SUPERVISOR_SOCKET: &str = "/run/relevo/systemctl.sock";
-/// Where the lab's keeper takes orders of fence agents inside a host.
+/// The socket inside a host on which the keeper accepts requests from fence agents.
 pub(crate) const KEEPER_SOCKET: &str = "/run/relevo/keeper.sock";
 /// The multi-call program inside a host.
 pub(crate) const PROGRAM: &str = "/run/relevo/relevo";
 /// First directory of PATH inside a host.
 pub(crate) const BIN_DIRECTORY: &str = "/run/relevo/bin";
-/// What process 1 says when it is ready.
+/// The byte that the init process sends when it is ready.
 pub(crate) const READY: u8 = b'R';
-/// Where distributions have systemctl; usually one directory under two names.
+/// Usual locations of systemctl; often the same directory under two names.
 const SYSTEMCTL_PATHS: [&str; 2] = ["/usr/bin/systemctl", "/bin/systemctl"];
-/// Where distributions have the unit of SBD.
+/// Usual locations of SBD's unit file.
 const SBD_UNITS: [&str; 2] = ["/usr/lib/systemd/system/sbd.service", "/lib/systemd/system/sbd.service"];
-/// Where machines have ping; without it our own stands in.
+/// Usual locations of ping. If it is missing, the built-in one is used.
 const PING_PATHS: [&str; 4] = ["/usr/bin/ping", "/bin/ping", "/usr/sbin/ping", "/sbin/ping"];
 /// Where fence agents are installed, and where resource agents look for the cluster's tools (`HA_SBIN_DIR`).
 const AGENT_DIRECTORY: &str = "/usr/sbin";
@@ -44,13 +44,13 @@ fn own_net_namespace() -> Result<OwnedFd> {
         .context(|| "cannot open the network namespace".into())
 }
 
-/// Entry of the short-lived process, started by the keeper in the switch's namespaces, that makes a host.
-/// Returns the number of the host's process 1.
+/// Entry point of the short-lived process that creates a host, started by the keeper in the switch's namespaces. Returns the
+/// PID of the host's init process.
 pub(crate) fn boot(layout: &Layout, name: &str) -> Result<u32> {
     let plan = layout.plan()?;
     let host = plan.host(name)?;
     let switch = own_net_namespace()?;
-    // Asked before the namespaces are made: the first child in the new one becomes its process 1.
+    // Query this before creating the namespaces, because the first child in the new PID namespace becomes its process 1.
     let commands = if host.role == Role::Node { crate::services::commands(&plan) } else { Vec::new() };
     let kinds = Kinds::NET.and(Kinds::MOUNT).and(Kinds::UTS).and(Kinds::IPC).and(Kinds::PID);
     namespace::unshare(kinds).context(|| "cannot make namespaces".into())?;
@@ -81,7 +81,7 @@ fn connect_cable(host: &Host, switch: &OwnedFd, inside: &OwnedFd) -> Result<()> 
 
 fn plug_in(host: &Host, inside: &OwnedFd) -> sys::Result<()> {
     let mut rtnl = Rtnl::open()?;
-    // Left over from a host that was just switched off.
+    // Left over from a host that was just powered off.
     if let Ok(old) = rtnl.link(&host.port()) {
         rtnl.delete_link(old.index)?;
     }
@@ -118,7 +118,7 @@ fn prepare_run(plan: &Plan, host: &Host, files: &HostFiles, commands: &[String])
         make(&run.join(dir), mode)?;
     }
     if host.role == Role::Node {
-        // So that pcs takes the systemd way.
+        // Makes pcs use its systemd code path.
         make(&run.join("systemd/system"), 0o755)?;
     }
     let (uid, gid) = files.cluster_ids();
@@ -134,7 +134,7 @@ fn prepare_run(plan: &Plan, host: &Host, files: &HostFiles, commands: &[String])
     namespace::mount("tmpfs", Path::new("/dev/shm"), "mode=1777").context(|| "cannot mount /dev/shm".into())
 }
 
-/// Stands where the host would find a program that resets the whole machine. Tests put one of their own in its place.
+/// Installs a harmless stub in place of a program that would reset the whole machine. Tests replace it with their own.
 fn add_harmless(bin: &Path) -> Result<()> {
     let path = bin.join("sbd");
     let text = "#!/bin/sh\necho 'sbd: not in a lab, it would reset the whole machine' >&2\nexit 1\n";
@@ -225,7 +225,7 @@ fn link_commands(commands: &[String], bin: &Path) -> Result<()> {
     Ok(())
 }
 
-/// Starts the host's process 1 and waits until it is ready.
+/// Starts the host's init process and waits until it is ready.
 fn start_process_one(host: &Host, plan: &Plan) -> Result<u32> {
     let (mut read, write) = std::io::pipe().context(|| "cannot make a pipe".into())?;
     let words: [OsString; 4] =

@@ -36,10 +36,10 @@ usage: relevo lab COMMAND
 The lab is kept in $RELEVO_LAB_DIR, else in /run/relevo-lab (root) or $XDG_RUNTIME_DIR/relevo-lab.
 ";
 
-/// Exit status for a command line that is not understood.
+/// Exit status for a usage error.
 const STATUS_USAGE: i32 = 2;
 
-/// Entry of `relevo lab`; the words after `lab`. Returns the exit status.
+/// Entry point of `relevo lab`. Takes the arguments after `lab` and returns the exit status.
 pub fn main(args: Vec<OsString>) -> i32 {
     let words: Vec<String> = args.iter().map(|a| a.to_string_lossy().into_owned()).collect();
     let refs: Vec<&str> = words.iter().map(String::as_str).collect();
@@ -65,7 +65,7 @@ fn run(words: &[&str], raw: &[OsString]) -> Result<i32> {
         [] => Err(Error::Usage(format!("what to do?\n{HELP}"))),
         ["__keeper"] => crate::keeper::run(Layout::usual()).map(|()| 0),
         ["__boot", host] => {
-            // The keeper reads standard output; standard error stays with the host for good.
+            // The keeper reads standard output; the host keeps standard error for its lifetime.
             let outcome = crate::boot::boot(&Layout::usual(), host);
             sys::outln!("{}", outcome.as_ref().map_or_else(|e| format!("error {e}"), |pid| pid.to_string()));
             Ok(i32::from(outcome.is_err()))
@@ -183,7 +183,7 @@ fn shell(name: &str) -> Result<i32> {
 fn exec(name: &str, rest: &[&str], raw: &[OsString]) -> Result<i32> {
     let lab = Lab::attach(None)?;
     let (host, pid) = (lab.plan().host(name)?, lab.pid(name)?);
-    // Words after `exec HOST`, and after `--` if it is there, as they were given (not only UTF-8).
+    // Pass on the arguments after `exec HOST` and an optional `--` unchanged, since they may not be UTF-8.
     let skip = if rest.first() == Some(&"--") { 3 } else { 2 };
     crate::enter::exec(&host, pid, raw.get(skip..).unwrap_or_default())
 }

@@ -1,16 +1,17 @@
-//! Orders over a Unix socket: words in, exit status and output back. Used by the keeper and by each host's supervisor.
+//! Requests over a Unix socket: the client sends arguments and receives an exit status and output. Used by the keeper and by
+//! each host's supervisor.
 
 use std::io::{self, Read, Write};
 use std::os::unix::net::UnixStream;
 use std::path::Path;
 use std::time::Duration;
 
-/// Largest order or answer in bytes.
+/// Maximum size of a request or response, in bytes.
 const MAX_BYTES: u32 = 1024 * 1024;
-/// Longest wait for the words of an order.
+/// Timeout for reading a request.
 const ORDER_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// Outcome of an order, like that of a program.
+/// The result of a request, in the same form as that of a program.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Answer {
     pub status: i32,
@@ -28,7 +29,7 @@ impl Answer {
     }
 }
 
-/// Sends an order and waits for its answer.
+/// Sends a request and waits for the response.
 pub(crate) fn call(socket: &Path, words: &[&str]) -> io::Result<Answer> {
     let mut stream = UnixStream::connect(socket)?;
     write_block(&mut stream, words.join("\0").as_bytes())?;
@@ -42,7 +43,7 @@ pub(crate) fn call(socket: &Path, words: &[&str]) -> io::Result<Answer> {
     })
 }
 
-/// Reads the words of an order from a client.
+/// Reads a request's arguments from a client.
 pub(crate) fn read_order(stream: &mut UnixStream) -> io::Result<Vec<String>> {
     stream.set_nonblocking(false)?;
     stream.set_read_timeout(Some(ORDER_TIMEOUT))?;
@@ -79,7 +80,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn order_and_answer_round_trip() {
+    fn request_and_response_round_trip() {
         let (mut a, mut b) = UnixStream::pair().unwrap();
         write_block(&mut a, b"start\0corosync").unwrap();
         assert_eq!(read_order(&mut b).unwrap(), ["start", "corosync"]);

@@ -1,4 +1,4 @@
-//! The lab's name server: example.com and its reverse zone. The protocol is hickory's.
+//! The lab's name server, for example.com and its reverse zone. The protocol is implemented by hickory.
 
 use crate::layout::{DOMAIN, FLOATING_ADDRESS, Plan};
 use hickory_proto::op::{Message, OpCode, ResponseCode};
@@ -12,13 +12,13 @@ use std::time::Duration;
 const PORT: u16 = 53;
 const TTL_S: u32 = 60;
 const SERIAL: u32 = 1;
-/// Longest query that is looked at.
+/// Maximum size of a query.
 const MAX_QUERY_BYTES: usize = 4096;
-/// Largest answer that fits a datagram without an agreement on more.
+/// Maximum size of a UDP response unless a larger one is negotiated.
 const MAX_DATAGRAM_BYTES: usize = 512;
 const TCP_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// What is known by name, and the other way round.
+/// The forward and reverse records.
 #[derive(Debug)]
 struct Zone {
     domain: Name,
@@ -105,7 +105,7 @@ impl Zone {
     }
 }
 
-/// Serves until the host ends.
+/// Serves until the host shuts down.
 pub(crate) fn serve(plan: &Plan) {
     let Some(zone) = Zone::new(plan).map(Arc::new) else { return };
     let over_tcp = Arc::clone(&zone);
@@ -122,7 +122,7 @@ pub(crate) fn serve(plan: &Plan) {
         if let Some(reply) = zone.answer(buffer.get(..length).unwrap_or_default())
             && reply.len() <= MAX_DATAGRAM_BYTES
         {
-            // Who asked may have gone.
+            // The client may have gone away.
             let _ = socket.send_to(&reply, from);
         }
     }
@@ -133,7 +133,7 @@ fn serve_tcp(zone: &Arc<Zone>) {
     for stream in listener.incoming().flatten() {
         let zone = Arc::clone(zone);
         std::thread::spawn(move || {
-            // A client that breaks off is its own business.
+            // Errors from a client that disconnects are ignored.
             let _ = answer_stream(&zone, stream);
         });
     }
@@ -170,7 +170,7 @@ mod tests {
     }
 
     #[test]
-    fn names_and_addresses_lead_to_each_other() {
+    fn forward_and_reverse_lookups_agree() {
         let reply = ask("www.example.com.", RecordType::A);
         assert_eq!(reply.answers[0].data, RData::A(A(FLOATING_ADDRESS)));
         assert!(reply.metadata.authoritative);

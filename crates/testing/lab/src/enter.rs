@@ -9,7 +9,7 @@ use std::os::unix::process::{CommandExt, ExitStatusExt};
 use std::path::Path;
 use std::process::Command;
 
-/// Exit status when the program does not exist, as shells have it.
+/// Exit status when the program does not exist, as in shells.
 const STATUS_NOT_FOUND: i32 = 127;
 /// Exit status when the program cannot be run.
 const STATUS_NOT_RUNNABLE: i32 = 126;
@@ -41,7 +41,7 @@ fn prepared(host: &Host, program: &OsString) -> Command {
     command
 }
 
-/// Searches a program in the host's PATH (the search of the calling process would use its own).
+/// Searches for a program in the host's PATH (the default search would use the calling process's).
 fn find(program: &OsString) -> OsString {
     if program.to_string_lossy().contains('/') {
         return program.clone();
@@ -75,7 +75,7 @@ pub(crate) fn shell(host: &Host, pid: i32) -> Result<i32> {
 }
 
 fn run(command: &mut Command, program: &OsString) -> Result<i32> {
-    // The terminal's interrupt is for the program, not for us who wait for it.
+    // A terminal interrupt is meant for the program, not for this process, which waits for it.
     let signals = sys::SignalFd::new(&[sys::signal::SIGINT, sys::signal::SIGQUIT]);
     sys::child::reset_signals(command);
     let spawned = command.arg0(program).spawn();

@@ -1,4 +1,5 @@
-//! `fence_lab`: the fence agent of each host, as cluster managers and people call it (FenceAgentAPI of fence-agents).
+//! `fence_lab`: the fence agent on each host. It implements the FenceAgentAPI of fence-agents, for cluster managers and
+//! manual use.
 
 use crate::boot::KEEPER_SOCKET;
 use crate::control;
@@ -14,9 +15,9 @@ const FAILED: i32 = 1;
 const IS_OFF: i32 = 2;
 /// Largest input in bytes.
 const MAX_INPUT: u64 = 64 * 1024;
-/// How much later a late strip answers.
+/// The extra response delay of a "late" strip.
 const LATENESS: Duration = Duration::from_secs(10);
-/// How long an agent waits for a silent strip, unless it is ended before.
+/// How long the agent waits for a silent strip, unless it is killed first.
 const SILENCE: Duration = Duration::from_secs(600);
 
 const METADATA: &str = r#"<?xml version="1.0" ?>
@@ -43,11 +44,11 @@ const METADATA: &str = r#"<?xml version="1.0" ?>
 
 /// Options by their long names.
 const LETTERS: [(char, &str); 4] = [('o', "action"), ('a', "ip"), ('p', "password"), ('n', "plug")];
-/// Older names that managers still send.
+/// Legacy option names that cluster managers still send.
 const OLD_NAMES: [(&str, &str); 4] =
     [("option", "action"), ("ipaddr", "ip"), ("passwd", "password"), ("port", "plug")];
 
-/// Entry of `fence_lab` inside a host.
+/// Entry point of `fence_lab` inside a host.
 pub fn fence_lab_main(args: Vec<OsString>) -> i32 {
     let words: Vec<String> = args.iter().map(|a| a.to_string_lossy().into_owned()).collect();
     let read = if words.is_empty() { from_input() } else { from_words(&words) };
@@ -68,7 +69,7 @@ fn from_input() -> Result<Options, String> {
     input.map_err(|error| format!("cannot read the options: {error}"))?;
     let lines = text.lines().map(str::trim).filter(|line| !line.is_empty() && !line.starts_with('#'));
     let pairs = lines.filter_map(|line| line.split_once('='));
-    // What it does not know is for other agents.
+    // Unknown options are meant for other agents.
     Ok(pairs.map(|(name, value)| (today(name).to_owned(), value.to_owned())).collect())
 }
 
@@ -105,7 +106,7 @@ fn unknown(word: &str) -> String {
     format!("unknown option {word}; usage: fence_lab [-o ACTION] [-a STRIP] [-p PASSWORD] [-n HOST]")
 }
 
-/// Does what was asked for, as the strip in its present condition would; gives the exit status.
+/// Performs the requested action according to the strip's current condition, and returns the exit status.
 fn act(options: &Options) -> Result<i32, String> {
     let option = |name: &str| options.get(name).map(String::as_str);
     let action = option("action").unwrap_or("reboot");
@@ -172,7 +173,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn options_as_people_type_them() {
+    fn command_line_options_are_parsed() {
         let read = |line: &str| from_words(&line.split(' ').map(str::to_owned).collect::<Vec<_>>());
         let options = read("-o off --plug=nodo1 -astrip-b --password x").unwrap();
         let pairs: Vec<_> = options.iter().map(|(name, value)| format!("{name}={value}")).collect();

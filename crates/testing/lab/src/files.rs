@@ -1,4 +1,4 @@
-//! A host's own files, kept while it is off: /etc, /var/lib, /var/log, the home directory.
+//! A host's private files, which persist while it is off: /etc, /var/lib, /var/log and the home directory.
 
 use crate::error::{Context, Result};
 use crate::layout::{DOMAIN, Host, Layout, Plan, Role};
@@ -12,7 +12,7 @@ pub const CLUSTER_GROUP: &str = "haclient";
 const CLUSTER_UID: u32 = 189;
 const CLUSTER_GID: u32 = 189;
 
-/// Entries of /etc that each host has for itself.
+/// Entries of /etc that are private to each host.
 const OWN_ETC: [&str; 22] = [
     ".pwd.lock",
     "gshadow-",
@@ -37,9 +37,9 @@ const OWN_ETC: [&str; 22] = [
     SETTINGS[0],
     SETTINGS[1],
 ];
-/// Directories with the daemons' settings, which each host has as copies of the machine's.
+/// Directories of daemon settings, which each host copies from the machine.
 const SETTINGS: [&str; 2] = ["default", "sysconfig"];
-/// Entries of /var/lib that each host has for itself.
+/// Entries of /var/lib that are private to each host.
 const OWN_VAR_LIB: [&str; 4] = ["corosync", "pacemaker", "pcsd", "relevo-lab"];
 
 /// Directories of a host below its directory in the lab.
@@ -64,7 +64,7 @@ impl HostFiles {
         }
     }
 
-    /// Makes what a new host has; what is there already is kept.
+    /// Creates a new host's files, keeping any that already exist.
     pub(crate) fn prepare(&self, plan: &Plan, host: &Host, accounts: Accounts) -> Result<()> {
         for dir in [&self.etc, &self.var_lib, &self.log, &self.home, &self.run] {
             fs::create_dir_all(dir).context(|| format!("cannot make {}", dir.display()))?;
@@ -95,7 +95,7 @@ impl HostFiles {
         Ok(())
     }
 
-    /// What is changed in a host must not reach the machine.
+    /// Copies the settings, so that changes in a host do not affect the machine.
     fn copy_settings(&self, name: &str) -> Result<()> {
         let (machine, own) = (Path::new("/etc").join(name), self.etc.join(name));
         if own.exists() {
@@ -105,7 +105,7 @@ impl HostFiles {
         fs::create_dir_all(&own).context(|| format!("cannot make {}", own.display()))?;
         // A host starts without SBD, whether or not the machine has it.
         for file in entries.flatten().filter(|entry| entry.path().is_file() && entry.file_name() != "sbd") {
-            // What this user may not read, the daemons do without.
+            // Files that this user cannot read are skipped.
             let _ = fs::copy(file.path(), own.join(file.file_name()));
         }
         Ok(())
@@ -152,7 +152,7 @@ impl HostFiles {
         own(self.log.join("pcsd"), 0o700, None)
     }
 
-    /// Programs of the machine expect the directories below /var/log that their packages made.
+    /// The machine's programs expect the directories that their packages created under /var/log.
     fn mirror_log_directories(&self) {
         let Ok(entries) = fs::read_dir("/var/log") else { return };
         for entry in entries.flatten() {
@@ -161,13 +161,13 @@ impl HostFiles {
             if facts.is_dir() && fs::create_dir(&target).is_ok() {
                 use std::os::unix::fs::MetadataExt;
                 let _ = fs::set_permissions(&target, facts.permissions());
-                // Not permitted where only one user exists; then everything belongs to that one.
+                // This fails if only one user is mapped, in which case that user owns everything.
                 let _ = chown(&target, Some(facts.uid()), Some(facts.gid()));
             }
         }
     }
 
-    /// Numbers of hacluster and haclient in this host.
+    /// The UID of hacluster and the GID of haclient in this host.
     pub(crate) fn cluster_ids(&self) -> (u32, u32) {
         let field = |file: &str, name: &str, index: usize| -> Option<u32> {
             let text = fs::read_to_string(self.etc.join(file)).ok()?;
@@ -200,9 +200,9 @@ impl HostFiles {
 /// Which accounts a host can have.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Accounts {
-    /// All numbers exist: made by root.
+    /// All IDs are mapped, because root created the lab.
     All,
-    /// Only number 0 exists, so hacluster shares it: made by an ordinary user.
+    /// Only ID 0 is mapped, because an ordinary user created the lab. hacluster shares that ID.
     OneUser,
 }
 
@@ -304,7 +304,7 @@ fn bind_entries(machine: &Path, own: &Path, private: &[&str]) -> Result<()> {
         let source = machine.join(&name);
         let plain = entry.file_type().is_ok_and(|kind| !kind.is_symlink());
         if plain && !private.iter().any(|p| name == *p) && source.exists() {
-            // An entry that cannot be shown (a race with the machine's own changes) stays empty.
+            // An entry that cannot be mounted (because it changed concurrently on the machine) stays empty.
             let _ = sys::namespace::bind(&source, &entry.path());
         }
     }

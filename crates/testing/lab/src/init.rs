@@ -1,4 +1,4 @@
-//! Process 1 of a host: collects orphans, runs the services, answers `systemctl`.
+//! A host's init process (PID 1): reaps orphans, runs the services and serves `systemctl`.
 
 use crate::boot::{READY, RUN_DIRECTORY, SUPERVISOR_SOCKET};
 use crate::control;
@@ -15,21 +15,21 @@ use sys::{Interest, Poller, SignalFd};
 
 const TOKEN_SIGNAL: u64 = 0;
 const TOKEN_ORDER: u64 = 1;
-/// Standard input: it ends when the keeper has ended.
+/// Standard input, which closes when the keeper exits.
 const TOKEN_LEASH: u64 = 2;
 
-/// Runs until the host is switched off.
+/// Runs until the host is powered off.
 pub(crate) fn run(name: &str, plan: &str) -> Result<()> {
-    // Before any thread is made: threads inherit the blocked signals.
+    // Must precede any thread creation, because threads inherit the signal mask.
     let signals = SignalFd::new(&[SIGCHLD, SIGTERM, SIGINT]).context(|| "signals".into())?;
     let plan = Plan::decode(plan).ok_or_else(|| Error::Failed("damaged plan".into()))?;
     let host = plan.host(name)?;
     let _ = sys::namespace::new_session();
     sys::namespace::set_host_name(&host.full_name()).context(|| "cannot set the host's name".into())?;
-    // Without a view of its own (not permitted in some containers) the machine's stays.
+    // If mounting a private /proc is not permitted (as in some containers), the machine's stays visible.
     let _ = sys::namespace::mount("proc", Path::new("/proc"), "");
-    // A new namespace inherits forwarding, which Docker and podman switch on. A node would then pass on pings for an
-    // address that it has given up, and a switch-over would seem to lose none. Some containers permit no change.
+    // A new namespace inherits IP forwarding, which Docker and podman enable. A node would then forward pings for an address
+    // that it has released, and a failover would appear to lose none. Some containers do not permit the change.
     let _ = std::fs::write("/proc/sys/net/ipv4/ip_forward", "0");
     let listener =
         UnixListener::bind(SUPERVISOR_SOCKET).context(|| format!("cannot listen in {RUN_DIRECTORY}"))?;
@@ -47,7 +47,7 @@ pub(crate) fn run(name: &str, plan: &str) -> Result<()> {
     serve(&supervisor, &signals, &listener)
 }
 
-/// Tells the booting process, and cuts off from its output.
+/// Notifies the booting process and detaches from its output.
 fn say_ready() -> Result<()> {
     let mut stdout = std::io::stdout();
     stdout
@@ -111,7 +111,7 @@ fn restart_failed(supervisor: &Arc<Supervisor>) {
 fn take_order(supervisor: &Supervisor, mut stream: UnixStream) {
     if let Ok(words) = control::read_order(&mut stream) {
         let answer = crate::systemctl::answer(supervisor, &words);
-        // Who asked may have gone.
+        // The client may have gone away.
         let _ = control::write_answer(&mut stream, &answer);
     }
 }

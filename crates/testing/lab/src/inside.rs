@@ -31,7 +31,7 @@ pub(crate) fn neighbours() -> Result<()> {
     Ok(())
 }
 
-/// Becomes a program whose controlling terminal is our standard input.
+/// Executes a program with standard input as its controlling terminal.
 pub(crate) fn on_terminal(words: &[OsString]) -> Result<()> {
     let (program, args) = words.split_first().ok_or_else(|| Error::Failed("no program".into()))?;
     sys::pty::take_controlling_terminal(std::io::stdin()).context(|| "cannot take the terminal".into())?;

@@ -1,4 +1,4 @@
-//! The process that keeps a lab: it holds the switch and carries out orders about hosts.
+//! The keeper: the process that owns a lab. It holds the switch and executes requests about hosts.
 
 use crate::boot::BRIDGE;
 use crate::control::{self, Answer};
@@ -16,15 +16,15 @@ use sys::namespace::{self, Kinds};
 use sys::rtnl::Rtnl;
 use sys::signal::{SIGCONT, SIGKILL, SIGSTOP};
 
-/// Longest wait for the end of a host's processes after they were killed.
+/// Timeout for a host's processes to exit after being killed.
 const KILL_TIMEOUT: Duration = Duration::from_secs(10);
-/// Rounds over the process table when a host is frozen: processes may be made meanwhile.
+/// Passes over the process table when freezing a host, since new processes may be created meanwhile.
 const FREEZE_ROUNDS: usize = 10;
 
-/// What the keeper knows of a host that is on.
+/// The keeper's state for a running host.
 #[derive(Debug, Default)]
 struct Running {
-    /// Its process 1, as the keeper sees it.
+    /// The PID of its init process, in the keeper's namespace.
     pid: i32,
     frozen: bool,
     cut: bool,
@@ -37,15 +37,15 @@ struct Keeper {
     plan: Plan,
     running: BTreeMap<String, Running>,
     strips: Strips,
-    /// Rebooted hosts that are off, and when they get power again.
+    /// Rebooting hosts that are currently off, and when to power them on.
     returning: BTreeMap<String, Instant>,
-    /// Hosts hold the other end as their standard input: when the keeper is gone, they end too.
+    /// Hosts hold the other end as their standard input, so they exit when the keeper does.
     leash: PipeWriter,
     collar: PipeReader,
 }
 
-/// Entry of the keeper: makes the namespaces and the switch, switches all hosts on, says so on standard output, then
-/// takes orders until the lab goes down.
+/// Entry point of the keeper. Creates the namespaces and the switch, powers on all hosts, reports readiness on standard
+/// output, then serves requests until the lab is shut down.
 pub(crate) fn run(layout: Layout) -> Result<()> {
     let plan = layout.plan()?;
     let accounts = enter_namespaces()?;
@@ -84,7 +84,7 @@ pub(crate) fn run(layout: Layout) -> Result<()> {
     Ok(())
 }
 
-/// As an ordinary user first makes a user namespace in which that user is root.
+/// For an ordinary user, first creates a user namespace in which that user is root.
 fn enter_namespaces() -> Result<Accounts> {
     let (uid, gid) = (namespace::effective_uid(), namespace::effective_gid());
     let accounts = if uid == 0 { Accounts::All } else { Accounts::OneUser };
@@ -119,7 +119,7 @@ fn detach() -> Result<()> {
 }
 
 impl Keeper {
-    /// Carries out one order; true if it was the last one.
+    /// Executes one request. Returns true if it was the last one.
     fn serve(&mut self, stream: &mut UnixStream, words: &[String]) -> bool {
         let words: Vec<&str> = words.iter().map(String::as_str).collect();
         let down = words.first() == Some(&"down");
@@ -127,7 +127,7 @@ impl Keeper {
             Ok(text) => Answer::ok(text),
             Err(e) => Answer::fail(1, e.to_string()),
         };
-        // Who asked may have gone.
+        // The client may have gone away.
         let _ = control::write_answer(stream, &answer);
         down
     }
@@ -156,7 +156,7 @@ impl Keeper {
                         self.returning.remove(&host.name);
                         self.boot_unless_running(&host)
                     }
-                    // Somebody wanted something else meanwhile.
+                    // Another request has superseded this one.
                     _ => Ok(String::new()),
                 }
             }
@@ -216,14 +216,14 @@ impl Keeper {
         Ok(())
     }
 
-    /// Forgets hosts whose process 1 has ended by itself.
+    /// Removes hosts whose init process has exited by itself.
     fn collect(&mut self) {
         while let Some((pid, _)) = namespace::reap_any() {
             self.running.retain(|_, host| host.pid != pid);
         }
     }
 
-    /// A power cut: nothing leaves the host from here on, then every process ends at once.
+    /// Simulates a power cut: blocks the host's traffic, then kills all its processes.
     fn kill(&mut self, host: &Host) -> Result<String> {
         let pid = self.host(host)?.pid;
         let mut rtnl = Rtnl::open().context(|| "netlink".into())?;
@@ -231,7 +231,7 @@ impl Keeper {
         if let Ok(port) = &port {
             let _ = rtnl.set_port_forwarding(port.index, false);
         }
-        // Also processes that are stopped end by this signal.
+        // SIGKILL also terminates stopped processes.
         let _ = sys::signal::kill(pid, SIGKILL);
         if let Ok(port) = &port {
             let _ = rtnl.delete_link(port.index);
@@ -247,7 +247,7 @@ impl Keeper {
         Ok(String::new())
     }
 
-    /// A power strip does what a fence agent wants. A machine needs its time until it is up again; nobody waits for that.
+    /// Executes a fence agent's request on a power strip. Does not wait for a rebooted host to come back up.
     fn pull(&mut self, strip: &str, action: &str, host: &Host, by: &str) -> Result<String> {
         self.strips.note(strip, action, &host.name, by);
         self.returning.remove(&host.name);
@@ -284,11 +284,11 @@ impl Keeper {
         let change = || -> sys::Result<()> {
             let mut rtnl = Rtnl::open()?;
             let port = rtnl.link(&host.port())?;
-            // The port stops forwarding at once; the carrier, which the host sees, takes some milliseconds.
+            // The port stops forwarding immediately, whereas the host sees the carrier change only after some milliseconds.
             if !plugged {
                 rtnl.set_port_forwarding(port.index, false)?;
             }
-            // With the carrier the bridge has the port forward again by itself.
+            // When the carrier returns, the bridge re-enables forwarding on the port by itself.
             rtnl.set_up(port.index, plugged)
         };
         change().context(|| format!("cannot change the cable of {}", host.name))?;
@@ -304,7 +304,7 @@ impl Keeper {
         for _ in 0..rounds {
             let pids = processes_with(pid)?;
             for pid in &pids {
-                // It may have ended meanwhile.
+                // The process may have exited meanwhile.
                 let _ = sys::signal::kill(*pid, signal);
             }
             if pids.len() == seen {

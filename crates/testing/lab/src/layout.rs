@@ -1,4 +1,4 @@
-//! What the lab consists of and where it is kept.
+//! The lab's hosts, addresses and file locations.
 
 use crate::error::{Context, Error, Result};
 use std::net::Ipv4Addr;
@@ -8,25 +8,25 @@ use std::path::{Path, PathBuf};
 pub const DOMAIN: &str = "example.com";
 /// Length of the network's prefix.
 pub const PREFIX: u8 = 16;
-/// The floating address of the tutorial, `www` in the DNS.
+/// The virtual IP used by the tour; `www` in the DNS.
 pub const FLOATING_ADDRESS: Ipv4Addr = Ipv4Addr::new(172, 31, 0, 100);
 /// The interface of every host.
 pub const INTERFACE: &str = "eth0";
-/// Most nodes that fit between the first node's address and the floating address.
+/// Maximum number of nodes. They must fit between the first node's address and the virtual IP.
 pub const MAX_NODES: u8 = 64;
 /// Default number of nodes.
 pub const DEFAULT_NODES: u8 = 2;
-/// Names the directory of the lab, instead of the usual place.
+/// Environment variable that overrides the lab's default directory.
 pub const DIRECTORY_VARIABLE: &str = "RELEVO_LAB_DIR";
 
-/// Whose programs run in the nodes.
+/// The cluster software that the nodes run.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Stack {
     #[default]
     Relevo,
     /// Debian's corosync, pacemaker, pcs, crmsh.
     Reference,
-    /// Debian's corosync, everything else ours.
+    /// Debian's corosync, with Relevo for everything else.
     ReferenceEngine,
 }
 
@@ -57,7 +57,7 @@ impl std::fmt::Display for Stack {
 /// What kind of machine a host is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Role {
-    /// The person's machine, from which clients watch.
+    /// The user's workstation, where clients run.
     Person,
     NameServer,
     Node,
@@ -69,7 +69,7 @@ pub struct Host {
     /// Short name: host, dns, nodo1 …
     pub name: String,
     pub role: Role,
-    /// Last number of its address.
+    /// Last octet of its address.
     pub number: u8,
 }
 
@@ -103,7 +103,7 @@ pub struct Plan {
 }
 
 impl Plan {
-    /// All hosts, the person's and the name server first.
+    /// All hosts, starting with the workstation and the name server.
     pub fn hosts(&self) -> Vec<Host> {
         let host = |name: &str, role, number| Host { name: name.to_owned(), role, number };
         let mut hosts = vec![host("host", Role::Person, 1), host("dns", Role::NameServer, 10)];
@@ -142,7 +142,7 @@ pub struct Layout {
 }
 
 impl Layout {
-    /// The usual place: `$RELEVO_LAB_DIR`, or the run-time directory of the user.
+    /// The default location: `$RELEVO_LAB_DIR`, or the user's runtime directory.
     pub fn usual() -> Layout {
         let named = std::env::var_os(DIRECTORY_VARIABLE).map(PathBuf::from);
         let dir = named.unwrap_or_else(|| {
@@ -160,7 +160,7 @@ impl Layout {
         self.dir.join("plan")
     }
 
-    /// Where the keeper takes orders.
+    /// The keeper's control socket.
     pub(crate) fn control(&self) -> PathBuf {
         self.dir.join("control")
     }
@@ -173,7 +173,7 @@ impl Layout {
         self.dir.join("hosts").join(&host.name)
     }
 
-    /// The description of the lab that is up here.
+    /// The description of the lab running in this directory.
     pub fn plan(&self) -> Result<Plan> {
         let text = match std::fs::read_to_string(self.plan_file()) {
             Err(e) if e.kind() == std::io::ErrorKind::NotFound => return Err(Error::NotUp),
@@ -215,8 +215,7 @@ mod tests {
             prop_assert_eq!(Plan::decode(&plan.encode()), Some(plan));
         }
 
-        /// Whatever is read would be written so that it is read the same again, and has hosts with addresses of
-        /// their own.
+        /// Any plan that parses survives a round trip, and its hosts have distinct addresses.
         #[test]
         fn any_plan(
             text in "\\PC{0,60}",

@@ -1,7 +1,7 @@
-//! Hosts on one machine: namespaces, cables, faults, supervisor, DNS, tour.
+//! A test cluster on one machine: namespaces, network links, fault injection, service supervisor, DNS and a guided tour.
 //!
-//! A lab is made of Linux namespaces only; it needs a kernel and one multi-call program, not root. The process that
-//! keeps it (the *keeper*) holds the switch; each host has a process 1 of its own that runs its services.
+//! A lab consists only of Linux namespaces. It needs a kernel and one multi-call program, but not root. The process that
+//! owns it (the *keeper*) holds the switch, and each host has its own init process that runs its services.
 
 mod api;
 mod boot;

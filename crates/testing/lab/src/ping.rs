@@ -1,4 +1,4 @@
-//! `ping` for hosts of machines that have none.
+//! A `ping` for lab hosts, used if the machine has none installed.
 
 use crate::watch::{ICMP, echo_request, parse_echo_reply};
 use std::ffi::OsString;
@@ -38,7 +38,7 @@ fn parse(args: &[String]) -> Option<Options> {
     (!options.host.is_empty()).then_some(options)
 }
 
-/// Entry of the `ping` command: the words after it. Returns the exit status.
+/// Entry point of the `ping` command. Takes its arguments and returns the exit status.
 pub fn ping_main(args: Vec<OsString>) -> i32 {
     let words: Vec<String> = args.iter().map(|a| a.to_string_lossy().into_owned()).collect();
     let Some(options) = parse(&words) else {
@@ -108,7 +108,7 @@ fn answer(
         let length = match sys::socket::receive(socket, &mut buffer) {
             Ok(length) => length,
             Err(sys::Errno::AGAIN) => continue,
-            // Nobody has the address now.
+            // No host currently has the address.
             Err(_) => return Ok(false),
         };
         let packet = buffer.get(..length).unwrap_or_default();
@@ -127,7 +127,7 @@ mod tests {
     }
 
     #[test]
-    fn options_are_understood_or_refused() {
+    fn options_are_parsed_or_rejected() {
         let options = parse(&words("-c 3 -i 0.2 -W 2 www")).unwrap();
         assert_eq!(
             (options.count, options.interval, options.wait),

@@ -1,10 +1,10 @@
-//! The reference programs of the distribution, for `--stack reference`.
+//! The distribution's upstream programs, for `--stack reference`.
 
 use crate::error::{Error, Result};
 use crate::layout::Stack;
 use std::path::Path;
 
-/// Programs that must exist, and the packages that bring them.
+/// Required programs, and the packages that provide them.
 const NEEDED: [(&str, &str, bool); 6] = [
     ("/usr/sbin/corosync", "corosync", true),
     ("/usr/sbin/pacemakerd", "pacemaker", false),

@@ -1,4 +1,4 @@
-//! The services of a node: how to start, stop and ask them.
+//! A node's services: how to start, stop and query them.
 
 use crate::layout::{Plan, Stack};
 use std::net::{SocketAddr, TcpStream};
@@ -8,7 +8,7 @@ use sys::socket::{UnixAddress, unix_connect};
 
 /// Port of pcsd.
 pub const PCSD_PORT: u16 = 2224;
-/// Longest wait for a connection while asking whether a service is ready.
+/// Connection timeout when checking whether a service is ready.
 const PROBE_TIMEOUT: Duration = Duration::from_millis(200);
 
 /// How to tell that a service is ready.
@@ -44,7 +44,7 @@ pub(crate) struct Program {
     pub(crate) makes: Option<&'static str>,
 }
 
-/// What is known of a service.
+/// The definition of a service.
 #[derive(Clone, Debug)]
 pub(crate) struct Service {
     pub(crate) name: &'static str,
@@ -54,9 +54,9 @@ pub(crate) struct Service {
     /// Services that must run first; they are stopped after this one.
     pub(crate) requires: &'static [&'static str],
     pub(crate) ready: Ready,
-    /// Started again when its main program fails, after this pause.
+    /// If set, the service is restarted after this delay when its main program fails.
     pub(crate) restart_after: Option<Duration>,
-    /// Longest time for an orderly end; then it is killed.
+    /// Timeout for a graceful stop, after which the service is killed.
     pub(crate) stop_timeout: Duration,
 }
 
@@ -132,8 +132,8 @@ pub(crate) fn services(stack: Stack) -> Vec<Service> {
     all
 }
 
-/// What stands beside a cluster: Debian's programs, which need not be installed. The real `sbd` resets the whole machine,
-/// so only one that was put into the host itself is run, see [`crate::boot`].
+/// Auxiliary services, which use Debian's programs and need not be installed. The real `sbd` would reset the whole machine,
+/// so only an `sbd` placed inside the host is run; see [`crate::boot`].
 fn add_ons() -> impl Iterator<Item = Service> {
     const ALL: [(&str, &str, &[&str], &[&str]); 4] = [
         (
@@ -167,7 +167,7 @@ fn add_ons() -> impl Iterator<Item = Service> {
     })
 }
 
-/// Names under which our program is to be found in a node.
+/// The command names under which the Relevo program is available in a node.
 pub(crate) fn commands(plan: &Plan) -> Vec<String> {
     if plan.stack == Stack::Reference {
         return Vec::new();

@@ -1,7 +1,7 @@
-//! The lab's power strips: each can cut the power of every host, and has the faults that are asked for.
+//! The lab's simulated power strips. Each can cut power to any host, and supports fault injection.
 //!
-//! The keeper has them; the agent `fence_lab` in a host ([`crate::fence_agent`]) asks how a strip is, behaves like that,
-//! and has the keeper pull the plug.
+//! The keeper holds their state. The `fence_lab` agent in a host ([`crate::fence_agent`]) queries a strip's condition,
+//! behaves accordingly, and asks the keeper to switch the power.
 
 use crate::error::{Error, Result};
 use std::collections::{BTreeMap, VecDeque};
@@ -9,27 +9,27 @@ use std::time::Duration;
 
 /// The strips. An agent that names none uses the first.
 pub(crate) const NAMES: [&str; 2] = ["strip-a", "strip-b"];
-/// Plugs pulled that are remembered.
+/// Maximum number of entries in the event log.
 const MAX_PULLS: usize = 200;
-/// Longest delay that can be asked for.
+/// Maximum configurable delay.
 const MAX_DELAY_MS: u32 = 600_000;
 
 /// How long a rebooted host is off, unless another pause is asked for. Like a real reboot, it outlasts the default token
 /// timeout.
 const PAUSE: Duration = Duration::from_secs(5);
 
-/// What a strip does with an order.
+/// How a strip responds to a request.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) enum Condition {
     #[default]
     Works,
-    /// Says that the plug does not move.
+    /// Reports that the outlet cannot be switched.
     Jammed,
     /// Never answers.
     Silent,
-    /// Says yes and does nothing.
+    /// Reports success but does nothing.
     Lies,
-    /// Does it, and says so much later.
+    /// Performs the action, but responds much later.
     Late,
 }
 
@@ -41,7 +41,7 @@ const CONDITIONS: [(&str, Condition); 5] = [
     ("late", Condition::Late),
 ];
 
-/// How a strip is.
+/// The state of a strip.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Strip {
     pub(crate) condition: Condition,
@@ -72,7 +72,7 @@ impl Strip {
         Ok(())
     }
 
-    /// As the keeper tells an agent: the condition and the delay in ms.
+    /// The form that the keeper sends to an agent: the condition and the delay in ms.
     fn encode(&self) -> String {
         format!("{} {}", name(self.condition), self.delay.as_millis())
     }
@@ -103,7 +103,7 @@ fn name(condition: Condition) -> &'static str {
     CONDITIONS.iter().find(|(_, known)| *known == condition).map_or("", |(name, _)| name)
 }
 
-/// All strips, and what they did.
+/// All strips and their event log.
 #[derive(Debug, Default)]
 pub(crate) struct Strips {
     strips: BTreeMap<&'static str, Strip>,
@@ -126,10 +126,10 @@ impl Strips {
         Ok(())
     }
 
-    /// An agent logs in: how is the strip?
+    /// Authenticates an agent and returns the strip's state.
     pub(crate) fn log_in(&self, strip: &str, password: &str) -> Result<String> {
         let strip = self.strips.get(Strips::find(strip)?).cloned().unwrap_or_default();
-        // What never answers does not look at passwords either.
+        // A silent strip never responds, so it does not check the password.
         if strip.condition != Condition::Silent
             && strip.password.as_deref().is_some_and(|wanted| wanted != password)
         {
@@ -138,12 +138,12 @@ impl Strips {
         Ok(strip.encode())
     }
 
-    /// How long a host is off that this strip reboots.
+    /// How long a host stays off when this strip reboots it.
     pub(crate) fn pause(&self, strip: &str) -> Duration {
         self.strips.get(strip).map_or(PAUSE, |strip| strip.pause)
     }
 
-    /// Remembers what was done: `strip-a off nodo1 for nodo2`.
+    /// Adds an entry to the event log: `strip-a off nodo1 for nodo2`.
     pub(crate) fn note(&mut self, strip: &str, action: &str, host: &str, by: &str) {
         if self.pulls.len() >= MAX_PULLS {
             self.pulls.pop_front();
@@ -151,7 +151,7 @@ impl Strips {
         self.pulls.push_back(format!("{strip} {action} {host} for {by}"));
     }
 
-    /// A line for each strip, then what they did, the latest last.
+    /// One line per strip, followed by the event log, oldest first.
     pub(crate) fn text(&self) -> String {
         let strip = |name: &str| {
             let strip = self.strips.get(name).cloned().unwrap_or_default();

@@ -10,14 +10,14 @@ use std::time::{Duration, Instant, SystemTime};
 use sys::ChildExit;
 use sys::signal::{SIGKILL, SIGTERM, kill, kill_group};
 
-/// Longest time until a service must be ready.
+/// Timeout for a service to become ready.
 const START_TIMEOUT: Duration = Duration::from_secs(90);
-/// Pause between two looks at a service that starts or ends.
+/// Polling interval for a service that is starting or stopping.
 const LOOK_INTERVAL: Duration = Duration::from_millis(3);
-/// Restarts in a row that are given to a service that keeps failing, and the time that counts as a row.
+/// Maximum restarts of a repeatedly failing service, and the time window in which they are counted.
 const RESTART_BURST: usize = 5;
 const RESTART_WINDOW: Duration = Duration::from_secs(25);
-/// File that lists the services to start when the host is switched on.
+/// File that lists the services to start when the host boots.
 const ENABLED_FILE: &str = "/etc/relevo-lab/enabled";
 /// PATH of everything that runs in a host.
 pub(crate) const PATH: &str = "/run/relevo/bin:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
@@ -51,7 +51,7 @@ pub(crate) struct Unit {
     /// Programs that run, the main one last.
     pub(crate) pids: Vec<i32>,
     pub(crate) since: Option<SystemTime>,
-    /// How the main program ended last.
+    /// The main program's last exit status.
     pub(crate) last_exit: Option<ChildExit>,
     restarts: Vec<Instant>,
 }
@@ -59,7 +59,7 @@ pub(crate) struct Unit {
 #[derive(Debug, Default)]
 struct State {
     units: HashMap<&'static str, Unit>,
-    /// Ends of processes that nobody has asked for yet.
+    /// Exit statuses that have not been collected yet.
     exits: HashMap<i32, ChildExit>,
 }
 
@@ -68,9 +68,9 @@ struct State {
 pub(crate) struct Supervisor {
     services: Vec<Service>,
     state: Mutex<State>,
-    /// Held while a start or stop is under way: they are done one after the other.
+    /// Held during a start or stop, to serialise them.
     work: Mutex<()>,
-    /// Held while a process is made, so that its end is not collected before its number is known.
+    /// Held while spawning a process, so that it is not reaped before its PID is known.
     spawning: Mutex<()>,
 }
 
@@ -93,7 +93,7 @@ impl Supervisor {
         self.services.iter().find(|s| s.name == name)
     }
 
-    /// Looks at a service's state.
+    /// Calls a function with a service's state.
     pub(crate) fn with_unit<T>(&self, name: &str, look: impl FnOnce(&Unit) -> T) -> Option<T> {
         lock(&self.state).units.get(name).map(look)
     }
@@ -108,7 +108,7 @@ impl Supervisor {
         }
     }
 
-    /// Collects the children that have ended. Returns services that have to be started again, and after what time.
+    /// Reaps exited children. Returns the services to restart, each with its delay.
     pub(crate) fn reap(&self) -> Vec<(&'static str, Duration)> {
         let _guard = lock(&self.spawning);
         let mut again = Vec::new();
@@ -121,7 +121,7 @@ impl Supervisor {
                     again.extend(main_program_ended(service, unit, exit));
                 }
             }
-            // Only the youngest ends are of interest to anybody.
+            // Only recent exit statuses are ever needed.
             if state.exits.len() > 4096 {
                 state.exits.clear();
             }
@@ -139,7 +139,7 @@ impl Supervisor {
         self.start_with_requirements(name)
     }
 
-    /// Starts a service again after its failure, unless somebody has done something else meanwhile.
+    /// Restarts a failed service, unless another request has changed its state meanwhile.
     pub(crate) fn start_after_failure(&self, name: &str) {
         let _guard = lock(&self.work);
         if self.activity(name) == Activity::Failed {
@@ -182,7 +182,7 @@ impl Supervisor {
         let start = Instant::now();
         for program in &service.programs {
             if let Some(file) = program.makes {
-                // A file of an earlier run would tell nothing.
+                // A file left by an earlier run would falsely signal readiness.
                 let _ = std::fs::remove_file(file);
             }
             let guard = lock(&self.spawning);
@@ -197,7 +197,7 @@ impl Supervisor {
         self.wait_for(service, main, start, || service.ready.is_reached())
     }
 
-    /// Waits until a program is ready, has ended, or takes too long.
+    /// Waits until a program is ready, exits or times out.
     fn wait_for(
         &self,
         service: &Service,
@@ -220,13 +220,13 @@ impl Supervisor {
         }
     }
 
-    /// Stops a service and what requires it; returns when it has ended.
+    /// Stops a service and those that require it, and waits until it has exited.
     pub(crate) fn stop(&self, name: &str) -> Result<(), String> {
         let _guard = lock(&self.work);
         self.stop_with_dependants(name)
     }
 
-    /// Stops a service and starts it again, with what required it and ran (as `Requires=` asks).
+    /// Restarts a service and the running services that require it (as `Requires=` does).
     pub(crate) fn restart(&self, name: &str) -> Result<(), String> {
         let _guard = lock(&self.work);
         let ran: Vec<&str> = self
@@ -260,7 +260,7 @@ impl Supervisor {
         self.update(service.name, |u| u.activity = Activity::Deactivating);
         let main = self.with_unit(service.name, |u| u.pids.last().copied()).flatten();
         if let Some(main) = main {
-            // A failure to send means that it has ended already.
+            // If the signal cannot be sent, the process has already exited.
             let _ = kill(main, SIGTERM);
             let start = Instant::now();
             while self.exit_of(main).is_none() && start.elapsed() < service.stop_timeout {
@@ -275,7 +275,7 @@ impl Supervisor {
         });
     }
 
-    /// Ends what is left of a service's programs, and their groups.
+    /// Kills a service's remaining programs and their process groups.
     fn kill_rest(&self, service: &Service) {
         let pids = self.with_unit(service.name, |u| u.pids.clone()).unwrap_or_default();
         for pid in pids {
@@ -295,7 +295,7 @@ impl Supervisor {
         text.lines().map(str::to_owned).collect()
     }
 
-    /// Switches on or off that a service starts with the host; false if it was so already.
+    /// Enables or disables starting a service at boot. Returns false if nothing changed.
     pub(crate) fn set_enabled(name: &str, on: bool) -> std::io::Result<bool> {
         let mut all = Supervisor::enabled();
         let changed = if on { all.insert(name.to_owned()) } else { all.remove(name) };
@@ -312,7 +312,7 @@ fn main_program_ended(
 ) -> Option<(&'static str, Duration)> {
     unit.last_exit = Some(exit);
     unit.since = Some(SystemTime::now());
-    // Pacemaker ends with 100 to say that it must not be started again.
+    // Pacemaker exits with 100 to indicate that it must not be restarted.
     let clean = matches!(exit, ChildExit::Code(0 | 100) | ChildExit::Signal(SIGTERM));
     unit.activity = if clean { Activity::Inactive } else { Activity::Failed };
     let pause = service.restart_after.filter(|_| !clean)?;

@@ -1,4 +1,4 @@
-//! `systemctl` of a host: the client, and the answers of the supervisor.
+//! A host's `systemctl`: the client and the supervisor's request handling.
 
 use crate::boot::SUPERVISOR_SOCKET;
 use crate::control::{self, Answer};
@@ -10,12 +10,12 @@ const WANTS: &str = "/etc/systemd/system/multi-user.target.wants";
 const UNITS: &str = "/lib/systemd/system";
 /// Exit status for a unit that does not run.
 const NOT_RUNNING: i32 = 3;
-/// Exit status for a unit that does not exist, where an action was asked for.
+/// Exit status for an action on a unit that does not exist.
 const NOT_FOUND: i32 = 5;
 /// Lines of a service's output that `status` shows.
 const STATUS_LINES: usize = 10;
 
-/// Entry of the `systemctl` command inside a host.
+/// Entry point of the `systemctl` command inside a host.
 pub fn systemctl_main(args: Vec<std::ffi::OsString>) -> i32 {
     let words: Vec<String> = args.iter().map(|a| a.to_string_lossy().into_owned()).collect();
     if !is_inside_host() {
@@ -36,7 +36,7 @@ pub fn systemctl_main(args: Vec<std::ffi::OsString>) -> i32 {
     }
 }
 
-/// What the supervisor does for a command line.
+/// Executes a `systemctl` command line in the supervisor.
 pub(crate) fn answer(supervisor: &Supervisor, words: &[String]) -> Answer {
     let (options, rest): (Vec<&String>, Vec<&String>) = words.iter().partition(|w| w.starts_with('-'));
     let quiet = options.iter().any(|o| matches!(o.as_str(), "-q" | "--quiet"));
@@ -76,7 +76,7 @@ pub(crate) fn answer(supervisor: &Supervisor, words: &[String]) -> Answer {
     }
 }
 
-/// Does the same for each unit; the last failure's status counts.
+/// Applies an action to each unit. The exit status is that of the last failure.
 fn all(units: &[&str], mut one: impl FnMut(&str) -> Answer) -> Answer {
     let mut sum = Answer::default();
     for unit in units {
@@ -90,7 +90,7 @@ fn all(units: &[&str], mut one: impl FnMut(&str) -> Answer) -> Answer {
     sum
 }
 
-/// A question that is true if it is so for one of the units.
+/// A query that succeeds if it holds for at least one of the units.
 fn ask(units: &[&str], quiet: bool, otherwise: i32, question: impl Fn(&str) -> (String, bool)) -> Answer {
     let answers: Vec<(String, bool)> = units.iter().map(|u| question(u)).collect();
     let status = if answers.iter().any(|(_, yes)| *yes) { 0 } else { otherwise };
@@ -248,7 +248,7 @@ mod tests {
     }
 
     #[test]
-    fn questions_about_stopped_and_unknown_units() {
+    fn queries_about_stopped_and_unknown_units() {
         assert_eq!(
             run(&["is-active", "corosync"]),
             Answer { status: 3, stdout: "inactive\n".into(), stderr: String::new() }

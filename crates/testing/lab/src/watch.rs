@@ -1,4 +1,4 @@
-//! Pinging an address every few milliseconds: how long was it away, and who answers.
+//! Pings an address every few milliseconds, to measure its downtime and see which host answers.
 
 use crate::api::Lab;
 use crate::error::{Context, Result};
@@ -12,7 +12,7 @@ use sys::packet::{ETHERTYPE_IPV4, FrameSocket, raw_ip_socket};
 use sys::rtnl::Rtnl;
 use sys::{EventFd, Interest, Poller};
 
-/// Pings stay unanswered at the end of a watch only if they are older than this.
+/// At the end of a watch, a ping counts as unanswered only if it is older than this.
 const GRACE: Duration = Duration::from_millis(20);
 pub(crate) const ICMP: i32 = 1;
 const ECHO_REQUEST: u8 = 8;
@@ -34,7 +34,7 @@ impl Default for WatchOptions {
     }
 }
 
-/// A time without answers.
+/// A period without replies.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Gap {
     /// From the start of the watch to the first ping without an answer, microseconds.
@@ -43,7 +43,7 @@ pub struct Gap {
     pub length_us: u64,
 }
 
-/// From when on which host answered.
+/// A host that answered, and the time from which it did.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Answerer {
     /// From the start of the watch, microseconds.
@@ -66,7 +66,7 @@ impl WatchReport {
         self.gaps.iter().map(|g| g.length_us).max().unwrap_or(0)
     }
 
-    /// One fact per line, for programs of ours.
+    /// One item per line, for parsing by other lab code.
     fn encode(&self) -> String {
         let mut text = format!("sent {}\nreceived {}\n", self.sent, self.received);
         for gap in &self.gaps {
@@ -175,7 +175,7 @@ pub(crate) fn run(lab: &Lab, options: &WatchOptions, format: Format) -> Result<(
     let stop = Arc::new(EventFd::new().context(|| "eventfd".into())?);
     if format == Format::Lines {
         let stop = Arc::clone(&stop);
-        // Never joined: it waits for ever when the watch ends by time.
+        // Never joined, because it blocks forever if the watch ends by timeout.
         std::thread::spawn(move || {
             let _ = std::io::stdin().read_to_end(&mut Vec::new());
             stop.notify();
@@ -221,7 +221,7 @@ fn measure(options: &WatchOptions, stop: &EventFd) -> Result<WatchReport> {
             break;
         }
         if now >= next_ns {
-            // While the address is away its resolution fails too; that is a lost ping.
+            // While the address is down, resolving it fails too. That counts as a lost ping.
             let _ = socket.send_to(&echo_request(identifier, pings.sent_ns.len() as u32), &to);
             pings.sent_ns.push(now);
             pings.answered.push(false);
@@ -296,7 +296,7 @@ pub(crate) fn parse_echo_reply(ip: &[u8], from: Ipv4Addr, identifier: u16) -> Op
 
 fn summary(pings: &Pings, end_ns: u64) -> WatchReport {
     let mut gaps = Vec::new();
-    // When the first ping of the gap that is open was sent.
+    // When the first ping of the current gap was sent.
     let mut lost: Option<u64> = None;
     let us = |ns: u64| ns.saturating_sub(pings.start_ns) / 1000;
     let mut close = |lost: Option<u64>, until_ns: u64| {

@@ -1,4 +1,4 @@
-//! A port of the real machine that leads to the floating address inside the lab.
+//! Forwards a port on the real machine to the virtual IP inside the lab.
 
 use crate::api::Lab;
 use crate::error::{Context, Result};
@@ -8,7 +8,7 @@ use std::io::{self, Read, Write};
 use std::net::{Ipv4Addr, Shutdown, SocketAddr, TcpListener, TcpStream};
 use std::time::Duration;
 
-/// Longest wait for a connection inside the lab.
+/// Timeout for connecting inside the lab.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 const BUFFER_BYTES: usize = 64 * 1024;
 
@@ -41,7 +41,7 @@ fn relay(client: TcpStream) -> io::Result<()> {
     Ok(())
 }
 
-/// Copies until either side ends, then ends the other side's half.
+/// Copies until either side closes, then shuts down the corresponding half of the other connection.
 fn copy(mut from: TcpStream, mut to: TcpStream) {
     let mut buffer = vec![0; BUFFER_BYTES];
     loop {

@@ -77,8 +77,8 @@ fn both_users(dir: &Path) {
     println!("test ordinary_user ... ok");
 }
 
-/// Who enters a host of a lab that was started in a chroot must be in there too: else what is typed in the host, a new
-/// password for instance, changes the machine's own files.
+/// If a lab was started in a chroot, a process that enters one of its hosts must be in that chroot too. Otherwise commands
+/// in the host, such as a password change, would modify the machine's own files.
 fn in_a_chroot(root: &Path) {
     const OUTSIDE: &str = "set -e; mount --make-rprivate /; mount --rbind / \"$1\"; mount -t tmpfs tmpfs \"$1/mnt\"; \
                            touch \"$1/mnt/inside\"; exec chroot \"$1\" sh -c \"$3\" sh \"$2\"";
@@ -125,12 +125,12 @@ fn scenario(dir: &Path) {
     assert!(lab.status().unwrap_err().to_string().contains("no lab is up"));
 }
 
-/// Also where the machine is one, as with Docker.
+/// Hosts must not forward packets even if the machine does, as with Docker.
 fn hosts_are_no_routers(lab: &Lab) {
     assert_eq!(lab.shell("nodo1", "cat /proc/sys/net/ipv4/ip_forward").unwrap().stdout, b"0\n");
 }
 
-/// The agent that cluster managers find in each host.
+/// Tests the fence agent installed in each host.
 fn fencing(lab: &Lab) {
     if !lab.shell("nodo1", "test -x /usr/sbin/fence_lab").unwrap().status.success() {
         test_support::skip!("fence_lab (this machine gives /usr/sbin no layer)");
@@ -241,7 +241,7 @@ fn output_and_status_pass_through(lab: &Lab) {
 }
 
 fn services_are_answered_for(lab: &Lab) {
-    // This program is no corosync: it ends at once, and starting says so.
+    // This program is not corosync, so it exits immediately and the start reports that.
     let output = lab.exec("nodo1", &["systemctl", "start", "corosync"]).unwrap();
     assert_eq!(output.status.code(), Some(1));
     assert!(
@@ -289,7 +289,7 @@ fn cable(lab: &Lab) {
 }
 
 fn loss(lab: &Lab) {
-    // The watch starts first: with lost frames even finding the hardware address may take seconds.
+    // Start the watch first, because with frame loss even address resolution may take seconds.
     let watch = lab.watch(&watching(3)).unwrap();
     std::thread::sleep(Duration::from_millis(200));
     if let Err(e) = lab.loss("nodo3", 40.0) {
@@ -299,7 +299,7 @@ fn loss(lab: &Lab) {
     std::thread::sleep(Duration::from_millis(1500));
     let report = watch.finish().unwrap();
     let share = report.received as f64 / report.sent as f64;
-    // There and back, for most of the time: 0.6 × 0.6.
+    // The loss applies in both directions for most of the time: 0.6 × 0.6.
     assert!((0.2..0.65).contains(&share), "{share} {report:?}");
     lab.loss("nodo3", 0.0).unwrap();
     assert!(lab.loss("nodo3", 101.0).is_err());

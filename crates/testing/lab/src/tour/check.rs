@@ -1,4 +1,4 @@
-//! What is checked after a step. Nothing is believed that can be looked at.
+//! The checks run after each step. Wherever possible they inspect the actual state.
 
 use super::Outcome;
 use crate::api::Lab;
@@ -13,15 +13,15 @@ pub(super) enum Check {
     Succeeds,
     /// Exit status 0 and all these texts in the output.
     Says(&'static [&'static str]),
-    /// Another exit status than 0, and all these texts.
+    /// A nonzero exit status, and all these texts.
     Refuses(&'static [&'static str]),
     /// All these texts, whatever the exit status (programs that are interrupted).
     Shows(&'static [&'static str]),
     /// Exit status 0 and none of these texts.
     Lacks(&'static [&'static str]),
-    /// Exactly this node has the floating address, seen inside the nodes.
+    /// Only this node has the virtual IP, as checked inside the nodes.
     HeldBy(&'static str),
-    /// No node has the floating address.
+    /// No node has the virtual IP.
     HeldByNobody,
     /// The output, minus lines that contain the first text, is the second text.
     Prints(&'static str, &'static str),
@@ -29,12 +29,12 @@ pub(super) enum Check {
     SameFile(&'static str, u64, &'static str),
     /// All these services are active on all nodes.
     Active(&'static [&'static str]),
-    /// `host` has this node's hardware address for the floating address.
+    /// `host` resolves the virtual IP to this node's hardware address.
     MacOf(&'static str),
 }
 
 impl Check {
-    /// True if trying again means to run the command again.
+    /// Whether retrying the check reruns the command.
     pub(super) fn repeats_command(self) -> bool {
         matches!(self, Check::Says(_) | Check::Shows(_) | Check::Lacks(_) | Check::Prints(..))
     }

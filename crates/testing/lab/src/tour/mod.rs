@@ -1,4 +1,4 @@
-//! The tutorial, run as a person types it and checked step by step.
+//! The tour: a cluster walkthrough, run as a user would type it and checked step by step.
 
 mod check;
 mod steps;
@@ -17,9 +17,9 @@ use terminal::Typing;
 
 /// Lines of a command's output that are shown.
 const SHOWN_LINES: usize = 48;
-/// Longest time that a measured step is watched.
+/// Maximum time for which a measured step is watched.
 const WATCH_SECONDS: u64 = 120;
-/// A watch goes on this long after the check has passed, to see late gaps.
+/// A watch continues this long after the check has passed, to catch late gaps.
 const WATCH_TAIL: Duration = Duration::from_millis(300);
 
 /// What a step does.
@@ -37,7 +37,7 @@ enum Action {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum On {
     Both,
-    /// Where our tools are meant to do more than the reference.
+    /// Relevo only, for steps where its tools are meant to do more than upstream's.
     Ours,
     Reference,
 }
@@ -49,10 +49,10 @@ struct Step {
     check: Check,
     /// How long the check is repeated until it passes; output checks repeat the command.
     patience: Duration,
-    /// Measures the blackout of the floating address; the name for the summary.
+    /// If set, the virtual IP's downtime is measured and listed in the summary under this name.
     measured: Option<&'static str>,
     on: On,
-    /// Without it the rest makes no sense: the tour ends if it fails.
+    /// Later steps depend on this one, so the tour ends if it fails.
     essential: bool,
 }
 
@@ -76,10 +76,10 @@ struct Tour<'a> {
     blackouts: Vec<(&'static str, WatchReport)>,
 }
 
-/// Programs of the system that the tour types, and the packages that have them.
+/// System programs that the tour runs, and the packages that provide them.
 const PROGRAMS: [(&str, &str); 2] = [("watch", "procps"), ("curl", "curl")];
 
-/// What the tour needs and this machine has not, as a message with the command that brings it.
+/// If programs that the tour needs are missing, returns a message with the command to install them.
 fn missing_programs(path: &OsStr) -> Option<String> {
     let is_there = |name: &str| std::env::split_paths(path).any(|folder| folder.join(name).exists());
     let missing: Vec<&(&str, &str)> = PROGRAMS.iter().filter(|(name, _)| !is_there(name)).collect();
@@ -91,15 +91,15 @@ fn missing_programs(path: &OsStr) -> Option<String> {
         .then(|| format!("The tour types {names}, which this machine lacks: apt-get install {packages}"))
 }
 
-/// Runs the tour in a lab of its own and returns the exit status: 0 if every check passed. With `keep` a lab in which
-/// something failed stays up, to be looked at.
+/// Runs the tour in its own lab and returns the exit status: 0 if every check passed. With `keep`, the lab stays up for
+/// inspection after a failure.
 pub(crate) fn run(program: &Path, stack: Stack, keep: bool) -> Result<i32> {
     let start = Instant::now();
     if let Some(message) = missing_programs(&std::env::var_os("PATH").unwrap_or_default()) {
         sys::errln!("{message}");
         return Ok(1);
     }
-    // Before any thread is made, so that all of them leave these signals to the one that waits.
+    // Must precede any thread creation, so that only the waiting thread receives these signals.
     let signals = sys::SignalFd::new(&[SIGINT, SIGTERM, SIGHUP]);
     let mut dir = Layout::usual().dir.into_os_string();
     dir.push("-tour");
@@ -146,7 +146,7 @@ fn take_down_when_interrupted(lab: Lab, signals: sys::SignalFd) {
 }
 
 impl Tour<'_> {
-    /// Runs and judges a step; true if its check passed.
+    /// Runs a step and returns whether its check passed.
     fn step(&mut self, step: &Step) -> bool {
         let (prompt, command) = match step.action {
             Action::Run(host, line) | Action::Type(host, line, _) => (format!("{host}:~# "), line.to_owned()),
@@ -159,7 +159,7 @@ impl Tour<'_> {
                 .ok()
         });
         if watch.is_some() {
-            // So that the watch has seen the address before it goes away.
+            // Let the watch see the address before it goes away.
             std::thread::sleep(WATCH_TAIL);
         }
         let (outcome, verdict) = self.act_until_checked(step);
@@ -272,7 +272,7 @@ mod tests {
     use super::missing_programs;
 
     #[test]
-    fn a_machine_without_the_programs_is_told_their_packages() {
+    fn missing_programs_are_reported_with_their_packages() {
         let nowhere = missing_programs("/nonexistent:/proc".as_ref()).unwrap();
         assert!(
             nowhere.contains("watch and curl") && nowhere.ends_with("apt-get install procps curl"),

@@ -1,4 +1,4 @@
-//! The tutorial as a table.
+//! The steps of the tour.
 
 use super::{Action, Check, Item, On, Step};
 use std::time::Duration;
@@ -67,13 +67,13 @@ const fn until(host: &'static str, line: &'static str, seconds: u64, check: Chec
     Item::Step(Step { patience, ..step(Action::Run(host, line), check) })
 }
 
-/// A step that moves the floating address; its blackout is measured.
+/// A step that moves the virtual IP and measures its downtime.
 const fn moved(name: &'static str, action: Action, check: Check) -> Item {
     let patience = Duration::from_secs(60);
     Item::Step(Step { patience, measured: Some(name), ..step(action, check) })
 }
 
-/// A step without which the rest makes no sense.
+/// A step that later steps depend on.
 const fn essential(item: Item) -> Item {
     match item {
         Item::Step(step) => Item::Step(Step { essential: true, ..step }),

@@ -1,4 +1,4 @@
-//! Running a program of a host on a terminal of its own, and typing into it.
+//! Runs a program in a host on its own pseudo-terminal, and types into it.
 
 use crate::api::Lab;
 use crate::error::{Context, Result};
@@ -10,10 +10,10 @@ use sys::pty::Terminal;
 
 const COLUMNS: u16 = 100;
 const ROWS: u16 = 40;
-/// Longest wait for the program to say what is waited for.
+/// Timeout for the expected output to appear.
 const PATIENCE: Duration = Duration::from_secs(20);
 
-/// Between a prompt and the keys: programs throw away what is typed before they have switched the echo off.
+/// Delay between a prompt and the input, because programs discard input typed before they have disabled echo.
 const TYPING_PAUSE: Duration = Duration::from_millis(60);
 
 /// Waits until the screen shows the first text, then types the second.
@@ -42,7 +42,7 @@ pub(super) fn run(lab: &Lab, host: &str, line: &str, typing: &[Typing]) -> Resul
     for (shown, keys) in typing {
         wait_for(&terminal, &mut child, &mut screen, &mut from, shown)?;
         std::thread::sleep(TYPING_PAUSE);
-        // A program that has ended reads no more.
+        // The write fails if the program has already exited.
         let _ = rustix::io::write(&terminal.person, keys.as_bytes());
     }
     let start = Instant::now();
@@ -89,7 +89,7 @@ fn read(terminal: &Terminal, screen: &mut String, wait: Duration) -> Result<()> 
         return Ok(());
     }
     let mut buffer = [0; 4096];
-    // An error here is the end of the program's side.
+    // An error here means that the program closed its side.
     while let Ok(n @ 1..) = rustix::io::read(&terminal.person, &mut buffer) {
         screen.push_str(&String::from_utf8_lossy(buffer.get(..n).unwrap_or_default()));
     }
@@ -129,7 +129,7 @@ fn plain(screen: &str) -> String {
 #[cfg(test)]
 mod tests {
     #[test]
-    fn control_sequences_vanish() {
+    fn control_sequences_are_stripped() {
         assert_eq!(super::plain("\x1b[1;24r\x1b(Bhello\x1b[K\r\nworld\x1b]0;title\x07!"), "hello\nworld!");
         assert_eq!(super::plain("\x1b[Hone\x1b[2dtwo\x1b[3;1Hthree"), "one\ntwo\nthree");
     }
