@@ -1,4 +1,4 @@
-//! What tests share: where their data is, and how they report a missing prerequisite.
+//! Shared test helpers: locating test data and reporting a missing prerequisite.
 
 use std::io::Write as _;
 use std::path::{Path, PathBuf};
@@ -16,7 +16,7 @@ macro_rules! skip {
     };
 }
 
-/// See [`skip!`]. It writes past the test harness, which would hide the output of a test that does not fail.
+/// See [`skip!`]. Bypasses the test harness's output capture, which would hide the output of a passing test.
 pub fn report_skip(reason: &str) {
     let thread = std::thread::current();
     let line = format!("\n{SKIPPED} [{}] {}\n", thread.name().unwrap_or("test"), reason.replace('\n', " "));
@@ -35,8 +35,8 @@ pub fn captures() -> PathBuf {
 /// Pacemaker's scheduler regression suite, as a part of [`upstream_path`].
 pub const SCHEDULER_SUITE: &str = "pacemaker-scheduler-suite";
 
-/// Where a part of upstream's test data belongs: below `$RELEVO_SHARED`, or else below `shared` beside the repository. The
-/// scheduler suite is taken from a Pacemaker checkout if `$RELEVO_PACEMAKER_SOURCE` names one.
+/// The location of a part of upstream's test data: under `$RELEVO_SHARED`, or else under `shared` next to the repository.
+/// The scheduler suite is taken from a Pacemaker checkout if `$RELEVO_PACEMAKER_SOURCE` names one.
 pub fn upstream_path(part: &str) -> PathBuf {
     if let Some(checkout) = std::env::var_os("RELEVO_PACEMAKER_SOURCE")
         && let Ok(rest) = Path::new(part).strip_prefix(SCHEDULER_SUITE)
