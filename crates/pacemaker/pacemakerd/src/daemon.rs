@@ -59,7 +59,7 @@ pub(crate) const EXIT_FAULT: i32 = 70;
 #[derive(Debug, thiserror::Error)]
 pub enum StartError {
     #[error("corosync does not answer ({0}); start it first: systemctl start corosync")]
-    Engine(#[from] corosync_client::Error),
+    Corosync(#[from] corosync_client::Error),
     #[error("{0}; is another pacemakerd running? (systemctl status pacemaker)")]
     Endpoint(#[from] qb::ServerError),
     #[error("the kernel refuses what is needed: {0}")]

@@ -80,7 +80,7 @@ pub fn run(verbose: bool) -> i32 {
                     return status;
                 }
             },
-            Err(daemon::StartError::Services(error)) if start.elapsed() < ENGINE_WAIT => {
+            Err(daemon::StartError::Corosync(error)) if start.elapsed() < ENGINE_WAIT => {
                 if verbose {
                     sys::errln!("pacemakerd: waiting for corosync: {error}");
                 }
@@ -89,7 +89,7 @@ pub fn run(verbose: bool) -> i32 {
             Err(error) => {
                 sys::errln!("pacemakerd: {error}");
                 return match error {
-                    daemon::StartError::Services(_) => 69,
+                    daemon::StartError::Corosync(_) => 69,
                     _ => EXIT_FATAL,
                 };
             }
