@@ -68,7 +68,7 @@ impl Kind {
                 Some(value) => doc.set_attr(element, name, value),
             }
         }
-        for (kind, pairs) in [("instance_attributes", &settings.options), ("meta_attributes", &settings.meta)]
+        for (kind, pairs) in [(SetKind::Instance, &settings.options), (SetKind::Meta, &settings.meta)]
         {
             nvset::update_first(doc, element, kind, &pairs.sorted());
         }

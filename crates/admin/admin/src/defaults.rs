@@ -119,7 +119,7 @@ pub fn update(env: &mut Env<'_>, of: Section, meta: &Pairs) -> Result<(), Error>
             None if meta.iter().all(|(_, value)| value.is_empty()) => return Ok(()),
             None => {
                 let owner = section(doc, of.element());
-                nvset::append(doc, owner, "meta_attributes", &[])
+                nvset::append(doc, owner, SetKind::Meta, &[])
             }
         };
         warn_of_names(env, of, doc.element(set), meta);
@@ -150,8 +150,8 @@ pub fn create_set(env: &mut Env<'_>, of: Section, new: &NewSet) -> Result<(), Er
         env.settle(found)?;
         let owner = section(doc, of.element());
         let set = match options.value("id") {
-            Some(id) => nvset::append_with_id(doc, owner, "meta_attributes", id, &[]),
-            None => nvset::append(doc, owner, "meta_attributes", &[]),
+            Some(id) => nvset::append_with_id(doc, owner, SetKind::Meta, id, &[]),
+            None => nvset::append(doc, owner, SetKind::Meta, &[]),
         };
         for (name, value) in options.iter().filter(|(_, value)| !value.is_empty()) {
             doc.set_attr(set, name, value);

@@ -155,7 +155,7 @@ fn default_set(doc: &mut Document, node: NodeId) -> NodeId {
     let found = nvset::sets(doc.element(node), SetKind::Instance).find(|set| set.id() == Some(&id));
     match found.map(|set| set.node()) {
         Some(set) => set,
-        None => nvset::append_with_id(doc, node, "instance_attributes", &id::unique(doc, &id), &[]),
+        None => nvset::append_with_id(doc, node, SetKind::Instance, &id::unique(doc, &id), &[]),
     }
 }
 
@@ -199,9 +199,9 @@ fn write_utilization(
     if doc.child(element, "utilization").is_none() && !only_removes {
         let id =
             id::unique(doc, &format!("nodes-{}-utilization", doc.attr(element, "id").unwrap_or_default()));
-        nvset::append_with_id(doc, element, "utilization", &id, &[]);
+        nvset::append_with_id(doc, element, SetKind::Utilization, &id, &[]);
     }
-    nvset::update(doc, element, "utilization", pairs);
+    nvset::update(doc, element, SetKind::Utilization, pairs);
     Ok(())
 }
 
@@ -253,7 +253,7 @@ mod tests {
         write_utilization(&mut doc, "far", &[("cpu", "2")], true).unwrap();
         let node = doc.element(nodes::by_name(&doc, "far").unwrap());
         assert_eq!(
-            (node.attr("type"), nvset::value(node, "utilization", "cpu")),
+            (node.attr("type"), nvset::value(node, SetKind::Utilization, "cpu")),
             (Some("remote"), Some("2"))
         );
     }

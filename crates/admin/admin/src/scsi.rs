@@ -138,7 +138,7 @@ pub fn update_devices(env: &mut Env<'_>, id: &str, change: &DiskChange) -> Resul
     let agent = agent.ok_or_else(|| {
         Report::new(ScsiReport::UnsupportedAgent { resource_id: id.into(), resource_type: kind.into() })
     })?;
-    let old = nvset::value(device, SetKind::Instance.element(), "devices").filter(|disks| !disks.is_empty());
+    let old = nvset::value(device, SetKind::Instance, "devices").filter(|disks| !disks.is_empty());
     let old: Disks = old
         .ok_or_else(|| Report::new(ScsiReport::NoDevices { resource_id: id.into() }))?
         .split(',')
@@ -170,7 +170,7 @@ fn replace(doc: &mut Document, device: NodeId, id: &str, disks: &Disks) -> Resul
         [] => return Err(ScsiReport::NotRunning { resource_id: id.into() }),
         _ => return Err(ScsiReport::RunningTwice { resource_id: id.into() }),
     };
-    nvset::update_first(doc, device, SetKind::Instance.element(), &[("devices", &strings(disks).join(","))]);
+    nvset::update_first(doc, device, SetKind::Instance, &[("devices", &strings(disks).join(","))]);
     let options = Options { now_s: sys::clock::now_s(), sanitized: true, ..Options::default() };
     let mut cluster = Cluster::unpack(doc, &options);
     let digests: BTreeMap<String, _> = cluster.operation_digests(id, &location).into_iter().collect();
@@ -249,7 +249,7 @@ fn unfence_members(
     let cib = device.document();
     let members: Vec<String> =
         nodes::names(cib).into_iter().filter(|node| state::is_member(cib, node)).collect();
-    let map = nvset::value(device, SetKind::Instance.element(), "pcmk_host_map").unwrap_or_default();
+    let map = nvset::value(device, SetKind::Instance, "pcmk_host_map").unwrap_or_default();
     let keys = fencer::host_map(map).0;
     let key = |node: &str| keys.get(&node.to_ascii_lowercase());
     let missing_nodes = strings(members.iter().filter(|node| agent == Agent::Mpath && key(node).is_none()));

@@ -13,17 +13,8 @@ pub fn is_score(text: &str) -> bool {
 
 /// Parses a duration (`20`, `20s`, `5min`, `100ms`) into seconds.
 pub fn seconds(text: &str) -> Option<u64> {
-    let digits = text.trim_end_matches(|c: char| c.is_ascii_alphabetic());
-    let unit = text.get(digits.len()..)?;
-    let number: u64 = digits.parse().ok()?;
-    match unit {
-        "" | "s" | "sec" => Some(number),
-        "ms" | "msec" => Some(number / 1000),
-        "us" | "usec" => Some(number / 1_000_000),
-        "m" | "min" => number.checked_mul(60),
-        "h" | "hr" => number.checked_mul(3600),
-        _ => None,
-    }
+    let is_plain = text.bytes().all(|byte| byte.is_ascii_lowercase() || byte.is_ascii_digit());
+    base::parse_interval_ms(text).filter(|_| is_plain).map(|ms| ms / 1000)
 }
 
 /// One of the spellings of a boolean.

@@ -1,9 +1,10 @@
 //! The nodes in a CIB, including remote and guest nodes.
 
+use base::is_true;
 use xml::{Document, Element, NodeId};
 
 use super::{find, nvset};
-use base::is_true;
+use crate::nvset::SetKind;
 
 /// A `<node>` of the configuration.
 #[derive(Debug, Clone, Copy)]
@@ -29,7 +30,7 @@ impl<'a> Node<'a> {
 
     /// The first value of a permanent attribute. Rules are not evaluated.
     pub fn attribute(self, name: &str) -> Option<&'a str> {
-        nvset::value(self.0, "instance_attributes", name)
+        nvset::value(self.0, SetKind::Instance, name)
     }
 
     /// Whether a permanent boolean attribute, such as `standby`, is true.
@@ -70,7 +71,7 @@ pub fn names(doc: &Document) -> Vec<String> {
         if resource.attr("provider") == Some("pacemaker") && resource.attr("type") == Some("remote") {
             all.extend(resource.attr("id").map(str::to_string));
         }
-        all.extend(nvset::value(resource, "meta_attributes", "remote-node").map(str::to_string));
+        all.extend(nvset::value(resource, SetKind::Meta, "remote-node").map(str::to_string));
     }
     all.sort();
     all.dedup();
@@ -103,11 +104,11 @@ pub fn remotes(doc: &Document) -> Vec<Remote> {
             nvset::value(resource, kind, name).filter(|value| !value.is_empty()).map(str::to_string)
         };
         if find::agent_name(resource) == "ocf:pacemaker:remote" {
-            let address = value("instance_attributes", "server").unwrap_or_else(|| id.clone());
+            let address = value(SetKind::Instance, "server").unwrap_or_else(|| id.clone());
             return Some(Remote { name: id.clone(), resource: id, address });
         }
-        let name = value("meta_attributes", "remote-node")?;
-        let address = value("meta_attributes", "remote-addr").unwrap_or_else(|| name.clone());
+        let name = value(SetKind::Meta, "remote-node")?;
+        let address = value(SetKind::Meta, "remote-addr").unwrap_or_else(|| name.clone());
         Some(Remote { resource: id, name, address })
     };
     find::all(doc).into_iter().filter(|resource| resource.name() == "primitive").filter_map(node).collect()
@@ -121,7 +122,7 @@ pub fn set_attribute(doc: &mut Document, node: NodeId, name: &str, value: &str) 
         None => {
             let id = doc.attr(node, "id").unwrap_or_default().to_string();
             let set_id = super::id::unique(doc, &super::id::sanitize(&format!("nodes-{id}")));
-            nvset::append_with_id(doc, node, "instance_attributes", &set_id, &[])
+            nvset::append_with_id(doc, node, SetKind::Instance, &set_id, &[])
         }
     };
     nvset::set_pair(doc, set, name, value);

@@ -5,6 +5,7 @@ use std::fmt;
 use base::Task;
 use xml::{Document, Element, NodeId};
 
+use crate::nvset::SetKind;
 use crate::{find, nvset};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -198,12 +199,12 @@ impl<'a> Resource<'a> {
 
     /// The first value that the resource itself configures for a meta attribute. Inheritance and rules are not applied.
     pub fn meta(self, name: &str) -> Option<&'a str> {
-        nvset::value(self.element, "meta_attributes", name)
+        nvset::value(self.element, SetKind::Meta, name)
     }
 
     /// As [`Resource::meta`], for an instance attribute.
     pub fn parameter(self, name: &str) -> Option<&'a str> {
-        nvset::value(self.element, "instance_attributes", name)
+        nvset::value(self.element, SetKind::Instance, name)
     }
 
     /// Whether the resource's own `target-role` is `Stopped`.
@@ -257,7 +258,7 @@ impl<'a> Operation<'a> {
 
     /// The depth of a monitor (`OCF_CHECK_LEVEL`).
     pub fn check_level(self) -> Option<&'a str> {
-        nvset::value(self.0, "instance_attributes", "OCF_CHECK_LEVEL")
+        nvset::value(self.0, SetKind::Instance, "OCF_CHECK_LEVEL")
     }
 
     /// The XML attributes other than the id and the name, sorted.

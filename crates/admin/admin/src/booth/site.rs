@@ -18,7 +18,7 @@ reports! {
 }
 
 fn parameter<'a>(resource: Element<'a>, name: &str) -> Option<&'a str> {
-    nvset::value(resource, SetKind::Instance.element(), name)
+    nvset::value(resource, SetKind::Instance, name)
 }
 
 /// The resources that run this instance.

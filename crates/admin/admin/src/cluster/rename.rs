@@ -73,7 +73,7 @@ fn warn_about_shared_storage(env: &mut Env<'_>) {
         env.warn(RenameReport::DlmNeedsRename);
     }
     if of_agent("heartbeat", "Filesystem")
-        .any(|resource| nvset::value(*resource, SetKind::Instance.element(), "fstype") == Some("gfs2"))
+        .any(|resource| nvset::value(*resource, SetKind::Instance, "fstype") == Some("gfs2"))
     {
         env.warn(RenameReport::Gfs2NeedsRename);
     }

@@ -129,7 +129,7 @@ pub fn add_guest(
         match primitive {
             None => issues.push(resource::missing(doc, resource, "resource")),
             Some(node)
-                if nvset::value(doc.element(node), SetKind::Meta.element(), "remote-node").is_some() =>
+                if nvset::value(doc.element(node), SetKind::Meta, "remote-node").is_some() =>
             {
                 issues.push(Report::new(RemoteNodeReport::AlreadyGuest { resource_id: resource.into() }));
             }
@@ -145,7 +145,7 @@ pub fn add_guest(
         let mut meta = options.clone();
         meta.set("remote-node", name);
         if let Some(node) = primitive {
-            nvset::update_first(doc, node, SetKind::Meta.element(), &meta.sorted());
+            nvset::update_first(doc, node, SetKind::Meta, &meta.sorted());
         }
         prepare_host(env, name)
     })?;
@@ -202,7 +202,7 @@ pub fn add_remote(
         if let Some(set) = doc.child(primitive, SetKind::Instance.element()) {
             doc.remove(set);
         }
-        nvset::update_first(doc, primitive, SetKind::Instance.element(), &parameters.sorted());
+        nvset::update_first(doc, primitive, SetKind::Instance, &parameters.sorted());
         prepare_host(env, name)
     })?;
     resource::wait_for_state(env, std::slice::from_ref(name), wait, Expected::AsConfigured)

@@ -1,6 +1,7 @@
 //! Bundles: containers that may run a resource.
 
 use cib_model::find::{CONTAINERS, container};
+use cib_model::nvset::SetKind;
 use cib_model::resource::{Kind, Resource};
 use cib_model::{Pairs, find, id, nvset};
 use xml::{Document, Element, NodeId};
@@ -258,7 +259,7 @@ pub fn reset(env: &mut Env<'_>, request: &Bundle) -> Result<(), Error> {
         request.check_meta(&mut reports);
         env.settle(reports)?;
         request.write(doc, bundle);
-        nvset::update_first(doc, bundle, "meta_attributes", &request.meta.sorted());
+        nvset::update_first(doc, bundle, SetKind::Meta, &request.meta.sorted());
         disable_if(request.disabled, doc, bundle);
         Ok(())
     })?;
@@ -306,7 +307,7 @@ pub fn update(env: &mut Env<'_>, request: &Bundle, removed: &RemovedMaps) -> Res
         // Removal comes first, so that a new mapping can reuse the id of an old one.
         maps.into_iter().for_each(|map| doc.remove(map));
         request.write(doc, bundle);
-        nvset::update_first(doc, bundle, "meta_attributes", &request.meta.sorted());
+        nvset::update_first(doc, bundle, SetKind::Meta, &request.meta.sorted());
         disable_if(request.disabled, doc, bundle);
         Ok(())
     })?;

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use cib_model::nvset::SetKind;
 use cib_model::resource::{Kind, Resource};
 use cib_model::{Pairs, find, id, nvset};
 use xml::{Document, NodeId};
@@ -9,7 +10,8 @@ use xml::{Document, NodeId};
 use super::meta::MetaReport;
 use super::{Expected, ReferenceReport, group, references, wait_for_state};
 use crate::agent::{Library, Metadata};
-use crate::{Env, Error, Report, Reports, Wait, report::common, reports};
+use crate::report::common;
+use crate::{Env, Error, Report, Reports, Wait, reports};
 
 reports! {
     pub enum CloneReport {
@@ -67,7 +69,7 @@ pub fn clone(env: &mut Env<'_>, request: &CreateClone) -> Result<(), Error> {
         if super::meta::has_values(&request.meta) {
             env.warn(MetaReport::NotValidated { of: "clone" });
         }
-        nvset::update(doc, clone, "meta_attributes", &meta.sorted());
+        nvset::update(doc, clone, SetKind::Meta, &meta.sorted());
         Ok(())
     })?;
     wait_for_state(env, std::slice::from_ref(id), request.wait, Expected::Any)
@@ -141,7 +143,7 @@ pub(super) fn incompatible_options(
 /// Converts a legacy `<master>` into a promotable clone.
 pub(super) fn convert_master(doc: &mut Document, master: NodeId) {
     doc.rename(master, "clone");
-    nvset::update(doc, master, "meta_attributes", &[("promotable", "true")]);
+    nvset::update(doc, master, SetKind::Meta, &[("promotable", "true")]);
 }
 
 fn check_id(doc: &Document, id: &str) -> Result<(), Error> {

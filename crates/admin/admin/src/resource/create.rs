@@ -1,5 +1,6 @@
 //! Creating primitives and fence devices.
 
+use cib_model::nvset::SetKind;
 use cib_model::resource::{AgentName, Kind, Resource};
 use cib_model::{Pairs, find, id, nodes, nvset, role};
 use xml::{Document, NodeId};
@@ -11,8 +12,8 @@ use super::{
     self_validation, wait_for_state,
 };
 use crate::agent::{self, AgentReport, Library, Metadata};
-use crate::schema;
-use crate::{Env, Error, Report, Reports, Wait, report::common, reports};
+use crate::report::common;
+use crate::{Env, Error, Report, Reports, Wait, reports, schema};
 
 reports! {
     pub enum CreateReport {
@@ -303,7 +304,7 @@ fn insert(
         doc.set_attr(primitive, "provider", provider);
     }
     if !new.parameters.is_empty() {
-        nvset::append(doc, primitive, "instance_attributes", &new.parameters.sorted());
+        nvset::append(doc, primitive, SetKind::Instance, &new.parameters.sorted());
     }
     nvset::first_meta(doc, primitive, &new.meta.sorted());
     write_operations(doc, primitive, &new.id, operations)?;
@@ -338,7 +339,7 @@ fn write_operations(
         attributes.push(("id", &op_id));
         let element = doc.append_with(list, "op", &attributes);
         if let Some(level) = level {
-            nvset::append(doc, element, "instance_attributes", &[("OCF_CHECK_LEVEL", &level)]);
+            nvset::append(doc, element, SetKind::Instance, &[("OCF_CHECK_LEVEL", &level)]);
         }
     }
     Ok(())

@@ -1,13 +1,13 @@
 //! Meta attributes and utilization of a resource.
 
+use cib_model::nvset::SetKind;
 use cib_model::resource::{Kind, Resource};
 use cib_model::{Pairs, nvset};
 use xml::{Document, NodeId};
 
 use super::{Expected, clone, guest, wait_for_state};
-use crate::report::plural;
-use crate::report::quoted_list;
-use crate::{Env, Error, Report, Reports, Wait, report::common, reports};
+use crate::report::{common, plural, quoted_list};
+use crate::{Env, Error, Report, Reports, Wait, reports};
 
 reports! {
     pub enum MetaReport {
@@ -98,7 +98,7 @@ pub fn update_meta(env: &mut Env<'_>, request: &UpdateMeta) -> Result<(), Error>
             use_current_role_names(doc, node);
             clone::convert_master(doc, node);
         }
-        if let Some(set) = nvset::set_for(doc, node, "meta_attributes", &meta.sorted()) {
+        if let Some(set) = nvset::set_for(doc, node, SetKind::Meta, &meta.sorted()) {
             meta.iter().for_each(|(name, value)| nvset::set_brief_pair(doc, set, name, value));
         }
         Ok(())
@@ -145,7 +145,7 @@ pub fn set_utilization(env: &mut Env<'_>, id: &str, utilization: &Pairs) -> Resu
         let found = Resource::find(doc, id).filter(|found| found.is(Kind::Primitive));
         let node = found.ok_or_else(|| Error::failed(MetaReport::NoSuchPrimitive { id: id.into() }))?.node();
         common::invalid_utilization(&utilization.sorted()).map(Error::Failed).map_or(Ok(()), Err)?;
-        nvset::update(doc, node, "utilization", &utilization.sorted());
+        nvset::update(doc, node, SetKind::Utilization, &utilization.sorted());
         Ok(())
     })
 }

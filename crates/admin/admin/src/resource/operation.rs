@@ -1,14 +1,15 @@
 //! Adding and removing the operations of a primitive.
 
+use cib_model::nvset::SetKind;
 use cib_model::resource::{Kind, Operation, Resource};
 use cib_model::{Pairs, find, id, nvset, role};
 use xml::{Document, NodeId};
 
 use super::ResourceReport;
 use crate::agent::{self, Library, Metadata, default_interval};
-use crate::schema;
+use crate::report::common;
 use crate::values::seconds;
-use crate::{Env, Error, Report, Reports, Severity, report::common, reports};
+use crate::{Env, Error, Report, Reports, Severity, reports, schema};
 
 reports! {
     pub enum OperationReport {
@@ -112,7 +113,7 @@ pub(super) fn insert(
     }
     if let Some(level) = level {
         let set_id = id::unique(doc, &format!("params-{op_id}"));
-        let set = nvset::append_with_id(doc, element, "instance_attributes", &set_id, &[]);
+        let set = nvset::append_with_id(doc, element, SetKind::Instance, &set_id, &[]);
         let pair_id = id::unique(doc, &format!("{op_id}-OCF_CHECK_LEVEL-{level}"));
         doc.append_with(set, "nvpair", &[("name", "OCF_CHECK_LEVEL"), ("value", &level), ("id", &pair_id)]);
     }

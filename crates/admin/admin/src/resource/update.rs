@@ -1,5 +1,6 @@
 //! Changing the parameters, meta attributes and operations of a resource in one step.
 
+use cib_model::nvset::SetKind;
 use cib_model::resource::{Kind, Operation, Resource};
 use cib_model::{Pairs, find, nvset, role};
 use xml::{Document, NodeId};
@@ -64,7 +65,7 @@ pub fn update(env: &mut Env<'_>, request: &Update) -> Result<(), Error> {
                 if resource.is_legacy_master() {
                     clone::convert_master(doc, node);
                 }
-                nvset::update(doc, node, "meta_attributes", &meta.sorted());
+                nvset::update(doc, node, SetKind::Meta, &meta.sorted());
                 Ok(())
             }
             kind @ (Kind::Group | Kind::Bundle) => {
@@ -127,8 +128,8 @@ fn update_primitive(
     metadata: &Metadata,
     request: &Update,
 ) -> Result<(), Error> {
-    nvset::update(doc, node, "instance_attributes", &request.parameters.iter().collect::<Vec<_>>());
-    nvset::update(doc, node, "meta_attributes", &request.meta.iter().collect::<Vec<_>>());
+    nvset::update(doc, node, SetKind::Instance, &request.parameters.iter().collect::<Vec<_>>());
+    nvset::update(doc, node, SetKind::Meta, &request.meta.iter().collect::<Vec<_>>());
     find::child_or_new(doc, node, "operations");
     for new in &request.operations {
         new.check_action()?;
