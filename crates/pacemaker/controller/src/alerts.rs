@@ -1,4 +1,4 @@
-//! Alerts: which programs are called for an event, and what they are told (`<alerts>` of the configuration).
+//! Alerts: which alert agents run for an event, and their environment (`<alerts>` in the configuration).
 
 use base::{NodeId, Task};
 use cib_model::nvset::{NvSet, SetKind, sets};
@@ -22,7 +22,7 @@ pub enum Kind {
 }
 
 impl Kind {
-    /// What is told when `<select>` does not ask for anything.
+    /// The event kinds that are sent when `<select>` lists none.
     const USUAL: [Kind; 3] = [Kind::Node, Kind::Fencing, Kind::Resource];
 
     fn name(self) -> &'static str {
@@ -45,7 +45,7 @@ impl Kind {
     }
 }
 
-/// A program that wants to hear of events, with one of its recipients.
+/// An alert agent with one of its recipients.
 #[derive(Debug, Clone)]
 pub struct Alert {
     pub id: String,
@@ -53,10 +53,10 @@ pub struct Alert {
     pub timeout_ms: u64,
     timestamp_format: String,
     recipient: String,
-    /// The instance attributes, as they stand in its environment.
+    /// The instance attributes, as environment variables.
     variables: Vec<(String, String)>,
     kinds: Vec<Kind>,
-    /// Names of the attributes that it wants to hear of; none: of all.
+    /// Names of the selected attributes; empty selects all.
     attributes: Vec<String>,
 }
 
@@ -90,7 +90,7 @@ impl Alert {
         found
     }
 
-    /// What an alert, or one of its recipients, says besides. `None` if it is disabled.
+    /// Adds the options of an alert or recipient. `None` if it is disabled.
     fn with_options_of(mut self, element: Element<'_>, input: &RuleInput<'_>) -> Option<Alert> {
         let mut options = Table::default();
         unpack_table(element.document(), Some(element.id()), SetKind::Meta, input, &mut None, &mut options);
@@ -122,7 +122,7 @@ impl Alert {
         Some(self)
     }
 
-    /// Whether it wants to hear of an event.
+    /// Whether this alert selects the event.
     pub fn wants(&self, event: &Event) -> bool {
         let is_named = || self.attributes.is_empty() || self.attributes.contains(&event.attribute);
         self.kinds.contains(&event.kind) && (event.kind != Kind::Attribute || is_named())
@@ -158,7 +158,7 @@ impl Alert {
 pub struct Moment<'a> {
     pub epoch_s: i64,
     pub microseconds: u32,
-    /// Prints it in the local time zone by the letters of `strftime`; `None` for a format that makes no sense.
+    /// Formats the time in the local time zone with a `strftime` format; `None` if the format is invalid.
     pub print: &'a dyn Fn(&str) -> Option<String>,
 }
 
@@ -193,13 +193,13 @@ impl Moment<'_> {
     }
 }
 
-/// Something that alerts may tell of.
+/// An event that can trigger alerts.
 #[derive(Debug, Clone)]
 pub struct Event {
     kind: Kind,
     /// Name of the attribute that has changed, if that is what has happened.
     attribute: String,
-    /// Ends of names of variables, and their values.
+    /// Variable name suffixes and their values.
     facts: Vec<(&'static str, String)>,
 }
 
@@ -209,7 +209,7 @@ impl Event {
         Event { kind, attribute: String::new(), facts }
     }
 
-    /// A node is in the membership, or is not any more.
+    /// A node joined or left the membership.
     pub fn node(name: &str, id: NodeId, is_member: bool) -> Event {
         let state = if is_member { "member" } else { "lost" };
         Event::new(Kind::Node, &[("node", name), ("nodeid", &id.to_string()), ("desc", state)])
@@ -222,7 +222,7 @@ impl Event {
         Event::new(Kind::Fencing, &facts)
     }
 
-    /// An attribute of a node has another value; "" when it has none any more.
+    /// A node attribute changed; the value is "" if it was deleted.
     pub fn attribute(node: &str, id: &str, name: &str, value: &str) -> Event {
         let facts = [("node", node), ("nodeid", id), ("attribute_name", name), ("attribute_value", value)];
         Event { attribute: name.to_string(), ..Event::new(Kind::Attribute, &facts) }
@@ -298,7 +298,7 @@ mod tests {
         assert_eq!(wanted[2], [false, true, false, false]);
     }
 
-    /// Names and values as in the documentation of the reference.
+    /// Names and values as in the upstream documentation.
     #[test]
     fn the_program_finds_the_event_in_its_environment() {
         let moment =

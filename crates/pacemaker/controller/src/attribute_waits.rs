@@ -1,16 +1,16 @@
-//! Attributes that must be in the CIB before the next decision: fail counts and shutdown requests. Under the name of
-//! a resource, the removal of its history is waited for.
+//! Attributes that must be in the CIB before the next scheduler run: fail counts and shutdown requests. An entry named after
+//! a resource waits for the removal of its history.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Node and attribute. Ids of attributes have blanks and marks replaced, so names are compared without them.
+/// Node and attribute. Attribute ids have spaces and punctuation replaced, so names are compared without them.
 type Key = (String, String);
 
 fn key(node: &str, attribute: &str) -> Key {
     (node.to_string(), attribute.replace([':', '#', ' '], "."))
 }
 
-/// What is waited for, each until a time of its own. Many may fail at once, so nothing here goes through all of them.
+/// The awaited attributes, each with its own deadline. Many resources may fail at once, so no method scans all entries.
 #[derive(Debug, Default)]
 pub(crate) struct Waits {
     until: BTreeMap<Key, u64>,
@@ -34,7 +34,7 @@ impl Waits {
         }
     }
 
-    /// Gives up what did not come in time.
+    /// Drops the waits that have timed out.
     pub fn expire(&mut self, now_ms: u64) {
         while let Some((until_ms, key)) = self.order.pop_first() {
             if until_ms > now_ms {

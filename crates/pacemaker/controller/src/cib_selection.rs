@@ -1,4 +1,4 @@
-//! Whose copy of the CIB goes on when nodes join: what each of them says of its copy.
+//! Selects the winning copy of the CIB when nodes join, from what each node reports about its copy.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -13,13 +13,13 @@ use crate::peers::{Join, Peer};
 /// How long the DC waits for a better copy that another node holds, in ms.
 const SYNC_TIMEOUT_MS: u64 = 5_000;
 
-/// In `<node_state>`: the feature set of a real Pacemaker, or nothing where one of ours has taken its place.
+/// In `<node_state>`: the feature set of an upstream Pacemaker node, or empty once Relevo has replaced it.
 pub(crate) const FOREIGN: &str = base::FOREIGN_MARK;
 
-/// Schemas that Pacemaker 2.1.5 does not know, and the first feature set of the managers that do.
+/// Schemas that Pacemaker 2.1.5 does not know, each with the first feature set that supports it.
 const NEWER_SCHEMAS: [(&str, (u32, u32)); 2] = [("pacemaker-3.10", (3, 19)), ("pacemaker-4.", (3, 20))];
 
-/// Whether a real Pacemaker with this feature set can read a configuration with this `validate-with`.
+/// Whether upstream Pacemaker with this feature set can read a configuration with this `validate-with`.
 pub fn can_read(feature_set: &str, schema: &str) -> bool {
     let mut parts = feature_set.split('.').map(|part| part.parse().unwrap_or(0));
     let version: (u32, u32) = (parts.next().unwrap_or(0), parts.next().unwrap_or(0));
@@ -35,27 +35,27 @@ fn told_foreign(state: Element<'_>) -> Option<&str> {
 pub(crate) struct Claims {
     /// Nodes that joined us and whose copies have not been compared with ours yet.
     heard: BTreeMap<NodeId, Claim>,
-    /// Nodes with a real Pacemaker among those that joined us, and the feature sets that they speak.
+    /// Nodes with upstream Pacemaker among those that joined us, and the feature sets that they speak.
     foreign: BTreeMap<NodeId, String>,
-    /// The DC runs a real Pacemaker, which speaks this feature set.
+    /// The DC runs upstream Pacemaker, which speaks this feature set.
     upstream_dc: Option<String>,
 }
 
 impl Claims {
-    /// The node is asked anew what it has.
+    /// Forgets a node's claim, because the node is asked for it again.
     pub fn forget(&mut self, id: NodeId) {
         self.heard.remove(&id);
     }
 }
 
 impl Controller {
-    /// Of a real Pacemaker that leads: the next copy that comes is to be taken, since it knows ours.
+    /// Under an upstream DC: the next copy to arrive must be accepted, since the DC has already seen ours.
     pub fn expects_copy(&self) -> bool {
         self.is_accepted
     }
 
-    /// Nodes whose copies have been compared with ours: that which goes on may take the place of theirs. Who has only told what
-    /// it has may have the better one, while the answer of another node is still waited for.
+    /// Nodes whose copies have been compared with ours, and may be replaced by the winning copy. A node that has only
+    /// reported its version may still hold the best copy while another node's answer is outstanding.
     pub fn compared_nodes(&self) -> BTreeSet<NodeId> {
         let is_known = |peer: &&Peer| {
             !matches!(peer.join, Join::None | Join::Offered) && !self.claims.heard.contains_key(&peer.id)
@@ -63,15 +63,15 @@ impl Controller {
         self.peers.running().filter(is_known).map(|peer| peer.id).chain([self.config.id]).collect()
     }
 
-    /// Whether it is for us to begin a new term of the CIB. `members` are those of the CIB's group: what we know must
-    /// be of the same moment, or a node that was just cut off would think that it has quorum.
+    /// Whether this node may begin a new CIB term. `members` are those of the CIB's process group: both views must be from
+    /// the same moment, or a node that was just partitioned would believe that it has quorum.
     pub fn may_begin_term(&self, members: &BTreeSet<NodeId>) -> bool {
         let is_known = self.membership_wait_ms.is_none()
             && self.peers.running().map(|peer| peer.id).eq(members.iter().copied());
         self.role == Role::Dc && is_known && self.quorate
     }
 
-    /// A real Pacemaker takes part in the cluster that we lead.
+    /// Whether an upstream Pacemaker node has joined this DC.
     pub fn is_mixed(&self) -> bool {
         self.peers.running().any(|peer| self.claims.foreign.contains_key(&peer.id))
     }
@@ -81,13 +81,13 @@ impl Controller {
         self.peers.by_name(node).is_some_and(|peer| self.claims.foreign.contains_key(&peer.id))
     }
 
-    /// The DC is a real Pacemaker.
+    /// The DC is upstream Pacemaker.
     pub fn is_led_by_foreign(&self) -> bool {
         self.dc.is_some_and(|dc| dc != self.config.id) && self.claims.upstream_dc.is_some()
     }
 
-    /// The real Pacemakers among the members, and the feature sets that they speak. If one of them leads, it is the DC alone:
-    /// none of them is older, or that one would lead.
+    /// The upstream Pacemaker members and their feature sets. Under an upstream DC this is only the DC: no member is older,
+    /// or it would have won the election.
     pub fn foreign_members<'a>(&'a self, cib: &'a Document) -> Vec<(&'a str, &'a str)> {
         let known: Vec<(NodeId, &str)> = if self.role == Role::Dc {
             self.claims.foreign.iter().map(|(id, set)| (*id, set.as_str())).collect()
@@ -101,7 +101,8 @@ impl Controller {
         known.into_iter().filter_map(|(id, set)| Some((running(id)?.name.as_str(), set))).collect()
     }
 
-    /// What `<node_state>` says of the node's kind, so that all of ours know what the DC has heard. `None`: nothing to say.
+    /// The implementation marker for `<node_state>`, which shares the DC's knowledge with all Relevo nodes. `None` if there
+    /// is nothing to write.
     pub(crate) fn foreign_mark(&self, env: &Env<'_>, peer: &Peer) -> Option<&str> {
         let status = env.cib.root_element().child("status");
         let is_marked = |state: Element<'_>| {
@@ -111,13 +112,13 @@ impl Controller {
         self.claims.foreign.get(&peer.id).map(String::as_str).or_else(|| was_foreign().then_some(""))
     }
 
-    /// An offer has come; ours say that they are ours.
+    /// Records the DC's implementation from a join offer; Relevo marks its offers.
     pub(crate) fn note_dc(&mut self, offer: Element<'_>) {
         let is_foreign = offer.attr(cib::message::STANDING).is_none();
         self.claims.upstream_dc = is_foreign.then(|| offer.attr("crm_feature_set").unwrap_or("").to_string());
     }
 
-    /// A node wants to join and says what it has.
+    /// Records the CIB version in a node's join request.
     pub(crate) fn note_claim(&mut self, from: NodeId, request: Element<'_>) {
         let standing = request.attr(cib::message::STANDING).and_then(Generation::parse);
         if standing.is_none() {
@@ -135,11 +136,11 @@ impl Controller {
         Claim { version: Version::of(env.cib.root_element()), standing: Some(env.standing) }
     }
 
-    /// Asks for the copy that goes on if it is not ours. Says whether there is one to wait for.
+    /// Requests the winning copy if it is not ours. Returns whether there is one to wait for.
     pub(crate) fn wants_other_copy(&mut self, env: &Env<'_>) -> bool {
         if let Some(wait) = self.sync_wait {
             if self.peers.0.get(&wait.node).is_some_and(|peer| peer.is_running) {
-                // The copy comes in any case. Ours, sent to all before it, would be that of a moment ago.
+                // The copy will arrive anyway. If we broadcast ours before it, we would send a stale one.
                 return true;
             }
             self.sync_wait = None;
@@ -162,10 +163,10 @@ impl Controller {
         true
     }
 
-    /// A node's whole copy of the CIB has come; `env.cib` is what it made of ours.
+    /// A node's full copy of the CIB has arrived; `env.cib` is the result.
     ///
-    /// It may be worse than what that node promised when it joined: where partitions meet, another copy can have
-    /// reached it in between. The promised one is nowhere then, so the node is asked again what it has.
+    /// It may be older than the node claimed when it joined: when partitions merge, another copy can have reached the node
+    /// in between. The claimed copy then no longer exists, so the node is asked for its version again.
     pub fn handle_copy(&mut self, env: &Env<'_>, from: NodeId) {
         if self.sync_wait.take_if(|wait| wait.node == from).is_none() {
             return;
@@ -177,8 +178,8 @@ impl Controller {
         self.progress(env);
     }
 
-    /// Our copy goes on. Its counters go on from the highest that any copy had: clients that know only the counters,
-    /// and real Pacemakers, must not take it for an older one.
+    /// Our copy has won. Its counters continue from the highest of any copy, so that upstream Pacemaker and clients that
+    /// compare only counters do not take it for an older one.
     pub(crate) fn raise_epoch(&mut self, env: &Env<'_>) {
         let own = Version::of(env.cib.root_element());
         let heard = std::mem::take(&mut self.claims.heard);

@@ -1,9 +1,9 @@
-//! The wall clock of a host may be set at any moment. Nothing here waits by it; but the CIB has times in it, and what follows
-//! from those is looked at anew.
+//! The wall clock may be stepped at any moment. No timer here uses it, but the CIB contains timestamps, so whatever depends
+//! on them is evaluated again.
 
 use crate::core::{Controller, Env, Output};
 
-/// A failure may be dated so much later than now, in s: clocks of nodes differ a little.
+/// How far in the future a failure may be dated, in s, to allow for clock skew.
 const FUTURE_S: i64 = 60;
 
 impl Controller {
@@ -13,8 +13,8 @@ impl Controller {
         self.progress(env);
     }
 
-    /// Failures that are dated in the future count from now on: the clock was wrong then, or has been set back. Otherwise
-    /// `failure-timeout` would begin when that time has come again, which may be in a year. Tells whether there were any.
+    /// Redates failures in the future to now: the clock was wrong then, or has been set back. Otherwise `failure-timeout`
+    /// would not start until that time, which may be a year away. Returns whether there were any.
     pub(crate) fn redate_failures(&mut self, env: &Env<'_>) -> bool {
         let latest_s = env.wall_s.saturating_add(FUTURE_S);
         let states =

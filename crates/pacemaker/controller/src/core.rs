@@ -23,28 +23,28 @@ use crate::shutdown::Escalation;
 use crate::stop_retry::StopRetry;
 use crate::transition::{Graph, Kind};
 
-/// How long a starter without a DC waits for an offer when all configured nodes are there, in ms.
+/// How long a starting node without a DC waits for a join offer when all configured nodes are present, in ms.
 pub(crate) const OFFER_WAIT_MS: u64 = 60;
 /// How long the DC waits for answers to its offers before it goes on without a node, in ms, unless
-/// `join-integration-timeout` says otherwise (default as in the reference).
+/// `join-integration-timeout` says otherwise (default as in upstream).
 pub(crate) const JOIN_TIMEOUT_MS: u64 = 180_000;
 /// Default of `join-finalization-timeout`, in ms.
 pub(crate) const FINALIZATION_TIMEOUT_MS: u64 = 30 * 60_000;
 /// How long scheduling waits for an attribute that we asked for to appear, in ms.
 const ATTRIBUTE_WAIT_MS: u64 = 500;
-/// How long scheduling waits for the engine to say that a lost node has left, in ms.
+/// How long scheduling waits for Corosync to report that a lost node has left, in ms.
 const MEMBERSHIP_WAIT_MS: u64 = 5_000;
-/// How long scheduling waits, when quorum is back, for the controllers of those who brought it, in ms: they are in the
-/// process group as soon as it is told, and something may run there.
+/// How long scheduling waits after regaining quorum for the controllers of the returning nodes, in ms. They appear with the
+/// next process group change, and may be running resources.
 const REUNION_WAIT_MS: u64 = 500;
-/// How long a controller that ended without a word, on a node that is still there, may take to come back
-/// before the others decide without it, in ms. What it managed goes on running meanwhile; to start it
-/// elsewhere would make it run twice, and a supervisor has a crashed daemon back sooner.
+/// How long the cluster waits for a controller that exited unexpectedly on a node that is still up, in ms. Its resources
+/// keep running meanwhile, so starting them elsewhere would run them twice, and a supervisor restarts a crashed daemon
+/// sooner.
 const RETURN_WAIT_MS: u64 = 5_000;
 /// The same wait if the node's Corosync is still in the ring, in ms. Pacemaker fences nothing when only `pacemakerd` crashes,
 /// so this leaves time for a core dump and for several attempts to restart it on a busy host.
 const RESTART_WAIT_MS: u64 = 20_000;
-/// Time to the next regular look at the cluster when nothing else is configured, in ms.
+/// Default of `cluster-recheck-interval`, in ms.
 const DEFAULT_RECHECK_MS: u64 = 15 * 60_000;
 
 /// Fixed facts of this node and cluster.
@@ -61,7 +61,7 @@ pub struct Config {
     pub uuid: String,
 }
 
-/// The world at the time of a call.
+/// The time and the CIB during a call.
 #[derive(Debug, Clone, Copy)]
 pub struct Env<'a> {
     /// Monotonic time in ms.
@@ -71,8 +71,8 @@ pub struct Env<'a> {
     pub zone: Zone,
     pub age: Age,
     pub cib: &'a Document,
-    /// How this copy of the CIB came about. What a node says of it decides whose copy goes on when nodes meet, so it must be
-    /// true from the first word on.
+    /// The generation of this copy of the CIB. It decides which copy wins when nodes join, so it must be accurate from the
+    /// first message.
     pub standing: cib::Generation,
 }
 
@@ -105,7 +105,7 @@ impl<'a> Env<'a> {
     }
 }
 
-/// A wish to the driver, in the order in which to fulfil them.
+/// An action for the driver. Actions must be performed in order.
 #[derive(Debug)]
 pub enum Output {
     /// To one node's controller, or to all.
@@ -120,13 +120,13 @@ pub enum Output {
     Schedule(u32),
     /// Set (or with `None` delete) a transient attribute. `value` may be `value++`.
     Attribute { node: String, name: String, value: Option<String> },
-    /// Forget failures of a resource on a node: (resource, node, operation and interval).
+    /// Clear the failures of a resource on a node: (resource, node, operation and interval).
     ClearFailures { resource: String, node: String, operation: Option<(String, u64)> },
-    /// Fence a node, or with `on` let it in again; answer with [`Controller::handle_fenced`].
+    /// Fence a node, or unfence it with `on`; answer with [`Controller::handle_fenced`].
     Fence { action: i32, node: String, how: String, delay_s: i64, digests: [Option<String>; 2] },
-    /// Keep this for the next controller of this node ([`Controller::restore_fence_race`]); with `None` forget it.
+    /// Save this for the next controller on this node ([`Controller::restore_fence_race`]); `None` discards it.
     SaveFenceRace(Option<FenceRace>),
-    /// Stopping has failed for good on this node, which is on its own and leaves: these resources may still run.
+    /// This node is isolated and exiting, and has given up stopping these resources: they may still be running.
     StillRuns(Vec<String>),
     /// Reset this host now, because `no-quorum-policy` says so.
     SelfFence,
@@ -136,14 +136,14 @@ pub enum Output {
     Log(String),
 }
 
-/// What this controller is at the moment.
+/// The controller's current role.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Role {
     /// Not in the process group yet.
     Starting,
     /// Looking for a DC.
     Seeking,
-    /// Under another node's lead.
+    /// Another node is the DC.
     Member,
     /// The DC.
     Dc,
@@ -152,7 +152,7 @@ pub enum Role {
 /// A better copy of the CIB that the DC waits for.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct SyncWait {
-    /// Who said that it has it.
+    /// The node that claims to have it.
     pub node: NodeId,
     pub until_ms: u64,
 }
@@ -183,21 +183,21 @@ pub struct Controller {
     pub(crate) shutting_down: bool,
     pub(crate) escalation: Escalation,
     pub(crate) is_instant: Option<fn(&executor::Operation) -> bool>,
-    /// Transitions on their way: the one that was decided on, and what another node must give up at once.
+    /// Transitions in progress: the regular one, and urgent stops on another node.
     pub(crate) graphs: Vec<Graph>,
     pub(crate) eviction: Option<Eviction>,
     pub(crate) withdrawal: QuorumLoss,
     pub(crate) fenced: Fenced,
     /// SBD runs on this node.
     pub(crate) has_watchdog: bool,
-    /// The others left because they went on without us; nobody leads us again yet.
+    /// The other nodes left because they continued without us, and we have no DC yet.
     pub(crate) has_stalled: bool,
-    /// Our engine is gone for good, and we stop what runs here.
+    /// Corosync is permanently gone, and we are stopping the local resources.
     pub(crate) is_alone: bool,
     pub(crate) last_tries: StopRetry,
     pub(crate) untold: Untold,
     pub(crate) ring_since_ms: Option<u64>,
-    /// An order was refused; until then nothing is decided again.
+    /// An action was refused; the scheduler does not run again before this time.
     pub(crate) refused_until_ms: Option<u64>,
     pub(crate) wants_transition: Option<String>,
     /// Something has changed since `transition-delay` last started.
@@ -210,7 +210,7 @@ pub struct Controller {
     recheck_ms: Option<u64>,
     pub(crate) attribute_waits: Waits,
     pub(crate) membership_wait_ms: Option<u64>,
-    /// How often the CIB was put right for the decision that is wanted.
+    /// How often the CIB was corrected for the pending scheduler run.
     pub(crate) corrections: u32,
 }
 
@@ -337,7 +337,7 @@ impl Controller {
         }
     }
 
-    /// The cluster has nothing left to do: what tools wait for.
+    /// Whether the cluster is idle, which is what tools wait for.
     pub fn is_idle(&self) -> bool {
         match self.role {
             Role::Dc => self.state_name() == "S_IDLE",
@@ -346,7 +346,7 @@ impl Controller {
         }
     }
 
-    /// The configured nodes are others now.
+    /// Updates the list of configured nodes.
     pub fn know_nodes(&mut self, nodes: &[(NodeId, String)]) {
         self.config.nodes = nodes.to_vec();
         for (id, name) in nodes {
@@ -354,7 +354,7 @@ impl Controller {
         }
     }
 
-    /// The engine's membership. Nodes that are not listed are gone.
+    /// Corosync's membership. Nodes that are not listed are gone.
     pub fn handle_membership(&mut self, env: &Env<'_>, members: &[NodeId], quorate: bool) {
         let quorum_changed = self.quorate != quorate;
         self.quorate = quorate;
@@ -367,7 +367,7 @@ impl Controller {
             let now = members.contains(&peer.id);
             if peer.is_member != now {
                 peer.is_member = now;
-                // An engine that is back brings its manager back soon: what ran there goes on running until then.
+                // When Corosync is back, the daemon follows soon; the node's resources keep running until then.
                 if !now && !peer.is_host_up {
                     peer.returns_by_ms = None;
                 }
@@ -422,7 +422,8 @@ impl Controller {
         }
         for peer in self.peers.0.values_mut() {
             if peer.is_running && !running.contains(&peer.id) {
-                // Nodes that went on without us are not off. In a pair, an engine that was restarted at once looks the same.
+                // Nodes that continued without us are not down. In a two-node cluster, a quick Corosync restart looks the
+                // same.
                 peer.is_host_up |= self.has_stalled;
                 let is_host_up = !dead.contains(&peer.id) || peer.is_host_up;
                 let wait_ms = if peer.is_host_up { RETURN_WAIT_MS } else { RESTART_WAIT_MS };
@@ -487,7 +488,7 @@ impl Controller {
         }
     }
 
-    /// A decision is wanted; it is asked for as soon as nothing is in the way.
+    /// Requests a scheduler run, which starts as soon as nothing blocks it.
     pub fn request_transition(&mut self, reason: &str) {
         if self.role == Role::Dc {
             self.wants_transition.get_or_insert_with(|| reason.to_string());
@@ -539,7 +540,7 @@ impl Controller {
         self.attribute_waits.add(&id, name, env.now_ms + ATTRIBUTE_WAIT_MS);
     }
 
-    /// The end of one of our CIB changes.
+    /// Handles the reply to one of our CIB changes.
     pub fn handle_cib_reply(&mut self, env: &Env<'_>, call: u32, error: Option<base::CibError>) {
         self.calls.remove(&call);
         if let Some(error) = error.filter(|error| *error != base::CibError::NotFound) {
@@ -548,7 +549,7 @@ impl Controller {
         self.progress(env);
     }
 
-    /// The scheduler's answer: the graph, and when to look again (ms from now).
+    /// Handles the scheduler's result: the graph, and when to recheck (ms from now).
     pub fn handle_graph(&mut self, env: &Env<'_>, id: u32, graph: &Document, recheck_ms: Option<u64>) {
         if self.take_eviction(id, graph) || self.take_withdrawal(env, id, graph) {
             return self.progress(env);
@@ -564,7 +565,7 @@ impl Controller {
         self.recheck_ms = wait.map(|ms| env.now_ms.saturating_add(ms.max(1)));
         // What happened meanwhile may have made the answer stale: ask again rather than act on it.
         if self.role == Role::Dc && self.wants_transition.is_none() {
-            // Who is alone has nobody to fence or to send away.
+            // An isolated node has no peers to fence or shut down.
             let mut graph =
                 Graph::read_some(graph, id as i32, |a| !self.is_alone || a.kind != Kind::Controller);
             graph.holders = ActiveNodes::of(env.cib, &graph.starts());
@@ -583,7 +584,7 @@ impl Controller {
         self.progress(env);
     }
 
-    /// The scheduler could not work; look again at the next regular time.
+    /// The scheduler failed; retry at the next recheck.
     pub fn handle_scheduler_failure(&mut self, env: &Env<'_>, id: u32, reason: &str) {
         let nothing = Document::new("transition_graph");
         if self.take_eviction(id, &nothing) || self.take_withdrawal(env, id, &nothing) {
@@ -658,7 +659,7 @@ impl Controller {
         }
     }
 
-    /// Goes as far as possible: joins, graph, next decision.
+    /// Advances the join, the transition and the next scheduler run as far as possible.
     pub(crate) fn progress(&mut self, env: &Env<'_>) {
         self.run_graphs(env);
         if self.role != Role::Dc {
@@ -697,7 +698,7 @@ impl Controller {
         self.counter
     }
 
-    /// Nothing that others should have told is waited for any more.
+    /// Stops waiting for reports from other nodes.
     pub(crate) fn forget_waits(&mut self) {
         self.scheduling = None;
         self.calls.clear();

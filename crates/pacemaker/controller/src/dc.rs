@@ -1,4 +1,4 @@
-//! Who leads: looking for a DC, votes, taking over and giving way.
+//! The DC role: discovering a DC, voting, taking over and stepping down.
 
 use base::NodeId;
 use xml::Element;
@@ -10,7 +10,7 @@ use crate::message::Route;
 use crate::peers::Join;
 use crate::transition::Purpose;
 
-/// How long a lone starter waits for the others before it looks for a DC, in ms (`dc-deadtime`).
+/// How long a node that starts alone waits for the others before it looks for a DC, in ms (`dc-deadtime`).
 const DC_DEADTIME_MS: u64 = 20_000;
 
 impl Controller {
@@ -47,7 +47,7 @@ impl Controller {
         self.outputs.push_back(Output::Send { host: None, message });
     }
 
-    /// Nobody made us an offer in time.
+    /// No join offer arrived in time.
     pub(crate) fn seek_expired(&mut self, env: &Env<'_>) {
         if self.role == Role::Seeking && self.dc.is_none() {
             if self.election.has_candidate() {
@@ -71,7 +71,7 @@ impl Controller {
         }
         match self.role {
             Role::Dc => {
-                // What has been decided, or is being decided now, counts on their absence.
+                // The current or pending transition assumes that these nodes are absent.
                 self.request_transition("a peer came");
                 for id in others {
                     self.offer(env, id);
@@ -86,8 +86,8 @@ impl Controller {
     }
 
     pub(crate) fn start_election(&mut self, env: &Env<'_>) {
-        // A node that leaves does not stand for election while somebody leads. Without a leader it must: nobody else
-        // may be left to move its resources, or all others leave too.
+        // A node that is shutting down does not stand for election while there is a DC. Without a DC it must: no other node
+        // may be left to move its resources, or all others may be shutting down too.
         let led = self.dc.is_some() && self.role != Role::Dc;
         if self.role == Role::Starting || self.shutting_down && led {
             return;
@@ -158,8 +158,8 @@ impl Controller {
                 self.election.concede(from);
                 self.agree_to(env, &vote);
             }
-            // Whom we agreed to, or who leads us, has heard this vote as well and answers it. With a vote of our own for
-            // each one that is worse, many nodes that start together would never be done.
+            // The candidate that we conceded to, or our DC, has also received this vote and answers it. If we answered every
+            // worse vote with our own, an election among many nodes that start together would never end.
             Verdict::Better if self.yields_dc_role() => {
                 if self.dc.is_none() {
                     self.election.concede(from);
@@ -180,7 +180,7 @@ impl Controller {
         !self.election.is_running() && (is_led || self.role == Role::Seeking && awaits_candidate)
     }
 
-    /// Answers a vote: as far as we are concerned, its sender may lead.
+    /// Concedes the election to the sender of a vote.
     fn agree_to(&mut self, env: &Env<'_>, vote: &Vote<'_>) {
         let route = Route { task: "no-vote", to: "crmd", from: "crmd", host: Some(vote.from_name) };
         let mut answer = self.messages.request("send_no_vote", route, env.wall_s, None);
@@ -204,7 +204,7 @@ impl Controller {
         }
     }
 
-    /// We have won: lay claim to the cluster and invite everybody.
+    /// Takes over as DC after winning the election, and sends join offers to all nodes.
     fn take_over(&mut self, env: &Env<'_>) {
         self.log("This node is the DC now");
         self.has_stalled = false;
@@ -219,7 +219,7 @@ impl Controller {
         for peer in self.peers.0.values_mut() {
             peer.join = Join::None;
         }
-        // Who was lost while nobody led must be known to be lost before the first decision.
+        // Nodes that were lost while there was no DC must be recorded before the first scheduler run.
         let lost: Vec<NodeId> = self.lost_nodes(env);
         if !lost.is_empty() {
             self.write_node_states(env, &lost, "do_dc_takeover");

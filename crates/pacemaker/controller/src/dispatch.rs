@@ -1,4 +1,4 @@
-//! Giving the orders of a transition: to nodes, to the fencer, and to controllers.
+//! Dispatches the actions of a transition to nodes, the fencer and controllers.
 
 use xml::Element;
 
@@ -37,7 +37,7 @@ impl Controller {
                 (None, false) => "incomplete".to_string(),
             };
             self.log(&format!("Transition {} is {end}", graph.id));
-            // Whatever stopped it, the goal has not been reached.
+            // Whatever aborted the transition, the target state has not been reached.
             let again = graph.aborted.or_else(|| self.is_alone.then(|| "is everything stopped?".to_string()));
             if let Some(reason) = again {
                 self.wants_transition.get_or_insert(reason);

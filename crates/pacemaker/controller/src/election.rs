@@ -1,7 +1,7 @@
-//! Who becomes the designated controller (DC): vote, no-vote, and how two voters compare.
+//! Election of the designated controller (DC): vote, no-vote, and how two voters compare.
 //!
-//! Rules (wire-formats of the reference, section 13.1): lower feature set wins, then the greater age,
-//! then the smaller name. A voter that has a no-vote from every active peer has won.
+//! As in upstream, the lower feature set wins, then the greater age, then the smaller name. A voter that has a no-vote from
+//! every active peer has won.
 
 use std::cmp::Ordering;
 use std::collections::BTreeSet;
@@ -10,10 +10,10 @@ use base::NodeId;
 
 /// Default of `election-timeout`, in ms.
 pub const ROUND_TIMEOUT_MS: u64 = 120_000;
-/// The wait for a candidate doubles each time that it was in vain, at most so many times.
+/// The wait for a candidate doubles each time it expires, at most this many times.
 const DOUBLINGS_MAX: u32 = 5;
 
-/// How long the process has been at work (its CPU time): the older one wins.
+/// The CPU time of the process. The older process wins.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default)]
 pub struct Age {
     pub seconds: u64,
@@ -30,14 +30,14 @@ pub(crate) struct Vote<'a> {
     pub round: u32,
 }
 
-/// What a vote that came in asks of us.
+/// How to respond to a received vote.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) enum Verdict {
     /// The voter beats us: answer with a no-vote.
     Lost,
     /// We beat the voter: vote ourselves, unless we do already or leave it to somebody else.
     Better,
-    /// We beat the voter because it speaks a feature set that is too new for us: nobody else may say so for us.
+    /// We beat the voter because its feature set is too new for us. No other node can object on our behalf.
     MustLead,
 }
 
@@ -46,17 +46,17 @@ pub(crate) struct Election {
     round: u32,
     /// When the round that is open times out.
     deadline_ms: Option<u64>,
-    /// Our age, as we said it first since there was a DC.
+    /// Our age as first announced since there last was a DC.
     age: Option<Age>,
     agreed: BTreeSet<NodeId>,
     /// Whom we sent a no-vote since there was a DC.
     conceded: BTreeSet<NodeId>,
-    /// How often nobody had become the DC when we stopped waiting, since there was one.
+    /// How often the wait for a candidate has expired since there last was a DC.
     in_vain: u32,
 }
 
 impl Election {
-    /// Opens a round of our own; gives its number.
+    /// Opens a round of our own; returns its number.
     pub fn start(&mut self, deadline_ms: u64) -> u32 {
         self.round = self.round.wrapping_add(1).max(1);
         self.deadline_ms = Some(deadline_ms);
@@ -73,16 +73,16 @@ impl Election {
         self.deadline_ms.is_some()
     }
 
-    /// Our age for votes and comparisons. Ages grow all the time: with the present one each of two voters could find
-    /// itself older than the other's vote, for ever. So it stays as it is until there is a DC.
+    /// Our age for votes and comparisons. It is frozen until there is a DC: ages keep growing, so with the current age two
+    /// voters could each find themselves older than the other's vote, forever.
     ///
-    /// The reference puts microseconds into the field for nanoseconds, so votes have them too.
+    /// Upstream puts microseconds into the field for nanoseconds, so votes have them too.
     pub fn age(&mut self, now: Age) -> Age {
         *self.age.get_or_insert(Age { seconds: now.seconds, nanoseconds: now.nanoseconds / 1_000 })
     }
 
-    /// How long the candidate whom we agreed to may take until it leads, in ms. A machine that is too slow for the usual
-    /// wait is given more each time: votes that come too early would only begin the election anew.
+    /// How long the candidate that we conceded to may take to become DC, in ms. A slow machine gets more time on each
+    /// attempt, because voting too early would only restart the election.
     pub fn patience_ms(&self, usual_ms: u64) -> u64 {
         usual_ms << self.in_vain.min(DOUBLINGS_MAX)
     }
@@ -92,7 +92,7 @@ impl Election {
         self.in_vain = self.in_vain.saturating_add(1);
     }
 
-    /// Whether we have agreed to somebody who may still become the DC.
+    /// Whether we have conceded to a node that may still become the DC.
     pub fn has_candidate(&self) -> bool {
         !self.conceded.is_empty()
     }
@@ -104,7 +104,7 @@ impl Election {
         self.in_vain = 0;
     }
 
-    /// We send a no-vote: the voter may lead us, and a later vote of ours does not take that back.
+    /// Records a no-vote of ours: the voter may become our DC, and a later vote of ours does not revoke that.
     pub fn concede(&mut self, to_id: NodeId) {
         self.conceded.insert(to_id);
     }
@@ -113,7 +113,7 @@ impl Election {
         self.conceded.contains(&to_id)
     }
 
-    /// What we agreed to with a node ends with its controller.
+    /// Discards the election state of a node whose controller has exited.
     pub fn forget(&mut self, id: NodeId) {
         self.conceded.remove(&id);
     }

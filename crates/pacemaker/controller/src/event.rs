@@ -44,7 +44,7 @@ pub struct OperationResult {
     pub key: Option<TransitionKey>,
     pub status: OpStatus,
     pub rc: i32,
-    /// It has been told before, and comes again with a node's history or with another copy of the CIB.
+    /// The result was reported before, and arrives again with a node's history or another copy of the CIB.
     pub is_repeated: bool,
 }
 
@@ -96,20 +96,20 @@ impl Removal {
     }
 }
 
-/// What the scheduler has to know of one patch.
+/// The parts of a patch that affect scheduling.
 #[derive(Debug, Default)]
 pub(crate) struct Digest {
     pub results: Vec<OperationResult>,
     pub removals: Vec<Removal>,
-    /// Why the current decision no longer holds, if so.
+    /// Why the current transition must be aborted, if it must.
     pub reason: Option<String>,
     /// Transient attributes that were written: (node id, attribute name).
     pub attributes: Vec<(String, String)>,
-    /// The results, to find one that is told twice.
+    /// The results, for detecting duplicates.
     known: HashSet<OperationResult>,
 }
 
-/// Reads a patch. `cib` is the state after it. What the `graphs` on their way bring about was to be expected.
+/// Reads a patch. `cib` is the state after it. Changes caused by the running `graphs` are expected.
 pub(crate) fn digest(patch: Element<'_>, cib: &Document, graphs: &[Graph]) -> Digest {
     let mut found = Digest::default();
     for change in patch.children_named("change") {
@@ -180,7 +180,7 @@ fn status_change(change: Element<'_>, path: &str, operation: &str, cib: &Documen
     }
 }
 
-/// An operation that failed may be kept twice, as the last one and as the last failure; it is one result all the same.
+/// An operation that failed may be kept twice, as the last one and as the last failure; it is one result anyway.
 fn note_result(result: Option<OperationResult>, found: &mut Digest) {
     found.results.extend(result.filter(|result| found.known.insert(result.clone())));
 }
@@ -317,7 +317,7 @@ mod tests {
         );
     }
 
-    /// A node that changes its role cancels a monitor while it is told what is to come. To decide anew would tell it twice.
+    /// A node that changes role cancels a monitor during the pre-notification. A new transition would notify it twice.
     #[test]
     fn a_monitor_that_the_transition_cancels_is_no_news() {
         let graph = "<transition_graph><synapse><action_set><rsc_op id='1' operation='cancel' operation_key='a_monitor_1000' \

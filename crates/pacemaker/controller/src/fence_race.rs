@@ -1,12 +1,12 @@
-//! Two nodes that have lost each other want to fence each other at the same moment: one of them has to wait, or both are
-//! off in the end.
+//! Fence race avoidance. When two nodes lose contact, both try to fence the other at once; one must wait, or both are
+//! powered off.
 //!
-//! It is the one on which more runs. If it has died itself, which is when it matters, nobody waits; and while it waits
-//! its resources go on.
+//! The node that runs more resources waits. If that node is the one that died, which is when recovery time matters, the
+//! survivor does not wait. If it is alive, its resources keep running while it waits.
 //!
-//! A device may refuse, and the order is given again. So the nodes take turns from then on: an order is given at the
-//! beginning of a turn only, and the device has until its end. No third party is there to ask who has won; what is left to
-//! chance is a device that acts later than that.
+//! A device may refuse a request, which is then retried. The nodes therefore alternate in time slots ("turns"): a request is
+//! sent only at the start of a turn, and the device has until its end. There is no arbiter, so a device that acts later than
+//! that can still lose the race.
 
 use std::collections::{BTreeSet, VecDeque};
 
@@ -17,21 +17,20 @@ use xml::{Document, Element};
 use crate::core::{Controller, Env, Output};
 use crate::isolation::activity;
 
-/// Length of a turn, in ms: more than a device needs, with a second try after a refusal.
+/// Length of a turn, in ms: more than a device needs, including one retry.
 const TURN_MS: u64 = 5_000;
-/// Turns until the first one comes again. The first of the two nodes has the second of them if it has to wait, and the
-/// other node the third one; who does not have to wait has the two that are left. So even if both believe that they have
-/// to, no turn is that of both.
+/// Turns per cycle. When it has to wait, the first node uses the second turn and the other node the third; a node that need
+/// not wait uses the remaining two. So no turn is shared even if both believe that they have to wait.
 const TURNS: u64 = 3;
-/// So long after its beginning, in ms, a turn is still good for an order.
+/// How long after the start of a turn a request may still be sent, in ms.
 const LATE_MS: u64 = 1_000;
-/// What has changed on a node so short a time ago, in ms, may not be known to the other one.
+/// A change on a node that is more recent than this, in ms, may not have reached the peer.
 const UNTOLD_MS: u64 = 10_000;
 
-/// The turns in which this node may fence the other one, since it has lost it.
+/// The turns in which this node may fence its peer, counted from the loss of the peer.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct FenceRace {
-    /// When that was, in ms of the monotonic clock.
+    /// When the peer was lost, in ms of the monotonic clock.
     pub since_ms: u64,
     /// Of the two nodes this one has the lower id.
     pub is_first: bool,
@@ -47,7 +46,7 @@ impl FenceRace {
         }
     }
 
-    /// Time until an order may be given, in s.
+    /// Time until a fencing request may be sent, in s.
     fn delay_s(self, now_ms: u64) -> i64 {
         let passed_ms = now_ms.saturating_sub(self.since_ms);
         let (turn, late_ms) = (passed_ms / TURN_MS, passed_ms % TURN_MS);
@@ -60,8 +59,8 @@ impl FenceRace {
     }
 }
 
-/// Resources of this node with which something was done of late, the oldest first. By the monotonic clock: a wall clock may
-/// be set at any moment, and the CIB has nothing better.
+/// Local resources with recent operations, oldest first. Uses the monotonic clock, because the CIB has only wall clock times
+/// and the wall clock may be stepped.
 #[derive(Debug, Default)]
 pub(crate) struct Untold(VecDeque<(u64, String)>);
 
@@ -84,28 +83,28 @@ impl Untold {
 }
 
 impl Controller {
-    /// Something was done with a resource on this node, or has begun. What fence devices do does not count, and neither does
-    /// a look that has found nothing.
+    /// Records that an operation on a local resource began or ended. Fence devices and probes that found nothing do not
+    /// count.
     pub fn note_operation(&mut self, now_ms: u64, resource: &str) {
         if self.other_of_two().is_some() {
             self.untold.add(resource, now_ms);
         }
     }
 
-    /// The engine's present ring has stood since then, in ms of the monotonic clock. If the other one of two nodes is not in
-    /// it and was lost while no controller was here, that is when.
+    /// Records when Corosync's current ring formed, in ms of the monotonic clock. If the peer is not in it and was lost
+    /// while no controller ran here, this is the time of the loss.
     pub fn note_ring(&mut self, since_ms: u64) {
         self.ring_since_ms = Some(since_ms);
     }
 
-    /// The other one, if the cluster has two nodes.
+    /// The peer, if the cluster has two nodes.
     fn other_of_two(&self) -> Option<NodeId> {
         let [one, two] = self.config.nodes.as_slice() else { return None };
         Some(if self.config.id == one.0 { two.0 } else { one.0 })
     }
 
-    /// An earlier controller of this node had lost the other one, and the turns since then still hold: that one counts them,
-    /// too. They end when it is seen again.
+    /// Restores the turns of an earlier controller that had lost the peer. They still apply because the peer counts them
+    /// too, and end when the peer is seen again.
     pub fn restore_fence_race(&mut self, now_ms: u64, turns: FenceRace) {
         if let Some(other) = self.other_of_two().filter(|_| turns.since_ms <= now_ms) {
             self.peers.entry(other).tie = Some(turns);
@@ -120,8 +119,8 @@ impl Controller {
         }
     }
 
-    /// The engine's word on its members. Both nodes lose each other with the same ring, so their turns begin together, however
-    /// long each of them takes to decide. What was known then counts: from then on each knows less of the other.
+    /// Handles a Corosync membership. Both nodes lose each other in the same ring change, so their turns start together
+    /// however long each takes to schedule. The state at that moment is used, because their views diverge afterwards.
     pub(crate) fn update_fence_race(&mut self, env: &Env<'_>, members: &[NodeId]) {
         let Some(other) = self.other_of_two() else { return };
         let Some(peer) = self.peers.0.get(&other) else { return };
@@ -140,8 +139,7 @@ impl Controller {
         self.set_fence_race(other, Some(FenceRace { since_ms: env.now_ms, is_first, waits }));
     }
 
-    /// The other one of two nodes has gone on without this one, and may have begun long ago to have it fenced: this node's
-    /// first turn is over.
+    /// The peer continued without this node and may have started fencing it long ago, so this node's first turn is over.
     pub(crate) fn wait_after_pause(&mut self, env: &Env<'_>) {
         if let Some(other) = self.other_of_two() {
             let is_first = self.config.id < other;
@@ -158,8 +156,8 @@ impl Controller {
             return 0;
         }
         if self.peers.entry(other).tie.is_none() {
-            // It has not been here since this controller began, and may have counted turns for long. Which are its own nobody
-            // here knows, but one of the three is never that of both: the one of who has to wait.
+            // The peer has not been seen since this controller started, and may have been counting turns for a long time.
+            // Its turns are unknown here, but one of the three is never shared: that of the node that has to wait.
             let since_ms =
                 self.ring_since_ms.filter(|since_ms| *since_ms <= env.now_ms).unwrap_or(env.now_ms);
             let is_first = self.config.id < other;
@@ -169,8 +167,8 @@ impl Controller {
     }
 }
 
-/// It never happens that nobody has to wait: what a node knows of the other one, that one knows as
-/// well, and counts for some time longer. So whoever finds more on the other one is found to have less by it.
+/// At least one node always waits: whatever a node knows about its peer, the peer knows too and counts for somewhat longer.
+/// So if a node finds more resources on its peer, the peer finds fewer on that node.
 fn has_to_wait(cib: &Document, untold: &BTreeSet<&str>, own: NodeId, other: NodeId, is_first: bool) -> bool {
     let mut here = running(cib, own);
     here.extend(untold);
@@ -185,7 +183,7 @@ fn running(cib: &Document, node: NodeId) -> BTreeSet<&str> {
     let lists = states
         .filter(|state| state.attr("id") == Some(&id))
         .filter_map(|state| state.path(&["lrm", "lrm_resources"]));
-    // A look that has found nothing, or is still under way, says nothing.
+    // A probe that found nothing or is still pending is ignored.
     let is_fruitless = |op: Element<'_>| {
         let is_probe = op.attr("operation") == Some("monitor") && op.attr("interval") == Some("0");
         is_probe && !matches!(op.attr("rc-code"), Some("0" | "8"))
@@ -198,7 +196,7 @@ fn running(cib: &Document, node: NodeId) -> BTreeSet<&str> {
     lists.flat_map(Element::children).filter(runs).filter_map(|resource| resource.attr("id")).collect()
 }
 
-/// Whether the administrator has seen to it that one of two nodes waits: then that holds.
+/// Whether the administrator has configured a fencing delay for one of the two nodes. It takes precedence.
 fn has_configured_delay(env: &Env<'_>) -> bool {
     if env.options().interval_ms("priority-fencing-delay").is_some_and(|ms| ms > 0) && has_priority_delay(env)
     {
@@ -214,14 +212,14 @@ fn has_configured_delay(env: &Env<'_>) -> bool {
         .any(|device| device.descendants().any(|e| is_delay(&e)))
 }
 
-/// Of a time, or of one for each node (`n1:5s;n2:0`). What is no time delays nobody.
+/// Accepts one delay or a per-node map (`n1:5s;n2:0`). An invalid duration is no delay.
 fn delays_anybody(value: &str) -> bool {
     let times = value.split([';', ' ', '\t']).filter_map(|part| part.rsplit(':').next());
     times.filter_map(base::configured_interval_ms).any(|ms| ms > 0)
 }
 
-/// Whether the scheduler delays the fencing of one of the nodes: of nodes with the same priority it delays neither, and both
-/// would go off.
+/// Whether the scheduler delays the fencing of one of the nodes. With equal priorities it delays neither, and both would be
+/// fenced.
 fn has_priority_delay(env: &Env<'_>) -> bool {
     let cluster = scheduler::Cluster::unpack(env.cib, &env.scheduler_options());
     let mut priorities = cluster.nodes.iter().filter(|node| !node.is_remote).map(|node| node.priority);
@@ -244,7 +242,7 @@ mod tests {
         let of = |id: NodeId, count: usize, stopped: usize| {
             let running = (0..count).map(|number| op(number, "start", 10));
             let stopped = (0..stopped).map(|number| op(100 + number, "stop", 100));
-            // Nodes that have just joined have looked for everything, and found nothing.
+            // Nodes that have just joined have probed everything and found nothing.
             let device = "<lrm_resource id='p' class='ocf'><lrm_rsc_op operation='monitor' interval='0' call-id='9' \
                 rc-code='7' op-status='0' last-rc-change='1000'/></lrm_resource><lrm_resource id='q' class='ocf'>\
                 <lrm_rsc_op operation='monitor' interval='0' call-id='-1' rc-code='193' op-status='-1'/></lrm_resource>\
@@ -273,7 +271,7 @@ mod tests {
         .delay_s(0)
     }
 
-    /// Devices refuse after any time, and the orders are given again: those of the two nodes stay apart by more than a
+    /// Devices refuse after arbitrary times and requests are retried. The two nodes' requests stay further apart than a
     /// device needs.
     #[test]
     fn turns_never_overlap() {
@@ -308,7 +306,7 @@ mod tests {
         })
     }
 
-    /// Whoever relied on such a delay would fence at once, and both nodes of the pair would go off.
+    /// Relying on such a delay would fence immediately, and both nodes would be powered off.
     #[test]
     fn a_delay_of_no_time_is_none() {
         let is_delayed = |value: &str| {
@@ -326,14 +324,14 @@ mod tests {
         Env { now_ms, ..Env::at_rest(cib, 1_000) }
     }
 
-    /// When a controller that wants to fence the other node at this time has it done, in ms.
+    /// When fencing is executed if a controller requests it at this time, in ms.
     fn shot_ms(controller: &mut Controller, cib: &Document, asked_ms: u64) -> u64 {
         let target = format!("n{}", 3 - controller.config.id.0);
         let delay_s = controller.fence_race_delay_s(&env(cib, asked_ms), &target, "reboot");
         asked_ms + 1_000 * u64::try_from(delay_s).unwrap()
     }
 
-    /// One of them has to wait for something before it decides.
+    /// One node's scheduler run is delayed.
     #[test]
     fn turns_begin_when_the_nodes_lose_each_other_not_when_they_decide() {
         let cib = cib(1, 0, 0);
@@ -370,7 +368,7 @@ mod tests {
         }
     }
 
-    /// The other one was lost while no controller was here: that one counts its turns since then.
+    /// The peer was lost while no controller ran here, and has counted its turns since then.
     #[test]
     fn who_comes_back_after_the_loss_keeps_out_of_the_others_turns() {
         for (lost_ms, load) in (0..20_000).step_by(1_900).flat_map(|at| [(at, [1, 0]), (at, [0, 1])]) {
@@ -419,7 +417,7 @@ mod tests {
         }
     }
 
-    /// A stop that the first node has not heard of yet: it still believes that more runs on the second.
+    /// The first node has not learned of a stop yet, and still believes that the second runs more resources.
     #[test]
     fn views_that_differ_never_let_both_shoot_at_once() {
         for (first, second, stopped) in

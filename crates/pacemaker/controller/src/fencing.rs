@@ -1,6 +1,6 @@
-//! Fencing as the controllers see it: orders of a transition, their ends, and fencings that others have ordered.
+//! The controller's side of fencing: fencing actions of a transition, their results, and fencing requested by others.
 //!
-//! What ran on a node starts elsewhere only when the node's fencing has succeeded. The devices are the fencer's business.
+//! A node's resources start elsewhere only after it has been fenced successfully. The fencer handles the devices.
 
 use std::collections::BTreeMap;
 
@@ -18,19 +18,19 @@ const REMEMBERED_MS: u64 = 30_000;
 /// The node attributes that record an unfencing.
 const UNFENCING_ATTRIBUTES: [&str; 3] = ["#node-unfenced", "#digests-all", "#digests-secure"];
 
-/// How a fencing ended. Only a confirmed one lets what ran on the node start elsewhere.
+/// The result of fencing. Only a confirmed result lets the node's resources start elsewhere.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Fencing {
     /// A fence agent, or a human, says that the node is off.
     Confirmed,
-    /// The node was let in again.
+    /// The node was unfenced.
     Unfenced,
     Failed,
     /// It failed, and another try is of no use until something changes.
     GivenUp,
 }
 
-/// Nodes that were fenced of late, and when. The DC that had ordered it may be lost before it has written that.
+/// Recently fenced nodes, and when. The DC that requested the fencing may fail before it records the result.
 #[derive(Debug, Default)]
 pub(crate) struct Fenced(BTreeMap<String, u64>);
 
@@ -56,7 +56,7 @@ impl Controller {
         self.has_watchdog = runs;
     }
 
-    /// The end of a fencing, whoever has ordered it.
+    /// Handles a fencing result, regardless of who requested it.
     pub fn handle_fenced(&mut self, env: &Env<'_>, action: i32, node: &str, end: Fencing) {
         if end == Fencing::Confirmed {
             self.graphs.iter_mut().for_each(|graph| graph.holders.forget(node));
@@ -78,19 +78,19 @@ impl Controller {
         match end {
             Fencing::Failed => self.request_transition(&format!("fencing of {node} failed")),
             Fencing::Confirmed if !is_ours => self.request_transition(&format!("{node} was fenced")),
-            // What does not depend on it goes on in any case.
+            // Actions that do not depend on the fencing continue in any case.
             _ => {}
         }
         self.progress(env);
     }
 
-    /// To be called on every node when one was fenced, whoever has ordered it: the DC may be lost before it writes that,
-    /// and nobody is to be fenced twice.
+    /// Call on every node after any fencing: the DC may fail before it records the result, and no node should be fenced
+    /// twice.
     pub fn note_fenced(&mut self, env: &Env<'_>, node: &str) {
         self.fenced.0.insert(node.to_string(), env.now_ms);
     }
 
-    /// We lead now: what was fenced for the DC before us may not be on record.
+    /// Called on becoming DC: the previous DC may not have recorded its fencing results.
     pub(crate) fn note_recent_fencings(&mut self, env: &Env<'_>) {
         for (node, at_ms) in std::mem::take(&mut self.fenced.0) {
             let is_gone = self.peers.by_name(&node).is_some_and(|peer| !peer.is_running);
@@ -103,8 +103,8 @@ impl Controller {
 
     /// Nothing that ran on the node before its fencing runs there any more.
     ///
-    /// The node may be there all the same: its loss has not been noticed yet, or it is back already. Then it is asked to
-    /// join again, so that it is either lost or tells what runs on it now.
+    /// The node may still be a member, because its loss has not been detected yet or it is already back. It is then asked to
+    /// rejoin, so that it is either declared lost or reports its current resources.
     fn mark_fenced(&mut self, env: &Env<'_>, node: &str) {
         let Some(peer) = self.peers.by_name_mut(node) else {
             return self.log(&format!("{node} was fenced, but no node of this name is known"));
@@ -135,7 +135,7 @@ impl Controller {
     }
 }
 
-/// Whether the cluster makes sure that a lost node is off.
+/// Whether fencing is enabled.
 pub(crate) fn has_fencing(options: &ClusterOptions) -> bool {
     options.is_on("fencing-enabled")
 }

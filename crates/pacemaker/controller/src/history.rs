@@ -1,4 +1,4 @@
-//! Results of operations as `<lrm_rsc_op>` entries (wire-formats of the reference, section 13.5).
+//! Operation results as `<lrm_rsc_op>` entries.
 
 use std::collections::BTreeMap;
 
@@ -54,7 +54,7 @@ pub struct Digests {
 }
 
 impl Digests {
-    /// What can be said without knowing the agent.
+    /// The digests that can be computed without the agent's metadata.
     pub fn of(parameters: &[(String, String)], interval_ms: u64) -> Digests {
         let pairs = parameters.iter().map(|(name, value)| (name.as_str(), value.as_str()));
         Digests { all: parameters_digest(pairs, interval_ms), ..Digests::default() }
@@ -148,7 +148,7 @@ impl Record {
         let magic = format!("{}:{};{}", self.status.code(), self.rc, self.transition_key);
         let operation = self.recorded_operation();
         let key = operation_key(&self.resource, operation, self.interval_ms);
-        // Agents pass on what others have printed, colours included. XML has no such characters: the result would not arrive.
+        // Agent output can contain control characters such as colour codes. XML forbids them, so the result would be lost.
         let reason = self.exit_reason.replace(char::is_control, " ");
         for id in self.ids() {
             let op = doc.append(root, "lrm_rsc_op");
@@ -187,8 +187,7 @@ impl Record {
     }
 }
 
-/// The parameters that count for digests: those of the resource, sorted; for a recurring operation its time-out counts
-/// too.
+/// The parameters that count for digests: those of the resource, sorted; for a recurring operation its timeout counts too.
 pub fn digested<'a>(
     parameters: impl Iterator<Item = (&'a str, &'a str)>,
     interval_ms: u64,

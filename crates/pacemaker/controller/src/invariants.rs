@@ -1,8 +1,8 @@
-//! What must never be ordered, whoever decided it: the last look before an order leaves the DC.
+//! Safety invariants: the last check before the DC dispatches an action.
 //!
-//! The scheduler says what is to be done and in which order. A fault there, or in carrying it out, could run a resource
-//! twice or switch off a node that is well. So each start and each fencing is compared with what the CIB and the engine say.
-//! What must not be is not done, the log says what it would have been, and the DC decides anew.
+//! A bug in the scheduler or in transition execution could run a resource twice or fence a healthy node. Every start and
+//! fencing action is therefore checked against the CIB and the Corosync membership. An action that violates an invariant is
+//! logged and skipped, and the DC runs the scheduler again.
 
 use std::cell::OnceCell;
 use std::collections::{BTreeSet, HashMap, HashSet};
@@ -21,15 +21,15 @@ use crate::peers::Join;
 use crate::quorum::fences_without_quorum;
 use crate::transition::{Action, Graph, Kind};
 
-/// Pause before the next decision after an order was refused, in ms: it may be the same again.
+/// Delay before the next scheduler run after a refused action, in ms: the result may be the same.
 const PAUSE_MS: u64 = 2_000;
 
 /// On which nodes the resources that a transition starts are known to run.
 #[derive(Debug, Default)]
 pub(crate) struct ActiveNodes {
     nodes: HashMap<String, BTreeSet<String>>,
-    /// A stop that failed counts as done somewhere in the configuration (`on-fail=ignore`): that is for the administrator to
-    /// say, and then nobody knows what runs.
+    /// The configuration has `on-fail=ignore` for some stop. The administrator may choose that, but after a failed stop the
+    /// resource's state is then unknown.
     ignores_failures: bool,
     /// Resources that do not wait for the fencing of their node. Finding them takes time, and is seldom needed.
     impatient: OnceCell<HashSet<String>>,
@@ -54,7 +54,7 @@ impl ActiveNodes {
         if self.ignores_failures && has_ended { Some(false) } else { tells(operation, status, rc) }
     }
 
-    /// Looks these resources up in the status section. Nodes that have left in good order hold nothing.
+    /// Looks these resources up in the status section. Nodes that left cleanly run nothing.
     pub fn of(cib: &Document, wanted: &HashSet<&str>) -> ActiveNodes {
         if wanted.is_empty() {
             return ActiveNodes::default();
@@ -98,15 +98,15 @@ impl ActiveNodes {
         }
     }
 
-    /// The node is off, or was.
+    /// The node is down, or has been.
     pub fn forget(&mut self, node: &str) {
         for nodes in self.nodes.values_mut() {
             nodes.remove(node);
         }
     }
 
-    /// What the history of a resource on a node says in the end. Results with one number are those of a monitor that is
-    /// repeated; if one of them found nothing, nobody knows.
+    /// Whether a resource's history on a node ends with it running. Results with the same call id belong to a recurring
+    /// monitor; if one of them found it stopped, the state is unknown.
     fn runs(&self, resource: Element<'_>) -> bool {
         let number = |op: Element<'_>, name: &str| op.attr(name).and_then(|text| text.parse::<i64>().ok());
         let told = resource.children().filter_map(|op| {
@@ -131,8 +131,7 @@ impl ActiveNodes {
     }
 }
 
-/// Why a resource must not be started on a node. `is_there`: whether a node takes part in the cluster, if it is one that has
-/// an engine of its own.
+/// Why a resource must not be started on a node. `is_there`: whether a node is online, if it is a Corosync node.
 fn against_start(
     env: &Env<'_>,
     holders: &ActiveNodes,
@@ -146,7 +145,7 @@ fn against_start(
     }
     let mut others =
         holders.others(resource, node).filter_map(|other| Some((other, is_there(other)?))).peekable();
-    // Devices start before anybody is fenced with them, and may run twice.
+    // Fence devices start before they are used for fencing, and may run twice.
     if others.peek().is_none() || is_device(cib, resource) {
         return None;
     }
@@ -169,8 +168,7 @@ fn is_device(cib: &Document, resource: &str) -> bool {
     described.is_some_and(|id| cib.attr(id, "class") == Some("stonith"))
 }
 
-/// Whether the CIB has a reason to fence a node that takes part in the cluster: something has failed there, or somebody
-/// has asked for it.
+/// Whether the CIB gives a reason to fence an online node: a failure on it, or an explicit request.
 fn is_to_blame(cib: &Document, node: &str) -> bool {
     let root = cib.root_element();
     let is_meant = |element: &Element<'_>| element.attr("uname") == Some(node);
@@ -227,7 +225,7 @@ impl Controller {
         })
     }
 
-    /// Leaves an order out, and decides anew after a pause.
+    /// Skips an action, and runs the scheduler again after a delay.
     pub(crate) fn refuse(&mut self, env: &Env<'_>, transition: i32, id: i32, objection: &str) {
         if let Some(graph) = self.graphs.iter_mut().find(|graph| graph.id == transition) {
             graph.confirm(id, true);
@@ -250,7 +248,7 @@ mod tests {
         <rsc_op id='1' operation='start' on_node='n2'><primitive id='a'/></rsc_op></action_set><inputs/></synapse>\
         </transition_graph>";
 
-    /// Plays a transition as if everything in it succeeded; gives what the guards object to.
+    /// Simulates a transition in which every action succeeds; returns the invariant violations.
     fn objections(cib: &Document, graph: &Document) -> Vec<String> {
         let states: Vec<Element<'_>> = cib.root_element().child("status").unwrap().children().collect();
         let is_there = |node: &str| {
@@ -363,7 +361,7 @@ mod tests {
         }
     }
 
-    /// The guards never stand in the way of what the reference does: none of its regression cases is refused anything.
+    /// The invariants refuse no action in any of upstream's regression tests.
     #[test]
     fn what_the_reference_does_is_never_refused() {
         let Some(dir) = test_support::upstream_data(test_support::SCHEDULER_SUITE) else { return };

@@ -1,10 +1,10 @@
-//! A node and the others were apart, though its resources went on running: its engine was gone, or it stood still.
+//! A node was isolated from the others while its resources kept running: its Corosync exited, or it stalled.
 //!
-//! - The engine of another node is gone while its host is there: the others wait for it, as for a manager that crashed
+//! - Another node's Corosync is gone while its host is up: the others wait for it, as for a crashed daemon
 //!   ([`Controller::note_hosts_that_answer`]).
-//! - Our own engine is gone for good: we stop what runs here ([`Controller::handle_corosync_lost`]).
-//! - The others went on without us, because we stood still or did not hear them: we say so ([`Controller::handle_own_pause`]), and their DC has
-//!   us stop what they have taken over before anything else.
+//! - The local Corosync is permanently gone: this node stops its resources ([`Controller::handle_corosync_lost`]).
+//! - The others continued without this node, because it stalled or did not receive their messages: it reports that
+//!   ([`Controller::handle_own_pause`]), and their DC first has it stop the resources that they have taken over.
 
 use std::collections::BTreeSet;
 
@@ -18,7 +18,7 @@ use crate::peers::Join;
 use crate::stop_retry::StopRetry;
 use crate::transition::{Action, Graph, Kind, Purpose};
 
-/// Marks the announcement of a controller that stood still. Real Pacemaker takes it for an ordinary one.
+/// Marks the announcement of a controller that stalled. Upstream Pacemaker treats it as an ordinary announcement.
 pub(crate) const STOOD_STILL: &str = "relevo-stood-still";
 /// Options under which the scheduler stops everything on a node that it takes for the only one.
 const STOP_ALL: [(&str, &str); 5] = [
@@ -29,7 +29,7 @@ const STOP_ALL: [(&str, &str); 5] = [
     ("startup-fencing", "false"),
 ];
 
-/// What a node must give up.
+/// The resources that a node must stop.
 #[derive(Debug)]
 pub(crate) struct Eviction {
     decision: u32,
@@ -38,8 +38,8 @@ pub(crate) struct Eviction {
 }
 
 impl Controller {
-    /// To be called before [`Controller::handle_processes`]: these nodes are leaving the ring because nobody listens
-    /// on their engine's port any more. Their hosts say so, so what they ran goes on running there.
+    /// Call before [`Controller::handle_processes`]: these nodes are leaving the ring because their hosts report that
+    /// nothing listens on the Corosync port. The hosts are up, so their resources are still running.
     pub fn note_hosts_that_answer(&mut self, nodes: &[NodeId]) {
         for id in nodes {
             self.peers.entry(*id).is_host_up = true;
@@ -53,7 +53,7 @@ impl Controller {
         self.withdrawal.is_after_pause = true;
     }
 
-    /// The others went on without us. Who leads them must hear of us before we do anything.
+    /// The others continued without this node. It must report to their DC before it does anything.
     pub(crate) fn wait_for_others(&mut self, env: &Env<'_>) {
         self.log("The others went on without this node: asking them what they have taken over");
         self.election.stop();
@@ -62,7 +62,7 @@ impl Controller {
         self.wait_after_pause(env);
     }
 
-    /// The CIB to give to the scheduler for a decision.
+    /// The input CIB for a scheduler run.
     #[must_use]
     pub fn to_decide_on(&self, decision: u32, cib: &Document) -> Document {
         if let Some(view) = self.view_of_withdrawal(decision, cib) {
@@ -79,8 +79,8 @@ impl Controller {
         }
     }
 
-    /// Who has lost its engine before it had joined anybody knows nothing of what runs here: it must be there in the status
-    /// section for that to be looked for, and stopped.
+    /// A node that loses Corosync before it has joined does not know what runs locally. It needs an entry in the status
+    /// section so that its resources are probed and stopped.
     fn with_own_state(&self, cib: &Document) -> Document {
         let (id, mut view) = (self.config.id.to_string(), cib.clone());
         let Some(status) = view.child(view.root(), "status") else { return view };
@@ -90,8 +90,8 @@ impl Controller {
         view
     }
 
-    /// A node says that it stood still: it stops at once what runs elsewhere by now. It joins after that, so that its
-    /// history tells how that ended.
+    /// A node reports that it stalled: it immediately stops the resources that now run elsewhere. It joins afterwards, so
+    /// that its history includes the results.
     pub(crate) fn evict(&mut self, env: &Env<'_>, node: NodeId) {
         let resources = taken_over(env.cib, node);
         if resources.is_empty() || self.is_evicting() {
@@ -108,7 +108,7 @@ impl Controller {
         self.outputs.push_back(Output::Schedule(decision));
     }
 
-    /// Whether a node is to give up resources before it may join.
+    /// Whether a node has to stop resources before it may join.
     pub(crate) fn is_evicting(&self) -> bool {
         self.eviction.is_some() || self.graphs.iter().any(Graph::is_urgent)
     }
@@ -129,8 +129,8 @@ impl Controller {
         true
     }
 
-    /// Our own engine is gone and did not come back in time. The others will start elsewhere what runs here, so it is
-    /// stopped; [`Output::Exit`] follows when that is done.
+    /// Corosync exited and did not return in time. The other nodes will take over the local resources, so they are stopped;
+    /// [`Output::Exit`] follows.
     pub fn handle_corosync_lost(&mut self, env: &Env<'_>) {
         self.log("The engine has not come back: stopping all resources of this node");
         self.election.stop();
@@ -183,7 +183,7 @@ pub(crate) fn set_options(view: &mut Document, values: &[(&str, &str)]) {
     }
 }
 
-/// These nodes take part, and nothing is known of others.
+/// Shows these nodes as online, and removes the state of all others.
 pub(crate) fn show_only(view: &mut Document, nodes: &[NodeId]) {
     let ids: Vec<String> = nodes.iter().map(NodeId::to_string).collect();
     let Some(status) = view.child(view.root(), "status") else { return };
@@ -236,7 +236,7 @@ fn number(op: &Element<'_>, name: &str) -> Option<i64> {
     op.attr(name).and_then(|text| text.parse().ok())
 }
 
-/// The youngest operation of a resource; one that has not ended has no number yet.
+/// The latest operation of a resource; a pending one has no call id yet.
 fn youngest(resource: Element<'_>) -> Option<Element<'_>> {
     let age = |op: &Element<'_>| match status_of(*op) {
         Some(OpStatus::Pending) => i64::MAX,
@@ -256,7 +256,7 @@ pub(crate) fn has_not_stopped(resource: Element<'_>) -> bool {
     })
 }
 
-/// The youngest operation tells.
+/// The latest operation determines the state.
 pub(crate) fn activity(resource: Element<'_>) -> Option<Activity> {
     let last = youngest(resource)?;
     match (task_of(last)?, number(&last, "rc-code")?) {

@@ -1,4 +1,4 @@
-//! Joining: from a group of controllers that have a DC to a cluster with one CIB.
+//! The join process: turns a group of controllers with a DC into a cluster with one CIB.
 
 use std::collections::BTreeSet;
 
@@ -15,16 +15,16 @@ use crate::message::{Route, body};
 use crate::peers::{Join, Peer};
 use crate::pending;
 
-/// How often the CIB is put right before a decision is made on it all the same.
+/// How often the CIB is corrected before the scheduler runs on it regardless.
 const CORRECTIONS_MAX: u32 = 5;
 /// Marks the state in which a node tells its DC what runs there (`crm-debug-origin`); the DC writes it into the CIB as it is.
 pub const TOLD_AT_JOINING: &str = "controld_query_executor_state";
-/// In an offer to join, for managers of ours: the feature set of the cluster's CIB.
+/// In a join offer, for Relevo peers: the feature set of the cluster's CIB.
 const CLUSTER_FEATURE_SET: &str = "relevo_feature_set";
 
 impl Controller {
-    /// Who leaves leaves its transient attributes behind. With its wish to leave among them, it would be
-    /// sent away again as soon as it is back.
+    /// A departed node's transient attributes remain in the CIB. They include its shutdown request, which would shut it down
+    /// again as soon as it rejoins.
     pub(crate) fn forget_attributes_of_absent(&mut self, env: &Env<'_>) {
         let states =
             env.cib.root_element().child("status").into_iter().flat_map(|s| s.children_named("node_state"));
@@ -47,7 +47,7 @@ impl Controller {
         }
     }
 
-    /// What the CIB says of its leader and of the cluster as a whole.
+    /// Writes the DC and the cluster-wide properties into the CIB.
     pub(crate) fn lay_claim(&mut self, env: &Env<'_>) {
         let id = self.config.id.to_string();
         let quorum = if self.quorate { "1" } else { "0" };
@@ -66,8 +66,8 @@ impl Controller {
         ids.filter(|id| self.peers.0.get(id).is_some_and(|peer| !peer.is_running)).collect()
     }
 
-    /// Without those that were lost before the CIB said anything of them. Nobody knows what they run: with a state that says
-    /// no more than that they are gone, they would count as stopped in good order. Without one it is for `startup-fencing`.
+    /// Filters out nodes that were lost before the CIB had a state for them. Their resources are unknown, and a state that
+    /// only marks them as down would count as a clean shutdown. Without a state, `startup-fencing` applies.
     pub(crate) fn without_unseen(&self, env: &Env<'_>, ids: &[NodeId]) -> Vec<NodeId> {
         let states =
             env.cib.root_element().child("status").into_iter().flat_map(|s| s.children_named("node_state"));
@@ -77,8 +77,8 @@ impl Controller {
         ids.iter().copied().filter(|id| !is_unseen(id)).collect()
     }
 
-    /// Nodes that take part according to the CIB and that do not, or the other way round: a DC that decided on that would
-    /// have somebody fenced who is well, or itself.
+    /// Nodes that the CIB shows as online and are not, or the reverse. Scheduling on that state would fence a healthy node
+    /// or the DC itself.
     pub(crate) fn wrong_node_states(&self, env: &Env<'_>) -> Vec<NodeId> {
         let states =
             env.cib.root_element().child("status").into_iter().flat_map(|s| s.children_named("node_state"));
@@ -94,9 +94,9 @@ impl Controller {
         wrong.collect()
     }
 
-    /// Whether the CIB names another leader than us, or a quorum or a version that is not ours. The leader of a part that was
-    /// cut off may have written that, and its engine sends it when the parts are together again, even if it is gone by then;
-    /// or somebody has loaded a configuration that was saved elsewhere.
+    /// Whether the CIB has another DC, quorum state or version than ours. The DC of another partition may have written them,
+    /// and its Corosync delivers the write when the partitions merge, even if that DC is gone by then. An administrator may
+    /// also have loaded a configuration saved elsewhere.
     pub(crate) fn is_claimed_by_another(&self, env: &Env<'_>) -> bool {
         let root = env.cib.root_element();
         let is_own = root.attr("dc-uuid").and_then(|id| id.parse().ok()) == Some(self.config.id);
@@ -108,8 +108,8 @@ impl Controller {
         (!is_right || lacks_watchdog) && !self.is_alone
     }
 
-    /// What others wrote, or a copy that was taken over, may say that somebody runs who does not, or that there is no quorum.
-    /// No decision is made on that: it is put right first.
+    /// Writes by other nodes, or an adopted copy, may show an absent node as online or the cluster as inquorate. The CIB is
+    /// corrected before the scheduler runs.
     pub(crate) fn corrects_cib(&mut self, env: &Env<'_>) -> bool {
         if self.corrections >= CORRECTIONS_MAX {
             return false;
@@ -248,12 +248,12 @@ impl Controller {
 
     fn receive_offer(&mut self, env: &Env<'_>, from: NodeId, message: Element<'_>) {
         if from != self.config.id && self.role == Role::Dc {
-            // Two DCs met (a healed partition): the vote decides.
+            // Two DCs met after partitions merged: hold an election.
             self.start_election(env);
             return;
         }
         if self.election.is_running() && !self.election.has_conceded(from) {
-            // Our vote is on its way: who made this offer will make another one, or give way to us.
+            // Our vote is in flight: the sender of this offer will either send another or concede to us.
             return;
         }
         self.election.stop();
@@ -292,14 +292,14 @@ impl Controller {
         let feature_set = message.attr("crm_feature_set").unwrap_or("0");
         let Some(peer) = self.peers.0.get_mut(&from) else { return };
         let name = peer.name.clone();
-        // Who is refused is not waited for.
+        // A rejected node is not waited for.
         peer.join = Join::None;
         if major(feature_set) != major(base::CRM_FEATURE_SET) {
             self.log(&format!("{name} speaks feature set {feature_set}: refused"));
             self.send_to_member(env, "join_ack_nack", &name, &[("join_ack_nack", "false")]);
             return;
         }
-        // It would keep the configuration that it has, and wait for ever.
+        // It would keep the configuration that it has, and wait forever.
         let schema = env.cib.attr(env.cib.root(), "validate-with").unwrap_or("");
         if message.attr(cib::message::STANDING).is_none() && !can_read(feature_set, schema) {
             self.log(&format!(
@@ -319,7 +319,7 @@ impl Controller {
         }
     }
 
-    /// Joining goes on when everybody has answered (or is given up) and the CIB that goes on is here.
+    /// Continues the join once every node has answered or timed out, and the winning CIB has arrived.
     pub(crate) fn progress_join(&mut self, env: &Env<'_>) {
         let waiting = self.peers.running().any(|peer| peer.join == Join::Offered);
         let ready = self.peers.running().any(|peer| peer.join == Join::Requested);
@@ -350,9 +350,9 @@ impl Controller {
         self.enter_unseen(env, &ready);
     }
 
-    /// At a cluster's first start its CIB gets all nodes of `corosync.conf`: one that has not come yet may run something and be
-    /// out of reach, and `startup-fencing` is for it. Later the file that this controller knows may be older than the CIB, and
-    /// name nodes that were removed.
+    /// At a cluster's first start, all nodes of `corosync.conf` are added to the CIB: an unseen node may be unreachable and
+    /// running resources, so `startup-fencing` must apply to it. Later, this controller's copy of the file may be older than
+    /// the CIB and list removed nodes.
     fn enter_unseen(&mut self, env: &Env<'_>, joined: &[NodeId]) {
         let nodes = env.cib.root_element().path(&["configuration", "nodes"]);
         if nodes.is_some_and(|nodes| nodes.children().next().is_some()) {
@@ -436,7 +436,7 @@ impl Controller {
         self.request_transition(&format!("{name} joined"));
     }
 
-    /// Everybody who takes part has joined.
+    /// Whether all active nodes have joined.
     pub(crate) fn is_integrated(&self) -> bool {
         self.peers.running().all(|peer| matches!(peer.join, Join::Confirmed | Join::None))
             && self.peers.0.get(&self.config.id).is_some_and(|own| own.join == Join::Confirmed)
@@ -479,13 +479,13 @@ fn major(feature_set: &str) -> &str {
     feature_set.split('.').next().unwrap_or("")
 }
 
-/// The feature set that we speak with this CIB: its own, if a newer Pacemaker wrote it. (What is in a CIB is decided by
-/// its schema; the managers' messages have been the same since ours.)
+/// The feature set to announce with this CIB: the CIB's own, if a newer Pacemaker wrote it. (The schema determines the CIB's
+/// content, and the daemons' messages have not changed since our feature set.)
 fn feature_set_of(cib: &Document) -> &str {
     newer(base::CRM_FEATURE_SET, cib.attr(cib.root(), "crm_feature_set").unwrap_or(""))
 }
 
-/// Where one of the options stands that the DC writes: in the set that outranks the others, or else in any.
+/// Finds an option that the DC writes: in the set with the highest precedence, or else in any set.
 fn fact_pair<'a>(cib: &'a Document, name: &str) -> Option<NvPair<'a>> {
     let options = cib.root_element().path(&["configuration", "crm_config"])?;
     let pairs = own_pairs(options, SetKind::ClusterProperties).filter(|pair| pair.is_named(name));
@@ -536,8 +536,8 @@ mod tests {
         assert_eq!(values, ["test", "true", "one"].map(Some));
     }
 
-    /// A node that has just started sees another one, and loses it before it has heard what runs there: it must not write
-    /// that this one is down, which would mean that nothing does.
+    /// A node that has just started loses a peer before it learns the peer's resources. It must not record the peer as down,
+    /// which would imply that nothing runs there.
     #[test]
     fn who_was_lost_before_it_was_known_has_no_state() {
         let nodes = vec![(NodeId(1), "n1".to_string()), (NodeId(2), "n2".to_string())];

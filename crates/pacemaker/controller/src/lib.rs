@@ -1,9 +1,8 @@
 //! The controller as a sans-IO core: election, join, operation history and transition execution.
 //!
-//! Read [`Controller`] first. It is driven by `handle_*` calls (what arrives) with an [`Env`] (time and
-//! the current CIB) and leaves its wishes in a queue that [`Controller::poll_output`] empties; call
-//! [`Controller::poll_timeout`] after the queue is empty to learn when to call
-//! [`Controller::handle_timeout`] at the latest.
+//! Start with [`Controller`]. Inputs are `handle_*` calls with an [`Env`] (the time and the current CIB). Outputs are queued
+//! for [`Controller::poll_output`]. Once the queue is empty, [`Controller::poll_timeout`] returns the deadline for calling
+//! [`Controller::handle_timeout`].
 
 pub mod alerts;
 mod attribute_waits;

@@ -6,7 +6,7 @@ use xml::{Document, Element};
 
 use crate::history::{Digests, digested};
 
-/// Secret although the agent does not say so, if it names no secret parameter at all.
+/// Parameters treated as secret if the agent marks none as private.
 const USUALLY_SECRET: [&str; 3] = ["password", "passwd", "user"];
 
 /// An agent's parameters, as far as the scheduler has to know of them.
@@ -15,7 +15,7 @@ pub struct Metadata {
     /// Parameters whose change needs a restart; `None` if every change does.
     restart: Option<Vec<String>>,
     secret: Vec<String>,
-    /// It knows the action of its interface's first version only.
+    /// The agent supports only the reload action of OCF 1.0.
     has_old_reload: bool,
 }
 
@@ -24,7 +24,7 @@ impl Metadata {
     pub fn read(text: &str) -> Option<Metadata> {
         let document = Document::parse(text).ok()?;
         let root = document.root_element();
-        // The reference lists them from the last to the first.
+        // Upstream lists them from the last to the first.
         let mut parameters: Vec<Element<'_>> =
             root.child("parameters").into_iter().flat_map(|all| all.children_named("parameter")).collect();
         parameters.reverse();
@@ -43,14 +43,14 @@ impl Metadata {
         let has_old_reload = !is_new(root) && has("reload");
         let restart = match (is_new(root), has("reload-agent"), has("reload")) {
             (true, true, _) => Some(names(&|parameter| !is_true(parameter.attr("reloadable")))),
-            // Before version 1.1 of the agents' interface, "unique" had to say it.
+            // Before OCF 1.1, `unique` marked the parameters that need a restart.
             (false, _, true) => Some(names(&|parameter| is_true(parameter.attr("unique")))),
             _ => None,
         };
         Some(Metadata { restart, secret, has_old_reload })
     }
 
-    /// The action that has the agent take over changed parameters, whichever of the two the DC asks for.
+    /// The action that reloads the agent's parameters, whichever of the two the DC requests.
     pub fn reload_action(&self) -> &'static str {
         if self.has_old_reload { "reload" } else { "reload-agent" }
     }
@@ -59,7 +59,7 @@ impl Metadata {
     pub fn digests(&self, parameters: &[(String, String)], interval_ms: u64) -> Digests {
         let mut digests = Digests::of(parameters, interval_ms);
         let pairs = || parameters.iter().map(|(name, value)| (name.as_str(), value.as_str()));
-        // Recurring operations are asked for anew, they are not reloaded.
+        // Recurring operations are rescheduled, not reloaded.
         digests.restart = self.restart.as_ref().filter(|_| interval_ms == 0).map(|names| {
             let fitting: BTreeMap<&str, &str> =
                 pairs().filter(|(name, _)| names.iter().any(|known| known == name)).collect();

@@ -34,7 +34,7 @@ impl Join {
 pub struct Peer {
     pub id: NodeId,
     pub name: String,
-    /// In the engine's membership.
+    /// In Corosync's membership.
     pub is_member: bool,
     /// Its controller is in our process group.
     pub is_running: bool,
@@ -43,9 +43,9 @@ pub struct Peer {
     pub join: Join,
     /// It has asked to leave.
     pub is_leaving: bool,
-    /// Its engine is gone, and its host says so: what ran there goes on running.
+    /// Its Corosync is gone but its host answers, so its resources are still running.
     pub is_host_up: bool,
-    /// Its controller ended without a word while its host stayed: until then it may come back.
+    /// Its controller exited unexpectedly while its host stayed up; it has until this time to return.
     pub returns_by_ms: Option<u64>,
     /// When we may fence it, since it was lost.
     pub tie: Option<FenceRace>,
@@ -85,12 +85,12 @@ impl Peers {
         self.0.values_mut().find(|peer| peer.name == name)
     }
 
-    /// When the first of those that may come back is given up.
+    /// The earliest deadline for a controller to return.
     pub fn next_return_ms(&self) -> Option<u64> {
         self.0.values().filter_map(|peer| peer.returns_by_ms).min()
     }
 
-    /// Forgets those that should have come back by now; gives their names.
+    /// Stops waiting for controllers that are overdue; returns their names.
     pub fn give_up_returns(&mut self, now_ms: u64) -> Vec<String> {
         let late = self.0.values_mut().filter(|peer| peer.returns_by_ms.is_some_and(|at| at <= now_ms));
         late.map(|peer| {

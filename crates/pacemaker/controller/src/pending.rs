@@ -1,4 +1,4 @@
-//! Pending nodes: their engine is in the ring and their manager is not. `node-pending-timeout` has them fenced after a while.
+//! Pending nodes: Corosync is in the ring but Pacemaker is not running. They are fenced after `node-pending-timeout`.
 //!
 //! The scheduler counts that time from the attribute `in_ccm` of the node's state, and reads "true" as 1970. Pacemaker 2.1.5
 //! reads a time there as "false". So we write a time only where it is needed.

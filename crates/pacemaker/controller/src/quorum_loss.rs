@@ -1,12 +1,12 @@
-//! A part of the cluster loses its quorum: what may not run there is stopped at once, before the others start it.
+//! A partition that loses quorum immediately stops the resources that require it, before the other partition starts them.
 //!
-//! Where fencing is off, nothing but time keeps a resource from running on both sides of a split. So a node that loses
-//! quorum waits for nobody: it neither looks for a DC nor joins one first, but stops what is its own, in the order that
-//! the constraints ask for. What has to wait for another node's stop is left to the DC of that part. The side that
-//! keeps its quorum begins a little later ([`Controller::give_time_to_withdraw`]).
+//! With fencing disabled, only timing keeps a resource from running in both partitions. A node that loses quorum therefore
+//! does not elect or join a DC first: it stops its own resources, in the order that the constraints require. Stops that
+//! depend on another node's stop are left to the partition's DC. The quorate partition starts slightly later
+//! ([`Controller::give_time_to_withdraw`]).
 //!
-//! A node that stood still while the others went on has had no quorum either, and hears of that when it is among them
-//! again. It stops at once what they can have started, and does not wait until their DC has time for it.
+//! A node that stalled while the others continued had no quorum either, and learns that when it rejoins. It immediately
+//! stops the resources that they may have started, without waiting for their DC.
 
 use base::{NodeId, OpStatus, Task};
 use cib_model::ClusterOptions;
@@ -19,26 +19,26 @@ use crate::isolation::{runs_once, set_options, show_only};
 use crate::peers::Peer;
 use crate::transition::{Action, Graph, Purpose};
 
-/// How much later than its new ring the side with quorum decides about a node that was lost without a word, in ms. The
-/// lost one knows of its loss before (`sim::part` measures it); this is for its decision and its agents' stops.
+/// How long after the new ring the quorate partition waits before it recovers from an unexpected node loss, in ms. The lost
+/// node detects the loss earlier (the simulator measures this); the delay covers its scheduler run and its stops.
 const HEAD_START_MS: u64 = 60;
 /// Nobody is fenced without quorum, so no stop waits for that.
 const WITHOUT_FENCING: [(&str, &str); 3] =
     [("stonith-enabled", "false"), ("fencing-enabled", "false"), ("startup-fencing", "false")];
 
-/// What a loss of quorum has set going.
+/// The state of the reaction to a quorum loss.
 #[derive(Debug, Default)]
 pub(crate) struct QuorumLoss {
-    /// The decision that tells what this node must stop.
+    /// The scheduler run that determines what this node must stop.
     decision: Option<u32>,
-    /// The others went on without this node, which stood still, and their DC has not accepted it again.
+    /// This node stalled, the others continued without it, and their DC has not accepted it again.
     pub is_after_pause: bool,
     /// Until then a lost node may still be stopping what it ran.
     pub others_until_ms: Option<u64>,
 }
 
 impl QuorumLoss {
-    /// Other decisions come later.
+    /// Whether other scheduler runs have to wait for this one.
     pub fn is_awaited(&self) -> bool {
         self.decision.is_some() || self.others_until_ms.is_some()
     }
@@ -60,8 +60,8 @@ impl Controller {
         self.outputs.push_back(Output::Schedule(decision));
     }
 
-    /// So many others have gone on without this node. If they had quorum, it had none, and without fencing they have not
-    /// waited for it. Of two nodes either has quorum, and only the other one knows what it has started.
+    /// `others` nodes continued without this one. If they had quorum, this node had none, and without fencing they did not
+    /// wait for it. In a two-node cluster both have quorum, and only the peer knows what it has started.
     pub(crate) fn withdraw_after_pause(&mut self, env: &Env<'_>, others: usize) {
         let is_on_its_way = self.withdrawal.decision.is_some() || self.is_withdrawing();
         let had_quorum = 2 * others <= self.config.nodes.len();
@@ -71,7 +71,7 @@ impl Controller {
         }
     }
 
-    /// The DC has accepted this node, after it has had it stop what runs elsewhere: from now on it decides.
+    /// The DC has had this node stop the resources that run elsewhere and has accepted it, so the DC is in control again.
     pub(crate) fn end_pause(&mut self) {
         if core::mem::take(&mut self.withdrawal.is_after_pause) && self.quorate {
             self.withdrawal.decision = None;
@@ -79,7 +79,7 @@ impl Controller {
         }
     }
 
-    /// The CIB as it would be when this part of the cluster had come to rest, if the decision is about a withdrawal.
+    /// The CIB as it would be once this partition has settled, if the scheduler run is for a quorum loss.
     pub(crate) fn view_of_withdrawal(&self, decision: u32, cib: &Document) -> Option<Document> {
         self.withdrawal.decision.filter(|asked| *asked == decision)?;
         let was_here = |peer: &&Peer| peer.is_member && (!self.quorate || peer.id == self.config.id);
@@ -92,20 +92,20 @@ impl Controller {
         Some(view)
     }
 
-    /// Takes the scheduler's answer if it is for a withdrawal.
+    /// Takes the scheduler's result if it is for a quorum loss.
     pub(crate) fn take_withdrawal(&mut self, env: &Env<'_>, decision: u32, graph: &Document) -> bool {
         if self.withdrawal.decision.take_if(|asked| *asked == decision).is_none() {
             return false;
         }
         if !self.quorate || self.withdrawal.is_after_pause {
-            // The others have quorum: what may run here and there goes on.
+            // The others have quorum: resources that may run in both places keep running.
             let is_shared = |action: &Action| {
                 let is_demoted = *action.subject() == Task::Demote;
                 self.quorate && action.resource().is_some_and(|id| !runs_once(env.cib, id, is_demoted))
             };
             let is_wanted = |action: &Action| action.gives_up() && !is_shared(action);
             let mut graph = Graph::read_some(graph, decision as i32, is_wanted);
-            // The rest is left to the DC of this part.
+            // The rest is left to the DC of this partition.
             graph.keep_to(&self.config.name);
             graph.purpose = Purpose::QuorumLoss;
             self.begin_graph(graph);
@@ -129,7 +129,7 @@ impl Controller {
         self.announce(env);
     }
 
-    /// Results while nobody leads, or another node does: only a withdrawal is waiting for them.
+    /// Handles results while this node is not the DC. Only the quorum-loss transition waits for them.
     pub(crate) fn go_on_withdrawing(&mut self, env: &Env<'_>, patch: Element<'_>) {
         for result in digest(patch, env.cib, &[]).results {
             self.confirm_withdrawal(&result);
@@ -144,8 +144,8 @@ impl Controller {
         }
     }
 
-    /// Nodes were lost without a word. They may be alive, cut off, and stopping what they ran: with fencing their death
-    /// is made sure of; without, they are given a head start. Of two nodes both keep their quorum, and nothing is
+    /// Nodes were lost unexpectedly. They may be alive in another partition and stopping their resources. Fencing ensures
+    /// that they are down; without fencing they get a head start. In a two-node cluster both keep quorum and nothing is
     /// stopped.
     pub(crate) fn give_time_to_withdraw(&mut self, env: &Env<'_>) {
         if self.is_taken_over_unseen(env) {
@@ -153,8 +153,8 @@ impl Controller {
         }
     }
 
-    /// Whether the side with quorum starts what a lost node runs without making sure that it is dead, and relies on it to
-    /// stop that.
+    /// Whether the quorate partition takes over a lost node's resources without fencing it, relying on the node to stop
+    /// them.
     fn is_taken_over_unseen(&self, env: &Env<'_>) -> bool {
         let options = env.options();
         !has_fencing(&options) && self.config.nodes.len() > 2 && stops_without_quorum(&options)

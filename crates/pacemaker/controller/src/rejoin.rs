@@ -1,4 +1,4 @@
-//! The CIB was replaced beneath the cluster: everybody says again what it knows.
+//! After the CIB is replaced, all nodes rejoin and report their state again.
 
 use base::NodeId;
 
@@ -9,8 +9,8 @@ impl Controller {
     /// Another copy of the CIB, with a status section of its own, has taken the place of ours: a newer one of a node
     /// that joins, or what an administrator put there. To be called before [`Controller::handle_cib_change`].
     ///
-    /// What that copy says of our nodes is old or missing. A decision on it would start what runs already, so the DC
-    /// decides nothing until all have confirmed what runs on them (the reference: `do_cib_replaced`).
+    /// That copy's node states are stale or missing. Scheduling on it would start resources that already run, so the DC
+    /// waits until all nodes have reported their resources (upstream: `do_cib_replaced`).
     pub fn handle_cib_replaced(&mut self, env: &Env<'_>) {
         if self.role != Role::Dc {
             return;
@@ -18,7 +18,7 @@ impl Controller {
         self.log("The CIB was replaced: asking all nodes what runs on them");
         self.lay_claim(env);
         self.forget_attributes_of_absent(env);
-        // Who is still joining has not confirmed yet and will do so on top of the new copy.
+        // A node that is still joining has not confirmed yet, and will do so on top of the new copy.
         let confirmed: Vec<NodeId> =
             self.peers.running().filter(|peer| peer.join == Join::Confirmed).map(|peer| peer.id).collect();
         for id in confirmed {

@@ -191,8 +191,8 @@ fn timed_out(env: &Env<'_>, order: Element<'_>, transition_key: String, target_r
     Some(state)
 }
 
-/// Whether a result that was not expected is held against its node. A probe, a live migration, a reload or a notification
-/// that fails is not: the stop and start that follow show how the resource is.
+/// Whether an unexpected result raises the fail count. A failed probe, live migration, reload or notification does not: the
+/// following stop and start establish the resource's state.
 fn counts(result: &OperationResult, target_rc: i32) -> bool {
     let is_own_work = matches!(result.operation, Task::Start | Task::Stop | Task::Promote | Task::Demote)
         || result.operation.as_str() == "asyncmon";

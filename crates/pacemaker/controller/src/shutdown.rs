@@ -1,4 +1,4 @@
-//! Leaving in order: resources move away first, then the node goes.
+//! Graceful shutdown: resources move away first, then the node leaves.
 
 use base::NodeId;
 use cib::{Operation, options};
@@ -76,7 +76,8 @@ impl Controller {
     }
 
     pub(crate) fn peer_wants_shutdown(&mut self, env: &Env<'_>, id: NodeId) {
-        // It is leaving only when it may go: until then its resources run there, and it can be lost with them.
+        // The node counts as leaving only once it has permission. Until then it runs resources, and can still fail with
+        // them.
         let node = self.peers.entry(id).name.clone();
         self.log(&format!("{node} wants to leave: moving its resources"));
         self.wait_for_attribute(env, &node, "shutdown");

@@ -1,7 +1,7 @@
-//! The option `shutdown-lock`: what a node has stopped in order to leave starts nowhere else, and waits for that node.
+//! The `shutdown-lock` option: resources stopped by a node's shutdown stay locked to that node and do not start elsewhere.
 //!
-//! The scheduler puts the time of the lock on its orders. The node copies it into the resource's history, where the next
-//! decisions find it, and writes 0 there as soon as the resource is anything but stopped.
+//! The scheduler puts the lock time on its actions. The node copies it into the resource history, where later scheduler runs
+//! find it, and resets it to 0 as soon as the resource is not stopped.
 
 use std::collections::BTreeMap;
 

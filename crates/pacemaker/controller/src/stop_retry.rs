@@ -1,31 +1,31 @@
-//! A node that is on its own leaves, and something has not stopped: it is tried again before that.
+//! Retries failed stops before an isolated node exits.
 //!
-//! The others start elsewhere what runs here, and nobody else can see to it that it ends. Where fencing is off, a stop that
-//! failed once is never tried again by the scheduler, so it is shown a node of which nothing is known of such a resource: it
-//! has it looked at, and stopped if it runs. What can be stopped is stopped before anything is tried again.
+//! The other nodes will start the local resources, and only this node can stop them here. With fencing disabled the
+//! scheduler never retries a failed stop, so it is given a CIB without the resource's history: it then probes the resource,
+//! and stops it if it is running. All other stops complete before any retry.
 
 use xml::{Document, Element};
 
 use crate::core::{Controller, Env, Output};
 use crate::isolation::{activity, has_not_stopped};
 
-/// How often it is tried, and the pause before it is tried again, in ms: where nobody fences, the others wait for five seconds
-/// before they start anything, and the engine has been away for two of them.
+/// The number of attempts, and the delay between them in ms. Without fencing the other nodes wait five seconds before they
+/// start anything, and Corosync has already been gone for two.
 const ROUNDS_MAX: u32 = 3;
 const PAUSE_MS: u64 = 1_000;
 
-/// How far a node on its own has come with what did not stop.
+/// Progress of an isolated node's stop retries.
 #[derive(Debug, Default)]
 pub(crate) struct StopRetry {
     rounds: u32,
-    /// The next decision is to have them tried.
+    /// The next scheduler run retries the stops.
     is_due: bool,
     /// When the next round begins.
     pub next_ms: Option<u64>,
 }
 
 impl StopRetry {
-    /// What had failed to stop before the node was on its own is tried at once.
+    /// Stops that failed before the node was isolated are retried immediately.
     pub fn begin() -> StopRetry {
         StopRetry { rounds: 1, is_due: true, next_ms: None }
     }
@@ -37,7 +37,7 @@ impl StopRetry {
 }
 
 impl Controller {
-    /// Has the scheduler look anew at what did not stop, if it is time for that.
+    /// Makes the scheduler probe the resources that failed to stop, if a retry is due.
     pub(crate) fn with_last_tries(&self, mut view: Document) -> Document {
         if self.last_tries.is_due {
             let forgotten: Vec<_> = self.not_stopped(&view).map(|resource| resource.id()).collect();
@@ -64,7 +64,7 @@ impl Controller {
         resources.flat_map(|list| list.children())
     }
 
-    /// There is nothing left to do on this node, which is on its own: it leaves, unless something has not stopped.
+    /// The isolated node has nothing left to do: it exits, unless a stop has failed.
     pub(crate) fn leave_or_try_again(&mut self, env: &Env<'_>) {
         let id = |resource: Element<'_>| resource.attr("id").map(str::to_string);
         let failed: Vec<String> = self.not_stopped(env.cib).filter_map(id).collect();
@@ -76,7 +76,7 @@ impl Controller {
             self.last_tries.next_ms.get_or_insert(env.now_ms + PAUSE_MS);
             return;
         }
-        // What had to wait for those runs as well.
+        // Resources whose stops depend on the failed ones are still running too.
         let runs = |resource: &Element<'_>| has_not_stopped(*resource) || activity(*resource).is_some();
         let left = self.known(env.cib).filter(runs).filter_map(id).collect();
         self.outputs.extend([Output::StillRuns(left), Output::Exit]);

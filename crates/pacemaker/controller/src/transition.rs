@@ -1,4 +1,4 @@
-//! Carrying out a transition graph: which actions may run now, and when it is over.
+//! Executes a transition graph: which actions may run now, and when the transition is complete.
 
 use std::collections::{BTreeMap, BTreeSet, HashSet};
 
@@ -10,16 +10,16 @@ use crate::invariants::ActiveNodes;
 use crate::isolation::instance_of;
 use crate::job_limits::Slots;
 
-/// Added to each action's own time-out when the graph names no `cluster-delay`, in ms.
+/// Added to each action's own timeout when the graph names no `cluster-delay`, in ms.
 const DEFAULT_CLUSTER_DELAY_MS: u64 = 60_000;
-/// Actions on their way at once when the graph sets no `batch-limit`: queues have an end, and results that come
-/// together are written together.
+/// Maximum actions in flight when the graph sets no `batch-limit`. Queues are bounded, and results that arrive together are
+/// written together.
 const UNDER_WAY_MAX: usize = 3_000;
 
 /// How an action is carried out.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Kind {
-    /// Nothing to do: a point in the order.
+    /// A pseudo-action, which only orders other actions.
     Pseudo,
     /// An operation on a resource.
     Resource,
@@ -45,11 +45,11 @@ pub(crate) struct Action {
     pub is_job: bool,
     /// For a notification, the operation that it announces.
     announces: Option<Task>,
-    /// Carried out even if the transition is stopped: who was told that something begins is told how it ended.
+    /// Runs even if the transition is aborted: a pre-notification must be followed by its post-notification.
     is_promised: bool,
     /// `on-fail=ignore`: the transition goes on whatever its result is.
     may_fail: bool,
-    /// Where the scheduler put it: what may start at the same time starts in this order.
+    /// Position in the graph. Actions that are ready together start in this order.
     pub place: usize,
     /// Actions that must succeed before it.
     missing: usize,
@@ -63,7 +63,7 @@ impl Action {
         self.kind == Kind::Resource && self.operation == Task::Monitor && self.interval_ms == 0
     }
 
-    /// A monitor that is repeated changes nothing, so the next decision need not wait for its first result.
+    /// A recurring monitor changes nothing, so the next transition need not wait for its first result.
     fn is_recurring(&self) -> bool {
         self.kind == Kind::Resource && self.interval_ms > 0
     }
@@ -95,7 +95,7 @@ impl Action {
         self.resource.as_deref()
     }
 
-    /// By what a monitor that is repeated is known whatever its order was.
+    /// Identifies a recurring monitor independently of the action that started it.
     fn name(&self) -> RecurringName {
         let resource = self.resource.clone().unwrap_or_default();
         (self.node.clone(), resource, self.operation.clone(), self.interval_ms)
@@ -144,25 +144,25 @@ impl Action {
 /// Why a graph is carried out.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Purpose {
-    /// The cluster is to be as it is configured. Whatever happens meanwhile makes it stop.
+    /// Reaches the configured state. Any unexpected event aborts it.
     Goal,
-    /// Another node gives up what has been taken over from it.
+    /// Another node stops the resources that were taken over from it.
     Eviction,
-    /// This node gives up what may not run without quorum, whoever leads.
+    /// This node stops the resources that require quorum, regardless of which node is DC.
     QuorumLoss,
 }
 
-/// Node, resource, operation and interval of a monitor that is repeated.
+/// Node, resource, operation and interval of a recurring monitor.
 type RecurringName = (String, String, Task, u64);
 
-/// A transition on its way. The end of an action costs as much as what waits for it, however large the graph is.
+/// A transition in progress. Completing an action costs time proportional to its dependents, not to the size of the graph.
 #[derive(Debug)]
 pub(crate) struct Graph {
     pub id: i32,
     /// As the scheduler wrote it.
     text: Document,
     actions: BTreeMap<i32, Action>,
-    /// Who waits for an action.
+    /// The dependents of each action.
     followers: BTreeMap<i32, Vec<i32>>,
     /// Actions that may start: their places and ids.
     ready: BTreeSet<(usize, i32)>,
@@ -186,11 +186,11 @@ pub(crate) struct Graph {
     batch_limit: usize,
     pub slots: Slots,
     pub purpose: Purpose,
-    /// Where that runs which it starts.
+    /// Where the resources that it starts are active.
     pub holders: ActiveNodes,
-    /// Why no further action is started but those that are promised.
+    /// Why the transition was aborted. Only promised actions still start.
     pub aborted: Option<String>,
-    /// How many actions were gone through to find some.
+    /// How many actions were visited in searches.
     #[cfg(test)]
     looks: std::cell::Cell<usize>,
 }
@@ -208,7 +208,7 @@ impl Graph {
             let action = element.and_then(|element| Action::read(element, place));
             let is_new = |action: &Action| !actions.contains_key(&action.id) && is_wanted(action);
             let Some(mut action) = action.filter(is_new) else { continue };
-            // The priority of a resource counts here too, and promises nothing.
+            // A resource's priority is included here too, and does not make an action promised.
             let is_tale = action.kind == Kind::Pseudo || action.operation == Task::Notify;
             let priority = synapse.attr("priority").and_then(|text| text.parse::<i32>().ok());
             action.is_promised = is_tale && priority.is_some_and(|priority| priority >= base::INFINITY);
@@ -246,7 +246,7 @@ impl Graph {
         read
     }
 
-    /// Notes who waits for whom. What is not part of the graph is not waited for.
+    /// Records the dependencies. Inputs that are not in the graph are ignored.
     fn connect(&mut self, inputs: &[(i32, BTreeSet<i32>)]) {
         for (id, inputs) in inputs {
             let there: Vec<i32> =
@@ -316,7 +316,7 @@ impl Graph {
             }
             let at_ms = now_ms.saturating_add(action.timeout_ms).saturating_add(self.cluster_delay_ms);
             action.fired = true;
-            // The end of a fencing is always told, however long its devices take.
+            // The fencer always reports a result, however long its devices take.
             let has_deadline = action.operation != Task::Fence;
             action.deadline_ms = has_deadline.then_some(at_ms);
             busy += usize::from(action.kind != Kind::Pseudo);
@@ -372,7 +372,7 @@ impl Graph {
             self.deadlines.remove(&(at_ms, id));
         }
         if failed {
-            // What waits for it never starts.
+            // Its dependents never start.
             return true;
         }
         self.open -= 1;
@@ -390,7 +390,7 @@ impl Graph {
         }
     }
 
-    /// An agent has failed, and the transition was stopped for that. Who was told of the beginning still hears of the end.
+    /// An agent failed and the transition was aborted. Pre-notifications that were sent still get their post-notifications.
     pub fn keep_promises(&mut self, id: i32) {
         if self.aborted.is_some() {
             self.release_followers(id);
@@ -402,7 +402,7 @@ impl Graph {
         self.running.contains(&id) && self.actions.get(&id).is_some_and(|action| action.may_fail)
     }
 
-    /// A result of a monitor that is repeated: its node may have noted it under an order that came before ours.
+    /// Handles a recurring monitor's result, which its node may have recorded under an earlier action.
     pub fn confirm_recurring(&mut self, result: &OperationResult, failed: bool) -> bool {
         if result.interval_ms == 0 {
             return false;
@@ -508,8 +508,8 @@ impl Graph {
     }
 }
 
-/// A node may go only when its probes are in: what they find runs there and must be stopped first. The
-/// scheduler orders a shutdown after the stops that it knows of, and a probe means that it does not know.
+/// A node may shut down only after its probes finish, because resources that they find must be stopped first. The scheduler
+/// orders a shutdown only after the stops that it knows of, and a probe means that the state is unknown.
 fn shut_down_after_probes(actions: &BTreeMap<i32, Action>, inputs: &mut [(i32, BTreeSet<i32>)]) {
     for (id, inputs) in inputs {
         let Some(shutdown) = actions.get(id).filter(|action| action.operation == Task::Shutdown) else {

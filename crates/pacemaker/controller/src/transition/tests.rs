@@ -97,7 +97,7 @@ fn an_aborted_graph_waits_for_what_runs() {
     assert_eq!(graph.fire(1), Vec::<i32>::new());
 }
 
-/// An agent such as that of DRBD waits for the end of what it was told the beginning of.
+/// An agent such as DRBD's expects a post-notification for every pre-notification.
 #[test]
 fn who_was_told_the_beginning_is_told_the_end() {
     let synapse = |id: i32, priority: &str, action: &str, input: &str| {
@@ -123,7 +123,7 @@ fn who_was_told_the_beginning_is_told_the_end() {
     assert!(graph.fire(0).is_empty() && graph.is_over());
 }
 
-/// A graph of monitors that are repeated, one for each resource.
+/// A graph of recurring monitors, one for each resource.
 fn monitors(resources: usize) -> Graph {
     let synapse = |id: usize| {
         format!(
@@ -166,7 +166,7 @@ fn not_all_orders_are_given_at_once() {
     assert_eq!(graph.fire(0).len(), 10);
 }
 
-/// A node that has many orders and few places for agents begins the last ones late.
+/// A node with many actions and few job slots starts the last ones late.
 #[test]
 fn a_node_that_works_is_waited_for() {
     let mut graph = monitors(3);
