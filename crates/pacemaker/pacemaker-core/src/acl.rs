@@ -1,4 +1,4 @@
-//! In whose name a change or a question is carried out: the access rules of the CIB hold for that user.
+//! ACLs: determines the user of a change or query, and applies the CIB's ACLs for that user.
 
 use std::collections::BTreeSet;
 
@@ -13,7 +13,7 @@ use crate::clients::{Client, Request as ClientRequest, Service, Watcher};
 use crate::core::Pacemaker;
 
 impl Pacemaker {
-    /// The user whose groups have to come with a request, as the access rules ask for them.
+    /// The user whose groups must accompany a request, because the ACLs need them.
     pub fn asks_groups_for(&self, request: &ClientRequest) -> Option<String> {
         let client = self.clients.client(request.service, request.conn)?;
         let user = match request.service {
@@ -29,8 +29,8 @@ impl Pacemaker {
             .then(|| user.to_string())
     }
 
-    /// The user whose groups have to be written into a message of the CIB's group ([`GROUPS`]) before it is handed over.
-    /// Messages of a real Pacemaker come without.
+    /// The user whose groups must be added to a CIB group message ([`GROUPS`]) before it is handled. Upstream's messages do
+    /// not include them.
     pub fn asks_groups_of(&self, message: &Document) -> Option<String> {
         let root = message.root_element();
         let user = root.attr("cib_user").unwrap_or("");
@@ -41,7 +41,7 @@ impl Pacemaker {
         Rights::of(&self.cib, User::named(user)).is_some()
     }
 
-    /// Writes into a client's message whom it is from.
+    /// Records the user in a client's message.
     pub(crate) fn name_user(&self, message: &mut Document, client: &Client, groups: Option<&str>) {
         let (top, user) = (message.root(), user_of(message, client).to_string());
         message.set_attr(top, "cib_user", &user);
@@ -62,8 +62,8 @@ impl Pacemaker {
         Rights::of(&self.cib, User { name, groups }).map(|rights| rights.readable(cib)).transpose()
     }
 
-    /// Whether the rules forbid a change. They are asked again on each node; managers of earlier releases, and clients
-    /// that wait, are spared what cannot be.
+    /// Whether the ACLs forbid a change. Each node checks again; rejecting early spares earlier releases and waiting clients
+    /// a change that cannot succeed.
     pub(crate) fn is_forbidden(&self, change: &Document) -> bool {
         let written = self.written_now();
         request_of(change, &written).is_some_and(|request| self.refuses(&request))
@@ -145,8 +145,8 @@ impl Pacemaker {
 }
 
 impl Pacemaker {
-    /// Whether the rules forbid this client to ask a controller for something. Questions are free. Who wants the results of a
-    /// resource forgotten must be allowed to delete them; all else is for those whom no rules bind.
+    /// Whether the ACLs forbid this client's controller request. Queries are always allowed. A cleanup requires permission
+    /// to delete the resource's history; all other requests require a user that ACLs do not restrict.
     pub(crate) fn may_not_command(
         &self,
         client: &Client,
@@ -190,7 +190,7 @@ impl Watcher {
     }
 }
 
-/// Root and the cluster's own user may act for others (`pcsd` does); everybody else only for himself.
+/// Root and the cluster user may act on behalf of other users (`pcsd` does); nobody else may.
 pub(crate) fn user_of<'a>(message: &'a Document, client: &'a Client) -> &'a str {
     let named = message.root_element().attr("cib_user").filter(|name| !name.is_empty());
     let is_trusted = client.uid == 0 || User::named(&client.user).is_privileged();

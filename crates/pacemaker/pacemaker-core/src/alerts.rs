@@ -1,4 +1,4 @@
-//! What alerts are told of.
+//! Generates the events for alerts.
 
 use std::collections::BTreeSet;
 
@@ -14,12 +14,12 @@ pub(crate) struct Alerts {
     pub configured: Vec<Alert>,
     /// Calls so far.
     count: u64,
-    /// Nodes that were members when somebody was last told.
+    /// The members at the time of the last node alert.
     members: BTreeSet<NodeId>,
 }
 
 impl Pacemaker {
-    /// Something has happened that alerts may want to tell of.
+    /// Sends an event to the alerts that select it.
     pub(crate) fn alert(&mut self, event: &Event) {
         for alert in self.alerts.configured.iter().filter(|alert| alert.wants(event)) {
             self.alerts.count += 1;

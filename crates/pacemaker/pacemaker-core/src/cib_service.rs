@@ -1,5 +1,5 @@
-//! The CIB's clients on this node. A change goes to the process group and is made by all nodes in delivery order (see
-//! `cib_sync.rs`); the node whose client asked answers.
+//! Serves local CIB clients. A change goes to the process group and is applied by all nodes in delivery order (see
+//! `cib_sync.rs`); the client's node replies.
 
 use base::CibError;
 use cib::{Before, Operation, options};
@@ -10,7 +10,7 @@ use crate::clients::{Request, Service, Watcher};
 use crate::core::Pacemaker;
 use crate::output::Group;
 
-/// Call number of changes whose end nobody waits for.
+/// Call number of changes whose reply is not needed.
 const NO_CALL: u32 = 0;
 
 impl Pacemaker {
@@ -110,7 +110,7 @@ impl Pacemaker {
         }
     }
 
-    /// Says what a change would make of the CIB.
+    /// Dry run: replies with the CIB that a change would produce.
     fn try_change(&mut self, message: &Document) {
         let written = self.written_now();
         let Some(request) = cib::message::request_of(message, &written) else { return };
@@ -123,7 +123,7 @@ impl Pacemaker {
         }
     }
 
-    /// Tells the clients that want to know what has changed, each as far as its user may read it.
+    /// Notifies subscribed clients of a change, each filtered by its user's ACLs.
     pub(crate) fn notify(&mut self, message: &Document, before: &Before, patch: &Document) {
         let operation = message.root_element().attr("cib_op").unwrap_or("");
         let mut whole = None;
@@ -138,7 +138,7 @@ impl Pacemaker {
         }
     }
 
-    /// Tells a client of this node how it went.
+    /// Sends the result to a local client.
     pub(crate) fn cib_reply(&mut self, message: &Document, rc: i32, data: Option<&Document>) {
         let client = message.root_element().attr("cib_clientid").unwrap_or("");
         if self.clients.by_uuid(client).is_some() {
@@ -161,7 +161,7 @@ impl Pacemaker {
         }
     }
 
-    /// A change that the manager itself makes.
+    /// A change that the daemon itself makes.
     pub(crate) fn internal_cib(
         &mut self,
         call: u32,
@@ -174,7 +174,7 @@ impl Pacemaker {
         self.send(Group::Cib, None, change.to_text());
     }
 
-    /// As [`Pacemaker::internal_cib`] when nobody waits for the end.
+    /// Like [`Pacemaker::internal_cib`], without a reply.
     pub(crate) fn write_cib(
         &mut self,
         operation: Operation,
@@ -186,7 +186,7 @@ impl Pacemaker {
     }
 }
 
-/// The message that tells a client of a patch that has led to `cib`.
+/// The notification for a patch that produced `cib`.
 fn notification(operation: &str, cib: &Document, patch: &Document) -> String {
     let mut note = Document::new("notify");
     let root = note.root();
@@ -207,7 +207,7 @@ fn notification(operation: &str, cib: &Document, patch: &Document) -> String {
     note.to_text()
 }
 
-/// The answer to a question. What is asked for as it stands is not copied before it is written.
+/// The reply to a query. Unfiltered content is serialized without being copied first.
 fn found_text(message: &Document, cib: &Document, section: Option<&str>, bits: u32) -> String {
     let is_plain = bits & (options::XPATH | options::NO_CHILDREN) == 0;
     if let Some(found) = cib::section_path(cib, section).filter(|_| is_plain) {

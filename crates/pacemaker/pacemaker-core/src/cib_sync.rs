@@ -1,4 +1,4 @@
-//! This node's copy of the CIB among those of the others: messages of the group, terms, disk, comparison.
+//! Replication of the CIB: group messages, terms, persistence and comparison of copies.
 
 use std::collections::BTreeSet;
 
@@ -74,7 +74,7 @@ impl Pacemaker {
         }
     }
 
-    /// A change that this node asked for was made or refused. Clients hear of it when it cannot be lost any more.
+    /// A change from this node was applied or refused. Clients get the reply once the change is durable.
     fn change_ended(&mut self, message: &Document, error: Option<CibError>, data: Option<Document>) {
         let root = message.root_element();
         if root.attr("cib_clientid") == Some(cib::message::INTERNAL) {
@@ -105,7 +105,7 @@ impl Pacemaker {
         self.send(Group::Cib, None, change.to_text());
     }
 
-    /// What the copy needs after anything has happened: a new term, changes that were held back, answers.
+    /// Housekeeping after any input: begins a new term, and sends deferred changes and replies.
     pub(crate) fn look_after_cib(&mut self) {
         if self.controller.is_led_by_foreign() {
             if self.cib.follow_foreign() {
@@ -154,7 +154,7 @@ impl Pacemaker {
         self.outputs.push_back(Output::Save { number: self.save, state: Box::new(self.cib.state()) });
     }
 
-    /// The state of this number is on the disk, or nobody shall wait for that any longer; `kept` tells what it is.
+    /// State `number` is on disk, or is no longer waited for; `kept` describes it.
     pub(crate) fn handle_saved(&mut self, now: Now, number: u64, kept: Kept) {
         self.begin(now);
         self.saved = number;
@@ -163,12 +163,12 @@ impl Pacemaker {
         }
     }
 
-    /// All whose copies are known shall have ours.
+    /// Sends our CIB to all nodes whose copies have been compared.
     pub(crate) fn sync_ours(&mut self) {
         self.ask_for_cib(&self.identity.name.clone(), Some(&self.controller.compared_nodes()));
     }
 
-    /// These nodes, or all that have the same copy, shall have the whole CIB of `source`.
+    /// Requests the full CIB of `source` for these nodes, or for all that have the same copy.
     pub(crate) fn ask_for_cib(&mut self, source: &str, takers: Option<&BTreeSet<NodeId>>) {
         let message = self.cib.ask_for_copy(source, takers);
         self.send(Group::Cib, None, message.to_text());
@@ -186,9 +186,9 @@ impl Pacemaker {
     }
 }
 
-/// Whether all transient attributes of a node are gone from the CIB. Whoever has deleted them may have known less than the
-/// writer of the attributes: a DC that was cut off takes all others for lost until it hears them again, and a node that
-/// was lost may be back and have told new values.
+/// Whether a patch deletes all transient attributes of a node. The deleting node may have known less than the attribute
+/// writer: a partitioned DC considers all others lost until it hears from them again, and a lost node may be back with new
+/// values.
 fn loses_attributes(patch: Element<'_>) -> bool {
     patch.children_named("change").any(|change| {
         let path = change.attr("path").unwrap_or("");

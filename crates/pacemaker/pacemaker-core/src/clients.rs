@@ -1,4 +1,4 @@
-//! The programs of this node that are connected to the manager, and what they are to get.
+//! Local IPC clients and their outgoing messages.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -32,7 +32,7 @@ pub struct Client {
     pub conn: u64,
     /// Our name for it, unique on this node.
     pub uuid: String,
-    /// What it calls itself.
+    /// The name that the client reported.
     pub name: String,
     pub uid: u32,
     /// Name of that user.
@@ -75,7 +75,7 @@ pub struct Answer {
     pub text: String,
 }
 
-/// All that are connected.
+/// All connected clients.
 #[derive(Debug)]
 pub struct Clients {
     known: BTreeMap<(Service, u64), Client>,
@@ -85,12 +85,12 @@ pub struct Clients {
 }
 
 impl Clients {
-    /// `prefix` begins the names that clients get: something that no other run of a manager has.
+    /// `prefix` starts every client id, and must be unique to this run of the daemon.
     pub fn new(prefix: &str) -> Clients {
         Clients { known: BTreeMap::new(), next: 1, prefix: prefix.to_string(), answers: VecDeque::new() }
     }
 
-    /// A client has connected; `name` is what to call it until it says its name.
+    /// Adds a client; `name` is used until it reports its own.
     pub fn add(&mut self, service: Service, conn: u64, name: String, (uid, user): (u32, String)) {
         let uuid = format!("{}-{:012x}", self.prefix, self.next);
         self.next += 1;

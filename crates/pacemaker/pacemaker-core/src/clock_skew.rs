@@ -1,17 +1,17 @@
-//! Clocks of nodes that differ. Failures are forgotten and rules hold by the DC's clock, and a log of two nodes cannot be read
-//! together. The DC hears every node's time when it compares the copies of the CIB.
+//! Detects clock skew between nodes. Failures expire and rules are evaluated by the DC's clock, and skew makes logs hard to
+//! correlate. The DC receives every node's time when it compares the copies of the CIB.
 
 use xml::Element;
 
 use crate::core::Pacemaker;
 
-/// A node's time in its answer, in seconds since 1970. Real Pacemakers send none.
+/// A node's time in its answer, in seconds since 1970. Upstream Pacemaker nodes send none.
 const TIME: &str = "relevo_time_s";
-/// Answers take a moment, and seconds are whole: what is less is no difference, in s.
+/// Smaller differences are ignored, in s: replies take time, and times are whole seconds.
 const DIFFERENCE_S: i64 = 3;
 
 impl Pacemaker {
-    /// An answer to the comparison of copies, on its way out.
+    /// Adds this node's time to an outgoing reply to the CIB comparison.
     pub(crate) fn date_answer(&self, message: &mut xml::Document) {
         let root = message.root();
         if is_answer(message.root_element()) {
@@ -19,14 +19,14 @@ impl Pacemaker {
         }
     }
 
-    /// A node has answered: its attribute says how far its clock is from ours, if it is.
+    /// Handles a node's reply: records its clock offset, if any, in a node attribute.
     pub(crate) fn note_clock(&mut self, from: &str, message: Element<'_>) {
         let theirs = message.attr(TIME).filter(|_| is_answer(message) && self.controller.is_dc());
         let Some(theirs_s) = theirs.and_then(|time| time.parse::<i64>().ok()) else { return };
         self.set_clock(from, theirs_s.saturating_sub(self.now.wall_s));
     }
 
-    /// Nobody says how far the leader's own clock is from itself; an earlier leader may have.
+    /// Removes the DC's own clock offset, which an earlier DC may have set.
     pub(crate) fn forget_own_clock(&mut self) {
         let own = self.identity.name.clone();
         self.set_clock(&own, 0);

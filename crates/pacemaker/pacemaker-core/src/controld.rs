@@ -46,7 +46,7 @@ impl Pacemaker {
             (Some(host), _) if !host.is_empty() => Some(host),
             (_, Some("dc")) => match self.controller.dc_name() {
                 Some(dc) => Some(dc.to_string()),
-                // Nobody leads: we answer, so that the client sees the state.
+                // There is no DC: answer locally, so that the client sees the state.
                 None => Some(self.identity.name.clone()),
             },
             _ => Some(self.identity.name.clone()),
@@ -113,7 +113,7 @@ impl Pacemaker {
                 if is_accepted {
                     self.join_as_asked();
                 }
-                // Who has joined tells what has happened on its node.
+                // A joining node reports its resource history.
                 let history =
                     if is_accepted { self.history.to_xml() } else { History::new(self.identity.id).to_xml() };
                 self.controller.handle_message(&env!(self), node, from, &message, &history);
@@ -135,7 +135,7 @@ impl Pacemaker {
         self.route_answer(request, answer);
     }
 
-    /// The end of something that was done for a resource.
+    /// Replies that a resource request has completed.
     fn reply_done(&mut self, request: Element<'_>) {
         let content = History::new(self.identity.id).to_xml();
         let answer = response_as(request, "lrm_invoke", &self.identity.name, Some(&content));

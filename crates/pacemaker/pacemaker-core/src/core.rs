@@ -1,4 +1,4 @@
-//! The state machine: what arrives, what is wanted, and what the cores say to each other.
+//! The state machine: inputs, outputs, and the routing between the cores.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::net::IpAddr;
@@ -24,7 +24,8 @@ use crate::short_timeouts::ShortTimeouts;
 use crate::start_params::{Start, Started};
 use crate::virtual_ips::VirtualIps;
 
-/// A wall clock that has gone so much more or less than the monotonic one between two turns, in s, was set by somebody.
+/// If the wall clock and the monotonic clock diverge by this much between two loop iterations, in s, the wall clock was
+/// stepped.
 const CLOCK_SET_S: i64 = 5;
 
 /// The time of an input.
@@ -35,7 +36,7 @@ pub struct Now {
     /// Seconds since 1970, and the nanoseconds after them.
     pub wall_s: i64,
     pub wall_ns: u32,
-    /// CPU time that the manager has used.
+    /// CPU time that the daemon has used.
     pub age: Age,
 }
 
@@ -54,10 +55,10 @@ pub struct Identity {
     pub nodes: Vec<(NodeId, String)>,
 }
 
-/// Facts that do not change while the manager runs.
+/// Facts that do not change while the daemon runs.
 #[derive(Debug, Clone)]
 pub struct Config {
-    /// Identifies this run of the manager: a random UUID.
+    /// Identifies this run of the daemon: a random UUID.
     pub uuid: String,
     pub pid: u32,
     /// For ids and delays of the fencer.
@@ -67,12 +68,11 @@ pub struct Config {
     pub start_state: Option<String>,
     pub action_limit: Option<String>,
     pub processors: usize,
-    /// `None`: no operation is left to them.
+    /// `None` disables the built-in agents.
     pub agents: Option<OwnAgents>,
 }
 
-/// The manager of one node. The order of its outputs is the order in which to fulfil them; an output may be answered
-/// while others wait.
+/// The Pacemaker of one node. Outputs must be performed in order; one may be answered while others are still queued.
 #[derive(Debug)]
 pub struct Pacemaker {
     pub(crate) config: Config,
@@ -96,15 +96,15 @@ pub struct Pacemaker {
     pub(crate) observer: event_log::Observer,
     /// The host's one-minute load average, in hundredths.
     pub(crate) load: u32,
-    /// Version of the configuration in which strays were looked for last.
+    /// Configuration version at the last check for orphans.
     pub(crate) orphans_probed: Option<[String; 2]>,
     pub(crate) locks: controller::Locks,
-    /// Strays whose agents did not say whether they run, and the version of the CIB then.
+    /// Orphans whose probe was inconclusive, with the CIB version at that time.
     pub(crate) unresolved_orphans: BTreeMap<String, [String; 2]>,
-    /// Whether this node has joined since its manager was started.
+    /// Whether this node has joined since its daemon was started.
     pub(crate) has_joined: bool,
     pub(crate) alerts: Alerts,
-    /// Version of the configuration that was looked into for options of this node.
+    /// Configuration version from which this node's options were read.
     pub(crate) options_read: Option<cib::Epochs>,
     pub(crate) history: History,
     /// Messages that we sent to ourselves.
@@ -115,15 +115,15 @@ pub struct Pacemaker {
     pub(crate) results: Results,
     pub(crate) log: Log,
     pub(crate) outputs: VecDeque<Output>,
-    /// The engine is gone.
+    /// Corosync is gone.
     pub(crate) alone: Option<CorosyncLoss>,
-    /// The time of the last turn.
+    /// The time of the last loop iteration.
     last_turn: Now,
-    /// Something has happened since the copy of the CIB was looked after.
+    /// An input has arrived since the last CIB housekeeping.
     is_stirred: bool,
 }
 
-/// The world as the controller sees it; a macro because it borrows one field of many.
+/// Builds the controller's `Env`. A macro, because it must borrow individual fields.
 macro_rules! env {
     ($manager:expr) => {
         Env {
@@ -139,7 +139,7 @@ macro_rules! env {
 pub(crate) use env;
 
 impl Pacemaker {
-    /// The manager of a node with what was on its disk, and with what the resources that run there were started with.
+    /// Creates a node's Pacemaker from its stored CIB and the start parameters of its running resources.
     pub fn new(
         now: Now,
         identity: Identity,
@@ -196,7 +196,7 @@ impl Pacemaker {
         }
     }
 
-    /// The next wish; `None` until there is another input.
+    /// The next output; `None` until there is another input.
     pub fn poll_output(&mut self) -> Option<Output> {
         loop {
             let line = self.log.poll().map(Output::Log);
@@ -270,7 +270,7 @@ impl Pacemaker {
         self.configure_fencer();
     }
 
-    /// Whether somebody has set the wall clock since the last turn.
+    /// Detects whether the wall clock was stepped since the last loop iteration.
     fn look_at_clock(&mut self) {
         let last = std::mem::replace(&mut self.last_turn, self.now);
         let passed_s = i64::try_from(self.now.ms.saturating_sub(last.ms) / 1_000).unwrap_or(i64::MAX);
@@ -347,7 +347,7 @@ impl Pacemaker {
     ) {
         self.begin(now);
         self.log.error("pacemakerd", &format!("A message of {from} is not XML"));
-        // What is for everybody is no order for a resource of ours.
+        // A broadcast is never an action for a local resource.
         if group == Group::Controller
             && is_direct
             && let Some(order) = crate::malformed::salvage(text)
@@ -397,12 +397,12 @@ impl Pacemaker {
         }
     }
 
-    /// Addresses that resources hold here.
+    /// The virtual IPs that are active on this node.
     pub fn floating(&self) -> impl Iterator<Item = &IpAddr> + Clone {
         self.floating.addresses()
     }
 
-    /// All nodes are to know it: whoever looks at the cluster may look from another one.
+    /// Publishes the warning to all nodes, because the cluster status may be viewed from any of them.
     pub(crate) fn handle_network_forgets(&mut self, now: Now, file: Option<&str>) {
         self.begin(now);
         let name = self.identity.name.clone();
@@ -414,7 +414,7 @@ impl Pacemaker {
         self.is_stirred = true;
     }
 
-    /// Does the next thing that a core wants; false if there is none.
+    /// Handles the next output of a core; false if there is none.
     fn advance(&mut self) -> bool {
         if let Some(output) = self.controller.poll_output() {
             self.controller_output(output);

@@ -1,8 +1,8 @@
-//! The engine is gone: what the manager does until it is back, and if it does not come back.
+//! What the daemon does while Corosync is gone, and if it does not return.
 //!
-//! The resources go on running, and the other nodes wait for us as for a manager that crashed. If the engine is back in
-//! time, the driver begins anew with it. Otherwise the others will start elsewhere what runs here, so it is stopped
-//! before that: the manager goes on alone, and its messages to the groups come back to itself.
+//! Resources keep running, and the other nodes wait as they would for a crashed daemon. If Corosync returns in time, the
+//! driver reconnects and starts over. Otherwise the other nodes will take over the local resources, so they are stopped
+//! first: the daemon continues alone, and its group messages are looped back.
 
 use std::collections::VecDeque;
 
@@ -12,11 +12,11 @@ use xml::Document;
 use crate::core::{Now, Pacemaker, env};
 use crate::output::{Group, Output};
 
-/// How long the engine may be away before the resources are stopped, in ms. The others wait for five seconds; what is
-/// left of them is for the agents.
+/// How long Corosync may be gone before the resources are stopped, in ms. The other nodes wait five seconds; the remainder
+/// is for the stop operations.
 pub const ENGINE_WAIT_MS: u64 = 2_000;
 
-/// State of a manager without an engine.
+/// State of a daemon without Corosync.
 #[derive(Debug, Default)]
 pub(crate) struct CorosyncLoss {
     own_messages: VecDeque<(Group, String)>,
@@ -29,7 +29,7 @@ impl CorosyncLoss {
         self.stop_at_ms
     }
 
-    /// A message for a group, or for one node's process in it. Only ours is left; alone we isolate nobody.
+    /// Loops back a message for a group or for one node. Only this node is left, and it fences nobody on its own.
     pub fn keep(&mut self, group: Group, to: Option<&str>, text: String) {
         if to.is_none() && group != Group::Fencer {
             self.own_messages.push_back((group, text));
@@ -38,12 +38,12 @@ impl CorosyncLoss {
 }
 
 impl Pacemaker {
-    /// The engine has not gone, or the manager has not parted from it.
+    /// Whether Corosync is still there and the daemon has not disconnected from it.
     pub fn has_corosync(&self) -> bool {
         self.alone.is_none()
     }
 
-    /// Without an engine: everything is being stopped, and the manager will leave.
+    /// Whether the daemon is stopping all resources and will exit, because Corosync is gone.
     pub fn gives_up(&self) -> bool {
         self.alone.as_ref().is_some_and(|alone| alone.stop_at_ms.is_none())
     }
@@ -62,8 +62,8 @@ impl Pacemaker {
         self.controller.handle_corosync_lost(&env!(self));
     }
 
-    /// The administrator wants this node to leave. Usually the DC moves its resources away first. A manager that has not met
-    /// the others yet has no DC, and what the one before it has left running is stopped by itself.
+    /// Handles an administrator's shutdown request. Normally the DC moves the resources away first. A daemon that has not
+    /// joined yet has no DC, and itself stops whatever its predecessor left running.
     pub(crate) fn handle_shutdown_request(&mut self, now: Now) {
         self.begin(now);
         let runs_something = self.started.resources().next().is_some();
@@ -79,8 +79,8 @@ impl Pacemaker {
         }
     }
 
-    /// Stopping these resources has failed for good, and this node is on its own: the others start them as well, or fence
-    /// it first. It ends itself only where that was asked for.
+    /// This isolated node could not stop these resources: the others will start them too, or fence it first. It self-fences
+    /// only if configured to.
     pub(crate) fn leave_behind(&mut self, resources: &[String]) {
         let text = format!(
             "This node leaves, and may still run {}: stopping has failed, also when it was tried again. The others may \

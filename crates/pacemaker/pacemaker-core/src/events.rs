@@ -1,4 +1,4 @@
-//! What this node keeps of the cluster's story: the same as every other node, as all see the same messages.
+//! Produces the event log. It is the same on every node, because all nodes receive the same messages.
 
 use cib::Before;
 use controller::{Env, Role};
@@ -17,7 +17,8 @@ impl Pacemaker {
         self.outputs.push_back(Output::Note(Entry { at_ms: self.wall_ms(), event, is_late: false }));
     }
 
-    /// To be called before the controller hears who takes part now. Whoever is there when this node comes is no news.
+    /// Call before the controller receives the new membership. Nodes that are already present when this node joins are not
+    /// logged.
     pub(crate) fn note_members(&mut self, members: &Members) {
         if self.controller.role() == Role::Starting {
             return;
@@ -44,7 +45,7 @@ impl Pacemaker {
         news.into_iter().for_each(|event| self.note(event));
     }
 
-    /// A message has changed the CIB: results of resources, and what people have changed.
+    /// Logs the resource results and configuration changes in a CIB update.
     pub(crate) fn note_change(&mut self, message: &Document, before: &Before, patch: Option<Element<'_>>) {
         let at_ms = self.wall_ms();
         let entries = self.observer.entries(message, before.document(), &self.cib, at_ms);

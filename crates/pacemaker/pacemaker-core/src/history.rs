@@ -27,8 +27,7 @@ impl History {
         }
     }
 
-    /// Takes an `<lrm_resource>` with results that the cluster has just been told. Whoever gets them from here hears them
-    /// for the second time.
+    /// Stores an `<lrm_resource>` whose results were just reported. When they are sent from here later, they are repeats.
     pub fn keep(&mut self, mut entry: Document) {
         for op in entry.child_elements(entry.root()) {
             entry.set_attr(op, "crm-debug-origin", controller::RETOLD);
@@ -74,8 +73,8 @@ impl History {
         }
     }
 
-    /// What is otherwise than somebody was told (`<lrm_resources>`): resources with newer results, and those whose results
-    /// were removed meanwhile.
+    /// The differences from an earlier report (`<lrm_resources>`): resources with newer results, and those whose results
+    /// have been removed.
     fn since(&self, told: Element<'_>) -> (Vec<Document>, Vec<String>) {
         let known: BTreeMap<&str, Element<'_>> =
             told.children().filter_map(|resource| Some((resource.attr("id")?, resource))).collect();
@@ -100,14 +99,14 @@ impl History {
     }
 }
 
-/// What tells the results of a resource from earlier ones.
+/// What distinguishes a resource's results from earlier ones.
 fn results_of(resource: Element<'_>) -> BTreeSet<[Option<&str>; 3]> {
     resource.children().map(|op| ["id", "call-id", "transition-magic"].map(|name| op.attr(name))).collect()
 }
 
 impl Pacemaker {
-    /// The DC has written what this node told when it joined. Results that came between are older in the CIB than that, and
-    /// are written again: otherwise an operation that has ended would seem to run for ever.
+    /// The DC has written the history that this node reported when it joined, overwriting results that arrived in between.
+    /// They are written again, or a finished operation would appear pending forever.
     pub(crate) fn restore_history(&mut self, change: &Document) {
         let Some(told) = told_at_joining(change.root_element(), &self.identity) else { return };
         let (newer, removed) = self.history.since(told);
@@ -116,7 +115,7 @@ impl Pacemaker {
     }
 }
 
-/// The `<lrm_resources>` of this node in a change by which another node's DC lets it in.
+/// This node's `<lrm_resources>` in the change by which a DC on another node completes its join.
 fn told_at_joining<'a>(change: Element<'a>, own: &Identity) -> Option<Element<'a>> {
     let is_by_dc = change.attr("cib_op") == Some("cib_modify") && change.attr("src") != Some(&own.name);
     let state = change.child("cib_calldata").filter(|_| is_by_dc)?.children().next()?;
@@ -126,7 +125,7 @@ fn told_at_joining<'a>(change: Element<'a>, own: &Identity) -> Option<Element<'a
 }
 
 #[cfg(test)]
-#[allow(clippy::unwrap_used, reason = "a test says what it expects by panicking")]
+#[allow(clippy::unwrap_used, reason = "tests report failure by panicking")]
 mod tests {
     use super::*;
 

@@ -1,4 +1,4 @@
-//! What can happen to a manager, as one type: the driver gives it to [`Pacemaker::handle`], and a recording is a list of it.
+//! All inputs as one type. The driver passes them to [`Pacemaker::handle`], and a recording is a list of them.
 
 use std::collections::BTreeSet;
 use std::net::IpAddr;
@@ -24,18 +24,19 @@ pub enum Input {
     SavedAttributes(#[serde(with = "text")] Document),
     /// The first one.
     Start,
-    /// The second one, if an earlier manager of this node has left it: [`Output::SaveFenceRace`](crate::Output::KeepTurns).
+    /// The second input, if an earlier daemon on this node saved it:
+    /// [`Output::SaveFenceRace`](crate::Output::SaveFenceRace).
     #[serde(rename = "turns")]
     FenceRace(FenceRace),
-    /// The engine's present ring has stood since then, in ms of the monotonic clock. Given behind those two, if it is known.
+    /// When Corosync's current ring formed, in ms of the monotonic clock. Follows those two inputs, if known.
     Ring {
         since_ms: u64,
     },
-    /// To be given once in each turn of the driver: it also does what a change of the configuration asks for.
+    /// Must be given once per iteration of the driver's loop; it also applies configuration changes.
     Timeout,
     /// [`Pacemaker::write_collected`] has something to write.
     Collected,
-    /// A client has connected; `name` is what to call it until it says its name.
+    /// A client has connected; `name` is used until it reports its own.
     Connected {
         service: Service,
         conn: u64,
@@ -48,9 +49,9 @@ pub enum Input {
         conn: u64,
     },
     Request(Request),
-    /// The configured nodes are others now.
+    /// The list of configured nodes has changed.
     Nodes(Vec<(NodeId, String)>),
-    /// The engine's word on its members and quorum.
+    /// Corosync's membership and quorum state.
     Membership {
         members: Vec<NodeId>,
         quorate: bool,
@@ -75,7 +76,7 @@ pub enum Input {
         is_direct: bool,
         text: String,
     },
-    /// The scheduler's answer: a graph, and in how many ms to look again.
+    /// The scheduler's result: a graph, and the time until the next recheck in ms.
     Decision {
         id: u32,
         recheck_ms: Option<u64>,
@@ -91,7 +92,7 @@ pub enum Input {
         call_id: i32,
         finish: Finish,
     },
-    /// The file of an agent: [`Output::StatAgent`](crate::Output::LookAtAgent) asks for it.
+    /// The file of an agent, in reply to [`Output::StatAgent`](crate::Output::StatAgent).
     AgentFile {
         agent: Agent,
         stamp: Option<Stamp>,
@@ -100,38 +101,37 @@ pub enum Input {
         run: u64,
         ended: fencer::Ended,
     },
-    /// Whether a watchdog's daemon runs on this node. Without it nodes are not trusted to end themselves.
+    /// Whether a watchdog daemon runs on this node. Without one, nodes are not trusted to self-fence.
     Watchdog {
         runs: bool,
         /// `SBD_WATCHDOG_TIMEOUT`, if it is set.
         timeout_ms: Option<u64>,
     },
-    /// The kernel has taken addresses away from this host. `None`: nobody knows which.
+    /// The kernel has removed addresses from this host. `None` if it is unknown which.
     AddressesGone(Option<BTreeSet<IpAddr>>),
-    /// The network manager of this host will take a floating address away, because of this file of its settings; `None`:
-    /// it will not any more.
+    /// This host's network manager will remove a virtual IP because of this configuration file; `None` if it no longer will.
     NetworkForgets(Option<String>),
     /// The host's one-minute load average, in hundredths.
     Load(u32),
-    /// The state of this number is on the disk, or nobody shall wait for that any longer; `kept` tells what it is.
+    /// State `number` is on disk, or is no longer waited for; `kept` describes it.
     Saved {
         number: u64,
         #[serde(with = "KeptOnDisk")]
         kept: Kept,
     },
-    /// Somebody wants this node to leave the cluster.
+    /// A shutdown of this node was requested.
     ShutdownRequest,
-    /// The engine has closed its connections. It may come back soon: then the driver begins anew with another manager.
+    /// Corosync has closed its connections. If it returns soon, the driver starts over with a new [`Pacemaker`].
     #[serde(rename = "engine_gone")]
     CorosyncGone,
-    /// The engine is gone for good: everything that runs here is stopped, then the manager leaves. It comes to this by
-    /// itself some time after [`Input::CorosyncGone`].
+    /// Corosync is permanently gone: all local resources are stopped, then the daemon exits. This also happens automatically
+    /// some time after [`Input::CorosyncGone`].
     #[serde(rename = "engine_lost")]
     CorosyncLost,
 }
 
 impl Pacemaker {
-    /// Takes what has happened. What follows from it comes out of [`Pacemaker::poll_output`].
+    /// Handles an input. Its effects are returned by [`Pacemaker::poll_output`].
     pub fn handle(&mut self, now: Now, input: Input) {
         match input {
             Input::SavedAttributes(saved) => self.restore_attributes(now, &saved),

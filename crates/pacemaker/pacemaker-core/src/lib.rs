@@ -1,10 +1,10 @@
-//! The manager of one node as a sans-IO core: the copy of the CIB, the history, the controller, the executor, node
-//! attributes, the fencer, and all that passes between them. The daemon and the simulator drive the same one.
+//! The Pacemaker of one node as a sans-IO core: the copy of the CIB, the history, the controller, the executor, node
+//! attributes, the fencer, and the routing between them. The daemon and the simulator drive the same code.
 //!
-//! Read [`Pacemaker`] first. Give it what arrives ([`Pacemaker::handle`]), and after each [`Input`] carry out [`Pacemaker::poll_output`]
-//! until there is nothing left; some outputs want an answer, which may be given at once. When all that waits has been
-//! handled, [`Pacemaker::write_collected`] writes what the turn has brought together. [`Pacemaker::poll_timeout`] tells
-//! when [`Input::Timeout`] is due at the latest.
+//! Start with [`Pacemaker`]. Pass each [`Input`] to [`Pacemaker::handle`], then perform the outputs of
+//! [`Pacemaker::poll_output`] until there are none. Some outputs need an answer, which may be given immediately. When all
+//! pending inputs are handled, [`Pacemaker::write_collected`] writes the batched updates. [`Pacemaker::poll_timeout`]
+//! returns the deadline for [`Input::Timeout`].
 
 mod acl;
 mod alerts;

@@ -14,7 +14,7 @@ use crate::orphans::is_configured;
 use crate::output::Output;
 use crate::start_params::Source;
 
-/// A first look that may begin later than this, in ms, counts as done: nobody waits for it.
+/// A monitor whose first run may start later than this, in ms, is confirmed without waiting for it.
 const POSTPONED_MS: u64 = 300_000;
 /// Stands for the DC's UUID in the transition key of a result that no transition asked for.
 const NO_DC: &str = "xxxxxxxx-xxxx-xxxx-xxxx-xxxxxxxxxxxx";
@@ -55,7 +55,7 @@ impl Pacemaker {
         }
     }
 
-    /// What tells an agent's file from the one that an upgrade puts in its place; `None` if there is no file.
+    /// Handles the stamp of an agent's file, which reveals upgrades; `None` if there is no file.
     pub(crate) fn handle_agent_file(&mut self, now: Now, agent: &Agent, stamp: Option<Stamp>) {
         self.begin(now);
         for operation in self.described.looked(agent, stamp) {
@@ -87,7 +87,7 @@ impl Pacemaker {
         }
     }
 
-    /// An order that cannot be carried out: whoever waits for its end hears at once that it has failed.
+    /// Immediately reports an action that cannot be executed as failed.
     pub(crate) fn refuse_action(&mut self, op: Element<'_>, reason: &str) {
         let key = op.attr("operation_key").unwrap_or("");
         let named = key.rsplitn(3, '_').nth(2).unwrap_or("");
@@ -211,7 +211,7 @@ impl Pacemaker {
             return;
         }
         let record = self.record_of(report);
-        // Of fence devices nothing depends on who has them, and a look that has found nothing changes nothing.
+        // The location of a fence device does not matter, and a probe that found nothing changes nothing.
         if report.operation.agent.class != "stonith"
             && (!is_probe(&report.operation)
                 || matches!(OcfExit(record.rc), OcfExit::OK | OcfExit::RUNNING_PROMOTED))
@@ -246,8 +246,8 @@ impl Pacemaker {
         self.write_record(&record, "do_update_resource");
     }
 
-    /// A notification that has failed is only logged. If the DC heard of it, it would decide the same again and again, and the
-    /// stop or promotion that the notification announces would never come.
+    /// A failed notification is only logged. If it were reported, the DC would compute the same transition repeatedly, and
+    /// the announced stop or promotion would never run.
     fn without_failed_notification(&mut self, record: Record) -> Record {
         if record.operation != Task::Notify || !record.is_failure() {
             return record;
@@ -256,7 +256,7 @@ impl Pacemaker {
         Record { status: OpStatus::Done, rc: OcfExit::OK.0, exit_reason: String::new(), ..record }
     }
 
-    /// What was given up before its first result must not look as if it were still running.
+    /// An operation that was cancelled before its first result must not remain recorded as pending.
     fn forget_beginning(&mut self, record: &Record) {
         let key = controller::history::operation_key(
             &record.resource,
@@ -338,7 +338,7 @@ impl Pacemaker {
         self.write_record(&record, "fail_lrm_resource");
     }
 
-    /// The end of an operation that no agent was asked for.
+    /// The result of an operation that ran no agent.
     fn report(&self, operation: Operation, call_id: i32, finish: Finish) -> Report {
         Report {
             operation,
@@ -366,7 +366,7 @@ pub(crate) fn is_probe(operation: &Operation) -> bool {
     operation.task == Task::Monitor && operation.interval_ms == 0
 }
 
-/// An operation as people call it.
+/// The human-readable name of an operation.
 fn readable(name: &str, interval_ms: u64) -> &str {
     if name == "monitor" && interval_ms == 0 { "probe" } else { name }
 }

@@ -1,8 +1,8 @@
-//! What can still be read of an order that cannot be read as a whole, so that whoever waits for its end is told.
+//! Salvages enough of a malformed action request to report its failure to the requester.
 
 use xml::Document;
 
-/// `<rsc_op …><primitive …/></rsc_op>` of a message that is no XML; `None` if it is no order for a resource.
+/// The `<rsc_op …><primitive …/></rsc_op>` of a message that is not valid XML; `None` if it is not a resource action.
 pub fn salvage(text: &str) -> Option<Document> {
     let start_tag = |name: &str| {
         let rest = &text[text.find(&format!("<{name} "))?..];

@@ -1,5 +1,5 @@
-//! What is known of agents' metadata. An agent is asked once, and again when its file has changed; who wants to run it
-//! meanwhile waits, so that every result can say what the scheduler has to know.
+//! Cache of agent metadata. An agent is queried once, and again when its file changes. Its operations wait meanwhile, so
+//! that every result carries the digests that the scheduler needs.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -8,7 +8,7 @@ use controller::history::Digests;
 use controller::metadata::Metadata;
 use executor::{Agent, Operation, OwnAgents, Report, Stamp};
 
-/// How long an agent may think about what it is, in ms: the reference's limit.
+/// Timeout of a `meta-data` action, in ms (as upstream).
 const TIMEOUT_MS: u64 = 30_000;
 /// Operations that may wait for metadata; more are run without.
 const MAX_WAITING: usize = 10_000;
@@ -16,7 +16,7 @@ const MAX_WAITING: usize = 10_000;
 #[derive(Debug)]
 struct Known {
     stamp: Option<Stamp>,
-    /// `None` if the agent did not say anything of use.
+    /// `None` if the agent returned no usable metadata.
     metadata: Option<Metadata>,
 }
 
@@ -26,9 +26,9 @@ pub(crate) struct MetadataCache {
     agents: Option<OwnAgents>,
     /// By provider and type.
     known: BTreeMap<(String, String), Known>,
-    /// The same of the agents in this program.
+    /// The same for built-in agents.
     own: BTreeMap<(String, String), Option<Metadata>>,
-    /// The files of those that are being asked.
+    /// File stamps of the agents that are being queried.
     asked: BTreeMap<(String, String), Option<Stamp>>,
     waiting: VecDeque<((String, String), Operation)>,
 }
@@ -37,7 +37,7 @@ pub(crate) struct MetadataCache {
 #[derive(Debug)]
 pub(crate) enum Admission {
     Run(Operation),
-    /// Look at the agent's file first; the operation waits.
+    /// Check the agent's file first; the operation waits.
     Look(Agent),
     Wait,
 }
@@ -53,10 +53,10 @@ impl MetadataCache {
         }
     }
 
-    /// Looks at an operation before it is run.
+    /// Decides whether an operation can run now.
     pub fn admit(&mut self, operation: Operation) -> Admission {
         let same = |(_, waiting): &((String, String), Operation)| waiting.resource == operation.resource;
-        // What is for one resource stays in order.
+        // Operations on one resource stay in order.
         if let Some((key, _)) = self.waiting.iter().find(|waiting| same(waiting)) {
             let key = key.clone();
             self.waiting.push_back((key, operation));
@@ -75,7 +75,7 @@ impl MetadataCache {
             self.waiting.push_back((key, operation));
             return Admission::Wait;
         }
-        // Only starts look at the file: then the others have what the start had.
+        // Only a start checks the file, so later operations use the same metadata as the start.
         if operation.task != Task::Start && self.known.contains_key(&key) {
             return Admission::Run(operation);
         }
@@ -84,7 +84,7 @@ impl MetadataCache {
         Admission::Look(agent)
     }
 
-    /// The file of an agent was looked at; gives what can be run now: what waited, or the question to the agent.
+    /// Handles an agent's file stamp. Returns what can run now: the waiting operations, or a `meta-data` action.
     pub fn looked(&mut self, agent: &Agent, stamp: Option<Stamp>) -> Vec<Operation> {
         let key = key(agent);
         if self.known.get(&key).is_some_and(|known| known.stamp == stamp) {
@@ -106,7 +106,7 @@ impl MetadataCache {
         vec![question]
     }
 
-    /// An agent has answered, or has not; gives the operations that waited for it.
+    /// An agent has answered, or has not; returns the operations that waited for it.
     pub fn answered(&mut self, report: &Report) -> Vec<Operation> {
         let agent = &report.operation.agent;
         let text =

@@ -1,12 +1,12 @@
-//! Changes that a real Pacemaker of an older version among us could not read: it would keep the configuration that it has, and
-//! say so in its log only.
+//! Rejects changes that an older upstream Pacemaker in the cluster could not read. That node would keep its old
+//! configuration, and report it only in its log.
 
 use xml::{Document, Element};
 
 use crate::core::Pacemaker;
 
 impl Pacemaker {
-    /// Why a change must not be made, if a member cannot read what comes of it: as the details of a refusal.
+    /// The details of the refusal, if a member could not read the result of a change.
     pub(crate) fn unreadable_elsewhere(&self, change: &Document) -> Option<Document> {
         let schema = wanted_schema(change.root_element())?;
         if self.cib.root_element().attr("validate-with") == Some(schema) {

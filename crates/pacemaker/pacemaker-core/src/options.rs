@@ -1,4 +1,4 @@
-//! What the configuration says to this node's manager itself: how many agents may run at once, and whom to alert.
+//! The configuration that applies to the local daemon: the job limit and the alerts.
 
 use cib_model::ClusterOptions;
 use cib_model::iso8601::Moment;
@@ -17,7 +17,7 @@ const OVERLOAD_FACTOR: usize = 4;
 const LOAD_THRESHOLD: f64 = 80.0;
 
 impl Pacemaker {
-    /// To be called often: it does something only when the configuration has changed.
+    /// Call often: does nothing unless the configuration has changed.
     pub(crate) fn follow_configuration(&mut self) {
         let epochs = self.cib.epochs();
         if self.options_read == Some(epochs) {
@@ -54,7 +54,7 @@ impl Pacemaker {
         self.controller.set_throttle(&env!(self), throttle);
     }
 
-    /// The time by which rules are judged.
+    /// The time at which rules are evaluated.
     pub(crate) fn moment(&self) -> Moment {
         Moment { epoch_s: self.now.wall_s, zone: self.config.zone }
     }
@@ -63,7 +63,7 @@ impl Pacemaker {
         ClusterOptions::of(&self.cib, self.moment())
     }
 
-    /// As in the reference: this node's own setting, else that of the cluster, else twice the number of processors.
+    /// As in upstream: this node's own setting, else that of the cluster, else twice the number of processors.
     fn agents_at_once(&self) -> usize {
         let options = self.options();
         let limit = self.config.action_limit.as_deref().or_else(|| options.get("node-action-limit"));

@@ -1,6 +1,5 @@
-//! Resources that run here although the cluster knows nothing of them any more: they were deleted while the manager was
-//! away, or their results were removed after they had been deleted. They are looked at once; what is found running is
-//! on record again, and the DC has it stopped.
+//! Orphans that run here without the cluster's knowledge: they were deleted while the daemon was down, or their history was
+//! removed after their deletion. Each is probed once. If it is running, it is recorded again and the DC stops it.
 
 use std::collections::BTreeSet;
 
@@ -9,7 +8,7 @@ use xml::Document;
 
 use crate::core::Pacemaker;
 
-/// Key of a look that no transition has asked for; 7 is "not running".
+/// Transition key of an unscheduled probe; 7 is "not running".
 const NOBODYS_KEY: &str = "-1:-1:7:00000000-0000-0000-0000-000000000000";
 const TIMEOUT_MS: u64 = 20_000;
 
@@ -22,7 +21,7 @@ pub(crate) fn is_configured(cib: &Document, resource: &str) -> bool {
 }
 
 impl Pacemaker {
-    /// To be called often: it does something only when the configuration has changed.
+    /// Call often: does nothing unless the configuration has changed.
     pub(crate) fn probe_orphans(&mut self) {
         if self.controller.dc_name().is_none() {
             return;
@@ -46,7 +45,7 @@ impl Pacemaker {
             .filter_map(|rsc| rsc.attr("id"))
             .collect();
         let is_orphan = |id: &str| !configured.contains(id.split(':').next().unwrap_or(id));
-        // To ask again at once gets the same answer, without an end.
+        // Probing again immediately would give the same result and loop forever.
         let is_unclear = |id: &str| self.unresolved_orphans.get(id) == Some(&version);
         let strays = unknown.into_iter().filter(|id| is_orphan(id) && !is_unclear(id));
         let strays: Vec<String> = strays.map(str::to_string).collect();

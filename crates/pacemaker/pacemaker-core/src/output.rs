@@ -1,4 +1,4 @@
-//! What the manager wants of the program around it, and the words of its inputs.
+//! The actions that the core asks of its driver, and the types used in its inputs.
 
 use std::collections::VecDeque;
 
@@ -12,7 +12,7 @@ use xml::Document;
 use crate::clients::Answer;
 use crate::start_params::Start;
 
-/// A process group of the managers.
+/// A Pacemaker process group.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Group {
@@ -35,9 +35,9 @@ pub struct Members {
     pub nodes: Vec<NodeId>,
     /// Nodes that have left as a whole.
     pub dead: Vec<NodeId>,
-    /// Those of them whose engine alone is gone.
+    /// Those of them whose host is up although Corosync is gone.
     pub hosts_up: Vec<NodeId>,
-    /// They have left because this node stood still.
+    /// They have left because this node stalled.
     pub after_pause: bool,
 }
 
@@ -71,7 +71,7 @@ pub struct Line {
     pub text: String,
 }
 
-/// A wish to the driver, in the order in which to fulfil them.
+/// An action for the driver. Actions must be performed in order.
 #[derive(Debug)]
 pub enum Output {
     Log(Line),
@@ -88,19 +88,19 @@ pub enum Output {
         call_id: i32,
         operation: Operation,
     },
-    /// End an agent and all that it started; its end is awaited all the same.
+    /// End an agent and all that it started; its end is awaited anyway.
     Kill {
         call_id: i32,
     },
-    /// Look at an agent's file; answer with [`Input::AgentFile`](crate::Input::AgentFile).
+    /// Stat an agent's file; answer with [`Input::AgentFile`](crate::Input::AgentFile).
     StatAgent(Agent),
-    /// Keep what a resource is started with for the next manager of this node, or (`None`) forget it.
+    /// Save a resource's start parameters for the next daemon on this node, or (`None`) discard them.
     Remember {
         resource: String,
         start: Option<Start>,
     },
-    /// Keep the turns of two nodes that have lost each other for the next manager of this node, which gets them as
-    /// [`Input::FenceRace`](crate::Input::FenceRace), or (`None`) forget them.
+    /// Save the fence race state for the next daemon on this node, which gets it as
+    /// [`Input::FenceRace`](crate::Input::FenceRace), or (`None`) discard it.
     SaveFenceRace(Option<FenceRace>),
     /// Save this node's transient attributes for a restart after a crash, or (`None`) discard them. They must not outlive
     /// the Corosync process.
@@ -116,7 +116,7 @@ pub enum Output {
         event: Event,
         number: u64,
     },
-    /// Decide on this CIB; answer with [`Input::Decision`](crate::Input::Decision).
+    /// Run the scheduler on this CIB; answer with [`Input::Decision`](crate::Input::Decision).
     Schedule {
         id: u32,
         cib: Document,
@@ -128,18 +128,18 @@ pub enum Output {
         number: u64,
         state: Box<cib::State>,
     },
-    /// Keep changes that gave way to another configuration.
+    /// Archive changes that were superseded by another configuration.
     Keep(Box<cib::Lost>),
-    /// Keep this for people who ask what happened.
+    /// Append this to the event log.
     Note(event_log::Entry),
-    /// End this host at once.
+    /// Self-fence this host immediately.
     EndHost,
-    /// Hear and tell the other nodes nothing any more, and answer with
-    /// [`Input::CorosyncLost`](crate::Input::CorosyncLost). It is a failure unless an administrator has asked for it.
+    /// Disconnect from the other nodes, and answer with [`Input::CorosyncLost`](crate::Input::CorosyncLost). This is a
+    /// failure unless an administrator requested it.
     Part {
         is_asked: bool,
     },
-    /// End the manager when all that it has sent is on its way.
+    /// Exit once all queued messages are sent.
     Leave,
 }
 

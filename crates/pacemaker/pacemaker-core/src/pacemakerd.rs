@@ -1,7 +1,7 @@
 //! Requests to the `pacemakerd` endpoint: ping and shutdown.
 //!
 //! sbd pings once a second. It feeds the watchdog while the state is `running` or `shutting_down`, and stops watching
-//! Pacemaker when it reads `shutdown_complete`. [`SbdHandshake`] answers before the manager starts and after it has stopped.
+//! Pacemaker when it reads `shutdown_complete`. [`SbdHandshake`] answers before the daemon starts and after it has stopped.
 
 use base::ExitCode;
 use controller::Role;
@@ -65,12 +65,12 @@ impl Pacemaker {
         }
     }
 
-    /// Whether an sbd that knows the handshake is watching this manager.
+    /// Whether an sbd that knows the handshake is watching this daemon.
     pub fn has_sbd_pinged(&self) -> bool {
         self.shutdown.has_sbd_pinged
     }
 
-    /// Whether a manager that has left was asked to, and has stopped its resources.
+    /// Whether a daemon that has left was asked to, and has stopped its resources.
     pub fn has_shut_down_cleanly(&self) -> bool {
         self.controller.is_shutting_down() && !self.shutdown.has_failed
     }
@@ -84,7 +84,7 @@ pub enum HandshakeEnd {
     Cancelled,
 }
 
-/// The `pacemakerd` endpoint while no manager runs.
+/// The `pacemakerd` endpoint while no daemon runs.
 #[derive(Debug)]
 pub struct SbdHandshake {
     state: State,
@@ -178,7 +178,7 @@ fn is_from_sbd(request: Element<'_>) -> bool {
 }
 
 #[cfg(test)]
-#[allow(clippy::unwrap_used, reason = "a test says what it expects by panicking")]
+#[allow(clippy::unwrap_used, reason = "tests report failure by panicking")]
 mod tests {
     use super::*;
 

@@ -1,9 +1,8 @@
-//! Results of operations on this node, written into the CIB together.
+//! Batches local operation results into CIB updates.
 //!
-//! Every node works through the whole CIB for each change of it. With a change for each result, the time that a
-//! transition takes would grow with the square of the resources. So one change is on its way at a time, and what comes
-//! until it is made goes into the next one: the more there is to do, the more results share a change. A result that
-//! arrives alone is written in the same turn: nobody waits for it.
+//! Every node processes the whole CIB for each update. With one update per result, a transition's duration would be
+//! quadratic in the number of resources. So only one update is in flight at a time, and results that arrive meanwhile go
+//! into the next: batches grow with the load. A lone result is written in the same loop iteration, without delay.
 
 use std::collections::{BTreeSet, HashMap};
 
@@ -14,9 +13,9 @@ use xml::{Document, Element, NodeId};
 
 use crate::core::{Now, Pacemaker};
 
-/// Call number of these changes: the last one that a real Pacemaker reads.
+/// Call number of these changes: the last one that upstream Pacemaker reads.
 pub(crate) const CALL: u32 = i32::MAX.unsigned_abs();
-/// So long a change may be on its way, in ms, before the next one follows it all the same.
+/// How long an update may be in flight, in ms, before the next one is sent regardless.
 const PATIENCE_MS: u64 = 1_000;
 
 /// Most operations in one change: others who write must not wait for long, and the message must not need compression.
@@ -26,7 +25,7 @@ const OPERATIONS_MAX: usize = 500;
 #[derive(Debug, Default)]
 pub(crate) struct Results {
     batch: Option<Batch>,
-    /// Places in the history that have the end of an operation.
+    /// History entries for which the batch holds a final result.
     ended: BTreeSet<String>,
     operations: usize,
     /// Changes that were sent and not made yet, and when the last of them was sent, in ms.
@@ -44,7 +43,7 @@ struct Batch {
 }
 
 impl Results {
-    /// When what has been collected is written at the latest, in ms.
+    /// The deadline for writing the batch, in ms.
     pub fn poll_timeout(&self) -> Option<u64> {
         (self.batch.is_some() && self.on_their_way > 0).then_some(self.sent_ms.saturating_add(PATIENCE_MS))
     }
@@ -54,7 +53,7 @@ impl Results {
         self.on_their_way = self.on_their_way.saturating_sub(1);
     }
 
-    /// What was sent comes back no more: the engine is gone.
+    /// Forgets the updates in flight: Corosync is gone, so they will not be delivered.
     pub fn forget_sent(&mut self) {
         self.on_their_way = 0;
     }
@@ -72,8 +71,8 @@ impl Results {
         Some(state)
     }
 
-    /// Adds an `<lrm_resource>`, if there is room for it; `empty` is the node's state without any. An operation whose end
-    /// is here keeps its place until the DC has been told: the next one in the same place would hide it.
+    /// Adds an `<lrm_resource>` if there is room; `empty` is the node's state without any. A final result keeps its history
+    /// entry until it has been sent to the DC, because the next operation with the same entry would overwrite it.
     fn add(&mut self, entry: &Document, empty: impl FnOnce() -> (Document, NodeId)) -> bool {
         let entry = entry.root_element();
         let hides = |op: Element<'_>| place_of(op).is_some_and(|place| self.ended.contains(&place));
@@ -119,7 +118,7 @@ impl Pacemaker {
         self.results = results;
     }
 
-    /// Writes what has been brought together, unless a change with results is on its way. False: there was nothing.
+    /// Writes the batch, unless an update with results is in flight. Returns false if there was nothing to write.
     pub fn write_collected(&mut self, now: Now) -> bool {
         let (attributes, saved) = (self.attributes.poll_write(), self.poll_saved_attributes());
         let is_due = self.results.is_due(now.ms);
@@ -146,7 +145,7 @@ impl Pacemaker {
 }
 
 #[cfg(test)]
-#[allow(clippy::unwrap_used, reason = "a test says what it expects by panicking")]
+#[allow(clippy::unwrap_used, reason = "tests report failure by panicking")]
 mod tests {
     use super::*;
 
@@ -172,7 +171,7 @@ mod tests {
         assert_eq!(state.root_element().children().count(), OPERATIONS_MAX);
     }
 
-    /// Work is counted in changes: each of them costs every node a look at the whole CIB.
+    /// Work is measured in updates: each makes every node process the whole CIB.
     #[test]
     fn what_comes_while_a_change_is_on_its_way_shares_the_next_one() {
         let mut results = Results::default();

@@ -134,8 +134,8 @@ impl Pacemaker {
 }
 
 impl Start {
-    /// Turns an order for a running resource into one for what runs: the agent and the parameters of the start, and of
-    /// the order only what belongs to the operation itself (`of_operation` has the names).
+    /// Rewrites an operation on a running resource to use the agent and parameters of the start. Only the operation's own
+    /// parameters (named in `of_operation`) are kept.
     fn replace_in(&self, operation: &mut Operation, of_operation: &BTreeSet<String>) {
         operation.agent = self.agent.clone();
         let own = |name: &str| name == "OCF_CHECK_LEVEL" || of_operation.contains(name);
@@ -144,7 +144,7 @@ impl Start {
         operation.parameters.extend(kept);
     }
 
-    /// Whether an order already says what the start said.
+    /// Whether an operation already matches the start.
     fn is_in(&self, operation: &Operation) -> bool {
         let asked: BTreeSet<&(String, String)> =
             operation.parameters.iter().filter(|(name, _)| !is_meta(name)).collect();

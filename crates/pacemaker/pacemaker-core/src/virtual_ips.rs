@@ -1,5 +1,5 @@
-//! Floating addresses under watch: when the kernel loses one that a resource holds, the resource's
-//! monitor runs at once instead of at its next interval.
+//! Watches virtual IPs: when the kernel removes one, its resource's monitor runs immediately instead of at the next
+//! interval.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;

@@ -1,7 +1,6 @@
-//! Managers that are given each input by hand: what their recordings leave out, what a damaged one is answered with, and
-//! one that has lost its engine.
+//! Tests that feed the core its inputs directly: redaction in recordings, corrupt recordings, and the loss of Corosync.
 
-#![allow(clippy::unwrap_used, reason = "a test says what it expects by panicking")]
+#![allow(clippy::unwrap_used, reason = "tests report failure by panicking")]
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -44,7 +43,7 @@ fn parts(resources: &str) -> (Identity, Config, cib::State) {
     (identity, config, cib::State { cib: Document::parse(&cib).unwrap(), standing, base: None })
 }
 
-/// A manager whose configuration has secrets, and its recording up to now.
+/// A daemon whose configuration has secrets, and its recording up to now.
 struct Played {
     manager: Pacemaker,
     recorder: Recorder,
@@ -150,7 +149,7 @@ fn a_recording_that_cannot_be_played_says_where_and_why() {
     let lines: Vec<&str> = whole.lines().collect();
     let torn = format!("{}\n{}\n{}\n", lines[0], &lines[1][..20], lines[2]);
     assert!(matches!(end(&torn), Err(Problem::Damaged { line: 2, .. })));
-    // Whoever was killed in the middle of a line had not finished it.
+    // A daemon that is killed while writing leaves an incomplete line.
     assert_eq!(end(whole.trim_end().trim_end_matches('}')), Ok(Ending::Cut(lines.len())));
     let full = format!("{whole}{}", Recorder::end("it is full"));
     assert_eq!(end(&full), Ok(Ending::Said("it is full".into())));
@@ -164,7 +163,7 @@ fn what_the_manager_does_otherwise_is_found() {
     played.hear(10, Input::Membership { members: vec![NodeId(1)], quorate: true });
     let lines: Vec<&str> = played.text.lines().collect();
     let line = lines.iter().position(|line| line.starts_with("{\"wish\"")).unwrap();
-    // The manager of then wanted something else, wanted more, and wanted less than that of today.
+    // The recording has a different output, more outputs, or fewer outputs than the current core.
     for then in [vec!["{\"wish\":\"dance\"}"], vec![lines[line], "{\"wish\":\"dance\"}"], vec![]] {
         let mut changed = lines.clone();
         changed.splice(line..=line, then.clone());
@@ -173,7 +172,7 @@ fn what_the_manager_does_otherwise_is_found() {
     }
 }
 
-/// A lab's node in a cluster of two with a fence device. The other node has the address, and loses its power.
+/// A lab node in a two-node cluster with a fence device. The peer holds the virtual IP and loses power.
 const POWER_CUT: &str = include_str!("recordings/power-cut");
 
 #[test]
@@ -236,7 +235,7 @@ fn a_damaged_recording_is_played_or_refused() {
     }
 }
 
-/// An earlier manager of this node has started resources; this one has joined nobody yet.
+/// An earlier daemon of this node has started resources; this one has joined nobody yet.
 #[test]
 fn who_loses_its_engine_before_it_has_joined_looks_for_what_runs() {
     let (identity, config, state) =

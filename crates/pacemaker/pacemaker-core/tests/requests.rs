@@ -1,6 +1,6 @@
-//! One manager whose messages come back to itself, and the requests of its clients and peers.
+//! One daemon whose messages come back to itself, and the requests of its clients and peers.
 
-#![allow(clippy::unwrap_used, reason = "a test says what it expects by panicking")]
+#![allow(clippy::unwrap_used, reason = "tests report failure by panicking")]
 
 use std::collections::{BTreeMap, VecDeque};
 

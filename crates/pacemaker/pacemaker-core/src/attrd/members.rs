@@ -67,7 +67,7 @@ impl Pacemaker {
         }
         while self.attributes.poll_published().is_some() {}
         self.attribute_members.is_restored = true;
-        // The node has not been started anew, so `PCMK_node_start_state` must not put it in standby.
+        // The node has not been started again, so `PCMK_node_start_state` must not put it in standby.
         self.has_joined = true;
     }
 

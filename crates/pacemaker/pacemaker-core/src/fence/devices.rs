@@ -13,7 +13,7 @@ use crate::output::Output;
 const WATCHDOG_AGENT: &str = "fence_watchdog";
 
 impl Pacemaker {
-    /// To be called often: it does something only when the configuration has changed, or this node has joined.
+    /// Call often: does nothing unless the configuration has changed or this node has joined.
     pub(crate) fn configure_fencer(&mut self) {
         self.follow_fencing();
         self.tell_of_watchdog();

@@ -1,7 +1,7 @@
-//! Isolating nodes: the fencer of this node, its clients, and what the manager itself wants of it.
+//! Fencing: this node's fencer, its clients, and the daemon's own requests to it.
 //!
-//! `service` has the core; `orders` has the DC's wishes, `resources` devices that are started and watched like other
-//! resources, `devices` what the CIB says, `watchdog` whether nodes reset themselves.
+//! `service` holds the core, `requests` the DC's fencing requests, `resources` the devices that are started and monitored as
+//! resources, `devices` the configuration from the CIB, and `watchdog` self-fencing.
 
 mod devices;
 mod requests;
@@ -26,7 +26,7 @@ use crate::output::{Group, Level, Output};
 
 const DAEMON: &str = "pacemaker-fenced";
 
-/// The fencer in the manager.
+/// The fencer in the daemon.
 #[derive(Debug)]
 pub(crate) struct Fences {
     pub service: FenceService,
@@ -38,12 +38,12 @@ pub(crate) struct Fences {
     /// What was read of the CIB last.
     configured: Option<String>,
     pub looked_at: Option<[String; 2]>,
-    /// What waits for the word on a watchdog before the fencer gets it.
+    /// The configuration that waits for the watchdog check before it is passed to the fencer.
     awaits_watchdog: Option<Document>,
     /// Why this node would not reset itself in time, and whether that was written into the CIB.
     objection: Option<&'static str>,
     is_objection_told: bool,
-    /// The node of the last order that ended well.
+    /// The target of the last successful request.
     just_confirmed: Option<String>,
     /// Fenced nodes that the CIB does not show as gone yet: one of them was the DC.
     unrecorded: BTreeSet<String>,
@@ -131,7 +131,7 @@ impl Pacemaker {
         self.orders_timeout(now_ms);
     }
 
-    /// Does the next thing that the fencer wants; false if there is none.
+    /// Handles the fencer's next output; false if there is none.
     pub(crate) fn fencer_output(&mut self) -> bool {
         self.record_fenced();
         match self.fences.service.next(&mut self.clients) {
@@ -153,7 +153,7 @@ impl Pacemaker {
         true
     }
 
-    /// The end of a fencing, whoever wanted it.
+    /// Handles a fencing result, regardless of who requested it.
     fn fencing_concluded(&mut self, conclusion: &Conclusion) {
         let Conclusion { target, action, outcome, client_name, originator, .. } = conclusion;
         let by = conclusion.delegate.as_deref().unwrap_or("the cluster");
@@ -187,14 +187,14 @@ impl Pacemaker {
         let Some(target) = known.map(|peer| peer.name.clone()) else { return };
         self.controller.note_fenced(&env!(self), &target);
         let may_have_led = self.controller.dc_name().is_none_or(|dc| dc == target);
-        // The answer to an order of our own came just before this, and said the same.
+        // The reply to our own request arrived just before this, with the same result.
         let is_known = self.fences.just_confirmed.take().as_ref() == Some(&target);
         if !self.confirm_orders(&target) && !is_known && (self.controller.is_dc() || may_have_led) {
             self.fences.unrecorded.insert(target);
         }
     }
 
-    /// The others start elsewhere what runs here: it must end here at once.
+    /// This node was reported as fenced. The others are taking over its resources, so they must stop here immediately.
     fn told_of_own_fencing(&mut self, by: &str) {
         let text = format!(
             "We were allegedly just fenced by {by}, and are still here: the others start elsewhere what runs here, so it \
@@ -206,7 +206,7 @@ impl Pacemaker {
         self.outputs.push_back(Output::Part { is_asked: false });
     }
 
-    /// What runs here may run elsewhere, too: the configuration says whether that is worth a host.
+    /// Local resources may also be running elsewhere. Self-fences if the configuration asks for it.
     pub(crate) fn end_host_if_asked(&mut self) {
         if fencing_option(&self.options(), ["fencing-reaction", "fence-reaction"])
             .is_some_and(|how| how.eq_ignore_ascii_case("panic"))

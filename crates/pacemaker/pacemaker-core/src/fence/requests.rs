@@ -1,4 +1,4 @@
-//! The DC's wishes to have nodes isolated, or let in again.
+//! The DC's fencing and unfencing requests.
 
 use std::collections::BTreeMap;
 
@@ -19,7 +19,7 @@ const MAX_ATTEMPTS: u32 = 10;
 /// Time that an answer may take beyond what the fencer has said, in s.
 const RESERVE_S: i64 = 30;
 
-/// A wish on its way.
+/// A fencing request in progress.
 #[derive(Debug, Clone)]
 struct Order {
     action: i32,
@@ -30,7 +30,7 @@ struct Order {
     until_ms: u64,
 }
 
-/// All of them.
+/// All fencing requests in progress.
 #[derive(Debug, Default)]
 pub struct Orders {
     asked: BTreeMap<i32, Order>,
@@ -51,7 +51,7 @@ fn after_s(now_ms: u64, seconds: i64) -> u64 {
     now_ms.saturating_add(ms)
 }
 
-/// `stonith-max-attempts`: a positive number, or `INFINITY` for who never gives up.
+/// `stonith-max-attempts`: a positive number, or `INFINITY` for no limit.
 fn most_attempts(text: &str) -> Option<u32> {
     match text.trim().trim_start_matches('+') {
         "INFINITY" => Some(u32::MAX),
@@ -60,7 +60,7 @@ fn most_attempts(text: &str) -> Option<u32> {
 }
 
 impl Pacemaker {
-    /// The DC wants a node isolated (`off`, `reboot`) or let in again (`on`).
+    /// The DC requests that a node be fenced (`off`, `reboot`) or unfenced (`on`).
     pub(crate) fn fence(
         &mut self,
         action: i32,
@@ -86,7 +86,7 @@ impl Pacemaker {
         ] {
             data.set_attr(root, name, value);
         }
-        // Who is the only one left has nobody else to do it.
+        // The last remaining node has no peer to execute the fencing.
         let is_alone = self.controller.peers().filter(|peer| peer.is_running).count() <= 1;
         let bits = if is_alone { options::ALLOW_SELF } else { 0 };
         let call = self.fences.ask(self.now.of_fencer(), CLIENT, "st_fence", bits, timeout_s, &data);
@@ -98,7 +98,7 @@ impl Pacemaker {
         self.fences.orders.asked.insert(call, order);
     }
 
-    /// The fencer says how an order of ours ended, or how long it may take.
+    /// Handles the fencer's reply to one of our requests: its result, or its timeout.
     pub(super) fn order_answered(&mut self, message: &Document) {
         let root = message.root_element();
         let number = |name: &str| root.attr(name).and_then(|text| text.parse::<i64>().ok());
@@ -167,7 +167,7 @@ impl Pacemaker {
         self.fences.orders.failed.push((self.now.ms + RETRY_MS, end, order));
     }
 
-    /// A node is off, whoever saw to it: what we want of it is done. Tells whether we wanted anything.
+    /// A node was fenced, by whichever requester, which completes our requests for it. Returns whether there were any.
     pub(super) fn confirm_orders(&mut self, node: &str) -> bool {
         let is_meant = |order: &Order| order.node == node && is_fencing(&order.how);
         let orders = &mut self.fences.orders;
@@ -182,7 +182,7 @@ impl Pacemaker {
         !done.is_empty()
     }
 
-    /// The scheduler compares with these what a node has to be unfenced with.
+    /// Records the unfencing. The scheduler compares these attributes to decide whether to unfence again.
     fn note_unfenced(&mut self, order: &Order) {
         let now = self.now.wall_s.to_string();
         let [all, secure] = order.digests.clone();
@@ -220,8 +220,8 @@ impl Pacemaker {
         }
     }
 
-    /// The CIB shows as gone who was fenced on somebody else's behalf. The DC writes it; if it was the DC that was
-    /// fenced, the next one does.
+    /// Records nodes fenced by other requesters as down in the CIB. The DC writes this; if the DC was fenced, its successor
+    /// does.
     pub(super) fn record_fenced(&mut self) {
         if self.fences.unrecorded.is_empty() || !self.controller.is_dc() {
             return;

@@ -56,7 +56,7 @@ impl Pacemaker {
             }
             Task::Monitor | Task::Status if operation.interval_ms == 0 => {
                 let rc = if self.fences.service.core.is_started(id) { 0 } else { RUNNING_NOT };
-                // A node that lacks the agent fences nobody with it: status tools read that here.
+                // A node that lacks the agent cannot fence with the device. Status tools read the reason here.
                 let reason = self.fences.service.core.lacks_agent(id).unwrap_or_default().to_string();
                 self.end_operation(call_id, Finish::new(FinishStatus::Done, rc, reason));
             }
@@ -94,7 +94,7 @@ impl Pacemaker {
         }
     }
 
-    /// The executor gives an operation up. Tells whether it was one of a fence device.
+    /// The executor cancels an operation. Returns whether it was for a fence device.
     pub(crate) fn give_up_device(&mut self, call_id: i32) -> bool {
         let calls = self.fences.operations.iter().filter(|(_, running)| running.call_id == call_id);
         let calls: Vec<i32> = calls.map(|(call, _)| *call).collect();
@@ -124,7 +124,7 @@ fn registration(operation: &Operation) -> Document {
 fn finish(outcome: &Outcome) -> Finish {
     let reason = outcome.reason.clone().unwrap_or_default();
     match outcome.status {
-        // A device that works may still have no plug for a node.
+        // A working device may still have no port for a node.
         _ if outcome.is_success() => Finish::new(FinishStatus::Done, 0, reason),
         Status::NotInstalled => Finish::new(FinishStatus::NotInstalled, INSTALLED_NOT, reason),
         Status::Done => Finish::new(FinishStatus::Done, 1, reason),

@@ -1,4 +1,4 @@
-//! The fencer with its clients, in the manager or alone.
+//! The fencer with its clients, embedded in the daemon or stand-alone.
 
 use std::collections::BTreeSet;
 
@@ -9,10 +9,10 @@ use crate::clients::{Clients, DAEMON_USER, Request, Service};
 use crate::core::Identity;
 use crate::output::Level;
 
-/// What is left to the program around it.
+/// An action for the caller.
 #[derive(Debug)]
 pub enum Todo {
-    /// To run a fence agent, whose end `core` wants to hear.
+    /// Run a fence agent, and report its result to `core`.
     Run(Run),
     Kill(u64),
     /// To the group of fencers.
@@ -22,7 +22,7 @@ pub enum Todo {
     },
     Log(Level, String),
     Concluded(Conclusion),
-    /// An answer to a request of the manager itself.
+    /// An answer to a request of the daemon itself.
     Answered {
         client: String,
         message: Document,
@@ -56,7 +56,7 @@ impl FenceService {
         format!("{}{name}", self.own_prefix)
     }
 
-    /// Gives clients their answers, up to the next thing that is left to others.
+    /// Delivers replies to clients until there is an action for the caller.
     pub fn next(&mut self, clients: &mut Clients) -> Option<Todo> {
         while let Some(output) = self.core.poll_output() {
             match output {

@@ -1,7 +1,7 @@
-//! Fencing by watchdog: after `stonith-watchdog-timeout` a lost node counts as off, because its SBD has reset it.
+//! Watchdog fencing: after `stonith-watchdog-timeout`, a lost node is assumed to have self-fenced through SBD.
 //!
-//! Only the node itself knows whether that would be true. Where it would not, Pacemaker ends. We go on, and say so in a
-//! permanent attribute of the node, which the others still have when the node is lost.
+//! Only the node itself knows whether that assumption holds. If it does not, upstream Pacemaker exits. Relevo keeps running
+//! and records the problem in a permanent node attribute, which the other nodes still have when the node is lost.
 
 use cib_model::ClusterOptions;
 use cib_model::iso8601::Moment;
@@ -23,7 +23,7 @@ pub(crate) struct Sbd {
 #[derive(Debug, Clone, Copy)]
 pub(super) enum Wait {
     Ms(u64),
-    /// A negative value: twice the time of SBD.
+    /// A negative value: twice SBD's watchdog timeout.
     Automatic,
 }
 

@@ -15,7 +15,7 @@ use crate::start_params::Start;
 
 /// Version of the format.
 pub(crate) const FORMAT: u32 = 1;
-/// Times beyond this many seconds or ms are damage.
+/// Times beyond this many seconds or ms indicate corruption.
 const TIME_MAX: u64 = 1 << 50;
 const NS_PER_S: u64 = 1_000_000_000;
 
@@ -26,7 +26,7 @@ pub(crate) struct Head {
     pub program: String,
 }
 
-/// The first line: what the manager began with.
+/// The first line: the initial state.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) struct Beginning {
     pub relevo_recording: u32,
@@ -41,7 +41,7 @@ pub(crate) struct Beginning {
     pub start_state: Option<String>,
     pub action_limit: Option<String>,
     pub processors: usize,
-    /// Agents of the program itself are used.
+    /// Built-in agents are used.
     pub own_agents: bool,
     pub standing: String,
     #[serde(with = "text")]
@@ -58,14 +58,14 @@ pub(crate) struct Beginning {
 pub(crate) enum Line {
     At {
         time: Time,
-        /// It came while wishes of the manager waited.
+        /// The input arrived while outputs were still queued.
         #[serde(default, skip_serializing_if = "std::ops::Not::not")]
         amid: bool,
         input: Box<Input>,
     },
-    /// What the manager wanted.
+    /// An output.
     Wish(String),
-    /// What it told its log. Nobody acts on that, so another program may say it otherwise.
+    /// A log message. Nothing depends on it, so another version may word it differently.
     Log(String),
     /// Why the recording ends here.
     End(String),
@@ -84,7 +84,7 @@ impl From<Now> for Time {
 }
 
 impl Time {
-    /// `None` if no clock says so.
+    /// `None` if the time is out of range.
     pub fn now(self) -> Option<Now> {
         let ns_per_s = i128::from(NS_PER_S);
         let wall_s = i64::try_from(self.1.div_euclid(ns_per_s)).ok()?;
@@ -112,7 +112,7 @@ impl Beginning {
         }
     }
 
-    /// What was on the disk; `None` if nobody can read its standing.
+    /// The stored CIB; `None` if its generation cannot be parsed.
     pub fn state(&self) -> Option<State> {
         let base = self.base.clone().map(std::sync::Arc::new);
         Some(State { cib: self.cib.clone(), standing: Generation::parse(&self.standing)?, base })
@@ -128,8 +128,8 @@ pub(crate) struct KeptOnDisk {
     epochs: Epochs,
 }
 
-/// JSON would need a backslash before each quotation mark of the XML. So the two kinds change places, which is XML just
-/// as well, and to do it again gives the text as it was.
+/// Swaps single and double quotes, so that JSON need not escape the XML's. The result is still valid XML, and swapping again
+/// restores the text.
 fn turned(text: &str) -> String {
     let turn = |c| match c {
         '"' => '\'',

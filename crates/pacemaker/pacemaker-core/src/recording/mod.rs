@@ -1,10 +1,9 @@
-//! What happens to a manager, written down so that the same core can go through it again: `relevo replay`.
+//! Records the core's inputs so that `relevo replay` can run them again.
 //!
-//! A recording is text. The first line has all that the manager began with; then comes a line for each input with its
-//! time, and one in few words for each thing that the manager wanted. The scheduler's decisions are inputs: so a
-//! recording shows what the rest of the manager made of them, also when the scheduler has changed since, and although
-//! the digests of hidden parameters cannot be computed any more. [`Replay`] asks today's scheduler as well, and tells
-//! where it decides otherwise.
+//! A recording is text. The first line holds the initial state. It is followed by a line for each input with its time, and a
+//! summary line for each output. Scheduler results are inputs, so a recording shows how the rest of the core handled them
+//! even if the scheduler has changed since, and although digests of redacted parameters cannot be recomputed. [`Replay`]
+//! also runs the current scheduler and reports where it differs.
 
 pub(crate) mod format;
 mod recorder;

@@ -13,7 +13,7 @@ use crate::recording::secrets::Secrets;
 use crate::recording::text;
 use crate::start_params::Start;
 
-/// All that a manager begins with.
+/// The core's initial state.
 #[derive(Debug, Clone, Copy)]
 pub struct Origin<'a> {
     pub now: Now,
@@ -27,12 +27,13 @@ pub struct Origin<'a> {
 #[derive(Debug)]
 pub struct Recorder {
     pub(super) secrets: Secrets,
-    /// The manager wants nothing more.
+    /// No outputs are queued.
     is_drained: bool,
 }
 
 impl Recorder {
-    /// Begins with its first line. `private` names parameters that agents call private, besides those whose names say it.
+    /// Starts a recording and returns its first line. `private` lists the parameters that agents mark as private, in
+    /// addition to those recognized by name.
     pub fn start(origin: &Origin<'_>, private: BTreeSet<String>) -> (Recorder, String) {
         let mut secrets = Secrets::new(private);
         let Origin { now, identity, config, state, started } = *origin;
@@ -68,7 +69,7 @@ impl Recorder {
         (Recorder { secrets, is_drained: true }, line(&first))
     }
 
-    /// The line of an input; to be called before the manager has it.
+    /// The line of an input; to be called before the daemon has it.
     pub fn input(&mut self, now: Now, input: &Input) -> String {
         let mut input = Box::new(input.clone());
         self.secrets.hide_input(&mut input);
@@ -94,7 +95,7 @@ impl Recorder {
     }
 }
 
-/// None of the types has a map with keys that are no text, which is all that JSON could refuse.
+/// Serialization can fail only for maps with non-string keys, and none of these types has one.
 fn line(content: &impl serde::Serialize) -> String {
     let mut text = serde_json::to_string(content).unwrap_or_default();
     text.push('\n');

@@ -1,4 +1,4 @@
-//! Playing a recording with the manager of today.
+//! Replays a recording against the current core.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
@@ -14,9 +14,9 @@ use crate::recording::format::{Beginning, FORMAT, Head, Line, Time};
 use crate::recording::secrets::{self, Secrets};
 use crate::recording::text;
 
-/// Wishes that are told of a difference.
+/// Maximum outputs shown for a difference.
 const TOLD_MAX: usize = 8;
-/// Times from one input to the next beyond this, in ms, are damage.
+/// A longer gap between two inputs, in ms, indicates corruption.
 const PAUSE_MAX_MS: u64 = 1 << 40;
 
 /// Why a recording cannot be played.
@@ -40,14 +40,14 @@ pub enum Step {
     Input {
         line: usize,
         now: Now,
-        /// `None`: a turn of the manager's loop.
+        /// `None` for an iteration of the daemon's loop.
         text: Option<String>,
-        /// The scheduler of today wants other actions for the same CIB. The manager goes on with those of then.
+        /// The current scheduler computes different actions for the same CIB. The replay continues with the recorded ones.
         otherwise: Option<Difference>,
     },
-    /// What the manager wanted, then as now.
+    /// An output that matches the recording.
     Wish(String),
-    /// What it tells its log now.
+    /// A log message of the current core.
     Log(String),
     End(Ending),
 }
@@ -57,20 +57,20 @@ pub enum Step {
 pub enum Ending {
     /// Its last line says why.
     Said(String),
-    /// The manager has ended, or still runs.
+    /// The daemon has ended, or still runs.
     Open,
-    /// In the middle of this line: the manager was killed, or the file was cut.
+    /// In the middle of this line: the daemon was killed, or the file was cut.
     Cut(usize),
-    /// Today's manager acts otherwise.
+    /// The current core behaves differently.
     Differs(Difference),
 }
 
-/// Where today's program acts otherwise.
+/// A point where the current program behaves differently.
 #[derive(Debug, PartialEq, Eq)]
 pub struct Difference {
-    /// Of the recording.
+    /// Line number in the recording.
     pub line: usize,
-    /// What it wanted from there on until the next input, and what it wants now.
+    /// The recorded outputs from there to the next input, and the current ones.
     pub then: Vec<String>,
     pub now: Vec<String>,
 }
@@ -88,7 +88,7 @@ pub struct Replay<'a> {
     utc_offset_s: i32,
     /// What the scheduler was asked.
     asked: BTreeMap<u32, (Document, i64)>,
-    /// Not yet told.
+    /// Steps not yet returned.
     steps: VecDeque<Step>,
     is_lenient: bool,
     is_over: bool,
@@ -96,7 +96,7 @@ pub struct Replay<'a> {
 
 impl<'a> Replay<'a> {
     /// # Errors
-    /// Why it is no recording that this program reads.
+    /// If the text is not a recording that this version can read.
     pub fn new(text: &'a str, agents: OwnAgents) -> Result<Replay<'a>, Problem> {
         let mut lines = text.lines().enumerate().peekable();
         let (_, first) = lines.next().ok_or(Problem::Empty)?;
@@ -127,7 +127,7 @@ impl<'a> Replay<'a> {
         })
     }
 
-    /// Whose recording it is, and by what.
+    /// The node and the program that made the recording.
     pub fn title(&self) -> &str {
         &self.title
     }
@@ -137,21 +137,21 @@ impl<'a> Replay<'a> {
         self.utc_offset_s
     }
 
-    /// The manager as it is now.
+    /// The daemon as it is now.
     pub fn manager(&self) -> &Pacemaker {
         &self.manager
     }
 
-    /// Goes on with the inputs though the manager of today wants something else: for tests, which know what it must do.
+    /// Continues with the inputs even if the current core's outputs differ. For tests that have their own expectations.
     pub fn in_spite_of_differences(mut self) -> Replay<'a> {
         self.is_lenient = true;
         self
     }
 
-    /// Goes on; `None` after the end.
+    /// The next step; `None` after the end.
     ///
     /// # Errors
-    /// Which line is damaged.
+    /// If a line is corrupt.
     pub fn step(&mut self) -> Result<Option<Step>, Problem> {
         while self.steps.is_empty() && !self.is_over {
             self.play_line()?;
@@ -198,7 +198,7 @@ impl<'a> Replay<'a> {
         Ok(())
     }
 
-    /// What the manager wanted then and what it wants now: the same, or the end.
+    /// Compares a recorded output with the current one; a difference ends the replay.
     fn compare(&mut self, line: usize, then: Option<String>, now: Option<String>) {
         if then == now || self.is_lenient {
             return self.steps.extend(now.map(Step::Wish));
@@ -249,7 +249,7 @@ impl<'a> Replay<'a> {
         (then != now).then(|| Difference { line, then: only(&then, &now), now: only(&now, &then) })
     }
 
-    /// The next thing that the manager wants, in words. What it tells its log goes on to the caller.
+    /// The core's next output, as text. Log messages are passed on to the caller.
     fn wish(&mut self) -> Option<String> {
         loop {
             let output = self.manager.poll_output()?;
@@ -269,8 +269,8 @@ impl<'a> Replay<'a> {
     }
 }
 
-/// Results have digests of the parameters that they came about with. Those of hidden ones fit no more, and would look like
-/// a change that needs a restart.
+/// Results carry digests of their parameters. Digests of redacted parameters no longer match, and would look like a change
+/// that needs a restart.
 fn forget_hidden_digests(cib: &mut Document) {
     let root = cib.root_element();
     let holders = || root.descendants().filter(|e| matches!(e.name(), "primitive" | "template"));
@@ -295,7 +295,7 @@ fn forget_hidden_digests(cib: &mut Document) {
     }
 }
 
-/// What a graph wants to have done, pseudo actions aside.
+/// A graph's actions, without pseudo-actions.
 pub(super) fn actions(graph: &Document) -> BTreeSet<String> {
     let real = graph.root_element().descendants().filter(|e| matches!(e.name(), "rsc_op" | "crm_event"));
     let text = |action: xml::Element<'_>| {

@@ -1,7 +1,7 @@
-//! What must not be read in a recording: passwords, keys, and parameters that agents call private.
+//! Redacts passwords, keys, and parameters that agents mark as private from a recording.
 //!
-//! A secret gets a stand-in, the same one wherever it comes up, so that who compares two values finds what the manager
-//! found. Digests of whole documents with secrets cannot be made from the stand-ins; they are left out.
+//! Each secret is replaced by the same placeholder everywhere, so that comparisons give the same result on replay. Digests
+//! of whole documents that contain secrets cannot be derived from the placeholders, and are omitted.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -65,7 +65,7 @@ impl Secrets {
         self.hide_parameters(&mut start.parameters);
     }
 
-    /// Hides what is secret in words that somebody has said.
+    /// Redacts secrets in free text.
     pub fn hide_words(&self, text: &mut String) {
         for (secret, number) in &self.stand_ins {
             if secret.len() >= WORD_BYTES_MIN && text.contains(secret.as_str()) {
@@ -98,7 +98,7 @@ impl Secrets {
             .map(str::to_string)
             .collect();
         for [name, value] in PAIRS {
-            // Whoever changes a pair may leave its name out.
+            // An update of a pair may omit its name.
             let id = || document.attr(node, "id").filter(|_| document.name(node) == NvPair::ELEMENT);
             if document.attr(node, name).or_else(id).is_some_and(|name| self.is_parameter(name)) {
                 secret.push(value.to_string());
@@ -134,7 +134,7 @@ impl Secrets {
                     self.hide(message);
                 }
             }
-            // What cannot be read may say anything; the manager looks for an order in it, which has no parameters then.
+            // Malformed text may contain anything. The core only salvages an action from it, without parameters.
             Input::Unreadable { text, .. } => {
                 *text = crate::malformed::salvage(text).map(|order| order.to_text()).unwrap_or_default();
             }

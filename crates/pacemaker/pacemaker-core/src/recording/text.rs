@@ -1,4 +1,4 @@
-//! Inputs and outputs in few words.
+//! One-line summaries of inputs and outputs.
 
 use executor::{Operation, is_meta};
 use xml::{Document, Element};
@@ -8,7 +8,7 @@ use crate::input::Input;
 use crate::output::{Group, Output};
 use crate::recording::secrets::Secrets;
 
-/// Attributes that say what a message is about, in the order in which they are told.
+/// Attributes that summarize a message, in the order shown.
 const TELLING: [&str; 20] = [
     "crm_task",
     "cib_op",
@@ -31,11 +31,11 @@ const TELLING: [&str; 20] = [
     "on_node",
     "reason",
 ];
-/// Elements of a message that are looked at for them.
+/// How many elements of a message are searched for them.
 const LOOKED_AT: usize = 60;
 /// Longer answers are not looked into: a client has asked for the whole CIB.
 const ANSWER_BYTES_MAX: usize = 32 << 10;
-/// Digits of a message's digest that are told.
+/// Digits of a message's digest that are shown.
 const DIGEST_DIGITS: usize = 8;
 
 /// What a message is about.
@@ -100,7 +100,7 @@ fn pairs(parameters: &[(String, String)]) -> String {
     own.map(|(name, value)| format!(" {name}={value}")).collect()
 }
 
-/// An input in words; `None` for the turns of the manager's loop.
+/// The summary of an input; `None` for iterations of the daemon's loop.
 pub(crate) fn of_input(input: &Input) -> Option<String> {
     let text = match input {
         Input::Timeout | Input::Collected => return None,
@@ -192,7 +192,7 @@ fn of_answer(answer: &Answer, secrets: &mut Secrets) -> String {
     format!("{kind} client {conn} of {service}: {what}")
 }
 
-/// What the manager wants, in words that are the same whenever it wants the same.
+/// The summary of an output. Equal outputs have equal summaries.
 pub(crate) fn of_output(output: &Output, secrets: &mut Secrets) -> String {
     match output {
         Output::Log(line) => {

@@ -1,4 +1,4 @@
-//! Managers on a perfect bus in virtual time, with the real scheduler and scripted agents.
+//! Daemons on a perfect bus in virtual time, with the real scheduler and scripted agents.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 

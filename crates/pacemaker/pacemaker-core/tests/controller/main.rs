@@ -1,7 +1,7 @@
 //! The controller and the executor of whole clusters. Expectations are upstream's behaviour; `tests/twin` checks most of
 //! them on live nodes too.
 
-#![allow(clippy::unwrap_used, reason = "a test says what it expects by panicking")]
+#![allow(clippy::unwrap_used, reason = "tests report failure by panicking")]
 
 mod cluster;
 mod mixed;
