@@ -1,4 +1,4 @@
-//! The kernel's word on the addresses of this host.
+//! Kernel notifications about this host's addresses.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
@@ -84,20 +84,20 @@ fn has_network(index: u32, ip: IpAddr) -> bool {
         && kernel.addresses().is_ok_and(|addresses| addresses.iter().any(covers))
 }
 
-/// How often it is looked whether the network manager still does what it did, in ms. Nobody is woken up for it.
+/// Interval between checks of the network manager's settings, in ms. No timer is set for it.
 const LOOK_MS: u64 = 30_000;
 
-/// What the network manager will do with the floating addresses that are here.
+/// Whether the network manager will remove the local virtual IPs.
 #[derive(Debug, Default)]
 pub struct Network {
-    /// Addresses that were there when it was looked last, and the time for the next look.
+    /// The addresses at the last check, and the time of the next check.
     known: BTreeSet<IpAddr>,
     due_ms: u64,
     told: Option<String>,
 }
 
 impl Network {
-    /// The file because of which one of them will go, if that is another one than before.
+    /// The configuration file that will cause one of them to be removed, if it differs from the last one reported.
     fn news<'a>(
         &mut self,
         now_ms: u64,

@@ -1,4 +1,4 @@
-//! Running the programs of alerts: a few at once, each with an end, and never in the way of the cluster.
+//! Runs alert agents with a concurrency limit and timeouts, so that they never delay the cluster.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -13,9 +13,9 @@ use crate::daemon::Daemon;
 /// First of the poller's tokens for them.
 pub(crate) const FIRST_TOKEN: u64 = 1 << 41;
 const LOG_NAME: &str = "pacemaker-execd";
-/// Programs that run at once. When a thousand resources start, the machine has more to do than to tell of it.
+/// Maximum concurrent alert agents. When a thousand resources start, the starts matter more than their alerts.
 const RUNNING_MAX: usize = 8;
-/// Programs that may wait for their turn; more events are not told.
+/// Maximum queued alerts; further events are dropped.
 const WAITING_MAX: usize = 10_000;
 const SIGKILL: i32 = 9;
 
@@ -48,7 +48,7 @@ impl Alerts {
         self.running.values().map(|running| running.until_ms).min()
     }
 
-    /// Notes whom to call for an event. False: there is no room for it.
+    /// Queues an alert for an event. Returns false if the queue is full.
     fn note(&mut self, alert: &Alert, event: &Event, number: u64) -> bool {
         if self.waiting.len() >= WAITING_MAX {
             return false;
@@ -68,7 +68,7 @@ impl Alerts {
 }
 
 impl Daemon {
-    /// An alert is to tell of an event.
+    /// Runs an alert for an event.
     pub(crate) fn alert(&mut self, alert: &Alert, event: &Event, number: u64) {
         if !self.alerts.note(alert, event, number) {
             let text = "So many alerts wait for their programs that some are not sent";
@@ -84,7 +84,7 @@ impl Daemon {
             for (name, value) in call.environment {
                 spawn = spawn.env(name, value);
             }
-            // As the reference does: a program that only tells something needs no power over the host.
+            // As upstream does: an alert agent needs no root privileges.
             spawn.user = user_id("hacluster")
                 .zip(group_id("haclient"))
                 .filter(|_| rustix::process::geteuid().is_root());
@@ -107,7 +107,7 @@ impl Daemon {
         }
     }
 
-    /// A program has said something, or has ended.
+    /// An alert agent has produced output or exited.
     pub(crate) fn alert_ready(&mut self, token: u64) {
         let Some(running) = self.alerts.running.get_mut(&token) else { return };
         running.child.read_output();

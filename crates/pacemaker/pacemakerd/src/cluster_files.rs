@@ -10,10 +10,10 @@ use sys::accounts::{group_id, user_id};
 const USER: &str = "hacluster";
 const GROUP: &str = "haclient";
 
-/// Makes a directory with all above it; one that is there stays as it is.
+/// Creates a directory and its parents; an existing one is left unchanged.
 ///
 /// # Errors
-/// What the system says.
+/// Any I/O error.
 pub fn directory(path: &Path, mode: u32) -> io::Result<()> {
     if path.is_dir() {
         return Ok(());
@@ -25,17 +25,17 @@ pub fn directory(path: &Path, mode: u32) -> io::Result<()> {
 /// Opens a file to add to it.
 ///
 /// # Errors
-/// What the system says.
+/// Any I/O error.
 pub fn append(path: &Path, mode: u32) -> io::Result<File> {
     let file = OpenOptions::new().create(true).append(true).mode(0o600).open(path)?;
     give(&file, mode)?;
     Ok(file)
 }
 
-/// Puts a file in the place of another one, whole.
+/// Replaces a file atomically.
 ///
 /// # Errors
-/// What the system says; the old one is still there then.
+/// Any I/O error; the old file is then unchanged.
 pub fn replace(path: &Path, mode: u32, content: &[u8]) -> io::Result<()> {
     let mut new = path.as_os_str().to_os_string();
     new.push(".new");
@@ -51,7 +51,7 @@ pub fn replace(path: &Path, mode: u32, content: &[u8]) -> io::Result<()> {
     written
 }
 
-/// Without the right to give files away (or without such a user) they stay ours.
+/// Without permission to change ownership, or if the user does not exist, the owner is unchanged.
 fn give(file: &File, mode: u32) -> io::Result<()> {
     file.set_permissions(Permissions::from_mode(mode))?;
     let _ = fchown(file, user_id(USER), group_id(GROUP));

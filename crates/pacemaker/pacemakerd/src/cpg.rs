@@ -1,5 +1,4 @@
-//! The process groups of the manager: one connection per group, sends in order, retried while the
-//! engine is busy.
+//! The process groups of the daemon: one connection per group, sends in order, retried while Corosync is busy.
 
 use std::collections::VecDeque;
 use std::os::fd::BorrowedFd;
@@ -10,7 +9,7 @@ use corosync_client::{Cpg, CpgEvent, Error, Guarantee, Losses};
 use pacemaker_core::{Group, Members};
 use pacemaker_wire::PeerMessage;
 
-/// Messages that may wait for one group while the engine is busy.
+/// Messages that may wait for one group while Corosync is busy.
 const MAX_QUEUED: usize = 10_000;
 
 /// The name of a group on the ring, with its NUL, and the kind of daemon that its messages are from.
@@ -30,7 +29,7 @@ pub struct Member {
     pub group: Group,
     cpg: Cpg,
     queue: VecDeque<Vec<u8>>,
-    /// How much of the first one the engine has taken.
+    /// How much of the first one Corosync has taken.
     sent: usize,
     counter: u32,
     own_name: String,
@@ -53,7 +52,7 @@ pub enum GroupEvent {
 
 impl Member {
     /// # Errors
-    /// What the engine says.
+    /// Any Corosync error.
     pub fn join(group: Group, own_name: &str) -> Result<Member, Error> {
         let mut cpg = Cpg::open()?;
         cpg.join(facts(group).0, false)?;
@@ -67,7 +66,7 @@ impl Member {
     /// Queues a message for one node (by name) or all.
     ///
     /// # Errors
-    /// [`Error::TryAgain`] when too many wait: the engine is stuck.
+    /// [`Error::TryAgain`] when too many wait: Corosync is stuck.
     pub fn send(&mut self, to: Option<&str>, text: String) -> Result<(), Error> {
         if self.queue.len() >= MAX_QUEUED {
             return Err(Error::TryAgain);
@@ -87,10 +86,10 @@ impl Member {
         self.flush()
     }
 
-    /// Sends what waits, as far as the engine takes it.
+    /// Sends what waits, as far as Corosync takes it.
     ///
     /// # Errors
-    /// What the engine says, but for "try again".
+    /// Any Corosync error except "try again".
     pub fn flush(&mut self) -> Result<(), Error> {
         self.cpg.set_retry(Duration::ZERO);
         while let Some(frame) = self.queue.front() {
@@ -110,17 +109,17 @@ impl Member {
         !self.queue.is_empty()
     }
 
-    /// The next thing that happened.
+    /// The next event.
     ///
     /// # Errors
-    /// What the engine says; the connection is of no more use then.
+    /// Any Corosync error; the connection is then unusable.
     pub fn poll(&mut self) -> Result<Option<GroupEvent>, Error> {
         next(|| self.cpg.poll_event())
     }
 }
 
-/// The next event that means something. `None` only when nothing is left: until then the engine takes us for awake
-/// and does not wake us.
+/// The next relevant event. Returns `None` only when the queue is empty, because until then Corosync assumes that we are
+/// awake and sends no wakeup.
 fn next(mut poll: impl FnMut() -> Result<Option<CpgEvent>, Error>) -> Result<Option<GroupEvent>, Error> {
     while let Some(event) = poll()? {
         if let Some(event) = report(event) {
@@ -130,7 +129,7 @@ fn next(mut poll: impl FnMut() -> Result<Option<CpgEvent>, Error>) -> Result<Opt
     Ok(None)
 }
 
-/// What an event of the group means for the manager, if anything: the quorum service tells of changes of the ring.
+/// Translates a group event, if it is relevant. Ring changes come from the quorum service instead.
 fn report(event: CpgEvent) -> Option<GroupEvent> {
     match event {
         CpgEvent::Message { node, data, .. } => Some(match PeerMessage::decode(&data) {
@@ -147,7 +146,7 @@ fn report(event: CpgEvent) -> Option<GroupEvent> {
 }
 
 #[cfg(test)]
-#[allow(clippy::unwrap_used, reason = "a test says what it expects by panicking")]
+#[allow(clippy::unwrap_used, reason = "tests report failure by panicking")]
 mod tests {
     use corosync_client::RingId;
 

@@ -1,4 +1,4 @@
-//! The daemon's loop around the manager: everything that has a descriptor, in one poller.
+//! The daemon's event loop around the core, with all descriptors in one poller.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::Path;
@@ -48,11 +48,11 @@ const TOKEN_SERVICE: u64 = 30;
 const TOKEN_AGENT: u64 = 1_000;
 /// Signals that ask the node to leave the cluster.
 pub const LEAVE_SIGNALS: &[i32] = &[15, 2];
-/// Outputs carried out in one turn before other inputs are looked at again.
+/// Maximum outputs performed per iteration before other inputs are polled again.
 const MAX_PUMP: usize = 100_000;
-/// How soon a send that the engine did not take is tried again.
+/// How soon a send that Corosync did not take is tried again.
 const RETRY: Duration = Duration::from_millis(1);
-/// Exit status after a fault of our own (EX_SOFTWARE).
+/// Exit status after an internal error (EX_SOFTWARE).
 pub(crate) const EXIT_FAULT: i32 = 70;
 
 /// Why the daemon could not start.
@@ -74,16 +74,16 @@ pub struct Daemon {
     pub(crate) poller: Poller,
     signals: Rc<SignalFd>,
     pub(crate) quorum: Quorum,
-    /// Asks us before the engine ends on somebody's wish.
+    /// Corosync asks through this connection before it honours a shutdown request.
     pub(crate) cfg: Cfg,
     pub(crate) bus: Vec<Member>,
     pub(crate) endpoints: Endpoints,
     pub(crate) manager: Pacemaker,
-    /// What happens to the manager, written down if the administrator wants it.
+    /// The recording of the core's inputs, if enabled.
     recording: Option<Recording>,
     pub(crate) saver: Saver,
     pub(crate) story: EventStore,
-    /// What this node has not seen, until another one is asked for it.
+    /// The gap in this node's event log, until a peer is asked to fill it.
     missed: Option<Gap>,
     pub(crate) runner: Runner,
     pub(crate) fence_agents: Agents,
@@ -99,7 +99,7 @@ pub struct Daemon {
     /// When the node list is to be read again.
     pub(crate) learn_at_ms: Option<u64>,
     pub(crate) exit: Option<i32>,
-    /// The engine is gone.
+    /// Corosync is gone.
     pub(crate) orphan: Option<crate::reconnect::Reconnect>,
 }
 
@@ -114,11 +114,11 @@ pub(crate) fn now() -> Now {
 }
 
 impl Daemon {
-    /// Connects to the engine and opens everything. `signals` must be older than any thread, or a signal
-    /// would end the process instead of being read.
+    /// Connects to Corosync and opens everything. `signals` must be older than any thread, or a signal would end the process
+    /// instead of being read.
     ///
     /// # Errors
-    /// [`StartError`]; an engine that is not there yet may be asked again.
+    /// [`StartError`]; the caller may retry if Corosync is not running yet.
     pub fn connect(verbose: bool, signals: Rc<SignalFd>) -> Result<Daemon, StartError> {
         let local_id = corosync_client::Cpg::open()?.local_node()?;
         let identity = crate::node::identity(local_id)?;
@@ -200,8 +200,8 @@ impl Daemon {
         })
     }
 
-    /// Serves until the node leaves; gives the exit status. A fault of our own ends the manager, whom a supervisor starts
-    /// again, or the whole host if `PCMK_fail_fast` asks for it.
+    /// Runs until the node leaves, and returns the exit status. An internal error terminates the daemon, which a supervisor
+    /// restarts, or the whole host if `PCMK_fail_fast` is set.
     pub fn run(mut self) -> i32 {
         let status = catch_unwind(AssertUnwindSafe(|| self.serve())).unwrap_or(EXIT_FAULT);
         if status == EXIT_FAULT {
@@ -224,7 +224,7 @@ impl Daemon {
         }
     }
 
-    /// Ends the whole host, as `option` asks.
+    /// Self-fences the host, as `option` requires.
     fn end_host(&self, option: &str) {
         if !is_on_host() {
             self.log
@@ -353,7 +353,7 @@ impl Daemon {
                     self.endpoints.make_room(*service, self.manager.copy().text_bytes());
                     for input in self.endpoints.dispatch(*service) {
                         match input {
-                            // Without the engine it cannot be carried out; the connection ends soon.
+                            // Without Corosync it cannot be carried out; the connection ends soon.
                             Input::Request(_) if self.orphan.is_some() => {}
                             Input::Request(request) => self.client_request(request),
                             other => self.tell(other),
@@ -393,8 +393,7 @@ impl Daemon {
         }
     }
 
-    /// The engine must not end below a manager that runs, as with the reference's: `pcs cluster stop`
-    /// is the way.
+    /// As upstream, refuses a Corosync shutdown while Pacemaker runs. Use `pcs cluster stop` instead.
     fn cfg_events(&mut self) {
         loop {
             match self.cfg.poll_event() {
@@ -452,7 +451,7 @@ impl Daemon {
         }
     }
 
-    /// Once, as soon as somebody else is there.
+    /// Requests the missed events once, as soon as a peer is present.
     fn ask_what_was_missed(&mut self, members: &[NodeId]) {
         let other = members.iter().find(|id| **id != self.identity.id);
         if let Some((other, gap)) = other.and_then(|id| Some((*id, self.missed.take()?))) {
@@ -468,7 +467,7 @@ impl Daemon {
         }
     }
 
-    /// Gives a message of a group to the manager.
+    /// Passes a group message to the core.
     fn hand_over(&mut self, group: Group, node: NodeId, from: String, mut content: Document) {
         if group == Group::Cib
             && let Some(user) = self.manager.asks_groups_of(&content)
@@ -503,7 +502,7 @@ impl Daemon {
         self.log.line("pacemaker-schedulerd", level, &text);
     }
 
-    /// Gives the manager an input.
+    /// Passes an input to the core.
     pub(crate) fn tell(&mut self, input: Input) {
         let now = now();
         Recording::go_on(&mut self.recording, |recorder| Some(recorder.input(now, &input)));
@@ -528,7 +527,7 @@ impl Daemon {
         output
     }
 
-    /// Carries out what the manager wants until it wants nothing more.
+    /// Performs the core's outputs until there are none.
     pub(crate) fn pump(&mut self) {
         for _ in 0..MAX_PUMP {
             match self.poll_output() {
@@ -539,7 +538,7 @@ impl Daemon {
     }
 }
 
-/// What the manager has to know of this run and this host.
+/// The core's configuration for this run and host.
 fn facts(settings: &Settings, uuid: String) -> pacemaker_core::Config {
     pacemaker_core::Config {
         uuid,

@@ -1,10 +1,10 @@
-//! What happens to the manager and what it wants, a line each, for whoever sets `PCMK_debug`. Contents stay out of it:
-//! parameters of resources and parts of the configuration may hold passwords.
+//! One debug line per input and output, for `PCMK_debug`. Contents are omitted, because resource parameters and parts of the
+//! configuration may hold passwords.
 
 use pacemaker_core::{Group, Input, Output, Service};
 use xml::Element;
 
-/// A daemon's name, and what to write behind it.
+/// A daemon's name, and the message to log under it.
 type Told = Option<(&'static str, String)>;
 
 const BASED: &str = "pacemaker-based";
@@ -13,7 +13,7 @@ const EXECD: &str = "pacemaker-execd";
 const FENCED: &str = "pacemaker-fenced";
 const SCHEDULERD: &str = "pacemaker-schedulerd";
 
-/// Attributes that name what a message wants, in the languages of the daemons.
+/// The attributes that name a message's operation in each daemon's protocol.
 const OPERATIONS: [&str; 5] = ["cib_op", "crm_task", "st_op", "lrmd_op", "task"];
 
 fn of_group(group: Group) -> &'static str {
@@ -37,12 +37,12 @@ fn of_service(service: Service) -> &'static str {
     }
 }
 
-/// What a message wants; those that do not say it have it in their names.
+/// A message's operation, or else its element name.
 fn operation(message: Element<'_>) -> &str {
     OPERATIONS.iter().find_map(|name| message.attr(name)).unwrap_or(message.name())
 }
 
-/// The line for something that has happened. What comes by in each turn has none.
+/// The line for an input. Inputs that occur in every loop iteration have none.
 pub fn of_input(input: &Input) -> Told {
     let told = match input {
         Input::Connected { service, conn, name, user, .. } => {
@@ -80,10 +80,10 @@ pub fn of_input(input: &Input) -> Told {
     Some(told)
 }
 
-/// The line for something that the manager wants.
+/// The line for an output.
 pub fn of_output(output: &Output) -> Told {
     let told = match output {
-        // What goes to all comes back in its place among the others' messages.
+        // A broadcast is logged when it is delivered, in order with the other nodes' messages.
         Output::Send { group, to: Some(to), text } => {
             (of_group(*group), format!("To {to}: {} bytes", text.len()))
         }

@@ -1,10 +1,9 @@
 //! The CIB on disk: `cib.xml` with `cib.xml.sig`, and a history of `cib-N.raw`.
 //!
-//! A new state is written to a file beside the old one, synchronised and renamed over it, so that at
-//! any moment one complete state is there. The signature is the MD5 that the reference writes. A file of
-//! the reference, or one that was changed by hand, is used only if its signature fits or is not there; what we
-//! wrote proves itself ([`cib::to_file`]). Everything belongs to the reference's user and has its modes, so that
-//! a real Pacemaker can go on with it.
+//! A new state is written to a temporary file, synced and renamed over the old one, so a complete state always exists. The
+//! signature is upstream's MD5 digest. A file written by upstream or edited by hand is used only if its signature matches or
+//! is missing; Relevo's own files are self-verifying ([`cib::to_file`]). Owner and modes are upstream's, so that upstream
+//! Pacemaker can take over the directory.
 
 use std::fs::{self, File, OpenOptions, Permissions};
 use std::io::{self, Write};
@@ -66,10 +65,10 @@ impl Store {
         self.directory.join(name)
     }
 
-    /// Gives the files of earlier releases, and what somebody put there as root, to their owner.
+    /// Fixes the ownership of files from earlier releases, and of files created by root.
     ///
     /// # Errors
-    /// What the file system says.
+    /// Any I/O error.
     pub fn put_right(&self) -> io::Result<()> {
         let (Some((user, group)), true) = (self.owner, self.directory.exists()) else { return Ok(()) };
         chown(&self.directory, Some(user), Some(group))?;
@@ -114,14 +113,14 @@ impl Store {
     /// Numbers of the earlier states, newest first.
     fn history_numbers(&self) -> Vec<u32> {
         let mut numbers: Vec<u32> = self.history().map(|(_, number)| number).collect();
-        // They run in a circle: the newest is the one before the next to be written.
+        // The numbers wrap around: the newest is the one before the next to be written.
         let next = self.next_number();
         numbers.sort_by_key(|number| (next + 2 * HISTORY - 1 - number % HISTORY) % HISTORY);
         numbers
     }
 
-    /// Number of the next earlier state. Whatever damaged `cib.xml` may have damaged the file that tells it; the clock is
-    /// asked only then, since it may have been set back.
+    /// The next history number. Whatever damaged `cib.xml` may also have damaged the counter file. Timestamps are used only
+    /// in that case, since the clock may have been set back.
     fn next_number(&self) -> u32 {
         let text = fs::read_to_string(self.path("cib.last")).unwrap_or_default();
         let told = text.trim().parse::<u32>().ok();
@@ -132,7 +131,7 @@ impl Store {
     /// Writes a state, without its status section; the one before it goes into the history.
     ///
     /// # Errors
-    /// What the file system says; the old state is still there then.
+    /// Any I/O error; the old state is then unchanged.
     pub fn save(&mut self, state: &State) -> io::Result<()> {
         self.make_directory()?;
         self.save_base(state.base.as_ref())?;
@@ -140,15 +139,15 @@ impl Store {
         let (text, digest) = (cib::to_file(&cib, state.standing), cib.digest_on_disk());
         let signature = self.path("cib.xml.sig");
         if fs::read_to_string(&signature).is_ok_and(|old| old.trim() == digest) {
-            // Only the standing is new: the state before would be the same once more.
+            // Only the generation has changed, so a history entry would be a duplicate.
             self.replace("cib.xml", text.as_bytes())?;
             return File::open(&self.directory)?.sync_all();
         }
         let file = self.prepare("cib.xml", text.as_bytes())?;
         self.archive();
         fs::rename(&file, self.path("cib.xml"))?;
-        // Clients wait for their changes to be on the disk, and each file that is synchronised costs as much as the
-        // first one. The state needs no signature to be read again; the real Pacemaker's programs do.
+        // Clients wait for their changes to be durable, and every synced file costs as much as the first. Relevo does not
+        // need the signature to read the state; upstream's programs do.
         self.write_behind("cib.xml.sig", &digest)?;
         File::open(&self.directory)?.sync_all()
     }
@@ -176,10 +175,10 @@ impl Store {
         Ok(())
     }
 
-    /// Keeps what a node had changed when another configuration went on. Only the newest notes remain.
+    /// Archives a node's changes that were superseded by another configuration. Only the newest are kept.
     ///
     /// # Errors
-    /// What the file system says.
+    /// Any I/O error.
     pub fn keep(&self, lost: &Lost) -> io::Result<Note> {
         self.make_directory()?;
         let names =
@@ -250,7 +249,7 @@ impl Store {
         let bytes = fs::read(&path).map_err(|error| ReadError::Io(path.clone(), error))?;
         let read = cib::from_file(&bytes);
         let (cib, standing) = read.map_err(|_| ReadError::Damaged(path.clone()))?;
-        // A missing signature is accepted, as the reference does: somebody put the file there.
+        // A missing signature is accepted, as upstream does: somebody put the file there.
         let signature = fs::read_to_string(self.path(&format!("{name}.sig")));
         if standing.is_none() && signature.is_ok_and(|signature| !cib.has_digest_on_disk(signature.trim())) {
             return Err(ReadError::Signature(path));
@@ -382,7 +381,7 @@ mod tests {
         fs::create_dir_all(&store.directory).unwrap();
         fs::write(store.path("cib.xml"), &text).unwrap();
         fs::write(store.path("cib.xml.sig"), state(4).cib.digest_on_disk()).unwrap();
-        // Nobody but root may give files away; to oneself everybody may.
+        // Only root may change a file's owner, but anybody may set it to themselves.
         let own = fs::metadata(&store.directory).unwrap();
         store.owner = Some((own.uid(), own.gid()));
         store.put_right().unwrap();

@@ -1,4 +1,4 @@
-//! The manager's IPC endpoints.
+//! The daemon's IPC endpoints.
 
 use std::collections::BTreeMap;
 
@@ -30,7 +30,7 @@ pub struct Endpoints(BTreeMap<Service, Server>);
 
 impl Endpoints {
     /// # Errors
-    /// When a name is taken (another manager runs) or cannot be bound.
+    /// When a name is taken (another daemon runs) or cannot be bound.
     pub fn open() -> Result<Endpoints, qb::ServerError> {
         Endpoints::open_some(|_| true)
     }
@@ -65,8 +65,7 @@ impl Endpoints {
         self.0.iter().map(|(service, server)| (*service, server))
     }
 
-    /// Who connects from now on to ask for a CIB of so many bytes can take it as it is. It gets more room than that, as
-    /// the CIB may grow.
+    /// Sizes the buffers of new connections so that a CIB of this size fits uncompressed, with headroom for growth.
     pub fn make_room(&mut self, service: Service, cib_bytes: usize) {
         let is_asked = matches!(service, Service::CibReadOnly | Service::CibReadWrite | Service::CibShared);
         if let Some(server) = self.0.get_mut(&service).filter(|_| is_asked) {
@@ -97,7 +96,7 @@ impl Endpoints {
                         message: Document::parse(&message.text).ok(),
                         groups: None,
                     })),
-                    // What cannot be read cannot be answered either: this client is of no use.
+                    // A malformed request cannot be answered, so disconnect the client.
                     Err(_) => server.disconnect(conn),
                 },
             }

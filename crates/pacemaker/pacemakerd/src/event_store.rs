@@ -1,5 +1,5 @@
-//! Keeps the cluster's story in a file, for weeks and in bounded space. A thread of its own writes, and a disk that is full or
-//! slow is no matter of the manager: what it cannot take is missing in the story.
+//! Stores weeks of the event log in bounded space. A separate thread writes it, so a full or slow disk does not affect the
+//! daemon; entries that cannot be written are dropped.
 
 use std::fs::{self, File};
 use std::io::{self, Read, Seek, SeekFrom, Write};
@@ -16,7 +16,7 @@ const FILE: &str = "story.jsonl";
 /// The file before this one.
 const OLD: &str = "story.old.jsonl";
 const DIRECTORY_MODE: u32 = 0o750;
-/// As that of `cib.xml`: access rules hide a part of the configuration, and the story tells of all.
+/// Same mode as `cib.xml`: ACLs hide parts of the configuration, and the event log covers all of it.
 const FILE_MODE: u32 = 0o600;
 /// Size at which another file is begun, in bytes: two of them have some 50,000 entries.
 const FILE_BYTES_MAX: u64 = 4 << 20;
@@ -40,7 +40,7 @@ impl EventStore {
     }
 
     pub fn note(&self, entry: Entry) {
-        // Without room for it the disk has stood still for long, and the entry is lost.
+        // A full queue means that the disk has stalled for a long time; the entry is dropped.
         let _ = self.0.try_send(entry);
     }
 }
@@ -52,21 +52,21 @@ fn write(directory: &Path, waiting: &Receiver<Entry>) {
         let text: String = lines.map(|entry| entry.to_line() + "\n").collect();
         let written = add(directory, &mut file, &text);
         if written.is_err() {
-            // It is opened anew, and an unfinished line is ended then.
+            // It is opened again, and an unfinished line is ended then.
             file = None;
         }
     }
 }
 
-/// What it took to notice the loss of a node. It is asked for here, as the manager has better things to do then.
+/// Adds the time that it took to detect a node's loss. It is queried here to keep the main thread free during recovery.
 fn with_interruption(mut entry: Entry) -> Entry {
-    // What another node has told afterwards has the time that was measured there.
+    // An entry received later from a peer already has the time measured there.
     if !entry.is_late
         && let Event::Lost { noticed_after_ms, .. } = &mut entry.event
     {
         let told =
             Cmap::open_map(Map::Statistics).and_then(|mut map| map.find("stats.relevo.interruption_ms"));
-        // An engine of another kind does not know it.
+        // Other Corosync implementations do not provide it.
         *noticed_after_ms = told.ok().flatten().and_then(|value| value.as_u64());
     }
     entry
@@ -103,7 +103,7 @@ fn open(directory: &Path, path: &PathBuf) -> io::Result<File> {
 }
 
 #[cfg(test)]
-#[allow(clippy::unwrap_used, reason = "a test says what it expects by panicking")]
+#[allow(clippy::unwrap_used, reason = "tests report failure by panicking")]
 mod tests {
     use super::*;
 

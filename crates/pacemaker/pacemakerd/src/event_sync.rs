@@ -1,4 +1,4 @@
-//! What happened in the cluster while this node was away: the first of the others tells it, so that all have the same story.
+//! Fetches the events that this node missed from the first of its peers, so that all nodes have the same event log.
 
 use std::fs::File;
 use std::io::{BufRead, BufReader, Seek, SeekFrom};
@@ -8,12 +8,12 @@ use base::NodeId;
 use event_log::{Entry, Event};
 use xml::{Document, Element};
 
-/// Kind of these messages. Real Pacemakers pass over what they do not know.
+/// Task name of these messages. Upstream Pacemaker ignores unknown tasks.
 const TASK: &str = "relevo_story";
 /// How much of the end of the file is looked at, in bytes: some 1,000 entries.
 const LATEST_BYTES: u64 = 128 << 10;
 
-/// From the last entry of an earlier manager to the start of this one, in ms since 1970.
+/// From the last entry of an earlier daemon to the start of this one, in ms since 1970.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Gap {
     pub since_ms: i64,
@@ -47,9 +47,9 @@ impl Gap {
 
 /// What is to be done with a message of this kind.
 pub enum Told {
-    /// To be sent to who has asked.
+    /// Send this to the requester.
     Answer(String),
-    /// To be written into our own story.
+    /// Append these to the local event log.
     Entries(Vec<Entry>),
 }
 
@@ -83,13 +83,13 @@ fn latest(file: &Path) -> Vec<Entry> {
         Ok::<File, std::io::Error>(file)
     };
     let Ok(file) = open() else { return Vec::new() };
-    // Of the first line only the end may be there; it is no entry then.
+    // The first line may be partial, and is then skipped.
     let lines = BufReader::new(file).split(b'\n').map_while(Result::ok);
     lines.filter_map(|line| Entry::read(std::str::from_utf8(&line).ok()?)).collect()
 }
 
 #[cfg(test)]
-#[allow(clippy::unwrap_used, reason = "a test says what it expects by panicking")]
+#[allow(clippy::unwrap_used, reason = "tests report failure by panicking")]
 mod tests {
     use super::*;
 

@@ -1,5 +1,5 @@
-//! When this node has lost the other one of two, while the manager is away: a file below `/run`, as the turns end with the
-//! host at the latest.
+//! Persists the fence race state across a daemon restart. The file is below `/run`, because the state must not survive a
+//! reboot.
 
 use std::fs;
 use std::io;
@@ -9,10 +9,10 @@ use controller::FenceRace;
 use xml::Document;
 
 pub const FILE: &str = "/run/relevo/turns.xml";
-/// Version of the file's format: a manager that takes the place of another one on a running node reads it.
+/// Version of the file format. A newer daemon reads the file after an in-place upgrade.
 const FORMAT: &str = "1";
 
-/// Reads what an earlier manager of this node has left.
+/// Reads what an earlier daemon of this node has left.
 pub fn read(file: &Path) -> Option<FenceRace> {
     let doc = Document::parse(&fs::read_to_string(file).ok()?).ok()?;
     let root = doc.root_element();
@@ -27,10 +27,10 @@ pub fn read(file: &Path) -> Option<FenceRace> {
     })
 }
 
-/// Keeps the turns from now on, or forgets them.
+/// Saves the state, or discards it.
 ///
 /// # Errors
-/// What the system says.
+/// Any I/O error.
 pub fn keep(file: &Path, turns: Option<FenceRace>) -> io::Result<()> {
     let Some(turns) = turns else {
         return match fs::remove_file(file) {

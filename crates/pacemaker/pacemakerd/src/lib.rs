@@ -1,8 +1,7 @@
-//! The manager daemon: the manager ([`pacemaker_core::Pacemaker`]) with its sockets, files and processes.
+//! The Pacemaker daemon: the core ([`pacemaker_core::Pacemaker`]) with its sockets, files and processes.
 //!
-//! Read [`daemon::Daemon`] first: one thread, one poller. Every input (a client's request, a message
-//! from another node, an agent's end, a timer) is handled to its end; what the manager wants is then
-//! carried out until there is nothing left (`outputs.rs`).
+//! Start with [`daemon::Daemon`]: one thread, one poller. Each input (a client request, a peer message, an agent exit, a
+//! timer) is handled to completion, and then all of the core's outputs are performed (`outputs.rs`).
 
 mod addresses;
 mod alerts;
@@ -44,11 +43,11 @@ const EXIT_FATAL: i32 = 100;
 const UMASK: u32 = 0o026;
 /// The working directory, where core dumps go.
 const CORE_DIRECTORY: &str = "/var/lib/pacemaker/cores";
-/// How long a start waits for the engine, and how often it asks.
+/// How long a start waits for Corosync, and how often it asks.
 const ENGINE_WAIT: Duration = Duration::from_secs(30);
 const ENGINE_POLL: Duration = Duration::from_millis(20);
 
-/// The manager: runs until it is told to leave.
+/// Runs the daemon until it is told to shut down.
 pub fn run(verbose: bool) -> i32 {
     sys::signal::ignore_sigpipe();
     let signals = match sys::signal::SignalFd::new(daemon::LEAVE_SIGNALS) {
@@ -71,7 +70,7 @@ pub fn run(verbose: bool) -> i32 {
     loop {
         match daemon::Daemon::connect(verbose, signals.clone()) {
             Ok(daemon) => match daemon.run() {
-                // As after a crash of this daemon: what runs is found and taken over.
+                // As after a crash of this daemon, running resources are probed and adopted.
                 reconnect::ENGINE_IS_BACK => start = std::time::Instant::now(),
                 status => {
                     if status == EXIT_FATAL {
@@ -108,7 +107,8 @@ fn prepare_process() {
     }
 }
 
-/// This manager ends for good, and what it ran is for others. As long as its engine is in the ring they wait for it.
+/// This daemon is exiting permanently and its resources must move. The other nodes wait for it as long as its Corosync is in
+/// the ring.
 fn stop_corosync() {
     let ended = corosync_client::Cfg::open()
         .and_then(|mut cfg| cfg.try_shutdown(corosync_client::ShutdownKind::Immediate));

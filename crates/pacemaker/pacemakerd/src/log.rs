@@ -1,5 +1,5 @@
-//! Log lines in the reference's form: all of them into a file, what matters to everybody also to the system's log.
-//! A thread of its own writes them, so that a slow disk delays nothing else.
+//! Logging in upstream's format: every line goes to a file, and important ones also to syslog. A separate thread writes
+//! them, so that a slow disk delays nothing else.
 
 use std::fs::File;
 use std::io::Write;
@@ -15,8 +15,7 @@ use crate::settings::Settings;
 
 /// Lines that may wait for the disk; more are dropped.
 const MAX_QUEUED: usize = 4_096;
-/// After a line the writer lets so much time pass: those that come meanwhile are written together, and who logs them need
-/// not wake it for each.
+/// The writer pauses this long after a line, so that further lines are batched and need not wake it.
 const PAUSE: Duration = Duration::from_millis(1);
 const SYSTEM_LOG: &str = "/dev/log";
 const FILE_MODE: u32 = 0o660;
@@ -37,7 +36,7 @@ pub struct Log {
     settings: Arc<Settings>,
     /// Lines up to this number go to the system's log, under this facility.
     system: Option<(u8, u8)>,
-    /// Somebody wants to see debug messages, at least those of one daemon.
+    /// Debug logging is enabled for at least one daemon.
     has_debug: bool,
 }
 
@@ -80,7 +79,7 @@ impl Log {
         }
     }
 
-    /// A debug message under a daemon's name. It is put together only if somebody wants to see such messages.
+    /// Logs a debug message under a daemon's name. It is formatted only if debug logging is enabled.
     pub fn debug(&self, line: impl FnOnce() -> Option<(&'static str, String)>) {
         if self.has_debug
             && let Some((daemon, text)) = line()
@@ -112,13 +111,13 @@ fn write(settings: &Settings, lines: &Receiver<Line>) {
             text.push_str(line.file.as_deref().unwrap_or_default());
             let Some(line) = &line.system else { continue };
             let send = |socket: &UnixDatagram| socket.send(line.as_bytes()).is_ok();
-            // Who listens there may have been started anew, or is not there at all.
+            // The syslog daemon may have restarted, or may not be running.
             if !system.as_ref().is_some_and(send) && std::mem::take(&mut may_connect) {
                 system = connect().ok().filter(send);
             }
         }
         if let Some(file) = file.as_mut() {
-            // A full disk: there is nowhere to tell it.
+            // A write error, such as a full disk, cannot be reported anywhere.
             let _ = file.write_all(text.as_bytes());
         }
         std::thread::sleep(PAUSE);

@@ -1,4 +1,4 @@
-//! What the engine knows of this node and the cluster.
+//! What Corosync knows of this node and the cluster.
 
 use std::net::IpAddr;
 use std::path::Path;
@@ -10,7 +10,7 @@ use pacemaker_core::{Identity, Input};
 
 use crate::daemon::Daemon;
 
-/// Where the engine keeps its files unless `system.state_dir` says otherwise.
+/// Where Corosync keeps its files unless `system.state_dir` says otherwise.
 const STATE_DIRECTORY: &str = "/var/lib/corosync";
 /// Most links of a node.
 const MAX_LINKS: usize = 8;
@@ -19,10 +19,10 @@ const MAX_NODES: usize = 384;
 /// How long after a change of the membership the node list is read again.
 const LEARN_AFTER_MS: u64 = 300;
 
-/// Asks the engine.
+/// Asks Corosync.
 ///
 /// # Errors
-/// When the engine does not answer.
+/// When Corosync does not answer.
 pub fn identity(local_id: NodeId) -> Result<Identity, Error> {
     let mut cmap = Cmap::open()?;
     let mut text = |key: &str| -> Result<Option<String>, Error> {
@@ -41,7 +41,7 @@ pub fn identity(local_id: NodeId) -> Result<Identity, Error> {
         };
         let name = match text("name")? {
             Some(name) => Some(name),
-            // An address is no name; a host name in its place is.
+            // An IP address cannot serve as the node name, but a host name can.
             None => text("ring0_addr")?.filter(|addr| addr.parse::<std::net::IpAddr>().is_err()),
         };
         let id = u32::try_from(id).unwrap_or(0);
@@ -53,8 +53,8 @@ pub fn identity(local_id: NodeId) -> Result<Identity, Error> {
     Ok(Identity { id: local_id, name, cluster_name, nodes })
 }
 
-/// Since when the engine's present ring has stood, in ms of the monotonic clock: the engine stores the ring's number as it
-/// forms it, ours and the reference's alike.
+/// When Corosync's current ring formed, in ms of the monotonic clock. Both Relevo's and upstream's Corosync store the ring
+/// id at that moment.
 pub fn ring_since_ms(id: NodeId, now_ms: u64) -> Option<u64> {
     let configured = Cmap::open().and_then(|mut cmap| cmap.find("system.state_dir")).ok().flatten();
     let directory = configured.as_ref().and_then(|value| value.as_str()).unwrap_or(STATE_DIRECTORY);
@@ -70,7 +70,7 @@ pub fn addresses(cfg: &mut Cfg, identity: &Identity) -> Vec<(IpAddr, String)> {
     for (index, (id, name)) in identity.nodes.iter().enumerate() {
         let mut own = cfg.node_addresses(*id).unwrap_or_default();
         if own.is_empty() {
-            // The engine speaks only of nodes that it reaches. A node is configured before it is there.
+            // Corosync reports only nodes that it can reach, and a node is configured before it joins.
             own = configured_addresses(index);
         }
         found.extend(own.into_iter().map(|ip| (ip, name.clone())));
@@ -89,8 +89,8 @@ fn configured_addresses(index: usize) -> Vec<IpAddr> {
 }
 
 impl Daemon {
-    /// The membership has changed: nodes may have been added to the cluster, or taken out of it. To ask the engine takes
-    /// longer than a decision about a lost node, so it is done afterwards, unless somebody unknown is there.
+    /// The membership has changed, so nodes may have been added or removed. Querying Corosync takes longer than scheduling
+    /// recovery from a lost node, so it is deferred unless a member is unknown.
     pub(crate) fn note_members(&mut self, members: &[NodeId]) {
         let is_known = |id: &NodeId| self.identity.nodes.iter().any(|(known, _)| known == id);
         if members.iter().all(is_known) {

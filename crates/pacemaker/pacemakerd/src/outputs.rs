@@ -1,4 +1,4 @@
-//! Carrying out what the manager wants.
+//! Performs the core's outputs.
 
 use std::path::Path;
 
@@ -11,9 +11,9 @@ use crate::daemon::{Daemon, EXIT_FAULT};
 use crate::settings::{EMERGENCY_KEYS, end_host, is_on_host};
 use crate::{attributes, fence_race, sbd, start_params};
 
-/// How long a leaving node waits for its last words to be sent, in ms.
+/// How long an exiting node waits for its last messages to be sent, in ms.
 const LEAVE_GRACE_MS: u64 = 300;
-/// Exit status that asks the supervisor not to start the manager again.
+/// Exit status that asks the supervisor not to start the daemon again.
 const EXIT_FATAL: i32 = 100;
 /// Lines of an agent's output that go into the log.
 const MAX_LOGGED_LINES: usize = 200;
@@ -104,7 +104,7 @@ impl Daemon {
         }
     }
 
-    /// What an agent has said: a failure's words matter to everybody, others to those who look for them.
+    /// Logs an agent's output: prominently after a failure, otherwise at a lower level.
     fn log_output(&self, ended: &Ended) {
         let failed = ended.finish.rc != 0;
         let errors = if failed { Level::Notice } else { Level::Info };

@@ -1,5 +1,5 @@
-//! The inputs of decisions on disk: `pe-input-N.bz2`, and `pe-warn-N.bz2` and `pe-error-N.bz2` for those that came with
-//! warnings or errors. They are what `crm_simulate -x` and `crm history` replay. A thread of its own packs and writes them.
+//! Saved scheduler inputs: `pe-input-N.bz2`, or `pe-warn-N.bz2` and `pe-error-N.bz2` for runs with warnings or errors.
+//! `crm_simulate -x` and `crm history` replay them. A separate thread compresses and writes them.
 
 use std::io::Write;
 use std::os::unix::fs::PermissionsExt;
@@ -19,12 +19,12 @@ const MAX_WAITING: usize = 8;
 /// An input is the whole CIB, so users whom ACLs restrict must not read it, although they are in the cluster's group.
 const DIRECTORY_MODE: u32 = 0o700;
 const FILE_MODE: u32 = 0o600;
-/// How hard to pack, 1 to 9: as the reference does.
+/// Compression level, 1 to 9 (as upstream).
 const PACKING: u32 = 5;
-/// To pack a large input takes the processor for seconds: whoever has something to do for the cluster goes first.
+/// Compressing a large input takes seconds of CPU time, and cluster work has priority.
 const NICE: i32 = 10;
 
-/// A row of files with numbers of its own.
+/// A separately numbered series of files.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Series {
     Input,
@@ -83,19 +83,19 @@ impl Inputs {
         let (jobs, inbox) = sync_channel::<Job>(MAX_WAITING);
         let place = directory.clone();
         std::thread::spawn(move || {
-            // Without it the files are as good.
+            // A failure does not affect the files.
             let _ = sys::memory::set_nice(NICE);
             // Earlier inputs may be readable by the group. A missing directory is created with the first input.
             let _ = std::fs::set_permissions(&place, std::fs::Permissions::from_mode(DIRECTORY_MODE));
             while let Ok(job) = inbox.recv() {
-                // A disk that is full: the name in the log leads to nothing then, and the cluster goes on.
+                // If the disk is full, the logged file name does not exist, and the cluster continues.
                 let _ = write(&place, &job);
             }
         });
         Inputs { directory, jobs, next: [None; 3], last: None }
     }
 
-    /// Keeps an input; gives its file, if it is kept.
+    /// Keeps an input; returns its file, if it is kept.
     pub fn keep(&mut self, cib: &Arc<Document>, now_s: i64, series: Series, most: i64) -> Option<PathBuf> {
         let version = ["admin_epoch", "epoch", "num_updates"]
             .map(|name| cib.attr(cib.root(), name).unwrap_or("").to_string());
@@ -115,7 +115,7 @@ impl Inputs {
         let number = slot.unwrap_or_else(|| last_number(&self.directory, series));
         let next = if most > 0 && i64::from(number) + 1 >= most { 0 } else { number.wrapping_add(1) };
         let job = Job { cib: cib.clone(), now_s, series, number, next };
-        // The disk is slower than the decisions: the cluster does not wait for it.
+        // The disk cannot keep up with the scheduler, and the cluster does not wait for it.
         self.jobs.try_send(job).ok()?;
         *slot = Some(next);
         Some(file(&self.directory, series, number))
@@ -192,7 +192,7 @@ mod tests {
         assert_eq!(kept.attr(kept.root(), "execution-date"), Some("77"));
         assert_eq!(kept.attr(kept.root(), "num_updates"), Some("3"));
 
-        // Another manager goes on where this one has stopped.
+        // Another daemon goes on where this one has stopped.
         let next = Inputs::start(&directory).keep(&cib(9), 78, Series::Input, 2);
         assert_eq!(next, Some(directory.join("pe-input-1.bz2")));
         until_last(&directory, "pe-input", "0");

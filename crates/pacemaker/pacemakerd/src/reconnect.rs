@@ -1,25 +1,25 @@
-//! The engine is gone. What the manager does then is its own business (`pacemaker_core::Input::CorosyncGone`); the daemon looks for
-//! the engine, and begins anew with it when it is back in time.
+//! Reconnects to Corosync. The core handles the loss itself (`pacemaker_core::Input::CorosyncGone`); the daemon polls for
+//! Corosync, and starts over if it returns in time.
 
 use pacemaker_core::{ENGINE_WAIT_MS, Input};
 use sys::child::{Child, Spawn};
 
 use crate::daemon::Daemon;
 
-/// Status of [`Daemon::run`] when the daemon is to begin anew.
+/// Status of [`Daemon::run`] when the daemon is to begin again.
 pub const ENGINE_IS_BACK: i32 = -1;
-/// Exit status when the resources were stopped because the engine did not come back (CRM_EX_DISCONNECT).
+/// Exit status when the resources were stopped because Corosync did not come back (CRM_EX_DISCONNECT).
 const EXIT_DISCONNECTED: i32 = 102;
-/// Pause between two looks for the engine, in ms.
+/// Interval between connection attempts, in ms.
 const LOOK_EVERY_MS: u64 = 20;
 
-/// State of a daemon without an engine.
+/// State of a daemon without Corosync.
 pub(crate) struct Reconnect {
-    /// `None`: its engine is of no use any more.
+    /// `None` once reconnecting has been given up.
     next_look_ms: Option<u64>,
     /// Status with which the daemon ends when everything is stopped.
     exit: i32,
-    /// The service manager's command that starts the engine.
+    /// The service manager's command that starts Corosync.
     starter: Option<Child>,
 }
 
@@ -39,14 +39,15 @@ impl Daemon {
              back within {ENGINE_WAIT_MS} ms"
         );
         self.log.error("pacemakerd", &text);
-        // A service manager starts it with this daemon, which does not end. Without one it must come back by itself.
+        // A service manager starts Corosync along with this daemon, which does not exit here. Without one, Corosync must
+        // return by itself.
         let starter = Spawn::new("systemctl").arg("start").arg("corosync").start().ok();
         let next_look_ms = Some(sys::clock::monotonic_ms());
         self.disconnect(Reconnect { next_look_ms, exit: EXIT_DISCONNECTED, starter });
         self.tell(Input::CorosyncGone);
     }
 
-    /// Leaves the others for good: everything that runs here is stopped, then the daemon ends with this status.
+    /// Leaves the cluster permanently: stops all local resources, then exits with this status.
     pub(crate) fn part_from_others(&mut self, exit: i32) {
         if self.exit.is_some() || self.orphan.is_some() {
             return;
@@ -56,7 +57,7 @@ impl Daemon {
     }
 
     fn disconnect(&mut self, orphan: Reconnect) {
-        // Closed connections would be reported for ever.
+        // Closed connections would be reported forever.
         let _ = self.poller.remove(self.quorum.fd());
         let _ = self.poller.remove(self.cfg.fd());
         self.bus.clear();
@@ -68,7 +69,7 @@ impl Daemon {
         if orphan.starter.as_mut().is_some_and(|child| !matches!(child.try_wait(), Ok(None))) {
             orphan.starter = None;
         }
-        // Who has begun to stop everything does not turn back. The starter is looked after all the same.
+        // Once the daemon has begun to stop everything, it does not reconnect. The start command is still reaped.
         orphan.next_look_ms =
             Some(now_ms + LOOK_EVERY_MS).filter(|_| orphan.starter.is_some() || !self.manager.gives_up());
         if !self.manager.gives_up() && corosync_client::Cpg::open().is_ok() {

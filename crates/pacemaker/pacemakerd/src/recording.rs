@@ -1,5 +1,5 @@
-//! Writes down what happens to the manager, if `PCMK_record` asks for it. A thread of its own writes, and whatever ends
-//! the recording, a full disk for one, is no matter of the manager.
+//! Records the core's inputs and outputs if `PCMK_record` is set. A separate thread writes, and a failure of the recording,
+//! such as a full disk, does not affect the daemon.
 
 use std::collections::BTreeSet;
 use std::fs::{self, File, OpenOptions};
@@ -18,7 +18,7 @@ use crate::settings::Settings;
 
 const DIRECTORY: &str = "/var/log/pacemaker";
 const FILE: &str = "recording";
-/// What the recording of the manager before this one is called then.
+/// File name of the previous daemon's recording.
 const OLD: &str = "recording.old";
 const DIRECTORY_MODE: u32 = 0o770;
 const FILE_MODE: u32 = 0o600;
@@ -27,12 +27,12 @@ const LIMIT_MB: u64 = 100;
 const MB: u64 = 1_000_000;
 /// What may wait for the disk, in bytes; with more the recording ends.
 const WAITING_BYTES_MAX: usize = 32 << 20;
-/// Where agents are that may call parameters private, and how much of them is read.
+/// Where to search for agents with private parameters, and how much of each is read.
 const AGENTS: &str = "/usr/lib/ocf/resource.d";
 const AGENTS_MAX: usize = 2_000;
 const AGENT_BYTES_MAX: u64 = 1 << 20;
 
-/// A recording that goes on.
+/// An active recording.
 pub struct Recording {
     recorder: Recorder,
     lines: Sender<String>,
@@ -89,7 +89,7 @@ impl Recording {
         }
     }
 
-    /// False: that was all.
+    /// Returns false if the recording has ended.
     fn write(&mut self, line: String) -> bool {
         let (bytes, limit_mb) = (line.len(), self.limit_mb);
         let reason = if bytes as u64 > self.left_bytes {

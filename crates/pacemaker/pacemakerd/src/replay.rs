@@ -1,4 +1,4 @@
-//! `relevo replay`: plays a recording of a manager with the manager of this program, and tells what happened.
+//! `relevo replay`: replays a recording against this program's core, and prints what happened.
 
 use std::ffi::OsString;
 use std::io::{self, BufWriter, Write};
@@ -13,7 +13,7 @@ use runner::own_agents;
 const EXIT_USAGE: i32 = 64;
 const EXIT_DATA: i32 = 65;
 const EXIT_NO_INPUT: i32 = 66;
-/// Today's program acts otherwise.
+/// The current program behaves differently.
 const EXIT_DIFFERS: i32 = 1;
 const USAGE: &str = "relevo replay: what has happened to a manager, and whether this program would do the same\n\n\
     Usage: relevo replay FILE\n\n\
@@ -43,7 +43,7 @@ pub fn main(args: Vec<OsString>) -> i32 {
     };
     let mut out = BufWriter::new(sys::console::Stdout);
     let ended = text_of(&bytes).and_then(|text| play(text, &mut out));
-    // Whoever reads may have seen enough.
+    // The reader may have closed the pipe.
     let _ = out.flush();
     match ended {
         Ok(status) => status,
@@ -61,12 +61,12 @@ fn text_of(bytes: &[u8]) -> Result<&str, String> {
     })
 }
 
-/// Tells the story; gives the exit status.
+/// Prints the replay and returns the exit status.
 fn play(text: &str, out: &mut impl Write) -> Result<i32, String> {
     let mut replay = Replay::new(text, own_agents()).map_err(|problem| problem.to_string())?;
     let _ = writeln!(out, "{}", replay.title());
     let (mut inputs, mut others) = (0, 0);
-    // A turn of the loop is told if something comes of it.
+    // A loop iteration is printed only if it produces output.
     let mut untold = None;
     let ending = loop {
         let step = replay.step().map_err(|problem| problem.to_string())?;

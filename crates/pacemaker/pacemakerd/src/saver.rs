@@ -1,4 +1,4 @@
-//! The CIB on its way to disk and back: written by a thread of its own, read once at the start.
+//! Loads the CIB at startup, and saves it on a separate thread.
 
 use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, channel};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -18,10 +18,10 @@ const CIB_DIRECTORY: &str = "/var/lib/pacemaker/cib";
 const LOG_NAME: &str = "pacemaker-based";
 /// How often a state that could not be written is tried again.
 const RETRY: Duration = Duration::from_secs(1);
-/// How long clients wait for a disk that refuses to be written. Their changes are made all the same, and a cluster must
-/// be able to move its resources while a disk is full.
+/// How long clients wait when the disk cannot be written. Their changes apply regardless, because a cluster must be able to
+/// move resources while a disk is full.
 const PATIENCE: Duration = Duration::from_secs(5);
-/// How long the end of the manager waits for the last state to be written.
+/// How long the end of the daemon waits for the last state to be written.
 const LAST_WRITE_WAIT: Duration = Duration::from_secs(2);
 
 /// Writes the CIB to disk on a thread of its own. Of the states that wait only the newest is written, so many changes
@@ -39,10 +39,10 @@ enum Job {
     Keep(Box<Lost>),
 }
 
-/// What the thread has to say.
+/// The thread's report.
 #[derive(Debug, Default)]
 struct Told {
-    /// Number of the newest state that was written, or that nobody shall wait for any longer, and what it is.
+    /// Number and description of the newest state that was written or is no longer waited for.
     done: Option<(u64, Kept)>,
     /// Lines for the log: an error or a notice.
     lines: Vec<Result<String, String>>,
@@ -52,7 +52,7 @@ impl Saver {
     /// Reads the state that was written last, and starts the thread that writes the next ones.
     ///
     /// # Errors
-    /// What the kernel says; a state that cannot be read is told in the log only.
+    /// Any system error. An unreadable state is only logged.
     pub fn open(log: &Log) -> Result<(Saver, State), sys::Errno> {
         let owner = accounts::user_id(DAEMON_USER).zip(accounts::group_id(DAEMON_GROUP));
         let store = Store::new(CIB_DIRECTORY, owner);
@@ -230,9 +230,9 @@ fn load(store: &Store, log: &Log) -> State {
     state
 }
 
-/// Somebody has changed the file by hand: the cluster is managed all the same, but no change will be taken.
+/// Logs the errors in a hand-edited file. The cluster is still managed, but no change will be accepted.
 fn tell_faults(log: &Log, cib: &Document) {
-    /// More of them are likely of one cause, and `crm_verify` tells all.
+    /// Further errors probably share a cause, and `crm_verify` lists them all.
     const FAULTS_MAX: usize = 20;
     let Err(faults) = cib::schema::validate(cib) else { return };
     for fault in faults.iter().take(FAULTS_MAX) {
@@ -255,7 +255,7 @@ mod tests {
         Box::new(State { cib, standing: cib::Generation::default(), base: None })
     }
 
-    /// Waits until nobody has to wait for this state any longer; gives the lines for the log.
+    /// Waits until nobody has to wait for this state any longer; returns the lines for the log.
     fn wait(saver: &Saver, number: u64) -> Vec<Result<String, String>> {
         let (mut lines, mut done) = (Vec::new(), 0);
         while done < number {

@@ -81,7 +81,7 @@ pub(crate) fn report_shutdown(manager: &Pacemaker, mut endpoints: Endpoints, log
     if !manager.has_shut_down_cleanly() || !runs() || !is_synchronised().unwrap_or(manager.has_sbd_pinged()) {
         return;
     }
-    // If the file stays, the next start does not wait for sbd, which pings it all the same.
+    // If the file stays, the next start does not wait for sbd, which pings it anyway.
     let _ = fs::remove_file(WATCHER_FILE);
     endpoints.keep_only(Service::Manager);
     log.notice("pacemakerd", "Waiting for SBD to pick up shutdown-complete-state");

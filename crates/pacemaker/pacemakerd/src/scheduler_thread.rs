@@ -1,4 +1,4 @@
-//! The scheduler on a thread of its own: a large decision must not delay messages.
+//! Runs the scheduler on a separate thread, so that a large transition does not delay messages.
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -56,7 +56,7 @@ impl SchedulerThread {
         Ok(SchedulerThread { questions, answers, wake })
     }
 
-    /// Asks; `false` when the worker is gone.
+    /// Requests a scheduler run; `false` if the worker is gone.
     pub fn ask(&self, id: u32, cib: Document, now_s: i64) -> bool {
         self.questions.send(Question { id, cib, now_s }).is_ok()
     }
@@ -70,7 +70,7 @@ impl SchedulerThread {
     }
 }
 
-/// A fault of the scheduler must not take the manager with it: it becomes an error.
+/// A scheduler bug must not crash the daemon, so it is turned into an error.
 fn decide(question: Question, inputs: &mut Inputs) -> Decision {
     let Question { id, cib, now_s } = question;
     let cib = Arc::new(cib);

@@ -1,4 +1,4 @@
-//! The scheduler's interface as the manager uses it.
+//! The scheduler's interface as the daemon uses it.
 
 use std::sync::Arc;
 
@@ -8,21 +8,21 @@ use xml::Document;
 
 use crate::pe_inputs::Series;
 
-/// A decision.
+/// The result of a scheduler run.
 #[derive(Debug)]
 pub struct Answer {
     pub graph: Document,
-    /// When to look again, in ms from now.
+    /// When to recheck, in ms from now.
     pub recheck_ms: Option<u64>,
     /// Whether it came with warnings or errors, and how many inputs of this kind are kept.
     pub series: Series,
     pub most: i64,
 }
 
-/// Decides.
+/// Runs the scheduler.
 ///
 /// # Errors
-/// Why there is no decision.
+/// If the scheduler fails.
 pub fn schedule(cib: Arc<Document>, now_s: i64) -> Result<Answer, scheduler::Error> {
     let options = Options { now_s, zone: Zone::Local(sys::clock::utc_offset_s), ..Options::default() };
     let decision = scheduler::schedule_shared(cib, &options)?;

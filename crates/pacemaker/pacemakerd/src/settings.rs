@@ -7,7 +7,7 @@ use std::path::Path;
 use base::is_true;
 use sys::env_file::assignments;
 
-/// Debian's place and Red Hat's; the first one that names a setting holds.
+/// The Debian and Red Hat locations; the first file that has a setting wins.
 const FILES: [&str; 2] = ["/etc/default/pacemaker", "/etc/sysconfig/pacemaker"];
 const PREFIX: &str = "PCMK_";
 /// Older spelling of the same settings.
@@ -93,7 +93,7 @@ impl Settings {
         self.text("logfacility").unwrap_or("daemon")
     }
 
-    /// Settings that somebody has made and that do nothing here.
+    /// Settings that are set but have no effect in Relevo.
     pub fn without_effect(&self) -> Vec<&str> {
         let names = self.0.keys().filter_map(|name| name.strip_prefix(PREFIX));
         names.filter(|name| !HONOURED.contains(name)).collect()
@@ -161,7 +161,7 @@ pub(crate) fn is_false(text: &str) -> bool {
     matches!(text.to_ascii_lowercase().as_str(), "false" | "no" | "off" | "0" | "n")
 }
 
-/// What to do with the whole host when the manager fails and `PCMK_fail_fast` asks for it.
+/// What to do with the whole host when the daemon fails and `PCMK_fail_fast` asks for it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum PanicAction {
     Reboot,
@@ -189,15 +189,15 @@ pub const EMERGENCY_KEYS: &str = "/proc/sysrq-trigger";
 /// The number that the first process namespace of a kernel has.
 const FIRST_NAMESPACE: &str = "pid:[4026531836]";
 
-/// Whether this process may end the host: in a container that would be somebody else's.
+/// Whether this process may self-fence the host. In a container, the host is not ours to reset.
 pub fn is_on_host() -> bool {
     std::fs::read_link("/proc/self/ns/pid").is_ok_and(|name| name == Path::new(FIRST_NAMESPACE))
 }
 
-/// Ends the host without further ado; comes back only if the kernel refuses.
+/// Self-fences the host immediately; returns only if the kernel refuses.
 ///
 /// # Errors
-/// What the kernel says.
+/// Any I/O error.
 pub fn end_host(action: PanicAction, keys: &Path) -> std::io::Result<()> {
     let key = match action {
         PanicAction::Reboot => "b",

@@ -1,5 +1,5 @@
-//! What resources were started with, while the manager is away: a file for each. The files are below `/run`, so none
-//! outlives the resources, and only root reads them, as there are passwords among the parameters.
+//! Persists start parameters across a daemon restart, one file per resource. The files are below `/run`, so none outlives
+//! its resource, and only root can read them, because parameters include passwords.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -11,10 +11,10 @@ use runner::state_file::{file_of, write};
 use xml::Document;
 
 pub const DIRECTORY: &str = "/run/relevo/started";
-/// Version of the files' format: a manager that takes the place of another one on a running node reads them.
+/// Version of the file format. A newer daemon reads the files after an in-place upgrade.
 const FORMAT: &str = "1";
 
-/// Reads what an earlier manager of this node has left.
+/// Reads what an earlier daemon of this node has left.
 pub fn read_all(directory: &Path) -> BTreeMap<String, Start> {
     let files = fs::read_dir(directory).into_iter().flatten().flatten().map(|file| file.path());
     // The others are files that were never finished.
@@ -25,14 +25,14 @@ pub fn read_all(directory: &Path) -> BTreeMap<String, Start> {
 /// Keeps what a resource is started with from now on.
 ///
 /// # Errors
-/// What the system says; then a restart of the manager forgets it.
+/// Any I/O error; the parameters are then lost when the daemon restarts.
 pub fn keep(directory: &Path, resource: &str, start: &Start) -> io::Result<()> {
     write(&file_of(directory, resource), &written(resource, start))
 }
 
 /// The resource does not run any more.
 pub fn forget(directory: &Path, resource: &str) {
-    // If it stays: the next manager finds the resource stopped, and forgets it then.
+    // If it stays: the next daemon finds the resource stopped, and forgets it then.
     let _ = fs::remove_file(file_of(directory, resource));
 }
 
@@ -88,7 +88,7 @@ mod tests {
         let mode = |path: &Path| fs::metadata(path).unwrap().permissions().mode() & 0o777;
         assert_eq!((mode(&directory), mode(&directory.join("vip.xml"))), (0o700, 0o600));
 
-        // An earlier manager ended in the middle of a file.
+        // An earlier daemon ended in the middle of a file.
         let unfinished =
             fs::read_to_string(directory.join("vip.xml")).unwrap().replace("10.0.0.1", "10.0.0.9");
         fs::write(directory.join(".new"), unfinished).unwrap();

@@ -37,7 +37,7 @@ impl Agents {
         Agents { next_token: TOKEN, surroundings, ..Agents::default() }
     }
 
-    /// Starts an agent; gives its end at once if that is not possible.
+    /// Starts an agent; returns its end at once if that is not possible.
     pub fn start(&mut self, poller: &Poller, order: Run) -> Option<Ended> {
         let refuse = |end| Some(Ended { end, pid: 0, output: String::new(), errors: String::new() });
         let spawn = match self.command(&order) {
@@ -89,7 +89,7 @@ impl Agents {
         Ok(spawn)
     }
 
-    /// Something happened to an agent; gives its end when it has ended.
+    /// Something happened to an agent; returns its end when it has ended.
     pub fn ready(&mut self, poller: &Poller, token: u64) -> Option<(u64, Ended)> {
         let run = *self.tokens.get(&token)?;
         let entry = self.running.get_mut(&run)?;

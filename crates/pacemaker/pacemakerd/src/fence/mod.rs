@@ -1,4 +1,4 @@
-//! Fence agents as processes, and the fencer without a manager.
+//! Fence agents as processes, and the fencer without a daemon.
 
 pub mod agents;
 pub mod standalone;

@@ -1,4 +1,4 @@
-//! `pacemaker-fenced --stand-alone`: a fencer without a manager, whose devices come from `stonith_admin` alone.
+//! `pacemaker-fenced --stand-alone`: a fencer without a daemon, whose devices come from `stonith_admin` alone.
 
 use std::ffi::OsString;
 use std::fs::File;
@@ -26,7 +26,7 @@ const SIGINT: i32 = 2;
 const EXIT_USAGE: i32 = 64;
 const EXIT_FATAL: i32 = 100;
 const EXIT_DISCONNECTED: i32 = 102;
-/// How soon a message that the engine did not take is sent again.
+/// How soon a message that Corosync did not take is sent again.
 const RETRY: Duration = Duration::from_millis(1);
 const USAGE: &str = "pacemaker-fenced: isolates nodes by their fence devices\n\n\
     Usage: pacemaker-fenced --stand-alone [--logfile FILE]…\n\n\
@@ -197,7 +197,7 @@ impl Alone {
         }
     }
 
-    /// Reads the group, and does what the fencer wants, until there is nothing left.
+    /// Reads the group and performs the fencer's outputs until there are none.
     fn pump(&mut self) -> Result<(), corosync_client::Error> {
         loop {
             while let Some(todo) = self.service.next(&mut self.clients) {
@@ -247,7 +247,7 @@ impl Alone {
             sys::err!("{line}");
         }
         for file in &mut self.logs {
-            // A full disk: there is nowhere to tell it.
+            // A write error, such as a full disk, cannot be reported anywhere.
             let _ = file.write_all(line.as_bytes());
         }
     }
