@@ -2,14 +2,14 @@
 
 use crate::{Agent, Operation};
 
-/// Tells an agent's file from the one that an upgrade puts in its place: its inode, time and size.
+/// Identifies an agent's file, to detect upgrades: inode, time and size.
 pub type Stamp = (u64, i64, u64);
 
-/// Agents that are part of the program, as far as the manager has to know them.
+/// The daemon's interface to the built-in agents.
 #[derive(Debug, Clone, Copy)]
 pub struct OwnAgents {
     /// Whether an operation ends at once, without a process.
     pub is_instant: fn(&Operation) -> bool,
-    /// What the agent in the program that stands for this one says of itself.
+    /// The metadata of the built-in agent that replaces this one.
     pub metadata: fn(&Agent) -> Option<String>,
 }

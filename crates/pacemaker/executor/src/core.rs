@@ -1,6 +1,6 @@
 //! Queues, recurrences and deadlines.
 //!
-//! An order, a result or a time that comes costs the same however many resources there are.
+//! The cost of a request, result or timeout does not depend on the number of resources.
 
 use std::collections::{BTreeMap, HashMap, VecDeque};
 
@@ -12,7 +12,7 @@ use crate::timetable::Timetable;
 /// Most operations that wait for one resource.
 const MAX_QUEUED: usize = 256;
 
-/// A wish to the driver.
+/// An action for the driver.
 #[derive(Debug)]
 pub enum Output {
     /// Run the agent; answer with [`Executor::finished`].
@@ -53,7 +53,7 @@ struct Running {
     killed: Option<Kill>,
     /// A result of this call was reported before: it recurs.
     answered: bool,
-    /// It counts among the programs that may run at once.
+    /// It occupies a job slot.
     has_place: bool,
 }
 
@@ -85,7 +85,7 @@ struct Resource {
 }
 
 impl Resource {
-    /// When something has to be done for it, if nobody asks for anything before.
+    /// The resource's next deadline, unless a request arrives first.
     fn next_ms(&self) -> Option<u64> {
         match &self.running {
             // While something runs nothing else can start. That includes a killed agent in uninterruptible sleep: a stop
@@ -103,8 +103,8 @@ impl Resource {
         self.running.is_none() && self.queue.is_empty() && self.recurring.is_empty()
     }
 
-    /// Place in the queue of what may start at this time. What recurs may wait without holding up others; everything
-    /// else keeps its order.
+    /// Queue position of the operation that may start now. Recurring operations may wait without blocking others; all others
+    /// keep their order.
     fn ready(&self, now_ms: u64) -> Option<usize> {
         let mut reachable = self.queue.iter().enumerate();
         reachable
@@ -127,10 +127,10 @@ pub struct Executor {
     /// The resource of each call that runs.
     calls: HashMap<i32, String>,
     timetable: Timetable,
-    /// Programs that may run at once; what recurs does not count, and what needs no program.
+    /// Number of job slots. Recurring operations and those without a process need none.
     places: usize,
     taken: usize,
-    /// Resources that wait for a place.
+    /// Resources that wait for a job slot.
     waiting: VecDeque<String>,
     outputs: VecDeque<Output>,
     last_call: i32,
@@ -193,8 +193,8 @@ impl Executor {
         self.last_call
     }
 
-    /// Takes an operation; gives its call id. What recurs ends before the resource is changed: the manager asks for it
-    /// anew afterwards. When too many wait for this resource it fails at once.
+    /// Queues an operation and returns its call id. Recurring operations are cancelled before the resource is changed; the
+    /// controller requests them again afterwards. Fails immediately if the resource's queue is full.
     pub fn execute(&mut self, now_ms: u64, wall_s: i64, operation: Operation) -> i32 {
         let id = operation.resource.clone();
         let call_id = self.next_call();
@@ -223,8 +223,8 @@ impl Executor {
         call_id
     }
 
-    /// What recurs and has no result yet is asked for again with each decision. An agent that takes its time would never
-    /// come to an end if it were begun anew for that: its result answers the newest order.
+    /// Every transition requests a recurring operation again until it has a result. A slow agent would never finish if it
+    /// were restarted each time, so its result answers the latest request.
     fn join_first_run(&mut self, operation: &Operation) -> Option<i32> {
         let is_it = |old: &Operation| {
             same(old, operation) && old.parameters == operation.parameters && old.agent == operation.agent
@@ -262,8 +262,8 @@ impl Executor {
         self.settle(resource);
     }
 
-    /// Ends the recurring operations that fit: those that wait, those that are due later, and the one that runs. Who
-    /// still waits for the first result of one is told that there will be none.
+    /// Cancels the matching recurring operations, whether queued, scheduled or running. A caller that still awaits the first
+    /// result is told that there will be none.
     fn end_recurring(&mut self, id: &str, wall_s: i64, fits: impl Fn(&Operation) -> bool) {
         let Some(resource) = self.resources.get_mut(id) else { return };
         let ends = |operation: &Operation| operation.interval_ms > 0 && fits(operation);
@@ -284,7 +284,7 @@ impl Executor {
         }
         let running = resource.running.as_mut();
         if let Some(running) = running.filter(|running| ends(&running.operation)) {
-            // One that took too long is on its way out already; its end is of no interest any more either.
+            // An operation that timed out is already being killed; its result is no longer needed either.
             if running.killed.replace(Kill::Cancelled).is_none() {
                 self.outputs.push_back(Output::Kill { call_id: running.call_id, why: Kill::Cancelled });
             }
@@ -319,7 +319,7 @@ impl Executor {
         Some(running)
     }
 
-    /// Starts what waits for a place, as far as there are any.
+    /// Starts waiting operations while job slots are free.
     fn fill_places(&mut self, now_ms: u64, wall_s: i64) {
         while self.taken < self.places {
             let Some(id) = self.waiting.pop_front() else { return };
@@ -330,7 +330,7 @@ impl Executor {
         }
     }
 
-    /// To be called after anything has happened to a resource: notes when it is to be looked at again.
+    /// Call after any change to a resource: updates its next deadline.
     fn settle(&mut self, id: &str) {
         #[cfg(test)]
         {
@@ -373,7 +373,7 @@ impl Executor {
                     if std::mem::replace(&mut known.last, result) == result {
                         return;
                     }
-                    // All results of it have one call id, so their seconds alone tell the scheduler which is the newer.
+                    // All its results share one call id, so the scheduler orders them by timestamp alone.
                     known.last_change_s = wall_s.max(known.last_change_s.saturating_add(1));
                     report.last_rc_change_s = known.last_change_s;
                 }
@@ -407,7 +407,7 @@ impl Executor {
         }
     }
 
-    /// Starts what may start: first what was asked for, then what recurs.
+    /// Starts what is ready: requested operations first, then recurring ones.
     fn advance(&mut self, id: &str, now_ms: u64, wall_s: i64) {
         self.start_next(id, now_ms, wall_s);
         self.settle(id);

@@ -1,5 +1,5 @@
-//! Operations on local resources as a sans-IO core: one at a time per resource, recurring ones when
-//! they are due, none longer than its time-out.
+//! Operations on local resources as a sans-IO core: one at a time per resource, recurring ones when they are due, none
+//! longer than its timeout.
 //!
 //! Read [`Executor`] first. Feed it with [`Executor::execute`], [`Executor::finished`] and
 //! [`Executor::handle_timeout`]; then empty [`Executor::poll_output`] and ask

@@ -1,13 +1,13 @@
-//! What is to be done, and how it ended.
+//! Operations and their results.
 
 use base::Task;
 use serde::{Deserialize, Serialize};
 use xml::Element;
 
-/// Time-out of an operation that names none, in ms.
+/// Timeout of an operation that names none, in ms.
 pub const DEFAULT_TIMEOUT_MS: u64 = 20_000;
 
-/// Which program knows the resource.
+/// A resource agent.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Agent {
     pub class: String,
@@ -77,7 +77,7 @@ impl Operation {
         is_kept && !self.parameters.iter().any(refuses)
     }
 
-    /// Whether it changes the resource, and does not only look at it or tell it something.
+    /// Whether it changes the resource, as opposed to monitoring or notifying it.
     pub fn is_change(&self) -> bool {
         !matches!(self.task, Task::Monitor | Task::Notify | Task::MetaData | Task::ValidateAll)
     }

@@ -1,8 +1,8 @@
-//! When each resource is to be looked at next, so that a time that comes costs only the resources that it is for.
+//! The next deadline of each resource, so that a timeout visits only the resources that are due.
 
 use std::collections::BTreeSet;
 
-/// Resources in the order of their times. Who owns a resource keeps its time beside it.
+/// Resources ordered by deadline. The caller stores each resource's deadline alongside the resource.
 #[derive(Debug, Default)]
 pub(crate) struct Timetable {
     times: BTreeSet<(u64, String)>,

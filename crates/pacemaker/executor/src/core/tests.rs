@@ -149,7 +149,7 @@ fn a_cancelled_recurrence_is_silent() {
     assert_eq!(executor.poll_timeout(), None);
 }
 
-/// The monitor that was under way when its resource was stopped comes to an end after the stop was asked for.
+/// A monitor that was running finishes after the stop was requested.
 #[test]
 fn what_a_stopped_resource_was_asked_is_no_result() {
     let mut executor = Executor::new();
@@ -179,7 +179,7 @@ fn a_late_monitor_of_a_stopped_resource_is_no_failure_either() {
     assert_eq!(executor.poll_timeout(), None);
 }
 
-/// Somebody waits for each of the two, under its own number.
+/// Both calls have a waiter, each under its own call id.
 #[test]
 fn a_monitor_that_is_asked_for_again_is_reported_under_its_new_number() {
     let mut executor = Executor::new();
@@ -224,7 +224,7 @@ fn who_waits_for_a_first_result_is_told_that_there_is_none() {
     );
 }
 
-/// As `record-pending` in the reference: every first run, unless the operation says otherwise.
+/// As `record-pending` in upstream: every first run, unless the operation says otherwise.
 #[test]
 fn what_begins_is_on_record_unless_nobody_wants_that() {
     let mut executor = Executor::new();
@@ -244,7 +244,7 @@ fn of(resource: usize, name: &str, interval_ms: u64) -> Operation {
     Operation { resource: format!("r{resource}"), ..op(name, interval_ms) }
 }
 
-/// How many resources are looked at for one order, its end, and one monitor that is due.
+/// How many resources are visited for one request, its result, and one due monitor.
 fn looks(resources: usize) -> usize {
     let mut executor = Executor::new();
     for resource in 0..resources {
@@ -277,7 +277,7 @@ fn no_more_programs_run_at_once_than_allowed() {
     assert_eq!(drain(&mut executor), ["pending stop", "run stop", "pending stop", "run stop", "run stop"]);
     executor.finished(5_000, 0, calls[0], done(0));
     assert_eq!(drain(&mut executor), ["report stop 0 false", "pending stop", "run stop"]);
-    // Its time begins when it does.
+    // Its timeout starts when it starts running.
     let deadline_ms = executor.resources["r2"].running.as_ref().map(|running| running.deadline_ms);
     assert_eq!(deadline_ms, Some(6_000));
     executor.set_places(3, 5_500, 0);
@@ -297,7 +297,7 @@ fn a_delayed_monitor_holds_up_nobody() {
 }
 
 proptest::proptest! {
-    /// However orders, ends and time-outs follow each other: no call stays without an answer.
+    /// Every call gets a result, in any sequence of requests, results and timeouts.
     #[test]
     fn every_call_is_answered(steps in proptest::collection::vec((0..9u8, 0..200u64), 1..60)) {
         let mut executor = Executor::new();
