@@ -129,8 +129,8 @@ impl Attributes {
         Attributes::default()
     }
 
-    /// All that is to be written, in one piece. Each write changes the CIB on every node, so ask for it when nothing else
-    /// is waiting.
+    /// All pending values as one write. Each write changes the CIB on every node, so call this only when no other input is
+    /// waiting.
     pub fn poll_write(&mut self) -> Option<Status> {
         if self.unwritten.is_empty() {
             return None;
@@ -307,7 +307,7 @@ impl Attributes {
         }
     }
 
-    /// The value to send for one that counts (`value++`, `value+=N`); any other value is returned as it is.
+    /// Expands an increment (`value++`, `value+=N`); any other value is returned unchanged.
     pub fn expand(&self, name: &str, node: &str, value: &str) -> String {
         let score = |text: &str| i64::from(text.parse::<Score>().unwrap_or(Score::ZERO).value());
         let step = match value.strip_prefix("value+=") {
