@@ -23,13 +23,13 @@ fn ocf_file(agent: &Agent) -> PathBuf {
     [OCF_ROOT, "resource.d", provider, &agent.kind].iter().collect()
 }
 
-/// Tells an OCF agent's file from the one that an upgrade puts in its place.
+/// Identifies an OCF agent's file, to detect upgrades.
 pub fn stamp(agent: &Agent) -> Option<Stamp> {
     let file = std::fs::metadata(ocf_file(agent)).ok()?;
     Some((file.ino(), file.mtime(), file.size()))
 }
 
-/// The agent in this program that stands for an OCF agent.
+/// The built-in agent that replaces an OCF agent.
 pub fn own_agent(agent: &Agent) -> Option<&'static agents::Agent> {
     let provider = agent.provider.as_deref().unwrap_or("heartbeat");
     (agent.class == "ocf").then(|| agents::find(provider, &agent.kind)).flatten()
@@ -47,7 +47,7 @@ pub fn class(agent: &Agent) -> &str {
 /// The program of an operation. `surroundings` are the variables that all agents get.
 ///
 /// # Errors
-/// The end of the operation when there is no such program.
+/// The operation's result, if there is no such program.
 pub fn command(operation: &Operation, surroundings: &[(&'static str, String)]) -> Result<Spawn, Finish> {
     let agent = &operation.agent;
     let refuse = |reason: String| Finish::new(FinishStatus::NotInstalled, 5, reason);
@@ -59,7 +59,7 @@ pub fn command(operation: &Operation, surroundings: &[(&'static str, String)]) -
             let path = ocf_file(agent);
             let spawn = match (path.exists(), own_agent(agent)) {
                 (true, _) => Spawn::new(path),
-                // Without the package our own agent is there all the same.
+                // The built-in agent is available even if the package is not installed.
                 (false, Some(own)) => Spawn::new(sys::child::own_program()).arg(own.name),
                 _ => return Err(refuse(format!("{} is not installed", path.display()))),
             };
@@ -75,7 +75,7 @@ pub fn command(operation: &Operation, surroundings: &[(&'static str, String)]) -
     for (name, value) in surroundings {
         spawn = spawn.env(*name, value);
     }
-    // Whoever has this may tell systemd that the manager is ready, or has gone.
+    // A process with this variable could tell systemd that the daemon is ready or has exited.
     spawn = spawn.without_env("NOTIFY_SOCKET");
     let is_metadata = operation.task == Task::MetaData;
     spawn.output_limit_bytes = if is_metadata { METADATA_LIMIT_BYTES } else { OUTPUT_LIMIT_BYTES };

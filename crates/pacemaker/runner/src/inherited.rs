@@ -1,6 +1,6 @@
-//! Agents that an earlier manager of this node has left in the middle of a change. Until such an agent has ended, nobody can
-//! say whether its resource runs: a probe would find that it does not, and another node would start it too. So whatever is
-//! to be done with the resource waits for that agent, at most as long as the agent was given.
+//! Agents that an earlier daemon on this node left running in the middle of a change. Until such an agent exits, its
+//! resource's state is unknown: a probe would find it stopped, and another node would start it too. Operations on the
+//! resource therefore wait for that agent, at most until its timeout.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -13,8 +13,8 @@ use sys::child::Spawn;
 use crate::state_file;
 
 pub const DIRECTORY: &str = "/run/relevo/unfinished";
-/// Waits for the end of the process `$1`, and ends it and its children when the host has been up for `$2` seconds; then becomes
-/// the program that follows. A process that nobody has reaped has ended.
+/// Waits for process `$1` to exit, killing it and its children once the host's uptime reaches `$2` seconds; then executes
+/// the remaining arguments. A zombie counts as exited.
 const AFTER: &str = r#"p=$1 until=$2; shift 2
 echo "waiting for process $p, which an earlier manager has started for this resource" >&2
 while grep -q '^State:.[^ZX]' "/proc/$p/status" 2>/dev/null; do
@@ -31,15 +31,15 @@ exec "$@""#;
 #[derive(Debug, Default)]
 pub struct InheritedAgents {
     directory: PathBuf,
-    /// Resources and the processes that an earlier manager has left.
+    /// Resources and the processes that an earlier daemon has left.
     left: BTreeMap<String, Left>,
 }
 
-/// An agent that an earlier manager has left.
+/// An agent that an earlier daemon has left.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Left {
     process: Process,
-    /// The end of its time, in seconds since the boot.
+    /// Its deadline, in seconds since boot.
     until_s: u64,
 }
 
@@ -86,7 +86,7 @@ fn changes_something(operation: &Operation) -> bool {
 }
 
 impl InheritedAgents {
-    /// Reads what an earlier manager has left here.
+    /// Reads what an earlier daemon has left here.
     pub fn read(directory: &Path) -> InheritedAgents {
         let mut left = BTreeMap::new();
         for file in fs::read_dir(directory).into_iter().flatten().flatten() {
@@ -118,7 +118,7 @@ impl InheritedAgents {
     pub fn begun(&self, operation: &Operation, pid: i32) {
         let process = Process::of(pid).filter(|_| changes_something(operation));
         if let Some(Process { pid, began }) = process {
-            // Without the file a crash in this moment is as it was before there were such files.
+            // If the file cannot be written, the only loss is that a restarted daemon does not wait for this agent.
             let until_s = uptime_s().saturating_add(operation.timeout_ms.div_ceil(1_000));
             let _ =
                 state_file::write(&self.file_of(&operation.resource), &format!("{pid} {began} {until_s}\n"));

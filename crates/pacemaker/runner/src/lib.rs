@@ -1,5 +1,4 @@
-//! Running agents: a child process for each operation, in a process group of its own; agents of ours that never wait
-//! need no process.
+//! Runs agents: each operation is a child process in its own process group. Built-in agents that never block run in-process.
 
 pub mod command;
 mod inherited;
@@ -122,7 +121,7 @@ impl Runner {
         self.tokens.contains_key(&token)
     }
 
-    /// Something happened to an agent; gives its end when it has ended.
+    /// Handles activity of an agent; returns its result once it has exited.
     pub fn ready(&mut self, poller: &Poller, token: u64) -> Option<Ended> {
         let call_id = *self.tokens.get(&token)?;
         let entry = self.running.get_mut(&call_id)?;
@@ -163,7 +162,7 @@ impl Runner {
     }
 }
 
-/// The agents of this program, for the manager.
+/// The built-in agents, for the core.
 pub fn own_agents() -> OwnAgents {
     OwnAgents {
         is_instant: |operation| instant(operation).is_some(),
@@ -171,10 +170,10 @@ pub fn own_agents() -> OwnAgents {
     }
 }
 
-/// An operation that needs no process: that of an agent of ours that never waits.
+/// An operation that needs no process, because its built-in agent never blocks.
 fn instant(operation: &Operation) -> Option<(&'static agents::Agent, agents::Parameters)> {
     let Operation { agent, resource, parameters, task: name, .. } = operation;
-    // Which agent describes itself must not depend on the parameters, and this question has none.
+    // The choice of the agent that supplies metadata must not depend on parameters, and `meta-data` has none.
     if *name == Task::MetaData {
         return None;
     }

@@ -1,5 +1,5 @@
-//! Resources that cannot be run here, or must not. They fail to start, with the reason; what was never started is not
-//! running and stops without fail, so that no node is ever isolated for it.
+//! Resources that cannot or must not run here. Their start fails with a reason. They are reported as not running and their
+//! stop succeeds, so that they never get a node fenced.
 
 use std::net::IpAddr;
 
@@ -10,7 +10,7 @@ const INSTALLED_NOT: i32 = 5;
 const CONFIGURED_NOT: i32 = 6;
 const RUNNING_NOT: i32 = 7;
 
-/// The end of an operation on such a resource; `None` for all others. `nodes` has the addresses of the nodes.
+/// The result of an operation on such a resource; `None` for all others. `nodes` has the addresses of the nodes.
 pub fn refused(operation: &Operation, nodes: &[(IpAddr, String)]) -> Option<Finish> {
     let (rc, reason) = reason(operation, nodes)?;
     let finish = |rc, reason: String| Some(Finish::new(FinishStatus::Done, rc, reason));
@@ -60,7 +60,7 @@ mod tests {
         refused(&operation, &nodes).map(|finish| (finish.rc, finish.exit_reason))
     }
 
-    /// A stop that fails gets the node isolated.
+    /// A failed stop gets the node fenced.
     #[test]
     fn only_the_start_fails() {
         let end = |name| end("ocf", "pacemaker", "remote", name, "");

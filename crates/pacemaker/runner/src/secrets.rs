@@ -19,7 +19,7 @@ pub enum SecretError {
     Checksum(PathBuf),
 }
 
-/// Puts the values in the place of their marks.
+/// Replaces the `lrm://` markers with the values.
 ///
 /// # Errors
 /// Which secret is missing or damaged.

@@ -23,6 +23,6 @@ pub fn write(file: &Path, text: &str) -> io::Result<()> {
 
 /// The file of one resource.
 pub fn file_of(directory: &Path, resource: &str) -> PathBuf {
-    // Ids have no slash; what came from elsewhere stays in the directory all the same.
+    // Ids have no slash; what came from elsewhere stays in the directory anyway.
     directory.join(format!("{}.xml", resource.replace('/', "%2f")))
 }
