@@ -1,5 +1,5 @@
-//! Frames around XML: the header of messages between nodes (592 bytes over CPG) and of messages to
-//! local clients (40 bytes over IPC). Layouts: wire-formats of the reference, sections 13 and 14.
+//! Frames around XML: upstream's headers for messages between nodes (592 bytes over CPG) and for messages to local clients
+//! (40 bytes over IPC).
 
 use std::io::{Read, Write};
 
@@ -12,7 +12,7 @@ use bzip2::write::BzEncoder;
 pub const PEER_HEADER_BYTES: usize = 592;
 /// Bytes before the text of a message to or from a client.
 pub const CLIENT_HEADER_BYTES: usize = 40;
-/// Most bytes that a compressed text may unfold to.
+/// Maximum size of a decompressed text, in bytes.
 pub const MAX_TEXT_BYTES: usize = base::MAX_STREAM_BYTES;
 /// The version of the client protocol, and its place in the header.
 const IPC_VERSION: u8 = 1;
@@ -25,7 +25,7 @@ pub const FLAG_CLIENT_RESPONSE: u32 = 0x200;
 pub const FLAG_SERVER_EVENT: u32 = 0x10000;
 const FLAG_COMPRESSED: u32 = 0x1;
 
-/// What a frame cannot be read for.
+/// Why a frame cannot be decoded.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum FrameError {
     #[error("the message is shorter than it says")]
@@ -78,8 +78,8 @@ fn name_at(frame: &[u8], at: usize) -> Option<String> {
 }
 
 impl PeerMessage {
-    /// As it travels. Real Pacemakers pack long texts, and unpack them; to pack one takes many times as long as to send it,
-    /// and everything else would wait for that.
+    /// Encodes without compression. Upstream compresses long texts, but compressing takes many times longer than sending and
+    /// would block everything else.
     pub fn encode(&self) -> Vec<u8> {
         let plain_bytes = self.text.len() + 1;
         let mut frame = Vec::with_capacity(PEER_HEADER_BYTES + plain_bytes);
@@ -137,7 +137,7 @@ pub struct ClientMessage {
 }
 
 impl ClientMessage {
-    /// For a client that takes messages of `most_bytes`; a longer one is packed, which takes long.
+    /// Encodes for a client whose limit is `most_bytes`. A longer message is compressed, which is slow.
     pub fn encode(&self, most_bytes: usize) -> Vec<u8> {
         let plain_bytes = self.text.len() + 1;
         let is_long = CLIENT_HEADER_BYTES + plain_bytes > most_bytes;
@@ -223,7 +223,7 @@ mod tests {
         assert_eq!(u32_at(&frame, 584), Some(74));
     }
 
-    /// As a real Pacemaker sends them: the size of the packed text is the last field of the header.
+    /// As upstream sends them: the compressed size is the last field of the header.
     #[test]
     fn packed_texts_of_others_are_read() {
         let text = "<a/>".repeat(300_000);
