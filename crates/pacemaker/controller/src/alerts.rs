@@ -273,7 +273,7 @@ mod tests {
     }
 
     #[test]
-    fn recipients_inherit_what_they_do_not_say() {
+    fn recipients_inherit_unset_options() {
         let alerts = alerts();
         let told: Vec<(&str, &str, u64)> =
             alerts.iter().map(|a| (a.path.as_str(), a.recipient.as_str(), a.timeout_ms)).collect();
@@ -284,7 +284,7 @@ mod tests {
     }
 
     #[test]
-    fn each_hears_of_what_it_has_selected() {
+    fn alerts_receive_only_selected_events() {
         let events = [
             Event::node("n1", NodeId(1), false),
             Event::fencing("n1", "off", 0),

@@ -103,7 +103,7 @@ impl Controller {
 
     /// The implementation marker for `<node_state>`, which shares the DC's knowledge with all Relevo nodes. `None` if there
     /// is nothing to write.
-    pub(crate) fn foreign_mark(&self, env: &Env<'_>, peer: &Peer) -> Option<&str> {
+    pub(crate) fn upstream_mark(&self, env: &Env<'_>, peer: &Peer) -> Option<&str> {
         let status = env.cib.root_element().child("status");
         let is_marked = |state: Element<'_>| {
             state.attr("id").is_some_and(|id| id == peer.id.to_string()) && told_foreign(state).is_some()

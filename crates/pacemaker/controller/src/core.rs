@@ -11,7 +11,7 @@ use xml::{Document, Element};
 use crate::attribute_waits::Waits;
 use crate::election::{Age, Election};
 use crate::event;
-use crate::fence_race::{FenceRace, Untold};
+use crate::fence_race::{FenceRace, RecentOperations};
 use crate::fencing::Fenced;
 use crate::invariants::ActiveNodes;
 use crate::isolation::Eviction;
@@ -186,7 +186,7 @@ pub struct Controller {
     /// Transitions in progress: the regular one, and urgent stops on another node.
     pub(crate) graphs: Vec<Graph>,
     pub(crate) eviction: Option<Eviction>,
-    pub(crate) withdrawal: QuorumLoss,
+    pub(crate) quorum_loss_state: QuorumLoss,
     pub(crate) fenced: Fenced,
     /// SBD runs on this node.
     pub(crate) has_watchdog: bool,
@@ -194,8 +194,8 @@ pub struct Controller {
     pub(crate) has_stalled: bool,
     /// Corosync is permanently gone, and we are stopping the local resources.
     pub(crate) is_alone: bool,
-    pub(crate) last_tries: StopRetry,
-    pub(crate) untold: Untold,
+    pub(crate) stop_retry_state: StopRetry,
+    pub(crate) recent_operations: RecentOperations,
     pub(crate) ring_since_ms: Option<u64>,
     /// An action was refused; the scheduler does not run again before this time.
     pub(crate) refused_until_ms: Option<u64>,
@@ -245,12 +245,12 @@ impl Controller {
             is_instant: None,
             graphs: Vec::new(),
             eviction: None,
-            withdrawal: QuorumLoss::default(),
+            quorum_loss_state: QuorumLoss::default(),
             fenced: Fenced::default(),
             has_stalled: false,
             is_alone: false,
-            last_tries: StopRetry::default(),
-            untold: Untold::default(),
+            stop_retry_state: StopRetry::default(),
+            recent_operations: RecentOperations::default(),
             ring_since_ms: None,
             refused_until_ms: None,
             wants_transition: None,
@@ -285,10 +285,10 @@ impl Controller {
             self.recheck_ms.filter(|_| self.role == Role::Dc),
             self.sync_wait.map(|wait| wait.until_ms),
             self.membership_wait_ms,
-            self.withdrawal.others_until_ms,
+            self.quorum_loss_state.others_until_ms,
             self.peers.next_return_ms(),
             self.attribute_waits.next_ms(),
-            self.last_tries.next_ms,
+            self.stop_retry_state.next_ms,
             self.refused_until_ms,
         ]
         .into_iter()
@@ -379,7 +379,7 @@ impl Controller {
             (true, false) => self.quorum_lost(env),
             (true, true) => {
                 self.quorum_gained(env);
-                self.end_withdrawal(env);
+                self.end_quorum_loss(env);
                 let is_here = |id: &NodeId| self.peers.0.get(id).is_some_and(|peer| peer.is_running);
                 if self.role == Role::Dc && !members.iter().all(is_here) {
                     self.membership_wait_ms.get_or_insert(env.now_ms + REUNION_WAIT_MS);
@@ -442,7 +442,7 @@ impl Controller {
         }
         self.update_membership_wait(env);
         if is_any_silent {
-            self.give_time_to_withdraw(env);
+            self.delay_takeover(env);
         }
         if self.role == Role::Starting && running.contains(&self.config.id) {
             self.start_seeking(env);
@@ -468,7 +468,7 @@ impl Controller {
         }
         if self.has_stalled {
             self.wait_for_others(env);
-            return self.withdraw_after_pause(env, left.len());
+            return self.stop_after_stall(env, left.len());
         }
         if self.dc.is_some_and(|dc| left.contains(&dc)) {
             self.dc = None;
@@ -499,7 +499,7 @@ impl Controller {
 
     /// Whether [`Controller::handle_cib_change`] needs the patch.
     pub fn reads_changes(&self) -> bool {
-        self.role == Role::Dc || self.is_withdrawing()
+        self.role == Role::Dc || self.is_stopping_without_quorum()
     }
 
     /// A change of the CIB was applied; `env.cib` is the state after it, and `patch` what was changed. `is_replaced`:
@@ -530,8 +530,8 @@ impl Controller {
             if self.is_claimed_by_another(env) {
                 self.request_transition("the CIB tells of another leader or quorum");
             }
-        } else if self.is_withdrawing() {
-            self.go_on_withdrawing(env, patch);
+        } else if self.is_stopping_without_quorum() {
+            self.continue_quorum_loss(env, patch);
         }
     }
 
@@ -551,7 +551,7 @@ impl Controller {
 
     /// Handles the scheduler's result: the graph, and when to recheck (ms from now).
     pub fn handle_graph(&mut self, env: &Env<'_>, id: u32, graph: &Document, recheck_ms: Option<u64>) {
-        if self.take_eviction(id, graph) || self.take_withdrawal(env, id, graph) {
+        if self.take_eviction(id, graph) || self.take_quorum_loss_graph(env, id, graph) {
             return self.progress(env);
         }
         if self.scheduling != Some(id) {
@@ -579,7 +579,7 @@ impl Controller {
             } else if self.is_alone {
                 self.leave_or_try_again(env);
             }
-            self.last_tries.note_answer();
+            self.stop_retry_state.note_answer();
         }
         self.progress(env);
     }
@@ -587,7 +587,7 @@ impl Controller {
     /// The scheduler failed; retry at the next recheck.
     pub fn handle_scheduler_failure(&mut self, env: &Env<'_>, id: u32, reason: &str) {
         let nothing = Document::new("transition_graph");
-        if self.take_eviction(id, &nothing) || self.take_withdrawal(env, id, &nothing) {
+        if self.take_eviction(id, &nothing) || self.take_quorum_loss_graph(env, id, &nothing) {
             return self.progress(env);
         }
         if self.scheduling == Some(id) {
@@ -631,12 +631,12 @@ impl Controller {
         if due(self.membership_wait_ms) {
             self.membership_wait_ms = None;
         }
-        self.withdrawal.others_until_ms.take_if(|at| *at <= now);
+        self.quorum_loss_state.others_until_ms.take_if(|at| *at <= now);
         for name in self.peers.give_up_returns(now) {
             self.log(&format!("The controller of {name} has not come back: deciding without it"));
         }
         self.attribute_waits.expire(now);
-        if due(self.last_tries.next_ms) {
+        if due(self.stop_retry_state.next_ms) {
             self.try_again();
         }
         if due(self.refused_until_ms) {
@@ -677,7 +677,7 @@ impl Controller {
             || !self.calls.is_empty()
             || !self.attribute_waits.is_empty()
             || self.membership_wait_ms.is_some()
-            || self.withdrawal.is_awaited()
+            || self.quorum_loss_state.is_awaited()
             || self.peers.next_return_ms().is_some()
             || self.refused_until_ms.is_some()
             || !self.is_integrated();
@@ -755,7 +755,7 @@ impl Controller {
             } else if peer.is_leaving {
                 set("expected", "down");
             }
-            if let Some(mark) = self.foreign_mark(env, peer) {
+            if let Some(mark) = self.upstream_mark(env, peer) {
                 set(crate::cib_selection::FOREIGN, mark);
             }
             set("crm-debug-origin", origin);

@@ -5,7 +5,7 @@ use xml::Element;
 
 use crate::core::{Controller, Env, OFFER_WAIT_MS, Output, Role};
 use crate::election::{Age, Election, ROUND_TIMEOUT_MS, Verdict, Vote};
-use crate::isolation::STOOD_STILL;
+use crate::isolation::STALLED_MARK;
 use crate::message::Route;
 use crate::peers::Join;
 use crate::transition::Purpose;
@@ -20,7 +20,7 @@ impl Controller {
         self.dc = None;
         let configured = env.options().interval_ms("dc-deadtime");
         let wait =
-            if self.everybody_is_here() { OFFER_WAIT_MS } else { configured.unwrap_or(DC_DEADTIME_MS) };
+            if self.all_nodes_present() { OFFER_WAIT_MS } else { configured.unwrap_or(DC_DEADTIME_MS) };
         self.seek_deadline_ms = Some(env.now_ms + wait);
         self.broadcast(env, "hello", "crmd", "peer_update_callback");
         self.announce(env);
@@ -32,12 +32,12 @@ impl Controller {
         let mut message = self.messages.request("do_cl_join_query", route, env.wall_s, None);
         if self.has_stalled {
             let root = message.root();
-            message.set_attr(root, STOOD_STILL, "true");
+            message.set_attr(root, STALLED_MARK, "true");
         }
         self.outputs.push_back(Output::Send { host: None, message });
     }
 
-    fn everybody_is_here(&self) -> bool {
+    fn all_nodes_present(&self) -> bool {
         self.config.nodes.iter().all(|(id, _)| self.peers.0.get(id).is_some_and(|peer| peer.is_running))
     }
 
@@ -51,7 +51,7 @@ impl Controller {
     pub(crate) fn seek_expired(&mut self, env: &Env<'_>) {
         if self.role == Role::Seeking && self.dc.is_none() {
             if self.election.has_candidate() {
-                self.election.note_wait_in_vain();
+                self.election.note_wait_expired();
             }
             self.start_election(env);
         }
@@ -77,7 +77,7 @@ impl Controller {
                     self.offer(env, id);
                 }
             }
-            Role::Seeking if self.dc.is_none() && !self.election.is_running() && self.everybody_is_here() => {
+            Role::Seeking if self.dc.is_none() && !self.election.is_running() && self.all_nodes_present() => {
                 let soon = env.now_ms + OFFER_WAIT_MS;
                 self.seek_deadline_ms = Some(self.seek_deadline_ms.map_or(soon, |at| at.min(soon)));
             }
@@ -153,8 +153,8 @@ impl Controller {
                     self.log(&format!("{name} is preferred as DC: giving the lead away"));
                 }
                 self.resign();
-                let patience_ms = self.election.patience_ms(DC_DEADTIME_MS);
-                self.seek_deadline_ms = Some(env.now_ms.saturating_add(patience_ms));
+                let candidate_timeout_ms = self.election.candidate_timeout_ms(DC_DEADTIME_MS);
+                self.seek_deadline_ms = Some(env.now_ms.saturating_add(candidate_timeout_ms));
                 self.election.concede(from);
                 self.agree_to(env, &vote);
             }
@@ -215,7 +215,7 @@ impl Controller {
         self.graphs.retain(|graph| graph.purpose == Purpose::QuorumLoss);
         self.eviction = None;
         self.join_id += 1;
-        self.lay_claim(env);
+        self.write_dc_facts(env);
         for peer in self.peers.0.values_mut() {
             peer.join = Join::None;
         }

@@ -52,7 +52,7 @@ pub(crate) struct Election {
     /// Whom we sent a no-vote since there was a DC.
     conceded: BTreeSet<NodeId>,
     /// How often the wait for a candidate has expired since there last was a DC.
-    in_vain: u32,
+    expired_waits: u32,
 }
 
 impl Election {
@@ -83,13 +83,13 @@ impl Election {
 
     /// How long the candidate that we conceded to may take to become DC, in ms. A slow machine gets more time on each
     /// attempt, because voting too early would only restart the election.
-    pub fn patience_ms(&self, usual_ms: u64) -> u64 {
-        usual_ms << self.in_vain.min(DOUBLINGS_MAX)
+    pub fn candidate_timeout_ms(&self, usual_ms: u64) -> u64 {
+        usual_ms << self.expired_waits.min(DOUBLINGS_MAX)
     }
 
     /// Nobody has become the DC in time.
-    pub fn note_wait_in_vain(&mut self) {
-        self.in_vain = self.in_vain.saturating_add(1);
+    pub fn note_wait_expired(&mut self) {
+        self.expired_waits = self.expired_waits.saturating_add(1);
     }
 
     /// Whether we have conceded to a node that may still become the DC.
@@ -101,7 +101,7 @@ impl Election {
     pub fn settle(&mut self) {
         self.age = None;
         self.conceded.clear();
-        self.in_vain = 0;
+        self.expired_waits = 0;
     }
 
     /// Records a no-vote of ours: the voter may become our DC, and a later vote of ours does not revoke that.

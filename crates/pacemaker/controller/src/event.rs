@@ -11,7 +11,7 @@ use crate::transition::Graph;
 
 /// `crm-debug-origin` of a result in the history that a node gives to its DC. Pacemaker uses the same word, and like ours its
 /// DC does not count such a failure again.
-pub const RETOLD: &str = "build_active_RAs";
+pub const REPEATED_ORIGIN: &str = "build_active_RAs";
 
 /// `action:transition:target_rc:uuid`.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
@@ -60,7 +60,7 @@ impl OperationResult {
             key: op.attr("transition-key").and_then(TransitionKey::parse),
             status: OpStatus::parse(op.attr("op-status")?)?,
             rc: i32::try_from(number("rc-code")?).ok()?,
-            is_repeated: op.attr("crm-debug-origin") == Some(RETOLD),
+            is_repeated: op.attr("crm-debug-origin") == Some(REPEATED_ORIGIN),
         })
     }
 }
@@ -298,7 +298,7 @@ mod tests {
     }
 
     #[test]
-    fn what_makes_a_decision_stale() {
+    fn changes_that_abort_a_transition() {
         let attribute = "<change operation='create' path=\"/cib/status/node_state[@id='1']/transient_attributes[@id='1']\
             /instance_attributes[@id='status-1']\" position='0'><nvpair id='x' name='fail-count-a' value='1'/></change>";
         let found = read(attribute);
@@ -319,7 +319,7 @@ mod tests {
 
     /// A node that changes role cancels a monitor during the pre-notification. A new transition would notify it twice.
     #[test]
-    fn a_monitor_that_the_transition_cancels_is_no_news() {
+    fn an_expected_cancel_does_not_abort_the_transition() {
         let graph = "<transition_graph><synapse><action_set><rsc_op id='1' operation='cancel' operation_key='a_monitor_1000' \
             on_node='n1' on_node_uuid='1'/></action_set></synapse></transition_graph>";
         let mut graph = Graph::read_some(&Document::parse(graph).unwrap(), 1, |_| true);

@@ -25,7 +25,7 @@ const TURNS: u64 = 3;
 /// How long after the start of a turn a request may still be sent, in ms.
 const LATE_MS: u64 = 1_000;
 /// A change on a node that is more recent than this, in ms, may not have reached the peer.
-const UNTOLD_MS: u64 = 10_000;
+const PROPAGATION_MS: u64 = 10_000;
 
 /// The turns in which this node may fence its peer, counted from the loss of the peer.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -62,16 +62,16 @@ impl FenceRace {
 /// Local resources with recent operations, oldest first. Uses the monotonic clock, because the CIB has only wall clock times
 /// and the wall clock may be stepped.
 #[derive(Debug, Default)]
-pub(crate) struct Untold(VecDeque<(u64, String)>);
+pub(crate) struct RecentOperations(VecDeque<(u64, String)>);
 
-impl Untold {
+impl RecentOperations {
     fn add(&mut self, resource: &str, now_ms: u64) {
         self.forget_old(now_ms);
         self.0.push_back((now_ms, resource.to_string()));
     }
 
     fn forget_old(&mut self, now_ms: u64) {
-        while self.0.front().is_some_and(|(at_ms, _)| at_ms.saturating_add(UNTOLD_MS) < now_ms) {
+        while self.0.front().is_some_and(|(at_ms, _)| at_ms.saturating_add(PROPAGATION_MS) < now_ms) {
             self.0.pop_front();
         }
     }
@@ -87,7 +87,7 @@ impl Controller {
     /// count.
     pub fn note_operation(&mut self, now_ms: u64, resource: &str) {
         if self.other_of_two().is_some() {
-            self.untold.add(resource, now_ms);
+            self.recent_operations.add(resource, now_ms);
         }
     }
 
@@ -107,14 +107,14 @@ impl Controller {
     /// too, and end when the peer is seen again.
     pub fn restore_fence_race(&mut self, now_ms: u64, turns: FenceRace) {
         if let Some(other) = self.other_of_two().filter(|_| turns.since_ms <= now_ms) {
-            self.peers.entry(other).tie = Some(turns);
+            self.peers.entry(other).fence_race_state = Some(turns);
         }
     }
 
     pub(crate) fn set_fence_race(&mut self, node: NodeId, turns: Option<FenceRace>) {
         let peer = self.peers.entry(node);
-        if peer.tie != turns {
-            peer.tie = turns;
+        if peer.fence_race_state != turns {
+            peer.fence_race_state = turns;
             self.outputs.push_back(Output::SaveFenceRace(turns));
         }
     }
@@ -126,7 +126,7 @@ impl Controller {
         let Some(peer) = self.peers.0.get(&other) else { return };
         match (peer.is_member, members.contains(&other)) {
             (false, true) => self.set_fence_race(other, None),
-            (true, false) if peer.tie.is_none() => self.begin_fence_race(env, other),
+            (true, false) if peer.fence_race_state.is_none() => self.begin_fence_race(env, other),
             _ => {}
         }
     }
@@ -134,8 +134,8 @@ impl Controller {
     fn begin_fence_race(&mut self, env: &Env<'_>, other: NodeId) {
         let own = self.config.id;
         let is_first = own < other;
-        let untold = self.untold.resources(env.now_ms);
-        let waits = has_to_wait(env.cib, &untold, own, other, is_first);
+        let recent_operations = self.recent_operations.resources(env.now_ms);
+        let waits = has_to_wait(env.cib, &recent_operations, own, other, is_first);
         self.set_fence_race(other, Some(FenceRace { since_ms: env.now_ms, is_first, waits }));
     }
 
@@ -155,7 +155,7 @@ impl Controller {
         if how == "on" || !is_other || has_configured_delay(env) || self.peers.entry(other).is_member {
             return 0;
         }
-        if self.peers.entry(other).tie.is_none() {
+        if self.peers.entry(other).fence_race_state.is_none() {
             // The peer has not been seen since this controller started, and may have been counting turns for a long time.
             // Its turns are unknown here, but one of the three is never shared: that of the node that has to wait.
             let since_ms =
@@ -163,15 +163,21 @@ impl Controller {
             let is_first = self.config.id < other;
             self.set_fence_race(other, Some(FenceRace { since_ms, is_first, waits: true }));
         }
-        self.peers.entry(other).tie.map_or(0, |turns| turns.delay_s(env.now_ms))
+        self.peers.entry(other).fence_race_state.map_or(0, |turns| turns.delay_s(env.now_ms))
     }
 }
 
 /// At least one node always waits: whatever a node knows about its peer, the peer knows too and counts for somewhat longer.
 /// So if a node finds more resources on its peer, the peer finds fewer on that node.
-fn has_to_wait(cib: &Document, untold: &BTreeSet<&str>, own: NodeId, other: NodeId, is_first: bool) -> bool {
+fn has_to_wait(
+    cib: &Document,
+    recent_operations: &BTreeSet<&str>,
+    own: NodeId,
+    other: NodeId,
+    is_first: bool,
+) -> bool {
     let mut here = running(cib, own);
-    here.extend(untold);
+    here.extend(recent_operations);
     let there = running(cib, other).len();
     if is_first { here.len() >= there } else { here.len() > there }
 }
@@ -261,12 +267,13 @@ mod tests {
         Document::parse(&text).unwrap()
     }
 
-    fn waits(cib: &Document, own: NodeId, untold: &[String]) -> i64 {
-        let (is_first, untold) = (own == NodeId(1), untold.iter().map(String::as_str).collect());
+    fn waits(cib: &Document, own: NodeId, recent_operations: &[String]) -> i64 {
+        let (is_first, recent_operations) =
+            (own == NodeId(1), recent_operations.iter().map(String::as_str).collect());
         FenceRace {
             since_ms: 0,
             is_first,
-            waits: has_to_wait(cib, &untold, own, NodeId(3 - own.0), is_first),
+            waits: has_to_wait(cib, &recent_operations, own, NodeId(3 - own.0), is_first),
         }
         .delay_s(0)
     }
@@ -278,8 +285,8 @@ mod tests {
         const END_MS: u64 = 200_000;
         // Times at which a node has its device asked, if each order fails after `pause_ms`.
         let orders = |is_first, waits, pause_ms: u64| {
-            let tie = FenceRace { since_ms: 0, is_first, waits };
-            let at = |now_ms: u64| now_ms + 1_000 * u64::try_from(tie.delay_s(now_ms)).unwrap();
+            let fence_race_state = FenceRace { since_ms: 0, is_first, waits };
+            let at = |now_ms: u64| now_ms + 1_000 * u64::try_from(fence_race_state.delay_s(now_ms)).unwrap();
             let times = std::iter::successors(Some(at(0)), |last| Some(at(last + pause_ms)));
             times.take_while(|at_ms| *at_ms < END_MS).collect::<Vec<u64>>()
         };
@@ -308,7 +315,7 @@ mod tests {
 
     /// Relying on such a delay would fence immediately, and both nodes would be powered off.
     #[test]
-    fn a_delay_of_no_time_is_none() {
+    fn a_zero_delay_is_no_delay() {
         let is_delayed = |value: &str| {
             let text = format!(
                 "<cib><configuration><resources><primitive class='stonith'><nvpair name='pcmk_delay_base' \
@@ -325,7 +332,7 @@ mod tests {
     }
 
     /// When fencing is executed if a controller requests it at this time, in ms.
-    fn shot_ms(controller: &mut Controller, cib: &Document, asked_ms: u64) -> u64 {
+    fn fenced_at_ms(controller: &mut Controller, cib: &Document, asked_ms: u64) -> u64 {
         let target = format!("n{}", 3 - controller.config.id.0);
         let delay_s = controller.fence_race_delay_s(&env(cib, asked_ms), &target, "reboot");
         asked_ms + 1_000 * u64::try_from(delay_s).unwrap()
@@ -340,14 +347,14 @@ mod tests {
                 let mut controller = controller(NodeId(id));
                 controller.handle_membership(&env(&cib, 0), &[NodeId(1), NodeId(2)], true);
                 controller.handle_membership(&env(&cib, 1_000), &[NodeId(id)], true);
-                shot_ms(&mut controller, &cib, 1_000 + asked_ms)
+                fenced_at_ms(&mut controller, &cib, 1_000 + asked_ms)
             });
             assert!(one.abs_diff(two) >= TURN_MS - LATE_MS, "{late_ms}: {one} {two}");
         }
     }
 
     #[test]
-    fn who_is_started_again_goes_on_with_its_turns() {
+    fn a_restarted_controller_keeps_its_turns() {
         let cib = cib(1, 0, 0);
         let mut before = controller(NodeId(1));
         before.handle_membership(&env(&cib, 0), &[NodeId(1), NodeId(2)], true);
@@ -360,17 +367,17 @@ mod tests {
             let mut after = controller(NodeId(1));
             after.restore_fence_race(asked_ms, kept.unwrap());
             after.handle_membership(&env(&cib, asked_ms), &[NodeId(1)], true);
-            assert_eq!(shot_ms(&mut after, &cib, asked_ms), shot_ms(&mut before, &cib, asked_ms));
+            assert_eq!(fenced_at_ms(&mut after, &cib, asked_ms), fenced_at_ms(&mut before, &cib, asked_ms));
             // Seen again, and lost again.
             after.handle_membership(&env(&cib, asked_ms), &[NodeId(1), NodeId(2)], true);
             after.handle_membership(&env(&cib, asked_ms), &[NodeId(1)], true);
-            assert_eq!(shot_ms(&mut after, &cib, asked_ms), asked_ms + TURN_MS);
+            assert_eq!(fenced_at_ms(&mut after, &cib, asked_ms), asked_ms + TURN_MS);
         }
     }
 
     /// The peer was lost while no controller ran here, and has counted its turns since then.
     #[test]
-    fn who_comes_back_after_the_loss_keeps_out_of_the_others_turns() {
+    fn a_controller_started_after_the_loss_avoids_the_peers_turns() {
         for (lost_ms, load) in (0..20_000).step_by(1_900).flat_map(|at| [(at, [1, 0]), (at, [0, 1])]) {
             let cib = cib(load[0], load[1], 0);
             for back in [1, 2] {
@@ -381,9 +388,9 @@ mod tests {
                 returns.note_ring(lost_ms);
                 returns.handle_membership(&env(&nothing, lost_ms + 3_000), &[NodeId(back)], true);
                 for asked_ms in (lost_ms + 3_000..lost_ms + 40_000).step_by(700) {
-                    let shot = shot_ms(&mut returns, &nothing, asked_ms);
+                    let shot = fenced_at_ms(&mut returns, &nothing, asked_ms);
                     let others =
-                        (lost_ms..lost_ms + 60_000).step_by(500).map(|at| shot_ms(&mut stays, &cib, at));
+                        (lost_ms..lost_ms + 60_000).step_by(500).map(|at| fenced_at_ms(&mut stays, &cib, at));
                     let nearest = others.map(|other| other.abs_diff(shot)).min().unwrap();
                     assert!(nearest >= TURN_MS - LATE_MS, "{back}, {load:?}: {shot}, {nearest} ms apart");
                 }
@@ -393,18 +400,18 @@ mod tests {
 
     /// Times in the CIB are those of a wall clock, which may be set at any moment.
     #[test]
-    fn what_was_done_of_late_counts_for_ten_seconds() {
-        let mut untold = Untold::default();
-        untold.add("a", 1_000);
-        untold.add("b", 9_000);
-        untold.add("a", 9_500);
-        assert_eq!(untold.resources(9_500), BTreeSet::from(["a", "b"]));
-        assert_eq!(untold.resources(19_200), BTreeSet::from(["a"]));
-        assert!(untold.resources(19_501).is_empty());
+    fn recent_operations_count_for_ten_seconds() {
+        let mut recent_operations = RecentOperations::default();
+        recent_operations.add("a", 1_000);
+        recent_operations.add("b", 9_000);
+        recent_operations.add("a", 9_500);
+        assert_eq!(recent_operations.resources(9_500), BTreeSet::from(["a", "b"]));
+        assert_eq!(recent_operations.resources(19_200), BTreeSet::from(["a"]));
+        assert!(recent_operations.resources(19_501).is_empty());
     }
 
     #[test]
-    fn who_runs_more_waits_and_the_survivor_of_the_active_node_does_not() {
+    fn only_the_node_with_more_resources_waits() {
         for (first, second, expected) in
             [(1, 0, [5, 0]), (0, 1, [0, 10]), (0, 0, [5, 0]), (3, 3, [5, 0]), (2, 3, [0, 10])]
         {
@@ -419,13 +426,14 @@ mod tests {
 
     /// The first node has not learned of a stop yet, and still believes that the second runs more resources.
     #[test]
-    fn views_that_differ_never_let_both_shoot_at_once() {
+    fn differing_views_never_let_both_nodes_fence_at_once() {
         for (first, second, stopped) in
             (0..3).flat_map(|a| (0..3).flat_map(move |b| (0..3).map(move |c| (a, b, c))))
         {
             let (before, after) = (cib(first, second + stopped, 0), cib(first, second, stopped));
-            let untold: Vec<String> = (0..stopped).map(|number| format!("r{}", 100 + number)).collect();
-            let ends = [waits(&before, NodeId(1), &[]), waits(&after, NodeId(2), &untold)];
+            let recent_operations: Vec<String> =
+                (0..stopped).map(|number| format!("r{}", 100 + number)).collect();
+            let ends = [waits(&before, NodeId(1), &[]), waits(&after, NodeId(2), &recent_operations)];
             assert_ne!(ends[0], ends[1], "{first} {second} {stopped}");
         }
     }

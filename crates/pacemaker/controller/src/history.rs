@@ -281,7 +281,7 @@ mod tests {
     }
 
     #[test]
-    fn digests_as_in_the_reference_output() {
+    fn digests_match_upstream_output() {
         let of = |interval| {
             let attributes = [
                 ("ip", "172.31.0.100"),

@@ -32,11 +32,11 @@ pub(crate) struct ActiveNodes {
     /// resource's state is then unknown.
     ignores_failures: bool,
     /// Resources that do not wait for the fencing of their node. Finding them takes time, and is seldom needed.
-    impatient: OnceCell<HashSet<String>>,
+    not_requiring_fencing: OnceCell<HashSet<String>>,
 }
 
 /// Whether a result says that its resource runs on its node; `None` if it leaves that open.
-fn tells(operation: &Task, status: OpStatus, rc: i64) -> Option<bool> {
+fn implies_active(operation: &Task, status: OpStatus, rc: i64) -> Option<bool> {
     match (operation, rc) {
         _ if status != OpStatus::Done => None,
         (Task::Stop | Task::MigrateTo, 0) | (&Task::Monitor, 7) => Some(false),
@@ -49,9 +49,9 @@ fn tells(operation: &Task, status: OpStatus, rc: i64) -> Option<bool> {
 }
 
 impl ActiveNodes {
-    fn tells(&self, operation: &Task, status: OpStatus, rc: i64) -> Option<bool> {
+    fn implies_active(&self, operation: &Task, status: OpStatus, rc: i64) -> Option<bool> {
         let has_ended = *operation == Task::Stop && status != OpStatus::Pending;
-        if self.ignores_failures && has_ended { Some(false) } else { tells(operation, status, rc) }
+        if self.ignores_failures && has_ended { Some(false) } else { implies_active(operation, status, rc) }
     }
 
     /// Looks these resources up in the status section. Nodes that left cleanly run nothing.
@@ -66,7 +66,7 @@ impl ActiveNodes {
         let configuration = cib.root_element().child("configuration");
         let ignores_failures = configuration.is_some_and(|all| all.descendants().any(is_ignored));
         let nodes = wanted.iter().map(|id| (id.to_string(), BTreeSet::new())).collect();
-        let mut holders = ActiveNodes { nodes, ignores_failures, impatient: OnceCell::new() };
+        let mut holders = ActiveNodes { nodes, ignores_failures, not_requiring_fencing: OnceCell::new() };
         let status = cib.root_element().child("status");
         let states = status.into_iter().flat_map(|status| status.children_named("node_state"));
         for state in states {
@@ -88,7 +88,7 @@ impl ActiveNodes {
 
     /// A result has come.
     pub fn note(&mut self, result: &OperationResult) {
-        let told = self.tells(&result.operation, result.status, result.rc.into());
+        let told = self.implies_active(&result.operation, result.status, result.rc.into());
         let Some(nodes) = self.nodes.get_mut(instance_of(&result.resource)) else { return };
         let Some(runs) = told else { return };
         if runs {
@@ -110,7 +110,7 @@ impl ActiveNodes {
     fn runs(&self, resource: Element<'_>) -> bool {
         let number = |op: Element<'_>, name: &str| op.attr(name).and_then(|text| text.parse::<i64>().ok());
         let told = resource.children().filter_map(|op| {
-            let told = self.tells(&task_of(op)?, status_of(op)?, number(op, "rc-code")?)?;
+            let told = self.implies_active(&task_of(op)?, status_of(op)?, number(op, "rc-code")?)?;
             Some((number(op, "call-id").unwrap_or(0), !told))
         });
         told.max().is_some_and(|(_, is_stopped)| !is_stopped)
@@ -118,12 +118,13 @@ impl ActiveNodes {
 
     /// With `requires=quorum` or `nothing` the administrator has said that a resource may start while a lost node still runs it.
     fn waits_for_fencing(&self, env: &Env<'_>, resource: &str) -> bool {
-        let impatient = || {
+        let not_requiring_fencing = || {
             let cluster = Cluster::unpack(env.cib, &env.scheduler_options());
             let found = cluster.rscs.iter().filter(|known| !known.is(ResourceFlags::NEEDS_FENCING));
             found.map(|known| known.xml_id.to_string()).collect()
         };
-        has_fencing(&env.options()) && !self.impatient.get_or_init(impatient).contains(instance_of(resource))
+        has_fencing(&env.options())
+            && !self.not_requiring_fencing.get_or_init(not_requiring_fencing).contains(instance_of(resource))
     }
 
     fn others(&self, resource: &str, node: &str) -> impl Iterator<Item = &String> {
@@ -169,7 +170,7 @@ fn is_device(cib: &Document, resource: &str) -> bool {
 }
 
 /// Whether the CIB gives a reason to fence an online node: a failure on it, or an explicit request.
-fn is_to_blame(cib: &Document, node: &str) -> bool {
+fn has_fencing_reason(cib: &Document, node: &str) -> bool {
     let root = cib.root_element();
     let is_meant = |element: &Element<'_>| element.attr("uname") == Some(node);
     let states = root.child("status").into_iter().flat_map(|status| status.children_named("node_state"));
@@ -196,7 +197,7 @@ impl Controller {
     /// Why an action must not be carried out.
     pub(crate) fn objection(&self, env: &Env<'_>, graph: &Graph, action: &Action) -> Option<String> {
         let (operation, node) = (&action.operation, &action.node);
-        if !action.gives_up() && self.withdrawal.is_awaited() {
+        if !action.gives_up() && self.quorum_loss_state.is_awaited() {
             return Some(format!(
                 "{operation} on {node} was to begin before others have stopped what they ran; if nothing goes on: pcs \
                  cluster stop {node}, then pcs cluster start {node}"
@@ -216,7 +217,7 @@ impl Controller {
             order.child("attributes").and_then(|meta| meta.attr("CRM_meta_stonith_action")) == Some("on")
         });
         let is_given_up = !self.quorate && fences_without_quorum(&env.options());
-        (is_well && is_off && !is_given_up && !is_to_blame(env.cib, &action.node)).then(|| {
+        (is_well && is_off && !is_given_up && !has_fencing_reason(env.cib, &action.node)).then(|| {
             let node = &action.node;
             format!(
                 "{node} was to be fenced, takes part in the cluster, and nothing has failed there; if it has to be: pcs \
@@ -290,7 +291,7 @@ mod tests {
                 if operation == Task::Fence && !is_on {
                     if (is_quorate || !fences_without_quorum(&env.options()))
                         && is_well(&node)
-                        && !is_to_blame(cib, &node)
+                        && !has_fencing_reason(cib, &node)
                     {
                         found.push(format!("{node} is fenced"));
                     }
@@ -314,7 +315,7 @@ mod tests {
 
     /// Where failed stops are ignored, the scheduler starts the resource elsewhere, as it was told to.
     #[test]
-    fn a_failed_stop_ends_what_is_known_only_where_it_is_ignored() {
+    fn a_failed_stop_counts_as_stopped_only_if_ignored() {
         for (on_fail, is_refused) in [("fence", true), ("ignore", false)] {
             let text = format!(
                 "<cib><configuration><nodes><node id='1' uname='n1'/></nodes><resources><primitive id='a' class='ocf'>\
@@ -332,7 +333,7 @@ mod tests {
 
     /// Pacemaker Explained, `requires`: only `fencing` and `unfencing` wait until a lost node is fenced.
     #[test]
-    fn what_requires_no_fencing_starts_before_it() {
+    fn resources_that_require_no_fencing_start_before_it() {
         let requires = |what: &str| {
             format!(
                 "<meta_attributes id='m'><nvpair id='r' name='requires' value='{what}'/></meta_attributes>"
@@ -363,7 +364,7 @@ mod tests {
 
     /// The invariants refuse no action in any of upstream's regression tests.
     #[test]
-    fn what_the_reference_does_is_never_refused() {
+    fn upstream_transitions_are_never_refused() {
         let Some(dir) = test_support::upstream_data(test_support::SCHEDULER_SUITE) else { return };
         let files = std::fs::read_dir(dir.join("xml")).unwrap();
         let (mut refused, mut cases) = (Vec::new(), 0);

@@ -19,7 +19,7 @@ use crate::stop_retry::StopRetry;
 use crate::transition::{Action, Graph, Kind, Purpose};
 
 /// Marks the announcement of a controller that stalled. Upstream Pacemaker treats it as an ordinary announcement.
-pub(crate) const STOOD_STILL: &str = "relevo-stood-still";
+pub(crate) const STALLED_MARK: &str = "relevo-stood-still";
 /// Options under which the scheduler stops everything on a node that it takes for the only one.
 const STOP_ALL: [(&str, &str); 5] = [
     ("stop-all-resources", "true"),
@@ -50,7 +50,7 @@ impl Controller {
     /// may be back at once.
     pub fn handle_own_pause(&mut self) {
         self.has_stalled = true;
-        self.withdrawal.is_after_pause = true;
+        self.quorum_loss_state.is_after_pause = true;
     }
 
     /// The others continued without this node. It must report to their DC before it does anything.
@@ -65,7 +65,7 @@ impl Controller {
     /// The input CIB for a scheduler run.
     #[must_use]
     pub fn to_decide_on(&self, decision: u32, cib: &Document) -> Document {
-        if let Some(view) = self.view_of_withdrawal(decision, cib) {
+        if let Some(view) = self.quorum_loss_input(decision, cib) {
             return view;
         }
         let evicted = self.eviction.as_ref().filter(|eviction| eviction.decision == decision);
@@ -73,7 +73,7 @@ impl Controller {
             Some(node) => with_everything_stopped(cib.clone(), node),
             None if self.is_alone => {
                 let view = with_everything_stopped(self.with_own_state(cib), self.config.id);
-                self.with_last_tries(view)
+                self.with_stop_retries(view)
             }
             None => self.with_quorum_loss(cib.clone()),
         }
@@ -136,7 +136,7 @@ impl Controller {
         self.election.stop();
         self.resign();
         self.is_alone = true;
-        self.last_tries = StopRetry::begin();
+        self.stop_retry_state = StopRetry::begin();
         self.quorate = false;
         self.role = Role::Dc;
         self.dc = Some(self.config.id);
@@ -237,7 +237,7 @@ fn number(op: &Element<'_>, name: &str) -> Option<i64> {
 }
 
 /// The latest operation of a resource; a pending one has no call id yet.
-fn youngest(resource: Element<'_>) -> Option<Element<'_>> {
+fn latest_operation(resource: Element<'_>) -> Option<Element<'_>> {
     let age = |op: &Element<'_>| match status_of(*op) {
         Some(OpStatus::Pending) => i64::MAX,
         _ => number(op, "call-id").unwrap_or(0),
@@ -250,7 +250,7 @@ fn youngest(resource: Element<'_>) -> Option<Element<'_>> {
 
 /// Whether the last that was done with a resource is a stop that failed.
 pub(crate) fn has_not_stopped(resource: Element<'_>) -> bool {
-    youngest(resource).is_some_and(|last| {
+    latest_operation(resource).is_some_and(|last| {
         let has_ended = status_of(last) != Some(OpStatus::Pending);
         task_of(last) == Some(Task::Stop) && has_ended && number(&last, "rc-code") != Some(0)
     })
@@ -258,7 +258,7 @@ pub(crate) fn has_not_stopped(resource: Element<'_>) -> bool {
 
 /// The latest operation determines the state.
 pub(crate) fn activity(resource: Element<'_>) -> Option<Activity> {
-    let last = youngest(resource)?;
+    let last = latest_operation(resource)?;
     match (task_of(last)?, number(&last, "rc-code")?) {
         (Task::Stop | Task::MigrateTo, _) | (Task::Monitor, 5 | 7) => None,
         (Task::Promote, _) | (Task::Monitor, 8 | 9 | 191) => Some(Activity::Promoted),

@@ -10,7 +10,7 @@ use xml::{Document, Element};
 
 use crate::cib_selection::can_read;
 use crate::core::{Controller, Env, FINALIZATION_TIMEOUT_MS, JOIN_TIMEOUT_MS, Output, Role};
-use crate::isolation::STOOD_STILL;
+use crate::isolation::STALLED_MARK;
 use crate::message::{Route, body};
 use crate::peers::{Join, Peer};
 use crate::pending;
@@ -48,7 +48,7 @@ impl Controller {
     }
 
     /// Writes the DC and the cluster-wide properties into the CIB.
-    pub(crate) fn lay_claim(&mut self, env: &Env<'_>) {
+    pub(crate) fn write_dc_facts(&mut self, env: &Env<'_>) {
         let id = self.config.id.to_string();
         let quorum = if self.quorate { "1" } else { "0" };
         let feature_set = feature_set_of(env.cib);
@@ -123,7 +123,7 @@ impl Controller {
         }
         self.corrections += 1;
         if is_claimed {
-            self.lay_claim(env);
+            self.write_dc_facts(env);
         }
         if !wrong.is_empty() {
             self.write_node_states(env, &wrong, "check_join_state");
@@ -223,7 +223,7 @@ impl Controller {
                 }
             }
             "join_announce" if self.role == Role::Dc => {
-                if root.attr(STOOD_STILL).is_some() {
+                if root.attr(STALLED_MARK).is_some() {
                     self.evict(env, from);
                 }
                 if self.has_not_joined(from) {
@@ -235,7 +235,7 @@ impl Controller {
             "join_ack_nack" => self.receive_ack(env, from, root, history),
             "join_confirm" if self.role == Role::Dc => self.receive_confirm(env, from, root),
             "req_shutdown" if self.role == Role::Dc => self.peer_wants_shutdown(env, from),
-            "do_shutdown" if self.dc.is_none_or(|dc| dc == from) => self.told_to_shut_down(),
+            "do_shutdown" if self.dc.is_none_or(|dc| dc == from) => self.shutdown_ordered(),
             "throttle" => self.receive_throttle(from, root),
             _ => {}
         }
@@ -508,7 +508,7 @@ mod tests {
 
     /// In a configuration that was written by hand, or by another tool, the pairs have other ids than ours.
     #[test]
-    fn what_the_dc_says_of_the_cluster_takes_the_place_of_what_was_there() {
+    fn dc_properties_replace_existing_pairs() {
         let pair = |set: &str, name: &str| format!("<nvpair id='{set}-{name}' name='{name}' value='false'/>");
         let mut cib = Document::parse(&format!(
             "<cib dc-uuid='1'><configuration><crm_config><cluster_property_set id='own'>{}{}</cluster_property_set>\
@@ -539,7 +539,7 @@ mod tests {
     /// A node that has just started loses a peer before it learns the peer's resources. It must not record the peer as down,
     /// which would imply that nothing runs there.
     #[test]
-    fn who_was_lost_before_it_was_known_has_no_state() {
+    fn a_node_lost_before_it_was_seen_has_no_state() {
         let nodes = vec![(NodeId(1), "n1".to_string()), (NodeId(2), "n2".to_string())];
         let (version, uuid) = ("test".to_string(), "uuid".to_string());
         let mut controller = Controller::new(Config {

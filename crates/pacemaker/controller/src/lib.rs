@@ -38,7 +38,7 @@ mod transition;
 pub use cib_selection::can_read;
 pub use core::{Config, Controller, Env, Output, Role};
 pub use election::Age;
-pub use event::{OperationResult, RETOLD, TransitionKey};
+pub use event::{OperationResult, REPEATED_ORIGIN, TransitionKey};
 pub use fence_race::FenceRace;
 pub use fencing::Fencing;
 pub use join::TOLD_AT_JOINING;

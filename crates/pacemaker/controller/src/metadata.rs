@@ -109,7 +109,7 @@ mod tests {
 
     /// Names and digests that Debian's Pacemaker 2.1.5 wrote for `ocf:pacemaker:Dummy` and `ocf:heartbeat:Dummy`.
     #[test]
-    fn as_the_reference_writes_it() {
+    fn digests_match_upstream() {
         const NOTHING: &str = "f2317cad3d54cec5d7d7aa7d0bf35cf8";
         let new = agent(
             "1.1",

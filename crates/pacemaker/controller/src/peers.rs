@@ -48,7 +48,7 @@ pub struct Peer {
     /// Its controller exited unexpectedly while its host stayed up; it has until this time to return.
     pub returns_by_ms: Option<u64>,
     /// When we may fence it, since it was lost.
-    pub tie: Option<FenceRace>,
+    pub fence_race_state: Option<FenceRace>,
     /// Its capacity, if it has reported any.
     pub throttle: Option<Throttle>,
 }

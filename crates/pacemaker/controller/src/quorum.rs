@@ -42,7 +42,7 @@ impl Controller {
 
     pub(crate) fn quorum_lost(&mut self, env: &Env<'_>) {
         self.quorum.grace_until_ms = None;
-        self.withdrawal.others_until_ms = None;
+        self.quorum_loss_state.others_until_ms = None;
         let options = env.options();
         let is_fatal = fences_without_quorum(&options);
         if is_fatal && self.has_watchdog {
@@ -51,7 +51,7 @@ impl Controller {
         // The DC of this partition fences its nodes instead, or first waits for `transition-delay`.
         let is_left_to_dc = (is_fatal && has_fencing(&options)) || env.transition_delay_ms().is_some();
         if !is_left_to_dc {
-            self.withdraw(env);
+            self.stop_on_quorum_loss(env);
         }
     }
 

@@ -3,7 +3,7 @@
 //! With fencing disabled, only timing keeps a resource from running in both partitions. A node that loses quorum therefore
 //! does not elect or join a DC first: it stops its own resources, in the order that the constraints require. Stops that
 //! depend on another node's stop are left to the partition's DC. The quorate partition starts slightly later
-//! ([`Controller::give_time_to_withdraw`]).
+//! ([`Controller::delay_takeover`]).
 //!
 //! A node that stalled while the others continued had no quorum either, and learns that when it rejoins. It immediately
 //! stops the resources that they may have started, without waiting for their DC.
@@ -46,7 +46,7 @@ impl QuorumLoss {
 
 impl Controller {
     /// This node has lost its quorum.
-    pub(crate) fn withdraw(&mut self, env: &Env<'_>) {
+    pub(crate) fn stop_on_quorum_loss(&mut self, env: &Env<'_>) {
         if !stops_without_quorum(&env.options()) {
             return;
         }
@@ -56,16 +56,20 @@ impl Controller {
 
     fn ask_what_to_stop(&mut self) {
         let decision = self.next_scheduler_run();
-        self.withdrawal.decision = Some(decision);
+        self.quorum_loss_state.decision = Some(decision);
         self.outputs.push_back(Output::Schedule(decision));
     }
 
     /// `others` nodes continued without this one. If they had quorum, this node had none, and without fencing they did not
     /// wait for it. In a two-node cluster both have quorum, and only the peer knows what it has started.
-    pub(crate) fn withdraw_after_pause(&mut self, env: &Env<'_>, others: usize) {
-        let is_on_its_way = self.withdrawal.decision.is_some() || self.is_withdrawing();
+    pub(crate) fn stop_after_stall(&mut self, env: &Env<'_>, others: usize) {
+        let is_on_its_way = self.quorum_loss_state.decision.is_some() || self.is_stopping_without_quorum();
         let had_quorum = 2 * others <= self.config.nodes.len();
-        if self.withdrawal.is_after_pause && !had_quorum && !is_on_its_way && self.is_taken_over_unseen(env) {
+        if self.quorum_loss_state.is_after_pause
+            && !had_quorum
+            && !is_on_its_way
+            && self.is_taken_over_unseen(env)
+        {
             self.log("This node had no quorum meanwhile: stopping at once what the others can have started");
             self.ask_what_to_stop();
         }
@@ -73,15 +77,15 @@ impl Controller {
 
     /// The DC has had this node stop the resources that run elsewhere and has accepted it, so the DC is in control again.
     pub(crate) fn end_pause(&mut self) {
-        if core::mem::take(&mut self.withdrawal.is_after_pause) && self.quorate {
-            self.withdrawal.decision = None;
+        if core::mem::take(&mut self.quorum_loss_state.is_after_pause) && self.quorate {
+            self.quorum_loss_state.decision = None;
             self.graphs.retain(|graph| graph.purpose != Purpose::QuorumLoss);
         }
     }
 
     /// The CIB as it would be once this partition has settled, if the scheduler run is for a quorum loss.
-    pub(crate) fn view_of_withdrawal(&self, decision: u32, cib: &Document) -> Option<Document> {
-        self.withdrawal.decision.filter(|asked| *asked == decision)?;
+    pub(crate) fn quorum_loss_input(&self, decision: u32, cib: &Document) -> Option<Document> {
+        self.quorum_loss_state.decision.filter(|asked| *asked == decision)?;
         let was_here = |peer: &&Peer| peer.is_member && (!self.quorate || peer.id == self.config.id);
         let members: Vec<NodeId> = self.peers.0.values().filter(was_here).map(|peer| peer.id).collect();
         let mut view = cib.clone();
@@ -93,11 +97,11 @@ impl Controller {
     }
 
     /// Takes the scheduler's result if it is for a quorum loss.
-    pub(crate) fn take_withdrawal(&mut self, env: &Env<'_>, decision: u32, graph: &Document) -> bool {
-        if self.withdrawal.decision.take_if(|asked| *asked == decision).is_none() {
+    pub(crate) fn take_quorum_loss_graph(&mut self, env: &Env<'_>, decision: u32, graph: &Document) -> bool {
+        if self.quorum_loss_state.decision.take_if(|asked| *asked == decision).is_none() {
             return false;
         }
-        if !self.quorate || self.withdrawal.is_after_pause {
+        if !self.quorate || self.quorum_loss_state.is_after_pause {
             // The others have quorum: resources that may run in both places keep running.
             let is_shared = |action: &Action| {
                 let is_demoted = *action.subject() == Task::Demote;
@@ -113,14 +117,14 @@ impl Controller {
         true
     }
 
-    pub(crate) fn is_withdrawing(&self) -> bool {
+    pub(crate) fn is_stopping_without_quorum(&self) -> bool {
         self.graphs.iter().any(|graph| graph.purpose == Purpose::QuorumLoss)
     }
 
     /// Quorum is back before everything was stopped. The others may have started the rest meanwhile: their DC decides.
-    pub(crate) fn end_withdrawal(&mut self, env: &Env<'_>) {
-        self.withdrawal.decision = None;
-        if !self.is_withdrawing() {
+    pub(crate) fn end_quorum_loss(&mut self, env: &Env<'_>) {
+        self.quorum_loss_state.decision = None;
+        if !self.is_stopping_without_quorum() {
             return;
         }
         self.graphs.retain(|graph| graph.purpose != Purpose::QuorumLoss);
@@ -130,13 +134,13 @@ impl Controller {
     }
 
     /// Handles results while this node is not the DC. Only the quorum-loss transition waits for them.
-    pub(crate) fn go_on_withdrawing(&mut self, env: &Env<'_>, patch: Element<'_>) {
+    pub(crate) fn continue_quorum_loss(&mut self, env: &Env<'_>, patch: Element<'_>) {
         for result in digest(patch, env.cib, &[]).results {
-            self.confirm_withdrawal(&result);
+            self.confirm_quorum_loss_action(&result);
         }
     }
 
-    pub(crate) fn confirm_withdrawal(&mut self, result: &OperationResult) {
+    pub(crate) fn confirm_quorum_loss_action(&mut self, result: &OperationResult) {
         let Some(key) = result.key.as_ref().filter(|key| key.uuid == self.config.uuid) else { return };
         let graph = self.graphs.iter_mut().find(|graph| graph.id == key.transition);
         if let Some(graph) = graph.filter(|_| result.status != OpStatus::Pending) {
@@ -147,9 +151,9 @@ impl Controller {
     /// Nodes were lost unexpectedly. They may be alive in another partition and stopping their resources. Fencing ensures
     /// that they are down; without fencing they get a head start. In a two-node cluster both keep quorum and nothing is
     /// stopped.
-    pub(crate) fn give_time_to_withdraw(&mut self, env: &Env<'_>) {
+    pub(crate) fn delay_takeover(&mut self, env: &Env<'_>) {
         if self.is_taken_over_unseen(env) {
-            self.withdrawal.others_until_ms = Some(env.now_ms + HEAD_START_MS);
+            self.quorum_loss_state.others_until_ms = Some(env.now_ms + HEAD_START_MS);
         }
     }
 

@@ -16,7 +16,7 @@ impl Controller {
             return;
         }
         self.log("The CIB was replaced: asking all nodes what runs on them");
-        self.lay_claim(env);
+        self.write_dc_facts(env);
         self.forget_attributes_of_absent(env);
         // A node that is still joining has not confirmed yet, and will do so on top of the new copy.
         let confirmed: Vec<NodeId> =

@@ -18,7 +18,7 @@ impl Controller {
     /// A result of an operation, from the CIB or sent to us directly.
     pub fn handle_result(&mut self, env: &Env<'_>, result: &OperationResult) {
         if self.role != Role::Dc {
-            return self.confirm_withdrawal(result);
+            return self.confirm_quorum_loss_action(result);
         }
         self.graphs.iter_mut().for_each(|graph| graph.holders.note(result));
         let Some(key) = &result.key else {

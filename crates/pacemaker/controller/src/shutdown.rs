@@ -60,7 +60,7 @@ impl Controller {
         self.log(
             "Shutdown did not complete within shutdown-escalation: exiting with resources possibly active",
         );
-        self.told_to_shut_down();
+        self.shutdown_ordered();
     }
 
     /// Asks the DC, whoever it is, to move our resources away.
@@ -105,7 +105,7 @@ impl Controller {
         self.outputs.push_back(Output::Send { host: Some(node.to_string()), message });
     }
 
-    pub(crate) fn told_to_shut_down(&mut self) {
+    pub(crate) fn shutdown_ordered(&mut self) {
         self.escalation = Escalation::Off;
         self.shutting_down = true;
         self.outputs.push_back(Output::Exit);

@@ -38,8 +38,8 @@ impl StopRetry {
 
 impl Controller {
     /// Makes the scheduler probe the resources that failed to stop, if a retry is due.
-    pub(crate) fn with_last_tries(&self, mut view: Document) -> Document {
-        if self.last_tries.is_due {
+    pub(crate) fn with_stop_retries(&self, mut view: Document) -> Document {
+        if self.stop_retry_state.is_due {
             let forgotten: Vec<_> = self.not_stopped(&view).map(|resource| resource.id()).collect();
             forgotten.into_iter().for_each(|resource| view.remove(resource));
         }
@@ -71,9 +71,9 @@ impl Controller {
         if failed.is_empty() {
             return self.outputs.push_back(Output::Exit);
         }
-        if self.last_tries.rounds < ROUNDS_MAX {
+        if self.stop_retry_state.rounds < ROUNDS_MAX {
             self.log(&format!("{} did not stop: trying again in {PAUSE_MS} ms", failed.join(" ")));
-            self.last_tries.next_ms.get_or_insert(env.now_ms + PAUSE_MS);
+            self.stop_retry_state.next_ms.get_or_insert(env.now_ms + PAUSE_MS);
             return;
         }
         // Resources whose stops depend on the failed ones are still running too.
@@ -83,7 +83,8 @@ impl Controller {
     }
 
     pub(crate) fn try_again(&mut self) {
-        self.last_tries = StopRetry { rounds: self.last_tries.rounds + 1, is_due: true, next_ms: None };
+        self.stop_retry_state =
+            StopRetry { rounds: self.stop_retry_state.rounds + 1, is_due: true, next_ms: None };
         self.request_transition("something did not stop");
     }
 }

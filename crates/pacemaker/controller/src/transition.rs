@@ -14,7 +14,7 @@ use crate::job_limits::Slots;
 const DEFAULT_CLUSTER_DELAY_MS: u64 = 60_000;
 /// Maximum actions in flight when the graph sets no `batch-limit`. Queues are bounded, and results that arrive together are
 /// written together.
-const UNDER_WAY_MAX: usize = 3_000;
+const IN_FLIGHT_MAX: usize = 3_000;
 
 /// How an action is carried out.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -192,7 +192,7 @@ pub(crate) struct Graph {
     pub aborted: Option<String>,
     /// How many actions were visited in searches.
     #[cfg(test)]
-    looks: std::cell::Cell<usize>,
+    visits: std::cell::Cell<usize>,
 }
 
 impl Graph {
@@ -240,7 +240,7 @@ impl Graph {
             holders: ActiveNodes::default(),
             aborted: None,
             #[cfg(test)]
-            looks: Default::default(),
+            visits: Default::default(),
         };
         read.connect(&inputs);
         read
@@ -307,7 +307,7 @@ impl Graph {
     pub fn fire(&mut self, now_ms: u64) -> Vec<i32> {
         let mut fired = Vec::new();
         let mut busy = self.running.len();
-        let limit = if self.batch_limit == 0 { UNDER_WAY_MAX } else { self.batch_limit };
+        let limit = if self.batch_limit == 0 { IN_FLIGHT_MAX } else { self.batch_limit };
         while busy < limit {
             let Some(id) = self.slots.next(&mut self.ready) else { break };
             let Some(action) = self.actions.get_mut(&id) else { continue };
@@ -442,7 +442,7 @@ impl Graph {
     /// Actions that have been started and have not ended.
     pub fn running(&self) -> impl Iterator<Item = &Action> {
         #[cfg(test)]
-        self.looks.set(self.looks.get() + self.running.len());
+        self.visits.set(self.visits.get() + self.running.len());
         self.running.iter().filter_map(|id| self.actions.get(id))
     }
 

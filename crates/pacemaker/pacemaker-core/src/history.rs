@@ -14,7 +14,7 @@ pub(crate) struct History {
     resources: BTreeMap<String, Document>,
     /// Elements of the documents that results were merged into.
     #[cfg(test)]
-    gone_through: usize,
+    visited_elements: usize,
 }
 
 impl History {
@@ -23,21 +23,21 @@ impl History {
             node,
             resources: BTreeMap::new(),
             #[cfg(test)]
-            gone_through: 0,
+            visited_elements: 0,
         }
     }
 
     /// Stores an `<lrm_resource>` whose results were just reported. When they are sent from here later, they are repeats.
     pub fn keep(&mut self, mut entry: Document) {
         for op in entry.child_elements(entry.root()) {
-            entry.set_attr(op, "crm-debug-origin", controller::RETOLD);
+            entry.set_attr(op, "crm-debug-origin", controller::REPEATED_ORIGIN);
         }
         let id = entry.attr(entry.root(), "id").unwrap_or_default();
         match self.resources.get_mut(id) {
             Some(known) => {
                 #[cfg(test)]
                 {
-                    self.gone_through += known.len();
+                    self.visited_elements += known.len();
                 }
                 let root = known.root();
                 cib::merge(known, root, entry.root_element());
@@ -108,7 +108,7 @@ impl Pacemaker {
     /// The DC has written the history that this node reported when it joined, overwriting results that arrived in between.
     /// They are written again, or a finished operation would appear pending forever.
     pub(crate) fn restore_history(&mut self, change: &Document) {
-        let Some(told) = told_at_joining(change.root_element(), &self.identity) else { return };
+        let Some(told) = history_in_join(change.root_element(), &self.identity) else { return };
         let (newer, removed) = self.history.since(told);
         newer.iter().for_each(|resource| self.add_result(resource));
         removed.iter().for_each(|resource| self.forget_history(resource));
@@ -116,7 +116,7 @@ impl Pacemaker {
 }
 
 /// This node's `<lrm_resources>` in the change by which a DC on another node completes its join.
-fn told_at_joining<'a>(change: Element<'a>, own: &Identity) -> Option<Element<'a>> {
+fn history_in_join<'a>(change: Element<'a>, own: &Identity) -> Option<Element<'a>> {
     let is_by_dc = change.attr("cib_op") == Some("cib_modify") && change.attr("src") != Some(&own.name);
     let state = change.child("cib_calldata").filter(|_| is_by_dc)?.children().next()?;
     let is_own = state.attr("id").and_then(|id| id.parse().ok()) == Some(own.id);
@@ -165,9 +165,9 @@ mod tests {
             for number in 0..resources {
                 history.keep(entry(&format!("r{number}"), "last_0", "0"));
             }
-            let before = history.gone_through;
+            let before = history.visited_elements;
             history.keep(entry("r3", "last_0", "7"));
-            history.gone_through - before
+            history.visited_elements - before
         };
         assert_eq!(work(10_000), work(10));
     }

@@ -99,7 +99,7 @@ fn an_aborted_graph_waits_for_what_runs() {
 
 /// An agent such as DRBD's expects a post-notification for every pre-notification.
 #[test]
-fn who_was_told_the_beginning_is_told_the_end() {
+fn a_pre_notification_is_followed_by_its_post_notification() {
     let synapse = |id: i32, priority: &str, action: &str, input: &str| {
         format!(
             "<synapse id='{id}' priority='{priority}'><action_set>{action}</action_set><inputs>{input}</inputs></synapse>"
@@ -139,7 +139,7 @@ fn monitors(resources: usize) -> Graph {
 
 #[test]
 fn a_result_costs_the_same_among_many_actions() {
-    let looks = |resources: usize| {
+    let visits = |resources: usize| {
         let mut graph = monitors(resources);
         graph.fire(0);
         let result = OperationResult {
@@ -153,15 +153,15 @@ fn a_result_costs_the_same_among_many_actions() {
             is_repeated: false,
         };
         assert!(graph.confirm_recurring(&result, false) && !graph.confirm_recurring(&result, false));
-        graph.looks.get()
+        graph.visits.get()
     };
-    assert_eq!(looks(2_000), looks(10));
+    assert_eq!(visits(2_000), visits(10));
 }
 
 #[test]
-fn not_all_orders_are_given_at_once() {
+fn actions_in_flight_are_limited() {
     let mut graph = monitors(10_000);
-    assert_eq!(graph.fire(0).len(), UNDER_WAY_MAX);
+    assert_eq!(graph.fire(0).len(), IN_FLIGHT_MAX);
     (1..=10).for_each(|id| assert!(graph.confirm(id, false)));
     assert_eq!(graph.fire(0).len(), 10);
 }
@@ -179,7 +179,7 @@ fn a_node_that_works_is_waited_for() {
 }
 
 #[test]
-fn silence_is_failure_in_the_end() {
+fn an_unreported_action_times_out() {
     let mut graph = graph();
     graph.fire(0);
     assert_eq!(graph.deadline_ms(), Some(80_000));
