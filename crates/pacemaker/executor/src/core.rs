@@ -54,7 +54,7 @@ struct Running {
     /// A result of this call was reported before: it recurs.
     answered: bool,
     /// It occupies a job slot.
-    has_place: bool,
+    has_slot: bool,
 }
 
 impl Running {
@@ -79,7 +79,7 @@ struct Resource {
     running: Option<Running>,
     recurring: Vec<Recurring>,
     /// What is next has to wait until another program has ended.
-    waits_for_place: bool,
+    waits_for_slot: bool,
     /// Its entry in the timetable.
     listed_ms: Option<u64>,
 }
@@ -91,7 +91,7 @@ impl Resource {
             // While something runs nothing else can start. That includes a killed agent in uninterruptible sleep: a stop
             // next to it would hang on the same storage, and get the node fenced.
             Some(running) => running.killed.is_none().then_some(running.deadline_ms),
-            None if self.waits_for_place => None,
+            None if self.waits_for_slot => None,
             None => {
                 let due = self.recurring.iter().map(|recurring| recurring.due_ms).min();
                 [self.ready_ms(), due].into_iter().flatten().min()
@@ -136,7 +136,7 @@ pub struct Executor {
     last_call: i32,
     /// How often a resource was looked at.
     #[cfg(test)]
-    looks: usize,
+    visits: usize,
 }
 
 impl Default for Executor {
@@ -151,7 +151,7 @@ impl Default for Executor {
             outputs: VecDeque::new(),
             last_call: 0,
             #[cfg(test)]
-            looks: 0,
+            visits: 0,
         }
     }
 }
@@ -164,7 +164,7 @@ impl Executor {
     /// How many programs may run at once. Those that run go on.
     pub fn set_places(&mut self, places: usize, now_ms: u64, wall_s: i64) {
         self.places = places.max(1);
-        self.fill_places(now_ms, wall_s);
+        self.fill_slots(now_ms, wall_s);
     }
 
     pub fn poll_output(&mut self) -> Option<Output> {
@@ -308,23 +308,23 @@ impl Executor {
             self.end(&id, running, finish, now_ms, wall_s);
         }
         self.advance(&id, now_ms, wall_s);
-        self.fill_places(now_ms, wall_s);
+        self.fill_slots(now_ms, wall_s);
     }
 
     /// Nothing runs for the resource any more.
     fn take_running(&mut self, id: &str) -> Option<Running> {
         let running = self.resources.get_mut(id)?.running.take()?;
         self.calls.remove(&running.call_id);
-        self.taken -= usize::from(running.has_place);
+        self.taken -= usize::from(running.has_slot);
         Some(running)
     }
 
     /// Starts waiting operations while job slots are free.
-    fn fill_places(&mut self, now_ms: u64, wall_s: i64) {
+    fn fill_slots(&mut self, now_ms: u64, wall_s: i64) {
         while self.taken < self.places {
             let Some(id) = self.waiting.pop_front() else { return };
             if let Some(resource) = self.resources.get_mut(&id) {
-                resource.waits_for_place = false;
+                resource.waits_for_slot = false;
             }
             self.advance(&id, now_ms, wall_s);
         }
@@ -334,12 +334,12 @@ impl Executor {
     fn settle(&mut self, id: &str) {
         #[cfg(test)]
         {
-            self.looks += 1;
+            self.visits += 1;
         }
         let Some(resource) = self.resources.get_mut(id) else { return };
         let next_ms = resource.next_ms();
         self.timetable.set(id, &mut resource.listed_ms, next_ms);
-        if resource.is_idle() && !resource.waits_for_place {
+        if resource.is_idle() && !resource.waits_for_slot {
             self.resources.remove(id);
         }
     }
@@ -394,7 +394,7 @@ impl Executor {
             self.expire(&id, now_ms);
             self.advance(&id, now_ms, wall_s);
         }
-        self.fill_places(now_ms, wall_s);
+        self.fill_slots(now_ms, wall_s);
     }
 
     fn expire(&mut self, id: &str, now_ms: u64) {
@@ -415,7 +415,7 @@ impl Executor {
 
     fn start_next(&mut self, id: &str, now_ms: u64, wall_s: i64) {
         let Some(resource) = self.resources.get_mut(id) else { return };
-        if resource.running.is_some() || resource.waits_for_place {
+        if resource.running.is_some() || resource.waits_for_slot {
             return;
         }
         let asked = resource.ready(now_ms);
@@ -423,7 +423,7 @@ impl Executor {
             .and_then(|place| resource.queue.get(place))
             .is_some_and(|waiting| !waiting.operation.is_instant);
         if needs_place && self.taken >= self.places {
-            resource.waits_for_place = true;
+            resource.waits_for_slot = true;
             self.waiting.push_back(id.to_string());
             return;
         }
@@ -440,7 +440,7 @@ impl Executor {
             deadline_ms: now_ms.saturating_add(operation.timeout_ms),
             killed: None,
             answered,
-            has_place: needs_place,
+            has_slot: needs_place,
             operation: operation.clone(),
         };
         // An operation that ends immediately is not recorded as pending, and a delayed one already has been.

@@ -125,7 +125,7 @@ fn a_hanging_agent_is_killed_and_reported() {
 }
 
 #[test]
-fn stop_ends_what_recurs() {
+fn stop_cancels_recurring_operations() {
     let mut executor = Executor::new();
     executor.execute(0, 0, op("monitor", 100));
     executor.finished(1, 0, 1, done(7));
@@ -151,7 +151,7 @@ fn a_cancelled_recurrence_is_silent() {
 
 /// A monitor that was running finishes after the stop was requested.
 #[test]
-fn what_a_stopped_resource_was_asked_is_no_result() {
+fn a_monitor_that_ends_after_a_stop_is_ignored() {
     let mut executor = Executor::new();
     executor.execute(0, 0, op("monitor", 100));
     executor.finished(1, 0, 1, done(0));
@@ -200,7 +200,7 @@ fn a_monitor_that_is_asked_for_again_is_reported_under_its_new_number() {
 }
 
 #[test]
-fn who_waits_for_a_first_result_is_told_that_there_is_none() {
+fn cancelling_before_the_first_result_is_reported() {
     let mut executor = Executor::new();
     executor.execute(0, 0, op("start", 0));
     executor.execute(0, 0, op("monitor", 100));
@@ -226,7 +226,7 @@ fn who_waits_for_a_first_result_is_told_that_there_is_none() {
 
 /// As `record-pending` in upstream: every first run, unless the operation says otherwise.
 #[test]
-fn what_begins_is_on_record_unless_nobody_wants_that() {
+fn pending_operations_follow_record_pending() {
     let mut executor = Executor::new();
     let quiet = ("CRM_meta_record_pending".to_string(), "false".to_string());
     executor.execute(0, 0, Operation { parameters: vec![quiet], ..op("start", 0) });
@@ -245,26 +245,26 @@ fn of(resource: usize, name: &str, interval_ms: u64) -> Operation {
 }
 
 /// How many resources are visited for one request, its result, and one due monitor.
-fn looks(resources: usize) -> usize {
+fn visits(resources: usize) -> usize {
     let mut executor = Executor::new();
     for resource in 0..resources {
         let call = executor.execute(resource as u64, 0, of(resource, "monitor", 1_000_000));
         executor.finished(resource as u64, 0, call, done(0));
     }
     drain(&mut executor);
-    let before = executor.looks;
+    let before = executor.visits;
     let call = executor.execute(900_000, 0, of(0, "notify", 0));
     executor.finished(900_000, 0, call, done(0));
     let first_ms = executor.poll_timeout().unwrap();
     assert_eq!(first_ms, 1_000_000);
     executor.handle_timeout(first_ms, 0);
     assert_eq!(drain(&mut executor), ["run notify", "report notify 0 false", "run monitor"]);
-    executor.looks - before
+    executor.visits - before
 }
 
 #[test]
-fn an_order_costs_the_same_among_many_resources() {
-    assert_eq!(looks(10_000), looks(10));
+fn request_cost_is_independent_of_resource_count() {
+    assert_eq!(visits(10_000), visits(10));
 }
 
 #[test]
