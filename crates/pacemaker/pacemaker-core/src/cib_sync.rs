@@ -42,7 +42,8 @@ impl Pacemaker {
                 self.answers.compare_later(now_ms);
                 if is_replaced {
                     // Another copy may have other devices, alerts and resources under the same epoch.
-                    (self.fences.looked_at, self.options_read, self.orphans_probed) = (None, None, None);
+                    (self.fences.checked_version, self.options_read, self.orphans_probed) =
+                        (None, None, None);
                     self.controller.handle_cib_replaced(&env!(self));
                     self.attributes.write_again();
                 }
@@ -106,7 +107,7 @@ impl Pacemaker {
     }
 
     /// Housekeeping after any input: begins a new term, and sends deferred changes and replies.
-    pub(crate) fn look_after_cib(&mut self) {
+    pub(crate) fn maintain_cib(&mut self) {
         if self.controller.is_led_by_foreign() {
             if self.cib.follow_foreign() {
                 self.save_cib();

@@ -120,7 +120,7 @@ pub struct Pacemaker {
     /// The time of the last loop iteration.
     last_turn: Now,
     /// An input has arrived since the last CIB housekeeping.
-    is_stirred: bool,
+    needs_cib_maintenance: bool,
 }
 
 /// Builds the controller's `Env`. A macro, because it must borrow individual fields.
@@ -190,7 +190,7 @@ impl Pacemaker {
             outputs: VecDeque::new(),
             alone: None,
             last_turn: now,
-            is_stirred: false,
+            needs_cib_maintenance: false,
             config,
             identity,
         }
@@ -207,8 +207,8 @@ impl Pacemaker {
                 }
                 Some(output) => return Some(output),
                 None if self.advance() => {}
-                None if std::mem::take(&mut self.is_stirred) => self.look_after_cib(),
-                None if self.hear_itself() => {}
+                None if std::mem::take(&mut self.needs_cib_maintenance) => self.maintain_cib(),
+                None if self.deliver_loopback() => {}
                 None => return None,
             }
         }
@@ -240,7 +240,7 @@ impl Pacemaker {
 
     pub(crate) fn handle_timeout(&mut self, now: Now) {
         self.begin(now);
-        self.look_at_clock();
+        self.detect_clock_step();
         let due = |at: Option<u64>| at.is_some_and(|at| at <= now.ms);
         if due(self.controller.poll_timeout()) {
             self.controller.handle_timeout(&env!(self));
@@ -271,7 +271,7 @@ impl Pacemaker {
     }
 
     /// Detects whether the wall clock was stepped since the last loop iteration.
-    fn look_at_clock(&mut self) {
+    fn detect_clock_step(&mut self) {
         let last = std::mem::replace(&mut self.last_turn, self.now);
         let passed_s = i64::try_from(self.now.ms.saturating_sub(last.ms) / 1_000).unwrap_or(i64::MAX);
         let set_s = self.now.wall_s.saturating_sub(last.wall_s).saturating_sub(passed_s);
@@ -411,7 +411,7 @@ impl Pacemaker {
 
     pub(crate) fn begin(&mut self, now: Now) {
         self.now = now;
-        self.is_stirred = true;
+        self.needs_cib_maintenance = true;
     }
 
     /// Handles the next output of a core; false if there is none.

@@ -89,11 +89,11 @@ impl Pacemaker {
         );
         self.log.error("pacemaker-controld", &text);
         self.shutdown.has_failed = true;
-        self.end_host_if_asked();
+        self.self_fence_if_configured();
     }
 
     /// Handles one message that would have come back from the ring; false if there is none.
-    pub(crate) fn hear_itself(&mut self) -> bool {
+    pub(crate) fn deliver_loopback(&mut self) -> bool {
         let next = self.alone.as_mut().and_then(|alone| alone.own_messages.pop_front());
         let Some((group, text)) = next else { return false };
         if let Ok(content) = Document::parse(&text) {

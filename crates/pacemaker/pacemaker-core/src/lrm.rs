@@ -50,7 +50,7 @@ impl Pacemaker {
         self.started.apply(&self.cib, &mut operation);
         match self.described.admit(operation) {
             Admission::Run(operation) => self.execute(operation),
-            Admission::Look(agent) => self.outputs.push_back(Output::StatAgent(agent)),
+            Admission::Stat(agent) => self.outputs.push_back(Output::StatAgent(agent)),
             Admission::Wait => {}
         }
     }
@@ -58,7 +58,7 @@ impl Pacemaker {
     /// Handles the stamp of an agent's file, which reveals upgrades; `None` if there is no file.
     pub(crate) fn handle_agent_file(&mut self, now: Now, agent: &Agent, stamp: Option<Stamp>) {
         self.begin(now);
-        for operation in self.described.looked(agent, stamp) {
+        for operation in self.described.handle_stamp(agent, stamp) {
             self.execute(operation);
         }
     }

@@ -19,7 +19,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_resource_and_who_waits_are_found() {
+    fn the_resource_and_the_requester_are_salvaged() {
         let text = "<create_request_adv crm_task='lrm_invoke'><crm_xml><rsc_op id='3' operation='start' \
             transition-key='3:1:0:u'><primitive id='w1' class='ocf' type='Dummy'/><attributes my option='x'/>\
             </rsc_op></crm_xml></create_request_adv>";

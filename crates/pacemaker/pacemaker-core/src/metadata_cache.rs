@@ -38,7 +38,7 @@ pub(crate) struct MetadataCache {
 pub(crate) enum Admission {
     Run(Operation),
     /// Check the agent's file first; the operation waits.
-    Look(Agent),
+    Stat(Agent),
     Wait,
 }
 
@@ -81,11 +81,11 @@ impl MetadataCache {
         }
         let agent = operation.agent.clone();
         self.waiting.push_back((key, operation));
-        Admission::Look(agent)
+        Admission::Stat(agent)
     }
 
     /// Handles an agent's file stamp. Returns what can run now: the waiting operations, or a `meta-data` action.
-    pub fn looked(&mut self, agent: &Agent, stamp: Option<Stamp>) -> Vec<Operation> {
+    pub fn handle_stamp(&mut self, agent: &Agent, stamp: Option<Stamp>) -> Vec<Operation> {
         let key = key(agent);
         if self.known.get(&key).is_some_and(|known| known.stamp == stamp) {
             return self.release(&key);
@@ -177,17 +177,17 @@ mod tests {
     fn told(admission: Admission) -> &'static str {
         match admission {
             Admission::Run(_) => "run",
-            Admission::Look(_) => "look",
+            Admission::Stat(_) => "look",
             Admission::Wait => "wait",
         }
     }
 
     #[test]
-    fn an_agent_is_asked_once_and_orders_keep_their_order() {
+    fn metadata_is_read_once_and_operations_keep_their_order() {
         let mut described = MetadataCache::new(None);
-        let Admission::Look(agent) = described.admit(order("a", "start")) else { panic!("not asked") };
+        let Admission::Stat(agent) = described.admit(order("a", "start")) else { panic!("not asked") };
         let file = Some((1, 2, 3));
-        let question = described.looked(&agent, file).remove(0);
+        let question = described.handle_stamp(&agent, file).remove(0);
         let others = [("a", "stop"), ("b", "monitor"), ("c", "stop")];
         assert_eq!(others.map(|(r, n)| told(described.admit(order(r, n)))), ["wait", "wait", "run"]);
         let text =
@@ -208,10 +208,10 @@ mod tests {
         assert_eq!(free, [("a", "start"), ("a", "stop"), ("b", "monitor")]);
         assert_eq!(told(described.admit(order("a", "monitor"))), "run");
         assert_eq!(told(described.admit(order("a", "start"))), "look");
-        let next = described.looked(&agent, file);
+        let next = described.handle_stamp(&agent, file);
         assert_eq!(next.iter().map(|o| o.task.as_str()).collect::<Vec<_>>(), ["start"], "the same file");
         assert_eq!(told(described.admit(order("a", "start"))), "look");
-        assert_eq!(described.looked(&agent, Some((9, 2, 3)))[0].task, Task::MetaData, "an upgrade");
+        assert_eq!(described.handle_stamp(&agent, Some((9, 2, 3)))[0].task, Task::MetaData, "an upgrade");
         assert!(described.digests(&order("a", "start")).secure.is_some());
         assert!(described.digests(&order("a", "stop")).secure.is_none());
 

@@ -9,7 +9,7 @@ use xml::Document;
 use crate::core::Pacemaker;
 
 /// Transition key of an unscheduled probe; 7 is "not running".
-const NOBODYS_KEY: &str = "-1:-1:7:00000000-0000-0000-0000-000000000000";
+const UNSCHEDULED_PROBE_KEY: &str = "-1:-1:7:00000000-0000-0000-0000-000000000000";
 const TIMEOUT_MS: u64 = 20_000;
 
 /// Whether the configuration has a resource, or the primitive of a clone instance.
@@ -58,7 +58,7 @@ impl Pacemaker {
 
     /// An agent that cannot tell whether the resource runs is asked again when the configuration has changed.
     pub(crate) fn note_orphan_probe(&mut self, operation: &Operation, is_clear: bool) {
-        let says_nothing = operation.transition_key == NOBODYS_KEY && !is_clear;
+        let says_nothing = operation.transition_key == UNSCHEDULED_PROBE_KEY && !is_clear;
         if let Some(version) = self.orphans_probed.clone().filter(|_| says_nothing) {
             self.unresolved_orphans.insert(operation.resource.clone(), version);
         }
@@ -76,7 +76,7 @@ impl Pacemaker {
             timeout_ms: TIMEOUT_MS,
             start_delay_ms: 0,
             parameters,
-            transition_key: NOBODYS_KEY.into(),
+            transition_key: UNSCHEDULED_PROBE_KEY.into(),
             target_rc: 7,
             is_instant: false,
         });

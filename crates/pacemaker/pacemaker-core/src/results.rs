@@ -16,7 +16,7 @@ use crate::core::{Now, Pacemaker};
 /// Call number of these changes: the last one that upstream Pacemaker reads.
 pub(crate) const CALL: u32 = i32::MAX.unsigned_abs();
 /// How long an update may be in flight, in ms, before the next one is sent regardless.
-const PATIENCE_MS: u64 = 1_000;
+const IN_FLIGHT_TIMEOUT_MS: u64 = 1_000;
 
 /// Most operations in one change: others who write must not wait for long, and the message must not need compression.
 const OPERATIONS_MAX: usize = 500;
@@ -29,7 +29,7 @@ pub(crate) struct Results {
     ended: BTreeSet<String>,
     operations: usize,
     /// Changes that were sent and not made yet, and when the last of them was sent, in ms.
-    on_their_way: u32,
+    in_flight: u32,
     sent_ms: u64,
 }
 
@@ -45,17 +45,18 @@ struct Batch {
 impl Results {
     /// The deadline for writing the batch, in ms.
     pub fn poll_timeout(&self) -> Option<u64> {
-        (self.batch.is_some() && self.on_their_way > 0).then_some(self.sent_ms.saturating_add(PATIENCE_MS))
+        (self.batch.is_some() && self.in_flight > 0)
+            .then_some(self.sent_ms.saturating_add(IN_FLIGHT_TIMEOUT_MS))
     }
 
     /// A change of ours was made or refused.
     pub fn arrived(&mut self) {
-        self.on_their_way = self.on_their_way.saturating_sub(1);
+        self.in_flight = self.in_flight.saturating_sub(1);
     }
 
     /// Forgets the updates in flight: Corosync is gone, so they will not be delivered.
     pub fn forget_sent(&mut self) {
-        self.on_their_way = 0;
+        self.in_flight = 0;
     }
 
     fn is_due(&self, now_ms: u64) -> bool {
@@ -67,7 +68,7 @@ impl Results {
         let Batch { state, .. } = self.batch.take()?;
         self.ended.clear();
         (self.operations, self.sent_ms) = (0, now_ms);
-        self.on_their_way = self.on_their_way.saturating_add(1);
+        self.in_flight = self.in_flight.saturating_add(1);
         Some(state)
     }
 
@@ -173,7 +174,7 @@ mod tests {
 
     /// Work is measured in updates: each makes every node process the whole CIB.
     #[test]
-    fn what_comes_while_a_change_is_on_its_way_shares_the_next_one() {
+    fn results_are_batched_while_an_update_is_in_flight() {
         let mut results = Results::default();
         let mut changes = 0;
         // A result each ms, and a change that takes 20 ms.
@@ -197,7 +198,7 @@ mod tests {
     }
 
     #[test]
-    fn an_end_is_not_hidden_by_what_follows() {
+    fn a_final_result_is_not_overwritten_in_a_batch() {
         let mut results = Results::default();
         assert!(add(&mut results, "a", "last_0", "-1"), "it has begun");
         assert!(add(&mut results, "a", "last_0", "0"), "and ended");

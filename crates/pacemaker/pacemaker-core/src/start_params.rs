@@ -205,7 +205,7 @@ mod tests {
     }
 
     #[test]
-    fn parameters_of_one_operation_stay_those_of_the_order() {
+    fn operation_parameters_come_from_the_action() {
         let cib = Document::parse(
             "<cib><configuration><resources><primitive id='vip'><operations><op name='monitor'>\
              <instance_attributes><nvpair name='depth' value='2'/></instance_attributes></op><op name='stop'/>\

@@ -99,7 +99,7 @@ fn end(text: &str) -> Result<Ending, Problem> {
 }
 
 #[test]
-fn secrets_are_left_out_wherever_they_come_up() {
+fn secrets_are_redacted_everywhere() {
     let mut played = Played::new();
     // A client changes a password, and does not even name the parameter.
     let change = "<cib_command t='cib' cib_op='cib_modify' cib_callid='2' cib_callopt='4096' cib_section='resources'>\
@@ -158,7 +158,7 @@ fn a_recording_that_cannot_be_played_says_where_and_why() {
 }
 
 #[test]
-fn what_the_manager_does_otherwise_is_found() {
+fn replay_finds_differences() {
     let mut played = Played::new();
     played.hear(10, Input::Membership { members: vec![NodeId(1)], quorate: true });
     let lines: Vec<&str> = played.text.lines().collect();
@@ -237,7 +237,7 @@ fn a_damaged_recording_is_played_or_refused() {
 
 /// An earlier daemon of this node has started resources; this one has joined nobody yet.
 #[test]
-fn who_loses_its_engine_before_it_has_joined_looks_for_what_runs() {
+fn losing_corosync_before_joining_probes_local_resources() {
     let (identity, config, state) =
         parts("<primitive id='vip' class='ocf' provider='pacemaker' type='Dummy'/>");
     let mut manager = Pacemaker::new(now(1), identity, config, state, BTreeMap::new());

@@ -16,18 +16,18 @@ impl Pacemaker {
     /// Call often: does nothing unless the configuration has changed or this node has joined.
     pub(crate) fn configure_fencer(&mut self) {
         self.follow_fencing();
-        self.tell_of_watchdog();
+        self.publish_watchdog_state();
     }
 
     fn follow_fencing(&mut self) {
         let root = self.cib.root();
         let version =
             ["admin_epoch", "epoch"].map(|name| self.cib.attr(root, name).unwrap_or("").to_string());
-        if self.fences.looked_at.as_ref() == Some(&version) {
+        if self.fences.checked_version.as_ref() == Some(&version) {
             return;
         }
-        self.fences.looked_at = Some(version);
-        self.fences.is_objection_told = false;
+        self.fences.checked_version = Some(version);
+        self.fences.is_objection_published = false;
         self.report_failures_now();
         let relevant = relevant(&self.cib);
         let text = relevant.to_text();
@@ -47,7 +47,7 @@ impl Pacemaker {
         let settings = Settings { attributes: attributes(cib), ..self.watchdog_settings(cib, sbd) };
         let configuration = self.read_fencing(cib, settings);
         self.fences.service.core.handle_configuration(self.now.of_fencer(), configuration);
-        self.tell_of_watchdog();
+        self.publish_watchdog_state();
     }
 
     fn read_fencing(&self, cib: &Document, settings: Settings) -> Configuration {

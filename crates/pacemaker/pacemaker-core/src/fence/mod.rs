@@ -30,19 +30,19 @@ const DAEMON: &str = "pacemaker-fenced";
 #[derive(Debug)]
 pub(crate) struct Fences {
     pub service: FenceService,
-    orders: requests::Orders,
+    orders: requests::FenceRequests,
     /// Operations of the executor that wait for the fencer, by the numbers of their calls.
     operations: BTreeMap<i32, resources::Running>,
     last_call: i32,
     own_pid: u32,
     /// What was read of the CIB last.
     configured: Option<String>,
-    pub looked_at: Option<[String; 2]>,
+    pub checked_version: Option<[String; 2]>,
     /// The configuration that waits for the watchdog check before it is passed to the fencer.
     awaits_watchdog: Option<Document>,
     /// Why this node would not reset itself in time, and whether that was written into the CIB.
     objection: Option<&'static str>,
-    is_objection_told: bool,
+    is_objection_published: bool,
     /// The target of the last successful request.
     just_confirmed: Option<String>,
     /// Fenced nodes that the CIB does not show as gone yet: one of them was the DC.
@@ -53,15 +53,15 @@ impl Fences {
     pub fn new(identity: &Identity, config: &Config) -> Fences {
         Fences {
             service: FenceService::new(identity, &config.uuid, config.pid, config.seed),
-            orders: requests::Orders::default(),
+            orders: requests::FenceRequests::default(),
             operations: BTreeMap::new(),
             last_call: 0,
             own_pid: config.pid,
             configured: None,
-            looked_at: None,
+            checked_version: None,
             awaits_watchdog: None,
             objection: None,
-            is_objection_told: true,
+            is_objection_published: true,
             just_confirmed: None,
             unrecorded: BTreeSet::new(),
         }
@@ -128,7 +128,7 @@ impl Pacemaker {
 
     pub(crate) fn fences_timeout(&mut self, now_ms: u64) {
         self.fences.service.core.handle_timeout(self.now.of_fencer());
-        self.orders_timeout(now_ms);
+        self.fence_requests_timeout(now_ms);
     }
 
     /// Handles the fencer's next output; false if there is none.
@@ -143,7 +143,7 @@ impl Pacemaker {
             Some(Todo::Concluded(conclusion)) => self.fencing_concluded(&conclusion),
             Some(Todo::Answered { client, message }) => {
                 if client == self.fences.service.own_client(requests::CLIENT) {
-                    self.order_answered(&message);
+                    self.handle_fence_reply(&message);
                 } else {
                     self.device_answered(&message);
                 }
@@ -181,7 +181,7 @@ impl Pacemaker {
             return;
         }
         if target.eq_ignore_ascii_case(&self.identity.name) {
-            return self.told_of_own_fencing(by);
+            return self.handle_own_fencing(by);
         }
         let known = self.controller.peers().find(|peer| peer.name.eq_ignore_ascii_case(target));
         let Some(target) = known.map(|peer| peer.name.clone()) else { return };
@@ -189,25 +189,25 @@ impl Pacemaker {
         let may_have_led = self.controller.dc_name().is_none_or(|dc| dc == target);
         // The reply to our own request arrived just before this, with the same result.
         let is_known = self.fences.just_confirmed.take().as_ref() == Some(&target);
-        if !self.confirm_orders(&target) && !is_known && (self.controller.is_dc() || may_have_led) {
+        if !self.confirm_fence_requests(&target) && !is_known && (self.controller.is_dc() || may_have_led) {
             self.fences.unrecorded.insert(target);
         }
     }
 
     /// This node was reported as fenced. The others are taking over its resources, so they must stop here immediately.
-    fn told_of_own_fencing(&mut self, by: &str) {
+    fn handle_own_fencing(&mut self, by: &str) {
         let text = format!(
             "We were allegedly just fenced by {by}, and are still here: the others start elsewhere what runs here, so it \
              is stopped, and this manager ends. Does the fence device really switch this node off? Then start it again: \
              pcs cluster start"
         );
         self.log.error("pacemaker-controld", &text);
-        self.end_host_if_asked();
+        self.self_fence_if_configured();
         self.outputs.push_back(Output::Part { is_asked: false });
     }
 
     /// Local resources may also be running elsewhere. Self-fences if the configuration asks for it.
-    pub(crate) fn end_host_if_asked(&mut self) {
+    pub(crate) fn self_fence_if_configured(&mut self) {
         if fencing_option(&self.options(), ["fencing-reaction", "fence-reaction"])
             .is_some_and(|how| how.eq_ignore_ascii_case("panic"))
         {

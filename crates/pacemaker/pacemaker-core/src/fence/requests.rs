@@ -32,14 +32,14 @@ struct Order {
 
 /// All fencing requests in progress.
 #[derive(Debug, Default)]
-pub struct Orders {
+pub struct FenceRequests {
     asked: BTreeMap<i32, Order>,
     /// Failures that are reported later: when, how, and for which order.
     failed: Vec<(u64, Fencing, Order)>,
     attempts: BTreeMap<String, u32>,
 }
 
-impl Orders {
+impl FenceRequests {
     pub fn poll_timeout(&self) -> Option<u64> {
         let asked = self.asked.values().map(|order| order.until_ms);
         asked.chain(self.failed.iter().map(|(at, ..)| *at)).min()
@@ -99,7 +99,7 @@ impl Pacemaker {
     }
 
     /// Handles the fencer's reply to one of our requests: its result, or its timeout.
-    pub(super) fn order_answered(&mut self, message: &Document) {
+    pub(super) fn handle_fence_reply(&mut self, message: &Document) {
         let root = message.root_element();
         let number = |name: &str| root.attr(name).and_then(|text| text.parse::<i64>().ok());
         let Some(call) = number("st_callid").and_then(|call| i32::try_from(call).ok()) else { return };
@@ -112,11 +112,11 @@ impl Pacemaker {
             return;
         }
         if let Some(order) = self.fences.orders.asked.remove(&call) {
-            self.order_ended(order, &Outcome::read(root));
+            self.end_fence_request(order, &Outcome::read(root));
         }
     }
 
-    fn order_ended(&mut self, order: Order, outcome: &Outcome) {
+    fn end_fence_request(&mut self, order: Order, outcome: &Outcome) {
         if outcome.is_success() {
             self.fences.orders.attempts.remove(&order.node);
             let is_back = self.fences.service.core.is_back_since(&order.node, order.asked_ms);
@@ -168,7 +168,7 @@ impl Pacemaker {
     }
 
     /// A node was fenced, by whichever requester, which completes our requests for it. Returns whether there were any.
-    pub(super) fn confirm_orders(&mut self, node: &str) -> bool {
+    pub(super) fn confirm_fence_requests(&mut self, node: &str) -> bool {
         let is_meant = |order: &Order| order.node == node && is_fencing(&order.how);
         let orders = &mut self.fences.orders;
         let asked: Vec<i32> =
@@ -200,12 +200,12 @@ impl Pacemaker {
         }
     }
 
-    pub(super) fn orders_timeout(&mut self, now_ms: u64) {
+    pub(super) fn fence_requests_timeout(&mut self, now_ms: u64) {
         let late = self.fences.orders.asked.iter().filter(|(_, order)| order.until_ms <= now_ms);
         let late: Vec<i32> = late.map(|(call, _)| *call).collect();
         for call in late {
             if let Some(order) = self.fences.orders.asked.remove(&call) {
-                self.order_ended(
+                self.end_fence_request(
                     order,
                     &Outcome::error(Status::Timeout, "the fencer did not answer in time"),
                 );

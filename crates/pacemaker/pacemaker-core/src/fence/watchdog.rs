@@ -97,10 +97,10 @@ impl Pacemaker {
     }
 
     /// Sets or removes this node's attribute. Before it has joined a cluster with quorum, its copy of the CIB may be an old one.
-    pub(super) fn tell_of_watchdog(&mut self) {
+    pub(super) fn publish_watchdog_state(&mut self) {
         let may_write = self.controller.expects_copy() && self.controller.is_quorate();
-        if may_write && self.fences.awaits_watchdog.is_none() && !self.fences.is_objection_told {
-            self.fences.is_objection_told = true;
+        if may_write && self.fences.awaits_watchdog.is_none() && !self.fences.is_objection_published {
+            self.fences.is_objection_published = true;
             self.set_own_attribute(NO_WATCHDOG, self.fences.objection);
         }
     }
@@ -112,7 +112,7 @@ mod tests {
 
     /// The rules are those of Pacemaker Explained for `stonith-watchdog-timeout`.
     #[test]
-    fn the_wait_must_cover_the_time_of_sbd() {
+    fn the_wait_must_cover_the_sbd_timeout() {
         for (value, runs, timeout_ms, expected) in [
             ("0", true, Some(5_000), None),
             ("-0", true, Some(5_000), None),

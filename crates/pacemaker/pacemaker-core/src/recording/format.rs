@@ -130,7 +130,7 @@ pub(crate) struct KeptOnDisk {
 
 /// Swaps single and double quotes, so that JSON need not escape the XML's. The result is still valid XML, and swapping again
 /// restores the text.
-fn turned(text: &str) -> String {
+fn swap_quotes(text: &str) -> String {
     let turn = |c| match c {
         '"' => '\'',
         '\'' => '"',
@@ -140,17 +140,18 @@ fn turned(text: &str) -> String {
 }
 
 fn read<E: serde::de::Error>(text: &str) -> Result<Document, E> {
-    Document::parse(&turned(text)).map_err(|error| E::custom(format!("the XML in it is damaged: {error}")))
+    Document::parse(&swap_quotes(text))
+        .map_err(|error| E::custom(format!("the XML in it is damaged: {error}")))
 }
 
 /// A document as text.
 pub(crate) mod text {
     use serde::{Deserialize, Deserializer, Serializer};
 
-    use super::{Document, read, turned};
+    use super::{Document, read, swap_quotes};
 
     pub fn serialize<S: Serializer>(document: &Document, to: S) -> Result<S::Ok, S::Error> {
-        to.serialize_str(&turned(&document.to_text()))
+        to.serialize_str(&swap_quotes(&document.to_text()))
     }
 
     pub fn deserialize<'de, D: Deserializer<'de>>(from: D) -> Result<Document, D::Error> {
@@ -162,10 +163,10 @@ pub(crate) mod text {
 pub(crate) mod maybe {
     use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-    use super::{Document, read, turned};
+    use super::{Document, read, swap_quotes};
 
     pub fn serialize<S: Serializer>(document: &Option<Document>, to: S) -> Result<S::Ok, S::Error> {
-        document.as_ref().map(|document| turned(&document.to_text())).serialize(to)
+        document.as_ref().map(|document| swap_quotes(&document.to_text())).serialize(to)
     }
 
     pub fn deserialize<'de, D: Deserializer<'de>>(from: D) -> Result<Option<Document>, D::Error> {

@@ -15,7 +15,7 @@ use crate::recording::secrets::{self, Secrets};
 use crate::recording::text;
 
 /// Maximum outputs shown for a difference.
-const TOLD_MAX: usize = 8;
+const SHOWN_MAX: usize = 8;
 /// A longer gap between two inputs, in ms, indicates corruption.
 const PAUSE_MAX_MS: u64 = 1 << 40;
 
@@ -205,12 +205,12 @@ impl<'a> Replay<'a> {
         }
         let mut told = Difference { line, then: Vec::from_iter(then), now: Vec::from_iter(now) };
         while !told.now.is_empty()
-            && told.now.len() < TOLD_MAX
+            && told.now.len() < SHOWN_MAX
             && let Some(now) = self.wish()
         {
             told.now.push(now);
         }
-        while !told.then.is_empty() && told.then.len() < TOLD_MAX {
+        while !told.then.is_empty() && told.then.len() < SHOWN_MAX {
             match self.lines.next().map(|(_, text)| serde_json::from_str(text)) {
                 Some(Ok(Line::Wish(then))) => told.then.push(then),
                 Some(Ok(Line::Log(_))) => {}

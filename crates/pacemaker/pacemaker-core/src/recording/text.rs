@@ -9,7 +9,7 @@ use crate::output::{Group, Output};
 use crate::recording::secrets::Secrets;
 
 /// Attributes that summarize a message, in the order shown.
-const TELLING: [&str; 20] = [
+const SUMMARY_ATTRIBUTES: [&str; 20] = [
     "crm_task",
     "cib_op",
     "st_op",
@@ -32,7 +32,7 @@ const TELLING: [&str; 20] = [
     "reason",
 ];
 /// How many elements of a message are searched for them.
-const LOOKED_AT: usize = 60;
+const SUMMARY_ELEMENTS_MAX: usize = 60;
 /// Longer answers are not looked into: a client has asked for the whole CIB.
 const ANSWER_BYTES_MAX: usize = 32 << 10;
 /// Digits of a message's digest that are shown.
@@ -41,13 +41,14 @@ const DIGEST_DIGITS: usize = 8;
 /// What a message is about.
 fn gist(message: Element<'_>) -> String {
     let mut told = vec![message.name().to_string()];
-    for name in TELLING {
-        let found = message.descendants().take(LOOKED_AT).find_map(|element| element.attr(name));
+    for name in SUMMARY_ATTRIBUTES {
+        let found = message.descendants().take(SUMMARY_ELEMENTS_MAX).find_map(|element| element.attr(name));
         if let Some(value) = found {
             told.push(format!("{name}={value}"));
         }
     }
-    let resources = message.descendants().take(LOOKED_AT).filter(|element| element.name() == "primitive");
+    let resources =
+        message.descendants().take(SUMMARY_ELEMENTS_MAX).filter(|element| element.name() == "primitive");
     told.extend(resources.filter_map(|primitive| Some(format!("resource={}", primitive.attr("id")?))));
     told.join(" ")
 }
