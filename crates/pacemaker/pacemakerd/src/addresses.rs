@@ -85,7 +85,7 @@ fn has_network(index: u32, ip: IpAddr) -> bool {
 }
 
 /// Interval between checks of the network manager's settings, in ms. No timer is set for it.
-const LOOK_MS: u64 = 30_000;
+const NETWORK_CHECK_MS: u64 = 30_000;
 
 /// Whether the network manager will remove the local virtual IPs.
 #[derive(Debug, Default)]
@@ -107,7 +107,7 @@ impl Network {
             return None;
         }
         self.known = held.copied().collect();
-        self.due_ms = now_ms + LOOK_MS;
+        self.due_ms = now_ms + NETWORK_CHECK_MS;
         let root = Path::new("/");
         let is_asked = !self.known.is_empty() && networkd::runs(root);
         let all = is_asked.then(|| Rtnl::open().and_then(|mut kernel| kernel.addresses()).ok()).flatten();
@@ -128,16 +128,16 @@ impl Daemon {
         }
     }
 
-    pub(crate) fn look_at_network(&mut self, now_ms: u64) {
+    pub(crate) fn check_network(&mut self, now_ms: u64) {
         if self.vanished.poll_timeout().is_some_and(|at| at <= now_ms) {
             let held = self.manager.floating().copied().collect();
             let gone = self.vanished.take_due(now_ms, &held, has_network);
             if !gone.is_empty() {
-                self.tell(Input::AddressesGone(Some(gone)));
+                self.handle_input(Input::AddressesGone(Some(gone)));
             }
         }
         if let Some(file) = self.network.news(now_ms, self.manager.floating()) {
-            self.tell(Input::NetworkForgets(file));
+            self.handle_input(Input::NetworkForgets(file));
         }
     }
 }

@@ -153,7 +153,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_follows_a_change_of_the_ring_is_not_left_behind() {
+    fn events_after_a_ring_change_are_drained() {
         let ring = || CpgEvent::Ring {
             ring: RingId { node: NodeId(1), sequence: 4 },
             members: vec![NodeId(1), NodeId(2)],

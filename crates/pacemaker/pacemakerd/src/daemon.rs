@@ -25,7 +25,7 @@ use crate::alerts::Alerts;
 use crate::cpg::{GroupEvent, Member};
 use crate::endpoints::{Endpoints, SERVICES};
 use crate::event_store::{self, EventStore};
-use crate::event_sync::{self, Gap, Told};
+use crate::event_sync::{self, Gap, SyncAction};
 use crate::fence::agents::Agents;
 use crate::load::LoadSampler;
 use crate::log::Log;
@@ -82,7 +82,7 @@ pub struct Daemon {
     /// The recording of the core's inputs, if enabled.
     recording: Option<Recording>,
     pub(crate) saver: Saver,
-    pub(crate) story: EventStore,
+    pub(crate) event_writer: EventStore,
     /// The gap in this node's event log, until a peer is asked to fill it.
     missed: Option<Gap>,
     pub(crate) runner: Runner,
@@ -184,7 +184,7 @@ impl Daemon {
             manager,
             recording,
             saver,
-            story: EventStore::start(Path::new(event_store::DIRECTORY)),
+            event_writer: EventStore::start(Path::new(event_store::DIRECTORY)),
             missed: Some(missed),
             alerts: Alerts::default(),
             policy,
@@ -242,18 +242,18 @@ impl Daemon {
     }
 
     fn serve(&mut self) -> i32 {
-        if let Some(saved) = attributes::read(Path::new(attributes::FILE), &attributes::engine()) {
-            self.tell(Input::SavedAttributes(saved));
+        if let Some(saved) = attributes::read(Path::new(attributes::FILE), &attributes::corosync_instance()) {
+            self.handle_input(Input::SavedAttributes(saved));
         }
-        self.tell(Input::Start);
+        self.handle_input(Input::Start);
         if crate::sbd::runs() {
-            self.tell(crate::sbd::look());
+            self.handle_input(crate::sbd::look());
         }
         if let Some(turns) = fence_race::read(Path::new(fence_race::FILE)) {
-            self.tell(Input::FenceRace(turns));
+            self.handle_input(Input::FenceRace(turns));
         }
         if let Some(since_ms) = crate::node::ring_since_ms(self.identity.id, sys::clock::monotonic_ms()) {
-            self.tell(Input::Ring { since_ms });
+            self.handle_input(Input::Ring { since_ms });
         }
         let mut ready: Vec<Ready> = Vec::new();
         loop {
@@ -309,14 +309,14 @@ impl Daemon {
             self.learn_nodes();
         }
         if let Some(load) = self.load.sample(now_ms) {
-            self.tell(Input::Load(load));
+            self.handle_input(Input::Load(load));
         }
         if due(self.leave_at_ms) {
             self.exit = Some(self.exit_status());
         }
-        self.look_at_network(now_ms);
+        self.check_network(now_ms);
         self.short_timeouts.discard_events();
-        self.tell(Input::Timeout);
+        self.handle_input(Input::Timeout);
         for index in 0..self.bus.len() {
             if let Err(error) = self.bus[index].flush() {
                 self.lost_corosync(&error);
@@ -329,7 +329,7 @@ impl Daemon {
             TOKEN_SIGNAL => {
                 while let Some(signal) = self.signals.next_signal() {
                     self.log.notice("pacemakerd", &format!("Told to leave by signal {signal}"));
-                    self.tell(Input::ShutdownRequest);
+                    self.handle_input(Input::ShutdownRequest);
                 }
             }
             TOKEN_QUORUM => self.quorum_events(),
@@ -337,14 +337,14 @@ impl Daemon {
             TOKEN_POLICY => self.decisions(),
             TOKEN_ADDRESSES => self.note_address_changes(),
             TOKEN_SAVED => {
-                if let Some((number, kept)) = self.saver.told(&self.log) {
-                    self.tell(Input::Saved { number, kept });
+                if let Some((number, kept)) = self.saver.take_report(&self.log) {
+                    self.handle_input(Input::Saved { number, kept });
                 }
             }
             token if token >= crate::alerts::FIRST_TOKEN => self.alert_ready(token),
             token if token >= crate::fence::agents::TOKEN => {
                 if let Some((run, ended)) = self.fence_agents.ready(&self.poller, token) {
-                    self.tell(Input::FenceAgentEnd { run, ended });
+                    self.handle_input(Input::FenceAgentEnd { run, ended });
                 }
             }
             token if token >= TOKEN_AGENT => self.agent_ready(token),
@@ -356,7 +356,7 @@ impl Daemon {
                             // Without Corosync it cannot be carried out; the connection ends soon.
                             Input::Request(_) if self.orphan.is_some() => {}
                             Input::Request(request) => self.client_request(request),
-                            other => self.tell(other),
+                            other => self.handle_input(other),
                         }
                     }
                 }
@@ -371,7 +371,7 @@ impl Daemon {
     fn client_request(&mut self, mut request: Request) {
         let user = self.manager.asks_groups_for(&request);
         request.groups = user.map(|user| groups_of(&user).join(" "));
-        self.tell(Input::Request(request));
+        self.handle_input(Input::Request(request));
         self.pump();
     }
 
@@ -383,7 +383,7 @@ impl Daemon {
                     | QuorumEvent::Quorum { quorate, members, .. },
                 )) => {
                     self.note_members(&members);
-                    self.tell(Input::Membership { members, quorate });
+                    self.handle_input(Input::Membership { members, quorate });
                     self.pump();
                 }
                 Ok(Some(QuorumEvent::Nodes { .. })) => {}
@@ -429,9 +429,9 @@ impl Daemon {
         match event {
             GroupEvent::Members(members) => {
                 if group == Group::Manager {
-                    self.ask_what_was_missed(&members.nodes);
+                    self.request_missed_events(&members.nodes);
                 }
-                self.tell(Input::Members { group, members });
+                self.handle_input(Input::Members { group, members });
             }
             GroupEvent::Garbled { node, reason } => {
                 self.log.error("pacemakerd", &format!("A message of node {node} cannot be read: {reason}"));
@@ -443,26 +443,28 @@ impl Daemon {
                 }
                 let (from, text) = (message.from_name, message.text);
                 match Document::parse(&text) {
-                    Ok(content) if group == Group::Manager => self.hear_what_was_missed(&from, &content),
+                    Ok(content) if group == Group::Manager => self.receive_missed_events(&from, &content),
                     Ok(content) => self.hand_over(group, node, from, content),
-                    Err(_) => self.tell(Input::Unreadable { group, from, is_direct, text }),
+                    Err(_) => self.handle_input(Input::Unreadable { group, from, is_direct, text }),
                 }
             }
         }
     }
 
     /// Requests the missed events once, as soon as a peer is present.
-    fn ask_what_was_missed(&mut self, members: &[NodeId]) {
+    fn request_missed_events(&mut self, members: &[NodeId]) {
         let other = members.iter().find(|id| **id != self.identity.id);
         if let Some((other, gap)) = other.and_then(|id| Some((*id, self.missed.take()?))) {
             self.send(Group::Manager, None, gap.question(other).to_text());
         }
     }
 
-    fn hear_what_was_missed(&mut self, from: &str, message: &Document) {
+    fn receive_missed_events(&mut self, from: &str, message: &Document) {
         match event_sync::read(message.root_element(), self.identity.id, &event_store::file()) {
-            Some(Told::Answer(answer)) => self.send(Group::Manager, Some(from), answer),
-            Some(Told::Entries(entries)) => entries.into_iter().for_each(|entry| self.story.note(entry)),
+            Some(SyncAction::Answer(answer)) => self.send(Group::Manager, Some(from), answer),
+            Some(SyncAction::Entries(entries)) => {
+                entries.into_iter().for_each(|entry| self.event_writer.note(entry))
+            }
             None => {}
         }
     }
@@ -475,22 +477,22 @@ impl Daemon {
             let root = content.root();
             content.set_attr(root, GROUPS, &groups_of(&user).join(" "));
         }
-        self.tell(Input::Message { group, node, from, content });
+        self.handle_input(Input::Message { group, node, from, content });
     }
 
     fn decisions(&mut self) {
         self.policy.wake().clear();
         while let Some(decision) = self.policy.take() {
-            self.tell_of_input(&decision);
+            self.log_scheduler_input(&decision);
             let Decision { id, graph, recheck_ms, .. } = decision;
-            self.tell(match graph {
+            self.handle_input(match graph {
                 Ok(graph) => Input::Decision { id, recheck_ms, graph },
                 Err(reason) => Input::NoDecision { id, reason },
             });
         }
     }
 
-    fn tell_of_input(&self, decision: &Decision) {
+    fn log_scheduler_input(&self, decision: &Decision) {
         let Some(input) = &decision.input else { return };
         let (level, with) = match decision.series {
             Series::Input => (Level::Notice, ""),
@@ -503,7 +505,7 @@ impl Daemon {
     }
 
     /// Passes an input to the core.
-    pub(crate) fn tell(&mut self, input: Input) {
+    pub(crate) fn handle_input(&mut self, input: Input) {
         let now = now();
         Recording::go_on(&mut self.recording, |recorder| Some(recorder.input(now, &input)));
         self.log.debug(|| debug::of_input(&input));

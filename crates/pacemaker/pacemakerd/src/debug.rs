@@ -5,7 +5,7 @@ use pacemaker_core::{Group, Input, Output, Service};
 use xml::Element;
 
 /// A daemon's name, and the message to log under it.
-type Told = Option<(&'static str, String)>;
+type DebugLine = Option<(&'static str, String)>;
 
 const BASED: &str = "pacemaker-based";
 const CONTROLD: &str = "pacemaker-controld";
@@ -43,7 +43,7 @@ fn operation(message: Element<'_>) -> &str {
 }
 
 /// The line for an input. Inputs that occur in every loop iteration have none.
-pub fn of_input(input: &Input) -> Told {
+pub fn of_input(input: &Input) -> DebugLine {
     let told = match input {
         Input::Connected { service, conn, name, user, .. } => {
             (of_service(*service), format!("Connection {conn}: {name}, of {user}"))
@@ -81,7 +81,7 @@ pub fn of_input(input: &Input) -> Told {
 }
 
 /// The line for an output.
-pub fn of_output(output: &Output) -> Told {
+pub fn of_output(output: &Output) -> DebugLine {
     let told = match output {
         // A broadcast is logged when it is delivered, in order with the other nodes' messages.
         Output::Send { group, to: Some(to), text } => {
@@ -115,7 +115,7 @@ mod tests {
     use xml::Document;
 
     #[test]
-    fn what_is_told_has_the_names_and_no_contents() {
+    fn debug_lines_have_names_and_no_contents() {
         let order = "<rsc_op operation='start'><primitive id='db' class='ocf' type='pgsql'/>\
                      <attributes password='secret' CRM_meta_timeout='5000'/></rsc_op>";
         let operation = Operation::read(Document::parse(order).unwrap().root_element()).unwrap();

@@ -69,7 +69,7 @@ impl Store {
     ///
     /// # Errors
     /// Any I/O error.
-    pub fn put_right(&self) -> io::Result<()> {
+    pub fn fix_ownership(&self) -> io::Result<()> {
         let (Some((user, group)), true) = (self.owner, self.directory.exists()) else { return Ok(()) };
         chown(&self.directory, Some(user), Some(group))?;
         fs::set_permissions(&self.directory, Permissions::from_mode(DIRECTORY_MODE))?;
@@ -157,7 +157,7 @@ impl Store {
             return Ok(());
         }
         fs::create_dir_all(&self.directory)?;
-        self.put_right()
+        self.fix_ownership()
     }
 
     fn save_base(&mut self, base: Option<&Arc<Document>>) -> io::Result<()> {
@@ -348,7 +348,7 @@ mod tests {
     }
 
     #[test]
-    fn the_newest_earlier_state_is_found_without_the_file_that_tells_it() {
+    fn the_newest_earlier_state_is_found_without_the_counter_file() {
         let mut store = store("untold");
         for n in 1..=130 {
             store.save(&state(n)).unwrap();
@@ -384,7 +384,7 @@ mod tests {
         // Only root may change a file's owner, but anybody may set it to themselves.
         let own = fs::metadata(&store.directory).unwrap();
         store.owner = Some((own.uid(), own.gid()));
-        store.put_right().unwrap();
+        store.fix_ownership().unwrap();
         assert_eq!(own.mode() & 0o777, 0o755, "as it was");
         assert_eq!(fs::metadata(&store.directory).unwrap().mode() & 0o777, DIRECTORY_MODE);
         let Loaded::Current(found) = store.load() else { panic!("the file is good") };
@@ -392,7 +392,7 @@ mod tests {
     }
 
     #[test]
-    fn a_new_standing_alone_makes_no_history() {
+    fn a_new_generation_alone_adds_no_history_entry() {
         let mut store = store("standing");
         let mut state = state(1);
         store.save(&state).unwrap();
@@ -412,7 +412,7 @@ mod tests {
     }
 
     #[test]
-    fn changes_that_gave_way_are_kept_and_only_the_newest() {
+    fn only_the_newest_superseded_changes_are_kept() {
         let store = store("notes");
         let version = cib::Version::default();
         for n in 1..=12 {

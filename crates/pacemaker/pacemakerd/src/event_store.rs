@@ -112,7 +112,7 @@ mod tests {
     }
 
     #[test]
-    fn a_loss_that_was_told_afterwards_keeps_its_time() {
+    fn a_node_loss_reported_later_keeps_its_time() {
         let event =
             Event::Lost { node: "n1".into(), noticed_after_ms: Some(752), resources: Default::default() };
         let entry = Entry { at_ms: 1, event, is_late: true };

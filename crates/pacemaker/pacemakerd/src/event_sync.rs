@@ -46,7 +46,7 @@ impl Gap {
 }
 
 /// What is to be done with a message of this kind.
-pub enum Told {
+pub enum SyncAction {
     /// Send this to the requester.
     Answer(String),
     /// Append these to the local event log.
@@ -54,7 +54,7 @@ pub enum Told {
 }
 
 /// Reads a message; nothing if it is of another kind or not for this node.
-pub fn read(message: Element<'_>, own: NodeId, file: &Path) -> Option<Told> {
+pub fn read(message: Element<'_>, own: NodeId, file: &Path) -> Option<SyncAction> {
     if message.attr("crm_task") != Some(TASK) {
         return None;
     }
@@ -69,10 +69,12 @@ pub fn read(message: Element<'_>, own: NodeId, file: &Path) -> Option<Told> {
         for entry in latest(file).into_iter().filter(is_meant) {
             answer.append_with(root, "entry", &[("line", &entry.to_line())]);
         }
-        return Some(Told::Answer(answer.to_text()));
+        return Some(SyncAction::Answer(answer.to_text()));
     }
     let lines = message.children_named("entry").filter_map(|entry| entry.attr("line"));
-    Some(Told::Entries(lines.filter_map(Entry::read).map(|entry| Entry { is_late: true, ..entry }).collect()))
+    Some(SyncAction::Entries(
+        lines.filter_map(Entry::read).map(|entry| Entry { is_late: true, ..entry }).collect(),
+    ))
 }
 
 fn latest(file: &Path) -> Vec<Entry> {
@@ -94,7 +96,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_node_that_was_away_hears_what_it_has_missed() {
+    fn a_returning_node_receives_missed_events() {
         let file = std::env::temp_dir().join(format!("relevo-missed-{}", std::process::id()));
         let node = || "n1".to_string();
         let entry = |at_ms, event| Entry { at_ms, event, is_late: false }.to_line() + "\n";
@@ -111,14 +113,14 @@ mod tests {
         let question = Gap { since_ms: 10, until_ms: 50 }.question(NodeId(3));
         let sent = Document::parse(&question.to_text()).unwrap();
         assert!(
-            matches!(read(sent.root_element(), NodeId(4), &file), Some(Told::Entries(none)) if none.is_empty()),
+            matches!(read(sent.root_element(), NodeId(4), &file), Some(SyncAction::Entries(none)) if none.is_empty()),
             "it is for another node"
         );
-        let Some(Told::Answer(answer)) = read(sent.root_element(), NodeId(3), &file) else {
+        let Some(SyncAction::Answer(answer)) = read(sent.root_element(), NodeId(3), &file) else {
             panic!("no answer")
         };
         let sent = Document::parse(&answer).unwrap();
-        let Some(Told::Entries(entries)) = read(sent.root_element(), NodeId(1), &file) else {
+        let Some(SyncAction::Entries(entries)) = read(sent.root_element(), NodeId(1), &file) else {
             panic!("no entries")
         };
         let told: Vec<(i64, bool)> = entries.iter().map(|entry| (entry.at_ms, entry.is_late)).collect();

@@ -53,7 +53,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_next_manager_goes_on_with_the_turns() {
+    fn the_fence_race_survives_a_restart() {
         let directory = std::env::temp_dir().join(format!("relevo-turns-{}", std::process::id()));
         let file = directory.join("turns.xml");
         assert_eq!(read(&file), None);

@@ -44,8 +44,8 @@ const UMASK: u32 = 0o026;
 /// The working directory, where core dumps go.
 const CORE_DIRECTORY: &str = "/var/lib/pacemaker/cores";
 /// How long a start waits for Corosync, and how often it asks.
-const ENGINE_WAIT: Duration = Duration::from_secs(30);
-const ENGINE_POLL: Duration = Duration::from_millis(20);
+const COROSYNC_WAIT: Duration = Duration::from_secs(30);
+const COROSYNC_POLL: Duration = Duration::from_millis(20);
 
 /// Runs the daemon until it is told to shut down.
 pub fn run(verbose: bool) -> i32 {
@@ -71,7 +71,7 @@ pub fn run(verbose: bool) -> i32 {
         match daemon::Daemon::connect(verbose, signals.clone()) {
             Ok(daemon) => match daemon.run() {
                 // As after a crash of this daemon, running resources are probed and adopted.
-                reconnect::ENGINE_IS_BACK => start = std::time::Instant::now(),
+                reconnect::COROSYNC_IS_BACK => start = std::time::Instant::now(),
                 status => {
                     if status == EXIT_FATAL {
                         stop_corosync();
@@ -79,11 +79,11 @@ pub fn run(verbose: bool) -> i32 {
                     return status;
                 }
             },
-            Err(daemon::StartError::Corosync(error)) if start.elapsed() < ENGINE_WAIT => {
+            Err(daemon::StartError::Corosync(error)) if start.elapsed() < COROSYNC_WAIT => {
                 if verbose {
                     sys::errln!("pacemakerd: waiting for corosync: {error}");
                 }
-                std::thread::sleep(ENGINE_POLL);
+                std::thread::sleep(COROSYNC_POLL);
             }
             Err(error) => {
                 sys::errln!("pacemakerd: {error}");

@@ -110,7 +110,7 @@ impl Daemon {
         }
         if is_changed {
             self.identity.nodes = identity.nodes;
-            self.tell(Input::Nodes(self.identity.nodes.clone()));
+            self.handle_input(Input::Nodes(self.identity.nodes.clone()));
         }
     }
 }

@@ -28,7 +28,7 @@ impl Daemon {
             Output::Kill { call_id } => self.runner.kill(call_id),
             Output::StatAgent(agent) => {
                 let stamp = stamp(&agent);
-                self.tell(Input::AgentFile { agent, stamp });
+                self.handle_input(Input::AgentFile { agent, stamp });
             }
             Output::Remember { resource, start } => self.remember(&resource, start.as_ref()),
             Output::SaveFenceRace(kept) => {
@@ -42,7 +42,7 @@ impl Daemon {
             }
             Output::SaveAttributes(saved) => {
                 if let Err(error) =
-                    attributes::save(Path::new(attributes::FILE), &attributes::engine(), saved)
+                    attributes::save(Path::new(attributes::FILE), &attributes::corosync_instance(), saved)
                 {
                     let text = format!("Cannot save this node's attributes to {}: {error}", attributes::FILE);
                     self.log.warning("pacemaker-attrd", &text);
@@ -51,11 +51,11 @@ impl Daemon {
             Output::RunFenceAgent(order) => {
                 let run = order.run;
                 if let Some(ended) = self.fence_agents.start(&self.poller, order) {
-                    self.tell(Input::FenceAgentEnd { run, ended });
+                    self.handle_input(Input::FenceAgentEnd { run, ended });
                 }
             }
             Output::KillFenceAgent(run) => self.fence_agents.kill(run),
-            Output::CheckWatchdog => self.tell(sbd::look()),
+            Output::CheckWatchdog => self.handle_input(sbd::look()),
             Output::Alert { alert, event, number } => self.alert(&alert, &event, number),
             Output::Schedule { id, cib, now_s } => {
                 if !self.policy.ask(id, cib, now_s) {
@@ -65,9 +65,9 @@ impl Daemon {
             }
             Output::Save { number, state } => self.saver.save(number, state),
             Output::Keep(lost) => self.saver.keep(lost),
-            Output::Note(entry) => self.story.note(entry),
+            Output::Note(entry) => self.event_writer.note(entry),
             Output::EndHost => self.end_as_fenced(),
-            Output::Part { is_asked } => self.part_from_others(if is_asked { 0 } else { EXIT_FATAL }),
+            Output::Part { is_asked } => self.disconnect_from_cluster(if is_asked { 0 } else { EXIT_FATAL }),
             Output::Leave => {
                 self.leave_at_ms.get_or_insert(sys::clock::monotonic_ms() + LEAVE_GRACE_MS);
                 if self.bus.iter().all(|member| !member.has_queue()) {
@@ -91,7 +91,7 @@ impl Daemon {
     }
 
     fn operation_ended(&mut self, call_id: i32, finish: Finish) {
-        self.tell(Input::OperationEnd { call_id, finish });
+        self.handle_input(Input::OperationEnd { call_id, finish });
     }
 
     pub(crate) fn agent_ready(&mut self, token: u64) {

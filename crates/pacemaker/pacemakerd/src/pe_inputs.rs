@@ -20,7 +20,7 @@ const MAX_WAITING: usize = 8;
 const DIRECTORY_MODE: u32 = 0o700;
 const FILE_MODE: u32 = 0o600;
 /// Compression level, 1 to 9 (as upstream).
-const PACKING: u32 = 5;
+const COMPRESSION_LEVEL: u32 = 5;
 /// Compressing a large input takes seconds of CPU time, and cluster work has priority.
 const NICE: i32 = 10;
 
@@ -51,7 +51,7 @@ impl Series {
     }
 
     /// How many are kept when the option says nothing.
-    pub fn usual_most(self) -> i64 {
+    pub fn default_max(self) -> i64 {
         match self {
             Series::Input => 4_000,
             Series::Warning => 5_000,
@@ -136,7 +136,7 @@ fn write(directory: &Path, job: &Job) -> std::io::Result<()> {
     let mut cib = (*job.cib).clone();
     let root = cib.root();
     cib.set_attr(root, "execution-date", &job.now_s.to_string());
-    let mut packed = BzEncoder::new(Vec::new(), Compression::new(PACKING));
+    let mut packed = BzEncoder::new(Vec::new(), Compression::new(COMPRESSION_LEVEL));
     packed.write_all(cib.to_pretty().as_bytes())?;
     let packed = packed.finish()?;
     cluster_files::directory(directory, DIRECTORY_MODE)?;

@@ -7,16 +7,16 @@ use sys::child::{Child, Spawn};
 use crate::daemon::Daemon;
 
 /// Status of [`Daemon::run`] when the daemon is to begin again.
-pub const ENGINE_IS_BACK: i32 = -1;
+pub const COROSYNC_IS_BACK: i32 = -1;
 /// Exit status when the resources were stopped because Corosync did not come back (CRM_EX_DISCONNECT).
 const EXIT_DISCONNECTED: i32 = 102;
 /// Interval between connection attempts, in ms.
-const LOOK_EVERY_MS: u64 = 20;
+const RECONNECT_INTERVAL_MS: u64 = 20;
 
 /// State of a daemon without Corosync.
 pub(crate) struct Reconnect {
     /// `None` once reconnecting has been given up.
-    next_look_ms: Option<u64>,
+    next_attempt_ms: Option<u64>,
     /// Status with which the daemon ends when everything is stopped.
     exit: i32,
     /// The service manager's command that starts Corosync.
@@ -25,7 +25,7 @@ pub(crate) struct Reconnect {
 
 impl Reconnect {
     pub fn poll_timeout(&self) -> Option<u64> {
-        self.next_look_ms
+        self.next_attempt_ms
     }
 }
 
@@ -42,18 +42,18 @@ impl Daemon {
         // A service manager starts Corosync along with this daemon, which does not exit here. Without one, Corosync must
         // return by itself.
         let starter = Spawn::new("systemctl").arg("start").arg("corosync").start().ok();
-        let next_look_ms = Some(sys::clock::monotonic_ms());
-        self.disconnect(Reconnect { next_look_ms, exit: EXIT_DISCONNECTED, starter });
-        self.tell(Input::CorosyncGone);
+        let next_attempt_ms = Some(sys::clock::monotonic_ms());
+        self.disconnect(Reconnect { next_attempt_ms, exit: EXIT_DISCONNECTED, starter });
+        self.handle_input(Input::CorosyncGone);
     }
 
     /// Leaves the cluster permanently: stops all local resources, then exits with this status.
-    pub(crate) fn part_from_others(&mut self, exit: i32) {
+    pub(crate) fn disconnect_from_cluster(&mut self, exit: i32) {
         if self.exit.is_some() || self.orphan.is_some() {
             return;
         }
-        self.disconnect(Reconnect { next_look_ms: None, exit, starter: None });
-        self.tell(Input::CorosyncLost);
+        self.disconnect(Reconnect { next_attempt_ms: None, exit, starter: None });
+        self.handle_input(Input::CorosyncLost);
     }
 
     fn disconnect(&mut self, orphan: Reconnect) {
@@ -70,11 +70,11 @@ impl Daemon {
             orphan.starter = None;
         }
         // Once the daemon has begun to stop everything, it does not reconnect. The start command is still reaped.
-        orphan.next_look_ms =
-            Some(now_ms + LOOK_EVERY_MS).filter(|_| orphan.starter.is_some() || !self.manager.gives_up());
+        orphan.next_attempt_ms = Some(now_ms + RECONNECT_INTERVAL_MS)
+            .filter(|_| orphan.starter.is_some() || !self.manager.gives_up());
         if !self.manager.gives_up() && corosync_client::Cpg::open().is_ok() {
             self.log.notice("pacemakerd", "corosync is back: beginning anew with it");
-            self.exit = Some(ENGINE_IS_BACK);
+            self.exit = Some(COROSYNC_IS_BACK);
         }
     }
 

@@ -67,26 +67,27 @@ fn play(text: &str, out: &mut impl Write) -> Result<i32, String> {
     let _ = writeln!(out, "{}", replay.title());
     let (mut inputs, mut others) = (0, 0);
     // A loop iteration is printed only if it produces output.
-    let mut untold = None;
+    let mut unprinted_time = None;
     let ending = loop {
         let step = replay.step().map_err(|problem| problem.to_string())?;
         let told = match step {
             Some(Step::Input { line, now, text, otherwise }) => {
                 inputs += 1;
                 let time = time(now, replay.utc_offset_s());
-                untold = text.is_none().then(|| time.clone());
+                unprinted_time = text.is_none().then(|| time.clone());
                 let told = text.map_or(Ok(()), |text| writeln!(out, "{time} {text}"));
                 match otherwise {
                     Some(difference) => {
                         others += 1;
                         let head = format!("Line {line}: the scheduler of this program wants other actions");
-                        told.and_then(|()| tell_difference(out, &head, &difference))
+                        told.and_then(|()| print_difference(out, &head, &difference))
                     }
                     None => told,
                 }
             }
             Some(Step::Wish(text) | Step::Log(text)) => {
-                let turn = untold.take().map_or(Ok(()), |time| writeln!(out, "{time} time has passed"));
+                let turn =
+                    unprinted_time.take().map_or(Ok(()), |time| writeln!(out, "{time} time has passed"));
                 turn.and_then(|()| writeln!(out, "                    -> {text}"))
             }
             Some(Step::End(ending)) => break ending,
@@ -109,7 +110,7 @@ fn play(text: &str, out: &mut impl Write) -> Result<i32, String> {
         ),
         Ending::Differs(difference) => {
             let head = format!("From line {} on this program acts otherwise", difference.line);
-            let _ = tell_difference(out, &head, &difference);
+            let _ = print_difference(out, &head, &difference);
             ("the rest was not played".to_string(), true)
         }
     };
@@ -117,7 +118,7 @@ fn play(text: &str, out: &mut impl Write) -> Result<i32, String> {
     Ok(if differs { EXIT_DIFFERS } else { 0 })
 }
 
-fn tell_difference(out: &mut impl Write, head: &str, difference: &Difference) -> io::Result<()> {
+fn print_difference(out: &mut impl Write, head: &str, difference: &Difference) -> io::Result<()> {
     writeln!(out, "{head}:")?;
     for (when, wishes) in [("then", &difference.then), ("now", &difference.now)] {
         if wishes.is_empty() {

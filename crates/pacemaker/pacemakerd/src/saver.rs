@@ -20,7 +20,7 @@ const LOG_NAME: &str = "pacemaker-based";
 const RETRY: Duration = Duration::from_secs(1);
 /// How long clients wait when the disk cannot be written. Their changes apply regardless, because a cluster must be able to
 /// move resources while a disk is full.
-const PATIENCE: Duration = Duration::from_secs(5);
+const WRITE_TIMEOUT: Duration = Duration::from_secs(5);
 /// How long the end of the daemon waits for the last state to be written.
 const LAST_WRITE_WAIT: Duration = Duration::from_secs(2);
 
@@ -28,7 +28,7 @@ const LAST_WRITE_WAIT: Duration = Duration::from_secs(2);
 /// share one write.
 pub struct Saver {
     jobs: Option<Sender<Job>>,
-    told: Arc<Mutex<Told>>,
+    shared_report: Arc<Mutex<WriterReport>>,
     wake: Arc<EventFd>,
     /// Closed by the thread when it ends.
     end: Receiver<()>,
@@ -41,7 +41,7 @@ enum Job {
 
 /// The thread's report.
 #[derive(Debug, Default)]
-struct Told {
+struct WriterReport {
     /// Number and description of the newest state that was written or is no longer waited for.
     done: Option<(u64, Kept)>,
     /// Lines for the log: an error or a notice.
@@ -56,25 +56,25 @@ impl Saver {
     pub fn open(log: &Log) -> Result<(Saver, State), sys::Errno> {
         let owner = accounts::user_id(DAEMON_USER).zip(accounts::group_id(DAEMON_GROUP));
         let store = Store::new(CIB_DIRECTORY, owner);
-        if let Err(error) = store.put_right() {
+        if let Err(error) = store.fix_ownership() {
             let text = format!("The owners of the files in {CIB_DIRECTORY} could not be put right: {error}");
             log.error(LOG_NAME, &text);
         }
         let state = load(&store, log);
-        Ok((Saver::start(store, RETRY, PATIENCE)?, state))
+        Ok((Saver::start(store, RETRY, WRITE_TIMEOUT)?, state))
     }
 
-    fn start(store: Store, retry: Duration, patience: Duration) -> Result<Saver, sys::Errno> {
+    fn start(store: Store, retry: Duration, write_timeout: Duration) -> Result<Saver, sys::Errno> {
         let (jobs, inbox) = channel::<Job>();
         let (ended, end) = channel::<()>();
-        let told = Arc::new(Mutex::new(Told::default()));
+        let shared_report = Arc::new(Mutex::new(WriterReport::default()));
         let wake = Arc::new(EventFd::new()?);
-        let (told_too, wake_too) = (told.clone(), wake.clone());
+        let (told_too, wake_too) = (shared_report.clone(), wake.clone());
         let mut writer = Writer {
             store,
             retry,
-            patience,
-            told: told_too,
+            write_timeout,
+            shared_report: told_too,
             wake: wake_too,
             waiting: None,
             refuses_since: None,
@@ -83,7 +83,7 @@ impl Saver {
             writer.run(&inbox);
             drop(ended);
         });
-        Ok(Saver { jobs: Some(jobs), told, wake, end })
+        Ok(Saver { jobs: Some(jobs), shared_report, wake, end })
     }
 
     /// Writes a state, unless a newer one comes first. Later ones have higher numbers.
@@ -108,16 +108,17 @@ impl Saver {
 
     /// To be called when [`Saver::wake`] is readable. Gives the newest state that is on the disk, or that the disk has
     /// refused for long, if that is news.
-    pub fn told(&self, log: &Log) -> Option<(u64, Kept)> {
+    pub fn take_report(&self, log: &Log) -> Option<(u64, Kept)> {
         self.wake.clear();
-        let told = std::mem::take(&mut *self.told.lock().unwrap_or_else(PoisonError::into_inner));
-        for line in told.lines {
+        let shared_report =
+            std::mem::take(&mut *self.shared_report.lock().unwrap_or_else(PoisonError::into_inner));
+        for line in shared_report.lines {
             match line {
                 Ok(notice) => log.notice(LOG_NAME, &notice),
                 Err(error) => log.error(LOG_NAME, &error),
             }
         }
-        told.done
+        shared_report.done
     }
 }
 
@@ -133,8 +134,8 @@ impl Drop for Saver {
 struct Writer {
     store: Store,
     retry: Duration,
-    patience: Duration,
-    told: Arc<Mutex<Told>>,
+    write_timeout: Duration,
+    shared_report: Arc<Mutex<WriterReport>>,
     wake: Arc<EventFd>,
     /// The newest state that is not on the disk.
     waiting: Option<(u64, Box<State>)>,
@@ -170,8 +171,10 @@ impl Writer {
         let done = Some((number, state.kept()));
         let Err(error) = self.store.save(&state) else {
             let is_back = self.refuses_since.take().is_some();
-            return self
-                .tell(done, is_back.then(|| Ok("The configuration is on the disk again".to_string())));
+            return self.post_report(
+                done,
+                is_back.then(|| Ok("The configuration is on the disk again".to_string())),
+            );
         };
         self.waiting = Some((number, state));
         let is_news = self.refuses_since.is_none();
@@ -182,7 +185,7 @@ impl Writer {
                  memory and is written as soon as that works"
             ))
         });
-        self.tell(done.filter(|_| since.elapsed() >= self.patience), line);
+        self.post_report(done.filter(|_| since.elapsed() >= self.write_timeout), line);
     }
 
     fn keep(&mut self, lost: &Lost) {
@@ -199,14 +202,14 @@ impl Writer {
             )),
             Err(error) => Err(format!("{start}. What was changed here could not be kept: {error}")),
         };
-        self.tell(None, Some(line));
+        self.post_report(None, Some(line));
     }
 
-    fn tell(&self, done: Option<(u64, Kept)>, line: Option<Result<String, String>>) {
-        let mut told = self.told.lock().unwrap_or_else(PoisonError::into_inner);
-        told.done = done.or(told.done);
-        told.lines.extend(line);
-        drop(told);
+    fn post_report(&self, done: Option<(u64, Kept)>, line: Option<Result<String, String>>) {
+        let mut shared_report = self.shared_report.lock().unwrap_or_else(PoisonError::into_inner);
+        shared_report.done = done.or(shared_report.done);
+        shared_report.lines.extend(line);
+        drop(shared_report);
         self.wake.notify();
     }
 }
@@ -226,12 +229,12 @@ fn load(store: &Store, log: &Log) -> State {
         }
     };
     state.cib = cib::without_status(state.cib);
-    tell_faults(log, &state.cib);
+    log_cib_errors(log, &state.cib);
     state
 }
 
 /// Logs the errors in a hand-edited file. The cluster is still managed, but no change will be accepted.
-fn tell_faults(log: &Log, cib: &Document) {
+fn log_cib_errors(log: &Log, cib: &Document) {
     /// Further errors probably share a cause, and `crm_verify` lists them all.
     const FAULTS_MAX: usize = 20;
     let Err(faults) = cib::schema::validate(cib) else { return };
@@ -260,20 +263,20 @@ mod tests {
         let (mut lines, mut done) = (Vec::new(), 0);
         while done < number {
             std::thread::sleep(Duration::from_millis(1));
-            let mut told = saver.told.lock().expect("no panic");
-            lines.append(&mut told.lines);
-            done = told.done.map_or(0, |(number, _)| number);
+            let mut shared_report = saver.shared_report.lock().expect("no panic");
+            lines.append(&mut shared_report.lines);
+            done = shared_report.done.map_or(0, |(number, _)| number);
         }
         lines
     }
 
     #[test]
-    fn what_a_full_disk_refused_is_written_when_there_is_room_without_another_change() {
+    fn a_write_to_a_full_disk_is_retried_without_another_change() {
         let directory = std::env::temp_dir().join(format!("relevo-saver-{}", std::process::id()));
         let _ = std::fs::remove_dir_all(&directory);
         let store = || Store::new(&directory, None);
-        let (retry, patience) = (Duration::from_millis(5), Duration::from_millis(100));
-        let saver = Saver::start(store(), retry, patience).expect("a thread");
+        let (retry, write_timeout) = (Duration::from_millis(5), Duration::from_millis(100));
+        let saver = Saver::start(store(), retry, write_timeout).expect("a thread");
         saver.save(1, state(1));
         assert!(wait(&saver, 1).is_empty());
         // A directory in the place of the temporary file refuses as a full disk does.
@@ -282,7 +285,7 @@ mod tests {
         let start = Instant::now();
         saver.save(2, state(2));
         let lines = wait(&saver, 2);
-        assert!(start.elapsed() >= patience, "answered at once");
+        assert!(start.elapsed() >= write_timeout, "answered at once");
         assert!(matches!(lines.as_slice(), [Err(line)] if line.contains("make room there")), "{lines:?}");
         saver.save(3, state(3));
         assert!(wait(&saver, 3).is_empty(), "told once");

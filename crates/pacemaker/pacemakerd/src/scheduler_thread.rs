@@ -76,7 +76,7 @@ fn decide(question: Question, inputs: &mut Inputs) -> Decision {
     let cib = Arc::new(cib);
     let outcome = std::panic::catch_unwind(std::panic::AssertUnwindSafe(|| schedule(cib.clone(), now_s)));
     let refused = |reason: String| {
-        let most = Series::Error.usual_most();
+        let most = Series::Error.default_max();
         (Err(reason), None, Series::Error, most)
     };
     let (graph, recheck_ms, series, most) = match outcome {

@@ -37,6 +37,6 @@ pub fn schedule(cib: Arc<Document>, now_s: i64) -> Result<Answer, scheduler::Err
     } else {
         Series::Input
     };
-    let most = decision.cluster.option(series.option()).parse().unwrap_or(series.usual_most());
+    let most = decision.cluster.option(series.option()).parse().unwrap_or(series.default_max());
     Ok(Answer { graph: decision.to_xml(), recheck_ms, series, most })
 }

@@ -237,13 +237,13 @@ mod tests {
     }
 
     #[test]
-    fn what_has_no_effect_is_named() {
+    fn ineffective_settings_are_listed() {
         let found = settings(&["PCMK_ipc_type=socket\nPCMK_debug=no\nHA_odd=1"], &[]);
         assert_eq!(found.without_effect(), ["ipc_type"]);
     }
 
     #[test]
-    fn what_is_not_understood_is_named() {
+    fn invalid_settings_are_listed() {
         let names = |text: &str| -> Vec<&'static str> {
             settings(&[text], &[]).misunderstood().into_iter().map(|(name, ..)| name).collect()
         };
@@ -256,7 +256,7 @@ mod tests {
     }
 
     #[test]
-    fn the_end_of_a_host() {
+    fn panic_actions() {
         let keys = std::env::temp_dir().join(format!("relevo-keys-{}", std::process::id()));
         for (text, expected, sync) in [("", "b", false), ("off", "o", false), ("Sync-CRASH", "c", true)] {
             let (action, first) = settings(&[&format!("PCMK_panic_action={text}")], &[]).panic_action();

@@ -77,7 +77,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_next_manager_finds_what_a_resource_was_started_with() {
+    fn start_parameters_survive_a_restart() {
         let directory = std::env::temp_dir().join(format!("relevo-started-{}", std::process::id()));
         let _ = fs::remove_dir_all(&directory);
         let start = Start {
