@@ -155,7 +155,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_next_manager_waits_for_the_agents_of_the_last_one() {
+    fn a_restarted_daemon_waits_for_inherited_agents() {
         let directory = std::env::temp_dir().join(format!("relevo-unfinished-{}", std::process::id()));
         let _ = fs::remove_dir_all(&directory);
         let order = |name: &str| {

@@ -70,7 +70,7 @@ mod tests {
     }
 
     #[test]
-    fn a_nodes_own_address_does_not_float() {
+    fn a_node_address_is_refused_as_a_virtual_ip() {
         let end = |name, ip| end("ocf", "heartbeat", "IPaddr2", name, ip);
         assert!(end("start", "172.31.0.11").is_some_and(|(rc, reason)| rc == 6 && reason.contains("nodo1")));
         assert_eq!(end("stop", "172.31.0.11"), Some((0, String::new())));
