@@ -225,7 +225,7 @@ mod tests {
 
     /// As upstream sends them: the compressed size is the last field of the header.
     #[test]
-    fn packed_texts_of_others_are_read() {
+    fn compressed_upstream_messages_are_read() {
         let text = "<a/>".repeat(300_000);
         let mut frame = message(text.clone()).encode();
         let packed = compress(text.as_bytes()).unwrap();
@@ -237,7 +237,7 @@ mod tests {
     }
 
     #[test]
-    fn only_what_a_client_cannot_take_is_packed_for_it() {
+    fn only_oversized_client_messages_are_compressed() {
         let client = ClientMessage { id: 3, flags: 0x200, text: "<a/>".repeat(300_000) };
         let plain = client.encode(CLIENT_HEADER_BYTES + client.text.len() + 1);
         assert!(plain.len() > client.text.len());
