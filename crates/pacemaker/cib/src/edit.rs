@@ -1,4 +1,4 @@
-//! Changes of clients that read the configuration, think, and write: what they mean when it has changed meanwhile.
+//! Rebases a client's read-modify-write change when the configuration has changed concurrently.
 
 use std::collections::HashMap;
 
@@ -10,9 +10,9 @@ fn is_setting(name: &str) -> bool {
     name == NvPair::ELEMENT || SetKind::from_element(name).is_some()
 }
 
-/// An element whose id stands for another one beside it as well. An update with both would merge them into one without a word,
-/// here as in Pacemaker 2.1 and 3.0: two devices become one with the address of the second. The same thing said twice is none,
-/// nor are the parts of one set of settings.
+/// Finds an element that shares its id with a sibling. An update would silently merge the two, as in Pacemaker 2.1 and 3.0:
+/// two devices become one with the address of the second. Identical duplicates and parts of the same nvpair set do not
+/// count.
 pub fn with_a_twin(input: Element<'_>) -> Option<Element<'_>> {
     input.descendants().find_map(|parent| {
         let mut seen: HashMap<(&str, &str), Element<'_>> = HashMap::new();
@@ -25,8 +25,8 @@ pub fn with_a_twin(input: Element<'_>) -> Option<Element<'_>> {
     })
 }
 
-/// A change of one setting as the object to merge, with [`crate::Operation::Modify`], into the section `configuration`:
-/// whatever else has changed meanwhile does not matter to it. `None` when the difference is more than that.
+/// Expresses a change of one setting as an object to merge into `configuration` with [`crate::Operation::Modify`], which is
+/// independent of concurrent changes. `None` if the difference is larger.
 pub fn as_update(before: &Document, after: &Document) -> Option<Document> {
     let own = |cib: &Document| -> Vec<(String, String)> {
         let attributes = cib.attrs(cib.root()).filter(|(name, _)| !MANAGED.contains(name));
@@ -67,9 +67,8 @@ pub fn as_update(before: &Document, after: &Document) -> Option<Document> {
     Some(update)
 }
 
-/// The patch that makes the difference between two configurations in a third one, `fresh`: empty when that has it
-/// already, `None` when somebody else has changed the same things. It has no versions, so that changes of other things
-/// may still get in between.
+/// The patch that applies the difference between two configurations to `fresh`. It is empty if `fresh` already has the
+/// change, and `None` on a conflict. It has no versions, so unrelated changes may still intervene.
 pub fn rebase(before: &Document, after: &Document, fresh: &Document) -> Option<Document> {
     let mut wanted = after.clone();
     let root = wanted.root();
@@ -95,7 +94,7 @@ pub fn rebase(before: &Document, after: &Document, fresh: &Document) -> Option<D
     Some(difference)
 }
 
-/// Attributes of the root that the managers keep; nobody else means to change them.
+/// Root attributes maintained by Pacemaker, which clients never intend to change.
 const MANAGED: [&str; 10] = [
     "crm_feature_set",
     "admin_epoch",
@@ -121,7 +120,7 @@ fn take_managed(document: &mut Document, element: NodeId, cib: &Document) {
     }
 }
 
-/// How a change fits a configuration that has moved on.
+/// Whether a change still applies to a configuration that has since changed.
 enum Fit {
     Open,
     Done,
@@ -145,7 +144,7 @@ fn fit(change: Element<'_>, before: &Document, after: &Document, fresh: &Documen
         Some("create") => {
             let content = change.children().next();
             let id = content.and_then(|content| content.attr("id"));
-            // Results of a resource have its id as well, also of one that has just been deleted.
+            // A resource's operation history has the same id, and may outlive the resource briefly.
             let configured = |cib: &Document| {
                 let configuration = find(cib, "/cib/configuration").unwrap_or(cib.root());
                 id.and_then(|id| cib.find_id(configuration, id))
@@ -154,7 +153,8 @@ fn fit(change: Element<'_>, before: &Document, after: &Document, fresh: &Documen
             let is_same = |(content, twin): (Element<'_>, NodeId)| {
                 content.document().is_same(content.id(), fresh, twin)
             };
-            // What has the id already may be what moves here, or what a reference names: then it must be as it was.
+            // An existing element with this id may be the one being moved or the target of a reference; it must then be
+            // unchanged.
             let is_free = match configured(before) {
                 Some(old) => twin.is_some_and(|twin| before.is_same(old, fresh, twin)),
                 None => twin.is_none(),
@@ -263,7 +263,7 @@ mod tests {
         assert!(nothing.first_child(nothing.root()).is_none(), "made already: {}", nothing.to_text());
     }
 
-    /// A resource is deleted and made anew while the last result of the old one arrives, or its results are deleted.
+    /// A resource is deleted and made again while the last result of the old one arrives, or its results are deleted.
     #[test]
     fn results_are_in_nobodys_way() {
         let late = "<status><node_state id='1'><lrm_resource id='p'/></node_state></status>";

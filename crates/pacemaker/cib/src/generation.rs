@@ -1,10 +1,9 @@
-//! Which of several copies of the CIB goes on when nodes meet again.
+//! Chooses the winning copy of the CIB when nodes rejoin.
 //!
-//! Epochs only count changes, so a node that was cut off and changed much would beat the majority. With quorum a
-//! cluster therefore has *terms*: a term begins when more than half of the configured nodes have the same
-//! configuration on their disks. Each node keeps with its copy the newest term that the copy lived in. Two groups
-//! of more than half share a node, and that node knows the older term, so terms rise and the higher one had quorum
-//! last. `docs/reference/cib.md` tells the whole story.
+//! Epochs only count changes, so a partitioned node with many changes would beat the majority. A quorate cluster therefore
+//! has *terms*: a term begins when a majority of the configured nodes have the same configuration on disk. Each node stores
+//! the latest term of its copy. Any two majorities share a node, which knows the older term, so terms increase and the copy
+//! with the higher term had quorum last. See `docs/reference/cib.md`.
 
 use std::cmp::Ordering;
 
@@ -16,24 +15,24 @@ use crate::version::Version;
 /// `admin_epoch` and `epoch`: what counts changes of the configuration.
 pub type Epochs = (u32, u32);
 
-/// How a copy of the CIB came about.
+/// The provenance of a copy of the CIB.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct Generation {
-    /// The rest is true. Nothing is known of a file that somebody else wrote, or of a copy that lived under a real
+    /// Whether the other fields are valid. False for a file written by another program, or a copy used under upstream
     /// Pacemaker.
     pub is_known: bool,
-    /// The newest term that the copy lived in; 0 when there was none.
+    /// The latest term that the copy was part of, or 0.
     pub term: u64,
     /// The newest term that this node has agreed to. It may not have begun.
     pub promised: u64,
-    /// Since the term ended, no more than half of the nodes went on with quorum (`two_node`, a quorum device).
+    /// Since the term ended, half of the nodes or fewer have continued with quorum (`two_node`, a quorum device).
     pub is_minor: bool,
     /// The newest configuration that was made with quorum.
     pub made: Epochs,
 }
 
 impl Generation {
-    /// As it travels in messages and stands in `cib.xml`.
+    /// The form used in messages and in `cib.xml`.
     pub fn to_text(self) -> String {
         let Generation { is_known, term, promised, is_minor, made } = self;
         let (is_known, is_minor) = (u8::from(is_known), u8::from(is_minor));
@@ -43,7 +42,7 @@ impl Generation {
         )
     }
 
-    /// `None` for what no version of ours has written.
+    /// `None` for text that no version of Relevo writes.
     pub fn parse(text: &str) -> Option<Generation> {
         let value = |name: &str| {
             text.split_whitespace()
@@ -67,25 +66,25 @@ impl Generation {
     }
 }
 
-/// What a node says of its copy when it joins.
+/// What a joining node reports about its copy.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Claim {
     pub version: Version,
-    /// `None`: the node runs a real Pacemaker.
+    /// `None` if the node runs upstream Pacemaker.
     pub standing: Option<Generation>,
 }
 
 impl Claim {
-    /// Whether this copy goes on where both are there.
+    /// Whether this copy wins over `other`.
     pub fn beats(&self, other: &Claim) -> bool {
         choose(&[*other, *self]) == Some(1)
     }
 }
 
-/// The copy that goes on, by its place in the list; of equal ones the first.
+/// The index of the winning copy; the first one on a tie.
 ///
-/// With a real Pacemaker among them the higher version wins, as it would there. A copy of which nothing is known (an
-/// upgraded node, a file changed by hand) wins by its version only, too.
+/// If any node runs upstream Pacemaker, the higher version wins, as it does upstream. A copy of unknown generation (an
+/// upgraded node, a manually edited file) also competes by version only.
 pub fn choose(claims: &[Claim]) -> Option<usize> {
     let best = |fits: &dyn Fn(&Claim) -> bool, order: &dyn Fn(&Claim, &Claim) -> Ordering| {
         let places = (0..claims.len()).rev().filter(|at| fits(&claims[*at]));
@@ -109,8 +108,8 @@ pub fn choose(claims: &[Claim]) -> Option<usize> {
     }
 }
 
-/// Start of the line behind the CIB in `cib.xml` that keeps its standing and a digest. Whoever else writes the file
-/// drops the line or makes the digest wrong, and with that ends what would not be true any more.
+/// Prefix of the trailer line in `cib.xml` that holds the generation and a digest. Any other writer drops the line or
+/// invalidates the digest, which discards the stale generation.
 const LINE: &str = "<!-- relevo 1 ";
 
 /// What is written to `cib.xml`.
@@ -123,7 +122,7 @@ pub fn to_file(cib: &Document, standing: Generation) -> String {
     text
 }
 
-/// Reads `cib.xml`. Without a standing the file is not as we wrote it.
+/// Parses `cib.xml`. The generation is `None` if another program modified the file.
 ///
 /// # Errors
 /// [`CibError::Corrupt`] when it is no CIB.
@@ -163,7 +162,7 @@ mod tests {
         let majority = claim(6, false, 31, 31);
         let cut_off = claim(5, false, 30, 150);
         assert!(majority.beats(&cut_off) && !cut_off.beats(&majority));
-        // All lost their quorum: what was changed with it comes first, then the number of changes.
+        // All nodes lost quorum: changes made with quorum rank first, then the number of changes.
         assert!(claim(5, false, 31, 31).beats(&cut_off));
         assert!(cut_off.beats(&claim(5, false, 30, 40)));
     }

@@ -1,9 +1,8 @@
-//! The cluster information base as a core: what an operation does to it, and nothing else.
+//! The Cluster Information Base (CIB) as a sans-IO core.
 //!
-//! Read [`perform`] first: current document + [`Request`] → [`Outcome`] or [`Failure`]. It keeps the
-//! version counters ([`Version`]), refuses what is older or does not conform ([`schema`]), and gives
-//! the patch that tells other nodes and clients what changed. [`Replica`] is a node's copy among those
-//! of the other nodes. No files, clock or sockets here.
+//! Start with [`perform`]: current document + [`Request`] → [`Outcome`] or [`Failure`]. It maintains the version counters
+//! ([`Version`]), rejects older or invalid documents ([`schema`]), and produces the patch for other nodes and clients.
+//! [`Replica`] is one node's replicated copy. This crate uses no files, clocks or sockets.
 
 pub mod acl;
 mod edit;

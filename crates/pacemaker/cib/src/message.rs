@@ -1,5 +1,5 @@
-//! Messages between CIB managers: Pacemaker's (`t="cib"`), and what ours tell each other besides. The latter travels as
-//! `noop` requests with attributes of their own, which a real Pacemaker passes over.
+//! Messages between CIB managers: upstream's (`t="cib"`) and Relevo's extensions. The extensions are `noop` requests with
+//! extra attributes, which upstream Pacemaker ignores.
 
 use std::collections::BTreeSet;
 
@@ -11,17 +11,17 @@ use crate::generation::Generation;
 use crate::perform::{Operation, Request};
 use crate::version::Version;
 
-/// How the copy in a message, or that of a node that joins, came about ([`Generation::to_text`]).
+/// The generation of the copy in a message, or of a joining node's copy ([`Generation::to_text`]).
 pub const STANDING: &str = "relevo_standing";
 /// A change that is to be made only when all members have the same copy.
 pub const HOLD: &str = "relevo_hold";
-/// A change that is sent again, because nobody could tell whether it had been made for all.
+/// Marks a change that is resent because it is unknown whether all nodes applied it.
 pub const AGAIN: &str = "relevo_again";
-/// Groups of the user in `cib_user`, as the node knows them whose client asked: all nodes must decide alike.
+/// The groups of `cib_user` as resolved on the client's node, so that all nodes decide alike.
 pub const GROUPS: &str = "relevo_groups";
 /// Ids of the nodes that are to take the copy that is asked for.
 const TAKERS: &str = "relevo_takers";
-/// A wish for a new term: its number, or one of the two words below.
+/// A request for a new term: its number, or one of the two keywords below.
 pub(crate) const TERM: &str = "relevo_term";
 pub(crate) const TERM_MINOR: &str = "minor";
 pub(crate) const TERM_NONE: &str = "none";
@@ -49,7 +49,7 @@ fn with_data(mut message: Document, data: &Document) -> Document {
     message
 }
 
-/// A change that the manager on the node `from` makes itself; `call` 0: nobody waits for its end.
+/// An internal change by the CIB manager on node `from`. A `call` of 0 means that no reply is awaited.
 pub fn change(
     from: &str,
     call: u32,
@@ -78,8 +78,8 @@ pub fn change(
     }
 }
 
-/// These nodes shall have the whole copy of `source`. All must hear of it, not only that node. `asker` and `call` name the
-/// request; the copy has them, too.
+/// Asks these nodes to adopt the full copy of `source`. It must be broadcast, not sent only to `source`. `asker` and `call`
+/// identify the request and are repeated in the copy.
 pub(crate) fn ask_for_copy(
     from: &str,
     asker: &str,
@@ -105,12 +105,12 @@ pub(crate) fn copy_request(message: Element<'_>) -> String {
     format!("{} {}", attr("cib_clientid"), attr("cib_callid"))
 }
 
-/// Who is to take a copy that is asked for; `None` when a real Pacemaker asks.
+/// The recipients of a requested copy; `None` if upstream Pacemaker requested it.
 pub(crate) fn takers(request: Element<'_>) -> Option<BTreeSet<NodeId>> {
     Some(request.attr(TAKERS)?.split(' ').filter_map(|id| id.parse().ok()).collect())
 }
 
-/// The whole copy of the node `from`. `asker` asked for it with `request`, and a real Pacemaker waits for the answer.
+/// The full copy of node `from`, in reply to `request` from `asker`. Upstream Pacemaker waits for this reply.
 pub(crate) fn copy(
     from: &str,
     asker: &str,
@@ -140,7 +140,7 @@ pub(crate) fn copy(
     with_data(copy, cib)
 }
 
-/// Something that only our managers understand.
+/// A message that only Relevo peers understand.
 pub(crate) fn notice(from: &str, name: &str, value: &str) -> Document {
     message("cib_command", &[("cib_op", "noop"), ("src", from), (name, value)])
 }
@@ -173,7 +173,7 @@ pub(crate) fn pong(from: &str, asker: &str, number: &str, cib: &Document) -> Doc
     with_data(answer, &content)
 }
 
-/// A manager that leaves waits for this from each of the others.
+/// The acknowledgement that a departing CIB manager awaits from each peer.
 pub(crate) fn farewell(from: &str, to: &str) -> Document {
     let attributes = [("cib_op", "cib_shutdown_req"), ("cib_rc", "0"), ("src", from), ("cib_isreplyto", to)];
     message("cib-reply", &attributes)

@@ -1,4 +1,4 @@
-//! What each operation does to the document (behaviour: reference `lib/cib/cib_ops.c`).
+//! The effect of each operation on the document (follows upstream's `lib/cib/cib_ops.c`).
 
 use base::CibError;
 use xml::{Document, Element, NodeId, XPath};

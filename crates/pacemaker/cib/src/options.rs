@@ -1,4 +1,4 @@
-//! Bits of `cib_callopt`, as they travel in requests (reference `crm/cib/cib_types.h`).
+//! Bits of `cib_callopt` in requests (upstream's `crm/cib/cib_types.h`).
 
 /// The section attribute is an XPath.
 pub const XPATH: u32 = 0x2;
@@ -16,13 +16,13 @@ pub const XPATH_ADDRESS: u32 = 0x40;
 pub const MIXED_UPDATE: u32 = 0x80;
 /// Only this node's copy.
 pub const SCOPE_LOCAL: u32 = 0x100;
-/// Say what would happen.
+/// Report the result without applying it.
 pub const DRY_RUN: u32 = 0x200;
 /// The client waits for the reply.
 pub const SYNC_CALL: u32 = 0x1000;
 /// Leave the time of the last change as it is.
 pub const NO_MTIME: u32 = 0x2000;
-/// Tell nobody of the change.
+/// Do not send change notifications.
 pub const INHIBIT_NOTIFY: u32 = 0x10000;
 /// Permitted without quorum.
 pub const QUORUM_OVERRIDE: u32 = 0x100000;

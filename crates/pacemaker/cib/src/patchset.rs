@@ -10,7 +10,7 @@ pub fn make_patchset(old: &Document, new: &Document) -> Option<Document> {
     patch::diff(old, new).map(|patch| with_versions(patch, old, new))
 }
 
-/// As [`make_patchset`], for a copy of `old` that was changed as told.
+/// Like [`make_patchset`], for a copy of `old` whose changes were tracked.
 pub fn make_patchset_since(old: &Document, new: &Document, changes: &Changes) -> Option<Document> {
     patch::diff_since(old, new, changes).map(|patch| with_versions(patch, old, new))
 }
@@ -60,7 +60,7 @@ pub fn starts_from(cib: &Document, patchset: Element<'_>) -> Result<(), CibError
     }
 }
 
-/// Whether a patch leads to no newer version than it starts from. The reference takes such a one for old.
+/// Whether a patch fails to advance the version. Upstream treats such a patch as old.
 pub(crate) fn is_stalled(patchset: Element<'_>) -> bool {
     let version = |name| patchset.path(&["version", name]).map(Version::of);
     let (Some(source), Some(target)) = (version("source"), version("target")) else { return false };

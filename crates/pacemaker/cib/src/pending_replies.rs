@@ -1,4 +1,4 @@
-//! Clients of a node that wait: for their change to be where no fault can take it away, or for copies to be equal.
+//! Local clients that are waiting for their change to become durable, or for the replicas to be in sync.
 
 use base::NodeId;
 use xml::Document;
@@ -7,21 +7,20 @@ use crate::generation::Epochs;
 use crate::message::{AGAIN, HOLD};
 use crate::replica::Replica;
 
-/// How long an answer waits for the disks of this node and of the others. The change is made in any case. A full disk
-/// is not waited for that long, so this is for disks that hang.
+/// How long a reply waits for the local and remote disk writes. The change is applied regardless. A full disk fails sooner,
+/// so this covers hung disks.
 const ANSWER_WAIT_MS: u64 = 15_000;
-/// How long a change waits until all nodes have the same copy: longer than a cluster of which not all nodes are there
-/// needs to find its DC.
+/// How long a change waits for the replicas to be in sync: longer than an incomplete cluster needs to elect its DC.
 const HOLD_WAIT_MS: u64 = 30_000;
-/// How long after the last change the copies of all nodes are compared, as in the reference.
+/// Delay between the last change and the comparison of all copies, as upstream.
 const COMPARE_AFTER_MS: u64 = 5_000;
-/// How long after the loss of quorum a node does not trust in being alone, in ms. A cable that was out for a moment is back
-/// by then, and the others have not taken over what was changed here.
+/// Grace period after quorum loss before a node assumes that it is alone, in ms. A link flap ends within it, and the peers
+/// would not have adopted changes made here.
 const BLINK_MS: u64 = 1_000;
-/// Answers and changes that may wait; more are not held up.
+/// Maximum number of pending replies and changes; further ones are not delayed.
 const MAX_WAITING: usize = 10_000;
 
-/// What decides whether somebody has to wait any longer.
+/// The state that determines whether a client must keep waiting.
 #[derive(Debug, Clone, Copy)]
 pub struct Situation<'a> {
     pub now_ms: u64,
@@ -34,9 +33,9 @@ pub struct Situation<'a> {
 /// What to do for a client.
 #[derive(Debug)]
 pub enum Turn {
-    /// To send its change to the group.
+    /// Send the client's change to the group.
     Send(Document),
-    /// To tell it that its change is made; `is_late`: nobody knows whether that is on enough disks.
+    /// Reply that the change was applied. `is_late`: it is not known to be on enough disks.
     Answer { change: Document, is_late: bool },
 }
 
@@ -53,14 +52,14 @@ struct Waiting {
     until_ms: u64,
 }
 
-/// A change that waits to be made.
+/// A change that has not been applied yet.
 #[derive(Debug)]
 struct Held {
     change: Document,
     until_ms: u64,
 }
 
-/// The clients that wait. [`PendingReplies::poll`] after everything that happens.
+/// The waiting clients. Call [`PendingReplies::poll`] after every event.
 #[derive(Debug, Default)]
 pub struct PendingReplies {
     waiting: Vec<Waiting>,
@@ -69,7 +68,7 @@ pub struct PendingReplies {
     quorum: Quorum,
 }
 
-/// What the last look said of quorum.
+/// The last observed quorum state.
 #[derive(Debug, Default)]
 enum Quorum {
     /// There has been none for a while, or never.
@@ -80,7 +79,7 @@ enum Quorum {
 }
 
 impl PendingReplies {
-    /// When something here is due, in ms.
+    /// The next deadline, in ms.
     pub fn poll_timeout(&self) -> Option<u64> {
         let waiting = self.waiting.iter().map(|waiting| waiting.until_ms);
         let held = self.held.iter().map(|held| held.until_ms);
@@ -114,7 +113,7 @@ impl PendingReplies {
         self.held.push(Held { change, until_ms });
     }
 
-    /// Another configuration has taken the place of the one in which the waiting changes were made: they are made again.
+    /// Another configuration replaced the one that held the pending changes, so they are reapplied.
     pub fn overtaken(&mut self, now_ms: u64) {
         for Waiting { mut change, .. } in std::mem::take(&mut self.waiting) {
             let root = change.root();
@@ -125,8 +124,8 @@ impl PendingReplies {
 
     /// What can be done for a client now, oldest first.
     ///
-    /// A client hears "done" when its change is on this node's disk and, with quorum, on those of so many nodes that
-    /// every later quorum has it.
+    /// A client gets a success reply once its change is on the local disk and, with quorum, on enough disks that every later
+    /// quorum includes it.
     pub fn poll(&mut self, situation: &Situation<'_>) -> Option<Turn> {
         let Situation { now_ms, replica, is_quorate, saved } = *situation;
         let is_unsure = self.notice_quorum(now_ms, is_quorate);
@@ -137,7 +136,7 @@ impl PendingReplies {
             hold(&mut change, is_in_step);
             return Some(Turn::Send(change));
         }
-        // A change may come by in the last moments of a term, when the engine has told already that quorum is lost.
+        // A change may be delivered at the very end of a term, after Corosync has already reported the loss of quorum.
         let has_quorum = is_quorate || replica.is_in_term();
         self.waiting.iter_mut().for_each(|waiting| waiting.had_quorum |= has_quorum);
         let is_safe = |waiting: &Waiting| {
@@ -161,7 +160,7 @@ impl PendingReplies {
     }
 }
 
-/// Says whether a change is to be made only when all members have the same copy. Real Pacemakers make it at once.
+/// Sets whether a change is applied only when all members are in sync. Upstream Pacemaker applies it immediately.
 pub fn hold(change: &mut Document, is_held: bool) {
     let root = change.root();
     if is_held {
@@ -228,7 +227,7 @@ mod tests {
         assert!(answers.poll(&quorate(40)).is_none());
         assert!(answers.poll(&at(50, 1, &replica)).is_none());
         assert!(answers.poll(&at(50 + BLINK_MS, 1, &replica)).is_none());
-        // It stays away: this node is alone.
+        // Quorum does not return: this node is alone.
         answers.made(2_000, change(), (0, 2), 1);
         assert!(matches!(answers.poll(&at(2_000, 1, &replica)), Some(Turn::Answer { is_late: false, .. })));
     }

@@ -55,7 +55,7 @@ impl Operation {
     }
 }
 
-/// An operation with its arguments and with who asks.
+/// An operation, its arguments and its requester.
 #[derive(Debug, Clone, Copy)]
 pub struct Request<'a> {
     pub operation: Operation,
@@ -68,7 +68,7 @@ pub struct Request<'a> {
     pub origin: &'a str,
     pub client: &'a str,
     pub user: &'a str,
-    /// Whose access rules hold: those of `user`, except where somebody works on a file of his own.
+    /// The user whose ACLs apply: `user`, except when working on a private file.
     pub rights_of: User<'a>,
     pub written: &'a str,
     /// Versions come with the data (a full copy from another node): count nothing.
@@ -128,7 +128,7 @@ pub fn query(cib: &Document, section: Option<&str>, options: u32) -> Result<Docu
     ops::query(cib, section, options)
 }
 
-/// Carries out a change on a copy of `current`.
+/// Applies a change to a copy of `current`.
 ///
 /// # Errors
 /// [`Failure`] with the reason; see [`CibError`].
@@ -139,7 +139,7 @@ pub fn perform(current: &Document, request: &Request<'_>) -> Result<Outcome, Fai
     if cib.name(cib.root()) != "cib" {
         return Err(CibError::Invalid.into());
     }
-    // Nobody could read it again.
+    // A larger document could not be parsed again.
     if cib.size().1 > xml::MAX_BYTES {
         return Err(CibError::NoSpace.into());
     }
@@ -149,13 +149,13 @@ pub fn perform(current: &Document, request: &Request<'_>) -> Result<Outcome, Fai
     if (new.admin_epoch, new.epoch) < (old.admin_epoch, old.epoch) {
         return Err(CibError::OldData.into());
     }
-    // What comes after this changes the root only, which is looked at in any case.
+    // The remaining steps change only the root, which is always compared.
     let noted = cib.unwatch();
     let changes = noted.as_ref();
     if let Some(rights) = Rights::of(current, request.rights_of) {
         let mut asked = cib.clone();
         if request.operation == Operation::ApplyPatch {
-            // A patch names the versions that it leads from and to; nobody asks for them.
+            // A patch sets its own source and target versions; the user does not request that change.
             old.write(&mut asked);
         }
         rights.permit(current, &asked, changes)?;
@@ -169,7 +169,7 @@ pub fn perform(current: &Document, request: &Request<'_>) -> Result<Outcome, Fai
         }
     }
     let schema_of = |cib: &Document| cib.attr(cib.root(), "validate-with").map(str::to_string);
-    // What only the status section says is not checked: nobody can refuse a result.
+    // Status-only changes are not validated, because an operation result cannot be rejected.
     if (configuration_changed || schema_of(&cib) != schema_of(current))
         && let Err(faults) = schema::validate(&cib).and_then(|()| schema::refuse_newer_words(current, &cib))
     {
@@ -196,7 +196,7 @@ fn change(cib: &mut Document, request: &Request<'_>) -> Result<(), Failure> {
         Operation::Bump => ops::bump(cib)?,
         Operation::Upgrade => {
             schema::upgrade(cib)?;
-            // As on nodes with Pacemaker's manager: all have to call the result the same.
+            // Count as upstream does, so that all nodes give the result the same version.
             let old = Version::of(cib.root_element());
             Version { admin_epoch: old.admin_epoch.saturating_add(1), epoch: 0, num_updates: 0 }.write(cib);
         }
@@ -211,7 +211,7 @@ fn change(cib: &mut Document, request: &Request<'_>) -> Result<(), Failure> {
     Ok(())
 }
 
-/// Who names a section and sends a whole CIB means that section of it.
+/// If a request names a section but carries a whole CIB, only that section is used.
 fn meant_part<'a>(request: &Request<'a>) -> Result<Option<Element<'a>>, CibError> {
     let Request { section, options, input, .. } = *request;
     let whole = input.filter(|input| input.name() == "cib" && options & crate::options::XPATH == 0);
@@ -221,8 +221,8 @@ fn meant_part<'a>(request: &Request<'a>) -> Result<Option<Element<'a>>, CibError
     whole.path(&path).map(Some).ok_or(CibError::Invalid)
 }
 
-/// A CIB of a feature set that is not written yet says things that nobody here understands. Newer ones of today's are
-/// the same words, and the schema tells whether all of them are known.
+/// Rejects a CIB with a future feature set, whose content cannot be understood. Newer revisions of the current feature set
+/// use the same syntax, which the schema checks.
 fn refuse_unknown_words(cib: &Document) -> Result<(), Failure> {
     let feature_set = cib.root_element().attr("crm_feature_set").unwrap_or("");
     let major = |text: &str| text.split('.').next().and_then(|major| major.parse::<u32>().ok()).unwrap_or(0);
@@ -296,7 +296,7 @@ fn has_other_configuration(old: &Document, new: &Document, changes: Option<&Chan
     }
 }
 
-/// Texts have no meaning in a CIB; the reference drops them as well.
+/// Text nodes have no meaning in a CIB; upstream drops them too.
 pub fn strip_text(cib: &mut Document) {
     if !cib.has_text() {
         return;

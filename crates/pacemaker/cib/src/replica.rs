@@ -1,8 +1,7 @@
-//! One node's copy of the CIB in a group of managers that all get the same messages in the same order.
+//! One node's replica of the CIB, in a group of CIB managers with totally ordered messages.
 //!
-//! Read [`Replica::deliver`] first: a message comes in, and the driver is told what follows from it ([`Event`]). What
-//! happens at a node depends only on the messages and on who was in the group when, so all copies stay equal.
-//! `docs/reference/cib.md` tells why.
+//! Start with [`Replica::deliver`], which takes a message and returns the resulting [`Event`]s. A node's state depends only
+//! on the messages and the membership history, so all replicas stay identical. See `docs/reference/cib.md`.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Deref;
@@ -19,7 +18,7 @@ use crate::terms::{Kept, Terms};
 use crate::transfer::{Transfer, Transfers, adopt, without_status};
 use crate::version::Version;
 
-/// What a node has on its disk, all of one moment.
+/// A consistent snapshot of a node's persistent state.
 #[derive(Debug, Clone)]
 pub struct State {
     pub cib: Document,
@@ -35,12 +34,12 @@ impl State {
     }
 }
 
-/// What is true around a message when it is delivered.
+/// The context in which a message is delivered.
 #[derive(Debug, Clone, Copy)]
 pub struct Moment<'a> {
     /// The time, as `cib-last-written` has it.
     pub written: &'a str,
-    /// A real Pacemaker leads, and the next copy that comes is to be taken: it knows ours.
+    /// The DC runs upstream Pacemaker and has seen our copy, so the next incoming copy must be adopted.
     pub expects_copy: bool,
     /// Name of the DC, if one is known.
     pub dc: Option<&'a str>,
@@ -59,26 +58,25 @@ pub enum Event {
         error: Option<CibError>,
         data: Option<Document>,
     },
-    /// Our client's change was made nowhere: send it again when [`Replica::is_in_step`].
+    /// No node applied our client's change: resend it when [`Replica::is_in_step`].
     Held,
-    /// Another configuration has taken the place of ours: what clients have no answer for yet is not in it. To be sent
-    /// again as with [`Event::Held`].
+    /// Another configuration replaced ours and lacks the unacknowledged changes. Resend them as for [`Event::Held`].
     Overtaken,
     /// [`Replica::state`] is to be written to disk, then [`Replica::tell_kept`] to be sent to all.
     Save,
-    /// A node's whole copy came by, as we had asked.
+    /// A node's full copy arrived as requested.
     Copy(NodeId),
     /// To one node's CIB manager, or to all.
     Send {
         to: Option<String>,
         message: Document,
     },
-    /// What was changed here gave way to another copy.
+    /// Local changes were discarded in favour of another copy.
     Lost(Box<Lost>),
     Log(String),
 }
 
-/// The document before a change. On most nodes nobody asks what the difference is, so it is looked for only then.
+/// The document before a change. The diff is computed on demand, since most nodes never need it.
 #[derive(Debug)]
 pub struct Before {
     cib: Document,
@@ -102,19 +100,19 @@ pub struct Lost {
     /// What both sides started from, such that the difference can be made in the winner's copy.
     pub base: Arc<Document>,
     pub ours: Document,
-    /// The node whose copy went on, and the version of it.
+    /// The node whose copy won, and its version.
     pub winner: String,
     pub version: Version,
 }
 
-/// The digest of our copy at the place of our last question for digests.
+/// The digest of our copy when our last ping was delivered.
 #[derive(Debug)]
 struct Asked {
     number: u64,
     digest: Option<String>,
 }
 
-/// The copy. It reads as the document that it holds.
+/// The replica. It dereferences to its document.
 #[derive(Debug)]
 pub struct Replica {
     id: NodeId,
@@ -126,7 +124,7 @@ pub struct Replica {
     transfers: Transfers<Document>,
     terms: Terms,
     asked: Asked,
-    /// Identifies this run of the manager.
+    /// Identifies this incarnation of the CIB manager.
     life: String,
     copies_asked: u64,
 }
@@ -140,8 +138,7 @@ impl Deref for Replica {
 }
 
 impl Replica {
-    /// The copy of a node, as it was on its disk; `nodes` are the configured ones, `life` is something that no other run of
-    /// a manager has.
+    /// Creates a replica from a node's saved copy. `nodes` are the configured nodes; `life` is unique to this incarnation.
     pub fn new(id: NodeId, name: &str, nodes: &[(NodeId, String)], life: &str, state: State) -> Replica {
         let mut names: BTreeMap<NodeId, String> = nodes.iter().cloned().collect();
         names.insert(id, name.to_string());
@@ -183,12 +180,12 @@ impl Replica {
         self.terms.members()
     }
 
-    /// Whether a configuration is where every later quorum finds it.
+    /// Whether a configuration is durable: every later quorum includes it.
     pub fn is_kept(&self, epochs: Epochs) -> bool {
         self.terms.is_kept(epochs)
     }
 
-    /// Whether changes that come by now are those of a group with quorum.
+    /// Whether changes delivered now belong to a quorate group.
     pub fn is_in_term(&self) -> bool {
         self.terms.begun().is_some() || self.terms.is_minor()
     }
@@ -240,7 +237,7 @@ impl Replica {
         vec![Event::Send { to: None, message }]
     }
 
-    /// A node's copy has come: what has happened since it was taken happens again on top of it.
+    /// Adopts a node's copy and replays the changes delivered since it was taken.
     fn take_copy(&mut self, from: NodeId, message: &Document, moment: &Moment<'_>) -> Vec<Event> {
         let root = message.root_element();
         let transfer = self.transfers.finish(from, &message::copy_request(root));
@@ -251,7 +248,7 @@ impl Replica {
                 self.takes_foreign_copy(root, copy, transfer.is_some() && moment.expects_copy)
             }
             Some(transfer) => transfer.is_for(self.id),
-            // It was asked for before we were here. The DC will compare our copy with its own.
+            // It was requested before we joined. The DC will compare our copy with its own.
             None => false,
         };
         // Others ask for copies of the same node; the controller waits for the one that it has asked for.
@@ -272,7 +269,7 @@ impl Replica {
                 cib = outcome.cib;
             }
         }
-        // A copy with less behind it may say the same: then nothing is lost with ours.
+        // A copy of an older generation may have the same content, in which case nothing is lost.
         if transfer.as_ref().is_some_and(is_older) && is_configuration_change(&self.cib, &cib) {
             let mut events = self.keep_ours(from);
             events.extend(told);
@@ -283,8 +280,8 @@ impl Replica {
         events
     }
 
-    /// A copy was to take the place of ours, which has changes that a quorum made later. Clients were told that those are
-    /// done, so all nodes get ours, whoever decided otherwise.
+    /// Rejects a copy that lacks later changes made with quorum. Clients were told that those succeeded, so our copy is sent
+    /// to all nodes, whichever node decided otherwise.
     fn keep_ours(&mut self, from: NodeId) -> Vec<Event> {
         let (name, Generation { term, made, .. }) =
             (self.names.get(&from).map_or("", String::as_str), self.standing);
@@ -298,7 +295,7 @@ impl Replica {
         vec![Event::Log(text), Event::Send { to: None, message: self.ask_for_copy(&own, None) }]
     }
 
-    /// A real Pacemaker asks only the node that it wants the copy of, and holds no change back.
+    /// Upstream Pacemaker sends its request only to the source node, and does not hold changes back.
     fn takes_foreign_copy(&mut self, message: Element<'_>, copy: Element<'_>, is_expected: bool) -> bool {
         self.transfers.cover_all();
         let own = Version { num_updates: 0, ..Version::of(self.cib.root_element()) };
@@ -393,7 +390,7 @@ impl Replica {
         events
     }
 
-    /// A message for whoever leads, when the group needs a new term. `is_mixed`: a real Pacemaker takes part.
+    /// The DC's request for a new term, if one is needed. `is_mixed`: a member runs upstream Pacemaker.
     pub fn ask_for_term(&mut self, is_mixed: bool) -> Option<Document> {
         if !self.terms.is_open() || !self.has_one_copy() {
             return None;
@@ -413,7 +410,8 @@ impl Replica {
         self.transfers.is_in_step() && !self.transfers.is_any_open()
     }
 
-    /// A real Pacemaker leads: there are no terms, and ours would say wrong things later. Says whether to save that.
+    /// Drops the generation when the DC runs upstream Pacemaker, which has no terms, since it would become stale. Returns
+    /// whether to save.
     #[must_use]
     pub fn follow_foreign(&mut self) -> bool {
         self.terms.begin_mixed();
@@ -443,8 +441,8 @@ impl Replica {
             (_, Ok(term)) if term > self.standing.term => {
                 self.terms.propose(term);
                 let promised = &mut self.standing.promised;
-                // Whoever has agreed to this number before, in another group, must not count for it again: two groups
-                // could begin the same term. A newer promise makes the leader take a newer number.
+                // A node that already agreed to this number in another group must not count again, or two groups could begin
+                // the same term. Its higher promise makes the DC choose a higher number.
                 *promised = if *promised == term { term.saturating_add(1) } else { term.max(*promised) };
             }
             _ => {
@@ -469,7 +467,7 @@ impl Replica {
         vec![Event::Save]
     }
 
-    /// The message that tells everybody what is on our disk; none where nobody needs it.
+    /// The broadcast that reports what is on our disk, if any node needs it.
     pub fn tell_kept(&self, kept: Kept) -> Option<Document> {
         (!self.terms.is_mixed()).then(|| message::notice(&self.name, KEPT, &kept.to_text()))
     }
@@ -490,7 +488,7 @@ impl Replica {
     fn answer_ping(&mut self, from: NodeId, ping: Element<'_>) -> Vec<Event> {
         let number = ping.attr("cib_ping_id").unwrap_or("");
         if from == self.id {
-            // At this place in the order all copies are equal, unless one is being handed round.
+            // At this point in the message order all copies are equal, unless a transfer is in progress.
             let is_ours = number == self.asked.number.to_string();
             self.asked.digest = (is_ours && self.has_one_copy()).then(|| self.cib.digest_filtered());
             return Vec::new();
@@ -500,9 +498,9 @@ impl Replica {
         vec![Event::Send { to: Some(asker.clone()), message }]
     }
 
-    /// A node has told the digest of its copy. If it is not ours, everybody gets the one with more changes: the other has
-    /// missed some. Where a real Pacemaker takes part it is always the DC's, as there, since tools can change the copy
-    /// of one node only.
+    /// Compares a peer's digest with ours. On a mismatch, all nodes get the copy with more changes, since the other has
+    /// missed some. In a mixed cluster the DC's copy always wins, as upstream, because tools can change a single node's copy
+    /// there.
     fn compare(&mut self, from: NodeId, pong: Element<'_>) -> Vec<Event> {
         let Some(theirs) = message::digest_in(pong) else { return Vec::new() };
         let is_answer = theirs.number == self.asked.number.to_string();
@@ -518,7 +516,7 @@ impl Replica {
         );
         let mut events = vec![Event::Log(text)];
         if is_newer && is_mixed {
-            // A real Pacemaker takes no older copy.
+            // Upstream Pacemaker rejects an older copy.
             events.push(Event::Send { to: None, message: raise(&self.name, theirs.version) });
         }
         events.push(Event::Send { to: None, message: self.ask_for_copy(&source, None) });

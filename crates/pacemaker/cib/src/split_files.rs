@@ -1,10 +1,10 @@
-//! Names of the files that keep what one side of a split had changed when the other side's configuration went on, and
-//! the commands that work with them.
+//! Names of the files that preserve a partition's changes when another partition's configuration wins, and the commands that
+//! use them.
 
-/// Most of them that are kept; the oldest go first.
+/// Maximum number kept; the oldest are removed first.
 pub const MAX_NOTES: usize = 10;
 
-/// Changes that gave way, by their number.
+/// A numbered set of discarded changes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Note(pub u32);
 

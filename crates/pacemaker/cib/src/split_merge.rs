@@ -1,5 +1,4 @@
-//! What both sides of a split have changed: from what one of them reads its own changes when the other one's configuration
-//! has gone on.
+//! Computes the base from which a losing partition's changes can be reapplied to the winning configuration.
 
 use std::collections::HashMap;
 
@@ -8,8 +7,8 @@ use xml::{Document, Element, NodeId};
 /// An element among its siblings: name and id.
 type Key<'a> = (&'a str, Option<&'a str>);
 
-/// `base`, from which both sides started, as it must be so that the difference to `ours` can be made in `theirs`: with what
-/// both have added, as it is there, and without what is gone there but was changed here.
+/// Adjusts the common `base` so that its diff to `ours` applies to `theirs`: adds what both sides added, in the form of
+/// `theirs`, and removes what `theirs` deleted but `ours` changed.
 pub(crate) fn meet(base: &Document, ours: &Document, theirs: &Document) -> Document {
     let mut met = base.clone();
     let root = met.root();

@@ -1,6 +1,6 @@
 //! Terms of a group of CIB managers: who has agreed to a new one, and what is on how many disks.
 //!
-//! Every manager sees the same messages in the same order and counts for itself; `docs/reference/cib.md` has the rules.
+//! Every CIB manager sees the same messages in the same order and counts independently; see `docs/reference/cib.md`.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -13,7 +13,7 @@ use crate::generation::Epochs;
 pub struct Kept {
     /// The newest term that it has agreed to.
     pub promised: u64,
-    /// The term that its configuration is of. Epochs of different terms say nothing of each other.
+    /// The term of its configuration. Epochs of different terms are not comparable.
     pub term: u64,
     pub epochs: Epochs,
 }
@@ -42,9 +42,9 @@ enum Phase {
     Proposed(u64),
     /// This term has begun.
     Begun(u64),
-    /// Quorum without half of the nodes.
+    /// Quorate without a majority of the nodes.
     Minor,
-    /// A real Pacemaker takes part: there are no terms.
+    /// A member runs upstream Pacemaker, so there are no terms.
     Mixed,
 }
 
@@ -54,7 +54,7 @@ pub struct Terms {
     configured: usize,
     members: BTreeSet<NodeId>,
     phase: Phase,
-    /// Our wish for a term is on its way to the group.
+    /// Our request for a term is in flight.
     is_asked: bool,
     kept: BTreeMap<NodeId, Kept>,
     highest_promise: u64,
@@ -66,7 +66,7 @@ impl Terms {
         Terms { configured, members, phase: Phase::Open, is_asked: false, kept, highest_promise: 0 }
     }
 
-    /// The newest term that any node has told to have agreed to.
+    /// The highest term that any node has promised.
     pub fn highest_promise(&self) -> u64 {
         self.highest_promise
     }
@@ -102,8 +102,7 @@ impl Terms {
         self.is_asked = true;
     }
 
-    /// A wish for a term came by that could not be followed, or what a term had begun with is there no more: somebody
-    /// has to ask anew.
+    /// A term request could not be honoured, or the state that the term began with is gone: a new request is needed.
     pub fn reopen(&mut self) {
         self.is_asked = false;
         if self.phase != Phase::Mixed {
@@ -141,7 +140,7 @@ impl Terms {
         self.phase == Phase::Minor
     }
 
-    /// A node says what it has on its disk. Gives the term that begins with this.
+    /// Records a node's on-disk state. Returns the term that begins as a result.
     pub fn hear(&mut self, node: NodeId, kept: Kept) -> Option<u64> {
         self.highest_promise = self.highest_promise.max(kept.promised);
         if self.members.contains(&node) {

@@ -1,9 +1,8 @@
-//! Handing a whole copy to everybody without losing a change that is on its way.
+//! Transfers a full copy to all nodes without losing in-flight changes.
 //!
-//! A request for a copy, the copy, and every change travel in one total order. The node that is asked takes
-//! its copy at the very moment the request comes by; what comes by between the request and the copy is not in
-//! the copy. So every node notes those changes and makes them again on top of the copy: all end with the same
-//! document, and no change is lost (state transfer in a totally ordered group).
+//! Copy requests, copies and changes share one total order. The source takes its snapshot when the request is delivered, so
+//! changes delivered between the request and the copy are missing from it. Every node records those changes and replays them
+//! on the copy. All nodes end with the same document and no change is lost (state transfer in a totally ordered group).
 
 use std::collections::BTreeSet;
 
@@ -18,8 +17,8 @@ use crate::perform::is_configuration_change;
 /// compares the copies.
 pub const MAX_NOTED: usize = 4096;
 
-/// The transfers that are under way, and who has the same copy. All members of the group know the same of it: it follows
-/// from messages and from who comes and goes, in their order. `M`: a change as it travels.
+/// The transfers in progress, and which members are in sync. This state is identical on all members, because it derives from
+/// the ordered messages and membership changes. `M` is a change message.
 #[derive(Debug)]
 pub struct Transfers<M> {
     open: Vec<Transfer<M>>,
@@ -38,9 +37,9 @@ pub struct Transfer<M> {
     takers: BTreeSet<NodeId>,
     /// The changes to make again on top of the copy, oldest first.
     pub noted: Vec<M>,
-    /// How our own copy stood when the other one was taken.
+    /// The generation of our own copy when the snapshot was taken.
     pub own: Generation,
-    /// Too much has happened since: the copy is of no use when it comes.
+    /// Too many changes have occurred since, so the copy will be discarded.
     is_void: bool,
 }
 
@@ -87,7 +86,7 @@ impl<M: Clone> Transfers<M> {
         self.equal.clone_from(&self.members);
     }
 
-    /// `source` was asked for its copy; ours stands like this.
+    /// Records that `source` was asked for its copy; `own` is our current generation.
     pub fn begin(&mut self, source: NodeId, request: String, mut takers: BTreeSet<NodeId>, own: Generation) {
         takers.insert(source);
         takers.retain(|node| self.members.contains(node));
@@ -104,7 +103,8 @@ impl<M: Clone> Transfers<M> {
         }
     }
 
-    /// The copy of `source` came by. `None` when nobody can use it: it was not asked for since we are here, or it is void.
+    /// Handles the arrival of the copy of `source`. `None` if it is unusable: it was not requested since we joined, or it is
+    /// void.
     pub fn finish(&mut self, source: NodeId, request: &str) -> Option<Transfer<M>> {
         let at = self.open.iter().position(|open| open.source == source && open.request == request)?;
         let transfer = self.open.remove(at);
@@ -127,9 +127,9 @@ pub(crate) fn adopt(current: &Document, cib: Document) -> Outcome {
     Outcome { cib, has_changed, configuration_changed, changes: None }
 }
 
-/// What a CIB from disk is worth in a new life of its node: the configuration. Its status, its leader and its quorum
-/// are those of a life that is over, and so is the count of changes to them: a node that comes back must not
-/// take its copy for newer than that of a cluster which went on with the same configuration.
+/// Reduces a CIB loaded at startup to its configuration. The status, DC, quorum and update count belong to the previous
+/// incarnation: a returning node must not consider its copy newer than that of a cluster that continued with the same
+/// configuration.
 pub fn without_status(mut cib: Document) -> Document {
     let root = cib.root();
     if let Some(status) = cib.child(root, "status") {

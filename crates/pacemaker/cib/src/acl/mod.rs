@@ -1,8 +1,8 @@
-//! Access rules (`enable-acl`, `<acls>`): what a user may read and change.
+//! ACLs (`enable-acl`, `<acls>`): what a user may read and change.
 //!
-//! [`Rights::of`] collects the rules that hold for a user. [`Rights::readable`] gives the part of a CIB that the user
-//! may see, [`Rights::permit`] checks a change by comparing the CIB before and after it. A rule holds for the elements
-//! that it selects and for all below them, until a nearer rule says otherwise; what no rule names is forbidden.
+//! [`Rights::of`] collects a user's rules. [`Rights::readable`] returns the part of a CIB that the user may see;
+//! [`Rights::permit`] checks a change by comparing the CIB before and after it. A rule applies to the elements it selects
+//! and to their descendants, unless a nearer rule overrides it. Access is denied by default.
 
 mod rules;
 
@@ -14,10 +14,10 @@ use xml::{Changes, Document, Element, NodeId, NodeKind, patch};
 use rules::Rule;
 pub use rules::{Kind, are_enabled};
 
-/// Users for whom no rules hold.
+/// Users that are exempt from ACLs.
 const PRIVILEGED: [&str; 2] = ["root", "hacluster"];
 
-/// Who asks. The manager's own changes come from `hacluster`.
+/// The requesting user. Pacemaker's own changes are made as `hacluster`.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct User<'a> {
     pub name: &'a str,
@@ -30,7 +30,7 @@ impl<'a> User<'a> {
         User { name, groups: "" }
     }
 
-    /// Whether no rules hold for this user, whatever the CIB says.
+    /// Whether this user is exempt from ACLs, regardless of the CIB.
     pub fn is_privileged(&self) -> bool {
         self.name.is_empty() || PRIVILEGED.contains(&self.name)
     }
@@ -46,7 +46,7 @@ pub struct Rights {
     rules: Vec<Rule>,
 }
 
-/// What the rules say of single elements; the strictest counts.
+/// The permission of each selected element; the strictest rule wins.
 pub type Marks = HashMap<NodeId, Kind>;
 
 impl Rights {
@@ -101,7 +101,7 @@ impl Rights {
             let made = parent.zip(position).and_then(|(parent, position)| new.child_at(parent, position));
             made.is_some_and(|top| may_create(new, &after, top))
         };
-        // Who has no rules at all may not even make empty elements.
+        // A user without any rules may not even create empty elements.
         if !self.rules.is_empty() && patch.root_element().children_named("change").all(is_permitted) {
             Ok(())
         } else {
@@ -110,7 +110,7 @@ impl Rights {
     }
 }
 
-/// Takes out what may not be read. Says whether anything is left of the node.
+/// Removes unreadable content. Returns whether any of the node remains.
 fn reduce(part: &mut Document, marks: &Marks, node: NodeId, inherited: bool) -> bool {
     let is_readable = marks.get(&node).map_or(inherited, |kind| *kind != Kind::Deny);
     let mut is_kept = is_readable;
@@ -138,7 +138,7 @@ fn reduce(part: &mut Document, marks: &Marks, node: NodeId, inherited: bool) -> 
     is_kept
 }
 
-/// The nearest rule decides that says more than "read".
+/// The nearest rule other than "read" decides.
 fn may_write(cib: &Document, marks: &Marks, node: NodeId) -> bool {
     let nearest = std::iter::successors(Some(node), |node| cib.parent(*node))
         .find_map(|node| marks.get(&node).filter(|kind| **kind != Kind::Read));
@@ -151,7 +151,7 @@ fn may_create(cib: &Document, marks: &Marks, top: NodeId) -> bool {
     let mut at = Some(top);
     while let Some(node) = at {
         if cib.kind(node) == NodeKind::Element {
-            // An element around others says nothing of its own.
+            // A pure container element carries no information itself.
             let is_frame = !is_below_acls && cib.attrs(node).all(|(name, _)| name == "id");
             if !is_frame && !may_write(cib, marks, node) {
                 return false;

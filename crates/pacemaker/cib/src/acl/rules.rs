@@ -30,7 +30,7 @@ enum Selector {
         id: Option<String>,
         attribute: Option<String>,
     },
-    /// Everything: what a prohibition means that cannot be read.
+    /// Matches everything; used for a deny rule that cannot be parsed.
     All,
 }
 
@@ -77,7 +77,7 @@ pub fn are_enabled(cib: &Document) -> bool {
     let Some(options) = cib.root_element().path(&["configuration", "crm_config"]) else { return false };
     let answer = |set: NvSet<'_>| {
         let is_on = base::is_true(set.resolved_pairs().find(|pair| pair.is_named("enable-acl"))?.value()?);
-        // Every node must judge a change alike, so no clock is asked: a set with a rule can only switch the rules on.
+        // All nodes must reach the same verdict, so the clock is not consulted: a set with a rule can only enable ACLs.
         (is_on || set.rule().is_none()).then_some(is_on)
     };
     ranked(options, SetKind::ClusterProperties).into_iter().find_map(answer).unwrap_or(false)

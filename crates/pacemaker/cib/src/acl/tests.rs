@@ -94,7 +94,7 @@ fn a_user_changes_what_rules_permit() {
     assert_eq!(change(ANA, stop.0, stop.1), Ok(()));
     assert_eq!(change(KEEPER, stop.0, stop.1), Ok(()));
     assert_eq!(change(("nobody", "users"), stop.0, stop.1), Err(CibError::Denied));
-    // A prohibition that cannot be read prohibits everything.
+    // A deny rule that cannot be parsed denies everything.
     assert_eq!(change(("eva", ""), stop.0, stop.1), Err(CibError::Denied));
     for (old, new) in [
         ("value=\"5\"", "value=\"6\""),
@@ -114,7 +114,7 @@ fn new_elements_need_a_rule_of_their_own_or_above_them() {
     let (none, made) = ("<resources>", "<resources><primitive id=\"new\" class=\"ocf\" type=\"Dummy\"/>");
     assert_eq!(change(KEEPER, none, made), Ok(()));
     assert_eq!(change(ANA, none, made), Err(CibError::Denied));
-    // The set around a value that may be written is no obstacle, another value beside it is.
+    // Creating the set around a writable value is allowed; adding another value to it is not.
     let set = |pairs: &str| format!("type=\"Dummy\"><meta_attributes id=\"more\">{pairs}</meta_attributes>");
     let role = "<nvpair id=\"m1\" name=\"target-role\" value=\"Stopped\"/>";
     assert_eq!(change(ANA, "type=\"Dummy\">", &set(role)), Ok(()));

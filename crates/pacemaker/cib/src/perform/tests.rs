@@ -265,7 +265,7 @@ fn written_in(schema: &str, configuration: &str) -> Document {
     cib
 }
 
-/// Pacemaker's own manager refuses it with status 78 (its suite "validity").
+/// Upstream's CIB manager rejects it with status 78 (regression suite "validity").
 #[test]
 fn a_change_must_not_need_a_newer_schema() {
     let create = |cib: &Document| run(cib, Operation::Create, "configuration", 0, "<tags/>");
@@ -273,7 +273,7 @@ fn a_change_must_not_need_a_newer_schema() {
     assert_eq!(failure.error, CibError::SchemaValidation);
     assert!(failure.details.unwrap().to_text().contains("pacemaker-1.3"));
     assert!(create(&written_in("pacemaker-1.3", "")).is_ok());
-    // What got in before this was checked does not stand in the way of other changes.
+    // Content accepted before this check existed does not block other changes.
     let old = written_in("pacemaker-1.2", "<tags/>");
     assert!(run(&old, Operation::Create, "resources", 0, DUMMY).is_ok());
 }

@@ -1,4 +1,4 @@
-//! Groups of replicas without controllers: messages in one order for each part of the cluster.
+//! Groups of replicas without controllers, with totally ordered messages in each partition.
 
 use base::NodeId;
 
@@ -7,7 +7,7 @@ use crate::{Claim, options};
 
 const NOW: &str = "Sat Dec 19 01:00:00 2026";
 
-/// Nodes whose managers hear each other, and what is on each node's disk.
+/// Nodes with connected CIB managers, and each node's disk contents.
 struct Cluster {
     nodes: BTreeMap<NodeId, Replica>,
     disks: BTreeMap<NodeId, State>,
@@ -36,7 +36,7 @@ impl Cluster {
         cluster
     }
 
-    /// The cluster falls into these parts; the rest is off.
+    /// Splits the cluster into these partitions; all other nodes are down.
     fn split(&mut self, parts: &[&[NodeId]]) {
         self.parts = parts.iter().map(|part| part.to_vec()).collect();
         for part in self.parts.clone() {
@@ -46,7 +46,7 @@ impl Cluster {
         }
     }
 
-    /// As [`Cluster::split`], then each part goes on with the best copy that is in it, as a DC sees to.
+    /// Like [`Cluster::split`], then syncs each partition to its best copy, as a DC would.
     fn join(&mut self, parts: &[&[NodeId]]) {
         self.split(parts);
         for part in self.parts.clone() {
@@ -63,7 +63,7 @@ impl Cluster {
         }
     }
 
-    /// The first node of a part that has quorum leads it into a new term.
+    /// The first node of a quorate partition starts a new term.
     fn begin_term(&mut self, leader: NodeId) {
         for _ in 0..3 {
             let wish = self.nodes.get_mut(&leader).unwrap().ask_for_term(false);
@@ -73,7 +73,7 @@ impl Cluster {
         }
     }
 
-    /// A message, and all that follows from it, to all nodes of the sender's part. Gives the answer to its client.
+    /// Delivers a message and its consequences to the sender's partition. Returns the reply to the client.
     fn send(&mut self, from: NodeId, message: &Document) -> Option<Option<CibError>> {
         let part = self.parts.iter().find(|part| part.contains(&from)).unwrap().clone();
         let moment = Moment { written: NOW, expects_copy: true, dc: None };
@@ -152,13 +152,13 @@ fn a_majority_wins_over_many_changes_of_a_minority() {
     cluster.join(&[&[NodeId(3), NodeId(1), NodeId(2)]]);
     cluster.check_equal();
     assert!(cluster.has(NodeId(3), "majority") && !cluster.has(NodeId(3), "minority-1"));
-    // What gave way is told once, with what both had started from.
+    // Discarded changes are reported once, with the common base.
     let [(NodeId(3), lost)] = cluster.lost.as_slice() else { panic!("{:?}", cluster.lost) };
     assert!(lost.ours.to_text().contains("minority-49") && lost.base.to_text().contains("s-all"));
     assert!(!lost.base.to_text().contains("minority"));
 }
 
-/// A leader that chooses the wrong copy.
+/// The DC chooses the wrong copy.
 #[test]
 fn what_a_quorum_has_made_gives_way_to_no_older_copy() {
     let mut cluster = Cluster::new(3);

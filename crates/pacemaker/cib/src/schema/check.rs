@@ -1,4 +1,4 @@
-//! A document beside the tables.
+//! Validates a document against the schema tables.
 
 use hashbrown::HashSet;
 use xml::{Document, Element, NodeKind};
@@ -166,8 +166,8 @@ fn best(group: &'static [Shape], element: Element<'_>, line: Line) -> Option<&'s
     best.map(|(_, shape)| shape)
 }
 
-/// How far an element is from a shape, as for what the group has to say of it. What is there and does
-/// not belong weighs more than what is missing: users write what they mean.
+/// The distance of an element from a shape, within one group. Unexpected content weighs more than missing content, because
+/// what users wrote shows their intent.
 fn weight(group: &'static [Shape], shape: &'static Shape, element: Element<'_>, line: Line) -> usize {
     const STRANGE: usize = 2;
     const OTHER_WORD: usize = 3;
@@ -200,7 +200,7 @@ fn missing<'s>(shape: &'s Shape, element: Element<'s>, line: Line) -> impl Itera
     required.filter(move |attribute| element.attr(attribute.name).is_none())
 }
 
-/// Why an attribute cannot be there: nobody knows it, or it does not go with another one.
+/// Why an attribute is rejected: it is unknown, or conflicts with another.
 fn refusal(
     element: Element<'_>,
     definition: &'static Definition,
@@ -227,7 +227,7 @@ fn refusal(
     }
 }
 
-/// The words that an attribute may be, in whatever shape; None if it is not one of some words.
+/// The permitted values of an attribute across all shapes; `None` if it is not an enumeration.
 fn allowed(
     definition: &'static Definition,
     attribute: &'static Attribute,

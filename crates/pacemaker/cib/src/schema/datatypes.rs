@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-/// Most digits of a number: more are refused, as by the reference's library.
+/// Maximum number of digits, as in the library that upstream uses.
 const MAX_DIGITS: usize = 24;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -1,10 +1,9 @@
-//! Checks that a configuration has the shape that its schema asks for.
+//! Validates a configuration against its schema.
 //!
-//! The rules are tables ([`table`]) of definitions ([`model::Definition`]): which attributes and
-//! children an element must and may have, alone and together, and which values an attribute may take
-//! ([`datatypes`]). They tell the lines 3.x and 4.0 apart. A CIB that names an older line is checked in
-//! today's words (after [`crate::upgrade`]), one that says `validate-with="none"` not at all. Ids must
-//! be unique and whatever is referred to must exist. The status section is never checked.
+//! The rules are tables ([`table`]) of definitions ([`model::Definition`]): an element's required and optional attributes
+//! and children, their combinations, and the permitted values ([`datatypes`]). They distinguish the 3.x and 4.0 series. A
+//! CIB with an older schema is validated after [`crate::upgrade`]; one with `validate-with="none"` is not validated. Ids
+//! must be unique and references must resolve. The status section is never validated.
 
 mod check;
 mod datatypes;
@@ -81,7 +80,7 @@ pub fn is_known(schema: &str) -> bool {
 /// Up to [`MAX_FAULTS`] faults, in document order; references to what does not exist come last.
 pub fn validate(cib: &Document) -> Result<(), Vec<Fault>> {
     let rules = declared(cib)?;
-    // Older lines have words of their own: what they say in today's words must conform.
+    // Older series have their own syntax, so validate the upgraded document.
     let faults = match rules {
         Rules::Unchecked => Vec::new(),
         Rules::Older => {
@@ -94,9 +93,8 @@ pub fn validate(cib: &Document) -> Result<(), Vec<Fault>> {
     if faults.is_empty() { Ok(()) } else { Err(faults) }
 }
 
-/// Checks a document against the schema that it names, or else against a later line: whoever moves
-/// configurations to the newest schema may start from any that fits (the reference does so before a
-/// decision).
+/// Validates a document against its declared schema, or else a later series: an upgrade may start from any schema that fits
+/// (upstream does this before a scheduler run).
 ///
 /// # Errors
 /// The faults that [`validate`] finds.
@@ -133,12 +131,12 @@ fn declared(cib: &Document) -> Result<Rules, Vec<Fault>> {
 /// ([`crate::upgrade`]).
 ///
 /// # Errors
-/// [`CibError::SchemaUnchanged`] when it is there already, [`CibError::TransformFailed`] when nobody
-/// knows its schema, [`CibError::SchemaValidation`] when the result does not conform to the newest one.
+/// [`CibError::SchemaUnchanged`] if it is already current, [`CibError::TransformFailed`] if its schema is unknown,
+/// [`CibError::SchemaValidation`] if the result is invalid.
 pub fn upgrade(cib: &mut Document) -> Result<(), CibError> {
     let root = cib.root();
     let schema = cib.attr(root, "validate-with").unwrap_or("").to_string();
-    // One that a newer Pacemaker has written stays as it is: there is no way back.
+    // A document from a newer Pacemaker is left unchanged; there is no downgrade.
     if number_of(&schema) >= number_of(base::CURRENT_SCHEMA) {
         return Err(CibError::SchemaUnchanged);
     }

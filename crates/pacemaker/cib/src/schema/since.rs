@@ -1,5 +1,5 @@
-//! What older schemas do not know yet. A change that needs a newer one is refused: nodes with Pacemaker's own manager
-//! would refuse it, and go on with another configuration. (Facts of the reference's schema files 1.2 to 3.9.)
+//! Syntax that older schemas lack. A change that needs a newer schema is rejected, because upstream nodes would reject it
+//! and diverge. (Derived from upstream's schema files 1.2 to 3.9.)
 
 use xml::{Document, Element};
 
@@ -41,7 +41,7 @@ const ATTRIBUTES: &[(&str, &str, Since)] = &[
 /// From here on nothing of the tables is new.
 const NEWEST: Since = (3, 6);
 
-/// A change must not say what the configuration's schema does not know yet. What is there already may stay.
+/// Rejects a change that adds syntax newer than the configuration's schema. Existing content may stay.
 ///
 /// # Errors
 /// The places that need a newer schema.
@@ -54,7 +54,7 @@ pub fn refuse_newer_words(old: &Document, new: &Document) -> Result<(), Vec<Faul
     if faults.is_empty() { Ok(()) } else { Err(faults) }
 }
 
-/// Places that say what the schema that the document names does not know; their faults name the first that does.
+/// Finds syntax newer than the declared schema; each error names the first schema that supports it.
 fn newer_words(cib: &Document) -> Vec<Fault> {
     let schema = cib.root_element().attr("validate-with").unwrap_or_default();
     let Some(have) = number_of(schema).filter(|have| *have < NEWEST) else { return Vec::new() };
@@ -71,7 +71,7 @@ fn newer_words(cib: &Document) -> Vec<Fault> {
     all.filter_map(fault).take(MAX_FAULTS).collect()
 }
 
-/// What an element says that came last, and when.
+/// The newest syntax that an element uses, and the schema that introduced it.
 fn newest_word(element: Element<'_>) -> Option<(String, Since)> {
     let name = element.name();
     let own =

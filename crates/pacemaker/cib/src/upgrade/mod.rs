@@ -1,8 +1,8 @@
 //! Moves configurations of older schema lines to the present one.
 //!
-//! Read [`transform`] first. Each step takes a document from one line to the next: [`v2`] (access
-//! lists), [`v3`] (old names of options), [`v4`] (what is supported no longer). The rules are those of
-//! the reference's transformations upgrade-1.3, upgrade-2.10 and upgrade-3.10.
+//! Start with [`transform`]. Each step upgrades a document to the next schema series: [`v2`] (ACLs), [`v3`] (old option
+//! names), [`v4`] (removed features). The rules follow upstream's transformations upgrade-1.3, upgrade-2.10 and
+//! upgrade-3.10.
 
 mod references;
 mod survivors;
@@ -33,8 +33,7 @@ pub enum Note {
     Obsolete(String),
 }
 
-/// The line of a schema's name: its major number. Nothing for `none`, names that nobody knows, and a
-/// name that is missing.
+/// The major version of a schema name. `None` for `none` and for unknown or missing names.
 #[must_use]
 pub fn line(schema: Option<&str>) -> Option<u32> {
     let name = schema?;
@@ -57,8 +56,8 @@ pub fn is_needed(cib: &Document, goal: Goal) -> bool {
     }
 }
 
-/// Carries out the steps that lead to the goal; `validate-with` stays as it is. Returns what an
-/// administrator should know about what was changed or left out.
+/// Runs the upgrade steps up to the goal, leaving `validate-with` unchanged. Returns notes for the administrator on what was
+/// changed or dropped.
 pub fn transform(cib: &mut Document, goal: Goal) -> Vec<Note> {
     let mut notes = Vec::new();
     let Some(from) = line(cib.attr(cib.root(), "validate-with")) else { return notes };
@@ -82,7 +81,7 @@ pub fn transform(cib: &mut Document, goal: Goal) -> Vec<Note> {
 )]
 pub struct UnknownSchema(pub String);
 
-/// Brings a configuration to the meaning that the newest line gives it, for a decision.
+/// Upgrades a configuration to the newest schema series for a scheduler run.
 ///
 /// # Errors
 /// When `validate-with` is missing, or is no schema that is known.

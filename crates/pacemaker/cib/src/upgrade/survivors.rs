@@ -1,7 +1,7 @@
-//! What others refer to by `id-ref` outlives its owner, during the step to 4.0.
+//! Preserves the targets of `id-ref` whose owner is removed by the upgrade to 4.0.
 //!
-//! The reference writes out every reference before that step and makes references again after it; where the
-//! original is gone by then, the first place that referred to it has what it said (upgrade-3.10-0 and -99).
+//! Upstream expands all references before that step and restores them afterwards; if the original is gone, the first
+//! reference receives its content (upgrade-3.10-0 and -99).
 
 use std::collections::{HashMap, HashSet};
 

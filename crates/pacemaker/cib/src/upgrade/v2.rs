@@ -1,4 +1,4 @@
-//! From 1.x to 2.0: access lists name targets and permissions instead of users and verbs.
+//! From 1.x to 2.0: ACLs name targets and permissions instead of users and verbs.
 
 use xml::{Document, NodeId};
 

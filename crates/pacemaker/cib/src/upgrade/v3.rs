@@ -70,8 +70,8 @@ const DEVICE: &[(&str, &str)] = &[
 const OPERATION_META: &[&str] =
     &["interval-origin", "start-delay", "enabled", "on-fail", "record-pending", "role", "timeout"];
 
-/// Whether a configuration has anything that 3.0 does not accept. What it accepts stays as it is, even where
-/// this step would have changed it: the reference asks the next schema first.
+/// Whether a configuration has anything that 3.0 rejects. A valid one stays unchanged, even where this step would alter it,
+/// because upstream tries the next schema first.
 pub(super) fn is_needed(cib: &Document) -> bool {
     let Some(configuration) = cib.root_element().child("configuration") else { return false };
     configuration.descendants().any(|e| match e.name() {
@@ -271,7 +271,7 @@ fn meta(cib: &mut Document, resource: NodeId, notes: &mut Vec<Note>) {
     let mut later: HashSet<&str> = HashSet::new();
     for set in children(cib, resource, "meta_attributes").into_iter().rev() {
         let is_ruled = is_ruled(cib, set);
-        // The reference takes what comes behind another pair for one that a later pair replaces.
+        // Upstream treats any pair but the first as one that a later pair overrides.
         let mut is_first = true;
         let mut is_emptied = true;
         let mut here = Vec::new();

@@ -1,4 +1,4 @@
-//! From 3.x to 4.0: what is supported no longer is left out, with everything that refers to it.
+//! From 3.x to 4.0: removes unsupported features and everything that refers to them.
 
 use std::collections::HashSet;
 
@@ -20,7 +20,7 @@ const RENAMED: &[(&str, &str)] = &[
     ("crmd-transition-delay", "transition-delay"),
 ];
 
-/// Agents of classes that nobody starts any more.
+/// Agent classes that are no longer supported.
 fn is_gone(class: Option<&str>) -> bool {
     class.is_some_and(|class| class.eq_ignore_ascii_case("nagios") || class.eq_ignore_ascii_case("upstart"))
 }
@@ -246,7 +246,7 @@ fn node_rule(cib: &mut Document, constraint: NodeId, parent: NodeId, id: &str) {
     cib.append_with(rule, "expression", &attributes);
 }
 
-/// Removes resources whose agents nobody starts any more; returns their ids.
+/// Removes resources of unsupported agent classes; returns their ids.
 fn drop_resources(cib: &mut Document, configuration: NodeId, notes: &mut Vec<Note>) -> HashSet<String> {
     let mut gone = HashSet::new();
     let mut templates = HashSet::new();

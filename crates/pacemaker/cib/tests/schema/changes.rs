@@ -1,4 +1,4 @@
-//! Every way of damaging a document a little.
+//! Generates small mutations of a document.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -9,7 +9,7 @@ pub struct Change {
     pub document: Document,
 }
 
-/// Of the attributes and elements that are put where others have them, every so manyeth.
+/// Only every nth misplaced attribute or element is tried.
 const SPARSE: usize = 5;
 
 const VALUES: &[&str] = &[
@@ -123,7 +123,7 @@ fn removals(base: &Document, id: NodeId, changes: &mut Vec<Change>) {
     });
 }
 
-/// The element elsewhere among its brothers, and twice.
+/// Moves the element among its siblings, and duplicates it.
 fn places(base: &Document, id: NodeId, changes: &mut Vec<Change>) {
     let Some(parent) = base.parent(id).filter(|_| id != base.root()) else { return };
     let brothers = base.child_elements(parent);

@@ -1,9 +1,8 @@
-//! Which configurations conform: two that use everything the schemas know, changed in some
-//! thousand ways each, and what the reference's own RELAX NG files (read by `xmllint`) say of them.
+//! Compares validation with upstream's RELAX NG files (through `xmllint`) on thousands of mutations of two configurations
+//! that cover the whole schema.
 //!
-//! The answers of Pacemaker 3.0.2's files are recorded beside this one; the files of an installed
-//! Pacemaker are asked directly. To record anew:
-//! `RELEVO_RECORD_SCHEMAS=DIRECTORY-OF-RNG cargo test -p cib --test schema`.
+//! The answers of Pacemaker 3.0.2's files are recorded beside this one; the files of an installed Pacemaker are asked
+//! directly. To record again: `RELEVO_RECORD_SCHEMAS=DIRECTORY-OF-RNG cargo test -p cib --test schema`.
 
 #![allow(clippy::unwrap_used)]
 
@@ -23,7 +22,7 @@ const SHOWN: usize = 20;
 /// Answers in a line of a recorded file.
 const COLUMNS: usize = 100;
 const INSTALLED: &str = "/usr/share/pacemaker/pacemaker-3.9.rng";
-/// The installed files are asked about every so manyeth change.
+/// Only every nth mutation is checked against the installed files.
 const ASKED: usize = 4;
 
 fn here() -> PathBuf {

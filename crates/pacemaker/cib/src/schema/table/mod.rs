@@ -1,5 +1,5 @@
-//! The elements of a configuration: facts of the reference's schemas 3.10 and 4.0 (its files
-//! `xml/*.rng`), one module for each section. Start at [`CIB`].
+//! The configuration elements, derived from upstream's schemas 3.10 and 4.0 (`xml/*.rng`), one module per section. Start at
+//! [`CIB`].
 
 mod constraints;
 mod options;
@@ -10,8 +10,7 @@ mod sections;
 use super::datatypes::Kind;
 use super::model::{Definition, element, may, must, one, optional, shape};
 
-/// A configuration with what a cluster knows of itself. The status section is open: nobody can
-/// refuse a result.
+/// The whole CIB. The status section accepts anything, because an operation result cannot be rejected.
 pub(super) static CIB: Definition = element(
     "cib",
     &[&[shape(

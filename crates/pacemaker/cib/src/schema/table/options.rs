@@ -4,7 +4,7 @@ use super::super::datatypes::Kind;
 use super::super::model::{Definition, Line, any, element, may, must, optional, shape};
 use super::rules::RULE;
 
-/// Options of operations that nobody knows any more.
+/// Obsolete operation options.
 const OP_DROPPED: Kind = Kind::NoneOf(&["can_fail", "role_after_failure"]);
 const RSC_DROPPED: Kind = Kind::NoneOf(&["restart-type"]);
 
