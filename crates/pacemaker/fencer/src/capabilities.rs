@@ -12,7 +12,7 @@ pub fn is_watchdog(agent: &str) -> bool {
     WATCHDOG_AGENTS.contains(&agent)
 }
 
-/// Abilities of an agent. One that did not answer has none but to be tried.
+/// An agent's capabilities. An agent without metadata has none, but is still tried.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Capabilities {
     pub list: bool,
@@ -21,16 +21,16 @@ pub struct Capabilities {
     pub status: bool,
     /// Nodes have to be unfenced with it before they may run anything.
     pub unfences: bool,
-    /// Actions that only the target itself can carry out.
+    /// Actions that must run on the target itself.
     pub on_target: Vec<String>,
-    /// The option that names the plug.
+    /// The option that names the port.
     pub host_argument: Option<&'static str>,
     /// It has an option for the number of the node.
     pub takes_node_id: bool,
 }
 
 impl Capabilities {
-    /// Reads an agent's metadata; `None` if it is none.
+    /// Parses an agent's metadata; `None` if it is invalid.
     pub fn read(text: &str) -> Option<Capabilities> {
         // Some agents print a line before the document.
         let start = text.find("<?xml").or_else(|| text.find("<resource-agent"))?;

@@ -1,4 +1,4 @@
-//! The end of a fencing: who conducted it tells all nodes, and each tells its clients.
+//! Completion of a fencing operation: the coordinator broadcasts the result, and each node notifies its clients.
 
 use xml::{Document, Element};
 
@@ -8,11 +8,11 @@ use crate::operation::{Operation, State};
 use crate::outcome::Outcome;
 use crate::timer::Timer;
 
-/// Who isolates a node when a person says that it is off.
+/// The delegate recorded for a manual confirmation.
 pub(crate) const BY_HAND: &str = "a human";
 
 impl Fencer {
-    /// Ends an operation of ours. The others, and our own clients, hear of it by way of the group.
+    /// Finishes an operation that we coordinate. Peers and local clients learn the result from the broadcast.
     pub(crate) fn end(&mut self, op: &mut Operation, outcome: Outcome) {
         for timer in [Timer::Query(op.id.clone()), Timer::Total(op.id.clone()), Timer::Attempt(op.id.clone())]
         {
@@ -41,7 +41,7 @@ impl Fencer {
         self.send(None, message);
     }
 
-    /// A node says how a fencing ended: the one that conducted it to all, or one that acted to the one that conducts.
+    /// Handles a result: the coordinator's broadcast, or the executing node's reply to the coordinator.
     pub(crate) fn handle_result(&mut self, now: Now, from: &str, message: Element<'_>) {
         let id = with_attr(message, "st_remote_op").and_then(|part| part.attr("st_remote_op"));
         let Some(id) = id.map(str::to_string) else { return };
@@ -66,7 +66,7 @@ impl Fencer {
         let is_ours = op.is_ours;
         if is_final {
             let delegate = with_attr(message, "st_delegate").and_then(|part| part.attr("st_delegate"));
-            // Who acted for a target that had asked itself tells the end in its own name.
+            // A node that acted on a target's own request broadcasts the result in its own name.
             let delegate = delegate.or((message.attr("t") == Some("stonith-ng")).then_some(from));
             self.conclude(now, &id, outcome, delegate);
         } else if is_ours {
@@ -74,11 +74,11 @@ impl Fencer {
         }
     }
 
-    /// The end is known on this node: clients hear of it, those of equal requests too.
+    /// Records the result locally and notifies clients, including those of merged requests.
     pub(crate) fn conclude(&mut self, now: Now, id: &str, outcome: Outcome, delegate: Option<&str>) {
         let Some(op) = self.operations.get_mut(id).filter(|op| !op.is_told) else { return };
         op.is_told = true;
-        // Who fences itself ends with the first device, and tells all at once.
+        // Self-fencing ends with the first device, and the result is broadcast immediately.
         self.outputs.extend(op.undo_remap().map(|text| Output::Log(Level::Info, text)));
         (op.completed, op.ended_ms) = (now.wall, Some(now.ms));
         op.state = if outcome.is_success() { State::Done } else { State::Failed };

@@ -15,9 +15,9 @@ pub const NO_WATCHDOG: &str = "relevo-no-watchdog";
 /// Cluster options and nodes.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Settings {
-    /// How long a node takes at most to end itself by its watchdog, in ms; 0 if nodes do not.
+    /// Maximum time that a node takes to self-fence by watchdog, in ms; 0 if disabled.
     pub watchdog_ms: u64,
-    /// Nodes that do; all if none is named.
+    /// The nodes that self-fence; empty means all.
     pub watchdog_nodes: Vec<String>,
     /// Permanent attributes of nodes.
     pub attributes: BTreeMap<String, Vec<(String, String)>>,
@@ -28,7 +28,7 @@ impl Settings {
         self.watchdog_nodes.iter().map(|node| format!("{node}\n")).collect()
     }
 
-    /// Whether a node that nobody reaches has ended itself after a while.
+    /// Whether an unreachable node can be assumed to self-fence.
     pub fn ends_itself(&self, node: &str) -> bool {
         let own = self.attributes.iter().filter(|(known, _)| known.eq_ignore_ascii_case(node));
         let objects = own.flat_map(|(_, all)| all).any(|(name, _)| name == NO_WATCHDOG);
@@ -103,7 +103,7 @@ impl Fencer {
             return Outcome::error(Status::NoFenceDevice, reason);
         }
         let old = self.devices.get(&id);
-        // The start of a device does not tell its meta attribute `provides`; only the CIB does.
+        // A device start does not carry the `provides` meta-attribute; only the CIB does.
         given.unfences |= !from_cib && old.is_some_and(|old| old.by_cib && old.given.unfences);
         let is_same = old.is_some_and(|old| {
             let plain = |given: &Registration| {

@@ -1,5 +1,5 @@
-//! Conducting a fencing: all nodes are asked who can do it, one is chosen for each device, and when it fails the next
-//! one, or the next level.
+//! Coordinates a fencing operation: queries all nodes, chooses one for each device, and falls back to the next node or level
+//! on failure.
 
 use std::collections::VecDeque;
 
@@ -31,7 +31,7 @@ impl Fencer {
         part: Element<'_>,
         target: &str,
     ) -> Operation {
-        // Who conducts a fencing for another node speaks for itself.
+        // A node that coordinates a relayed request acts in its own name.
         let is_relayed = request.attr("st_op") == Some("st_relay");
         let own_name = format!("pacemaker-fenced.{}", self.config.pid);
         let client_name = owned(request, "st_clientname").filter(|_| !is_relayed).unwrap_or(own_name);
@@ -72,7 +72,7 @@ impl Fencer {
         }
     }
 
-    /// Another node asks who can fence: from now on we know of it, and will hear the end.
+    /// Records the operation behind a peer's query, so that its result can be tracked.
     pub(crate) fn note_query(&mut self, now: Now, sender: &Sender, query: Element<'_>) {
         let part = with_attr(query, "st_target");
         let id = with_attr(query, "st_remote_op").and_then(|part| owned(part, "st_remote_op"));
@@ -92,11 +92,11 @@ impl Fencer {
         self.trim_history();
     }
 
-    /// Two requests for the same are one fencing. A target that was back since the first began is fenced anew, unless
-    /// it is gone again in the life that the first one ends.
+    /// Merges duplicate requests. A target that rejoined after the first request is fenced again, unless it has left again
+    /// in the incarnation that the first request ends.
     fn merge(&mut self, op: &mut Operation) {
         let same = self.operations.values().find(|other| {
-            // Who asks a second time for no new reason does not trust the first one.
+            // A client that repeats its request without a new reason does not trust the first one.
             let has_reason = !other.client_name.eq_ignore_ascii_case(&op.client_name)
                 || self.has_come_since(&op.target, other.created_ms);
             other.does_the_same_as(op)
@@ -123,7 +123,7 @@ impl Fencer {
         self.report_timeout(op, total_s);
     }
 
-    /// Begins a fencing that this node conducts.
+    /// Starts an operation that this node coordinates.
     pub(crate) fn start_operation(
         &mut self,
         now: Now,
@@ -171,7 +171,7 @@ impl Fencer {
         self.trim_history();
     }
 
-    /// Somebody says that a node is off. That is taken for true, and told to all nodes.
+    /// Accepts a manual confirmation that a node is down, and broadcasts it.
     pub(crate) fn confirm_by_hand(
         &mut self,
         now: Now,
@@ -219,7 +219,7 @@ impl Fencer {
         true
     }
 
-    /// A node says what it can do against a target.
+    /// Handles a peer's query reply.
     pub(crate) fn handle_offer(&mut self, now: Now, host: &str, message: Element<'_>) {
         let id = with_attr(message, "st_remote_op").and_then(|part| part.attr("st_remote_op"));
         let (Some(id), Some(list)) = (id, with_attr(message, "st-available-devices")) else { return };
@@ -275,7 +275,7 @@ impl Fencer {
         self.operations.insert(id.to_string(), op);
     }
 
-    /// One step; true if another one can follow at once.
+    /// Runs one step; returns whether another can follow immediately.
     fn step(&mut self, now: Now, op: &mut Operation) -> bool {
         if self.is_spared(op) {
             let reason = format!("{} came back before its turn", op.target);
@@ -323,8 +323,8 @@ impl Fencer {
         }
     }
 
-    /// The target is back, and no device has done anything to it: as with those who wait for their turn ([`Fencer::spare`]),
-    /// somebody asks again if it is still wanted.
+    /// Whether the target rejoined before any device acted on it. As with queued actions ([`Fencer::spare`]), fencing is
+    /// requested again if it is still needed.
     pub(crate) fn is_spared(&self, op: &Operation) -> bool {
         let is_untouched =
             op.phase != Phase::On && (!op.uses_levels() || op.devices.len() == op.level_devices.len());
@@ -376,14 +376,14 @@ impl Fencer {
         self.log(Level::Info, text);
     }
 
-    /// Whether the target ends itself by its watchdog, as far as we know.
+    /// Whether the target is known to self-fence by watchdog.
     fn is_for_watchdog(&self, op: &Operation) -> bool {
         op.isolates()
             && self.settings.ends_itself(&op.target)
             && op.devices.front().is_none_or(|device| device == WATCHDOG)
     }
 
-    /// Another node with a device that has worked lately, another one at all, or the target itself.
+    /// Prefers a peer with a verified device, then any peer, then the target itself.
     fn choose_host(&mut self, op: &mut Operation) -> Option<String> {
         loop {
             let device = op.devices.front().cloned();
@@ -478,7 +478,7 @@ impl Fencer {
             self.await_watchdog(now, op);
             return;
         }
-        // A failed attempt says more than that nobody is left.
+        // A failed attempt is more informative than "no peers left".
         let has_failed =
             op.state == State::Exec && op.outcome.status != Status::Pending && !op.outcome.is_success();
         let outcome = if has_failed {
@@ -547,7 +547,8 @@ impl Fencer {
         if let Some(part) = part {
             self.record(now, id.to_string(), part, part);
         }
-        // It began before we came. Not so a confirmation by hand, which no query precedes: it is about the node as it is now.
+        // The operation began before we joined. A manual confirmation is the exception: no query precedes it, and it refers
+        // to the node's current state.
         if let Some(op) = self.operations.get_mut(id).filter(|op| op.delegate.as_deref() != Some(BY_HAND)) {
             op.created_ms = 0;
         }

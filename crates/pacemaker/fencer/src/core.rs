@@ -62,7 +62,7 @@ pub struct Run {
     pub input: Vec<(String, String)>,
 }
 
-/// The end of a fencing, told on every node.
+/// The result of a fencing operation, reported on every node.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Conclusion {
     pub id: String,
@@ -72,11 +72,11 @@ pub struct Conclusion {
     pub delegate: Option<String>,
     pub originator: String,
     pub client_name: String,
-    /// The target has come back since it was asked for: this says nothing of its present life.
+    /// The target has rejoined since the request, so the result does not apply to its current incarnation.
     pub is_outdated: bool,
 }
 
-/// A wish to the driver, in the order in which to fulfil them.
+/// An action for the caller to perform, in order.
 #[derive(Debug)]
 pub enum Output {
     Run(Run),
@@ -94,7 +94,7 @@ pub enum Output {
         message: Document,
     },
     Concluded(Conclusion),
-    /// This node has to end at once: the watchdog device was told to isolate it.
+    /// This node must self-fence immediately: the watchdog device was asked to fence it.
     EndHost,
     Log(Level, String),
 }
@@ -115,7 +115,7 @@ pub struct Fencer {
     pub(crate) settings: Settings,
     pub(crate) devices: BTreeMap<String, Device>,
     pub(crate) topology: Topology,
-    /// What agents have said of themselves.
+    /// Cached agent capabilities.
     pub(crate) abilities: BTreeMap<String, Capabilities>,
     pub(crate) questions: Questions,
     pub(crate) held: VecDeque<Held>,
@@ -124,7 +124,7 @@ pub struct Fencer {
     pub(crate) operations: BTreeMap<String, Operation>,
     pub(crate) timers: Timers,
     pub(crate) outputs: VecDeque<Output>,
-    /// What clients want to hear of.
+    /// The clients' notification subscriptions.
     pub(crate) listeners: BTreeMap<String, BTreeSet<String>>,
     pub(crate) last_key: u64,
     pub(crate) broadcasts: u32,
@@ -190,7 +190,7 @@ impl Fencer {
         if ids.iter().any(|id| !had.contains(id)) {
             let born_ms = *self.born_ms.get_or_insert(now.ms);
             self.send(None, incarnations::greeting(now.ms.saturating_sub(born_ms)));
-            // Each tells what it knows; who knows more answers.
+            // Each node broadcasts its history; nodes that know more reply.
             if !is_first || ids.len() > 1 {
                 self.share_history();
             }
@@ -345,14 +345,14 @@ impl Fencer {
         self.left_s.iter().find(|(id, _)| self.is_named(**id, node)).map(|(_, at_s)| *at_s)
     }
 
-    /// Whether a node has come (again) after a moment: what was done to it before says nothing of it any more.
+    /// Whether a node has joined since the given time, which makes earlier actions against it obsolete.
     pub fn has_come_since(&self, node: &str, ms: u64) -> bool {
         self.ids_of(node).any(|id| self.lives.has_come_since(id, ms))
     }
 
-    /// Whether a node has a life to which a fencing that began at this moment does not apply: it has come since, and is
-    /// there, or was started anew. One that came in its old life and has gone once more was switched off after it had
-    /// come: a device takes its time, and who stood still or was cut off may be back before it acts.
+    /// Whether fencing that began at this time does not apply to the node's current incarnation: the node has joined since,
+    /// and is either present or has restarted. A node that rejoined without restarting and left again was powered off after
+    /// rejoining: devices take time, and a stalled or partitioned node may return before the device acts.
     pub fn is_back_since(&self, node: &str, ms: u64) -> bool {
         self.has_come_since(node, ms)
             && (self.is_member(node) || self.ids_of(node).any(|id| self.lives.may_be_born_since(id, ms)))

@@ -67,16 +67,16 @@ pub struct Device {
     pub abilities: Capabilities,
     /// The agent has said what it can do.
     pub is_known: bool,
-    /// The agent cannot list its plugs though it says so.
+    /// The agent advertises `list`, but it does not work.
     pub cannot_list: bool,
-    /// What the agent said when it did not tell whom it can isolate.
+    /// The agent's error when it failed to report its targets.
     pub complaint: Option<String>,
-    /// Plugs by node, the nodes in small letters.
+    /// Ports by lowercase node name.
     pub plugs: BTreeMap<String, String>,
     pub targets: Vec<String>,
-    /// Its plugs were asked for since it was started.
+    /// Its ports were asked for since it was started.
     pub was_looked_at: bool,
-    /// What its start will say of its plugs, unless the agent knows them by names that it does not list.
+    /// The port warning that its start will report, unless the agent accepts names that it does not list.
     pub doubt: Option<String>,
     /// When an agent's list was read.
     pub listed_at_ms: Option<u64>,
@@ -158,13 +158,13 @@ impl Device {
         self.plugs.get(&node.to_ascii_lowercase()).map(String::as_str)
     }
 
-    /// The agent's option that names a plug; none if it gets none.
+    /// The agent's option that names a port; none if it gets none.
     pub fn host_argument(&self) -> Option<&str> {
         let argument = self.parameter("pcmk_host_argument").or(self.abilities.host_argument);
         argument.filter(|name| !name.eq_ignore_ascii_case("none"))
     }
 
-    /// What the agent is told to switch off for a node, if it is told a plug.
+    /// The port passed to the agent for a node, if any.
     pub fn plug_in_use<'a>(&'a self, node: &'a str) -> Option<&'a str> {
         let given =
             self.parameter(self.host_argument()?).filter(|value| !value.eq_ignore_ascii_case("dynamic"));
@@ -176,13 +176,13 @@ impl Device {
         self.plug(node).is_some() || self.targets.iter().any(|target| target.eq_ignore_ascii_case(node))
     }
 
-    /// Whether the plugs that the agent listed have that of this node.
+    /// Whether the ports that the agent listed have that of this node.
     pub fn lists(&self, node: &str) -> bool {
         let plug = self.plug(node).unwrap_or(node);
         self.targets.iter().any(|target| target.eq_ignore_ascii_case(plug))
     }
 
-    /// Why it is not for a node, as far as that needs words, and what to do.
+    /// Why the device cannot fence a node and how to fix that, if it needs explaining.
     pub fn objection(&self, node: &str) -> Option<String> {
         let id = self.id();
         if let Some(complaint) = &self.complaint {
@@ -217,7 +217,7 @@ impl Device {
         parameters::timeout_s(&self.given.parameters, self.real_action(action))
     }
 
-    /// Whether this node may carry out an action against a target.
+    /// Whether this node may execute an action against a target.
     pub fn may_act(&self, action: &str, is_own: bool, allows_self: bool) -> bool {
         if self.abilities.on_target.iter().any(|known| known == action) {
             is_own
@@ -290,7 +290,7 @@ mod tests {
         pairs.into_iter().map(|(name, value)| format!("{name}={value}")).collect::<Vec<_>>().join(" ")
     }
 
-    /// FenceAgentAPI.md of the fence-agents: options on standard input, `nodename` always, the plug as the agent names it.
+    /// FenceAgentAPI.md of the fence-agents: options on standard input, `nodename` always, the port as the agent names it.
     #[test]
     fn options_of_agents() {
         let plain = Capabilities { host_argument: Some("port"), reboot: true, ..Capabilities::default() };

@@ -1,5 +1,5 @@
-//! Actions on devices of this node: each waits for its device and its delay, is tried again if there is time, and then
-//! goes on with the next device or answers.
+//! Executes actions on local devices. Each action waits for its device and delay, is retried while time remains, and then
+//! moves to the next device or replies.
 
 use std::collections::VecDeque;
 
@@ -26,8 +26,8 @@ const LONGEST_PAUSE_MS: u64 = 2_000;
 const CONTROLLER: &str = "pacemaker-controld";
 /// Share of its time after which an agent is not tried again, in percent.
 const LAST_TRY_PERCENT: u64 = 70;
-/// How late a delay may end: of two nodes that have lost each other, one that stood still when its turn came, and goes on
-/// in that of the other, would have both switched off.
+/// Maximum lateness of a delay. In a two-node split, a node that stalled through its own slot and resumed during the peer's
+/// would get both nodes powered off.
 const STOOD_STILL_MS: u64 = 1_000;
 /// Lines of an agent's errors that go into the log.
 const MAX_LINES: usize = 50;
@@ -45,8 +45,8 @@ fn legible(text: &str) -> String {
         .collect()
 }
 
-/// An agent says at the end what was in its way; those of the package `fence-agents` then speak of their help, and have the
-/// time before each line.
+/// Extracts the cause from the end of an agent's stderr. Agents from `fence-agents` follow it with a help hint, and prefix
+/// each line with a timestamp.
 fn cause(errors: &str) -> Option<&str> {
     const LEVELS: [&str; 3] = [" ERROR: ", " CRITICAL: ", " WARNING: "];
     let place_of_text = |line: &str| {
@@ -110,13 +110,13 @@ impl Ended {
     }
 }
 
-/// Who wants to know the end of an action.
+/// The consumer of an action's result.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Purpose {
     Answer,
-    /// It is looked for who can be fenced with a device.
+    /// A search for the targets that a device can fence.
     Search(u64),
-    /// A device was started: which plugs has it?
+    /// The port check after a device start.
     Plugs,
 }
 
@@ -283,7 +283,7 @@ impl Fencer {
             return self.finish(now, key, Outcome::error(Status::Invalid, reason), 0);
         }
         let mut input = device.input(&real, command.target.as_deref());
-        // Pacemaker 2.1 tells it, 3.0 does not: agents that want it are made for the former.
+        // Pacemaker 2.1 passes the node id and 3.0 does not; agents that accept it were written for 2.1.
         let wants_id = device.abilities.takes_node_id && device.parameter(NODE_ID).is_none();
         let node_id = command.target.as_deref().filter(|_| wants_id).and_then(|target| {
             let mut known = self.names.iter().filter(|(_, name)| name.eq_ignore_ascii_case(target));
@@ -317,7 +317,7 @@ impl Fencer {
         }
     }
 
-    /// The watchdog device isolates its own node only, by ending it; nobody is left to answer then.
+    /// The watchdog device fences only the local node, by resetting it, so no reply is sent.
     fn watchdog_action(&mut self, now: Now, key: u64, isolates: bool, target: Option<&str>) {
         if !isolates {
             self.finish(now, key, Outcome::success(), 0);
@@ -379,8 +379,8 @@ impl Fencer {
         }
     }
 
-    /// A node is back: who waited to isolate it, because of a delay, of a device that was in use or of a first try that had
-    /// failed, does not do it any more. If it is still wanted, somebody asks again.
+    /// Cancels pending fencing of a node that has rejoined, whether it was waiting for a delay, a busy device or a retry.
+    /// Fencing is requested again if it is still needed.
     pub(crate) fn spare(&mut self, now: Now, node: &str) {
         let waits = |command: &Command| {
             command.attempt.as_ref().is_none_or(|attempt| attempt.run.is_none())
@@ -417,7 +417,7 @@ impl Fencer {
         self.commands.iter().find(|(_, command)| runs(command)).map(|(key, _)| *key)
     }
 
-    /// An agent took too long. Whatever it says from now on is not listened to.
+    /// Handles an agent timeout. Any later result from the agent is ignored.
     pub(crate) fn agent_expired(&mut self, now: Now, run: u64) {
         self.outputs.push_back(Output::Kill(run));
         if self.metadata_answered(now, run, None) {
@@ -450,7 +450,7 @@ impl Fencer {
         {
             return self.give_up(now, key, &node);
         }
-        // What is missing here is missing a second later as well; a start does not wait for a second try to list plugs.
+        // A missing agent will still be missing a second later, and a start does not wait for a retry of the port list.
         let is_orphan_probe =
             self.commands.get(&key).is_some_and(|command| command.purpose == Purpose::Plugs);
         let is_final = is_orphan_probe || matches!(outcome.status, Status::NotInstalled | Status::NoSecrets);
@@ -543,9 +543,9 @@ impl Fencer {
         None
     }
 
-    /// Others that wait for the same on this device need not do it again.
+    /// Completes identical actions queued on this device with the same result.
     fn answer_same(&mut self, done: &Command, outcome: &Outcome, pid: i32) {
-        // A target that was back meanwhile has to be isolated anew.
+        // A target that rejoined in the meantime must be fenced again.
         if done.target.as_deref().is_some_and(|target| self.is_back_since(target, done.created_ms)) {
             return;
         }
@@ -608,7 +608,7 @@ impl Fencer {
         self.log(level, text);
     }
 
-    /// Tells who asked how an action ended.
+    /// Sends an action's result to the requester.
     pub(crate) fn send_end(&mut self, command: &Command, outcome: &Outcome, pid: i32, is_merged: bool) {
         self.log_end(command, outcome, pid, None, is_merged);
         let mut answer = Document::new("st-reply");
@@ -631,7 +631,7 @@ impl Fencer {
         set(&mut answer, root, &values);
         outcome.write(&mut answer, root);
         match &command.origin {
-            // The target asked for it itself: it cannot tell the others any more.
+            // The target requested its own fencing, so it can no longer broadcast the result.
             Some(origin) if is_fencing(&command.action) && Some(origin) == command.target.as_ref() => {
                 answer.set_attr(root, "subt", "broadcast");
                 answer.set_attr(root, "st_op", "st_notify");

@@ -1,4 +1,4 @@
-//! What was fenced when. Nodes that join hear of it, and tell what only they know.
+//! The fencing history. Joining nodes receive it and contribute the entries that only they have.
 
 use std::collections::BTreeMap;
 
@@ -20,7 +20,7 @@ pub mod wait {
     pub const NODE: &str = "relevo-worker";
 }
 
-/// Attribute of an entry whose target heard of its own fencing, and was still there: the device has not switched it off.
+/// Marks an entry whose target received the notification of its own fencing: the device did not power it off.
 pub const SURVIVED: &str = "relevo-survived";
 
 /// Most fencings that are remembered; beyond it the older half is forgotten.
@@ -69,14 +69,14 @@ impl Fencer {
         self.tell_history(Some(history), options::BROADCAST | options::DISCARD_REPLY, None);
     }
 
-    /// This node was isolated, they say, and is still here. It tells the others before it leaves them: people have to know
-    /// that the device does not do what it says.
+    /// This node was reported as fenced but is still running. It informs its peers before leaving, so that administrators
+    /// learn that the device reports false success.
     pub(crate) fn tell_survival(&mut self, id: &str) {
         let Some(op) = self.operations.get_mut(id) else { return };
         op.is_survived = true;
         let mut history = self.history(None, |op| op.id == id);
         let root = history.root();
-        // Nobody need answer with what he knows.
+        // Peers need not reply with their own history.
         history.set_attr(root, "st_differential", "true");
         self.tell_history(Some(history), options::BROADCAST | options::DISCARD_REPLY, None);
     }
@@ -127,8 +127,8 @@ impl Fencer {
         history
     }
 
-    /// What people want to know while a lost node is not fenced: since when, and which device is in use. Others than our
-    /// own programs do not read it.
+    /// Adds the progress of pending fencing for status displays: when the node was lost, and which device is in use. Only
+    /// Relevo's tools read it.
     fn tell_wait(&self, op: &Operation, history: &mut Document, place: xml::NodeId) {
         let Some(since_s) = self.lost_since_s(&op.target) else { return };
         history.set_attr(place, wait::SINCE, &since_s.to_string());
@@ -147,7 +147,7 @@ impl Fencer {
         );
     }
 
-    /// Takes over what another node knows, and tells it what it does not.
+    /// Merges a peer's history, and sends it the entries that it lacks.
     fn merge_history(&mut self, now: Now, history: Option<Element<'_>>) {
         let is_answer = history.is_some_and(|h| matches!(h.attr("st_differential"), Some("true" | "1")));
         let mut seen = BTreeMap::new();
@@ -165,7 +165,7 @@ impl Fencer {
             }
             has_changed = true;
             if !op.state.is_over() && self.is_own(&op.originator) {
-                // An earlier life of this fencer began it.
+                // A previous incarnation of this fencer started it.
                 let reason = "Initiated by earlier fencer process and presumed failed";
                 op.outcome = Outcome::new(Status::Invalid, exit::EXPIRED, Some(reason));
                 (op.state, op.completed) = (State::Failed, now.wall);
@@ -193,7 +193,7 @@ impl Fencer {
     fn read_entry(&mut self, now: Now, entry: Element<'_>) -> Option<Operation> {
         let mut op = self.new_operation(now, entry, entry, entry.attr("st_target")?);
         op.id = owned(entry, "st_remote_op")?;
-        // It began before we came.
+        // It began before we joined.
         op.created_ms = 0;
         op.state = State::read(number(entry, "st_state")?);
         op.completed = (number(entry, "st_date").unwrap_or(0), number(entry, "st_date_nsec").unwrap_or(0));

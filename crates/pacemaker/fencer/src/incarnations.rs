@@ -1,4 +1,4 @@
-//! Which nodes came when, and whether they had booted meanwhile.
+//! Tracks when nodes joined, and whether they restarted in between.
 
 use std::collections::BTreeMap;
 
@@ -35,8 +35,8 @@ impl Incarnations {
         self.0.insert(id, Life { came_ms: now_ms, born_ms: None });
     }
 
-    /// A greeting that was long on its way makes a node younger than it is. That does no harm: what was done to a node
-    /// before it began to run counts for less.
+    /// A delayed greeting makes a node appear younger than it is. This is safe: fencing that predates a node's start is
+    /// trusted less.
     pub fn greeted(&mut self, id: NodeId, now_ms: u64, greeting: Element<'_>) {
         let age_ms = greeting.attr(AGE).and_then(|text| text.parse::<u64>().ok());
         if let Some(life) = self.0.get_mut(&id) {
@@ -48,7 +48,7 @@ impl Incarnations {
         self.0.get(&id).is_some_and(|life| life.came_ms > ms)
     }
 
-    /// Whether a node has begun to run after a moment, or may have: one that does not say since when it runs counts as new.
+    /// Whether a node may have started after the given time. A node that does not report its uptime counts as new.
     pub fn may_be_born_since(&self, id: NodeId, ms: u64) -> bool {
         self.0
             .get(&id)

@@ -1,11 +1,12 @@
-//! Isolating nodes as a sans-IO core: devices, levels, who acts, and what counts as done.
+//! Fencing as a sans-IO core: devices, topology, choice of the executing node, and success criteria.
 //!
 //! Read [`Fencer`] first. Feed it with the `handle_*` functions (messages of clients and of other nodes' fencers, the
 //! ends of agents, the group's members, the configuration, the clock); then empty [`Fencer::poll_output`] and ask
 //! [`Fencer::poll_timeout`] for the next deadline.
 //!
-//! A fencing goes through `request` (somebody wants it), `conduct` (all nodes are asked, one is chosen), `execute` (that
-//! node runs the agent) and `conclude` (everybody hears the end). [`Outcome::is_success`] alone decides what a "yes" is.
+//! A fencing operation passes through `request` (a client asks), `coordinator` (all nodes are queried and one is chosen),
+//! `execute` (that node runs the agent) and `completion` (the result is broadcast). Only [`Outcome::is_success`] defines
+//! success.
 
 mod capabilities;
 mod common_options;

@@ -1,4 +1,4 @@
-//! Messages as the reference's fencers and clients read them.
+//! Messages in the format of upstream's fencer and its clients.
 
 use xml::{Document, Element};
 

@@ -1,4 +1,4 @@
-//! Agents are asked once what they can do. Who did not answer is asked again, ever less often.
+//! Fetches each agent's metadata once, retrying failures with increasing backoff.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -7,13 +7,13 @@ use crate::core::{Fencer, Level, Now, Output, Run};
 use crate::execute::{End, Ended};
 use crate::timer::Timer;
 
-/// How long an agent may think about what it is, in ms.
+/// Timeout of the metadata action, in ms.
 const TIMEOUT_MS: u64 = 10_000;
 /// First and longest pause before it is asked again, in ms.
 const FIRST_PAUSE_MS: u64 = 10_000;
 const LONGEST_PAUSE_MS: u64 = 160_000;
 
-/// Questions to agents.
+/// Metadata requests.
 #[derive(Debug, Clone, Default)]
 pub struct Questions {
     running: BTreeMap<u64, String>,
@@ -29,7 +29,7 @@ impl Questions {
         !self.first.is_empty()
     }
 
-    /// The agent has been asked in vain, and will be again: nobody need wait for it.
+    /// Whether the metadata request failed and will be retried; requests need not wait for it.
     pub fn are_in_vain(&self, agent: &str) -> bool {
         self.pauses_ms.contains_key(agent)
     }

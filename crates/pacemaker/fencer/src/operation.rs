@@ -1,4 +1,4 @@
-//! One fencing as all nodes know it: what is asked for, who offered to do it, how it ended.
+//! A fencing operation as all nodes track it: the request, the query replies and the result.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -14,7 +14,7 @@ pub enum State {
     Query = 0,
     Exec = 1,
     Done = 2,
-    /// Another one does the same: its end is this one's.
+    /// Merged into an identical operation, whose result it shares.
     Duplicate = 3,
     Failed = 4,
 }
@@ -77,9 +77,9 @@ pub struct Operation {
     pub target: String,
     pub state: State,
     pub phase: Phase,
-    /// The node that carried it out, or who confirmed it.
+    /// The node that executed it, or who confirmed it.
     pub delegate: Option<String>,
-    /// The node that conducts it.
+    /// The coordinating node.
     pub originator: String,
     pub client: String,
     pub client_name: String,
@@ -98,11 +98,11 @@ pub struct Operation {
     /// The same in ms of the monotonic clock, if that is known.
     pub ended_ms: Option<u64>,
     pub outcome: Outcome,
-    /// This node conducts it.
+    /// Whether this node coordinates it.
     pub is_ours: bool,
     /// Clients were told of its end.
     pub is_told: bool,
-    /// The target has heard that it was isolated, and was still there.
+    /// The target received the notification of its own fencing, so it was still running.
     pub is_survived: bool,
     pub level: usize,
     pub level_devices: Vec<String>,
@@ -113,9 +113,9 @@ pub struct Operation {
     pub answers: Vec<Answer>,
     pub replies: usize,
     pub replies_expected: usize,
-    /// Who carries it out at the moment.
+    /// The node that is currently executing it.
     pub worker: Option<String>,
-    /// The target is expected to end itself: nobody tells when it has.
+    /// The target is expected to self-fence, so no result will be reported.
     pub awaits_watchdog: bool,
     pub duplicates: Vec<String>,
 }
@@ -183,7 +183,7 @@ impl Operation {
         }
         if !devices.is_empty() {
             let answer = Answer { host: host.to_string(), devices, is_tried: false };
-            // Who has more devices is asked first.
+            // Peers with more devices are tried first.
             let place = self.answers.iter().position(|known| known.devices.len() < answer.devices.len());
             self.answers.insert(place.unwrap_or(self.answers.len()), answer);
         }
@@ -214,8 +214,8 @@ impl Operation {
         !terms.is_used && !terms.is_refused && (self.action != "on" || offer.can_switch_on)
     }
 
-    /// Whether a device that has to unfence the target has not done so yet. No other device can stand in for it: a power
-    /// switch that says "on" gives no disk back.
+    /// Whether a required device has yet to unfence the target. No other device can substitute: turning on a power switch
+    /// does not restore disk access.
     pub fn lacks_unfencing(&self) -> bool {
         let is_offered = |id: &String| self.answers.iter().any(|answer| self.offer(answer, id).is_some());
         self.requested_action() == "on" && self.required.iter().any(is_offered)
@@ -287,7 +287,7 @@ impl Operation {
         matches!(self.state, State::Query | State::Exec)
             && self.target.eq_ignore_ascii_case(&other.target)
             && self.requested_action() == other.action
-            // Who fences itself may be gone before it can tell.
+            // A self-fencing node may be down before it can report the result.
             && !self.target.eq_ignore_ascii_case(&self.originator)
     }
 

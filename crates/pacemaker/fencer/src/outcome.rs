@@ -44,8 +44,8 @@ impl Outcome {
         Outcome::new(Status::Invalid, exit::PROTOCOL, Some("Fencer API request missing required information"))
     }
 
-    /// The action was carried out and its agent says that it worked. Everything else is a failure: an agent that was
-    /// never run, was killed, took too long or ended with any other status has isolated nobody.
+    /// Whether the action ran and its agent reported success. An agent that never ran, was killed, timed out or exited with
+    /// any other status has not fenced anything.
     pub fn is_success(&self) -> bool {
         self.status == Status::Done && self.exit == exit::OK
     }

@@ -1,4 +1,4 @@
-//! What the parameters of a device say: hosts, plugs, delays, time-outs.
+//! Parses device parameters: hosts, ports, delays and timeouts.
 
 use std::collections::BTreeMap;
 
@@ -7,8 +7,8 @@ pub type Parameters = BTreeMap<String, String>;
 
 const SEPARATORS: [char; 6] = [',', ';', ' ', '\t', '\n', '\r'];
 
-/// Splits a list of hosts: `pcmk_host_list`, or what an agent prints for `list` (`plug,alias,status` or one a line).
-/// Words that tell the state of a plug are no hosts.
+/// Splits a list of hosts: `pcmk_host_list`, or what an agent prints for `list` (`plug,alias,status` or one a line). Words
+/// that tell the state of a port are no hosts.
 pub fn hosts(text: &str) -> Vec<String> {
     let text = text.replace("\\n", "\n");
     // Some agents complain there about parameters that they do not know, or notice that they have no list.
@@ -25,14 +25,14 @@ pub fn hosts(text: &str) -> Vec<String> {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct BadMapping(pub String);
 
-/// Reads `pcmk_host_map`, with names in small letters; of a node that is named twice, the last plug counts.
+/// Reads `pcmk_host_map`, with names in lower case; of a node that is named twice, the last port counts.
 pub fn host_map(text: &str) -> (BTreeMap<String, String>, Vec<BadMapping>) {
     let (pairs, bad) = host_pairs(text);
     (pairs.into_iter().map(|(node, plug)| (node.to_ascii_lowercase(), plug)).collect(), bad)
 }
 
-/// The nodes and plugs of a `pcmk_host_map` as they are written: `node:plug;node:plug`. A plug may have any mark in it behind
-/// a `\`.
+/// The nodes and ports of a `pcmk_host_map` as they are written: `node:port;node:plug`. A port may have any mark in it
+/// behind a `\`.
 pub fn host_pairs(text: &str) -> (Vec<(String, String)>, Vec<BadMapping>) {
     let (mut pairs, mut bad) = (Vec::new(), Vec::new());
     let mut parts = vec![String::new()];
@@ -62,7 +62,7 @@ pub fn with_semicolons(map: &str) -> Option<String> {
     for part in map.split([',', ';', ' ', '\t']).filter(|part| !part.is_empty()) {
         match (part.contains([':', '=']), mappings.last_mut()) {
             (true, _) => mappings.push(part.to_string()),
-            // A further plug of the same node.
+            // A further port of the same node.
             (false, Some(last)) => last.extend([",", part]),
             (false, None) => return None,
         }
@@ -72,7 +72,7 @@ pub fn with_semicolons(map: &str) -> Option<String> {
     (bad.is_empty() && pairs.len() > 1 && !host_pairs(map).1.is_empty()).then_some(right)
 }
 
-/// An interval in whole seconds, as time-outs and delays are counted here; parts of one count as one.
+/// An interval in whole seconds, as timeouts and delays are counted here; parts of one count as one.
 pub fn seconds(text: &str) -> Option<i64> {
     let ms = base::configured_interval_ms(text)?;
     i64::try_from(ms.div_ceil(1000)).ok().map(|s| s.min(i64::from(i32::MAX)))
@@ -87,8 +87,8 @@ pub fn is_fencing(action: &str) -> bool {
 const HARMLESS: [&str; 9] =
     ["on", "enable", "status", "monitor", "list", "list-status", "metadata", "manpage", "validate-all"];
 
-/// The word that `pcmk_ACTION_action` has in the place of an action that takes a node out of service, if it does not do that:
-/// its "yes" would be a false one.
+/// The value of `pcmk_ACTION_action` if it replaces a fencing action with one that does not fence, and would thus report
+/// false success.
 pub fn harmless_word<'a>(parameters: &'a Parameters, action: &str) -> Option<&'a str> {
     let word = parameters.get(&format!("pcmk_{action}_action")).filter(|_| is_fencing(action))?;
     HARMLESS.iter().any(|harmless| harmless.eq_ignore_ascii_case(word.trim())).then_some(word)
@@ -125,7 +125,7 @@ pub fn delay_max_s(parameters: &Parameters, action: &str) -> i64 {
     text.and_then(|text| seconds(text)).unwrap_or(0)
 }
 
-/// `pcmk_ACTION_timeout`; no time at all is none that was set.
+/// `pcmk_ACTION_timeout`; zero counts as unset.
 pub fn timeout_s(parameters: &Parameters, action: &str) -> Option<i64> {
     parameters.get(&format!("pcmk_{action}_timeout")).and_then(|text| seconds(text)).filter(|s| *s > 0)
 }
@@ -220,7 +220,7 @@ mod tests {
         assert_eq!(delay_base_s(&of(&[("pcmk_delay_base", "3")]), "off", Some("n1")), 3);
     }
 
-    /// Debian's pacemaker-fenced takes it for no limit; an agent that has no time at all could never end.
+    /// Debian's pacemaker-fenced treats zero as no limit; an agent could never finish within a zero timeout.
     #[test]
     fn no_time_is_no_limit() {
         let parameters = of(&[("pcmk_off_timeout", "0"), ("pcmk_on_timeout", "3s")]);

@@ -1,4 +1,4 @@
-//! What happens to a fencing that this node conducts: answers, time that runs out, nodes that leave.
+//! Events of an operation that this node coordinates: replies, timeouts and departing nodes.
 
 use xml::Element;
 
@@ -24,7 +24,7 @@ impl Fencer {
         let is_current = op.state == State::Exec
             && action.is_none_or(|action| action == op.action)
             && (!op.uses_levels() || op.devices.front() == Some(&device));
-        // What somebody achieves who was given up counts all the same; its failure is known.
+        // A late success from an abandoned peer still counts; its failure was already assumed.
         if !is_current || (!outcome.is_success() && op.worker.as_deref() != Some(host)) {
             let text = format!("An answer of {host} for {} using {device} is out of date", op.target);
             return self.log(Level::Error, text);
@@ -116,12 +116,12 @@ impl Fencer {
         self.operations.insert(id.to_string(), op);
     }
 
-    /// The node that was to act did not answer in time; or the target had the time to end itself.
+    /// The executing node timed out, or the target's watchdog timeout has elapsed.
     pub(crate) fn attempt_expired(&mut self, now: Now, id: &str) {
         let Some(op) = self.operations.get_mut(id).filter(|op| !op.state.is_over()) else { return };
         let (target, worker) = (op.target.clone(), op.worker.clone().unwrap_or_default());
         if std::mem::replace(&mut op.awaits_watchdog, false) {
-            // A node that still talks to us has not ended itself.
+            // A node that is still a member has not self-fenced.
             return if self.is_member(&target) {
                 self.fail(id, Outcome::error(Status::Timeout, format!("{target} did not end itself")));
             } else {
@@ -137,7 +137,7 @@ impl Fencer {
         self.pursue(now, id);
     }
 
-    /// Nodes are gone: what they were to do is for others, and what they conducted has failed.
+    /// Handles departed nodes: reassigns their actions, and fails the operations that they coordinated.
     pub(crate) fn peers_left(&mut self, now: Now) {
         let open = |op: &&Operation| !op.state.is_over() && op.state != State::Duplicate;
         let ids: Vec<String> = self.operations.values().filter(open).map(|op| op.id.clone()).collect();

@@ -17,7 +17,7 @@ const MAX_HELD: usize = 1_000;
 /// Actions and fencings that may be open at once: more are refused.
 const MAX_OPEN: usize = 2_000;
 
-/// What a client may have a fencer do; each kind may do what those before it may.
+/// A client's privilege level; each level includes the previous ones.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Trust {
     /// ACLs restrict its user: it may only ask, and only about these devices.
@@ -27,7 +27,7 @@ pub enum Trust {
     Full,
 }
 
-/// Who asks.
+/// The requester.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Sender {
     /// The fencer of a node.
@@ -86,7 +86,7 @@ fn client_name(message: Element<'_>) -> &str {
 }
 
 impl Fencer {
-    /// While agents are asked what they can do, requests wait: their answers would be wrong.
+    /// Holds requests while agent metadata is being fetched, since the replies would be wrong without it.
     pub(crate) fn hold_or_carry_out(&mut self, now: Now, held: Held) {
         if self.questions.are_urgent() && self.held.len() < MAX_HELD {
             self.held.push_back(held);
@@ -234,14 +234,14 @@ impl Fencer {
         }
     }
 
-    /// The node that conducts a fencing asks us to carry it out.
+    /// Handles the coordinator's request to execute fencing on this node.
     fn fence_here(&mut self, now: Now, sender: &Sender, message: Element<'_>) -> Option<Outcome> {
         let Some(mut command) = Command::read(now, sender, message) else {
             return Some(Outcome::bad_request());
         };
         let Some(target) = command.target.clone() else { return Some(Outcome::bad_request()) };
         command.target = Some(self.node_name(&target, command.options));
-        // It came while this order was on its way: no command was there yet that could have been given up.
+        // The target rejoined while this request was in flight, when there was no command to cancel yet.
         let operation = command.remote_op.as_ref().and_then(|id| self.operations.get(id));
         if operation.is_some_and(|op| (op.is_ours || !op.uses_levels()) && self.is_spared(op)) {
             let reason = format!("{target} came back before its turn");
@@ -289,7 +289,7 @@ impl Fencer {
         if self.was_fenced_lately(now, &target, &action, tolerance_s) {
             return Some(Outcome::success());
         }
-        // Who is to be fenced does not conduct it, if anybody else is there.
+        // The target does not coordinate its own fencing if another node is available.
         let is_other = |id: &&NodeId| **id != self.config.id;
         let other = self.members.iter().find(is_other).and_then(|id| self.names.get(id)).cloned();
         match other.filter(|_| self.is_own(&target)) {
@@ -305,7 +305,7 @@ impl Fencer {
         None
     }
 
-    /// A node asks us to conduct its own fencing.
+    /// Handles a peer's request that we coordinate its fencing.
     fn handle_relay(&mut self, now: Now, sender: &Sender, message: Element<'_>) -> Option<Outcome> {
         let part = with_attr(message, "st_target");
         let target = part.and_then(|part| owned(part, "st_target"));

@@ -18,7 +18,7 @@ const DEFAULT_TIMEOUT_S: i64 = 60;
 /// What happens with the devices that were found.
 #[derive(Debug, Clone)]
 pub enum Asker {
-    /// They are told to who asked.
+    /// They are sent to the requester.
     Query { sender: Sender, request: Vec<(&'static str, String)>, options: u32 },
     /// This action uses them.
     Command(u64),
@@ -45,7 +45,7 @@ enum Verdict {
 }
 
 impl Fencer {
-    /// Somebody asks which devices there are, or which can isolate a target.
+    /// Handles a query for all devices, or for those that can fence a target.
     pub(crate) fn handle_query(&mut self, now: Now, sender: Sender, query: Element<'_>) {
         let part = with_attr(query, "st_device_action");
         let options = call_options(query);
@@ -70,7 +70,7 @@ impl Fencer {
         let search = Search {
             target: command.target.clone(),
             action: Some(command.action.clone()),
-            // Who was chosen knows what it is asked for.
+            // The coordinator chose this node deliberately.
             allows_self: true,
             timeout_s: command.default_timeout_s,
             asker: Asker::Command(key),
@@ -158,7 +158,7 @@ impl Fencer {
             return Verdict::Known(true, "No target".into());
         };
         let is_own = self.is_own(target);
-        // A reboot may become "off" and then "on"; nobody is there to switch itself on.
+        // A reboot may be remapped to "off" and "on", and a node cannot power itself on.
         let may = device.may_act(action, is_own, search.allows_self)
             || (action == "reboot"
                 && (device.may_act("off", is_own, search.allows_self)
@@ -323,7 +323,7 @@ fn describe_terms(
     }
 }
 
-/// Agents end with 0 or 2 when they know the plug, whether it is on or off.
+/// Agents end with 0 or 2 when they know the port, whether it is on or off.
 fn status_answer(device: &Device, target: &str, outcome: &Outcome) -> (bool, Option<String>) {
     match (outcome.status, outcome.exit) {
         (Status::Done, 0 | 2) => (true, None),

@@ -1,4 +1,4 @@
-//! Fencing levels: which devices isolate a node together, and what is tried next.
+//! Fencing topology: the devices of each level, and the order of fallback.
 
 use std::collections::BTreeMap;
 
@@ -10,7 +10,7 @@ use crate::outcome::{Outcome, Status, exit};
 /// Levels are numbered from 1 to this.
 pub const MAX_LEVEL: usize = 9;
 
-/// Whom levels are for.
+/// The target of a set of levels.
 #[derive(Debug, Clone)]
 enum Whom {
     Name(String),

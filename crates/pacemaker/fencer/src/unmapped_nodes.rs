@@ -1,8 +1,8 @@
-//! Nodes that a device has no plug for, though it lists its plugs: the result of its start says so, and status tools read
-//! it there, long before such a node is lost.
+//! Detects nodes that are missing from a device's port list. The device's start result reports them, so status tools show
+//! the problem long before such a node fails.
 //!
-//! Where the configuration says whom a device is for, an agent may know a plug by another name than those that it lists. So
-//! when it lists none of the configured plugs, it is also asked for the state of one, and only a "no" is believed.
+//! If the targets are configured explicitly, an agent may accept port names that it does not list. So when it lists none of
+//! the configured ports, it is also asked for the status of one, and only a negative answer is trusted.
 
 use crate::core::{Fencer, Level, Now, Output};
 use crate::device::{Device, HostCheck};
@@ -11,28 +11,28 @@ use crate::lint::is_single_host_agent;
 use crate::outcome::{Outcome, Status};
 use crate::parameters::hosts;
 
-/// How those are called who start devices; the number of their process follows.
+/// Client name prefix of the executor, which starts devices; its PID follows.
 const STARTER: &str = "pacemaker-execd";
 /// Longest time that a start waits for an answer, in s. It never takes more than a third of what the start has left, as there
 /// may be two questions.
 const PATIENCE_S: i64 = 5;
-/// Plugs that a text names.
+/// Ports that a text names.
 const MAX_SHOWN: usize = 5;
 const START: &str = "no plug for ";
 const MIDDLE: &str = " among ";
-/// What agents print that have no plugs to list.
+/// What agents print that have no ports to list.
 const NOTHING: &str = "N/A";
-/// Marks between what an agent lists, between a switch and its plug, and between a host and its domain.
+/// Marks between what an agent lists, between a switch and its port, and between a host and its domain.
 const MARKS: [char; 8] = [',', ';', ':', '|', ' ', '\t', '/', '.'];
 
-/// The plugs of an agent's list, shortened.
+/// The ports of an agent's list, shortened.
 pub(crate) fn plugs_text(plugs: &[String]) -> Option<String> {
     let all: Vec<&str> = plugs.iter().map(String::as_str).filter(|plug| *plug != NOTHING).collect();
     let rest = if all.len() > MAX_SHOWN { ", …" } else { "" };
     (!all.is_empty()).then(|| all.get(..MAX_SHOWN).unwrap_or(&all).join(", ") + rest)
 }
 
-/// The plugs of an agent's list for people: numbers, and aliases as they are written.
+/// The ports of an agent's list for people: numbers, and aliases as they are written.
 fn names(list: &str) -> Vec<String> {
     let of = |line: &str| match line.contains(',') {
         true => line
@@ -45,15 +45,15 @@ fn names(list: &str) -> Vec<String> {
     list.replace("\\n", "\n").lines().flat_map(of).collect()
 }
 
-/// A node for which a device has no plug.
+/// A node for which a device has no port.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Unlisted {
     pub node: String,
-    /// The plug that the configuration names for it; otherwise it would have the node's name.
+    /// The port that the configuration names for it; otherwise it would have the node's name.
     pub plug: Option<String>,
 }
 
-/// `no plug for n1, n2 (7) among 1, 2, 3`.
+/// `no port for n1, n2 (7) among 1, 2, 3`.
 pub(crate) fn text(nodes: &[Unlisted], plugs: &[String]) -> String {
     let plugs = plugs_text(plugs).map_or(String::new(), |plugs| format!("{MIDDLE}{plugs}"));
     let of = |Unlisted { node, plug }: &Unlisted| match plug {
@@ -63,7 +63,7 @@ pub(crate) fn text(nodes: &[Unlisted], plugs: &[String]) -> String {
     format!("{START}{}{plugs}", nodes.iter().map(of).collect::<Vec<_>>().join(", "))
 }
 
-/// The nodes, and the plugs if there are any; nothing for another text.
+/// The nodes, and the ports if there are any; nothing for another text.
 pub fn unlisted(text: &str) -> Option<(Vec<Unlisted>, Option<&str>)> {
     let rest = text.strip_prefix(START)?;
     let (nodes, plugs) = rest.split_once(MIDDLE).map_or((rest, None), |(nodes, plugs)| (nodes, Some(plugs)));
@@ -74,7 +74,7 @@ pub fn unlisted(text: &str) -> Option<(Vec<Unlisted>, Option<&str>)> {
     Some((nodes.split(", ").map(node).collect(), plugs))
 }
 
-/// Whether an agent's list has a plug, by its number or any other name, in small letters or large ones.
+/// Whether an agent's list has a port, by its number or any other name, in small letters or large ones.
 fn is_listed(list: &str, plug: &str) -> bool {
     let list = list.to_lowercase();
     let is_there = |plug: &str| {
@@ -87,7 +87,7 @@ fn is_listed(list: &str, plug: &str) -> bool {
         !plug.is_empty() && list.match_indices(plug.as_str()).any(is_whole)
     };
     let is_known = |plug: &str| {
-        // A plug of one switch of several, of which the agent lists only its own; a host with its domain.
+        // A port of one switch of several, of which the agent lists only its own; a host with its domain.
         let own = plug.rsplit_once(':').map(|(_, own)| own);
         let host =
             plug.split_once('.').map(|(host, _)| host).filter(|host| host.contains(char::is_alphabetic));
@@ -98,7 +98,7 @@ fn is_listed(list: &str, plug: &str) -> bool {
 }
 
 impl Device {
-    /// Whether its list of plugs can tell anything about the nodes that it is for.
+    /// Whether its list of ports can tell anything about the nodes that it is for.
     fn has_plugs_to_compare(&self) -> bool {
         match self.host_check() {
             HostCheck::Dynamic => true,
@@ -117,7 +117,7 @@ impl Device {
 }
 
 impl Fencer {
-    /// A device that was just started is asked for its plugs before its start counts as done. Tells whether it is.
+    /// Lists the ports of a newly started device before its start completes. Returns whether it does so.
     pub(crate) fn looks_at_plugs(&mut self, now: Now, command: &Command, outcome: &Outcome) -> bool {
         let is_start = command.purpose == Purpose::Answer
             && command.action == "monitor"
@@ -128,7 +128,7 @@ impl Fencer {
             return false;
         };
         device.was_looked_at = true;
-        // Who waits for the device already has something better to do with it.
+        // Queued actions take priority over the port check.
         if !device.queue.is_empty() || !device.has_plugs_to_compare() {
             return false;
         }
@@ -152,7 +152,7 @@ impl Fencer {
         true
     }
 
-    /// The end of the start: it has succeeded, and says which nodes have no plug. Nothing if the agent is asked once more.
+    /// The end of the start: it has succeeded, and says which nodes have no port. Nothing if the agent is asked once more.
     pub(crate) fn plugs_seen(&mut self, now: Now, command: &Command, said: &Outcome) -> Option<Outcome> {
         let mut outcome = Outcome::success();
         let Some(device) = command.device.as_ref().and_then(|id| self.devices.get_mut(id)) else {
@@ -193,7 +193,7 @@ impl Fencer {
         Some(outcome)
     }
 
-    /// Somebody needs a device now: its start ends without what it would have said of its plugs.
+    /// The device is needed now, so its start completes without the port check.
     pub(crate) fn looks_no_more(&mut self, now: Now, id: &str) {
         let looks =
             |command: &Command| command.purpose == Purpose::Plugs && command.device.as_deref() == Some(id);
@@ -232,8 +232,8 @@ mod tests {
         assert_eq!(unlisted("the plug is jammed"), None);
     }
 
-    /// `fencing.py` of the fence-agents prints a plug and its alias for each line; others print names alone, or all of them in
-    /// one line.
+    /// `fencing.py` of the fence-agents prints a port and its alias for each line; others print names alone, or all of them
+    /// in one line.
     #[test]
     fn a_plug_has_several_names() {
         let list = "1,Web Server\n2,db7\n13,Outlet 4\n";

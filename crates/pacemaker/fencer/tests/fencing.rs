@@ -1,4 +1,4 @@
-//! Fencers of several nodes together: who acts, what is tried next, and that a "yes" is always a true one.
+//! Multi-node fencing: choice of executor, fallback, and absence of false success.
 
 mod common;
 
@@ -98,7 +98,7 @@ fn an_agent_that_takes_the_number_of_the_node_gets_it() {
     assert_eq!([number("n1"), number("remote")], [Some("1"), None]);
 }
 
-/// Across two devices a reboot is "off" and then "on"; who is alone and fences itself does not live to see the latter.
+/// With two devices a reboot becomes "off" and "on"; a lone node that fences itself never reaches "on".
 #[test]
 fn a_reboot_in_two_parts_ends_as_a_reboot() {
     let levels = "<fencing-level id='l' target='n1' index='1' devices='a,b'/>";
@@ -110,7 +110,7 @@ fn a_reboot_in_two_parts_ends_as_a_reboot() {
     assert_eq!(ends, ["reboot"]);
 }
 
-/// Three failing devices take three seconds, as with Pacemaker, unless services wait. The end is called a time-out only if
+/// Three failing devices take three seconds, as with Pacemaker, unless services wait. The end is called a timeout only if
 /// the time is really over, and it always has the agent's reason.
 #[test]
 fn failing_devices_are_tried_again_after_a_pause() {
@@ -139,7 +139,7 @@ fn who_survives_its_fencing_tells_the_others() {
     c.fence(NodeId(2), "admin", "n1", "reboot", 60);
     c.run(1_000);
     assert!(c.history(NodeId(2)).to_text().contains("relevo-survived"), "{}", c.history(NodeId(2)).to_text());
-    // Who is gone says nothing.
+    // A departed node does not reply.
     let mut c = Cluster::new(2, ends(0, 100));
     c.configure(&[("f", HOSTS)], "");
     c.lose(NodeId(1));
@@ -219,7 +219,7 @@ fn a_device_that_starts_says_which_configured_plugs_it_does_not_have() {
     }
 }
 
-/// The device works: that it cannot list its plugs, or is slow to, makes no start fail, and no fencing wait.
+/// The device works: that it cannot list its ports, or is slow to, makes no start fail, and no fencing wait.
 #[test]
 fn a_look_at_plugs_is_in_nobodys_way() {
     const MAP: &[(&str, &str)] = &[("pcmk_host_map", "n1:1;n2:2")];
@@ -325,7 +325,7 @@ fn equal_requests_are_one_fencing() {
     }
 }
 
-/// The first request says nothing of the node's second life.
+/// The first request does not cover the node's next incarnation.
 #[test]
 fn a_target_that_was_back_meanwhile_is_fenced_anew() {
     let mut c = Cluster::new(3, ends(0, 5_000));
@@ -445,8 +445,8 @@ fn a_human_may_confirm() {
     assert_eq!(c.heard(NodeId(2), "n1"), [true]);
 }
 
-/// Agents that end as they like, nodes that vanish, requests that cross: each "fenced" that anybody hears was preceded by
-/// an agent that was asked to isolate that node after the request, and ended well in its time.
+/// With arbitrary agent results, node failures and concurrent requests, every reported success follows an agent run that was
+/// asked to fence that node after the request and succeeded within its timeout.
 #[test]
 fn a_yes_is_always_true() {
     for seed in 0..200u64 {
@@ -611,7 +611,7 @@ fn a_device_that_is_for_nobody_says_why() {
     }
 }
 
-/// A passive node that boots quickly is back before the delayed shot: it is not switched off a second time.
+/// A passive node that reboots quickly rejoins before the delay ends, and is not powered off again.
 #[test]
 fn who_is_back_before_the_shot_is_spared() {
     let mut c = Cluster::new(2, ends(0, 100));
@@ -624,7 +624,7 @@ fn who_is_back_before_the_shot_is_spared() {
     assert_eq!(c.heard(NodeId(2), "n1"), [false]);
     c.run(60_000);
     assert!(c.ended.iter().all(|(.., run, _)| run.action != "reboot"));
-    // Who is there and is to be fenced all the same is fenced.
+    // An explicit request to fence a present node is still executed.
     c.fence(NodeId(2), "admin", "n1", "reboot", 60);
     c.run(20_000);
     assert_eq!(c.heard(NodeId(2), "n1"), [false, true]);
@@ -646,7 +646,7 @@ fn who_is_back_before_the_second_try_is_spared() {
     }
 }
 
-/// Of two nodes that have lost each other each has its turn: who stood still in its own one does not take that of the other.
+/// In a two-node split each node has its own slot; a node that stalled through its slot must not use the peer's.
 #[test]
 fn who_wakes_up_after_its_turn_waits_anew() {
     let mut c = Cluster::new(2, ends(0, 100));
@@ -662,7 +662,7 @@ fn who_wakes_up_after_its_turn_waits_anew() {
     assert_eq!(shots(&c), 1);
 }
 
-/// No message gets through while a ring is formed: the question who can fence a node is answered when that is back.
+/// No messages are delivered while a ring forms, so the query is answered after the target has rejoined.
 #[test]
 fn who_is_back_before_anybody_has_answered_is_spared() {
     let mut c = Cluster::new(2, ends(0, 100));

@@ -1,6 +1,6 @@
-//! A node is called unfenced only when each device that provides unfencing has let it in again.
+//! A node counts as unfenced only when every device that provides unfencing has unfenced it.
 
-#![allow(clippy::unwrap_used, reason = "a test says what it expects by panicking")]
+#![allow(clippy::unwrap_used, reason = "tests fail by panicking")]
 
 mod common;
 

@@ -1,9 +1,9 @@
-//! A few fencers that hear each other in the same order, in virtual time, with agents that a test plays.
+//! Simulated fencers with totally ordered messages, virtual time and scripted agents.
 
 #![allow(
     dead_code,
     clippy::unwrap_used,
-    reason = "each test uses a part, and says what it expects by panicking"
+    reason = "each test uses only some helpers, and fails by panicking"
 )]
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -63,7 +63,7 @@ pub struct Cluster {
     pub killed: usize,
 }
 
-/// XML knows no control characters: the reference's programs refuse a text with one.
+/// XML forbids control characters, and upstream rejects text that contains one.
 fn on_the_wire(message: &Document) -> Document {
     let text = message.to_text();
     assert!(!text.contains(|c: char| c.is_control()), "{text:?}");
@@ -198,7 +198,7 @@ impl Cluster {
         self.members();
     }
 
-    /// Carries out what is wanted, without time passing.
+    /// Processes all pending outputs without advancing time.
     pub fn settle(&mut self) {
         loop {
             let mut idle = true;
