@@ -1,4 +1,4 @@
-//! Node attributes that live in the manager's memory (`attrd`).
+//! Client for transient node attributes (`attrd`).
 
 use std::time::Duration;
 
@@ -45,7 +45,7 @@ pub struct Value {
 pub struct Attributes {
     connection: Connection,
     client: String,
-    /// What the user works on: the cluster is changed only for who means the cluster.
+    /// The user's target CIB. The live cluster is changed only if it is the target.
     place: Place,
 }
 
@@ -58,7 +58,7 @@ impl Attributes {
     }
 
     /// # Errors
-    /// Of the connection.
+    /// On a connection error.
     pub fn update(&mut self, update: &Update<'_>) -> Result<(), Error> {
         self.place.must_be_live("this attribute would change in the running cluster")?;
         let flag = |on: bool| Some(if on { "1" } else { "0" });
@@ -77,10 +77,10 @@ impl Attributes {
         .map(|_| ())
     }
 
-    /// Forgets failures of a resource (all of them without a name), of an operation, on a node.
+    /// Clears failures, optionally limited to a resource, an operation and a node.
     ///
     /// # Errors
-    /// Of the connection.
+    /// On a connection error.
     pub fn clear_failures(
         &mut self,
         resource: Option<&str>,
@@ -102,7 +102,7 @@ impl Attributes {
     /// The same of an operation by its interval.
     ///
     /// # Errors
-    /// Of the connection.
+    /// On a connection error.
     pub fn forget_failures(
         &mut self,
         resource: Option<&str>,
@@ -116,7 +116,7 @@ impl Attributes {
     /// Values of one attribute, on one node or on all.
     ///
     /// # Errors
-    /// Of the connection.
+    /// On a connection error.
     pub fn query(&mut self, name: &str, node: Option<&str>) -> Result<Vec<Value>, Error> {
         let reply = self.send(&[("attr_name", Some(name)), ("task", Some("query")), ("attr_host", node)])?;
         let root = reply.root_element();
@@ -130,7 +130,7 @@ impl Attributes {
     /// Writes all values to the configuration again.
     ///
     /// # Errors
-    /// Of the connection.
+    /// On a connection error.
     pub fn refresh(&mut self) -> Result<(), Error> {
         self.place.must_be_live("the attributes would be written to the running cluster")?;
         self.send(&[("task", Some("refresh"))]).map(|_| ())
@@ -139,7 +139,7 @@ impl Attributes {
     /// Forgets a node.
     ///
     /// # Errors
-    /// Of the connection.
+    /// On a connection error.
     pub fn purge(&mut self, node: &str) -> Result<(), Error> {
         self.place.must_be_live("the node would be removed from the running cluster")?;
         self.send(&[("task", Some("peer-remove")), ("attr_host", Some(node))]).map(|_| ())
@@ -163,8 +163,8 @@ impl Attributes {
     }
 }
 
-/// Only access rules are a reason to refuse a change. Pacemaker's own daemon acknowledges each with a status of its own:
-/// that it has not happened yet.
+/// Only ACLs cause a change to be rejected. Upstream's daemon acknowledges every change with a status that means "not yet
+/// done".
 fn is_denied(reply: &Document) -> bool {
     reply.root_element().attr("status") == Some(ExitCode::INSUFFICIENT_PRIV.0.to_string().as_str())
 }

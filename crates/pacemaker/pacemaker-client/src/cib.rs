@@ -1,4 +1,4 @@
-//! The configuration: the manager's, or one in a file.
+//! Client for the CIB, live or in a file.
 
 use std::os::fd::BorrowedFd;
 use std::time::Duration;
@@ -42,7 +42,7 @@ impl Cib {
     /// The configuration at this place. `client` is the name that changes are recorded under.
     ///
     /// # Errors
-    /// When the manager does not answer or the file cannot be read.
+    /// When Pacemaker does not answer or the file cannot be read.
     pub fn open(client: &str, place: &Place) -> Result<Cib, Error> {
         let path = match place {
             Place::Live => return LiveCib::open(client).map(Cib::Live),
@@ -57,7 +57,7 @@ impl Cib {
     /// Queries a section or XPath; without, the whole configuration.
     ///
     /// # Errors
-    /// When nothing matches, or of the connection.
+    /// When nothing matches, or on a connection error.
     pub fn query(&mut self, section: Option<&str>, options: u32) -> Result<Document, Error> {
         match self {
             Cib::Live(live) => live.query(section, options),
@@ -68,7 +68,7 @@ impl Cib {
     /// Makes a change.
     ///
     /// # Errors
-    /// When it is refused, or of the connection.
+    /// When it is refused, or on a connection error.
     pub fn change(&mut self, change: &Change<'_>) -> Result<Answer, Error> {
         match self {
             Cib::Live(live) => live.change(change),
@@ -76,13 +76,13 @@ impl Cib {
         }
     }
 
-    /// Makes the difference between two versions real, on top of what others have changed meanwhile. If it needs a newer
-    /// schema, the configuration is brought to the newest, as pcs has always done.
+    /// Applies the difference between two versions on top of concurrent changes. If it needs a newer schema, the CIB is
+    /// upgraded to the newest, as pcs does.
     ///
     /// # Errors
     /// As [`Cib::change`]; [`CibError::OldData`] when somebody else has changed the same things.
     pub fn apply(&mut self, before: &Document, after: &Document) -> Result<(), Error> {
-        // Nobody else works on most files: what was made of one is what it is to be, and need not be compared.
+        // Most files have no concurrent writer, so the result can be written without a diff.
         if let Cib::File(file) = self
             && let Some(done) = file.replace(before, after)
         {
@@ -111,7 +111,7 @@ impl Cib {
         self.change(&Change { operation, section, input: Some(input), options: 0 }).map(|_| ())
     }
 
-    /// From now on the access rules of this user hold. Only root and the cluster's own user can ask for it.
+    /// Applies this user's ACLs to subsequent calls. Only root and the cluster user may request this.
     pub fn act_for(&mut self, user: &str) {
         match self {
             Cib::Live(live) => live.acts_for = user.to_string(),
@@ -138,10 +138,10 @@ fn needs_newest(before: &Document, after: &Document) -> Option<Document> {
     cib::schema::upgrade(&mut newest).ok().map(|()| newest)
 }
 
-/// How often a change is tried that others get in the way of.
+/// Maximum attempts for a change that conflicts with concurrent ones.
 const APPLY_ATTEMPTS: usize = 20;
 
-/// The running manager's configuration.
+/// The CIB of the running cluster.
 #[derive(Debug)]
 pub struct LiveCib {
     connection: Connection,
@@ -201,7 +201,7 @@ impl LiveCib {
     /// Asks to be told of every change; see [`LiveCib::next_change`].
     ///
     /// # Errors
-    /// Of the connection.
+    /// On a connection error.
     pub fn watch(&mut self) -> Result<(), Error> {
         let mut message = Document::new("cib-callback");
         let root = message.root();
@@ -219,7 +219,7 @@ impl LiveCib {
     /// Waits for a change: the notification, or nothing when the time is up.
     ///
     /// # Errors
-    /// [`Error::NotConnected`] when the manager goes away.
+    /// [`Error::NotConnected`] when Pacemaker goes away.
     pub fn next_change(&mut self, timeout: Duration) -> Result<Option<Document>, Error> {
         self.connection.event(timeout)
     }

@@ -54,7 +54,7 @@ impl Connection {
         loop {
             let left = deadline.saturating_duration_since(Instant::now());
             let frame = ClientMessage::decode(&self.client.receive(left)?)?;
-            // An answer that comes after its time was given up is passed over.
+            // Skip late replies to requests that timed out.
             if frame.id == id {
                 return parse(&frame.text);
             }

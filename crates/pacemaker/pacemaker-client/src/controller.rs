@@ -62,7 +62,7 @@ pub struct Controller {
     client: String,
     pid: u32,
     counter: u32,
-    /// What the user works on: the cluster is changed only for who means the cluster.
+    /// The user's target CIB. The live cluster is changed only if it is the target.
     place: Place,
     limit: Duration,
 }
@@ -100,7 +100,7 @@ impl Controller {
     /// The local node, or the one with this id.
     ///
     /// # Errors
-    /// Of the connection.
+    /// On a connection error.
     pub fn node_info(&mut self, id: Option<NodeId>) -> Result<NodeInfo, Error> {
         let mut request = self.message("node-info", None, None, Some("crmd"));
         if let Some(id) = id {
@@ -124,7 +124,7 @@ impl Controller {
     /// All nodes that the controller knows.
     ///
     /// # Errors
-    /// Of the connection.
+    /// On a connection error.
     pub fn nodes(&mut self) -> Result<Vec<ClusterNode>, Error> {
         let request = self.message("list-nodes", None, None, Some("crmd"));
         let reply = self.call(&request)?;
@@ -157,14 +157,14 @@ impl Controller {
         })
     }
 
-    /// Lets a node look anew which resources run on it; without a node, all of them.
+    /// Reprobes the resources on a node, or on all nodes.
     ///
     /// # Errors
-    /// Of the connection.
+    /// On a connection error.
     pub fn reprobe(&mut self, node: Option<&str>) -> Result<(), Error> {
         self.place.must_be_live("the running cluster would look anew at its resources")?;
         let Some(node) = node else {
-            // Each controller forgets only what its own node remembers.
+            // Each controller clears only its own node's history.
             let cib = Cib::open(&self.client, &self.place)?.query(None, 0)?;
             return online_nodes(&cib).iter().try_for_each(|node| self.reprobe(Some(node)));
         };
@@ -175,10 +175,10 @@ impl Controller {
         self.call(&request).map(|_| ())
     }
 
-    /// Deletes the history of a resource on a node; the node then looks anew.
+    /// Deletes a resource's history on a node, which triggers a probe.
     ///
     /// # Errors
-    /// Of the connection.
+    /// On a connection error.
     pub fn refresh(&mut self, node: &str, resource: &ResourceRef) -> Result<(), Error> {
         self.resource("lrm_delete", node, resource, Some(node))
     }
@@ -186,7 +186,7 @@ impl Controller {
     /// Lifts the shutdown lock that keeps a resource for a node that is away.
     ///
     /// # Errors
-    /// Of the connection.
+    /// On a connection error.
     pub fn unlock(&mut self, node: &str, resource: &ResourceRef) -> Result<(), Error> {
         self.resource("lrm_delete", node, resource, None)
     }
@@ -194,7 +194,7 @@ impl Controller {
     /// Makes a resource count as failed on a node.
     ///
     /// # Errors
-    /// Of the connection.
+    /// On a connection error.
     pub fn fail(&mut self, node: &str, resource: &ResourceRef) -> Result<(), Error> {
         self.resource("lrm_fail", node, resource, Some(node))
     }
@@ -202,7 +202,7 @@ impl Controller {
     /// Removes a node from the controller's memory.
     ///
     /// # Errors
-    /// Of the connection.
+    /// On a connection error.
     pub fn forget_node(&mut self, id: Option<&str>, name: &str) -> Result<(), Error> {
         self.place.must_be_live("the node would be removed from the running cluster")?;
         let mut request = self.message("rm_node_cache", None, None, Some("crmd"));

@@ -1,4 +1,4 @@
-//! Why a call to the manager failed.
+//! Errors of calls to Pacemaker.
 
 use base::{CibError, ExitCode};
 
@@ -27,7 +27,7 @@ pub enum Error {
     /// The environment does not say clearly which configuration is meant.
     #[error("{0}")]
     Place(String),
-    /// Who works on a copy asked for something that only the running cluster can do.
+    /// The operation needs the live cluster, but the user is working on a copy.
     #[error("{0}")]
     TrialCopy(String),
     #[error(

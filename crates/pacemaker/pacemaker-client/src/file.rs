@@ -19,7 +19,7 @@ pub struct FileCib {
     path: PathBuf,
     client: String,
     content: Document,
-    /// Whose access rules hold; nobody's when it is empty.
+    /// Whose ACLs hold; nobody's when it is empty.
     pub(crate) acts_for: String,
     /// The file is packed: it can be read, and is not changed.
     packed: bool,
@@ -27,7 +27,7 @@ pub struct FileCib {
     state: Option<State>,
 }
 
-/// What is another one as soon as somebody has written a file: the file itself, its length, and when it was changed.
+/// Changes whenever a file is written: its identity, length and modification time.
 type State = (u64, u64, i64, i64);
 
 fn state(path: &Path) -> Option<State> {
@@ -98,8 +98,8 @@ pub fn write_document(path: &Path, content: &Document) -> Result<(), Error> {
     })
 }
 
-/// Programs that hold the former file open read there what has become of it, also after further changes: the reference's
-/// `pcs` does so with its temporary files. So it gets the new text while it is aside, and then its name back.
+/// Lets programs that hold the old file open see this and later changes; upstream `pcs` relies on that for its temporary
+/// files. The old file is rewritten while moved aside, then renamed back.
 fn keep_for_holders(mut old: std::fs::File, text: &str, aside: &Path, path: &Path) -> std::io::Result<()> {
     old.set_len(0)?;
     old.write_all(text.as_bytes())?;
@@ -201,7 +201,7 @@ impl FileCib {
     }
 }
 
-/// Who changed the cluster's configuration last is told of the cluster: a file goes on saying what it said.
+/// The origin attributes describe the last change to the live cluster, so a file keeps its values.
 fn keep_origin(before: &Document, after: &mut Document) {
     let root = after.root();
     for name in ["cib-last-written", "update-origin", "update-client", "update-user"] {
@@ -214,7 +214,7 @@ fn keep_origin(before: &Document, after: &mut Document) {
     }
 }
 
-/// The user in whose name an administrator's program works, as `pcsd` asks for it: that user's access rules hold.
+/// The user on whose behalf a privileged program acts, as requested by `pcsd`. That user's ACLs apply.
 pub(crate) fn acting_user() -> String {
     std::env::var("CIB_user").unwrap_or_default()
 }

@@ -1,4 +1,4 @@
-//! What nodes remember of a resource: where, whether it failed, and making them forget.
+//! Resource operation history: where it exists, whether it has failures, and cleanup.
 
 use xml::{Document, Element};
 
@@ -28,10 +28,10 @@ pub struct FailedOperation<'a> {
 }
 
 impl History {
-    /// Deletes it, and a lock with it. A node that is there looks anew.
+    /// Deletes the history and any shutdown lock. An online node then probes again.
     ///
     /// # Errors
-    /// Of the connection.
+    /// On a connection error.
     pub fn delete(&self, controller: &mut Controller) -> Result<(), Error> {
         let ask = if self.is_away { Controller::unlock } else { Controller::refresh };
         ask(controller, &self.node, &self.resource)
@@ -45,7 +45,7 @@ impl History {
     }
 }
 
-/// Names of the nodes that take part in the cluster with their managers.
+/// Names of the cluster members on which Pacemaker is running.
 pub fn online_nodes(cib: &Document) -> Vec<String> {
     let states = cib.root_element().child("status").into_iter().flat_map(|s| s.children_named("node_state"));
     states
@@ -137,10 +137,10 @@ fn has_fail_count(state: Element<'_>, resource: &str) -> bool {
     })
 }
 
-/// Makes the node of a history forget it: fail counts and operations. The cluster then looks anew.
+/// Clears the fail counts and operations of a history. The cluster then probes again.
 ///
 /// # Errors
-/// Of the connections.
+/// On a connection error.
 pub fn forget(
     attributes: &mut Attributes,
     controller: &mut Controller,
@@ -153,7 +153,7 @@ pub fn forget(
 /// Resets the fail counts of a history's resource on its node, of one operation or of all.
 ///
 /// # Errors
-/// Of the connection.
+/// On a connection error.
 pub fn forget_counts(
     attributes: &mut Attributes,
     history: &History,
@@ -165,11 +165,11 @@ pub fn forget_counts(
     names.try_for_each(|name| attributes.forget_failures(Some(name), operation, Some(&history.node)))
 }
 
-/// Makes the node of a history forget the failures of one operation, or of all. Where it failed, the node forgets all that
-/// it knows of the resource: from a part of its history the cluster would take a wrong state for the present one.
+/// Cleans up the failures of one operation, or of all. Where it failed, the resource's whole history is deleted, because the
+/// cluster would infer a wrong state from a partial one.
 ///
 /// # Errors
-/// Of the connections.
+/// On a connection error.
 pub fn forget_failures(
     attributes: &mut Attributes,
     controller: &mut Controller,
@@ -208,7 +208,7 @@ mod tests {
         };
         assert_eq!(failed_in("start", 0), ["B"]);
         assert!(failed_in("start", 10).is_empty() && failed_in("monitor", 0).is_empty());
-        // A count without an operation that failed is no reason to look anew.
+        // A fail count without a failed operation does not require a probe.
         assert!(!all[2].has_failed(None));
         assert_eq!(online_nodes(&cib), ["n1"]);
         assert!(histories(&cib, None, Some("n2")).is_empty());

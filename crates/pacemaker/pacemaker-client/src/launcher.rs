@@ -36,7 +36,7 @@ impl Launcher {
     }
 
     /// # Errors
-    /// Of the connection.
+    /// On a connection error.
     pub fn ping(&mut self) -> Result<Ping, Error> {
         let reply = self.ask("ping")?;
         let data = reply.root_element().child("crm_xml").and_then(|d| d.children().next());
@@ -49,7 +49,7 @@ impl Launcher {
         })
     }
 
-    /// Has the manager stop what it runs and leave, and waits until it has.
+    /// Asks Pacemaker to stop its resources and exit, and waits until it has.
     ///
     /// # Errors
     /// When this user may not, or it still runs after `patience`.

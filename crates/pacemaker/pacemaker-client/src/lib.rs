@@ -1,4 +1,4 @@
-//! Clients of the manager's IPC: configuration, controller, attributes, launcher, fencer.
+//! Clients of Pacemaker's IPC: CIB, controller, attribute manager, `pacemakerd` and fencer.
 //!
 //! The same calls work with Pacemaker's own daemons (2.1 and newer): frames and XML are theirs.
 //! Read [`Place`] first: where the configuration is; then [`Cib`]. All calls block, with a time limit; there is no

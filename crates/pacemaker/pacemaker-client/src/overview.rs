@@ -12,7 +12,7 @@ use crate::fencing::{Fencer, HistoryOf};
 use crate::launcher::{Launcher, Ping};
 use crate::place::Place;
 
-/// The configuration with the state, and how the manager on this node is.
+/// The CIB with its status, and the state of the local Pacemaker.
 #[derive(Debug)]
 pub struct Overview {
     pub cib: Document,
@@ -48,8 +48,8 @@ fn ping(client: &str) -> Result<Ping, Error> {
     Launcher::open(client)?.ping()
 }
 
-/// Asks in a thread of its own. Each question takes several turns of both processes, and a person waits for the last
-/// answer: side by side they take as long as one.
+/// Runs a query in its own thread. Each query takes several round trips, so running them concurrently cuts the user's wait
+/// to that of one.
 fn ask<T: Send + 'static>(client: &str, question: fn(&str) -> T) -> Option<JoinHandle<T>> {
     let client = client.to_owned();
     std::thread::Builder::new().spawn(move || question(&client)).ok()
@@ -63,7 +63,7 @@ fn answer<T>(asked: Option<JoinHandle<T>>, client: &str, question: fn(&str) -> T
 /// Fetches everything. The fencer is asked as well: its answer is there when [`Overview::fence_history`] is called.
 ///
 /// # Errors
-/// When the manager does not answer or the file cannot be read.
+/// When Pacemaker does not answer or the file cannot be read.
 pub fn overview(client: &str, place: &Place) -> Result<Overview, Error> {
     let is_live = matches!(place, Place::Live);
     let launcher = is_live.then(|| ask(client, ping));

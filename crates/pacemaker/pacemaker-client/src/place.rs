@@ -1,5 +1,5 @@
-//! Which configuration a program works on. Every tool asks here, so that whoever works on a copy never
-//! changes the running cluster by a tool that looked elsewhere.
+//! Selects the CIB that a program works on. All tools use this module, so that none changes the live cluster while the user
+//! is working on a copy.
 
 use std::ffi::{OsStr, OsString};
 use std::path::PathBuf;
@@ -7,7 +7,7 @@ use std::path::PathBuf;
 use crate::error::Error;
 use crate::shadow;
 
-/// Names a trial copy, as `crm_shadow` makes them.
+/// Names a shadow CIB, as `crm_shadow` makes them.
 const SHADOW: &str = "CIB_shadow";
 /// Names a file.
 const FILE: &str = "CIB_file";
@@ -22,13 +22,13 @@ pub enum Place {
     Live,
     /// One in a file; `-` is standard input.
     File(PathBuf),
-    /// A trial copy, by its name.
+    /// A shadow CIB, by its name.
     Shadow(String),
 }
 
 impl Place {
-    /// The file that the user named with an option; without one, what the environment names: a trial copy
-    /// (`CIB_shadow`) before a file (`CIB_file`); without that, the running cluster.
+    /// The file that the user named with an option; without one, what the environment names: a shadow CIB (`CIB_shadow`)
+    /// before a file (`CIB_file`); without that, the running cluster.
     ///
     /// # Errors
     /// When the environment names something that cannot be used.
@@ -39,7 +39,7 @@ impl Place {
         }
     }
 
-    /// What trial copies are made of and committed to: the file of the environment, or else the running cluster.
+    /// What shadow CIBs are made of and committed to: the file of the environment, or else the running cluster.
     ///
     /// # Errors
     /// As [`Place::chosen`].
@@ -67,7 +67,7 @@ impl Place {
         }
     }
 
-    /// A trial copy, whether it exists or not.
+    /// A shadow CIB, whether it exists or not.
     ///
     /// # Errors
     /// When this cannot be the name of one.
@@ -82,7 +82,7 @@ impl Place {
         *self == Place::Live
     }
 
-    /// Name of the trial copy, if this is one.
+    /// Name of the shadow CIB, if this is one.
     pub fn shadow_name(&self) -> Option<&str> {
         match self {
             Place::Shadow(name) => Some(name),
@@ -103,7 +103,7 @@ impl Place {
     pub fn hand_on(&self, program: &mut std::process::Command) {
         program.env_remove(SHADOW);
         if !matches!(self, Place::Shadow(_)) {
-            // What is behind a trial copy stays what it is.
+            // What is behind a shadow CIB stays what it is.
             program.env_remove(FILE).env_remove(PORT);
         }
         if let Some((name, value)) = self.variable() {

@@ -9,16 +9,16 @@ use crate::cib::{Change, Cib};
 use crate::error::Error;
 use crate::file::{read_document, write_document};
 
-/// Directory of trial copies, for those who want another one.
+/// Directory of shadow CIBs, for those who want another one.
 const DIR: &str = "CIB_shadow_dir";
-/// Directory of trial copies that root and the cluster's user make.
+/// Directory of shadow CIBs that root and the cluster's user make.
 const CLUSTER_DIR: &str = "/var/lib/pacemaker/cib";
 /// The cluster's own user.
 const CLUSTER_USER: &str = "hacluster";
 /// File names start so.
 const PREFIX: &str = "shadow.";
 
-/// Names of the trial copies that there are, sorted.
+/// Names of the shadow CIBs that there are, sorted.
 pub fn names() -> Vec<String> {
     let Ok(entries) = std::fs::read_dir(dir()) else { return Vec::new() };
     let mut names: Vec<String> = entries
@@ -30,7 +30,7 @@ pub fn names() -> Vec<String> {
     names
 }
 
-/// The file of a trial copy, whether it exists or not.
+/// The file of a shadow CIB, whether it exists or not.
 pub fn file(name: &str) -> PathBuf {
     dir().join(format!("{PREFIX}{name}"))
 }
@@ -42,7 +42,7 @@ pub fn read(name: &str) -> Result<Document, Error> {
     if path.exists() { read_document(&path) } else { Err(Error::NoShadow(name.to_string())) }
 }
 
-/// Makes a trial copy with this content.
+/// Makes a shadow CIB with this content.
 ///
 /// # Errors
 /// [`Error::ShadowExists`] when there is one of this name and `replace` is false.
@@ -54,7 +54,7 @@ pub fn create(name: &str, content: &Document, replace: bool) -> Result<(), Error
     write_document(&path, content)
 }
 
-/// Removes a trial copy; tells whether there was one.
+/// Removes a shadow CIB; tells whether there was one.
 ///
 /// # Errors
 /// When its file cannot be removed.
@@ -67,7 +67,7 @@ pub fn delete(name: &str) -> Result<bool, Error> {
     }
 }
 
-/// Puts a trial copy in the place of the configuration, with `everything` of the state as well.
+/// Puts a shadow CIB in the place of the configuration, with `everything` of the state as well.
 ///
 /// # Errors
 /// When there is no such copy, or the configuration refuses it.
@@ -87,7 +87,7 @@ pub fn commit(name: &str, target: &mut Cib, everything: bool) -> Result<(), Erro
     target.change(&change).map(|_| ())
 }
 
-/// Where this user's trial copies are. (Pacemaker: `get_shadow_file`.)
+/// Where this user's shadow CIBs are. (Pacemaker: `get_shadow_file`.)
 fn dir() -> PathBuf {
     if let Some(dir) = std::env::var_os(DIR) {
         return dir.into();

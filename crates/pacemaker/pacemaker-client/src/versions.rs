@@ -8,7 +8,7 @@ pub const PCS: &str = "0.12.3";
 /// The version of crmsh whose language is understood.
 pub const CRMSH: &str = "4.4.1";
 
-/// What the tools of the manager answer to `--version`, `pacemakerd` among them.
+/// What the tools of Pacemaker answer to `--version`, `pacemakerd` among them.
 pub fn pacemaker() -> String {
     format!("Pacemaker {PACEMAKER}\nWritten afresh as Relevo")
 }

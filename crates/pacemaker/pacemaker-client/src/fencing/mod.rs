@@ -113,7 +113,7 @@ impl Fencer {
     /// Ids of the devices that can fence a target; of all devices without one.
     ///
     /// # Errors
-    /// Of the connection, or the fencer's refusal.
+    /// On a connection error, or if the fencer rejects the request.
     pub fn devices(&mut self, target: Option<&str>, timeout_s: u32) -> Result<Vec<String>, Error> {
         let mut data = message("st_device_id", &[("st_device_action", "off")]);
         if let Some(target) = target {
@@ -128,7 +128,7 @@ impl Fencer {
     /// Lets a device do an action that fences nobody (`monitor`, `list`); returns what it printed.
     ///
     /// # Errors
-    /// Of the connection, or the device's.
+    /// On a connection or device error.
     pub fn execute(&mut self, device: &str, action: &str, timeout_s: u32) -> Result<String, Error> {
         let data = message("st_device_id", &[("st_device_id", device), ("st_device_action", action)]);
         let reply = self.call("st_execute", Some(&data), 0, timeout_s)?;
@@ -138,7 +138,7 @@ impl Fencer {
     /// Makes a device known until the fencer ends.
     ///
     /// # Errors
-    /// Of the connection, or the fencer's refusal.
+    /// On a connection error, or if the fencer rejects the request.
     pub fn register_device(
         &mut self,
         id: &str,
@@ -155,7 +155,7 @@ impl Fencer {
     }
 
     /// # Errors
-    /// Of the connection, or the fencer's refusal.
+    /// On a connection error, or if the fencer rejects the request.
     pub fn remove_device(&mut self, id: &str) -> Result<(), Error> {
         let data = message("st_device_id", &[("id", id)]);
         self.call("st_device_remove", Some(&data), 0, 0).map(|_| ())
@@ -164,7 +164,7 @@ impl Fencer {
     /// Makes a level known until the fencer ends; its devices are added to those that it has.
     ///
     /// # Errors
-    /// Of the connection, or the fencer's refusal.
+    /// On a connection error, or if the fencer rejects the request.
     pub fn register_level(
         &mut self,
         target: &LevelTarget,
@@ -182,17 +182,17 @@ impl Fencer {
     }
 
     /// # Errors
-    /// Of the connection, or the fencer's refusal.
+    /// On a connection error, or if the fencer rejects the request.
     pub fn remove_level(&mut self, target: &LevelTarget, index: i32) -> Result<(), Error> {
         let mut data = message("fencing-level", &[("index", &index.to_string())]);
         target.write(&mut data);
         self.call("st_level_remove", Some(&data), 0, 0).map(|_| ())
     }
 
-    /// Tells the cluster that a node is safely down: somebody has looked.
+    /// Confirms manually that a node is safely down.
     ///
     /// # Errors
-    /// Of the connection, or the fencer's refusal.
+    /// On a connection error, or if the fencer rejects the request.
     pub fn confirm(&mut self, target: &str) -> Result<(), Error> {
         let order = FenceOrder { target, action: "off", timeout_s: 0, tolerance_s: 0, delay_s: 0 };
         match self.call("st_fence", Some(&order.message()), bits::MANUAL, 0) {
@@ -205,7 +205,7 @@ impl Fencer {
     /// What was and is being fenced: a document with an element for each fencing.
     ///
     /// # Errors
-    /// Of the connection, or the fencer's refusal.
+    /// On a connection error, or if the fencer rejects the request.
     pub fn history(&mut self, of: HistoryOf<'_>, timeout_s: u32) -> Result<Document, Error> {
         let flag = |on: bool, bit: u32| if on { bit } else { 0 };
         let options = flag(of.is_node_id, bits::NODE_ID) | flag(of.broadcast, bits::BROADCAST);
@@ -214,10 +214,10 @@ impl Fencer {
         Ok(found.map_or_else(|| Document::new("st_history"), |found| found.document().extract(found.id())))
     }
 
-    /// Lets the cluster forget what was fenced.
+    /// Clears the fencing history.
     ///
     /// # Errors
-    /// Of the connection, or the fencer's refusal.
+    /// On a connection error, or if the fencer rejects the request.
     pub fn forget_history(&mut self, of: HistoryOf<'_>, timeout_s: u32) -> Result<(), Error> {
         let options = bits::CLEANUP | if of.broadcast { bits::BROADCAST } else { 0 };
         self.call("st_fence_history", history_target(of).as_ref(), options, timeout_s).map(|_| ())
