@@ -31,7 +31,7 @@ pub fn host_map(text: &str) -> (BTreeMap<String, String>, Vec<BadMapping>) {
     (pairs.into_iter().map(|(node, plug)| (node.to_ascii_lowercase(), plug)).collect(), bad)
 }
 
-/// The nodes and ports of a `pcmk_host_map` as they are written: `node:port;node:plug`. A port may have any mark in it
+/// The nodes and ports of a `pcmk_host_map` as they are written: `node:port;node:port`. A port may have any mark in it
 /// behind a `\`.
 pub fn host_pairs(text: &str) -> (Vec<(String, String)>, Vec<BadMapping>) {
     let (mut pairs, mut bad) = (Vec::new(), Vec::new());

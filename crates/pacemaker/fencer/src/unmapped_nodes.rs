@@ -53,7 +53,7 @@ pub struct Unlisted {
     pub plug: Option<String>,
 }
 
-/// `no port for n1, n2 (7) among 1, 2, 3`.
+/// `no plug for n1, n2 (7) among 1, 2, 3`.
 pub(crate) fn text(nodes: &[Unlisted], plugs: &[String]) -> String {
     let plugs = plugs_text(plugs).map_or(String::new(), |plugs| format!("{MIDDLE}{plugs}"));
     let of = |Unlisted { node, plug }: &Unlisted| match plug {
