@@ -1,5 +1,5 @@
-//! `relevo complete PROGRAM WORD…`: what the last word may become, for the completion of shells. One line for each: the
-//! word and, behind a tab, what it means. The words are those of the programs' own tables and usage texts.
+//! `relevo complete PROGRAM WORD…`: shell completions for the last argument. Each line holds a candidate, a tab and its
+//! description. Candidates come from the programs' own command tables and usage texts.
 
 use std::collections::BTreeMap;
 use std::ffi::OsString;
@@ -8,10 +8,10 @@ use std::process::{Command, Stdio};
 use pacemaker_client::{Cib, Place};
 use pcs::router::TOPICS;
 
-/// Most of a description: a line of a terminal.
+/// Maximum length of a description: one terminal line.
 const ABOUT_LENGTH: usize = 70;
 
-/// Words with what they mean.
+/// Candidates with their descriptions.
 type Words = BTreeMap<String, String>;
 
 pub fn main(args: Vec<OsString>) -> i32 {
@@ -127,7 +127,7 @@ fn usage(program: &str) -> String {
     said(&[program, if program.starts_with("corosync") { "-h" } else { "--help" }])
 }
 
-/// What this program prints when it is called with these words.
+/// This program's output for these arguments.
 fn said(words: &[&str]) -> String {
     let mut command = Command::new(sys::child::own_program());
     command.args(words).stdin(Stdio::null());
@@ -135,8 +135,7 @@ fn said(words: &[&str]) -> String {
     String::from_utf8_lossy(&output.unwrap_or_default()).into_owned()
 }
 
-/// The options that a usage text lists: each on a line of its own, what it means behind a gap, or only in the
-/// lines that show how the program is called.
+/// The options in a usage text: either one per line with a description after a gap, or only in the synopsis.
 fn options(program: &str, usage: &str) -> Words {
     let mut words = Words::new();
     for line in usage.lines().map(str::trim_start).filter(|line| line.starts_with('-')) {

@@ -1,5 +1,5 @@
-//! The names of Pacemaker's further daemons, `/usr/lib/pacemaker/pacemaker-*`. Here `pacemakerd` does their work; other
-//! programs call them for the options of the cluster: `pacemaker-controld metadata`. (Debian's pcs and crmsh do.)
+//! Entry points for Pacemaker's subdaemons, `/usr/lib/pacemaker/pacemaker-*`. In Relevo `pacemakerd` does their work, but
+//! other programs (Debian's pcs and crmsh) run them to list the cluster options: `pacemaker-controld metadata`.
 
 use std::ffi::OsString;
 
@@ -104,7 +104,7 @@ pub fn execd(args: Vec<OsString>) -> i32 {
 }
 
 fn run(name: &str, what: &str, options: &[Described], args: &[OsString]) -> i32 {
-    // Who pipes this to `head` wants no complaint about it.
+    // Ignore a closed pipe, as with `| head`.
     sys::signal::default_sigpipe();
     let words: Vec<&str> = args.iter().filter_map(|word| word.to_str()).collect();
     match words.as_slice() {
@@ -133,7 +133,7 @@ fn usage(name: &str) -> String {
     )
 }
 
-/// The options as an agent describes its own.
+/// The options in the format of agent metadata.
 fn metadata(name: &str, what: &str, options: &[Described]) -> String {
     let mut text = format!(
         "<?xml version=\"1.0\"?>\n<resource-agent name=\"{name}\" version=\"{}\">\n  <version>1.1</version>\n  \

@@ -1,4 +1,4 @@
-//! One program, many names: the name it is called by (or else the first word) picks the entry point.
+//! A multi-call binary: the program name, or else the first argument, selects the entry point.
 
 mod complete;
 mod daemons;
@@ -9,7 +9,7 @@ use std::ffi::OsString;
 use std::path::Path;
 use std::process::ExitCode;
 
-/// An entry point: the words after the name, to an exit status.
+/// An entry point: takes the arguments and returns an exit status.
 type Entry = fn(Vec<OsString>) -> i32;
 
 /// Exit status of a wrong command line (EX_USAGE).
@@ -31,7 +31,7 @@ const DAEMONS: &[(&str, Entry)] = &[
     ("pcsd", pcsd::main),
 ];
 
-/// Words of `relevo` only: on a host these names belong to others.
+/// Available only as subcommands of `relevo`, since other packages own these program names.
 const WORDS: &[(&str, Entry)] = &[
     ("lab", lab::main),
     ("systemctl", lab::systemctl_main),
@@ -48,7 +48,7 @@ const WORDS: &[(&str, Entry)] = &[
     ("doctor", doctor::main),
 ];
 
-/// Those of them that people type, with what they are for.
+/// The user-facing ones, with their descriptions.
 const COMMANDS: &[(&str, &str)] = &[
     ("status", "The state of the cluster"),
     ("events", "What happened, in plain words"),
@@ -60,7 +60,7 @@ const COMMANDS: &[(&str, &str)] = &[
     ("replay", "What a manager has recorded"),
 ];
 
-/// Agents are words too: as programs they stand in the directories of agents.
+/// Agents are subcommands too; as programs they are installed in the agent directories.
 const AGENTS: &[(&str, Entry)] = agents::ENTRIES;
 
 fn main() -> ExitCode {
@@ -140,8 +140,8 @@ fn names() -> impl Iterator<Item = &'static str> {
     commands().map(|(name, _)| name)
 }
 
-/// What only prints ends without a word when nobody reads it, as in `… | head`. The engine itself takes that back when it
-/// starts; whoever speaks with others over pipes must hear of a closed one instead.
+/// Commands that only print exit silently on a closed pipe, as in `… | head`. Corosync reverts this at startup; programs
+/// that communicate over pipes must get an error instead.
 fn end_with_the_reader(name: &str, rest: &[OsString]) {
     let first = rest.first().and_then(|word| word.to_str()).unwrap_or_default();
     let only_prints = matches!(name, "doctor" | "capabilities")

@@ -30,7 +30,7 @@ const TOOL: Tool = Tool {
 
 /// A resource may take long to stop.
 const PATIENCE: Duration = Duration::from_secs(30 * 60);
-/// Has the same effect as `--standby`, and comes before what the files of settings say.
+/// Equivalent to `--standby`; overrides the settings files.
 const START_STATE: &str = "PCMK_node_start_state";
 
 pub fn main(words: Vec<OsString>) -> i32 {

@@ -1,6 +1,6 @@
-//! Our agents beside the packaged ones of the same names: the same parameters and actions, each in a network namespace of
-//! its own, must end with the same statuses and leave the same addresses and files. Ours may refuse parameters, saying so
-//! at the start; then the manager uses the packaged agent.
+//! Compares Relevo's agents with the packaged agents of the same names. In separate network namespaces, the same parameters
+//! and actions must give the same statuses, addresses and files. Relevo's may decline parameters at start, in which case
+//! Pacemaker uses the packaged agent.
 
 #![allow(clippy::unwrap_used, reason = "a test says what it expects by panicking")]
 
@@ -19,7 +19,7 @@ const HOST: &str = "
     ip addr add fd00::11/64 dev eth0 nodad
 ";
 
-/// Carries out the actions (`name:interval`) and tells after each what there is.
+/// Runs the actions (`name:interval`) and prints the state after each.
 const STEPS: &str = "
     seen() {
         ip -o addr show | sed 's/^[0-9]*: //; s/ *\\\\ */ /g' | grep -v ' fe80:' | sort
@@ -34,7 +34,7 @@ const STEPS: &str = "
     done
 ";
 
-/// What happened, and whether our agent has left the matter to the packaged one.
+/// The results, and whether our agent deferred to the packaged one.
 struct Seen {
     story: String,
     is_refused: bool,
@@ -191,7 +191,7 @@ fn addresses_that_are_not_taken() {
         ADDRESS.compare(true, "", &[ip, more]);
     }
     ADDRESS.compare(true, "", &[("ip", "fd00::100"), ("lvs_ipv6_addrlabel", "true")]);
-    // What is wrong is wrong for both, when it is started and when it is checked. A stop of ours never fails for it.
+    // Both agents reject the same invalid input, on start and on check. Ours never fails a stop because of it.
     let start = Agents { steps: "start:0 validate-all:0", ..ADDRESS };
     for wrong in [
         &[("ip", "999.1.1.1")][..],

@@ -1,7 +1,6 @@
-//! The whole program in a lab of hosts: the tutorial as it is typed, then faults, then wrong input.
+//! End-to-end tests in a lab: basic cluster setup, then faults, then invalid input.
 //!
-//! Each test has a lab of its own. Where namespaces cannot be made the tests say that they were left
-//! out.
+//! Each test has its own lab, and is skipped if namespaces cannot be created.
 
 #![allow(clippy::unwrap_used, reason = "a test says what it expects by panicking")]
 
@@ -17,7 +16,7 @@ use common::{Cluster, PROGRAM, VIP, cluster, directory, turn};
 
 const REFERENCE_ENGINE: &str = "/usr/sbin/corosync";
 
-/// The steps of the tutorial, with these options; they pass, or what is missing is said.
+/// Runs the basic setup steps with these options; they pass, or the missing prerequisite is reported.
 fn tour(name: &str, options: &[&str]) {
     if !test_support::has_namespaces() {
         return;
@@ -39,7 +38,7 @@ fn the_tutorial_as_it_is_typed() {
     tour("tour", &[]);
 }
 
-/// Our managers and tools on Debian's corosync.
+/// Relevo's Pacemaker and tools on Debian's corosync.
 #[test]
 fn the_tutorial_on_the_references_engine() {
     if !Path::new(REFERENCE_ENGINE).exists() {
@@ -68,7 +67,7 @@ fn nodes_that_are_cut_off_killed_frozen_or_disturbed() {
     c.all_online();
     c.until("one node has the address", |c| c.holders().len() == 1);
 
-    // A pause that is shorter than the time-out accuses nobody.
+    // A pause shorter than the timeout causes no membership change.
     std::thread::sleep(Duration::from_secs(1));
     let (active, other) = c.active_and_other();
     let ring = c.ring(&other);
@@ -110,8 +109,8 @@ fn nodes_that_are_cut_off_killed_frozen_or_disturbed() {
     c.until("the address is back", |c| c.holders().len() == 1);
 }
 
-/// Another CIB than that of the cluster takes its place: that of a node that comes back with a newer one, then an old
-/// one that an administrator puts there. Its status section knows nothing of what runs; nothing moves all the same.
+/// The cluster's CIB is replaced, first by a returning node's newer one, then by an old one from an administrator. Its
+/// status section lacks the running resources, yet nothing moves.
 #[test]
 fn a_replaced_cib_moves_nothing() {
     const CIB: &str = "/var/lib/pacemaker/cib/cib.xml";
@@ -202,8 +201,8 @@ fn daemons_that_crash_leave_the_address_where_it_is() {
     let (active, _) = c.active_and_other();
     let watch = c.lab.watch(&WatchOptions { seconds: 60, ..WatchOptions::default() }).unwrap();
     std::thread::sleep(Duration::from_millis(300));
-    // The supervisor starts it anew. A restart by hand could meet the new one, and a manager that is told
-    // to stop moves its resources away.
+    // The supervisor restarts it. A manual restart could hit the new process, and Pacemaker moves its resources away when
+    // asked to stop.
     let old = c.ok(&active, "pidof pacemakerd");
     c.ok(&active, "kill -9 $(pidof pacemakerd)");
     c.until("the manager is started anew", |c| {
@@ -227,7 +226,7 @@ fn daemons_that_crash_leave_the_address_where_it_is() {
     println!("deleted address: away for {} µs", report.longest_gap_us());
     assert!(report.longest_gap_us() < 1_000_000, "{report:?}");
 
-    // The engine restarted under load takes the manager with it, and both come back.
+    // Restarting Corosync under load also restarts Pacemaker, and both recover.
     std::thread::scope(|scope| {
         scope.spawn(|| {
             c.run(
@@ -308,19 +307,19 @@ fn wrong_input_is_refused_and_changes_nothing() {
 fn the_engine_ends_by_agreement_and_refuses_other_configurations() {
     let Some(c) = cluster("rules", 2) else { return };
     let ring = c.ring("nodo1");
-    // A manager that runs says no, as the reference's does.
+    // A running Pacemaker vetoes the shutdown, as upstream does.
     let (status, text) = c.run("nodo2", "corosync-cfgtool -H");
     assert!(
         status != 0 && text.contains("error = 10") && text.contains("pcs cluster stop"),
         "{status} {text}"
     );
     assert_eq!(c.ring("nodo1"), ring, "a refused shutdown changed the ring");
-    // Without it nobody objects.
+    // Without Pacemaker there is no veto.
     c.ok("nodo2", "systemctl stop pacemaker");
     c.ok("nodo2", "corosync-cfgtool -H");
     c.until("the engine ends", |c| c.run("nodo2", "systemctl is-active corosync").1.contains("inactive"));
 
-    // Who comes with another version of the configuration leaves, and says why.
+    // A node that joins with another configuration version leaves and logs why.
     c.ok(
         "nodo1",
         r#"sed -i 's/^    version: 2/    version: 2\n    config_version: 5/' /etc/corosync/corosync.conf"#,
@@ -332,7 +331,7 @@ fn the_engine_ends_by_agreement_and_refuses_other_configurations() {
     c.ok("nodo1", "corosync-cfgtool -R");
     assert!(c.ok("nodo1", "corosync-cmapctl -g totem.config_version").contains("= 5"));
     assert!(c.ok("nodo1", "corosync-cmapctl -g runtime.config.totem.token").contains("= 4321"));
-    // What needs a restart stays as it is, and says so.
+    // Settings that need a restart stay unchanged, and this is reported.
     c.ok(
         "nodo1",
         "sed -i 's/transport: udp$/transport: udpu/' /etc/corosync/corosync.conf; corosync-cfgtool -R",
@@ -342,7 +341,7 @@ fn the_engine_ends_by_agreement_and_refuses_other_configurations() {
         "nodo1",
         "grep \"'totem.transport' in corosync.conf cannot be changed\" /var/log/corosync/corosync.log",
     );
-    // A file with a mistake changes nothing.
+    // An invalid file changes nothing.
     c.ok("nodo1", "cp /etc/corosync/corosync.conf /root/good; sed -i 's/token: 4321/tokn: 1/' /etc/corosync/corosync.conf");
     let (status, _) = c.run("nodo1", "corosync-cfgtool -R");
     assert_ne!(status, 0, "a file with a mistake was taken");
@@ -360,7 +359,7 @@ fn the_engine_ends_by_agreement_and_refuses_other_configurations() {
     });
     assert!(c.ok("nodo1", "systemctl is-active corosync").contains("active"));
 
-    // A node that another one orders to end, ends.
+    // A node exits when another node orders it to.
     c.ok("nodo2", "sed -i 's/config_version: 3/config_version: 5/' /etc/corosync/corosync.conf");
     c.ok("nodo2", "systemctl start corosync");
     c.until("both are in the ring", |c| {

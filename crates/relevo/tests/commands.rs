@@ -1,8 +1,8 @@
-//! Commands without a cluster: what the manager's tools print for a configuration in a file, against
-//! the transcripts of Pacemaker's own suite of command lines.
+//! Runs Pacemaker's tools on CIB files, without a cluster, and compares the output with upstream's CLI regression
+//! transcripts.
 //!
-//! `commands/` has the command line of each named case (a fact of the reference's `cts-cli`); what
-//! must be printed comes from the shared transcripts, never from our own output.
+//! `commands/` has the command line of each named case (from upstream's `cts-cli`). Expected output comes from the shared
+//! transcripts, never from Relevo's own output.
 
 #![allow(clippy::unwrap_used, reason = "a test says what it expects by panicking")]
 
@@ -92,7 +92,7 @@ fn run(case: &Case, format: Format, group: &Group, suite: &Path) -> (String, i32
         cases::Input::File(name) => std::fs::read_to_string(suite.join(name)).unwrap(),
         cases::Input::Text(text) => text(),
     });
-    // A program that does not read its input has its reasons.
+    // The program may legitimately not read its input.
     let _ = child.stdin.take().unwrap().write_all(input.unwrap_or_default().as_bytes());
     let output = child.wait_with_output().unwrap();
     let text = [output.stdout, output.stderr].concat();

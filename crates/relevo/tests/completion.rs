@@ -44,7 +44,7 @@ impl Desk {
         Desk(folder)
     }
 
-    /// What a shell says to a script; `None`, aloud, where it is not installed.
+    /// A shell's output for a script; `None`, with a skip notice, if it is not installed.
     fn ask(&self, shell: &str, script: &str) -> Option<String> {
         let path = format!("{}:{}", self.0.display(), std::env::var("PATH").unwrap_or_default());
         let mut command = Command::new("timeout");
@@ -96,7 +96,7 @@ fn fish() {
 fn zsh() {
     let desk = Desk::new("zsh");
     for (line, word) in TYPED {
-        // Completion works at a terminal only. The line is completed, then printed instead of carried out.
+        // Completion works at a terminal only. The line is completed, then printed instead of run.
         let script = format!(
             "zmodload zsh/zpty; zpty w zsh -f -i; \
              zpty -w w 'PS1=; fpath=({} $fpath); autoload -Uz compinit; compinit -u -D; print REA''DY'; \

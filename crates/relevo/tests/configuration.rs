@@ -1,4 +1,4 @@
-//! What happens to changes of the configuration: many at once, power cuts, splits, other managers, other versions.
+//! Configuration changes under concurrency, power loss, partitions, upstream Pacemaker and other versions.
 
 #![allow(clippy::unwrap_used, reason = "a test says what it expects by panicking")]
 
@@ -50,7 +50,7 @@ fn a_hundred_changes_at_once_are_made_and_survive_a_power_cut() {
         }
     });
     assert_eq!(c.count("nodo2", "\"probe\""), 120);
-    // Nobody gets to write anything after the answer.
+    // No node can write anything after the reply.
     c.ok("nodo1", "crm_attribute --name last --update probe && kill -9 $(pidof pacemakerd)");
     for node in c.names() {
         c.lab.kill(&node).unwrap();
@@ -78,7 +78,7 @@ fn the_side_with_quorum_goes_on_and_the_other_ones_changes_are_kept() {
             && c.run("nodo1", "crm_mon -1").1.contains("OFFLINE: [ nodo3.example.com ]")
     });
     c.ok("nodo1", "crm_attribute --name majority --update 1");
-    // Both sides answer the same trouble with the same option.
+    // Both partitions react to the same problem by setting the same option.
     c.ok("nodo1", "pcs property set batch-limit=7");
     c.ok("nodo3", "pcs property set batch-limit=9");
     for n in 0..10 {
@@ -146,7 +146,7 @@ fn a_real_pacemaker_gets_every_change() {
     assert_eq!(c.run("nodo2", "cibadmin -Q -o resources").1.matches("<primitive").count(), 11);
     assert!(c.run("nodo1", "grep 'differs from that of' /var/log/pacemaker/pacemaker.log").1.is_empty());
 
-    // A change that only one of them makes is found and taken back.
+    // A change made on only one node is detected and reverted.
     c.ok("nodo2", "/run/relevo/machine-sbin/cibadmin --local --delete --xpath '//nvpair[@name=\"ours-3\"]'");
     assert_eq!(c.count("nodo2", "name=\"ours"), 9);
     c.until("the copies are equal again", |c| c.are_equal());

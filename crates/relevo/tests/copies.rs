@@ -1,4 +1,4 @@
-//! The command lines on configurations in files: trial copies, files in every form, what is typed wrong.
+//! Commands on CIB files: shadow CIBs, all file formats, and invalid input.
 
 #![allow(clippy::unwrap_used, reason = "a test says what it expects by panicking")]
 
@@ -12,7 +12,7 @@ const CIB: &str = "<cib validate-with=\"pacemaker-3.9\" epoch=\"1\" num_updates=
     <configuration><crm_config/><nodes><node id=\"1\" uname=\"n1\"/><node id=\"2\" uname=\"n2\"/></nodes>\
     <resources/><constraints/></configuration><status/></cib>";
 
-/// A directory with a configuration, `cib.xml`, and the trial copies of it.
+/// A directory with a configuration, `cib.xml`, and the shadow CIBs of it.
 struct Desk(PathBuf);
 
 impl Drop for Desk {
@@ -39,7 +39,7 @@ impl Desk {
         std::fs::read_to_string(self.0.join(file)).unwrap()
     }
 
-    /// Runs a command; `shadow` names the trial copy that it is to work on.
+    /// Runs a command; `shadow` names the shadow CIB that it is to work on.
     fn run(&self, shadow: Option<&str>, words: &[&str], input: &str) -> Answer {
         let mut command = Command::new(PROGRAM);
         command
@@ -56,7 +56,7 @@ impl Desk {
             command.env("CIB_shadow", name);
         }
         let mut child = command.spawn().unwrap();
-        // A program that does not read its input has its reasons.
+        // The program may legitimately not read its input.
         let _ = child.stdin.take().unwrap().write_all(input.as_bytes());
         let output = child.wait_with_output().unwrap();
         let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
@@ -330,7 +330,7 @@ fn agents_are_run_past_the_cluster() {
     assert!(secret.status != 0 && secret.out.contains("CIB_file="), "{}", secret.out);
 }
 
-/// What administrators of crmsh type, and what is not there: never a silent success.
+/// Common crmsh commands; unsupported ones never succeed silently.
 #[test]
 fn the_shell_has_the_words_of_administrators() {
     let desk = Desk::new("words");
@@ -389,7 +389,7 @@ fn the_shell_has_the_words_of_administrators() {
     assert!(done.status.success() && desk.text("cib.xml").contains("interval=\"20s\""), "{done:?}");
 }
 
-/// An option changes something, or its user is told.
+/// An option either has an effect or is reported to the user.
 #[test]
 fn no_option_is_taken_in_silence() {
     let desk = Desk::new("silence");
@@ -441,7 +441,7 @@ fn an_old_configuration_takes_new_objects() {
         let saved = desk.text("cib.xml");
         assert!(answer.status == 0 && saved.contains(object), "{line}: {}{}{saved}", answer.out, answer.err);
         assert!(saved.contains("validate-with=\"pacemaker-3.9\""), "{saved}");
-        // Who writes XML himself is told.
+        // Hand-written XML gets an error instead.
         std::fs::write(desk.0.join("cib.xml"), &cib).unwrap();
         let tags = desk.run(None, &["cibadmin", "-C", "-o", "configuration", "-X", "<tags/>"], "");
         assert_eq!(tags.status, if schema == "pacemaker-1.2" { 78 } else { 0 });

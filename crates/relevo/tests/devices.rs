@@ -1,5 +1,5 @@
-//! What stands beside a cluster and votes, fences or decides between clusters: quorum devices, SBD, booth. The daemons are
-//! Debian's; SBD's is a mock, as the real one resets the whole machine. And commands of pcs that need such a running pair.
+//! Quorum devices, SBD and booth, and the pcs commands that need a running two-node cluster. The daemons are Debian's,
+//! except that SBD is mocked because the real one resets the whole machine.
 
 #![allow(clippy::unwrap_used, reason = "a test says what it expects by panicking")]
 
@@ -81,7 +81,7 @@ fn a_third_host_votes_for_a_pair() {
 
     let text = c.ok("nodo3", "pcs qdevice setup model net --enable --start");
     assert!(text.contains("Quorum device 'net' initialized\nquorum device enabled\n"), "{text}");
-    // A member that fails halfway, one that is away, and certificates that are none: the cluster goes on without the device.
+    // A member that fails halfway, an offline member, and invalid certificates: the cluster continues without the device.
     let broken = "/run/relevo/bin/corosync-qdevice-net-certutil";
     c.ok(
         "nodo2",
@@ -229,7 +229,7 @@ fn sbd_is_set_up_on_all_nodes() {
     refused("pcs stonith delete last", "no enabled means to fence nodes");
     c.ok("nodo2", "systemctl start sbd");
     c.ok("nodo1", "pcs stonith delete last");
-    // Who joins gets it too, and who leaves is rid of it.
+    // It is set up on nodes that join and removed from nodes that leave.
     refused("pcs cluster node add nodo3", "nodo3: Required cluster services not installed: 'sbd'");
     c.ok("nodo3", SBD);
     c.ok("nodo1", "cp /etc/default/sbd /run/kept && rm /etc/default/sbd");
@@ -292,7 +292,7 @@ fn booth_is_served_and_asked() {
         "{text}"
     );
 
-    // The host that decides is in no cluster.
+    // The arbitrator is not part of any cluster.
     let (status, text) = c.run("nodo3", "pcs booth pull nodo1");
     assert!(status == 1 && text.contains("try running 'pcs host auth nodo1'"), "{text}");
     c.ok("nodo3", &format!("pcs host auth nodo1 addr=172.31.0.11 -u hacluster -p {PASSWORD}"));

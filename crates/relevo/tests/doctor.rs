@@ -1,4 +1,4 @@
-//! `relevo doctor`: what the nodes of a cluster lack, asked on one of them.
+//! `relevo doctor`, run on one node, reports the problems of all nodes.
 
 mod common;
 
@@ -30,7 +30,7 @@ fn one_node_tells_what_the_others_lack() {
     c.lab.heal("nodo2").unwrap();
 }
 
-/// An interface as systemd-networkd manages it, for the host where the floating address is.
+/// An interface as systemd-networkd manages it, for the host where the virtual IP is.
 const NETWORKD: &str = "index=$(ip -o -4 addr show to 172.31.0.100 | cut -d: -f1); \
     mkdir -p /run/systemd/units /run/systemd/netif/links /run/systemd/network; \
     ln -s x /run/systemd/units/invocation:systemd-networkd.service; \

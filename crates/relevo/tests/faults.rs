@@ -1,4 +1,4 @@
-//! Engines that end while the resources of their nodes go on: nothing runs twice.
+//! Corosync dies while its node's resources keep running: no resource is ever active twice.
 
 #![allow(clippy::unwrap_used, reason = "a test says what it expects by panicking")]
 
@@ -6,7 +6,7 @@ mod common;
 
 use common::{Cluster, cluster};
 
-/// Notes the time every few ms for as long as the floating address is up.
+/// Notes the time every few ms for as long as the virtual IP is up.
 const NOTE_TIMES: &str = "(while :; do ip -4 -o addr | grep -q 172.31.0.100/ && date +%s%N; sleep 0.005; done) \
      > /run/times 2> /run/errors < /dev/null & echo $! > /run/noter";
 

@@ -1,5 +1,5 @@
-//! Faults on clusters of 2, 3 and 5 nodes with fencing on. Each fault hits the node that has the floating address. The address
-//! is never up twice, only nodes that were hit are fenced, no change is lost, and the cluster becomes whole without help.
+//! Faults on clusters of 2, 3 and 5 nodes with fencing on. Each fault hits the node that has the virtual IP. The address is
+//! never up twice, only nodes that were hit are fenced, no change is lost, and the cluster becomes whole without help.
 
 #![allow(clippy::unwrap_used, reason = "a test says what it expects by panicking")]
 
@@ -12,7 +12,7 @@ use std::time::Duration;
 use common::{Cluster, cluster_over};
 use lab::Lab;
 
-/// Time between two looks at the addresses of all hosts.
+/// Polling interval for the addresses of all hosts.
 const LOOK_INTERVAL: Duration = Duration::from_millis(20);
 
 /// Whether a fault ends with the fencing of the nodes that it has hit.
@@ -91,7 +91,7 @@ fn split(c: &Cluster, node: &str) -> Vec<String> {
     small
 }
 
-/// Those who have to fence and to take over can write neither their configuration nor their decisions.
+/// The surviving nodes can write neither their CIB nor their scheduler inputs.
 fn full_disks(c: &Cluster, node: &str) -> Vec<String> {
     const FILL: &str = "cd /var/lib; mkdir /run/full && mount -t tmpfs -o size=16m none /run/full && \
         cp -a pacemaker/. /run/full && mount --bind /run/full pacemaker && ! cat /dev/zero >/run/full/filler";
@@ -163,7 +163,7 @@ fn holders_during(c: &Cluster, work: impl FnOnce()) -> BTreeSet<Vec<String>> {
     watcher.join().unwrap()
 }
 
-/// The nodes whose plugs were pulled, in that order.
+/// The nodes that were powered off, in order.
 fn fenced(c: &Cluster) -> Vec<String> {
     let text = c.lab.strips().unwrap();
     let pulls = text.lines().filter(|line| line.contains(" for "));

@@ -1,4 +1,5 @@
-//! Power cuts with fencing on: what ran on a lost node starts elsewhere only after a fence agent has said that it is off.
+//! Power loss with fencing enabled: a failed node's resources start elsewhere only after a fence agent confirms that it is
+//! off.
 
 #![allow(clippy::unwrap_used, reason = "a test says what it expects by panicking")]
 
@@ -10,7 +11,7 @@ fn log(c: &Cluster, node: &str) -> String {
     c.run(node, "cat /var/log/pacemaker/pacemaker.log").1
 }
 
-/// A cluster of two whose plugs can be pulled.
+/// A two-node cluster with power fencing.
 fn fenced_cluster(name: &str) -> Option<Cluster> {
     let c = cluster(name, 2)?;
     let map = "nodo1.example.com:nodo1;nodo2.example.com:nodo2";
@@ -33,7 +34,7 @@ fn a_lost_nodes_address_moves_only_once_the_node_is_off() {
     assert!(!c.has_address(&other), "started without a confirmation\n{}", c.state());
     let text = log(&c, &other);
     assert!(text.contains(&format!("stonith_admin --confirm {active}.example.com")), "{text}");
-    // People see it where they look.
+    // The status output shows the failure.
     for tool in ["pcs status", "crm_mon -1"] {
         let text = c.ok(&other, tool);
         for part in
@@ -52,7 +53,7 @@ fn a_lost_nodes_address_moves_only_once_the_node_is_off() {
     let history = c.ok(&other, "stonith_admin --history '*' --verbose");
     assert!(history.contains(&format!("{active}.example.com")), "{history}");
 
-    // The node comes back, and hears what was done to it.
+    // The node rejoins and receives the history of its fencing.
     c.all_online();
     let sees = |c: &Cluster| {
         c.run(&active, "stonith_admin --history '*'").1.contains(&format!("{active}.example.com"))
@@ -71,8 +72,8 @@ fn a_lost_nodes_address_moves_only_once_the_node_is_off() {
     assert!(standby.contains(&moves), "{standby}");
     assert_eq!(c.holders(), std::slice::from_ref(&other));
 
-    // A device that lies: the node that was not switched off gives up what it runs, and leaves the ring, or the others
-    // would wait for it.
+    // A device reports false success: the surviving target stops its resources and leaves the ring, since the others would
+    // otherwise wait for it.
     c.lab.strip("strip-a", "lies").unwrap();
     c.ok(&active, &format!("pcs stonith fence {other}.example.com"));
     c.until("the address is here", |c| c.holders() == [active.clone()]);
@@ -119,7 +120,7 @@ fn a_lost_node_counts_as_off_only_if_its_watchdog_is_fast_enough() {
     assert!(logs(&c).contains("Self-fencing by nodo3.example.com assumed complete"));
 }
 
-/// Every node that starts is pending for a moment: its engine is there before its manager.
+/// Every starting node is briefly pending, because Corosync starts before Pacemaker.
 #[test]
 fn a_pending_node_is_fenced_only_after_its_time() {
     let Some(c) = fenced_cluster("fencing-pending") else { return };
@@ -132,7 +133,7 @@ fn a_pending_node_is_fenced_only_after_its_time() {
     c.until("it is fenced", is_fenced);
 }
 
-/// Debian's client, which speaks the reference's formats, on both kinds of fencer.
+/// Debian's client, which uses upstream's formats, against both fencers.
 const CLIENT: &str = "/run/relevo/machine-sbin/stonith_admin";
 /// The same program as the machine sees it.
 const INSTALLED_CLIENT: &str = "/usr/sbin/stonith_admin";
@@ -162,7 +163,7 @@ fn the_references_client_fences_confirms_and_registers() {
     c.ok(&left, &format!("{CLIENT} --confirm {lost}.example.com"));
     c.until("the node that is left takes over", |c| c.has_address(&left));
 
-    // Without the manager: devices come from the client alone.
+    // Without the rest of Pacemaker, devices are registered only by the client.
     c.lab.strip("strip-a", "works").unwrap();
     c.ok(&left, "systemctl stop pacemaker");
     let alone = format!(
@@ -197,7 +198,7 @@ fn the_lock_managers_client_has_a_node_fenced_once() {
     assert_eq!(pulls(&c), before);
 }
 
-/// Debian's `crm_resource --wait`, which pcs calls, asks the reference's scheduler whether there is anything left to do.
+/// Debian's `crm_resource --wait`, which pcs calls, asks upstream's scheduler whether there is anything left to do.
 #[test]
 fn a_device_that_was_changed_leaves_nothing_to_do() {
     const PROGRAM: &str = "/usr/sbin/crm_resource";
@@ -206,13 +207,13 @@ fn a_device_that_was_changed_leaves_nothing_to_do() {
         return;
     }
     let Some(c) = fenced_cluster("fencing-changed") else { return };
-    // A look that finds it running is kept as a failure is, with the options of that time.
+    // A probe that finds it running is recorded like a failure, with the parameters of that time.
     c.ok("nodo1", "pcs stonith refresh plugs && crm_resource --wait");
     c.ok("nodo1", "pcs stonith update plugs ip=strip-b --wait=20");
     c.ok("nodo1", "timeout 30 /run/relevo/machine-sbin/crm_resource --wait");
 }
 
-/// The reference's fencer on one node and ours on the other: each has a device that the other one wants used.
+/// Upstream's fencer on one node and ours on the other: each has a device that the other one wants used.
 #[test]
 fn fencers_of_both_kinds_work_for_each_other() {
     const DAEMONS: &str = "/usr/lib/pacemaker";
@@ -273,7 +274,7 @@ fn play(c: &Cluster, nodes: &[&str], name: &str, cases: &str) {
     }
 }
 
-/// Whoever configures a device wrongly reads the cause and the next command where he looks, before a node is lost.
+/// For a misconfigured device, the user sees the cause and the fix before any node fails.
 #[test]
 fn wrong_devices_are_explained() {
     let Some(c) = cluster("fencing-wrong", 2) else { return };
@@ -289,7 +290,7 @@ fn wrong_devices_are_explained() {
     const STATUS: &[&str] = &["pcs status", "crm_mon -1", "crm status", "pcs stonith status", "relevo why"];
     c.ok("nodo1", "pcs property set stonith-enabled=true");
 
-    // What can be known at once is said at once.
+    // Problems that are detectable immediately are reported immediately.
     play(&c, &["nodo1"], "fence_broken", "*) echo >&2 no module called pexpect; exit 1;;");
     c.ok(
         "nodo1",
@@ -304,7 +305,7 @@ fn wrong_devices_are_explained() {
     );
     c.ok("nodo1", "pcs stonith delete x --force");
 
-    // It has plugs, and none for a node.
+    // It has ports, and none for a node.
     play(&c, &["nodo1", "nodo2"], "fence_foreign", "list) echo web1; echo db7;; monitor) ;; *) exit 1;;");
     c.ok("nodo1", "pcs stonith create x fence_foreign --wait=20");
     told(
@@ -316,7 +317,7 @@ fn wrong_devices_are_explained() {
     );
     c.ok("nodo1", "pcs stonith delete x --force");
 
-    // Neither has it one of the plugs of a map.
+    // Neither has it one of the ports of a map.
     let map = "nodo1.example.com:web1;nodo2.example.com:web2";
     c.ok("nodo1", &format!("pcs stonith create x fence_foreign pcmk_host_map='{map}' --wait=20"));
     told(
@@ -328,7 +329,7 @@ fn wrong_devices_are_explained() {
     );
     c.ok("nodo1", "pcs stonith delete x --force");
 
-    // The other shell says it in its own words.
+    // The other shell shows the fix in its own syntax.
     let text =
         c.ok("nodo1", "crm configure primitive x stonith:fence_lab params pcmk_host_map='nodo1:1;nodo2:2'");
     let next = "crm resource param x set pcmk_host_map \"nodo1.example.com:1;nodo2.example.com:2\"";
@@ -368,7 +369,7 @@ fn wrong_devices_are_explained() {
     told(&["pcs stonith fence nodo2.example.com", "pcs status", "crm_mon -1", "pcs stonith history"], &slow);
     c.ok("nodo1", "pcs stonith delete x --force");
 
-    // It says yes and does nothing: the node that goes on running tells the others.
+    // It reports success but does nothing; the surviving node informs the others.
     c.ok("nodo1", &format!("pcs stonith create x fence_lab password=right {BOTH} --wait=20"));
     c.lab.strip("strip-a", "lies").unwrap();
     c.ok("nodo1", "pcs stonith fence nodo2.example.com");
@@ -399,7 +400,7 @@ fn disks_change_while_everything_runs() {
     let before = ran();
     assert!(before.contains("disks_start_0"), "{before}");
     c.ok("nodo1", "pcs stonith update-scsi-devices disks add /dev/b");
-    // Also when the attribute manager writes anew what it knows.
+    // Also when the attribute manager writes again what it knows.
     c.ok("nodo1", "attrd_updater --refresh; crm_resource --wait");
     assert_eq!(ran(), before);
     for node in ["nodo1", "nodo2"] {

@@ -1,5 +1,5 @@
-//! Pacemaker's own fencing tests on our engine, fencer and `stonith_admin`. The shared directory has them as data, and the
-//! program that plays them in namespaces of its own.
+//! Runs upstream's fencing tests against Relevo's Corosync, fencer and `stonith_admin`. The shared directory holds them as
+//! data, with a runner that uses its own namespaces.
 
 #![allow(clippy::unwrap_used, reason = "a test says what it expects by panicking")]
 

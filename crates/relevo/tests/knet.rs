@@ -1,4 +1,4 @@
-//! The tutorial's cluster as pcs makes it when nobody names a transport: knet, encrypted.
+//! A basic cluster with the default transport of pcs: knet, encrypted.
 
 #![allow(clippy::unwrap_used, reason = "a test says what it expects by panicking")]
 

@@ -1,5 +1,5 @@
-//! What the manager does besides running resources: alerts, init scripts with odd answers, nodes that come later.
-//! Each test has a lab of its own and is left out where namespaces cannot be made.
+//! Alerts, init scripts with unusual exit statuses, and nodes that join later. Each test has its own lab, and is skipped if
+//! namespaces cannot be created.
 
 #![allow(clippy::unwrap_used, reason = "a test says what it expects by panicking")]
 
@@ -17,7 +17,7 @@ impl Cluster {
     }
 }
 
-/// As the samples that come with the reference: one line for each event, to the recipient.
+/// Like upstream's sample alert agents: writes one line per event to the recipient.
 const TELLER: &str = "#!/bin/sh\necho \"$CRM_alert_kind|$CRM_alert_node|$CRM_alert_rsc|$CRM_alert_task|$CRM_alert_desc|\
     $CRM_alert_attribute_name=$CRM_alert_attribute_value|$greeting|$CRM_alert_timestamp\" >> \"$CRM_alert_recipient\"\n";
 
@@ -76,7 +76,7 @@ fn instances_are_told_what_has_happened_to_the_others() {
     c.until("the demotion is told", |_| told("nodo1", "demote") && told("nodo2", "demote"));
 }
 
-/// Debian's Pacemaker gives up where it meets a newer one, and leaves what it has started to whoever starts it once more.
+/// Debian's Pacemaker exits when it meets a newer version, and leaves its resources to its next start.
 #[test]
 fn a_configuration_of_a_newer_pacemaker_drives_no_older_one_out() {
     const THEIR_MANAGER: &str = "/usr/sbin/pacemakerd";
@@ -107,7 +107,7 @@ fn a_configuration_of_a_newer_pacemaker_drives_no_older_one_out() {
             .1
             .contains("running on: nodo2.example.com")
     });
-    // Whoever leads, and also on a node that has met the older one only as a member.
+    // This holds whichever node is DC, even on a node that saw the older one only as a member.
     c.ok("nodo3", "systemctl restart pacemaker");
     c.all_online();
     for node in ["nodo1", "nodo3"] {
@@ -117,7 +117,7 @@ fn a_configuration_of_a_newer_pacemaker_drives_no_older_one_out() {
             "{node}: {text}"
         );
     }
-    // A manager of ours in its place is no hindrance; then the older one may not come back.
+    // Relevo's Pacemaker may replace it, after which the older one cannot rejoin.
     c.ok(
         "nodo2",
         "kill $(pidof pacemakerd); while pidof pacemakerd; do sleep 0.1; done; systemctl start pacemaker",

@@ -1,5 +1,5 @@
-//! Node daemons and command lines of two makes in one cluster: ours leads hosts on which the reference's pcsd runs, and the
-//! reference's pcs leads hosts with ours. And hosts that are no full members.
+//! Mixed clusters: Relevo's pcs manages hosts that run upstream's pcsd, and upstream's pcs manages hosts that run Relevo's.
+//! Also covers hosts that are not full members.
 
 #![allow(clippy::unwrap_used, reason = "a test says what it expects by panicking")]
 
@@ -9,11 +9,11 @@ use std::path::Path;
 
 use common::{Cluster, PASSWORD, machines, machines_with};
 
-/// The reference's command line and, beside it, its daemon.
+/// Upstream's command line and, beside it, its daemon.
 const REFERENCE: &str = "/usr/sbin/pcs";
 
-/// Puts the reference's node daemon in the place of ours; it consists of two programs. It also gets upstream's `crm_mon`,
-/// because it validates the status against the schema of the installed Pacemaker, which is older than our output.
+/// Puts upstream's node daemon in the place of ours; it consists of two programs. It also gets upstream's `crm_mon`, because
+/// it validates the status against the schema of the installed Pacemaker, which is older than our output.
 const THEIR_DAEMON: &str = "systemctl stop pcsd; rm /run/relevo/bin/crm_mon; \
     export RACK_ENV=production PATH=/usr/sbin:/usr/bin:/sbin:/bin; \
     cd /usr/share/pcsd; setsid /usr/share/pcsd/pcsd </dev/null >/run/ruby.log 2>&1 & \
@@ -21,7 +21,7 @@ const THEIR_DAEMON: &str = "systemctl stop pcsd; rm /run/relevo/bin/crm_mon; \
     setsid /usr/sbin/pcsd </dev/null >/run/python.log 2>&1 & \
     for i in $(seq 600); do curl -sk -o /dev/null https://127.0.0.1:2224/ && break; sleep 0.1; done";
 
-/// Three hosts without a cluster; `None`, aloud, where something is missing.
+/// Three hosts without a cluster; `None`, with a skip notice, if a prerequisite is missing.
 fn hosts(name: &str) -> Option<Cluster> {
     if !Path::new(REFERENCE).exists() || !Path::new("/usr/share/pcsd/pcsd").exists() {
         test_support::skip!("the reference's pcs and pcsd are not installed here");
@@ -74,7 +74,7 @@ impl Cluster {
 
     /// SBD is set up on two nodes that are stopped, and taken away again.
     fn switch_sbd(&self, pcs: &str) {
-        // The reference calls the program by its path, where nothing but the mock may be.
+        // Upstream runs the program by its full path, so only the mock may be there.
         if self.run("nodo2", "test /usr/sbin/sbd -ef /run/relevo/bin/sbd").0 != 0 {
             test_support::skip!("SBD, as the hosts have no programs of their own here");
             return;
@@ -149,7 +149,7 @@ fn the_references_pcs_leads_hosts_with_our_daemon() {
     c.live_through(&format!("PATH=/usr/sbin:/usr/bin:/sbin:/bin {REFERENCE}"));
 }
 
-/// Debian's managers carry out what our command lines ask for, and what they answer is understood.
+/// Debian's Pacemaker executes the requests of Relevo's tools, which understand its replies.
 #[test]
 fn our_tools_speak_with_the_references_managers() {
     if !Path::new("/usr/sbin/pacemakerd").exists() || !Path::new(REFERENCE).exists() {

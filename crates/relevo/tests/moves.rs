@@ -1,4 +1,4 @@
-//! What administrators do by hand in a running cluster, and what scripts learn of it from the exit status.
+//! Manual moves and bans in a running cluster, and their exit statuses.
 
 #![allow(clippy::unwrap_used, reason = "a test says what it expects by panicking")]
 
@@ -63,7 +63,7 @@ fn waiting_tells_the_truth_and_moves_are_those_of_the_reference() {
         c.ok("nodo1", "crm_resource --wait");
     }
 
-    // Without a constraint that stays: agents say anew who is fit to be promoted, and it remains where it went.
+    // No lasting constraint is used: agents update their promotion scores, and the promoted role stays where it moved.
     for line in ["pcs resource move s-clone", "pcs resource move s-clone --promoted"] {
         c.until("one instance is promoted", |c| promoted(c).is_some());
         let from = promoted(&c).unwrap();
@@ -95,14 +95,14 @@ fn waiting_tells_the_truth_and_moves_are_those_of_the_reference() {
     assert!(status == 1 && text.contains("not running"), "{status}: {text}");
     c.ok("nodo1", "pcs resource enable g --wait=30");
 
-    // Who works on a copy touches nothing here.
+    // Working on a copy does not affect the live cluster.
     c.refused("CIB_shadow=nope pcs resource disable d", "nope");
     c.ok("nodo1", "crm_shadow --batch --create t && CIB_shadow=t pcs resource delete d");
     c.refused("CIB_shadow=t attrd_updater -n a -U 1", "CIB_shadow=t");
     assert!(c.ok("nodo1", "crm_resource --locate -r d").contains("running on"));
     c.ok("nodo1", "crm_resource -r d --force-check || [ $? = 7 ]");
     c.refused("CIB_shadow=t crm_resource -r d --force-stop", "CIB_shadow=t");
-    // That there are differences ends no script.
+    // Differences do not abort a script.
     let script = "cib new w\\nconfigure property priority-fencing-delay=7s\\ncib diff\\ncib commit\\n";
     c.ok("nodo1", &format!("printf '{script}' | crm"));
     assert!(c.ok("nodo1", "cibadmin -Q -o crm_config").contains("value=\"7s\""));

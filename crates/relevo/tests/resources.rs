@@ -1,5 +1,5 @@
-//! What happens to resources and addresses when their configuration changes under them, and what agents are told.
-//! Each test has a lab of its own and is left out where namespaces cannot be made.
+//! Reconfiguring active resources and addresses, and the environment that agents receive. Each test has its own lab, and is
+//! skipped if namespaces cannot be created.
 
 #![allow(clippy::unwrap_used, reason = "a test says what it expects by panicking")]
 
@@ -54,8 +54,8 @@ fn is_installed(agent: &str) -> bool {
     found
 }
 
-/// An address that is changed or deleted in the configuration leaves the interface, also when the manager was started
-/// anew meanwhile, and when the configuration says nothing of it any more.
+/// An address that is changed or deleted in the configuration leaves the interface, also when Pacemaker was started again
+/// meanwhile, and when the configuration says nothing of it any more.
 #[test]
 fn a_resource_is_stopped_with_what_it_was_started_with() {
     let Some(c) = cluster("stopped", 2) else { return };
@@ -74,7 +74,7 @@ fn a_resource_is_stopped_with_what_it_was_started_with() {
     c.ok("nodo1", "pcs resource delete CLUSTER_IP --force");
     c.until("it is deleted with its address", |c| !c.has("172.31.0.102"));
 
-    // Somebody puts a configuration there that has never heard of it.
+    // Installs a configuration that does not contain it.
     c.ok("nodo1", "cibadmin -Q > /run/without.xml");
     c.ok("nodo1", "pcs resource create late ocf:heartbeat:IPaddr2 ip=172.31.0.103 cidr_netmask=16 op monitor interval=60s");
     c.until("it runs", |c| c.has("172.31.0.103"));
@@ -218,7 +218,7 @@ fn a_reloadable_parameter_restarts_nothing() {
     c.until("it is started anew", |c| c.everywhere("ls /run").contains("elsewhere"));
 }
 
-/// `crm_resource --cleanup` forgets the operation that is named, of what is named; `--refresh` has all nodes look anew.
+/// `crm_resource --cleanup` clears only the named operation of the named resource; `--refresh` reprobes on all nodes.
 #[test]
 fn only_the_failures_that_are_named_are_forgotten() {
     let Some(c) = cluster("forgotten", 2) else { return };
@@ -270,7 +270,7 @@ fn only_the_failures_that_are_named_are_forgotten() {
     c.until("both nodes have looked anew", |c| looks(c).iter().zip(&before).all(|(now, old)| now != old));
     assert_eq!(c.run("nodo1", "crm_resource --cleanup -r A --interval 10s").0, 64);
 
-    // Counts go that are kept under the name of an instance, and those of which no history tells.
+    // Fail counts under an instance name, and those without any history, are cleared too.
     let has = |c: &Cluster, text: &str| c.ok("nodo1", "cibadmin -Q -o status").contains(text);
     c.ok("nodo1", "pcs resource create U ocf:pacemaker:Dummy clone meta globally-unique=true --wait");
     let place = c.ok("nodo1", "crm_resource --locate -r U:1");
@@ -290,7 +290,7 @@ fn only_the_failures_that_are_named_are_forgotten() {
     });
 }
 
-/// `crm_simulate` replays what the cluster has decided on.
+/// `crm_simulate` replays the cluster's scheduler input.
 #[test]
 fn inputs_of_decisions_are_kept() {
     const INPUTS: &str = "/var/lib/pacemaker/pengine";
@@ -311,7 +311,7 @@ fn inputs_of_decisions_are_kept() {
     assert!(replayed.contains("Resource action: D               start on"), "{replayed}");
 }
 
-/// What cannot be run here fails to start, with the reason; it never fails to stop, for which a node would be isolated.
+/// An unsupported resource fails to start, with a reason. It never fails to stop, which would get the node fenced.
 #[test]
 fn what_cannot_be_run_is_refused_with_a_reason() {
     let Some(c) = cluster("refused", 2) else { return };
@@ -409,7 +409,8 @@ fn pacemakerd_is_stopped_and_started_by_its_options() {
     c.until("it joins in standby", |c| c.status().contains("Node nodo2.example.com: standby"));
 }
 
-/// A start goes on while its manager is started anew. Nobody may take the resource for stopped meanwhile: it would run twice.
+/// A start continues across a Pacemaker restart. The resource must not be considered stopped meanwhile, or it would run
+/// twice.
 #[test]
 fn a_start_that_outlives_its_manager_is_waited_for() {
     const AGENTS: &str = "/usr/lib/ocf/resource.d/heartbeat";
@@ -486,13 +487,13 @@ fn not_every_bad_result_is_a_failure() {
     c.ok("nodo1", "pcs status wait");
     assert!(!c.status().contains("fail-count"), "{}", c.status());
 
-    // Who was told that a start begins is told of its end, also of a bad one.
+    // Instances that got a pre-start notification also get the post-start one, even after a failure.
     c.ok("nodo2", "rm /run/told");
     c.ok("nodo1", "echo 1 >/run/rc.both.start; pcs node unstandby nodo1.example.com");
     c.until("the failed start is told", |c| c.run("nodo2", "grep -x post-start /run/told").0 == 0);
 }
 
-/// A resource is deleted with its results, and its agent is broken: nobody can say whether it runs.
+/// A resource with a broken agent is deleted with its history, so its state is unknown.
 #[test]
 fn a_deleted_resource_with_a_broken_agent_keeps_nobody_busy() {
     const AGENTS: &str = "/usr/lib/ocf/resource.d/heartbeat";

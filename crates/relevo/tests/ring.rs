@@ -1,5 +1,5 @@
-//! Rings of our engine and the reference's `corosync`, in any mix, and the reference's client libraries
-//! on either. Where namespaces, the reference or a C compiler are missing, the tests say so.
+//! Rings of Relevo's and upstream's `corosync` in any mix, and upstream's client libraries against both. Tests are skipped
+//! without namespaces, upstream or a C compiler.
 
 #![allow(clippy::unwrap_used, reason = "a test says what it expects by panicking")]
 
@@ -15,13 +15,13 @@ const OURS: &str = "corosync";
 const THEIRS: &str = "/usr/sbin/corosync";
 const PATIENCE: Duration = Duration::from_secs(60);
 
-/// One lab at a time: what is measured must not depend on how many tests share the processors.
+/// Only one lab runs at a time, so that timings do not depend on other tests.
 static TURN: Mutex<()> = Mutex::new(());
 
-/// Hosts with one engine on each; taken down in the end.
+/// Hosts that each run Corosync; torn down on drop.
 struct Ring {
     lab: Lab,
-    /// Which engine runs on nodo1, nodo2 …
+    /// Which Corosync implementation runs on nodo1, nodo2 …
     engines: Vec<&'static str>,
     daemons: Vec<Child>,
     client: PathBuf,
@@ -37,7 +37,7 @@ impl Drop for Ring {
     }
 }
 
-/// The C client, compiled; `None` (said aloud) where that cannot be done.
+/// The compiled C client; `None`, with a skip notice, if it cannot be built.
 fn client(name: &str) -> Option<PathBuf> {
     let source = Path::new(env!("CARGO_MANIFEST_DIR")).join("../corosync/corosync/tests/c/ring.c");
     let target = std::env::temp_dir().join(format!("relevo-ring-client-{name}-{}", std::process::id()));
@@ -259,8 +259,8 @@ lives! {
     knet_three_mixed: [OURS, THEIRS, OURS], "transport: knet";
 }
 
-/// One frame in five is lost at one node, in both directions: nobody leaves, nothing is lost. The reference's node is not
-/// the one that sends the token there: it repeats it four times only, and one ring in twenty breaks of that.
+/// One node loses one frame in five in both directions, yet no node leaves and no message is lost. The upstream node does
+/// not send the token to it: upstream retransmits only four times, which breaks one ring in twenty.
 #[test]
 fn twenty_percent_loss() {
     let Some(ring) = Ring::up("loss", &[THEIRS, OURS, OURS], "transport: udpu") else { return };
@@ -294,7 +294,7 @@ fn recovery_with_messages_outstanding() {
     }
 }
 
-/// The reference's libraries get the same answers from our engine as from theirs.
+/// Upstream's libraries get the same replies from both implementations.
 #[test]
 fn the_same_answers_to_the_c_libraries() {
     let mut answers = Vec::new();
@@ -317,7 +317,7 @@ fn misbehaving_clients_harm_nobody() {
                 time.sleep(0.01); s.close()\"";
     let (status, text) = ring.run(1, line);
     assert_eq!(status, 0, "{text}");
-    // The deaf one's ring is full long before this is over: it is dropped, the others go on.
+    // The non-reading client's buffer fills long before this ends: it is disconnected, and the others continue.
     let finish = ring.begin_exchange(&[1, 2], 150, &[200_000, 1_048_576]);
     std::thread::sleep(Duration::from_millis(500));
     let mut deaf = ring.spawn(1, &["deaf"]);
@@ -353,12 +353,12 @@ impl Ring {
     }
 }
 
-/// Among our own nodes a lost one leaves within the token timeout and at most 250 ms; with one real
-/// Corosync node the reference's times hold. The time that the lab needs to cut the power is included.
+/// Among Relevo peers, a failed node leaves within the token timeout plus at most 250 ms; with one upstream node, upstream's
+/// timing applies. This includes the time that the lab needs to cut the power.
 #[test]
 fn a_lost_node_leaves_soon() {
     const LAB_MS: u64 = 400;
-    // token 1000 and the coefficient for the third node; the reference waits 1.2 times that once more.
+    // token 1000 plus the coefficient for the third node; upstream then waits another 1.2 times that.
     const TOKEN_MS: u64 = 1650;
     let Some(ring) = Ring::up("ours", &[OURS, OURS, OURS], "transport: udpu") else { return };
     let took_ms = ring.time_to_notice_ms();
@@ -385,7 +385,7 @@ fn the_fast_profile() {
     assert!(took_ms < 45 + 250, "{took_ms} ms");
 }
 
-/// Debian's corosync-qdevice and corosync-qnetd give a ring of ours their vote, and only to one half.
+/// Debian's corosync-qdevice and corosync-qnetd give their vote to a Relevo ring, and to only one partition.
 #[test]
 fn a_quorum_device_breaks_the_tie() {
     for program in ["/usr/sbin/corosync-qdevice", "/usr/bin/corosync-qnetd"] {
@@ -421,7 +421,7 @@ fn a_quorum_device_breaks_the_tie() {
     ring.until("all votes are back", |ring| [1, 2].iter().all(|n| says(ring, *n, "Total votes:      3")));
 }
 
-/// The whole of Debian's Pacemaker on our engine: floating address, standby, failover.
+/// Debian's Pacemaker on Relevo's Corosync: virtual IP, standby, failover.
 #[test]
 fn the_reference_manager_on_our_engine() {
     const MANAGER: &str = "/usr/sbin/pacemakerd";
@@ -476,7 +476,7 @@ const KEYS_LACKING: &[&str] = &[
     "stats.relevo.",
 ];
 
-/// Our engine and the reference's in one ring have the same keys of the same types in cmap.
+/// Both implementations in one ring have the same cmap keys and types.
 #[test]
 fn the_same_keys_in_cmap() {
     let Some(ring) = Ring::up("keys", &[OURS, THEIRS], "transport: udpu") else { return };
@@ -493,7 +493,7 @@ fn the_same_keys_in_cmap() {
     }
 }
 
-/// Rubbish from a stranger and from a node of the list: nobody notices.
+/// Garbage from an unknown host and from a configured node has no effect.
 #[test]
 fn rubbish_on_the_wire_changes_nothing() {
     let Some(ring) = Ring::up("rubbish", &[OURS, THEIRS], "transport: udpu") else { return };
@@ -517,8 +517,8 @@ fn rubbish_on_the_wire_changes_nothing() {
     assert_eq!(id(&ring), before, "the ring was formed anew");
 }
 
-/// Where nobody answers who has an address (on a lossy network such questions fail, again and again), nodes that get
-/// each other's packets still send to where they did.
+/// When address resolution fails, as it often does on a lossy network, nodes that receive each other's packets keep sending
+/// to the previous destination.
 #[test]
 fn a_ring_lives_without_address_resolution() {
     // An address counts as right for 2 to 6 s and is asked for a second later; three unanswered questions are the end.

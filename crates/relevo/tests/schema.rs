@@ -1,5 +1,5 @@
-//! Configurations that do not conform to their schema: every way into the cluster refuses them with the same words, and
-//! one that somebody has written into the manager's file is lived with.
+//! Invalid configurations: every interface rejects them with the same message, and one written directly to the CIB file is
+//! tolerated.
 
 #![allow(clippy::unwrap_used, reason = "a test says what it expects by panicking")]
 
@@ -51,7 +51,7 @@ fn edit_stored(c: &Cluster, between: &str) {
     c.until("the address is somewhere", |c| c.holders().len() == 1);
 }
 
-/// The signature shows that somebody else wrote the file: the state before is used, as the reference does.
+/// The signature shows that another program wrote the file, so the previous version is used, as upstream does.
 fn an_edit_that_the_signature_shows_is_not_used(c: &Cluster) {
     // The state before is the one before the last change.
     c.ok("nodo1", "pcs property set cluster-delay=61s");
@@ -67,7 +67,7 @@ fn a_stored_configuration_that_does_not_conform_is_lived_with() {
     let Some(c) = cluster("stored", 2) else { return };
     an_edit_that_the_signature_shows_is_not_used(&c);
 
-    // Without a signature it is used, as the reference does. Ours decides with it.
+    // Without a signature the file is used, as upstream does, and Relevo schedules from it.
     edit_stored(&c, &format!("rm {SIGNATURE}"));
     c.until("what conforms decides", |c| c.holders() == ["nodo2"]);
     for line in FAULTS.into_iter().chain(["CIB does not validate with pacemaker-3."]) {
@@ -94,10 +94,10 @@ fn a_stored_configuration_that_does_not_conform_is_lived_with() {
     }
     the_reference_refuses_the_file(&c);
 
-    // What runs goes on being looked after.
+    // Running resources stay managed.
     c.lab.kill("nodo2").unwrap();
     c.until("the other node takes over", |c| c.holders() == ["nodo1"]);
-    // The remedy: the whole, put right.
+    // The fix: replace the whole configuration with a corrected one.
     c.ok("nodo1", "cibadmin -Q > /root/cib; sed -i 's/scor=/score=/; /id=\"nobody\"/d' /root/cib");
     c.ok("nodo1", "cibadmin --replace --xml-file /root/cib");
     c.ok("nodo1", "crm_verify -LV");
@@ -204,8 +204,7 @@ const WRONG: [(&str, &str, &str); 7] = [
     ),
 ];
 
-/// Nothing gets in by another door: `cibadmin`, `pcs` and `crm` name the same place, cause and remedy, and the
-/// configuration stays as it was.
+/// `cibadmin`, `pcs` and `crm` all report the same location, cause and fix, and leave the configuration unchanged.
 #[test]
 fn every_door_refuses_with_the_same_words() {
     let Some(c) = cluster("doors", 2) else { return };

@@ -1,5 +1,4 @@
-//! `relevo doctor`: what this machine lacks as a node of a cluster, and what the others lack, each with the command that
-//! mends it.
+//! `relevo doctor`: checks this host and its peers as cluster nodes, and suggests a command to fix each problem.
 
 mod others;
 mod resources;
@@ -19,7 +18,7 @@ const CONFIGURATION: &str = "/etc/corosync/corosync.conf";
 const USER: &str = "hacluster";
 const GROUP: &str = "haclient";
 
-/// What is right, or what is wrong and how to mend it.
+/// A passed check, or a problem and its fix.
 type Finding = Result<String, (String, String)>;
 
 const HELP: &str = "\
@@ -33,7 +32,7 @@ Tells what this machine lacks as a node of a cluster, and what the other nodes o
   --json        For programs: this machine only
 ";
 
-/// What a machine says of itself, for others.
+/// A host's report for its peers.
 #[derive(Debug, Serialize, Deserialize)]
 struct Report {
     version: String,
@@ -120,7 +119,7 @@ fn print_json(findings: Vec<Finding>, timeouts: Option<&Detection>) -> i32 {
     let is_healthy = findings.iter().all(|found| found.remedy.is_none());
     let detection = timeouts.map(detection::json);
     let report = Report { version: env!("CARGO_PKG_VERSION").into(), now_ms, findings, detection };
-    // Only a map whose keys are no texts cannot be written, and there is none.
+    // Serialization fails only for maps with non-string keys, and there are none.
     sys::outln!("{}", serde_json::to_string(&report).unwrap_or_default());
     i32::from(!is_healthy)
 }
@@ -136,8 +135,8 @@ fn succeeds(program: &str, words: &[&str]) -> bool {
     command.status().is_ok_and(|status| status.success())
 }
 
-/// The command that installs packages on this system, by their names on Debian and elsewhere. `is_again`: also where they
-/// are installed, but something of them is gone.
+/// The command that installs packages on this system, given their names on Debian and elsewhere. `is_again`: reinstall them,
+/// because part of them is missing.
 fn install(debian: &str, others: &str, is_again: bool) -> String {
     let has = |program: &str| Path::new("/usr/bin").join(program).exists();
     match (has("dnf"), has("zypper"), is_again) {
@@ -155,7 +154,7 @@ fn programs() -> Finding {
     let directories =
         ["/usr/sbin", "/usr/bin", "/usr/local/sbin", "/usr/lib/pacemaker", "/usr/libexec/pacemaker"];
     let is_there = |name: &&str| directories.iter().any(|directory| Path::new(directory).join(name).exists());
-    // The shell crm is a package of its own that nobody must have.
+    // The crm shell is a separate, optional package.
     let missing: Vec<&str> = crate::names().filter(|name| *name != "crm" && !is_there(name)).collect();
     let wrong = format!("these programs are missing: {}", missing.join(" "));
     check(
@@ -169,7 +168,7 @@ fn programs() -> Finding {
 fn user() -> Finding {
     let is_there = sys::accounts::user_id(USER).is_some() && sys::accounts::group_id(GROUP).is_some();
     let wrong = format!("there is no user {USER} or no group {GROUP}");
-    // dpkg does nothing at all while a user is missing whose directories it knows, so no package can bring this one back.
+    // dpkg refuses to run while the owner of a directory that it tracks is missing, so no package can restore this user.
     let remedy = format!(
         "groupadd -f -r {GROUP} && useradd -r -g {GROUP} -d /var/lib/pacemaker -s /usr/sbin/nologin {USER}"
     );
@@ -293,7 +292,7 @@ fn services() -> Vec<Finding> {
     findings
 }
 
-/// Interfaces whose floating addresses the network manager takes away. Nothing where it leaves all alone.
+/// Interfaces from which the network manager would remove virtual IPs, if any.
 fn network() -> Vec<Finding> {
     let links = Rtnl::open().and_then(|mut kernel| kernel.links()).unwrap_or_default();
     let forgetful = links.iter().filter(|link| !link.is_loopback()).filter_map(|link| {

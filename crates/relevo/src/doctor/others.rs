@@ -1,5 +1,4 @@
-//! The other nodes of the cluster, all at once: what they lack themselves, and what only two of them can tell together, such as
-//! clocks and links.
+//! Checks the other nodes concurrently: their own problems, and pairwise ones such as clock skew and links.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -13,9 +12,9 @@ use super::{CONFIGURATION, Finding, Report};
 
 const KNOWN_HOSTS: &str = "/var/lib/pcsd/known-hosts";
 const LIMIT: Duration = Duration::from_secs(20);
-/// Clocks may differ so much, in ms.
+/// Maximum clock skew, in ms.
 const CLOCK_MS: i64 = 1_000;
-/// Networks carry at least so much; where less gets through, something on the way cuts packets short, in bytes.
+/// Minimum expected packet size, in bytes; less means that something on the path truncates packets.
 const PACKET_MIN: u64 = 1_200;
 
 /// A node of `corosync.conf`.
@@ -35,7 +34,7 @@ pub(super) fn nodes(here: &str) -> Vec<Node> {
     nodes.filter(|node| short(&node.name) != short(here)).collect()
 }
 
-/// What is said of each of them.
+/// The findings for each of them.
 pub(super) fn look(nodes: &[Node]) -> Vec<Finding> {
     let known = KnownHosts::load(Path::new(KNOWN_HOSTS)).unwrap_or_default().hosts;
     let (mut told, ours) =
@@ -101,7 +100,7 @@ fn now_ms() -> i64 {
     i64::try_from(sys::clock::realtime_ns() / 1_000_000).unwrap_or(i64::MAX)
 }
 
-/// What a node says of itself. `asked_ms`: between these times by our clock.
+/// A node's own report. `asked_ms` is the local time span of the request.
 fn of_report(name: &str, text: &str, asked_ms: [i64; 2]) -> Vec<Finding> {
     let Ok(report) = serde_json::from_str::<Report>(text) else {
         return vec![Err(("its answer cannot be read".into(), "relevo doctor   (typed there)".into()))];
@@ -125,10 +124,10 @@ fn of_report(name: &str, text: &str, asked_ms: [i64; 2]) -> Vec<Finding> {
 
 fn of_error(name: &str, error: &ReplyError) -> Option<Finding> {
     Some(Err(match error {
-        // Another pcsd, which does not know the question.
+        // Another pcsd implementation, which lacks this call.
         ReplyError::Status { status: 404, .. } => return None,
         ReplyError::Unreachable { cause, .. } => {
-            // Who refuses a connection is there; from who is silent not even that is known.
+            // A refused connection proves that the host is up; silence proves nothing.
             let is_silent = ["timed out", "No route", "unreachable"].iter().any(|word| cause.contains(word));
             let next = match is_silent {
                 true => format!("ping -c 3 {name}   (is it on, and connected?)"),
@@ -146,13 +145,13 @@ fn of_error(name: &str, error: &ReplyError) -> Option<Finding> {
     }))
 }
 
-/// How the engine reaches a node.
+/// How Corosync reaches a node.
 fn links(engine: &mut Cfg, node: &Node) -> Vec<Finding> {
     let Ok(status) = engine.node_status(node.id) else { return Vec::new() };
     let mut statistics = Cmap::open_map(Map::Statistics).ok();
     let mut found = Vec::new();
     for link in status.links.iter().filter(|link| link.enabled) {
-        // The engine forgets the address of a node that it has lost.
+        // Corosync drops the address of a node that has left.
         let address = Some(&link.destination).filter(|address| !address.is_empty());
         let which = format!("link {}{}", link.link, address.map(|it| format!(" ({it})")).unwrap_or_default());
         let key = format!("stats.knet.node{}.link{}.mtu", node.id, link.link);

@@ -1,5 +1,5 @@
-//! What a cluster's configuration needs and does not get with Relevo's manager. Its file is read, so the answer is the same
-//! before a change of packages, while the cluster is stopped, and under the manager of the reference.
+//! Finds what a configuration needs that Relevo's Pacemaker does not provide. It reads the CIB file, so the result is the
+//! same before switching packages, while the cluster is stopped, and under upstream Pacemaker.
 
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
@@ -11,7 +11,7 @@ use super::Finding;
 const CIB: &str = "/var/lib/pacemaker/cib/cib.xml";
 const WAY_BACK: &str = "stay with the distribution's package pacemaker, or go back to it (man relevo)";
 
-/// Whether the manager on this machine is this program, of whatever version: then its name is only a link.
+/// Whether the installed `pacemakerd` is any version of Relevo, in which case it is a link.
 pub(super) fn is_manager_ours() -> bool {
     let path = std::env::var_os("PATH").unwrap_or_default();
     let mut directories = std::env::split_paths(&path).chain(["/usr/sbin".into()]);
@@ -44,7 +44,7 @@ fn of_configuration(cib: &Document) -> Vec<Finding> {
     let mut faults: Vec<String> = status::unsupported(cib).iter().map(ToString::to_string).collect();
     let resources = within("resources").filter(|element| matches!(element.name(), "primitive" | "template"));
     faults.extend(resources.filter_map(|resource| lack(&resource)));
-    // The manager sets this option itself when it finds sbd.
+    // Pacemaker sets this option itself when it finds sbd.
     let has_sbd =
         |pair: Element<'_>| pair.attr("name") == Some("have-watchdog") && pair.attr("value") == Some("true");
     if within("crm_config").any(has_sbd) {
@@ -82,7 +82,7 @@ fn lack(resource: &Element<'_>) -> Option<String> {
 fn is_gone(kind: &str) -> bool {
     match kind {
         "controld" | "o2cb" => true,
-        // It is told with the remote nodes.
+        // It is reported with the remote nodes.
         "remote" => false,
         _ => {
             let file = Path::new(agents::installed::DIRECTORY).join("pacemaker").join(kind);

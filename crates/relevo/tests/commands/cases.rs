@@ -1,4 +1,4 @@
-//! The cases: title and command line, as the reference's suite names them.
+//! The cases: title and command line, as upstream's suite names them.
 
 /// In which format a case runs.
 #[derive(Clone, Copy)]
@@ -7,7 +7,7 @@ pub enum Format {
     Plain,
     /// As typed; the title says that it is XML.
     Xml,
-    /// As typed; a refusal, whose words are ours, but not its exit status.
+    /// As typed; an error whose wording is Relevo's but whose exit status matches upstream.
     Refused,
     /// With `--output-as=xml` after the name of the program.
     AsXml,

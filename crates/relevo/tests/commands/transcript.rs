@@ -33,13 +33,13 @@ pub fn read(path: &Path) -> HashMap<String, Expected> {
     cases
 }
 
-/// The reference's suite has its log on standard error; ours is in the log file.
+/// Upstream's suite has its log on standard error; ours is in the log file.
 fn is_log(line: &str) -> bool {
     let by_function = line.starts_with("unpack_") || line.starts_with("pcmk__");
     (by_function && line.contains(" \t")) || line.contains(" has extra content: ")
 }
 
-/// A reason without the name of the reference's function that found it; ours has no such name.
+/// A reason without the name of upstream's function that found it; ours has no such name.
 fn reason(line: &str) -> &str {
     let by_function = line.starts_with("parse_") || line.starts_with("crm_time_");
     line.split_once(" \t").filter(|_| by_function).map_or(line, |(_, reason)| reason)
@@ -100,7 +100,7 @@ fn without(line: &str, name: &str) -> String {
 }
 
 impl Expected {
-    /// For a refusal in words of our own: whether it is one, with the same exit status.
+    /// For errors with Relevo's own wording: checks for an error with the same exit status.
     pub fn other_status(&self, found: &str, status: i32) -> Option<String> {
         let fits = status == self.status && status != 0 && !found.trim().is_empty();
         (!fits).then(|| format!("exit status {status}, not {}\n{found}", self.status))

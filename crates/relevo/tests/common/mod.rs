@@ -14,7 +14,7 @@ pub const VIP: &str = " 172.31.0.100/";
 /// Password of hacluster on all nodes.
 pub const PASSWORD: &str = "hapass";
 
-/// One lab at a time: what is measured must not depend on how many tests share the processors.
+/// Only one lab runs at a time, so that timings do not depend on other tests.
 pub static TURN: Mutex<()> = Mutex::new(());
 
 pub fn turn() -> MutexGuard<'static, ()> {
@@ -43,7 +43,7 @@ pub fn lab_up(options: &LabOptions) -> Option<Lab> {
     test_support::has_namespaces().then(|| Lab::up(options).unwrap())
 }
 
-/// A cluster of some nodes with the floating address of the tutorial; `None` without namespaces.
+/// A cluster with a virtual IP; `None` without namespaces.
 pub fn cluster(name: &str, nodes: u8) -> Option<Cluster> {
     cluster_over(name, nodes, "transport udp")
 }
@@ -63,7 +63,7 @@ pub fn machines_with(name: &str, nodes: u8, stack: lab::Stack) -> Option<Cluster
     Some(Cluster { lab, nodes, _turn: turn })
 }
 
-/// The same with these words for the transport; none: what pcs makes of itself.
+/// The same with these transport arguments; empty means the default of pcs.
 pub fn cluster_over(name: &str, nodes: u8, transport: &str) -> Option<Cluster> {
     let cluster = machines(name, nodes)?;
     let list: Vec<String> =
@@ -100,7 +100,7 @@ impl Cluster {
         text
     }
 
-    /// Runs what must be refused, with these words, and changes nothing.
+    /// Runs a command that must fail with this message and change nothing.
     pub fn refused(&self, line: &str, words: &str) {
         let before = self.ok("nodo1", "cibadmin -Q -o configuration");
         let (status, text) = self.run("nodo1", line);
@@ -117,7 +117,7 @@ impl Cluster {
         }
     }
 
-    /// What a test that failed shows: what each node sees, and what its daemons said last.
+    /// Diagnostics for a failed test: each node's status and latest log lines.
     pub fn state(&self) -> String {
         const SEEN: &str = "crm_mon -1; ip -4 -o addr; corosync-quorumtool; corosync-cpgtool; \
             for f in /var/log/corosync/corosync.log /var/log/pacemaker/pacemaker.log; do \
@@ -134,7 +134,7 @@ impl Cluster {
         });
     }
 
-    /// Nodes that have the floating address.
+    /// Nodes that have the virtual IP.
     pub fn holders(&self) -> Vec<String> {
         let nodes = (1..=self.nodes).map(|n| format!("nodo{n}"));
         nodes.filter(|node| self.has_address(node)).collect()

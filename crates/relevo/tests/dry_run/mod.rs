@@ -1,4 +1,4 @@
-//! `pcs … --dry-run` answers for every command, is refused where the command is, and touches nothing.
+//! `pcs … --dry-run` works for every command, fails where the command would, and changes nothing.
 
 use std::path::Path;
 
@@ -119,7 +119,7 @@ fn dry_runs_tell_what_would_happen_and_touch_nothing() {
     c.ok("nodo3", "printf 'nodelist {\\nnode {\\nname: nodo3\\n}\\n}\\n' > /root/site.conf");
     // As it was before the dry runs since the last real command.
     let mut before = None;
-    // The same before a command that was carried out: the state must show what commands do.
+    // The same before a command that was run: the state must show what commands do.
     let mut earlier = None;
     for line in script() {
         let Line { host, verb, command, .. } = line;
@@ -151,7 +151,7 @@ fn dry_runs_tell_what_would_happen_and_touch_nothing() {
     assert_eq!(Some(state(&c)), before);
 }
 
-/// Whatever the table has, on a cluster that runs: it answers, or it wants more words.
+/// On a running cluster, every command in the table either succeeds or asks for more arguments.
 fn each_command_without_words(c: &Cluster) {
     let before = state(c);
     // The first two start every agent of the machine; Debian 12's booth waits for ever.
