@@ -1,5 +1,4 @@
-//! The direction of dependencies: a crate may use only crates of lower layers, and cores use nothing
-//! that touches the world.
+//! Checks the layering: a crate may depend only on lower layers, and sans-IO cores on nothing that does I/O.
 
 use std::collections::BTreeMap;
 use std::process::Command;
@@ -45,7 +44,7 @@ const CORES: &[&str] = &[
     "event-log",
 ];
 
-/// Foreign crates that give a core no way to touch the world.
+/// Third-party crates that give a core no access to I/O.
 const PURE: &[&str] = &[
     "thiserror",
     "bitflags",

@@ -1,4 +1,4 @@
-//! The notices of the foreign crates that are linked into the program, as paragraphs of a Debian copyright file.
+//! The licence notices of the linked third-party crates, as paragraphs of a Debian copyright file.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;

@@ -190,8 +190,8 @@ fn run_one(name: &str, mut command: Command) -> Run {
     Run { count, fault: fault.map(|fault| format!("{name}: {fault}")) }
 }
 
-/// How it ended, and what it said. That goes to a file: a pipe would stay open as long as anything that a test has left
-/// behind, and who waits can look on.
+/// The exit status and output. Output goes to a file, because a pipe would stay open as long as any process that a test left
+/// behind, and a file can be followed meanwhile.
 ///
 /// # Errors
 /// When it cannot start, or the file cannot be written or read.

@@ -1,4 +1,4 @@
-//! What became of the test run: each step with its time, and what was skipped.
+//! The test summary: each step with its time, and what was skipped.
 
 use std::fmt::Write as _;
 use std::sync::Mutex;

@@ -1,4 +1,4 @@
-//! Running programs, with what is run said aloud.
+//! Runs programs and echoes their command lines.
 
 use std::collections::VecDeque;
 use std::path::{Path, PathBuf};

@@ -1,5 +1,5 @@
-//! Whole clusters under random faults, until something is not as it should be. In the spirit of Pacemaker's `cts-lab`:
-//! after each step the cluster must be whole again (see [`cluster::Cluster::faults`]).
+//! Runs clusters under random faults until an invariant fails. As in Pacemaker's `cts-lab`, the cluster must recover after
+//! each step (see [`cluster::Cluster::faults`]).
 
 mod cluster;
 mod steps;
@@ -19,7 +19,7 @@ const USAGE: &str = "soak [--minutes N | --seconds N] [--nodes N] [--seed N] [--
 const DEFAULT_MINUTES: u64 = 10;
 /// How long a cluster may take to be whole again: a node that starts alone waits 20 s for a DC (`dc-deadtime`).
 const WHOLE_WITHIN: Duration = Duration::from_secs(45);
-/// Processes that do nothing, fast, at most.
+/// Maximum number of busy loops.
 const LOAD_MAX: usize = 64;
 
 /// What was asked for.

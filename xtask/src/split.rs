@@ -1,4 +1,4 @@
-//! Two nodes with a fence device lose each other: one is switched off, the other one goes on. Each time.
+//! Partitions a two-node cluster with fencing, and checks that exactly one node survives each time.
 
 use std::time::Duration;
 
@@ -9,7 +9,7 @@ use crate::run::{command, is_root, target};
 
 const USAGE: &str = "split [--rounds N]";
 const DEFAULT_ROUNDS: usize = 50;
-/// Longer than the shot of the other node would take if it had been fired.
+/// Longer than the other node's fencing action would take, had it started.
 const AFTERMATH: Duration = Duration::from_millis(500);
 const NODES: [&str; 2] = ["nodo1", "nodo2"];
 

@@ -1,5 +1,5 @@
-//! Rings of our own on a starved machine: four busy loops for each processor, every fifth packet lost, and daemons that
-//! are stopped for less than the token timeout. Nobody may leave.
+//! Relevo rings on a starved machine: four busy loops per CPU, 20 % packet loss, and daemons stopped for less than the token
+//! timeout. No node may leave.
 
 pub mod watch;
 
@@ -27,7 +27,7 @@ const PAUSE_BETWEEN: Duration = Duration::from_millis(700);
 const STILL_MAX_MS: u64 = STOP_MAX_MS;
 /// A stop that lasts has its line only when it is over, and a daemon that did not run says so only when it runs again.
 const SETTLED_AFTER: Duration = Duration::from_secs(3);
-/// A run may be begun anew once in so long, and once more.
+/// A run may be restarted once per this interval, plus once.
 const SPOILT_ONCE_IN: Duration = Duration::from_secs(20);
 /// One line for each stop: how long it was, in ms, and when it ended.
 const STOPS_LOG: &str = "/var/log/stops";
@@ -54,7 +54,7 @@ struct Ring {
 #[derive(Default, Clone, PartialEq, Eq)]
 struct Trouble {
     stops: usize,
-    /// Stops that were longer than they may be: who ends a stop is starved too.
+    /// Stops that exceeded the limit, because the process that ends them is starved too.
     too_long: usize,
     /// Times that a daemon found itself not run for more than half of the token timeout.
     stalls: usize,
@@ -77,7 +77,7 @@ impl Trouble {
     }
 }
 
-/// Processes that do nothing, fast.
+/// Busy loops.
 struct Loops(Vec<Child>);
 
 impl Drop for Loops {
@@ -95,7 +95,7 @@ impl Drop for Ring {
             let _ = client.kill();
             let _ = client.wait();
         }
-        // Nothing better can be done about a lab that does not go.
+        // A teardown failure cannot be handled here.
         let _ = self.lab.down();
         for daemon in &mut self.daemons {
             let _ = daemon.wait();
@@ -145,7 +145,7 @@ pub fn starve(arguments: &[String]) -> Result<(), String> {
         stops += ring.trouble.stops;
         eprintln!("  ring of {}: daemons were stopped {} times", ring.nodes, ring.trouble.stops);
     }
-    // A run that was begun anew all the time, or in which nobody was stopped, has shown nothing.
+    // A run that kept restarting, or in which no daemon was stopped, proves nothing.
     let may_be_spoilt = 1 + u32::try_from(time.as_secs() / SPOILT_ONCE_IN.as_secs()).unwrap_or(u32::MAX);
     if spoilt > may_be_spoilt || stops == 0 {
         return Err(format!(
@@ -257,7 +257,7 @@ impl Ring {
         (1..=self.nodes).map(|number| self.shell(number, line)).collect()
     }
 
-    /// Nobody may have left, unless a daemon did not run for too long: then true, and the ring is whole again.
+    /// Checks that no node left. If a daemon stalled for too long, returns true once the ring has recovered.
     fn look(&mut self, watch: &watch::Watch, at: Duration) -> Result<bool, String> {
         let now = self.membership()?;
         let has_changed = now != self.before;
@@ -320,7 +320,7 @@ impl Ring {
         Ok(())
     }
 
-    /// Starts the two anew when all questions are answered.
+    /// Starts the two again when all questions are answered.
     fn talk_on(&mut self) -> Result<(), String> {
         let is_done = self.clients.last_mut().is_none_or(|asks| !matches!(asks.try_wait(), Ok(None)));
         if !is_done {

@@ -1,11 +1,11 @@
-//! A lab with the tutorial's cluster on it.
+//! A lab with a basic two-node cluster.
 
 use std::path::Path;
 use std::time::{Duration, Instant};
 
 use lab::{FLOATING_ADDRESS, Lab, LabOptions, Stack, WatchOptions};
 
-/// Longest wait for anything, also for the reference's slow start.
+/// Longest wait for anything, also for upstream's slow start.
 const PATIENCE: Duration = Duration::from_secs(60);
 
 /// A lab that is taken down when it goes out of scope.
@@ -15,13 +15,13 @@ pub struct Cluster {
 
 impl Drop for Cluster {
     fn drop(&mut self) {
-        // Nothing better can be done about a lab that does not go.
+        // A teardown failure cannot be handled here.
         let _ = self.lab.down();
     }
 }
 
 impl Cluster {
-    /// Two nodes, set up and running, with the floating address on nodo1.
+    /// Two nodes, set up and running, with the virtual IP on nodo1.
     pub fn up(program: &Path, stack: Stack) -> Result<Cluster, String> {
         let mut options = LabOptions::new(program);
         options.stack = stack;
@@ -72,7 +72,7 @@ impl Cluster {
             .is_ok_and(|output| String::from_utf8_lossy(&output.stdout).contains(text))
     }
 
-    /// The node that has the floating address.
+    /// The node that has the virtual IP.
     pub fn holder(&self) -> Option<&'static str> {
         ["nodo1", "nodo2"].into_iter().find(|node| {
             let output = self.lab.shell(node, "ip -4 -o addr show");

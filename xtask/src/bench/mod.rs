@@ -1,4 +1,4 @@
-//! Benchmarks beside the reference: the same steps on both stacks, in labs of their own, in one run.
+//! Benchmarks against upstream: the same steps on both stacks, in separate labs, in one run.
 
 mod cli;
 pub mod cluster;
@@ -16,7 +16,7 @@ use table::Table;
 
 const PAGE: &str = "docs/reference/benchmarks.md";
 
-/// Runs one benchmark or all, prints the tables and writes them into the page.
+/// Runs one benchmark or all, prints the tables and writes them to the benchmarks page.
 ///
 /// # Errors
 /// An unknown name, or what the benchmark says.

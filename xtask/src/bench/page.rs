@@ -1,4 +1,4 @@
-//! How fast the page is in a browser, and what it costs the node that serves it, with many people looking at it at once.
+//! The web UI's speed in a browser, and its cost to the serving node with many concurrent viewers.
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -9,7 +9,7 @@ use super::cluster::Cluster;
 use crate::run::{command, root, target};
 
 const VIEWERS: usize = 200;
-/// How long they look while nothing happens.
+/// Duration of the idle measurement.
 const LOOK: Duration = Duration::from_secs(20);
 /// Ticks of the kernel's accounting in a second.
 const TICKS_PER_S: f64 = 100.0;

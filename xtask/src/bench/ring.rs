@@ -1,6 +1,5 @@
-//! The ring: throughput, latency, time to notice, formation, cost at rest; each with our engine and
-//! with the reference's, and the same client. Both rings are up at the same time and take turns, so
-//! that a machine that is busy with other work is so for both.
+//! Ring benchmarks: throughput, latency, failure detection, formation and idle cost, for Relevo's and upstream's Corosync
+//! with the same client. Both rings run at the same time and alternate, so that background load affects both equally.
 
 mod bare;
 mod hosts;
@@ -19,7 +18,7 @@ struct Carrier {
     name: &'static str,
     /// What goes into section `totem`.
     totem: &'static str,
-    /// Configured token timeouts (line of section `totem`, name of the row) at which an engine is killed.
+    /// Token timeouts (line in the `totem` section, row name) at which Corosync is killed.
     kills: &'static [(&'static str, &'static str)],
     formations: &'static [u8],
 }
@@ -37,10 +36,10 @@ const CARRIERS: &[Carrier] = &[
     },
 ];
 const SIZES: &[u64] = &[64, 1024, 65_536];
-/// How often the engines take turns, and how long each one is flooded then.
+/// The number of rounds, and the duration of each flood.
 const ROUNDS: usize = 3;
 const FLOOD_MS: u64 = 900;
-/// What takes longer than this in one engine is not repeated with it.
+/// A measurement that takes longer than this is not repeated for that implementation.
 const REPEAT_LIMIT: Duration = Duration::from_secs(12);
 /// Nor is anything of this kind after so long a run: each row is there then, but with one value.
 const REPEATS_UNTIL: Duration = Duration::from_secs(5 * 60);
@@ -91,7 +90,7 @@ impl Bench {
         self.rows.push(row);
     }
 
-    /// What no engine can undercut here, with the same value for both.
+    /// The lower bound on this machine, the same for both implementations.
     fn bare(&mut self, program: &Path) -> Result<(), String> {
         let what = "the bare way of a round trip, sockets and nothing else, ms".to_owned();
         if self.wants(&what) {
@@ -113,7 +112,7 @@ impl Bench {
         Ok(())
     }
 
-    /// Who does not get there in time has no value; the other one keeps its own.
+    /// An implementation that times out has no value; the other keeps its own.
     fn formation(&mut self, program: &Path, carrier: &Carrier, nodes: u8) {
         let what = format!("{}, {nodes} nodes from cold, ms", carrier.name);
         if !self.wants(&what) {
@@ -133,7 +132,7 @@ impl Bench {
         Ok(())
     }
 
-    /// The engines take turns; each has its first one, and more while that does not take it too long.
+    /// The implementations alternate. Each runs once, and again while it is fast enough.
     fn turns(&mut self, what: String, mut measure: impl FnMut(usize) -> Result<f64, String>) {
         let mut values: Pair = [Vec::new(), Vec::new()];
         let mut used = [Duration::ZERO; 2];
@@ -235,7 +234,7 @@ fn both(values: [Result<Vec<f64>, String>; 2]) -> Result<Pair, String> {
     Ok([ours?, theirs?])
 }
 
-/// What else the machine had to do, so that nobody must remember it beside the table.
+/// Records the machine's background load next to the table.
 fn circumstances() -> String {
     let processors = crate::run::processors();
     let load = std::fs::read_to_string("/proc/loadavg").unwrap_or_default();
@@ -243,7 +242,7 @@ fn circumstances() -> String {
     format!("{processors} processors, load average before the run {load}")
 }
 
-/// Measures what is chosen on both engines. True: everything was.
+/// Runs the selected measurements on both implementations. Returns whether all were selected.
 ///
 /// # Errors
 /// What went wrong, as text.

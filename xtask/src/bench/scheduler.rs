@@ -1,8 +1,7 @@
-//! Decisions on made configurations of growing size: ours beside the reference's `crm_simulate`.
+//! Scheduler runs on generated configurations of growing size, compared with upstream's `crm_simulate`.
 //!
-//! Both get the same files. Times are those of whole processes (start, reading, decision, summary);
-//! beside ours stands the decision alone. A run of the reference that takes too long is cut off, and
-//! larger cases of its kind are not tried.
+//! Both get the same files. Times cover the whole process (start, parsing, scheduling, summary); for Relevo the scheduling
+//! time is also shown alone. An upstream run that takes too long is aborted, and larger cases of its kind are skipped.
 
 use std::fmt::Write;
 use std::path::{Path, PathBuf};
@@ -15,13 +14,13 @@ use sys::poll::Interest;
 
 use super::table::write_section;
 
-/// Names the newer reference's program, if there is one.
+/// Names a newer upstream program, if there is one.
 const NEWER: &str = "RELEVO_REFERENCE_CRM_SIMULATE";
 
-/// The installed reference.
+/// The installed upstream program.
 const INSTALLED: &str = "/usr/sbin/crm_simulate";
 
-/// After this, a run of the reference is cut off.
+/// Timeout of an upstream run.
 const LIMIT: Duration = Duration::from_secs(20);
 
 /// Runs of each case; the fastest counts, as the machine only ever makes a run slower. Short ones are repeated more
@@ -123,7 +122,7 @@ fn programs(ours: &Path) -> Vec<Program> {
     all
 }
 
-/// Name and version of the reference, if this is one.
+/// Name and version, if this is an upstream program.
 fn version(path: &Path) -> Option<String> {
     let output = Command::new(path).arg("--version").output().ok()?;
     let text = String::from_utf8_lossy(&output.stdout).into_owned();
@@ -199,7 +198,7 @@ fn cells(outcome: Outcome, own: Option<f64>) -> String {
     text
 }
 
-/// Writes the input of a case. A running cluster is one in which ours carried out a transition.
+/// Writes the input of a case. A running cluster is one in which ours run a transition.
 fn make(programs: &[Program], file: &Path, kind: Kind, shape: Shape) -> Result<(), String> {
     let fault = |error: std::io::Error| format!("{}: {error}", file.display());
     std::fs::create_dir_all(file.parent().unwrap_or(file)).map_err(fault)?;
@@ -278,7 +277,7 @@ fn peak_mb(program: &Program, file: &Path, kind: Kind) -> Option<f64> {
     Some(kilobytes / 1024.0)
 }
 
-/// The decision alone, in ms, as `--profile` times it: a mean over at least half a second.
+/// Scheduling time alone, in ms, from `--profile`: a mean over at least half a second.
 fn alone(program: &Program, file: &Path, kind: Kind) -> Result<Option<f64>, String> {
     let dir = file.parent().unwrap_or(file);
     if kind == Kind::Lost {
@@ -286,7 +285,7 @@ fn alone(program: &Program, file: &Path, kind: Kind) -> Result<Option<f64>, Stri
         let status = start(program, file, &["-d", "node2", "-I", &file.display().to_string()])?.wait();
         status.map_err(|error| error.to_string())?;
     }
-    // Each profile reads the file once: what one decision more takes is the decision alone.
+    // Each profile reads the file once, so the cost of one more run is the scheduling time alone.
     let mut more = 1;
     loop {
         let (Some(one), Some(many)) = (profile_s(program, dir, 1)?, profile_s(program, dir, 1 + more)?)

@@ -63,7 +63,7 @@ impl Table {
     /// Puts the table into the page, in place of the one of an earlier run.
     ///
     /// # Errors
-    /// What the file system says.
+    /// On an I/O error.
     pub fn write_into(&self, page: &Path, name: &str) -> io::Result<()> {
         write_section(page, name, &self.text())
     }
@@ -72,7 +72,7 @@ impl Table {
 /// Puts a text into the page, in place of the one of an earlier run.
 ///
 /// # Errors
-/// What the file system says.
+/// On an I/O error.
 pub fn write_section(page: &Path, name: &str, text: &str) -> io::Result<()> {
     let old = std::fs::read_to_string(page).unwrap_or_default();
     let (start, end) = (format!("<!-- {name} -->\n"), format!("<!-- end of {name} -->\n"));

@@ -1,4 +1,4 @@
-//! The cluster of a soak: how it is made, and what must hold of it at rest.
+//! The soak test's cluster: its setup, and its invariants when idle.
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -31,7 +31,7 @@ pub(super) struct Cluster {
 impl Drop for Cluster {
     fn drop(&mut self) {
         if !self.is_kept {
-            // Nothing better can be done about a lab that does not go.
+            // A teardown failure cannot be handled here.
             let _ = self.lab.down();
         }
     }
@@ -128,8 +128,8 @@ impl Cluster {
         }
     }
 
-    /// What is not as it should be: all nodes online in the eyes of each, one DC that all name, one CIB, no failed action,
-    /// the address on one node, and each resource running where the cluster says.
+    /// Violated invariants. Expected: every node sees all nodes online, all agree on the DC and the CIB, no action has
+    /// failed, the virtual IP is on one node, and each resource runs where the cluster reports it.
     fn faults(&self) -> Option<String> {
         let names: Vec<String> = self.nodes.iter().map(|node| format!("{node}.example.com")).collect();
         let online = format!("Online: [ {} ]", names.join(" "));

@@ -1,4 +1,4 @@
-//! What happens to the cluster of a soak.
+//! The faults and actions of a soak test.
 
 use std::time::Duration;
 
@@ -9,9 +9,9 @@ use super::cluster::Cluster;
 const PAUSES_MS: [u64; 6] = [0, 0, 100, 400, 1_000, 2_000];
 /// How long a cable is cut or a host stands still, in ms.
 const ABSENCES_MS: [u64; 5] = [100, 400, 800, 1_500, 3_000];
-/// Debian's corosync tells that a peer has started anew by a ping from before its first data. If the peer's former life
-/// ended before it had sent a ping with data behind it, both look the same, and the packets of the new life count as
-/// repeats for half a minute. Pings go out every 750 ms.
+/// Debian's corosync detects a peer's restart by a ping that precedes its first data. If the previous incarnation ended
+/// before sending a ping that followed data, the two are indistinguishable, and the new packets count as duplicates for half
+/// a minute. Pings are sent every 750 ms.
 const FIRST_PINGS_MS: u64 = 2_000;
 const LOSSES_PERCENT: [u64; 3] = [5, 10, 20];
 const LOSS_FOR: Duration = Duration::from_secs(3);
@@ -83,7 +83,7 @@ impl Step {
         }
     }
 
-    /// Does it; gives what it was done to. That single parts of it fail is no fault: the cluster is looked at afterwards.
+    /// Runs the step and returns its target. Parts of it may fail; the cluster is checked afterwards.
     pub(super) fn perform(self, cluster: &Cluster, random: &mut Random) -> String {
         if cluster.has_reference_engine {
             wait(FIRST_PINGS_MS);
@@ -180,7 +180,7 @@ impl Step {
                 String::new()
             }
             Step::ReplaceCib => {
-                // As somebody does who restores yesterday's copy; its status section says that nobody is here.
+                // Simulates restoring an old backup, whose status section shows no node online.
                 let line = "cibadmin -Q > /run/old.xml && crm_attribute --name probe --update old && \
                     e=$(sed -n '1s/.* epoch=\"\\([0-9]*\\)\".*/\\1/p' /run/old.xml) && \
                     sed -i \"1s/ epoch=\\\"$e\\\"/ epoch=\\\"$((e + 5))\\\"/; s/crmd=\\\"online\\\"/crmd=\\\"offline\\\"/\" \

@@ -1,5 +1,5 @@
-//! Who watches the machine: a process on each processor, as urgent as the daemons, that sleeps for a moment again and
-//! again and says when it was woken late. No program of ours can then be blamed for what it did not do in that time.
+//! Detects machine stalls. A process on each CPU, at the daemons' priority, sleeps repeatedly and reports late wake-ups, so
+//! that such stalls are not blamed on Relevo.
 
 use std::io::Write;
 use std::path::{Path, PathBuf};
@@ -7,7 +7,7 @@ use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
 const SLEEP: Duration = Duration::from_millis(10);
-/// The shortest standstill that is worth a line.
+/// The shortest stall that is logged.
 const LATE_MIN_MS: u64 = 50;
 /// Where in its line the time is that it took, in ms.
 const TOOK_WORD: usize = 2;
@@ -78,7 +78,7 @@ fn open(path: &Path) -> Result<std::fs::File, String> {
 pub fn run(arguments: &[String]) -> Result<(), String> {
     let seconds: Option<u64> = arguments.first().and_then(|text| text.parse().ok());
     let end = sys::clock::monotonic_ms() + 1000 * seconds.ok_or("__watch SECONDS")?;
-    // Without the right to it the lines say more, which only makes a run begin anew more often.
+    // Without permission for this priority more stalls are reported, which only restarts the run more often.
     let _ = sys::memory::round_robin(0);
     let mut before = sys::clock::monotonic_ms();
     while before < end {

@@ -1,6 +1,6 @@
-//! The least that a round trip can take here: a message goes from a client over a local socket to a relay, over
-//! the network to the other host's relay, to a client there, and back the same way. Nobody orders anything; every
-//! process sleeps until it is woken, as clients and engines do.
+//! The lower bound for a round trip: a message goes from a client over a local socket to a relay, over the network to the
+//! other host's relay and client, and back. There is no ordering, and every process sleeps until woken, as clients and
+//! Corosync do.
 
 use std::io;
 use std::net::UdpSocket;
@@ -48,7 +48,7 @@ fn until(end: Instant, mut step: impl FnMut() -> io::Result<()>) -> io::Result<(
 /// Carries datagrams between this host's client and the other host's relay.
 ///
 /// # Errors
-/// What the system says of the sockets.
+/// On a socket error.
 pub fn relay(own: &str, other: &str, millis: u64) -> io::Result<()> {
     let end = Instant::now() + Duration::from_millis(millis);
     let network = UdpSocket::bind((own, PORT))?;
@@ -70,7 +70,7 @@ pub fn relay(own: &str, other: &str, millis: u64) -> io::Result<()> {
 /// Sends back what comes.
 ///
 /// # Errors
-/// What the system says of the sockets.
+/// On a socket error.
 pub fn echo(millis: u64) -> io::Result<()> {
     let (socket, relay) = (bound(CLIENT)?, local(RELAY)?);
     let mut message = [0; MESSAGE_BYTES];
@@ -82,7 +82,7 @@ pub fn echo(millis: u64) -> io::Result<()> {
 /// Prints how long each of so many round trips took, in µs.
 ///
 /// # Errors
-/// What the system says of the sockets.
+/// On a socket error.
 pub fn ping(count: u64) -> io::Result<()> {
     let (socket, relay) = (bound(CLIENT)?, local(RELAY)?);
     let mut message = [0; MESSAGE_BYTES];

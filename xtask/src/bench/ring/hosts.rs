@@ -1,4 +1,4 @@
-//! Hosts with one engine on each, and what is measured on them.
+//! Hosts that each run Corosync, and the measurements on them.
 
 use std::net::Ipv4Addr;
 use std::path::{Path, PathBuf};
@@ -11,13 +11,13 @@ use lab::{Lab, LabOptions};
 const KEY_COMMAND: &str =
     "head -c 256 /dev/zero | tr '\\0' k > /etc/corosync/authkey && chmod 400 /etc/corosync/authkey";
 const PINGS: u64 = 40;
-/// Messages a second of a load that both engines carry easily.
+/// A message rate per second that both implementations sustain easily.
 pub const PACE: &str = "10000";
 /// How long the load lasts beside which round trips are measured.
 const LOAD_MS: &str = "3600";
 /// How long the echo lives.
 const ECHO_MS: &str = "3000";
-/// Pause between two looks into a log.
+/// Log polling interval.
 const LOG_LOOK: Duration = Duration::from_millis(10);
 const DAY_MS: u64 = 24 * 3600 * 1000;
 const PATIENCE: Duration = Duration::from_secs(90);
@@ -35,11 +35,11 @@ pub enum Beside {
     Nothing,
     /// [`PACE`] messages of 1 KiB a second.
     Paced,
-    /// As many as the engine takes.
+    /// As many as Corosync takes.
     Flood,
 }
 
-/// Hosts with one engine on each; taken down in the end.
+/// Hosts that each run Corosync; torn down on drop.
 pub struct Ring {
     lab: Lab,
     dir: PathBuf,
@@ -51,7 +51,7 @@ pub struct Ring {
 
 impl Drop for Ring {
     fn drop(&mut self) {
-        // Nothing better can be done about a lab that does not go.
+        // A teardown failure cannot be handled here.
         let _ = self.lab.down();
         for daemon in &mut self.daemons {
             let _ = daemon.wait();
@@ -126,8 +126,8 @@ impl Ring {
         command.spawn().map_err(|error| error.to_string())
     }
 
-    /// Starts all engines; gives the time until every node lists all of them, as their logs have it: clients that ask
-    /// would have to be served by the engines at just that time.
+    /// Starts Corosync on all hosts and returns the time until every node lists all members. It reads the logs, because
+    /// polling clients would load the daemons at just that time.
     pub fn form(&mut self) -> Result<Duration, String> {
         let start_ms = day_ms(&sys::clock::local_now().strftime("%H:%M:%S.%3f").to_string())
             .ok_or("the clock cannot be read")?;
@@ -152,7 +152,7 @@ impl Ring {
         Ok(Duration::from_millis(longest_ms))
     }
 
-    /// The log of a node's engine: hosts and we have the directory of the lab in common.
+    /// A node's Corosync log, read from the shared lab directory.
     fn log(&self, number: u8) -> PathBuf {
         self.dir.join(format!("{}.log", host(number)))
     }
@@ -192,7 +192,7 @@ impl Ring {
         Ok(times.into_iter().map(|us| us / 1000.0).collect())
     }
 
-    /// Round trips in ms without an engine, between the first two hosts.
+    /// Round trips in ms between the first two hosts, without Corosync.
     pub fn bare(&self) -> Result<Vec<f64>, String> {
         let [first, second] = [1, 2].map(|number| address(number).to_string());
         let mut others = vec![
@@ -208,7 +208,7 @@ impl Ring {
         Ok(times.into_iter().map(|us| us / 1000.0).collect())
     }
 
-    /// Kills the engine of the last node; time until the first has a ring without it, in ms.
+    /// Kills Corosync of the last node; time until the first has a ring without it, in ms.
     pub fn kill(&mut self) -> Result<f64, String> {
         let watcher = self.client(1, &["watch", "30000"])?;
         std::thread::sleep(Duration::from_millis(800));
@@ -248,8 +248,8 @@ impl Ring {
     }
 }
 
-/// Waits until the daemons have done what a flood has left them to do. They run at real-time priority: until then
-/// whoever is measured next stands still (for up to a second after the reference's floods).
+/// Waits until the daemons have drained the backlog of a flood. They run at real-time priority and would stall the next
+/// measurement (by up to a second after upstream's floods).
 pub fn await_rest(rings: &[Ring]) -> Result<(), String> {
     let used = || -> Result<f64, String> {
         let daemons = rings.iter().flat_map(|ring| (1..=ring.nodes).map(move |number| (ring, number)));

@@ -1,4 +1,4 @@
-//! The client that the benchmark runs in the hosts: `xtask __cpg KIND …`, the same one on both engines.
+//! The benchmark client, `xtask __cpg KIND …`, which runs on the hosts against both implementations.
 
 use std::collections::BTreeMap;
 use std::io::Write as _;
@@ -15,7 +15,7 @@ const NUMBER_BYTES: usize = 8;
 const BURST: usize = 64;
 /// Longest sleep when there is nothing to do.
 const NAP: Duration = Duration::from_millis(1);
-/// Longest sleep of who only waits for a change of the ring.
+/// Longest sleep while only waiting for a membership change.
 const WATCH_LOOK: Duration = Duration::from_millis(100);
 /// Time before anything is counted.
 const WARM_UP: Duration = Duration::from_millis(400);
@@ -28,7 +28,7 @@ const OPEN_PATIENCE: Duration = Duration::from_secs(60);
 /// Entry of the hidden command.
 ///
 /// # Errors
-/// What the engine says, as text.
+/// Corosync's error, as text.
 pub fn run(arguments: &[String]) -> Result<(), String> {
     let number = |index: usize| arguments.get(index).and_then(|text| text.parse::<u64>().ok()).unwrap_or(0);
     let word = |index: usize| arguments.get(index).map_or("", String::as_str);
@@ -71,7 +71,7 @@ fn wait(cpg: &Cpg, longest: Duration) {
     let _ = sys::poll::wait_one(cpg.fd(), sys::Interest::READ, Some(longest));
 }
 
-/// Waits until as many processes are in the group. Who waits in vain is told that it timed out.
+/// Waits until the group has this many processes, or reports a timeout.
 fn await_members(cpg: &mut Cpg, wanted: u64) -> Result<(), Error> {
     let start = Instant::now();
     while start.elapsed() < OPEN_PATIENCE {
@@ -87,14 +87,13 @@ fn await_members(cpg: &mut Cpg, wanted: u64) -> Result<(), Error> {
     Err(Error::Timeout)
 }
 
-/// Sends messages of a size, so many a second or (0) as fast as the engine takes them, and prints the rate of
-/// deliveries.
+/// Sends messages of a size, so many a second or (0) as fast as Corosync takes them, and prints the rate of deliveries.
 fn flood(size: u64, millis: u64, members: u64, per_second: u64) -> Result<(), Error> {
     let mut cpg = open()?;
     await_members(&mut cpg, members)?;
     let mut message = vec![0x5a; usize::try_from(size).unwrap_or(64).max(NUMBER_BYTES)];
     let mut sent = 0u64;
-    // By node and process: what an engine still holds of an earlier client comes before the first of the next one.
+    // Keyed by node and process: an earlier client's queued messages arrive before the next client's first.
     let mut next: BTreeMap<(u32, u32), u64> = BTreeMap::new();
     let start = Instant::now();
     let end = start + WARM_UP + Duration::from_millis(millis);
@@ -223,13 +222,13 @@ fn watch(millis: u64) -> Result<(), Error> {
         while let Some(event) = cpg.poll_event()? {
             if let CpgEvent::Ring { members, .. } = event {
                 let line = format!("{} {}\n", sys::clock::monotonic_ms(), members.len());
-                // Whoever listens has heard enough.
+                // The reader has closed the pipe.
                 if std::io::stdout().write_all(line.as_bytes()).is_err() {
                     return Ok(());
                 }
             }
         }
-        // It wakes up when something happens: thirty-two that looked each millisecond would take a third of the machine.
+        // Blocks until an event arrives: 32 clients polling every millisecond would use a third of the machine.
         wait(&cpg, WATCH_LOOK);
     }
     Ok(())
