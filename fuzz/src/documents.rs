@@ -1,4 +1,4 @@
-//! XML, the CIB and what is decided from it.
+//! XML, the CIB and the scheduler.
 
 use cib::{Operation, Request};
 use cib_model::iso8601;
@@ -77,7 +77,7 @@ pub fn cib(data: &[u8]) {
     }
 }
 
-/// A CIB as text to a decision.
+/// Runs the scheduler on a CIB given as text.
 pub fn decision(data: &[u8]) {
     let Some(document) = text(data).and_then(|text| Document::parse(text).ok()) else { return };
     let options = Options { now_s: NOW_S, scores: true, trail: true, ..Options::default() };

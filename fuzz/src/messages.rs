@@ -11,7 +11,7 @@ pub fn conf(data: &[u8]) {
     let _ = corosync::conf::uidgid_keys("uidgid", &section, &mut map);
 }
 
-/// Headers of IPC and of the manager's messages.
+/// Headers of IPC and of Pacemaker's messages.
 pub fn frames(data: &[u8]) {
     let _ = qb::RequestHeader::decode(data);
     let _ = qb::ResponseHeader::decode(data);
@@ -22,7 +22,7 @@ pub fn frames(data: &[u8]) {
     }
 }
 
-/// Operations, as other nodes' managers send them.
+/// CIB operations as sent by peers.
 pub fn manager(data: &[u8]) {
     let Ok(document) = xml::Document::parse_bytes(data) else { return };
     for element in document.root_element().descendants() {
@@ -65,7 +65,7 @@ pub fn fencer(data: &[u8]) {
     }
 }
 
-/// A recording of a manager, played to its end.
+/// Replays a Pacemaker recording to its end.
 pub fn recording(data: &[u8]) {
     use executor::OwnAgents;
     use pacemaker_core::recording::Replay;

@@ -1,4 +1,4 @@
-//! The engine's services under arbitrary requests of clients and messages of other nodes.
+//! Corosync's services under arbitrary requests of clients and messages of other nodes.
 
 use std::time::Duration;
 
@@ -8,7 +8,7 @@ use totem::{ByteOrder, Configuration, Delivery, Event, Instant, RingId};
 use crate::input::Input;
 
 const STEPS_MAX: usize = 300;
-/// Messages of the engine to itself that are delivered before the fuzzer goes on.
+/// Maximum number of Corosync's own messages delivered before the fuzzer continues.
 const ECHO_MAX: usize = 64;
 const HEADER_BYTES: usize = 16;
 
@@ -33,7 +33,7 @@ impl Node {
         Some(node)
     }
 
-    /// Delivers what the engine sends to everybody back to it.
+    /// Loops Corosync's broadcasts back to it.
     fn echo(&mut self) {
         let mut sent = 0;
         while let Some(output) = self.engine.poll_output() {

@@ -1,5 +1,5 @@
-//! What people type and keep in files: the commands of `crm configure`, rules, the files that pcs reads, addresses of the
-//! page. What is understood is written in a way that means the same.
+//! User input: `crm configure` commands, rules, the files that pcs reads, and web UI addresses. Whatever parses must
+//! serialize to an equivalent form.
 
 use admin::booth::config::Booth;
 use corosync_conf::Section;
