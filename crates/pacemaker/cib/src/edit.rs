@@ -265,7 +265,7 @@ mod tests {
 
     /// A resource is deleted and made again while the last result of the old one arrives, or its results are deleted.
     #[test]
-    fn results_are_in_nobodys_way() {
+    fn operation_history_causes_no_conflict() {
         let late = "<status><node_state id='1'><lrm_resource id='p'/></node_state></status>";
         let with_results =
             |cib: Document| Document::parse(&cib.to_text().replace("<status/>", late)).unwrap();
@@ -316,7 +316,7 @@ mod tests {
     }
 
     #[test]
-    fn changes_of_the_same_thing_are_told() {
+    fn conflicting_changes_are_reported() {
         let before = cib(A, P);
         let ours = cib(A, &P.replace("'x'", "'y'"));
         assert!(rebase(&before, &ours, &cib(A, &P.replace("'x'", "'z'"))).is_none(), "the same element");

@@ -158,7 +158,7 @@ mod tests {
     }
 
     #[test]
-    fn who_had_quorum_last_beats_any_number_of_changes_without() {
+    fn the_last_quorate_copy_beats_any_inquorate_changes() {
         let majority = claim(6, false, 31, 31);
         let cut_off = claim(5, false, 30, 150);
         assert!(majority.beats(&cut_off) && !cut_off.beats(&majority));

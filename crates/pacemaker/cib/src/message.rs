@@ -174,7 +174,7 @@ pub(crate) fn pong(from: &str, asker: &str, number: &str, cib: &Document) -> Doc
 }
 
 /// The acknowledgement that a departing CIB manager awaits from each peer.
-pub(crate) fn farewell(from: &str, to: &str) -> Document {
+pub(crate) fn shutdown_ack(from: &str, to: &str) -> Document {
     let attributes = [("cib_op", "cib_shutdown_req"), ("cib_rc", "0"), ("src", from), ("cib_isreplyto", to)];
     message("cib-reply", &attributes)
 }

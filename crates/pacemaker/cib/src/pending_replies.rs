@@ -16,7 +16,7 @@ const HOLD_WAIT_MS: u64 = 30_000;
 const COMPARE_AFTER_MS: u64 = 5_000;
 /// Grace period after quorum loss before a node assumes that it is alone, in ms. A link flap ends within it, and the peers
 /// would not have adopted changes made here.
-const BLINK_MS: u64 = 1_000;
+const QUORUM_GRACE_MS: u64 = 1_000;
 /// Maximum number of pending replies and changes; further ones are not delayed.
 const MAX_WAITING: usize = 10_000;
 
@@ -84,7 +84,7 @@ impl PendingReplies {
         let waiting = self.waiting.iter().map(|waiting| waiting.until_ms);
         let held = self.held.iter().map(|held| held.until_ms);
         let settled = match self.quorum {
-            Quorum::LostAt(at) if !self.waiting.is_empty() => Some(at + BLINK_MS),
+            Quorum::LostAt(at) if !self.waiting.is_empty() => Some(at + QUORUM_GRACE_MS),
             _ => None,
         };
         waiting.chain(held).chain(self.compare_at_ms).chain(settled).min()
@@ -95,7 +95,7 @@ impl PendingReplies {
         self.quorum = match self.quorum {
             _ if is_quorate => Quorum::Present,
             Quorum::Present => Quorum::LostAt(now_ms),
-            Quorum::LostAt(at) if at + BLINK_MS > now_ms => Quorum::LostAt(at),
+            Quorum::LostAt(at) if at + QUORUM_GRACE_MS > now_ms => Quorum::LostAt(at),
             Quorum::LostAt(_) | Quorum::Absent => Quorum::Absent,
         };
         matches!(self.quorum, Quorum::LostAt(_))
@@ -222,11 +222,11 @@ mod tests {
         assert!(answers.poll(&at(10, 1, &replica)).is_none(), "quorum is lost");
         answers.made(20, change(), (0, 1), 1);
         assert!(answers.poll(&at(30, 1, &replica)).is_none());
-        assert_eq!(answers.poll_timeout(), Some(10 + BLINK_MS));
+        assert_eq!(answers.poll_timeout(), Some(10 + QUORUM_GRACE_MS));
         // Quorum is back: from now on the others count.
         assert!(answers.poll(&quorate(40)).is_none());
         assert!(answers.poll(&at(50, 1, &replica)).is_none());
-        assert!(answers.poll(&at(50 + BLINK_MS, 1, &replica)).is_none());
+        assert!(answers.poll(&at(50 + QUORUM_GRACE_MS, 1, &replica)).is_none());
         // Quorum does not return: this node is alone.
         answers.made(2_000, change(), (0, 2), 1);
         assert!(matches!(answers.poll(&at(2_000, 1, &replica)), Some(Turn::Answer { is_late: false, .. })));

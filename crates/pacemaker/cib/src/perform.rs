@@ -143,7 +143,7 @@ pub fn perform(current: &Document, request: &Request<'_>) -> Result<Outcome, Fai
     if cib.size().1 > xml::MAX_BYTES {
         return Err(CibError::NoSpace.into());
     }
-    refuse_unknown_words(&cib)?;
+    reject_future_feature_set(&cib)?;
     strip_text(&mut cib);
     let (old, new) = (Version::of(current.root_element()), Version::of(cib.root_element()));
     if (new.admin_epoch, new.epoch) < (old.admin_epoch, old.epoch) {
@@ -223,7 +223,7 @@ fn meant_part<'a>(request: &Request<'a>) -> Result<Option<Element<'a>>, CibError
 
 /// Rejects a CIB with a future feature set, whose content cannot be understood. Newer revisions of the current feature set
 /// use the same syntax, which the schema checks.
-fn refuse_unknown_words(cib: &Document) -> Result<(), Failure> {
+fn reject_future_feature_set(cib: &Document) -> Result<(), Failure> {
     let feature_set = cib.root_element().attr("crm_feature_set").unwrap_or("");
     let major = |text: &str| text.split('.').next().and_then(|major| major.parse::<u32>().ok()).unwrap_or(0);
     if major(feature_set) <= major(base::CRM_FEATURE_SET) {

@@ -212,7 +212,7 @@ mod tests {
     }
 
     #[test]
-    fn a_minor_quorum_needs_all_who_are_there() {
+    fn a_minor_quorum_needs_all_members() {
         let mut terms = Terms::new(4);
         terms.handle_members(&[NodeId(1), NodeId(2)]);
         assert!(!terms.has_majority());

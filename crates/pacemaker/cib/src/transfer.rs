@@ -191,7 +191,7 @@ mod tests {
     }
 
     #[test]
-    fn a_copy_brings_those_into_step_who_take_it_and_stayed() {
+    fn a_copy_syncs_the_recipients_that_stayed() {
         let mut transfers = transfers::<()>(NodeId(2).0);
         assert!(!transfers.is_in_step());
         transfers.begin(NodeId(1), "q".into(), BTreeSet::from([NodeId(2)]), Generation::default());

@@ -17,7 +17,7 @@ fn plain(doc: &Document, at: NodeId) -> String {
 }
 
 #[test]
-fn old_words_become_todays_as_the_references() {
+fn old_syntax_is_upgraded_as_upstream() {
     let lines: Vec<&str> = ANSWERS.lines().collect();
     let mut different = Vec::new();
     let mut compared = 0;

@@ -173,7 +173,7 @@ fn a_cib_of_a_newer_pacemaker_is_taken_as_long_as_its_schema_is_known() {
 
 /// Nothing else may change: afterwards each change would be refused.
 #[test]
-fn a_schema_that_nobody_knows_is_refused_by_itself() {
+fn an_unknown_schema_alone_is_rejected() {
     let name = |schema: &str| {
         run(&with_dummy(), Operation::Modify, "", 0, &format!("<cib validate-with='{schema}'/>"))
     };
@@ -212,7 +212,7 @@ fn erase_keeps_the_counters_rising() {
 }
 
 #[test]
-fn access_rules_hold_for_the_user_who_asks() {
+fn acls_apply_to_the_requesting_user() {
     let rules = "<configuration><crm_config><cluster_property_set id='o'><nvpair id='e' name='enable-acl' value='true'/>\
         </cluster_property_set></crm_config><acls><acl_role id='r'><acl_permission id='p' kind='write' \
         object-type='resources'/></acl_role><acl_target id='ana'><role id='r'/></acl_target></acls></configuration>";

@@ -160,7 +160,7 @@ fn a_majority_wins_over_many_changes_of_a_minority() {
 
 /// The DC chooses the wrong copy.
 #[test]
-fn what_a_quorum_has_made_gives_way_to_no_older_copy() {
+fn an_older_copy_never_replaces_quorate_changes() {
     let mut cluster = Cluster::new(3);
     cluster.begin_term(NodeId(1));
     cluster.split(&[&[NodeId(1), NodeId(2)], &[NodeId(3)]]);
@@ -179,7 +179,7 @@ fn what_a_quorum_has_made_gives_way_to_no_older_copy() {
 }
 
 #[test]
-fn a_minority_that_was_off_in_between_still_gives_way_and_is_told_of() {
+fn a_restarted_minority_still_loses_and_is_reported() {
     let mut cluster = Cluster::new(3);
     cluster.begin_term(NodeId(1));
     cluster.split(&[&[NodeId(1), NodeId(2)], &[NodeId(3)]]);

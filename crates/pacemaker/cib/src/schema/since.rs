@@ -46,21 +46,21 @@ const NEWEST: Since = (3, 6);
 /// # Errors
 /// The places that need a newer schema.
 pub fn refuse_newer_words(old: &Document, new: &Document) -> Result<(), Vec<Fault>> {
-    let mut faults = newer_words(new);
+    let mut faults = newer_syntax(new);
     if !faults.is_empty() {
-        let known = newer_words(old);
+        let known = newer_syntax(old);
         faults.retain(|fault| !known.contains(fault));
     }
     if faults.is_empty() { Ok(()) } else { Err(faults) }
 }
 
 /// Finds syntax newer than the declared schema; each error names the first schema that supports it.
-fn newer_words(cib: &Document) -> Vec<Fault> {
+fn newer_syntax(cib: &Document) -> Vec<Fault> {
     let schema = cib.root_element().attr("validate-with").unwrap_or_default();
     let Some(have) = number_of(schema).filter(|have| *have < NEWEST) else { return Vec::new() };
     let all = cib.root_element().child("configuration").into_iter().flat_map(Element::descendants);
     let fault = |element: Element<'_>| {
-        let (word, since) = newest_word(element).filter(|(_, since)| *since > have)?;
+        let (word, since) = newest_syntax(element).filter(|(_, since)| *since > have)?;
         let message = format!(
             "{word} is known since pacemaker-{}.{}, and this configuration is written in {schema}: 'cibadmin --upgrade \
              --force' brings it to today's schema",
@@ -72,7 +72,7 @@ fn newer_words(cib: &Document) -> Vec<Fault> {
 }
 
 /// The newest syntax that an element uses, and the schema that introduced it.
-fn newest_word(element: Element<'_>) -> Option<(String, Since)> {
+fn newest_syntax(element: Element<'_>) -> Option<(String, Since)> {
     let name = element.name();
     let own =
         ELEMENTS.iter().filter(|(known, _)| *known == name).map(|(_, since)| (format!("<{name}>"), *since));
@@ -90,7 +90,7 @@ mod tests {
     fn the_schema_decides_what_is_known() {
         let faults = |schema: &str, inside: &str| {
             let text = format!("<cib validate-with='{schema}'><configuration>{inside}</configuration></cib>");
-            newer_words(&Document::parse(&text).unwrap()).len()
+            newer_syntax(&Document::parse(&text).unwrap()).len()
         };
         assert_eq!(faults("pacemaker-1.2", "<tags/>"), 1);
         assert_eq!(faults("pacemaker-1.3", "<tags/>"), 0);

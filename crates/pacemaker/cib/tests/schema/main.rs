@@ -111,17 +111,17 @@ fn recorded(version: &str) {
 }
 
 #[test]
-fn a_configuration_of_4_0_conforms_as_in_the_reference() {
+fn validation_of_4_0_matches_upstream() {
     recorded("4.0");
 }
 
 #[test]
-fn a_configuration_of_3_10_conforms_as_in_the_reference() {
+fn validation_of_3_10_matches_upstream() {
     recorded("3.10");
 }
 
 #[test]
-fn a_configuration_of_3_9_conforms_as_in_the_installed_reference() {
+fn validation_of_3_9_matches_installed_upstream() {
     let has_validator = Command::new("xmllint").arg("--version").output().is_ok();
     if !has_validator || !Path::new(INSTALLED).exists() {
         test_support::skip!("{INSTALLED} or xmllint (Debian: pacemaker, libxml2-utils) is not here");
