@@ -9,7 +9,7 @@ use crate::outcome::Outcome;
 use crate::timer::Timer;
 
 /// The delegate recorded for a manual confirmation.
-pub(crate) const BY_HAND: &str = "a human";
+pub(crate) const MANUAL_DELEGATE: &str = "a human";
 
 impl Fencer {
     /// Finishes an operation that we coordinate. Peers and local clients learn the result from the broadcast.
@@ -104,7 +104,7 @@ impl Fencer {
             op.short_id()
         );
         self.log(level, text);
-        let is_by_device = op.delegate.as_deref().is_some_and(|delegate| delegate != BY_HAND);
+        let is_by_device = op.delegate.as_deref().is_some_and(|delegate| delegate != MANUAL_DELEGATE);
         if op.isolates()
             && outcome.is_success()
             && is_by_device
@@ -112,7 +112,7 @@ impl Fencer {
             && op.created_ms > 0
             && !self.has_come_since(&op.target, op.created_ms)
         {
-            self.tell_survival(id);
+            self.report_survival(id);
         }
         self.tell_clients(&op);
         for duplicate in duplicates {

@@ -62,8 +62,8 @@ impl Fencer {
             self.remove_device(now, &id, true);
         }
         for given in configuration.devices {
-            if !self.questions.are_in_vain(&given.agent) {
-                self.get_to_know(now, &given.agent);
+            if !self.questions.have_failed(&given.agent) {
+                self.request_metadata(now, &given.agent);
             }
             self.register(now, given, true);
         }
@@ -140,7 +140,7 @@ impl Fencer {
         if let Some(device) = self.devices.get_mut(&id) {
             device.by_cib |= from_cib;
             device.by_client |= !from_cib;
-            device.was_looked_at &= from_cib;
+            device.ports_checked &= from_cib;
         }
         self.advance(now, &id);
         Outcome::success()

@@ -5,7 +5,7 @@ use std::collections::VecDeque;
 
 use xml::Element;
 
-use crate::completion::BY_HAND;
+use crate::completion::MANUAL_DELEGATE;
 use crate::core::{Fencer, Level, Now, Output};
 use crate::device::WATCHDOG;
 use crate::message::{command, copied, delay_s, named, number, options, owned, set, with_attr};
@@ -172,7 +172,7 @@ impl Fencer {
     }
 
     /// Accepts a manual confirmation that a node is down, and broadcasts it.
-    pub(crate) fn confirm_by_hand(
+    pub(crate) fn confirm_manually(
         &mut self,
         now: Now,
         message: Element<'_>,
@@ -182,7 +182,7 @@ impl Fencer {
         let mut op = self.new_operation(now, message, part, target);
         op.id = self.dice.uuid();
         (op.originator, op.is_ours) = (self.config.name.clone(), true);
-        op.delegate = Some(BY_HAND.into());
+        op.delegate = Some(MANUAL_DELEGATE.into());
         self.end(&mut op, Outcome::success());
         self.operations.insert(op.id.clone(), op);
     }
@@ -484,13 +484,13 @@ impl Fencer {
         let outcome = if has_failed {
             op.outcome.clone()
         } else {
-            Outcome::error(Status::NoFenceDevice, self.why_nobody(op))
+            Outcome::error(Status::NoFenceDevice, self.no_device_reason(op))
         };
         self.end(op, outcome);
     }
 
     /// Why no device can be used against a target, and what to do about it.
-    fn why_nobody(&self, op: &Operation) -> String {
+    fn no_device_reason(&self, op: &Operation) -> String {
         let target = &op.target;
         let levels = self.topology.of(target, self.attributes_of(target)).filter(|_| op.uses_levels());
         let is_offered = |id: &str| op.answers.iter().any(|answer| answer.devices.contains_key(id));
@@ -549,7 +549,7 @@ impl Fencer {
         }
         // The operation began before we joined. A manual confirmation is the exception: no query precedes it, and it refers
         // to the node's current state.
-        if let Some(op) = self.operations.get_mut(id).filter(|op| op.delegate.as_deref() != Some(BY_HAND)) {
+        if let Some(op) = self.operations.get_mut(id).filter(|op| op.delegate.as_deref() != Some(MANUAL_DELEGATE)) {
             op.created_ms = 0;
         }
     }

@@ -220,7 +220,7 @@ impl Fencer {
                 self.log(Level::Warning, text);
             }
             (_, false) => {
-                self.hold_or_carry_out(now, Held { sender: Sender::Peer(name.to_string()), message })
+                self.hold_or_dispatch(now, Held { sender: Sender::Peer(name.to_string()), message })
             }
         }
     }
@@ -243,7 +243,7 @@ impl Fencer {
             Some("st_notify") => self.listen(client, message.root_element()),
             _ => {
                 let sender = Sender::Client { id: client.to_string(), trust };
-                self.hold_or_carry_out(now, Held { sender, message });
+                self.hold_or_dispatch(now, Held { sender, message });
             }
         }
     }

@@ -75,7 +75,7 @@ pub struct Device {
     pub plugs: BTreeMap<String, String>,
     pub targets: Vec<String>,
     /// Its ports were asked for since it was started.
-    pub was_looked_at: bool,
+    pub ports_checked: bool,
     /// The port warning that its start will report, unless the agent accepts names that it does not list.
     pub doubt: Option<String>,
     /// When an agent's list was read.
@@ -106,7 +106,7 @@ impl Device {
             complaint: None,
             plugs,
             targets,
-            was_looked_at: false,
+            ports_checked: false,
             doubt: None,
             listed_at_ms: None,
             is_verified: false,
@@ -313,7 +313,7 @@ mod tests {
     }
 
     #[test]
-    fn who_is_a_target() {
+    fn target_selection() {
         let lists = Capabilities { list: true, status: true, ..Capabilities::default() };
         let check = |attributes: &str| device(attributes, lists.clone()).host_check();
         assert_eq!(check("pcmk_host_list='a'"), HostCheck::Static);
@@ -326,7 +326,7 @@ mod tests {
     }
 
     #[test]
-    fn who_may_act() {
+    fn permitted_actions() {
         let d = device("ip='a'", Capabilities { on_target: vec!["on".into()], ..Capabilities::default() });
         assert!(
             d.may_act("off", false, false) && !d.may_act("off", true, false) && d.may_act("off", true, true)

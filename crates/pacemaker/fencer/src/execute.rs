@@ -10,7 +10,7 @@ use crate::capabilities::{NODE_ID, is_watchdog};
 use crate::core::{Fencer, Level, Now, Output, Run};
 use crate::message::{call_options, delay_s, number, owned, set, with_attr};
 use crate::outcome::{Outcome, Status, exit};
-use crate::parameters::{action_limit, delay_base_s, delay_max_s, harmless_word, is_fencing};
+use crate::parameters::{action_limit, delay_base_s, delay_max_s, non_fencing_action, is_fencing};
 use crate::request::{Sender, Trust};
 use crate::timer::Timer;
 
@@ -28,7 +28,7 @@ const CONTROLLER: &str = "pacemaker-controld";
 const LAST_TRY_PERCENT: u64 = 70;
 /// Maximum lateness of a delay. In a two-node split, a node that stalled through its own slot and resumed during the peer's
 /// would get both nodes powered off.
-const STOOD_STILL_MS: u64 = 1_000;
+const STALL_MS: u64 = 1_000;
 /// Lines of an agent's errors that go into the log.
 const MAX_LINES: usize = 50;
 
@@ -206,7 +206,7 @@ impl Fencer {
     /// Puts an action into the queue of a device, behind its delay.
     pub(crate) fn schedule(&mut self, now: Now, key: u64, id: &str) {
         if self.commands.get(&key).is_some_and(|command| is_fencing(&command.action)) {
-            self.looks_no_more(now, id);
+            self.cancel_port_check(now, id);
         }
         let (Some(command), Some(device)) = (self.commands.get_mut(&key), self.devices.get_mut(id)) else {
             return;
@@ -275,7 +275,7 @@ impl Fencer {
             let (isolates, target) = (is_fencing(&command.action), command.target.clone());
             return self.watchdog_action(now, key, isolates, target.as_deref());
         }
-        if let Some(word) = harmless_word(&device.given.parameters, &real) {
+        if let Some(word) = non_fencing_action(&device.given.parameters, &real) {
             let reason = format!(
                 "pcmk_{real}_action={word} switches nothing off, so {id} is not used: pcs stonith update {id} \
                  pcmk_{real}_action={real}"
@@ -362,7 +362,7 @@ impl Fencer {
     /// A delay or a pause is over.
     pub(crate) fn delay_over(&mut self, now: Now, key: u64, late_ms: u64) {
         let Some(command) = self.commands.get(&key) else { return };
-        if command.attempt.is_none() && late_ms > STOOD_STILL_MS && is_fencing(&command.action) {
+        if command.attempt.is_none() && late_ms > STALL_MS && is_fencing(&command.action) {
             let text = format!(
                 "This host stood still for {late_ms} ms: the delay before '{}'{} begins anew, as the other side may have \
                  had its turn meanwhile",
@@ -394,7 +394,7 @@ impl Fencer {
     }
 
     /// The target of a fencing, if it has come back since that was ordered.
-    fn back_meanwhile(&self, key: u64) -> Option<String> {
+    fn rejoined_target(&self, key: u64) -> Option<String> {
         let command = self.commands.get(&key).filter(|command| is_fencing(&command.action))?;
         let target = command.target.as_deref()?;
         let is_back = self.is_member(target) && self.has_come_since(target, command.created_ms);
@@ -446,7 +446,7 @@ impl Fencer {
         let pid = ended.pid;
         let outcome = ended.outcome();
         if !outcome.is_success()
-            && let Some(node) = self.back_meanwhile(key)
+            && let Some(node) = self.rejoined_target(key)
         {
             return self.give_up(now, key, &node);
         }
@@ -507,11 +507,11 @@ impl Fencer {
         if let Purpose::Search(search) = command.purpose {
             self.searched(now, search, used.as_deref(), &outcome);
         } else if command.purpose == Purpose::Plugs {
-            if let Some(outcome) = self.plugs_seen(now, &command, &outcome) {
+            if let Some(outcome) = self.finish_port_check(now, &command, &outcome) {
                 (command.action, command.target) = ("monitor".into(), None);
                 self.send_end(&command, &outcome, pid, false);
             }
-        } else if self.looks_at_plugs(now, &command, &outcome) {
+        } else if self.start_port_check(now, &command, &outcome) {
             // Its answer waits for them.
         } else if let Some(next) = self.next_device(&mut command, outcome.is_success(), was_required) {
             self.log_end(&command, &outcome, pid, Some(&next), false);

@@ -71,7 +71,7 @@ impl Fencer {
 
     /// This node was reported as fenced but is still running. It informs its peers before leaving, so that administrators
     /// learn that the device reports false success.
-    pub(crate) fn tell_survival(&mut self, id: &str) {
+    pub(crate) fn report_survival(&mut self, id: &str) {
         let Some(op) = self.operations.get_mut(id) else { return };
         op.is_survived = true;
         let mut history = self.history(None, |op| op.id == id);
@@ -121,7 +121,7 @@ impl Fencer {
             if op.is_survived {
                 history.set_attr(place, SURVIVED, "1");
             }
-            self.tell_wait(op, &mut history, place);
+            self.add_progress(op, &mut history, place);
             op.outcome.write(&mut history, place);
         }
         history
@@ -129,7 +129,7 @@ impl Fencer {
 
     /// Adds the progress of pending fencing for status displays: when the node was lost, and which device is in use. Only
     /// Relevo's tools read it.
-    fn tell_wait(&self, op: &Operation, history: &mut Document, place: xml::NodeId) {
+    fn add_progress(&self, op: &Operation, history: &mut Document, place: xml::NodeId) {
         let Some(since_s) = self.lost_since_s(&op.target) else { return };
         history.set_attr(place, wait::SINCE, &since_s.to_string());
         if op.state.is_over() {

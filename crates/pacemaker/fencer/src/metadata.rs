@@ -30,7 +30,7 @@ impl Questions {
     }
 
     /// Whether the metadata request failed and will be retried; requests need not wait for it.
-    pub fn are_in_vain(&self, agent: &str) -> bool {
+    pub fn have_failed(&self, agent: &str) -> bool {
         self.pauses_ms.contains_key(agent)
     }
 }
@@ -43,7 +43,7 @@ impl Fencer {
     }
 
     /// Asks an agent that is not known yet; tells whether requests have to wait for the answer.
-    pub(crate) fn get_to_know(&mut self, now: Now, agent: &str) -> bool {
+    pub(crate) fn request_metadata(&mut self, now: Now, agent: &str) -> bool {
         if is_watchdog(agent) || self.abilities.contains_key(agent) {
             return false;
         }

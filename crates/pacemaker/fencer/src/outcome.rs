@@ -125,7 +125,7 @@ mod tests {
     }
 
     #[test]
-    fn only_a_clear_yes_is_a_yes() {
+    fn only_explicit_success_counts() {
         assert!(read("<r op-status='0' rc-code='0'/>").is_success());
         assert!(read("<r><x op-status='0' rc-code='0'/></r>").is_success());
         for doubtful in [

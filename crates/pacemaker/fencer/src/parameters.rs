@@ -89,7 +89,7 @@ const HARMLESS: [&str; 9] =
 
 /// The value of `pcmk_ACTION_action` if it replaces a fencing action with one that does not fence, and would thus report
 /// false success.
-pub fn harmless_word<'a>(parameters: &'a Parameters, action: &str) -> Option<&'a str> {
+pub fn non_fencing_action<'a>(parameters: &'a Parameters, action: &str) -> Option<&'a str> {
     let word = parameters.get(&format!("pcmk_{action}_action")).filter(|_| is_fencing(action))?;
     HARMLESS.iter().any(|harmless| harmless.eq_ignore_ascii_case(word.trim())).then_some(word)
 }

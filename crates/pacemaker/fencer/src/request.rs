@@ -87,7 +87,7 @@ fn client_name(message: Element<'_>) -> &str {
 
 impl Fencer {
     /// Holds requests while agent metadata is being fetched, since the replies would be wrong without it.
-    pub(crate) fn hold_or_carry_out(&mut self, now: Now, held: Held) {
+    pub(crate) fn hold_or_dispatch(&mut self, now: Now, held: Held) {
         if self.questions.are_urgent() && self.held.len() < MAX_HELD {
             self.held.push_back(held);
         } else {
@@ -109,7 +109,7 @@ impl Fencer {
         let agent = named(root, "st_device_id").and_then(|device| device.attr("agent"));
         if may_wait
             && root.attr("st_op") == Some("st_device_register")
-            && agent.is_some_and(|agent| self.get_to_know(now, agent))
+            && agent.is_some_and(|agent| self.request_metadata(now, agent))
         {
             return self.held.push_front(held);
         }
@@ -281,7 +281,7 @@ impl Fencer {
         let client = client_name(message);
         if bits & options::MANUAL_ACK != 0 {
             self.log(Level::Notice, format!("{client} confirms by hand that {target} is off"));
-            self.confirm_by_hand(now, message, part, &target);
+            self.confirm_manually(now, message, part, &target);
             return None;
         }
         self.log(Level::Notice, format!("Client {client} wants to fence ({action}) {target}"));

@@ -15,7 +15,7 @@ use crate::parameters::hosts;
 const STARTER: &str = "pacemaker-execd";
 /// Longest time that a start waits for an answer, in s. It never takes more than a third of what the start has left, as there
 /// may be two questions.
-const PATIENCE_S: i64 = 5;
+const PORT_CHECK_TIMEOUT_S: i64 = 5;
 /// Ports that a text names.
 const MAX_SHOWN: usize = 5;
 const START: &str = "no plug for ";
@@ -118,22 +118,22 @@ impl Device {
 
 impl Fencer {
     /// Lists the ports of a newly started device before its start completes. Returns whether it does so.
-    pub(crate) fn looks_at_plugs(&mut self, now: Now, command: &Command, outcome: &Outcome) -> bool {
+    pub(crate) fn start_port_check(&mut self, now: Now, command: &Command, outcome: &Outcome) -> bool {
         let is_start = command.purpose == Purpose::Answer
             && command.action == "monitor"
             && command.client_name.starts_with(STARTER)
             && outcome.is_success();
         let Some(id) = command.device.clone().filter(|_| is_start) else { return false };
-        let Some(device) = self.devices.get_mut(&id).filter(|device| !device.was_looked_at) else {
+        let Some(device) = self.devices.get_mut(&id).filter(|device| !device.ports_checked) else {
             return false;
         };
-        device.was_looked_at = true;
+        device.ports_checked = true;
         // Queued actions take priority over the port check.
         if !device.queue.is_empty() || !device.has_plugs_to_compare() {
             return false;
         }
         let waited_s = i64::try_from(now.ms.saturating_sub(command.created_ms) / 1000).unwrap_or(i64::MAX);
-        let time_s = PATIENCE_S.min(command.default_timeout_s.saturating_sub(waited_s) / 3);
+        let time_s = PORT_CHECK_TIMEOUT_S.min(command.default_timeout_s.saturating_sub(waited_s) / 3);
         let look = Command { default_timeout_s: time_s, ..command.clone() };
         time_s > 0 && self.look(now, &look, "list", None)
     }
@@ -153,7 +153,7 @@ impl Fencer {
     }
 
     /// The end of the start: it has succeeded, and says which nodes have no port. Nothing if the agent is asked once more.
-    pub(crate) fn plugs_seen(&mut self, now: Now, command: &Command, said: &Outcome) -> Option<Outcome> {
+    pub(crate) fn finish_port_check(&mut self, now: Now, command: &Command, said: &Outcome) -> Option<Outcome> {
         let mut outcome = Outcome::success();
         let Some(device) = command.device.as_ref().and_then(|id| self.devices.get_mut(id)) else {
             return Some(outcome);
@@ -194,7 +194,7 @@ impl Fencer {
     }
 
     /// The device is needed now, so its start completes without the port check.
-    pub(crate) fn looks_no_more(&mut self, now: Now, id: &str) {
+    pub(crate) fn cancel_port_check(&mut self, now: Now, id: &str) {
         let looks =
             |command: &Command| command.purpose == Purpose::Plugs && command.device.as_deref() == Some(id);
         let Some(key) = self.commands.iter().find(|(_, command)| looks(command)).map(|(key, _)| *key) else {
@@ -235,7 +235,7 @@ mod tests {
     /// `fencing.py` of the fence-agents prints a port and its alias for each line; others print names alone, or all of them
     /// in one line.
     #[test]
-    fn a_plug_has_several_names() {
+    fn a_port_has_several_names() {
         let list = "1,Web Server\n2,db7\n13,Outlet 4\n";
         for plug in ["1", "web server", "DB7", "13", "3:2", "1,2", "Outlet 4"] {
             assert!(is_listed(list, plug), "{plug}");

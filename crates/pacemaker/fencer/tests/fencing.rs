@@ -133,7 +133,7 @@ fn failing_devices_are_tried_again_after_a_pause() {
 }
 
 #[test]
-fn who_survives_its_fencing_tells_the_others() {
+fn a_node_that_survives_fencing_reports_it() {
     let mut c = Cluster::new(2, ends(0, 100));
     c.configure(&[("f", HOSTS)], "");
     c.fence(NodeId(2), "admin", "n1", "reboot", 60);
@@ -163,7 +163,7 @@ fn runs(c: &Cluster, action: &str) -> usize {
 }
 
 #[test]
-fn a_device_that_starts_says_for_which_nodes_it_has_no_plug() {
+fn device_start_reports_nodes_without_a_port() {
     let mut c = Cluster::new(2, ends(0, 100));
     c.printed = "n1\nweb7\n".into();
     c.configure(&[("f", &[("ip", "x")])], "");
@@ -178,7 +178,7 @@ fn a_device_that_starts_says_for_which_nodes_it_has_no_plug() {
 
 /// A map or a list of nodes does not have to be right. What the agent calls otherwise, or cannot list, is no mistake.
 #[test]
-fn a_device_that_starts_says_which_configured_plugs_it_does_not_have() {
+fn device_start_reports_unknown_configured_ports() {
     const TABLE: &str = "1,Web Server\n2,db\n";
     const NAMES: &str = "web\ndb\n";
     let both = "no plug for n1 (7), n2 (8) among web, db";
@@ -221,7 +221,7 @@ fn a_device_that_starts_says_which_configured_plugs_it_does_not_have() {
 
 /// The device works: that it cannot list its ports, or is slow to, makes no start fail, and no fencing wait.
 #[test]
-fn a_look_at_plugs_is_in_nobodys_way() {
+fn the_port_check_blocks_neither_start_nor_fencing() {
     const MAP: &[(&str, &str)] = &[("pcmk_host_map", "n1:1;n2:2")];
     let cluster = |list: Option<(End, u64)>| {
         let play = move |_: &str, run: &Run| match run.action.as_str() {
@@ -264,7 +264,7 @@ fn what_agents_print_spoils_no_message() {
 }
 
 #[test]
-fn nobody_fences_himself_while_others_can() {
+fn self_fencing_is_the_last_resort() {
     let mut c = Cluster::new(2, ends(0, 100));
     c.configure(&[("f", HOSTS)], "");
     c.fence(NodeId(1), "admin", "n1", "reboot", 60);
@@ -327,7 +327,7 @@ fn equal_requests_are_one_fencing() {
 
 /// The first request does not cover the node's next incarnation.
 #[test]
-fn a_target_that_was_back_meanwhile_is_fenced_anew() {
+fn a_target_that_rejoined_is_fenced_again() {
     let mut c = Cluster::new(3, ends(0, 5_000));
     c.configure(&[("f", &[("pcmk_host_list", "n1 n2 n3"), ("pcmk_action_limit", "-1")])], "");
     c.lose(NodeId(3));
@@ -346,7 +346,7 @@ fn a_target_that_was_back_meanwhile_is_fenced_anew() {
 /// A node that was cut off comes back while a slow device is at work, and is then switched off: the device, asked again
 /// because of that loss, would otherwise switch it off a second time when it is up.
 #[test]
-fn who_is_back_in_its_old_life_when_the_device_acts_is_fenced_once() {
+fn a_node_that_rejoins_without_restarting_is_fenced_once() {
     let mut c = Cluster::new(3, ends(0, 5_000));
     c.configure(&[("f", HOSTS)], "");
     c.lose(NodeId(3));
@@ -365,7 +365,7 @@ fn who_is_back_in_its_old_life_when_the_device_acts_is_fenced_once() {
 
 /// The device switches a node off at once and says so late; the node is up meanwhile, and then cut off: it runs.
 #[test]
-fn who_is_lost_in_its_next_life_is_fenced_anew() {
+fn a_node_lost_after_its_reboot_is_fenced_again() {
     let mut c = Cluster::new(3, ends(0, 5_000));
     c.configure(&[("f", HOSTS)], "");
     c.lose(NodeId(3));
@@ -448,7 +448,7 @@ fn a_human_may_confirm() {
 /// With arbitrary agent results, node failures and concurrent requests, every reported success follows an agent run that was
 /// asked to fence that node after the request and succeeded within its timeout.
 #[test]
-fn a_yes_is_always_true() {
+fn success_is_never_reported_falsely() {
     for seed in 0..200u64 {
         let mut state = seed.wrapping_mul(0x9e37_79b9_7f4a_7c15) | 1;
         let mut dice = move |sides: u64| {
@@ -572,7 +572,7 @@ fn damaged_messages_are_survived() {
 
 /// What people are shown of a lost node: since when, which device is in use, and where.
 #[test]
-fn the_history_says_how_far_the_fencing_of_a_lost_node_is() {
+fn history_shows_the_progress_of_pending_fencing() {
     let mut c = Cluster::new(2, ends(1, 5_000));
     c.configure(&[("f", HOSTS)], "");
     c.run(8_000);
@@ -595,7 +595,7 @@ fn the_history_says_how_far_the_fencing_of_a_lost_node_is() {
 
 /// That no device can be used has a cause, and a command that takes it away.
 #[test]
-fn a_device_that_is_for_nobody_says_why() {
+fn a_device_without_targets_reports_why() {
     for (code, printed, expected) in [
         (0, "web1,\nweb2,\n", "f has the plugs web1, web2: pcs stonith update f pcmk_host_map=\"n1:PLUG\""),
         (1, "Login refused: wrong password", "f does not say whom it is for: "),
@@ -613,7 +613,7 @@ fn a_device_that_is_for_nobody_says_why() {
 
 /// A passive node that reboots quickly rejoins before the delay ends, and is not powered off again.
 #[test]
-fn who_is_back_before_the_shot_is_spared() {
+fn rejoining_during_the_delay_cancels_fencing() {
     let mut c = Cluster::new(2, ends(0, 100));
     c.configure(&[("f", &[("pcmk_host_list", "n1 n2"), ("pcmk_delay_base", "10s")])], "");
     c.lose(NodeId(1));
@@ -631,7 +631,7 @@ fn who_is_back_before_the_shot_is_spared() {
 }
 
 #[test]
-fn who_is_back_before_the_second_try_is_spared() {
+fn rejoining_before_the_retry_cancels_fencing() {
     // During the first try, and in the pause after it.
     for back_after_ms in [50, 150] {
         let mut c = Cluster::new(2, ends(1, 100));
@@ -648,7 +648,7 @@ fn who_is_back_before_the_second_try_is_spared() {
 
 /// In a two-node split each node has its own slot; a node that stalled through its slot must not use the peer's.
 #[test]
-fn who_wakes_up_after_its_turn_waits_anew() {
+fn a_node_that_stalls_past_its_delay_waits_again() {
     let mut c = Cluster::new(2, ends(0, 100));
     c.configure(&[("f", &[("pcmk_host_list", "n1 n2"), ("pcmk_delay_base", "5s")])], "");
     c.lose(NodeId(1));
@@ -664,7 +664,7 @@ fn who_wakes_up_after_its_turn_waits_anew() {
 
 /// No messages are delivered while a ring forms, so the query is answered after the target has rejoined.
 #[test]
-fn who_is_back_before_anybody_has_answered_is_spared() {
+fn rejoining_before_any_query_reply_cancels_fencing() {
     let mut c = Cluster::new(2, ends(0, 100));
     c.configure(&[("f", HOSTS)], "");
     c.lose(NodeId(2));

@@ -318,7 +318,7 @@ mod tests {
     }
 
     #[test]
-    fn plugs_and_delays_of_the_wrong_node() {
+    fn ports_and_delays_of_the_wrong_node() {
         let one = |options: &[(&str, &str)], words: &str| {
             let lines = lines(options);
             assert!(lines.len() == 1 && lines[0].contains(words), "{lines:?}");
@@ -338,7 +338,7 @@ mod tests {
     }
 
     #[test]
-    fn levels_for_nobody_or_of_nothing() {
+    fn levels_without_targets_or_devices() {
         let level = |whom: &str, devices: &str| {
             let level = format!("<fencing-level id='l' index='2' {whom} devices='{devices}'/>");
             texts(&cib(&device(&[]), &level)).join("\n")
@@ -370,7 +370,7 @@ mod tests {
     }
 
     #[test]
-    fn words_that_the_agent_does_not_know() {
+    fn names_unknown_to_the_agent() {
         let before = cib(&device(&[("pcmk_off_action", "cut")]), "");
         let after = cib(
             &device(&[

@@ -6,7 +6,7 @@ use xml::Element;
 
 use super::options::options;
 use super::{Finding, Fix, Problem};
-use crate::parameters::{Parameters, harmless_word, host_pairs, hosts};
+use crate::parameters::{Parameters, non_fencing_action, host_pairs, hosts};
 
 /// Agents that control the management controller of one host. They power off that host whichever node is the target.
 const SINGLE_HOST_AGENTS: [&str; 20] = [
@@ -102,7 +102,7 @@ pub fn check_targets<'a>(devices: impl Iterator<Item = Element<'a>>) -> Vec<Find
 fn own(device: &Device<'_>) -> Vec<Finding> {
     let (id, mut found) = (device.id, Vec::new());
     for action in ["off", "reboot"] {
-        if let Some(word) = harmless_word(&device.parameters, action) {
+        if let Some(word) = non_fencing_action(&device.parameters, action) {
             found.push(Finding {
                 problem: Problem::HarmlessAction { device: id.into(), action, value: word.to_string() },
                 fix: Fix::set(id, &format!("pcmk_{action}_action"), action),
@@ -168,7 +168,7 @@ mod tests {
     }
 
     #[test]
-    fn what_switches_off_the_wrong_host_or_none_is_told() {
+    fn fencing_the_wrong_host_or_none_is_reported() {
         const IPMI: &str = "fence_ipmilan";
         let cases: [(&[Device], &str); 6] = [
             (&[("a", "fence_apc", "ip=s pcmk_host_map=n1:3;n2:3")], "pcmk_host_map=\"n1:3;n2:PLUG\""),
@@ -197,7 +197,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_meant_so_is_not_told() {
+    fn intentional_setups_are_not_reported() {
         const IPMI: &str = "fence_ipmilan";
         let cases: [&[Device]; 6] = [
             &[(
