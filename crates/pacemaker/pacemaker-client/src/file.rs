@@ -230,7 +230,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn who_holds_the_file_open_sees_the_change_and_copies_do_not() {
+    fn open_handles_see_the_change_and_copies_do_not() {
         let folder = std::env::temp_dir().join(format!("relevo-holders-{}", std::process::id()));
         std::fs::create_dir_all(&folder).unwrap();
         let (path, copy) = (folder.join("cib.xml"), folder.join("copy.xml"));

@@ -185,7 +185,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn failures_are_told_from_findings() {
+    fn failures_are_distinguished_from_probe_results() {
         let cib = Document::parse(
             "<cib><status><node_state uname='n1' in_ccm='true' crmd='online'><lrm><lrm_resources>\
              <lrm_resource id='A:0' class='ocf' provider='p' type='t'><lrm_rsc_op operation='monitor' interval='0' rc-code='0' transition-key='1:1:7:u'/></lrm_resource>\

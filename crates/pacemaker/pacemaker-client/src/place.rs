@@ -144,7 +144,7 @@ mod tests {
     }
 
     #[test]
-    fn a_trial_copy_comes_before_a_file_and_both_before_the_cluster() {
+    fn precedence_is_shadow_then_file_then_cluster() {
         let file = Place::File("/a".into());
         assert_eq!(place(&[]).unwrap(), Place::Live);
         assert_eq!(place(&[(SHADOW, ""), (FILE, "")]).unwrap(), Place::Live);
