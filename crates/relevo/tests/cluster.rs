@@ -40,7 +40,7 @@ fn the_tutorial_as_it_is_typed() {
 
 /// Relevo's Pacemaker and tools on Debian's corosync.
 #[test]
-fn the_tutorial_on_the_references_engine() {
+fn basic_setup_on_upstream_corosync() {
     if !Path::new(REFERENCE_ENGINE).exists() {
         test_support::skip!("{REFERENCE_ENGINE} (Debian: corosync) is not here");
         return;
@@ -304,7 +304,7 @@ fn wrong_input_is_refused_and_changes_nothing() {
 }
 
 #[test]
-fn the_engine_ends_by_agreement_and_refuses_other_configurations() {
+fn corosync_negotiates_shutdown_and_rejects_other_configurations() {
     let Some(c) = cluster("rules", 2) else { return };
     let ring = c.ring("nodo1");
     // A running Pacemaker vetoes the shutdown, as upstream does.

@@ -192,7 +192,7 @@ fn printed(words: &[&str]) -> String {
 
 /// Debian's pcs and crmsh learn the cluster's options from these programs.
 #[test]
-fn daemons_describe_the_options_that_the_reference_has() {
+fn daemons_describe_the_upstream_options() {
     // Newer releases fence several nodes at a time, and so do we.
     let describe = |text: &str| {
         let doc = xml::Document::parse(text).unwrap();

@@ -73,7 +73,7 @@ impl Desk {
 }
 
 #[test]
-fn every_tool_works_on_the_trial_copy_and_on_nothing_else() {
+fn every_tool_uses_only_the_shadow_cib() {
     let desk = Desk::new("shadow");
     desk.ok(None, "crm_shadow --batch --create t");
     std::fs::write(desk.0.join("node.xml"), "<node id='2' uname='n2' description='second'/>").unwrap();
@@ -126,7 +126,7 @@ fn the_shell_keeps_changes_with_the_copy_that_they_were_made_to() {
 }
 
 #[test]
-fn a_script_on_standard_input_is_carried_out_or_refused_whole() {
+fn a_script_on_standard_input_is_atomic() {
     let desk = Desk::new("script");
     let good = "primitive vip1 ocf:pacemaker:Dummy \\\n  params fake=\"say \\\"hi\\\"\"\ncommit\n";
     assert_eq!(desk.run(None, &["crm", "configure"], good).status, 0);
@@ -248,7 +248,7 @@ fn options_of_agents_and_of_older_versions_are_understood() {
 
 /// The digests are those that Pacemaker 2.1.5 prints for the same options.
 #[test]
-fn changed_options_are_found_by_the_digests_of_the_reference() {
+fn changed_options_are_found_by_upstream_digests() {
     let desk = Desk::new("digests");
     let cib = "<cib validate-with='pacemaker-3.9' epoch='1' num_updates='0' admin_epoch='0'><configuration><crm_config/>\
         <nodes><node id='1' uname='n1'/><node id='2' uname='n2'/></nodes><resources>\
@@ -332,7 +332,7 @@ fn agents_are_run_past_the_cluster() {
 
 /// Common crmsh commands; unsupported ones never succeed silently.
 #[test]
-fn the_shell_has_the_words_of_administrators() {
+fn the_crm_shell_has_the_common_commands() {
     let desk = Desk::new("words");
     desk.ok(None, "crm configure primitive A ocf:pacemaker:Dummy op monitor interval=10s");
     for (line, shown) in [

@@ -18,7 +18,7 @@ fn times(c: &Cluster, node: &str) -> (u64, u64) {
 }
 
 #[test]
-fn an_engine_that_is_killed_moves_nothing() {
+fn killing_corosync_moves_nothing() {
     let Some(c) = cluster("engine-killed", 3) else { return };
     let active = c.holders().remove(0);
     let others: Vec<String> = (1..=3).map(|n| format!("nodo{n}")).filter(|node| *node != active).collect();
@@ -40,7 +40,7 @@ fn an_engine_that_is_killed_moves_nothing() {
 
 /// Its node can't take part any more, and the others will start its resources: it stops them before that.
 #[test]
-fn without_an_engine_a_node_stops_before_others_start() {
+fn without_corosync_a_node_stops_before_others_start() {
     let Some(c) = cluster("engine-gone", 3) else { return };
     let active = c.holders().remove(0);
     for number in 1..=3 {

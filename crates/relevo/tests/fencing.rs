@@ -139,7 +139,7 @@ const CLIENT: &str = "/run/relevo/machine-sbin/stonith_admin";
 const INSTALLED_CLIENT: &str = "/usr/sbin/stonith_admin";
 
 #[test]
-fn the_references_client_fences_confirms_and_registers() {
+fn the_upstream_client_fences_confirms_and_registers() {
     if !std::path::Path::new(INSTALLED_CLIENT).exists() {
         test_support::skip!("{INSTALLED_CLIENT} (Debian: pacemaker-cli-utils) is not here");
         return;

@@ -22,7 +22,7 @@ const TELLER: &str = "#!/bin/sh\necho \"$CRM_alert_kind|$CRM_alert_node|$CRM_ale
     $CRM_alert_attribute_name=$CRM_alert_attribute_value|$greeting|$CRM_alert_timestamp\" >> \"$CRM_alert_recipient\"\n";
 
 #[test]
-fn alerts_are_sent_to_those_who_want_them() {
+fn alerts_reach_their_recipients() {
     let Some(c) = cluster("alerts", 2) else { return };
     // The programs run as hacluster.
     let script = format!(
@@ -57,7 +57,7 @@ fn alerts_are_sent_to_those_who_want_them() {
 /// Agents of databases and of disks that are copied count on it; each start and promotion of theirs changes an attribute, and
 /// that stops the transition.
 #[test]
-fn instances_are_told_what_has_happened_to_the_others() {
+fn clone_instances_receive_notifications() {
     if !std::path::Path::new("/usr/lib/ocf/resource.d/pacemaker/Stateful").exists() {
         test_support::skip!("the agent ocf:pacemaker:Stateful is not installed");
         return;

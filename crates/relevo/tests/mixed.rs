@@ -151,7 +151,7 @@ fn the_references_pcs_leads_hosts_with_our_daemon() {
 
 /// Debian's Pacemaker executes the requests of Relevo's tools, which understand its replies.
 #[test]
-fn our_tools_speak_with_the_references_managers() {
+fn our_tools_work_with_upstream_pacemaker() {
     if !Path::new("/usr/sbin/pacemakerd").exists() || !Path::new(REFERENCE).exists() {
         test_support::skip!("the reference's pacemaker and pcs are not installed here");
         return;

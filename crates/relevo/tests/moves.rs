@@ -18,7 +18,7 @@ fn bans(c: &Cluster) -> usize {
 }
 
 #[test]
-fn waiting_tells_the_truth_and_moves_are_those_of_the_reference() {
+fn wait_is_accurate_and_moves_match_upstream() {
     let Some(c) = cluster("moves", 2) else { return };
 
     let wrong = "pcs resource create malo ocf:heartbeat:IPaddr2 ip=10.99.99.99 nic=noexiste --wait=30";

@@ -107,7 +107,7 @@ fn a_changed_mount_point_is_left() {
 
 /// Names of options stand in messages between the nodes; not every name can be that of an XML attribute.
 #[test]
-fn an_option_of_any_name_stops_nobody() {
+fn any_option_name_is_handled() {
     let Some(c) = cluster("odd", 2) else { return };
     let start = Instant::now();
     c.ok("nodo1", "pcs resource create w1 ocf:pacemaker:Dummy 'my option=x' 'a/b=x' 'a@b=x' --force");
@@ -151,7 +151,7 @@ fn with_environment(name: &str, more: &str) -> String {
 }
 
 #[test]
-fn what_an_agent_is_told_and_what_it_says() {
+fn agent_environment_and_output() {
     if !is_installed("pacemaker/Dummy") {
         return;
     }
@@ -376,7 +376,7 @@ fn a_unit_of_systemd() {
 
 /// The file is put over the host's own one, which other hosts share.
 #[test]
-fn settings_of_the_manager_are_honoured() {
+fn pacemaker_settings_are_honoured() {
     if !Path::new("/etc/default/pacemaker").exists() {
         test_support::skip!("there is no /etc/default/pacemaker to put another file over");
         return;
@@ -412,7 +412,7 @@ fn pacemakerd_is_stopped_and_started_by_its_options() {
 /// A start continues across a Pacemaker restart. The resource must not be considered stopped meanwhile, or it would run
 /// twice.
 #[test]
-fn a_start_that_outlives_its_manager_is_waited_for() {
+fn a_start_that_outlives_pacemakerd_is_waited_for() {
     const AGENTS: &str = "/usr/lib/ocf/resource.d/heartbeat";
     if !Path::new(AGENTS).exists() {
         test_support::skip!("there is no {AGENTS} to put an agent in");
@@ -495,7 +495,7 @@ fn not_every_bad_result_is_a_failure() {
 
 /// A resource with a broken agent is deleted with its history, so its state is unknown.
 #[test]
-fn a_deleted_resource_with_a_broken_agent_keeps_nobody_busy() {
+fn a_deleted_resource_with_a_broken_agent_lets_the_cluster_settle() {
     const AGENTS: &str = "/usr/lib/ocf/resource.d/heartbeat";
     if !Path::new(AGENTS).exists() {
         test_support::skip!("there is no {AGENTS} to put an agent in");

@@ -307,7 +307,7 @@ fn the_same_answers_to_the_c_libraries() {
 
 /// A client that dies, one that never reads, and rubbish on the socket: others do not notice.
 #[test]
-fn misbehaving_clients_harm_nobody() {
+fn misbehaving_clients_do_not_affect_others() {
     let Some(ring) = Ring::up("rude", &[OURS, THEIRS], "transport: udpu") else { return };
     let _ = ring.spawn(1, &["die"]).wait();
     // Rubbish instead of a greeting, and a greeting that is never finished.
@@ -423,7 +423,7 @@ fn a_quorum_device_breaks_the_tie() {
 
 /// Debian's Pacemaker on Relevo's Corosync: virtual IP, standby, failover.
 #[test]
-fn the_reference_manager_on_our_engine() {
+fn upstream_pacemaker_on_our_corosync() {
     const MANAGER: &str = "/usr/sbin/pacemakerd";
     if !Path::new(MANAGER).exists() {
         test_support::skip!("{MANAGER} is not installed (package pacemaker)");

@@ -126,7 +126,7 @@ const REFERENCE_CONF: &str = "totem {\\n version: 2\\n cluster_name: one\\n tran
 
 /// What Debian's Pacemaker makes of such a file: it ends, and stays down (`docs/reference/differences.md` says what ours does).
 #[test]
-fn the_reference_does_not_run_with_it() {
+fn upstream_does_not_run_with_it() {
     if !Path::new("/usr/sbin/pacemakerd").exists() {
         test_support::skip!("/usr/sbin/pacemakerd (Debian: pacemaker) is not here");
         return;
@@ -206,7 +206,7 @@ const WRONG: [(&str, &str, &str); 7] = [
 
 /// `cibadmin`, `pcs` and `crm` all report the same location, cause and fix, and leave the configuration unchanged.
 #[test]
-fn every_door_refuses_with_the_same_words() {
+fn every_interface_rejects_with_the_same_message() {
     let Some(c) = cluster("doors", 2) else { return };
     c.ok("nodo1", "cibadmin -Q > /root/good");
     let before = c.ok("nodo1", "cibadmin -Q -o configuration");
