@@ -2,7 +2,7 @@
 //! and actions must give the same statuses, addresses and files. Relevo's may decline parameters at start, in which case
 //! Pacemaker uses the packaged agent.
 
-#![allow(clippy::unwrap_used, reason = "a test says what it expects by panicking")]
+#![allow(clippy::unwrap_used, reason = "tests fail by panicking")]
 
 use std::path::Path;
 use std::process::Command;

@@ -4,7 +4,7 @@
 //! `commands/` has the command line of each named case (from upstream's `cts-cli`). Expected output comes from the shared
 //! transcripts, never from Relevo's own output.
 
-#![allow(clippy::unwrap_used, reason = "a test says what it expects by panicking")]
+#![allow(clippy::unwrap_used, reason = "tests fail by panicking")]
 
 #[path = "commands/cases.rs"]
 mod cases;

@@ -1,6 +1,6 @@
 //! The completions of bash, fish and zsh, as the packages bring them, in these shells themselves.
 
-#![allow(clippy::unwrap_used, reason = "a test says what it expects by panicking")]
+#![allow(clippy::unwrap_used, reason = "tests fail by panicking")]
 
 use std::path::{Path, PathBuf};
 use std::process::Command;

@@ -1,6 +1,6 @@
 //! Configuration changes under concurrency, power loss, partitions, upstream Pacemaker and other versions.
 
-#![allow(clippy::unwrap_used, reason = "a test says what it expects by panicking")]
+#![allow(clippy::unwrap_used, reason = "tests fail by panicking")]
 
 mod common;
 

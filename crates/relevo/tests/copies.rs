@@ -1,6 +1,6 @@
 //! Commands on CIB files: shadow CIBs, all file formats, and invalid input.
 
-#![allow(clippy::unwrap_used, reason = "a test says what it expects by panicking")]
+#![allow(clippy::unwrap_used, reason = "tests fail by panicking")]
 
 use std::io::Write;
 use std::path::PathBuf;

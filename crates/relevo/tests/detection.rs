@@ -1,6 +1,6 @@
 //! Failure detection on live nodes, and faults of the host's network and disk that must not cause an outage.
 
-#![allow(clippy::unwrap_used, reason = "a test says what it expects by panicking")]
+#![allow(clippy::unwrap_used, reason = "tests fail by panicking")]
 
 mod common;
 

@@ -1,7 +1,7 @@
 //! Quorum devices, SBD and booth, and the pcs commands that need a running two-node cluster. The daemons are Debian's,
 //! except that SBD is mocked because the real one resets the whole machine.
 
-#![allow(clippy::unwrap_used, reason = "a test says what it expects by panicking")]
+#![allow(clippy::unwrap_used, reason = "tests fail by panicking")]
 
 mod common;
 

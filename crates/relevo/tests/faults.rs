@@ -1,6 +1,6 @@
 //! Corosync dies while its node's resources keep running: no resource is ever active twice.
 
-#![allow(clippy::unwrap_used, reason = "a test says what it expects by panicking")]
+#![allow(clippy::unwrap_used, reason = "tests fail by panicking")]
 
 mod common;
 

@@ -1,7 +1,7 @@
 //! Faults on clusters of 2, 3 and 5 nodes with fencing on. Each fault hits the node that has the virtual IP. The address is
 //! never up twice, only nodes that were hit are fenced, no change is lost, and the cluster becomes whole without help.
 
-#![allow(clippy::unwrap_used, reason = "a test says what it expects by panicking")]
+#![allow(clippy::unwrap_used, reason = "tests fail by panicking")]
 
 mod common;
 

@@ -1,7 +1,7 @@
 //! Power loss with fencing enabled: a failed node's resources start elsewhere only after a fence agent confirms that it is
 //! off.
 
-#![allow(clippy::unwrap_used, reason = "a test says what it expects by panicking")]
+#![allow(clippy::unwrap_used, reason = "tests fail by panicking")]
 
 mod common;
 

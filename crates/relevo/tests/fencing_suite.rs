@@ -1,7 +1,7 @@
 //! Runs upstream's fencing tests against Relevo's Corosync, fencer and `stonith_admin`. The shared directory holds them as
 //! data, with a runner that uses its own namespaces.
 
-#![allow(clippy::unwrap_used, reason = "a test says what it expects by panicking")]
+#![allow(clippy::unwrap_used, reason = "tests fail by panicking")]
 
 mod common;
 

@@ -3,7 +3,7 @@
 //! In a `console` block, a line that begins with a prompt is a command, and the lines after it must appear in its output.
 //! `…` matches any text.
 
-#![allow(clippy::unwrap_used, reason = "a test says what it expects by panicking")]
+#![allow(clippy::unwrap_used, reason = "tests fail by panicking")]
 
 mod common;
 

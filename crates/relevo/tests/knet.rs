@@ -1,6 +1,6 @@
 //! A basic cluster with the default transport of pcs: knet, encrypted.
 
-#![allow(clippy::unwrap_used, reason = "a test says what it expects by panicking")]
+#![allow(clippy::unwrap_used, reason = "tests fail by panicking")]
 
 mod common;
 

@@ -1,7 +1,7 @@
 //! Alerts, init scripts with unusual exit statuses, and nodes that join later. Each test has its own lab, and is skipped if
 //! namespaces cannot be created.
 
-#![allow(clippy::unwrap_used, reason = "a test says what it expects by panicking")]
+#![allow(clippy::unwrap_used, reason = "tests fail by panicking")]
 
 mod common;
 

@@ -1,7 +1,7 @@
 //! Mixed clusters: Relevo's pcs manages hosts that run upstream's pcsd, and upstream's pcs manages hosts that run Relevo's.
 //! Also covers hosts that are not full members.
 
-#![allow(clippy::unwrap_used, reason = "a test says what it expects by panicking")]
+#![allow(clippy::unwrap_used, reason = "tests fail by panicking")]
 
 mod common;
 

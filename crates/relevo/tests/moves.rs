@@ -1,6 +1,6 @@
 //! Manual moves and bans in a running cluster, and their exit statuses.
 
-#![allow(clippy::unwrap_used, reason = "a test says what it expects by panicking")]
+#![allow(clippy::unwrap_used, reason = "tests fail by panicking")]
 
 mod common;
 

@@ -2,7 +2,7 @@
 //! made to a copy and simulated, then made to the running cluster, and both have to agree on where
 //! everything runs.
 
-#![allow(clippy::unwrap_used, reason = "a test says what it expects by panicking")]
+#![allow(clippy::unwrap_used, reason = "tests fail by panicking")]
 
 mod common;
 mod dry_run;

@@ -1,7 +1,7 @@
 //! Reconfiguring active resources and addresses, and the environment that agents receive. Each test has its own lab, and is
 //! skipped if namespaces cannot be created.
 
-#![allow(clippy::unwrap_used, reason = "a test says what it expects by panicking")]
+#![allow(clippy::unwrap_used, reason = "tests fail by panicking")]
 
 mod common;
 

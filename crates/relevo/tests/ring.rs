@@ -1,7 +1,7 @@
 //! Rings of Relevo's and upstream's `corosync` in any mix, and upstream's client libraries against both. Tests are skipped
 //! without namespaces, upstream or a C compiler.
 
-#![allow(clippy::unwrap_used, reason = "a test says what it expects by panicking")]
+#![allow(clippy::unwrap_used, reason = "tests fail by panicking")]
 
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};

@@ -1,6 +1,6 @@
 //! The handshake with sbd. No real sbd runs: a sleeping process stands in for it, and `crmadmin` pings under its name.
 
-#![allow(clippy::unwrap_used, reason = "a test says what it expects by panicking")]
+#![allow(clippy::unwrap_used, reason = "tests fail by panicking")]
 
 mod common;
 

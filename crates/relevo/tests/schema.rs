@@ -1,7 +1,7 @@
 //! Invalid configurations: every interface rejects them with the same message, and one written directly to the CIB file is
 //! tolerated.
 
-#![allow(clippy::unwrap_used, reason = "a test says what it expects by panicking")]
+#![allow(clippy::unwrap_used, reason = "tests fail by panicking")]
 
 mod common;
 

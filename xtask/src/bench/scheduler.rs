@@ -198,7 +198,7 @@ fn cells(outcome: Outcome, own: Option<f64>) -> String {
     text
 }
 
-/// Writes the input of a case. A running cluster is one in which ours run a transition.
+/// Writes the input of a case. A running cluster is one in which Relevo has run a transition.
 fn make(programs: &[Program], file: &Path, kind: Kind, shape: Shape) -> Result<(), String> {
     let fault = |error: std::io::Error| format!("{}: {error}", file.display());
     std::fs::create_dir_all(file.parent().unwrap_or(file)).map_err(fault)?;

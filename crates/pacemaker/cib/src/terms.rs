@@ -1,4 +1,4 @@
-//! Terms of a group of CIB managers: who has agreed to a new one, and what is on how many disks.
+//! Terms of a group of CIB managers: which nodes have agreed to a new one, and what is on how many disks.
 //!
 //! Every CIB manager sees the same messages in the same order and counts independently; see `docs/reference/cib.md`.
 
@@ -89,7 +89,7 @@ impl Terms {
         }
     }
 
-    /// Whether somebody should ask for a term.
+    /// Whether a new term should be requested.
     pub fn is_open(&self) -> bool {
         self.phase == Phase::Open && !self.is_asked
     }

@@ -33,7 +33,7 @@ pub struct Transfer<M> {
     source: NodeId,
     /// The request that the copy answers. A node that came in between has not seen it.
     request: String,
-    /// Who is to take it, besides the source: nodes whose own copies were compared with it.
+    /// The recipients, besides the source: nodes whose own copies were compared with it.
     takers: BTreeSet<NodeId>,
     /// The changes to make again on top of the copy, oldest first.
     pub noted: Vec<M>,
@@ -72,7 +72,7 @@ impl<M: Clone> Transfers<M> {
         self.members.is_subset(&self.equal)
     }
 
-    /// Who had the same copy last.
+    /// The members that were last in sync.
     pub fn equal(&self) -> &BTreeSet<NodeId> {
         &self.equal
     }
@@ -81,7 +81,7 @@ impl<M: Clone> Transfers<M> {
         !self.open.is_empty()
     }
 
-    /// A copy has come in which nobody of ours had a part, or nobody else is in the group.
+    /// Marks all members as in sync: a copy arrived that no Relevo peer was involved in, or this node is the only member.
     pub fn cover_all(&mut self) {
         self.equal.clone_from(&self.members);
     }
@@ -93,7 +93,7 @@ impl<M: Clone> Transfers<M> {
         self.open.push(Transfer { source, request, takers, noted: Vec::new(), own, is_void: false });
     }
 
-    /// A change came by.
+    /// Records a delivered change.
     pub fn note(&mut self, change: &M) {
         for open in self.open.iter_mut().filter(|open| !open.is_void) {
             open.noted.push(change.clone());
@@ -111,7 +111,7 @@ impl<M: Clone> Transfers<M> {
         if transfer.is_void {
             return None;
         }
-        // Who takes this copy has sent its own as it was before.
+        // A recipient of this copy sent its own copy in its earlier state.
         for open in self.open.iter_mut().filter(|open| open.source != source) {
             open.is_void |= transfer.takers.contains(&open.source);
         }

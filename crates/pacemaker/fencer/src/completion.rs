@@ -146,7 +146,7 @@ impl Fencer {
         }));
     }
 
-    /// A client that waits for an event hears how long it may take.
+    /// Tells a client that waits for an event how long the operation may take.
     pub(crate) fn report_timeout(&mut self, op: &Operation, timeout_s: i64) {
         let node = op.client_node.as_deref();
         let call_id = op.call_id.to_string();
@@ -185,7 +185,7 @@ impl Fencer {
     }
 }
 
-/// An operation as notifications tell of it.
+/// An operation in the format of notifications.
 fn describe(op: &Operation) -> Document {
     let mut data = Document::new("st_notify_fence");
     let root = data.root();

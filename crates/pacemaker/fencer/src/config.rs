@@ -1,4 +1,4 @@
-//! What the CIB says about fencing: devices, levels, options. It is read by the driver and given as a whole.
+//! The fencing configuration in the CIB: devices, levels and options. The caller reads it and passes it in as a whole.
 
 use std::collections::BTreeMap;
 
@@ -180,7 +180,7 @@ impl Fencer {
         }
     }
 
-    /// Takes a device out, unless somebody else has registered it too.
+    /// Removes a device, unless it is also registered from the other source (CIB or client).
     pub(crate) fn remove_device(&mut self, now: Now, id: &str, from_cib: bool) {
         let Some(device) = self.devices.get_mut(id) else { return };
         if from_cib {

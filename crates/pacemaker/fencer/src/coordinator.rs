@@ -541,7 +541,7 @@ impl Fencer {
         !op.devices.is_empty()
     }
 
-    /// Reads what a message of another node says of an operation that we do not know.
+    /// Records an unknown operation from a peer's message.
     pub(crate) fn learn_operation(&mut self, now: Now, id: &str, message: Element<'_>) {
         let part = named(message, "st_notify_fence").or_else(|| with_attr(message, "st_target"));
         if let Some(part) = part {

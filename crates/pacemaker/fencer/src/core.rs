@@ -302,7 +302,7 @@ impl Fencer {
         }
     }
 
-    /// Tells clients of this node that want to hear of it.
+    /// Notifies the subscribed local clients.
     pub(crate) fn notify(&mut self, kind: &str, outcome: &Outcome, data: Option<&Document>) {
         let listeners = self.listeners.iter().filter(|(_, wanted)| wanted.contains(kind));
         let clients: Vec<String> = listeners.map(|(client, _)| client.clone()).collect();

@@ -27,7 +27,7 @@ pub const SURVIVED: &str = "relevo-survived";
 const MAX_KEPT: usize = 500;
 
 impl Fencer {
-    /// A client reads or clears the history, or a node tells its own.
+    /// Handles a client's request to read or clear the history, or a peer's history.
     pub(crate) fn handle_history(&mut self, now: Now, sender: &Sender, message: Element<'_>) {
         let bits = call_options(message);
         let is_client = message.attr("st_callid").is_some();
@@ -197,7 +197,7 @@ impl Fencer {
         op.created_ms = 0;
         op.state = State::read(number(entry, "st_state")?);
         op.completed = (number(entry, "st_date").unwrap_or(0), number(entry, "st_date_nsec").unwrap_or(0));
-        // How long ago that was can be told by the wall clock only.
+        // Only the wall clock gives its age.
         let age_s = u64::try_from(now.wall.0.saturating_sub(op.completed.0)).ok();
         op.ended_ms = age_s.and_then(|age_s| now.ms.checked_sub(age_s.saturating_mul(1_000)));
         op.outcome = Outcome::read(entry);

@@ -42,7 +42,7 @@ impl Fencer {
         self.questions.missing.get(agent).map(String::as_str)
     }
 
-    /// Asks an agent that is not known yet; tells whether requests have to wait for the answer.
+    /// Requests the metadata of an unknown agent. Returns whether requests must wait for it.
     pub(crate) fn request_metadata(&mut self, now: Now, agent: &str) -> bool {
         if is_watchdog(agent) || self.abilities.contains_key(agent) {
             return false;
@@ -73,7 +73,7 @@ impl Fencer {
         }));
     }
 
-    /// Takes the answer to a question; tells whether it was one.
+    /// Handles an agent's result. Returns whether it belonged to a metadata request.
     pub(crate) fn metadata_answered(&mut self, now: Now, run: u64, ended: Option<&Ended>) -> bool {
         let Some(agent) = self.questions.running.remove(&run) else { return false };
         self.timers.clear(&Timer::Agent(run));

@@ -100,7 +100,7 @@ pub struct Operation {
     pub outcome: Outcome,
     /// Whether this node coordinates it.
     pub is_ours: bool,
-    /// Clients were told of its end.
+    /// Whether clients have been notified of its result.
     pub is_told: bool,
     /// The target received the notification of its own fencing, so it was still running.
     pub is_survived: bool,

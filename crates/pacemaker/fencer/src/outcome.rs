@@ -1,4 +1,4 @@
-//! How an action ended, and the one place that says what counts as fenced.
+//! The result of an action, and the single definition of successful fencing.
 
 use xml::{Document, Element, NodeId};
 
@@ -97,7 +97,7 @@ impl Outcome {
         doc.set_attr(place, "st_rc", &self.legacy().to_string());
     }
 
-    /// Reads the result of a message. One that says nothing that can be read is a failure.
+    /// Parses the result in a message. An unreadable result is a failure.
     pub fn read(message: Element<'_>) -> Outcome {
         let found = message.descendants().find_map(Outcome::of);
         found.unwrap_or_else(|| Outcome::error(Status::Error, "the answer has no result"))

@@ -46,7 +46,7 @@ pub fn host_pairs(text: &str) -> (Vec<(String, String)>, Vec<BadMapping>) {
                     pairs.push((node.clone(), plug.clone()));
                 }
                 [part] if part.is_empty() => {}
-                // More than two: somebody has taken another mark for the one between nodes.
+                // More than two parts: the wrong separator was used between nodes.
                 parts => bad.push(BadMapping(parts.join(":"))),
             },
             (other, Some(part)) => part.push(other),

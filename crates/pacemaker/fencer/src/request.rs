@@ -11,10 +11,10 @@ use crate::execute::Command;
 use crate::message::{call_options, copied, named, number, options, owned, reply, with_attr};
 use crate::outcome::{Outcome, Status, exit};
 
-/// Requests that may wait for agents' metadata; more are carried out without it.
+/// Maximum number of requests that wait for agent metadata; further ones run without it.
 const MAX_HELD: usize = 1_000;
 
-/// Actions and fencings that may be open at once: more are refused.
+/// Maximum number of concurrent actions and operations; further ones are rejected.
 const MAX_OPEN: usize = 2_000;
 
 /// A client's privilege level; each level includes the previous ones.

@@ -12,7 +12,7 @@ use crate::outcome::{Outcome, Status};
 use crate::parameters::{delay_base_s, delay_max_s, hosts};
 use crate::request::Sender;
 
-/// Time for an agent's `list` or `status` when nobody says more, in s.
+/// Default timeout of an agent's `list` or `status`, in s.
 const DEFAULT_TIMEOUT_S: i64 = 60;
 
 /// What happens with the devices that were found.
@@ -37,7 +37,7 @@ pub struct Search {
     capable: Vec<String>,
 }
 
-/// What is known of a device at once.
+/// What is known about a device without running its agent.
 enum Verdict {
     Known(bool, String),
     /// Its agent has to be asked with this action.

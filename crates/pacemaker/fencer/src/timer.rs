@@ -5,11 +5,11 @@ use std::collections::BTreeMap;
 /// What is waited for.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Timer {
-    /// Answers to the question who can fence.
+    /// Replies to the device query.
     Query(String),
     /// The end of a fencing, whatever is tried.
     Total(String),
-    /// The answer of the node that carries it out now.
+    /// The reply of the executing node.
     Attempt(String),
     /// A delay that was asked for, or the pause before an agent is tried again.
     Start(u64),

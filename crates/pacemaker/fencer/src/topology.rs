@@ -36,7 +36,7 @@ impl Levels {
         self.devices.values().flatten().map(String::as_str)
     }
 
-    /// Whom they are for, as `pcs stonith level` has it.
+    /// The target in the syntax of `pcs stonith level`.
     pub fn target(&self) -> String {
         match &self.whom {
             Whom::Name(name) => name.clone(),

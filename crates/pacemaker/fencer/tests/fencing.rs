@@ -363,7 +363,7 @@ fn a_node_that_rejoins_without_restarting_is_fenced_once() {
     assert_eq!(c.ended.iter().filter(|(.., run, _)| run.action == "reboot").count(), 1);
 }
 
-/// The device switches a node off at once and says so late; the node is up meanwhile, and then cut off: it runs.
+/// The device powers a node off immediately but reports late. Meanwhile the node boots and is partitioned, so it is running.
 #[test]
 fn a_node_lost_after_its_reboot_is_fenced_again() {
     let mut c = Cluster::new(3, ends(0, 5_000));

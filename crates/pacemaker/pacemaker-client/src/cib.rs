@@ -80,7 +80,7 @@ impl Cib {
     /// upgraded to the newest, as pcs does.
     ///
     /// # Errors
-    /// As [`Cib::change`]; [`CibError::OldData`] when somebody else has changed the same things.
+    /// As [`Cib::change`]; [`CibError::OldData`] on a conflicting concurrent change.
     pub fn apply(&mut self, before: &Document, after: &Document) -> Result<(), Error> {
         // Most files have no concurrent writer, so the result can be written without a diff.
         if let Cib::File(file) = self
@@ -119,7 +119,7 @@ impl Cib {
         }
     }
 
-    /// From now on a call may take so long. A file answers at once.
+    /// Sets the timeout of subsequent calls. It has no effect on a file.
     pub fn limit(&mut self, limit: Duration) {
         if let Cib::Live(live) = self {
             live.limit = limit;
@@ -131,7 +131,7 @@ impl Cib {
     }
 }
 
-/// The wanted configuration in the newest schema, if it says what its own does not know.
+/// The desired configuration upgraded to the newest schema, if its own schema lacks syntax that it uses.
 fn needs_newest(before: &Document, after: &Document) -> Option<Document> {
     cib::schema::refuse_newer_words(before, after).err()?;
     let mut newest = after.clone();
@@ -198,7 +198,7 @@ impl LiveCib {
         self.call(change.operation.name(), change.section, change.input, change.options)
     }
 
-    /// Asks to be told of every change; see [`LiveCib::next_change`].
+    /// Subscribes to changes; see [`LiveCib::next_change`].
     ///
     /// # Errors
     /// On a connection error.

@@ -38,7 +38,7 @@ impl Connection {
     /// Connects to a daemon by the name of its service.
     ///
     /// # Errors
-    /// [`Error::NotConnected`] when nobody serves it, [`Error::Denied`] when this user may not.
+    /// [`Error::NotConnected`] if the service is not running, [`Error::Denied`] if this user lacks permission.
     pub fn open(service: &str) -> Result<Connection, Error> {
         let client = qb::Client::connect(service, MESSAGE_BYTES)?;
         Ok(Connection { client, next_id: 0 })
@@ -61,7 +61,7 @@ impl Connection {
         }
     }
 
-    /// Sends a request that nobody answers.
+    /// Sends a request that has no reply.
     ///
     /// # Errors
     /// When the daemon goes away or stays busy.

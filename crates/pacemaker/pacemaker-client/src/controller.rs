@@ -1,4 +1,4 @@
-//! The controller: who is DC, which nodes there are, operations on resources' histories.
+//! Client for the controller: the DC, the node list, and resource history operations.
 
 use std::time::{Duration, Instant};
 
@@ -214,7 +214,7 @@ impl Controller {
         self.connection.post(&request, CALL_TIMEOUT)
     }
 
-    /// Without a `host` to carry it out, our own controller does it in the CIB alone.
+    /// Without a `host` to execute it, the local controller changes only the CIB.
     fn resource(
         &mut self,
         task: &str,

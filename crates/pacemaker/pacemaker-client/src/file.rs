@@ -19,7 +19,7 @@ pub struct FileCib {
     path: PathBuf,
     client: String,
     content: Document,
-    /// Whose ACLs hold; nobody's when it is empty.
+    /// The user whose ACLs apply; none if empty.
     pub(crate) acts_for: String,
     /// The file is packed: it can be read, and is not changed.
     packed: bool,
@@ -77,7 +77,7 @@ pub fn write_document(path: &Path, content: &Document) -> Result<(), Error> {
     let new = options.write(true).create_new(true).mode(mode & 0o7777).open(&temporary);
     let text = content.to_pretty();
     let old = std::fs::OpenOptions::new().write(true).open(path).ok();
-    // With another name it is somebody's copy.
+    // A file with another hard link is someone's copy.
     let old = old.filter(|old| old.metadata().is_ok_and(|old| old.is_file() && old.nlink() == 1));
     let aside = beside(".new.former");
     let _ = std::fs::remove_file(&aside);

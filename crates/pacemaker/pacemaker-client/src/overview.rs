@@ -27,7 +27,7 @@ pub struct Overview {
 type History = Result<Document, ExitCode>;
 
 impl Overview {
-    /// What the cluster fenced and is fencing, or why nobody knows; nothing for a file.
+    /// The completed and pending fencing actions, or why they are unavailable; `None` for a file.
     pub fn fence_history(&self, client: &str) -> Option<Result<Document, ExitCode>> {
         self.manager.as_ref()?;
         let asked = self.history.lock().ok().and_then(|mut asked| asked.take());
@@ -35,7 +35,7 @@ impl Overview {
     }
 }
 
-/// Time for the fencer to tell its history.
+/// Timeout of the fencing history query.
 const HISTORY_TIMEOUT_S: u32 = 120;
 
 fn fence_history(client: &str) -> History {

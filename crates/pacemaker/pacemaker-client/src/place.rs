@@ -120,7 +120,7 @@ impl Place {
         }
     }
 
-    /// Lets pass only what works on the running cluster; `what` says what it would do there.
+    /// Fails unless the target is the live cluster; `what` describes the operation.
     ///
     /// # Errors
     /// [`Error::TrialCopy`] for all others.

@@ -9,7 +9,7 @@ use crate::cib::{Change, Cib};
 use crate::error::Error;
 use crate::file::{read_document, write_document};
 
-/// Directory of shadow CIBs, for those who want another one.
+/// Overrides the directory of shadow CIBs.
 const DIR: &str = "CIB_shadow_dir";
 /// Directory of shadow CIBs that root and the cluster's user make.
 const CLUSTER_DIR: &str = "/var/lib/pacemaker/cib";

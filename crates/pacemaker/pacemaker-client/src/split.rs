@@ -7,7 +7,7 @@ use cib::Note;
 /// Where the managers keep them.
 const DIRECTORY: &str = "/var/lib/pacemaker/cib";
 
-/// Changes of this node that gave way to the configuration of others, until somebody removes their file.
+/// Local changes that were discarded in favour of another partition's configuration; listed until their file is removed.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct LostChanges {
     pub file: String,

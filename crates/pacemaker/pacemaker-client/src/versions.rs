@@ -42,7 +42,7 @@ mod tests {
         let text = pcs(Part::Pcs, true);
         let lines: Vec<&str> = text.lines().collect();
         let [version, words] = lines.as_slice() else { panic!("{text}") };
-        // Who finds less than 0.10 types the commands of old.
+        // Callers that see a version below 0.10 use the old command syntax.
         let numbers: Vec<u32> = version.split('.').map(|part| part.parse().unwrap()).collect();
         assert!(numbers.as_slice() >= [0, 11, 5].as_slice(), "{version}");
         assert!(words.split(' ').any(|word| word == "pcmk.resource.create"));

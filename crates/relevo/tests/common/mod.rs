@@ -1,7 +1,7 @@
 //! A cluster in a lab of its own, for tests.
 
-#![allow(clippy::unwrap_used, reason = "a test says what it expects by panicking")]
-#![allow(dead_code, reason = "each test program uses its part")]
+#![allow(clippy::unwrap_used, reason = "tests fail by panicking")]
+#![allow(dead_code, reason = "each test program uses only some helpers")]
 
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};

@@ -7,7 +7,7 @@ use super::User;
 
 pub(super) const SECTION: &str = "acls";
 
-/// What a rule says of the elements that it selects. Later ones are stronger where several rules select one element.
+/// The permission that a rule grants. Later variants win when several rules select the same element.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Kind {
     Read,

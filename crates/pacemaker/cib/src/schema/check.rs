@@ -147,7 +147,7 @@ fn has_words(element: Element<'_>) -> bool {
     false
 }
 
-/// The shape of a group with the fewest faults; the first of equals.
+/// The shape of a group with the fewest errors; the first one on a tie.
 fn best(group: &'static [Shape], element: Element<'_>, line: Line) -> Option<&'static Shape> {
     let mut shapes = group.iter().filter(|shape| shape.applies(line));
     if group.len() == 1 {

@@ -21,7 +21,7 @@ use crate::upgrade::{self, Goal};
 use model::Line;
 pub use since::refuse_newer_words;
 
-/// Most faults reported for one document.
+/// Maximum number of errors reported for one document.
 pub const MAX_FAULTS: usize = 20;
 
 /// One place where a document does not conform.

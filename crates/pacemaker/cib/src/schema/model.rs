@@ -4,8 +4,7 @@ use std::fmt;
 
 use super::datatypes::Kind;
 
-/// The lines of schemas that the tables tell apart: 3.x (as 3.10 has it, which accepts whatever the
-/// schemas before it do) and 4.0.
+/// The schema series that the tables distinguish: 3.x (as of 3.10, which accepts everything that earlier ones do) and 4.0.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Line {
     Three,

@@ -196,7 +196,7 @@ impl Fencer {
     pub fn confirm(&mut self, target: &str) -> Result<(), Error> {
         let order = FenceOrder { target, action: "off", timeout_s: 0, tolerance_s: 0, delay_s: 0 };
         match self.call("st_fence", Some(&order.message()), bits::MANUAL, 0) {
-            // The others have to hear of it first.
+            // The confirmation has yet to be broadcast.
             Err(Error::Fencing(FenceError { failure: FenceFailure::Pending, .. })) => Ok(()),
             result => result.map(|_| ()),
         }
@@ -327,7 +327,7 @@ enum Verdict {
     Nothing,
 }
 
-/// The reply, or word that the same was done for somebody else: requests are merged.
+/// Recognizes the reply, or the notification of another client's identical request, since requests are merged.
 fn verdict(event: Element<'_>, order: &FenceOrder<'_>, call_id: i32) -> Verdict {
     let is_ours = event.attr("st_callid").and_then(|id| id.parse().ok()) == Some(call_id);
     match event.attr("t") {
