@@ -212,7 +212,10 @@ impl Replica {
             "cib_sync" | "cib_sync_one" => self.begin_copy(from, root, moment),
             "cib_shutdown_req" if from == self.id || root.attr("cib_isreplyto").is_some() => Vec::new(),
             "cib_shutdown_req" => {
-                vec![Event::Send { to: Some(name.to_string()), message: message::shutdown_ack(&self.name, name) }]
+                vec![Event::Send {
+                    to: Some(name.to_string()),
+                    message: message::shutdown_ack(&self.name, name),
+                }]
             }
             "ping" if root.attr("cib_isreplyto").is_some() => self.compare(from, root),
             "ping" => self.answer_ping(from, root),

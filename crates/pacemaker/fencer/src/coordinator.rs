@@ -549,7 +549,9 @@ impl Fencer {
         }
         // The operation began before we joined. A manual confirmation is the exception: no query precedes it, and it refers
         // to the node's current state.
-        if let Some(op) = self.operations.get_mut(id).filter(|op| op.delegate.as_deref() != Some(MANUAL_DELEGATE)) {
+        if let Some(op) =
+            self.operations.get_mut(id).filter(|op| op.delegate.as_deref() != Some(MANUAL_DELEGATE))
+        {
             op.created_ms = 0;
         }
     }

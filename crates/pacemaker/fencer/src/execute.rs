@@ -10,7 +10,7 @@ use crate::capabilities::{NODE_ID, is_watchdog};
 use crate::core::{Fencer, Level, Now, Output, Run};
 use crate::message::{call_options, delay_s, number, owned, set, with_attr};
 use crate::outcome::{Outcome, Status, exit};
-use crate::parameters::{action_limit, delay_base_s, delay_max_s, non_fencing_action, is_fencing};
+use crate::parameters::{action_limit, delay_base_s, delay_max_s, is_fencing, non_fencing_action};
 use crate::request::{Sender, Trust};
 use crate::timer::Timer;
 

@@ -153,7 +153,12 @@ impl Fencer {
     }
 
     /// The successful start result, which names the nodes without a port. `None` if the agent is queried once more.
-    pub(crate) fn finish_port_check(&mut self, now: Now, command: &Command, said: &Outcome) -> Option<Outcome> {
+    pub(crate) fn finish_port_check(
+        &mut self,
+        now: Now,
+        command: &Command,
+        said: &Outcome,
+    ) -> Option<Outcome> {
         let mut outcome = Outcome::success();
         let Some(device) = command.device.as_ref().and_then(|id| self.devices.get_mut(id)) else {
             return Some(outcome);

@@ -6,7 +6,7 @@ use xml::Element;
 
 use super::options::options;
 use super::{Finding, Fix, Problem};
-use crate::parameters::{Parameters, non_fencing_action, host_pairs, hosts};
+use crate::parameters::{Parameters, host_pairs, hosts, non_fencing_action};
 
 /// Agents that control the management controller of one host. They power off that host whichever node is the target.
 const SINGLE_HOST_AGENTS: [&str; 20] = [
