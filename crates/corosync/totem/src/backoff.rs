@@ -1,9 +1,9 @@
-//! Patience with a machine that is too busy for short timeouts.
+//! Timeout backoff for hosts that are too busy for short timeouts.
 //!
-//! Where many nodes share few processors, or where one cannot follow, short timeouts accuse nodes that are only slow. A
-//! new ring makes more work than the old one did, so the next one breaks as well, for ever. That is why timeouts among
-//! our own nodes grow with the time since the ring was last calm. One node that is lost changes nothing: the first few
-//! seconds have the usual timeouts.
+//! When many nodes share few processors, or one cannot keep up, short timeouts declare nodes failed that are only slow. A
+//! new ring causes more work than the old one did, so the next ring breaks too, indefinitely. Timeouts among Relevo peers
+//! therefore grow with the time since the ring was last stable. A single node failure is unaffected: the first few seconds
+//! use the normal timeouts.
 
 use core::time::Duration;
 
@@ -12,13 +12,13 @@ use base::NodeId;
 use crate::state::{State, Totem};
 use crate::time::Instant;
 
-/// Timeouts are this share of the time since the ring was last calm, if that is more than usual.
+/// Timeouts are the time since the ring was last stable divided by this, if that exceeds their normal value.
 const UNREST_SHARE: u32 = 8;
-/// A ring that has held for so long is calm, or for as long as the unrest before it, up to a limit.
+/// A ring is stable once it has lasted this long, or as long as the preceding instability, up to a limit.
 const CALM_MIN: Duration = Duration::from_secs(5);
 const CALM_MAX: Duration = Duration::from_secs(10);
 
-/// When the present unrest began and when the last ring was formed.
+/// When the current instability began and when the last ring was formed.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Backoff {
     began_at: Instant,
@@ -30,7 +30,7 @@ impl Backoff {
         Self { began_at: now, formed_at: None }
     }
 
-    /// The ring has held so long that what breaks it now is news.
+    /// True if the ring has lasted long enough that a break now counts as a new failure.
     fn is_over(&self, now: Instant) -> bool {
         self.formed_at.is_some_and(|at| now.since(at) >= at.since(self.began_at).clamp(CALM_MIN, CALM_MAX))
     }
@@ -50,7 +50,7 @@ impl Backoff {
 }
 
 impl Totem {
-    /// This timeout or, if the ring has not come to rest for long, a longer one; no longer than the other.
+    /// Returns `usual`, or a longer timeout of at most `longest` if the ring has been unstable for a long time.
     pub(crate) fn with_patience(&self, usual: Duration, longest: Duration) -> Duration {
         let unrest = &self.backoff;
         if self.state == State::Operational && unrest.is_over(self.now) {
@@ -84,7 +84,7 @@ mod tests {
         ring.now = at.after(Duration::from_secs(1000));
         assert_eq!(ring.token_timeout(), timing.token, "the reference's is always enough");
 
-        // A ring that has held for long may break once without that.
+        // A long-lived ring may break once without causing a backoff.
         ring.backoff.note_ring(at);
         at = at.after(Duration::from_secs(21));
         ring.backoff.note_break(at);

@@ -1,11 +1,11 @@
-//! What nodes of our own kind tell each other on every new ring, and what they do among themselves.
+//! The announcement that Relevo peers exchange on every new ring, and the behaviour that it enables.
 //!
-//! Each node's first message on a ring goes to a group that the reference does not know and therefore
-//! ignores. When all members have spoken, everybody knows, at the same place in the order, that nobody
-//! else is there: then more messages may be under way at once, and silence is believed sooner. With one
-//! member of another kind the reference's rules apply.
+//! Each node's first message on a ring goes to a group that upstream Corosync does not know and therefore ignores. Once all
+//! members have announced themselves, each knows, at the same point in the total order, that the ring has only Relevo peers:
+//! more messages may then be in flight, and a silent node is declared failed sooner. With even one upstream member,
+//! upstream's rules apply.
 //!
-//! Before there is a ring, joins tell the same: a field of their header has no meaning for the reference.
+//! Before a ring exists, join messages carry the same information in a header field that upstream ignores.
 
 use core::time::Duration;
 use std::collections::BTreeSet;
@@ -20,20 +20,20 @@ use crate::state::Totem;
 /// among themselves. The new values make both sides treat each other as upstream nodes during a rolling upgrade.
 pub(crate) const GROUP: &[u8] = b"relevo2";
 const VERSION: u8 = 2;
-/// `encapsulated` in the header of our joins. The reference sends 0 and looks at it in mcasts only.
+/// `encapsulated` in the header of Relevo's joins. Upstream sends 0 and reads the field only in mcasts.
 pub(crate) const JOIN_MARK: u8 = 0x53;
-/// Bytes that may be under way in a ring of our own nodes.
+/// Bytes that may be in flight in a ring of Relevo peers.
 const WINDOW_BYTES: usize = 256 * 1024;
-/// Share of the window that one node may fill at one visit of the token, as in the reference.
+/// Share of the window that one node may fill at one visit of the token, as upstream.
 const VISIT_SHARE: u32 = 3;
-/// Joins that a silent node misses before it is believed to be gone: so many, but not more often than that, and
-/// never less than so many.
+/// Joins that a silent node misses before it is declared failed: the target number, the minimum interval, and the minimum
+/// number.
 const JOINS_MISSED: u32 = 16;
 const JOIN_INTERVAL_MIN: Duration = Duration::from_millis(5);
-/// Pause between two joins for each node that gets a copy: with many nodes the joins alone would else fill a processor.
+/// Interval between two joins per recipient; with many nodes, the joins alone would otherwise saturate a processor.
 const JOIN_INTERVAL_PER_NODE: Duration = Duration::from_millis(3);
 
-/// A commit token is awaited for half as long as the answer to a join.
+/// The commit token timeout is half the time allowed for the answer to a join.
 const COMMIT_SHARE: u32 = 2;
 
 /// What is known about the members.
@@ -41,9 +41,9 @@ const COMMIT_SHARE: u32 = 2;
 pub(crate) struct PeerCapabilities {
     /// Members of this ring that have announced themselves.
     announced: BTreeSet<NodeId>,
-    /// All members have.
+    /// All members have announced themselves.
     complete: bool,
-    /// Members of the last ring that was complete, as far as they have stayed with us since.
+    /// Members of the last fully announced ring that have stayed in this node's ring since.
     known: BTreeSet<NodeId>,
     /// Nodes whose last join was marked.
     marked: BTreeSet<NodeId>,
@@ -56,7 +56,7 @@ pub(crate) fn announcement(longest_stall: Duration) -> [u8; 5] {
 }
 
 impl Totem {
-    /// A new ring: everybody announces itself again.
+    /// Announces this node; every member does so again on each new ring.
     pub(crate) fn announce_capability(&mut self) {
         let all_stayed =
             self.nodes.trans == self.nodes.new_memb && self.nodes.new_memb.is_subset(&self.peers.known);
@@ -72,14 +72,14 @@ impl Totem {
         }
     }
 
-    /// The configuration was handed out: what is heard from now on belongs to the new ring.
+    /// Called when the configuration has been delivered: later announcements belong to the new ring.
     pub(crate) fn forget_announcements(&mut self) {
         self.peers.announced.clear();
         self.stalls.of_members.clear();
         self.peers.complete = false;
     }
 
-    /// What a join tells about its sender.
+    /// Records whether a join marks its sender as a Relevo peer.
     pub(crate) fn note_join(&mut self, sender: NodeId, mark: u8) {
         if mark == JOIN_MARK {
             self.peers.marked.insert(sender);
@@ -89,7 +89,7 @@ impl Totem {
         }
     }
 
-    /// True if the last join of this node was one of our kind.
+    /// True if this node's last join had the Relevo mark.
     pub(crate) fn is_marked(&self, node: NodeId) -> bool {
         self.peers.marked.contains(&node)
     }
@@ -107,13 +107,13 @@ impl Totem {
         }
     }
 
-    /// True if all members of the ring are of our kind and have said so.
+    /// True if all members of the ring have announced themselves as Relevo peers.
     #[must_use]
     pub fn is_relevo_ring(&self) -> bool {
         self.peers.complete
     }
 
-    /// Messages under way at once, and at one visit of the token.
+    /// The maximum number of messages in flight, and per token visit.
     pub(crate) fn window(&self) -> (u32, u32) {
         let config = &self.config;
         if !self.peers.complete || !config.widen_window {
@@ -123,8 +123,8 @@ impl Totem {
         (config.window_size.max(wide), config.max_messages.max(wide / VISIT_SHARE))
     }
 
-    /// Bytes after which one visit of the token sends no more: with packets of 64 KB the number of packets alone would
-    /// let a busy node make all others wait for a megabyte.
+    /// The byte limit of one token visit. With 64 KB packets, a packet limit alone would let a busy node make all others
+    /// wait for a megabyte.
     pub(crate) fn visit_bytes(&self) -> usize {
         if self.peers.complete && self.config.widen_window {
             self.config.relevo_visit_bytes
@@ -133,8 +133,8 @@ impl Totem {
         }
     }
 
-    /// How long a commit token may stay away. Who is asked to take it has just answered a join: one that does not pass it
-    /// on is gone, or has heard of somebody else and says so.
+    /// The commit token timeout. Each recipient has just answered a join, so one that does not forward the token has either
+    /// failed or learned of another node, which it will report.
     pub(crate) fn commit_timeout(&self) -> Duration {
         if self.has_only_relevo_peers() {
             (self.confirmation_time() / COMMIT_SHARE).min(self.token_timeout())
@@ -143,7 +143,7 @@ impl Totem {
         }
     }
 
-    /// How late the token may be before the log has a line about it; None: never.
+    /// How late the token may be before a warning is logged; `None` disables the warning.
     pub(crate) fn token_warning(&self) -> Option<Duration> {
         let percent = self.config.timing.token_warning_percent;
         (percent > 0).then(|| self.token_timeout() * percent / 100)

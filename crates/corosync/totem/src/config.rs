@@ -9,23 +9,23 @@ use base::NodeId;
 pub const TIMEOUT_MIN_MS: u32 = 30;
 /// Shortest hold time, in ms: what follows from the shortest retransmit time.
 const HOLD_MIN_MS: u32 = TIMEOUT_MIN_MS * 8 / 10 - 10;
-/// Retransmissions of the token within our own short token timeout. Twice the reference's number:
-/// a ring that loses every fifth packet must not break.
+/// Token retransmissions within the short token timeout. Twice upstream's number, because a ring that loses every fifth
+/// packet must not break.
 const OWN_RETRANSMITS: u32 = 8;
 /// The short token timeout, in ms: see [`Timing::short_token`]. With [`OWN_CONSENSUS_MS`] a failed node leaves the
 /// membership in 0.75 s.
 pub const OWN_TOKEN_MS: u32 = 500;
-/// More than so many nodes are given more time: a token that visits many has more places to be late at.
+/// Rings with more nodes than this get a longer timeout, because the token can be delayed at each node.
 const OWN_TOKEN_NODES: usize = 8;
-/// How much more for each further node, in ms (the reference: 650).
+/// How much more for each further node, in ms (upstream: 650).
 const OWN_TOKEN_PER_NODE_MS: u32 = 50;
 /// Confirmation time among Relevo peers, in ms: sixteen joins remain unanswered in it.
 pub const OWN_CONSENSUS_MS: u32 = 250;
 
-/// Default of [`Config::relevo_visit_bytes`]: half a packet of 64 KB. Four times as much carries no more than a third
-/// more messages of 1 KiB, but each of them then waits twice as long behind the others.
+/// Default of [`Config::relevo_visit_bytes`]: half of a 64 KB packet. Four times as much carries at most a third more 1 KiB
+/// messages, but doubles the time that each waits behind the others.
 const KIN_VISIT_BYTES: usize = 30_000;
-/// Shortest time that a node of our own kind is given to answer a join, in ms.
+/// Shortest time that a Relevo peer is given to answer a join, in ms.
 const SHORT_CONSENSUS_MIN_MS: u32 = 10;
 const TOKEN_COEFFICIENT_MS: u32 = 650;
 const RETRANSMITS_BEFORE_LOSS: u32 = 4;
@@ -33,7 +33,7 @@ const JOIN_MS: u32 = 50;
 const MERGE_MS: u32 = 200;
 const TOKEN_WARNING_PERCENT: u32 = 75;
 
-/// What the configuration says about time, in ms; `None` where it is silent.
+/// The configured timeouts in ms; `None` where unset.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct TimingSettings {
     pub token_ms: Option<u32>,
@@ -63,8 +63,7 @@ pub enum TimingError {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Timing {
     pub token: Duration,
-    /// Share of the token timeout after which a late token is worth a line in the log, in percent;
-    /// 0: never.
+    /// Percentage of the token timeout after which a late token is logged; 0 disables the warning.
     pub token_warning_percent: u32,
     pub token_retransmit: Duration,
     pub hold: Duration,
@@ -78,13 +77,13 @@ pub struct Timing {
     pub short_token: Option<Duration>,
     /// Among Relevo peers: how long a node that has been silent for the token timeout is given to answer a join.
     pub short_consensus: Duration,
-    /// Stand in for `token_retransmit` and `hold` in a ring of our own nodes only: at most what they are with
-    /// nothing configured, since the token that comes to nobody is how a killed engine is noticed.
+    /// Replace `token_retransmit` and `hold` in a ring of Relevo peers only. They never exceed the defaults, because a
+    /// killed Corosync is detected when the token is sent to its closed port.
     pub short_retransmit: Duration,
     pub short_hold: Duration,
     pub merge: Duration,
-    /// Ask a representative that holds the token longer than this to move it. Only with our own
-    /// short default token: one that is configured otherwise may hold it for that long.
+    /// Time after which a representative that holds the token is asked to release it. Set only with the short default token
+    /// timeout: a representative that is configured differently may legitimately hold it that long.
     pub nudge: Option<Duration>,
 }
 
@@ -96,20 +95,20 @@ impl Timing {
     /// Derives the effective times for a ring of `nodes` configured nodes.
     ///
     /// # Errors
-    /// Times below the permitted minimum, or a consensus shorter than the join timeout. Less than 1.2 × token is
-    /// accepted, against corosync.conf(5): the reference starts with it, and clusters run so.
+    /// Times below the permitted minimum, or a consensus shorter than the join timeout. Contrary to corosync.conf(5), less
+    /// than 1.2 × token is accepted: upstream starts with it, and existing clusters use it.
     pub fn derive(settings: &TimingSettings, nodes: usize) -> Result<Self, TimingError> {
         let own = settings.token_ms.is_none()
             && settings.token_coefficient_ms.is_none()
             && settings.consensus_ms.is_none();
         let token_ms = effective_token(settings, nodes);
-        // Retransmissions are as frequent as the shorter timeout wants them: they accuse nobody.
+        // The retransmission rate follows the shorter timeout, since retransmissions never declare a node failed.
         let further = u32::try_from(nodes.saturating_sub(OWN_TOKEN_NODES)).unwrap_or(u32::MAX);
         let own_token_ms = OWN_TOKEN_MS.saturating_add(further.saturating_mul(OWN_TOKEN_PER_NODE_MS));
         let shortest_token_ms = if own { own_token_ms } else { token_ms };
         let default_const = if own { OWN_RETRANSMITS } else { RETRANSMITS_BEFORE_LOSS };
         let loss_const = settings.token_retransmits_before_loss_const.unwrap_or(default_const);
-        // As the reference computes them: token / (n + 0.2) and 0.8 × that − 10.
+        // As upstream computes them: token / (n + 0.2) and 0.8 × that − 10.
         let retransmit_ms =
             settings.token_retransmit_ms.unwrap_or_else(|| retransmit_ms(shortest_token_ms, loss_const));
         let hold_ms = settings.hold_ms.unwrap_or_else(|| hold_ms(retransmit_ms));
@@ -148,8 +147,8 @@ impl Timing {
         self.short_token.unwrap_or(self.token)
     }
 
-    /// Derived times may be shorter than what may be configured: a token below 126 ms is for rings
-    /// of our own nodes only, the reference refuses it.
+    /// Derived times may be below the configurable minimum: a token timeout below 126 ms is only for rings of Relevo peers,
+    /// and upstream rejects it.
     fn check(&self, settings: &TimingSettings) -> Result<(), TimingError> {
         let in_ms = |value: Duration| u32::try_from(value.as_millis()).unwrap_or(u32::MAX);
         if self.token_warning_percent > 100 {
@@ -170,7 +169,8 @@ impl Timing {
                 return Err(TimingError::TooShort { key, value_ms: in_ms(value), min_ms });
             }
         }
-        // With a token below 42 ms the derived one is shorter than a join; that is for our own nodes only.
+        // With a token timeout below 42 ms, the derived consensus timeout is shorter than the join timeout; that is only for
+        // Relevo peers.
         let is_derived = settings.consensus_ms.is_none() && settings.join_ms.is_none();
         if self.consensus < self.join && !is_derived {
             return Err(TimingError::Consensus(in_ms(self.consensus), in_ms(self.join)));
@@ -179,13 +179,13 @@ impl Timing {
     }
 }
 
-/// The token is repeated so often before it is given up.
+/// The interval at which the token is retransmitted `times` times before it times out.
 fn retransmit_ms(token_ms: u32, times: u32) -> u32 {
     let tenths = u64::from(times) * 10 + 2;
     u32::try_from(u64::from(token_ms) * 10 / tenths).unwrap_or(u32::MAX)
 }
 
-/// Half of the retransmit time where the reference's rule leaves nothing: with a token below 126 ms.
+/// Falls back to half the retransmit time where upstream's formula leaves nothing: with a token timeout below 126 ms.
 fn hold_ms(retransmit_ms: u32) -> u32 {
     let scaled = u64::from(retransmit_ms) * 8 / 10;
     u32::try_from(scaled).unwrap_or(u32::MAX).saturating_sub(10).max(retransmit_ms / 2).max(1)
@@ -202,7 +202,7 @@ fn times_1_2(value_ms: u32) -> u32 {
     u32::try_from(u64::from(value_ms) * 12 / 10).unwrap_or(u32::MAX)
 }
 
-/// Everything the ring needs to know.
+/// The configuration of a ring member.
 #[derive(Clone, Debug)]
 pub struct Config {
     /// Own node id, not 0.
@@ -212,21 +212,21 @@ pub struct Config {
     pub net_mtu: usize,
     pub window_size: u32,
     pub max_messages: u32,
-    /// Among nodes of our own kind `window_size` and `max_messages` may grow: nobody has set them.
+    /// `window_size` and `max_messages` are not configured, so they may grow among Relevo peers.
     pub widen_window: bool,
-    /// Among nodes of our own kind: bytes after which one visit of the token sends no further packet, if
-    /// `widen_window` is set. More makes the ring faster and each message wait longer.
+    /// Among Relevo peers: bytes after which one visit of the token sends no further packet, if `widen_window` is set. More
+    /// makes the ring faster and each message wait longer.
     pub relevo_visit_bytes: usize,
-    /// The packet that holds the end of a large message takes the next message too. The reference
-    /// sends it off as it is; any receiver understands both.
+    /// Pack the next message into the packet that holds the end of a large message. Upstream sends that packet as it is;
+    /// every receiver understands both forms.
     pub share_packets: bool,
-    /// Tell the others of our kind, and use what they tell.
+    /// Announce this node as a Relevo peer, and act on the announcements of others.
     pub announce: bool,
     pub miss_count_const: u32,
     pub seqno_unchanged_const: u32,
     pub fail_recv_const: u32,
     pub cancel_token_hold_on_retransmit: bool,
-    /// Nodes that may take part; packets that name others are dropped. Empty: anybody.
+    /// Nodes that may take part; packets that name others are dropped. An empty set allows any node.
     pub known_nodes: BTreeSet<NodeId>,
     /// Seed of the generator for the random delay of joins.
     pub seed: u64,
@@ -266,7 +266,7 @@ mod tests {
 
     #[test]
     fn explicit_token_follows_the_reference() {
-        // Values from wire-formats: 714/561 for two nodes, 869/685 for three at token 3000.
+        // Expected values at token 3000: 714/561 for two nodes, 869/685 for three.
         let settings = TimingSettings { token_ms: Some(3000), ..TimingSettings::default() };
         let two = Timing::derive(&settings, 2).expect("valid");
         assert_eq!((millis(two.token_retransmit), millis(two.hold)), (714, 561));
@@ -288,7 +288,7 @@ mod tests {
             (timing.short_retransmit, timing.short_hold),
             (silent.short_retransmit, silent.short_hold)
         );
-        // What is configured holds.
+        // Configured values take precedence.
         let explicit = derive(TimingSettings { token_retransmit_ms: Some(200), ..second.clone() });
         assert_eq!((millis(explicit.short_retransmit), millis(explicit.short_hold)), (200, 150));
         let explicit = derive(TimingSettings { hold_ms: Some(100), ..second });

@@ -1,4 +1,4 @@
-//! What the ring hands out.
+//! The outputs of the ring.
 
 use core::time::Duration;
 
@@ -15,17 +15,17 @@ pub enum Destination {
     Node(NodeId),
     /// The members of the ring ([`crate::Totem::ring_members`]); a multicast transport may send to all.
     Members,
-    /// Every configured node and whoever listens.
+    /// Every configured node and any other listener.
     Everybody,
 }
 
-/// A packet to send. The sender itself is never meant: own copies stay inside the core.
+/// A packet to send. The sender is never a recipient: its own copies stay inside the core.
 #[derive(Clone, Debug)]
 pub struct Transmit {
     pub to: Destination,
     pub bytes: Bytes,
-    /// The last packet of ours that this node had to pass on has come round: nobody needs to ask whether it is still
-    /// at its address.
+    /// The last packet that the recipient had to forward has come round the ring, so its address need not be confirmed
+    /// again.
     pub is_reached: bool,
 }
 
@@ -38,12 +38,13 @@ pub struct Configuration {
     pub left: Vec<NodeId>,
     pub joined: Vec<NodeId>,
     pub ring: RingId,
-    /// All members are of our kind: what the reference's do not understand may be sent.
+    /// All members are Relevo peers, so messages that upstream does not understand may be sent.
     pub only_relevo_peers: bool,
-    /// Those of `left` whose engines have ended while their hosts go on: with a word, or the hosts say so.
+    /// The nodes of `left` whose Corosync has exited while the host is still up: they left cleanly, or the host reported a
+    /// closed port.
     pub hosts_up: Vec<NodeId>,
-    /// The others have left because they went on without this process: it stood still, or heard nothing, for longer than
-    /// they wait.
+    /// The other nodes left because they continued without this process: it stalled, or received nothing, for longer than
+    /// their timeout.
     pub after_pause: bool,
 }
 
@@ -64,7 +65,7 @@ pub enum Event {
     Configuration(Configuration),
 }
 
-/// Severity of a [`Note`], as in the reference's log.
+/// Severity of a [`Note`], as in upstream's log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Level {
     Error,

@@ -1,5 +1,5 @@
-//! The first ring of nodes of our kind that are started together: one ring at once in the place of many that follow
-//! each other. With a node of another kind in sight the reference's rules hold.
+//! Initial ring formation: Relevo peers that start together form one ring instead of a series of growing ones. If an
+//! upstream node is present, upstream's rules apply.
 
 use core::time::Duration;
 
@@ -12,16 +12,15 @@ use crate::wire::Join;
 /// at most this share of the consensus timeout.
 const ASSEMBLY: Duration = Duration::from_millis(30);
 const CONSENSUS_SHARE: u32 = 4;
-/// Whoever is heard makes the rest likely to come soon: it is waited for so long again, but no longer than so many
-/// times in all.
+/// Each node that appears makes the rest likely to follow soon, so the wait restarts, up to this multiple of it in total.
 const ASSEMBLY_MAX: u32 = 4;
 
-/// What a node that waits has heard meanwhile it tells after this share of its patience.
+/// A waiting node reports the nodes that it has heard of after this fraction of its wait.
 const CALL_SHARE: u32 = 3;
 
 impl Totem {
-    /// Others are being started, and each of them will call out: what we have heard so far is told together. True: the
-    /// next join has its time. With sixteen nodes every one of them would else tell fifteen others of each that comes.
+    /// Batches joins while other nodes are starting, each of which will announce itself. Returns true if the next join is
+    /// deferred. Otherwise each of sixteen nodes would notify fifteen others of every arrival.
     pub(crate) fn awaits_callers(&mut self) -> bool {
         let is_waiting =
             self.nodes.memb.is_empty() && self.nodes.proc.len() > 1 && self.has_only_relevo_peers();
@@ -39,7 +38,8 @@ impl Totem {
         ASSEMBLY.min(self.confirmation_time() / CONSENSUS_SHARE)
     }
 
-    /// All who are here agree, and we are to form the ring. True: it waits a little for those who are being started.
+    /// Called when all present nodes agree and this node is to form the ring. Returns true if it waits briefly for nodes
+    /// that are still starting.
     pub(crate) fn awaits_more(&mut self) -> bool {
         let known = &self.config.known_nodes;
         let is_first_ring = self.nodes.memb.is_empty();
@@ -55,7 +55,8 @@ impl Totem {
         true
     }
 
-    /// A node of our kind that joins while a ring is formed is not in it, and may not ask again for long.
+    /// Records a Relevo peer whose join arrives while a ring is being formed: it is not in that ring, and may not retry for
+    /// a long time.
     pub(crate) fn note_caller(&mut self, mark: u8, join: &Join) {
         let is_forming = matches!(self.state, State::Commit | State::Recovery);
         let is_new = !self.nodes.new_memb.contains(&join.system_from);
@@ -64,9 +65,9 @@ impl Totem {
         }
     }
 
-    /// A member of our kind has heard of somebody else, or takes somebody for lost, before our commit token came to it: it
-    /// will not take that, and everybody would wait for the token timeout. The other members may form a ring without us
-    /// meanwhile, and start what still runs here. What is older says nothing new.
+    /// True if a Relevo member learned of another node, or declared one failed, before our commit token reached it. It will
+    /// reject the token, and all nodes would wait for the token timeout. Meanwhile the other members could form a ring
+    /// without this node and start resources that still run here. Older joins carry no new information.
     pub(crate) fn is_overtaken(&self, join: &Join) -> bool {
         let from = join.system_from;
         let is_asked = self.state == State::Commit
@@ -80,8 +81,8 @@ impl Totem {
         is_asked && (names_more || accuses_more)
     }
 
-    /// The ring is there on all members, as the token came round: now those who called meanwhile are taken in.
-    /// True: a new ring is being formed.
+    /// Admits the nodes that asked to join meanwhile, once the token has come round and all members have therefore installed
+    /// the ring. Returns true if a new ring is being formed.
     pub(crate) fn admit_callers(&mut self) -> bool {
         let callers = core::mem::take(&mut self.nodes.callers);
         if self.state != State::Operational || callers.is_subset(&self.nodes.memb) {
@@ -92,7 +93,7 @@ impl Totem {
         true
     }
 
-    /// A way to another node has opened: tells it at once that we exist.
+    /// Announces this node immediately when another node becomes reachable.
     pub(crate) fn call_out(&mut self) {
         if self.state == State::Gather && self.has_only_relevo_peers() {
             self.send_join();

@@ -44,7 +44,7 @@ pub struct RingId {
 }
 
 impl core::fmt::Display for RingId {
-    /// As the reference prints it: node id and sequence in lower-case hexadecimal.
+    /// As upstream prints it: node id and sequence in lower-case hexadecimal.
     fn fmt(&self, f: &mut core::fmt::Formatter<'_>) -> core::fmt::Result {
         write!(f, "{:x}.{:x}", self.rep, self.seq)
     }

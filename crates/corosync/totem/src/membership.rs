@@ -12,10 +12,10 @@ use crate::timer::Timer;
 use crate::wire::{CommitEntry, CommitToken, Header, Join, MergeDetect, Packet};
 use crate::{RingId, capability};
 
-/// The smaller side of a split ends its wait for the others so much earlier than the larger one, as a share of it.
+/// The minority partition stops waiting earlier than the majority, by this fraction of the timeout.
 const EARLIER_SHARE: u32 = 4;
-/// How long after the beginning of GATHER accusations by strangers may be old: a host sends what had to wait for its cable
-/// as soon as that is back. One that is meant comes again.
+/// For this long after GATHER begins, failure reports from non-members may be stale: a host sends its queued packets as soon
+/// as its link is back. A report that is still valid is repeated.
 const OLD_ACCUSATIONS: Duration = Duration::from_millis(20);
 /// Step by which ring sequence numbers grow.
 const RING_SEQ_STEP: u64 = 4;
@@ -65,7 +65,7 @@ impl Totem {
         self.candidates().is_subset(&self.nodes.consensus)
     }
 
-    /// What else this turn of the caller brings is told with the same join, among our own nodes.
+    /// Among Relevo peers, further changes in the same iteration of the caller's loop are batched into one join.
     pub(crate) fn send_join(&mut self) {
         let spread = u64::try_from(self.config.timing.send_join.as_nanos()).unwrap_or(u64::MAX);
         if spread == 0 && !self.config.announce {
@@ -106,8 +106,9 @@ impl Totem {
         self.timers.stop_all();
     }
 
-    /// When the nodes that have not agreed are declared failed. If fewer than half have answered, this partition will have no
-    /// quorum. It must know that before the other partition has its new ring, because that one starts what runs here.
+    /// Whether the nodes that have not agreed are to be declared failed now. If fewer than half have answered, this
+    /// partition will have no quorum. It must know that before the other partition has its new ring, because that one starts
+    /// the resources that run here.
     fn is_verdict_due(&self) -> bool {
         let candidates = self.candidates();
         let answered = candidates.intersection(&self.nodes.consensus).count();
@@ -120,7 +121,8 @@ impl Totem {
         self.nodes.memb.len() > 2 && self.has_only_relevo_peers()
     }
 
-    /// Most of our ring have taken us for lost: they are about to form one with quorum, and there is nothing to wait for.
+    /// True if most of the ring have declared this node failed: they are about to form a quorate ring, so waiting is
+    /// pointless.
     fn is_deserted(&self) -> bool {
         self.can_be_outvoted()
             && 2 * self.nodes.accusers.intersection(&self.nodes.memb).count() > self.nodes.memb.len()
@@ -196,7 +198,7 @@ impl Totem {
         }
         match self.state {
             State::Operational => {
-                // A late packet of a ring that a member has left behind tells nothing new.
+                // A late packet from a ring that the member has since left carries no new information.
                 if self.nodes.memb.contains(&from) && ring.seq < self.ring.seq {
                     self.stats.rx_msg_dropped += 1;
                     return;
@@ -213,8 +215,8 @@ impl Totem {
         }
     }
 
-    /// Another ring tells of itself. Who does that while we wait for it has not heard our join: the way to it was not open
-    /// yet.
+    /// Handles the announcement of another ring. An awaited node that sends one has missed our join, because this node could
+    /// not reach it yet.
     pub(crate) fn answer_call(&mut self, merge: &MergeDetect) {
         let is_awaited = self.state == State::Gather && self.nodes.proc.contains(&merge.system_from);
         if is_awaited && merge.ring != self.ring {
@@ -253,7 +255,7 @@ impl Totem {
         }
     }
 
-    /// Takes over what a join says; true if that made us enter GATHER or COMMIT.
+    /// Merges a join into the local sets; returns true if that made this node enter GATHER or COMMIT.
     fn merge_join(&mut self, sender: NodeId, join: &Join) -> bool {
         let proc: BTreeSet<NodeId> = join.proc.iter().copied().collect();
         let failed: BTreeSet<NodeId> = join.failed.iter().copied().collect();
@@ -279,13 +281,13 @@ impl Totem {
         } else if self.nodes.memb.contains(&from) {
             self.nodes.failed.extend(&failed);
         }
-        // A stranger's list of failed nodes is not taken over. Answering each of its joins with one
-        // of ours would then go on for ever; the consensus timer must run out instead.
+        // A non-member's list of failed nodes is not merged. Answering each of its joins would then loop forever; the
+        // consensus timer must expire instead.
         if self.state == State::Gather && before == (self.nodes.proc.len(), self.nodes.failed.len()) {
             return false;
         }
         self.enter_gather("merge during join");
-        // It has said already what we say now, and one of our kind says it again only after a pause.
+        // The sender's sets already equal our new ones, and a Relevo peer repeats its join only after a pause.
         if sender != NodeId::NONE
             && self.config.announce
             && self.is_marked(from)
@@ -299,8 +301,8 @@ impl Totem {
         true
     }
 
-    /// Whether a node that is not in our ring may have called us failed before it could hear us again. One of our kind says
-    /// it again if it is meant; the reference expects to be believed at once.
+    /// Whether a non-member may have declared this node failed before connectivity returned. A Relevo peer repeats the
+    /// report if it still applies; upstream expects it to be accepted immediately.
     fn may_be_old(&self, from: NodeId, failed: &BTreeSet<NodeId>) -> bool {
         self.state == State::Gather
             && failed.contains(&self.me)
@@ -448,14 +450,14 @@ impl Totem {
         }
     }
 
-    /// Tells everybody which ring we are in: who is in another one begins to form a common one.
+    /// Announces the current ring to all nodes, so that nodes in other rings start a merge.
     pub(crate) fn announce_ring(&mut self) {
         self.stats.memb_merge_detect_tx += 1;
         let packet = Packet::MergeDetect(MergeDetect { system_from: self.me, ring: self.ring });
         self.broadcast(self.native_header(), &packet);
     }
 
-    /// Gives the old ring's position back after a recovery that failed.
+    /// Restores the old ring's position after a failed recovery.
     pub(crate) fn restore_old_ring(&mut self) {
         if let (State::Recovery, Some(old)) = (self.state, self.old) {
             self.seqs.aru = old.aru;

@@ -73,8 +73,8 @@ impl Totem {
         self.old_ring = self.ring;
     }
 
-    /// The others have had a ring without us since we were together, and may have taken over what runs here: we stood
-    /// still, or heard nothing from them for a while. They come from that ring now, so we have left the old one alone.
+    /// True if the other nodes have had a ring without this one, and may have taken over its resources: this node stalled,
+    /// or received nothing from them for a while. They now come from that ring, so this node leaves the old ring alone.
     fn was_passed_over(&self, left: &[NodeId]) -> bool {
         let is_smaller_side = 2 * self.nodes.trans.len() <= self.nodes.memb.len();
         let are_back = left.iter().any(|id| self.nodes.new_memb.contains(id));
@@ -126,8 +126,8 @@ impl Totem {
         }
     }
 
-    /// Hands out messages in order up to `end`: up to the first hole, or (`beyond_holes`, at the
-    /// end of a ring) everything from members whose messages are known to be complete.
+    /// Delivers messages in order up to `end`. Stops at the first gap unless `beyond_holes` is set (at the end of a ring),
+    /// which delivers everything from members whose messages are known to be complete.
     pub(crate) fn deliver(&mut self, beyond_holes: bool, end: u32) {
         let start = self.seqs.high_delivered;
         let range = end.wrapping_sub(start);
@@ -162,7 +162,7 @@ mod tests {
     use crate::time::Instant;
     use crate::{Config, Event, Timing, TimingSettings};
 
-    /// What a node of a ring of three hears when it goes from there to `new` together with `trans`.
+    /// The configuration delivered to a member of a three-node ring that moves to `new` together with `trans`.
     fn departure(trans: &[NodeId], new: &[NodeId]) -> Configuration {
         let timing = Timing::derive(&TimingSettings::default(), 3).expect("the defaults are valid");
         let mut ring = Totem::new(Config::new(NodeId(1), timing), 0, Instant(1_000_000_000));

@@ -20,11 +20,11 @@ const PACK_HEADER_LEN: usize = 8;
 /// Length field of one piece.
 const FRAGMENT_LEN_BYTES: usize = 2;
 
-/// A packet body behind room for the header of its packet ([`MCAST_HEADER_LEN`] bytes), so that it need not be moved
-/// when it is sent.
+/// A packet body preceded by space for the packet header ([`MCAST_HEADER_LEN`] bytes), so that it need not be moved when it
+/// is sent.
 pub(crate) type Body = Vec<u8>;
 
-/// What of a message, given in parts, is not packed yet.
+/// The part of a multi-part message that is not yet packed.
 struct Rest<'a> {
     part: &'a [u8],
     others: &'a [&'a [u8]],
@@ -36,7 +36,7 @@ impl<'a> Rest<'a> {
         Self { part: head, others: parts, len: head.len() + total(parts) }
     }
 
-    /// Moves so many bytes behind what is in `out`.
+    /// Appends `wanted` bytes to `out`.
     fn move_to(&mut self, out: &mut Vec<u8>, mut wanted: usize) {
         loop {
             let (piece, left) = self.part.split_at(wanted.min(self.part.len()));
@@ -90,8 +90,8 @@ impl Packer {
         self.fill(Rest::new(head, parts), false, emit);
     }
 
-    /// Adds a message as the reference does: nothing follows in the packet that holds the end of a message whose last
-    /// part is larger than a packet.
+    /// Adds a message as upstream does: nothing follows in the packet that holds the end of a message whose last part is
+    /// larger than a packet.
     pub(crate) fn add_apart(&mut self, head: &[u8], parts: &[&[u8]], emit: impl FnMut(Body)) {
         let message = Rest::new(head, parts);
         let last = parts.iter().rev().find(|part| !part.is_empty()).map_or(0, |part| part.len());
@@ -174,7 +174,7 @@ impl Packer {
     }
 }
 
-/// A packet body taken apart.
+/// A parsed packet body.
 #[derive(Debug, PartialEq, Eq)]
 pub struct Pieces<'a> {
     pub fragmented: u8,
@@ -216,7 +216,7 @@ struct Assembly {
     expect: Option<u8>,
 }
 
-/// Puts the fragments of every sender together again.
+/// Reassembles the fragments of each sender.
 #[derive(Debug, Default)]
 pub(crate) struct Assembler {
     senders: BTreeMap<NodeId, Assembly>,
@@ -295,7 +295,7 @@ impl Assembly {
     }
 }
 
-/// Writes what stands before a message, the names of its groups, in place of what is in `out`.
+/// Replaces the contents of `out` with a message's header: the names of its groups.
 pub(crate) fn write_group_header(out: &mut Vec<u8>, group: &[u8]) {
     out.clear();
     out.extend_from_slice(&1u16.to_ne_bytes());
@@ -355,7 +355,7 @@ mod tests {
             .collect()
     }
 
-    /// A message in parts of all sizes, none at all among them.
+    /// Splits a message into parts of various sizes, including empty ones.
     fn parts(message: &[u8]) -> (&[u8], [&[u8]; 3]) {
         let (a, b) = message.split_at(message.len() / 3);
         let (b, c) = b.split_at(b.len() / 7);

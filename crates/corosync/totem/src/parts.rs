@@ -16,7 +16,7 @@ pub(crate) struct Membership {
     pub(crate) proc: BTreeSet<NodeId>,
     /// The nodes of `proc` that are excluded from it.
     pub(crate) failed: BTreeSet<NodeId>,
-    /// The nodes whose join messages agree with `proc` and `failed`.
+    /// The nodes whose join messages agree with `proc` and `failed`, and this node itself.
     pub(crate) consensus: BTreeSet<NodeId>,
     /// The members of the installed ring.
     pub(crate) memb: BTreeSet<NodeId>,
@@ -32,7 +32,7 @@ pub(crate) struct Membership {
     pub(crate) accusers: BTreeSet<NodeId>,
     /// The nodes that want to join the ring that is being formed without them.
     pub(crate) callers: BTreeSet<NodeId>,
-    /// The nodes whose hosts have reported that their port is closed.
+    /// The members whose hosts have reported that their port is closed.
     pub(crate) refusing: BTreeSet<NodeId>,
     /// This node has missed messages for too many rotations and must form a ring alone.
     pub(crate) failed_to_receive: bool,
@@ -57,7 +57,7 @@ pub(crate) struct Sequence {
     pub(crate) aru_count: u32,
     /// The messages that were retransmitted at the previous visit.
     pub(crate) repeated: Vec<(RingId, u32)>,
-    /// Counts this node's messages across all rings.
+    /// Counts the packets that this node has originated, across all rings.
     pub(crate) global_seqno: u32,
 }
 
@@ -74,7 +74,7 @@ pub(crate) struct Recovery {
     pub(crate) retrans_flg_count: u32,
     /// The number that all members must have received before the ring is installed.
     pub(crate) install_seq: u32,
-    /// Consecutive rotations in which they all had.
+    /// Consecutive rotations in which all members had received everything up to `install_seq`.
     pub(crate) rotations: u32,
 }
 
@@ -91,7 +91,7 @@ pub(crate) struct Flow {
     pub(crate) mean_carried: u32,
     /// Consecutive visits without a new message.
     pub(crate) seq_unchanged: u32,
-    /// The ring is idle, so the representative holds the token.
+    /// The ring is idle: the representative holds the token, and the other members assume that it does.
     pub(crate) held: bool,
 }
 

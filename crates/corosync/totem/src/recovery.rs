@@ -13,7 +13,7 @@ use crate::wire::{self, CommitEntry, CommitToken, OrfToken, Packet};
 const QUIET_FOR_INSTALL: u32 = 2;
 /// Quiet visits before rotations count.
 const QUIET_FOR_ROTATIONS: u32 = 3;
-/// Rotations in which everybody had everything.
+/// Rotations in which every member had every message.
 const ROTATIONS_TO_INSTALL: u32 = 2;
 
 impl Totem {
@@ -52,7 +52,7 @@ impl Totem {
         self.stats.recovery_entered += 1;
     }
 
-    /// Everybody queues all that somebody may lack; duplicates are dropped by the receivers.
+    /// Every member queues all messages that any member may lack; receivers drop duplicates.
     fn queue_old_messages(&mut self, entries: &[(NodeId, CommitEntry)]) {
         let Some(old) = self.old else { return };
         let mut low = old.high_seq;

@@ -1,4 +1,4 @@
-//! The state of one ring member and its public face.
+//! The state of one ring member and its public API.
 
 use core::time::Duration;
 use std::collections::{BTreeSet, VecDeque};
@@ -45,8 +45,8 @@ pub(crate) struct OldRing {
     pub(crate) high_seq: u32,
 }
 
-/// What waits to be turned into events; fragments are joined as late as possible, because the
-/// answer to one event decides how the next packet is read.
+/// Input that has yet to be turned into events. Fragments are reassembled as late as possible, because the response to one
+/// event determines how the next packet is read.
 #[derive(Debug)]
 pub(crate) enum Raw {
     Configuration(Configuration),
@@ -76,9 +76,9 @@ pub struct Totem {
     pub(crate) nodes: Membership,
     pub(crate) peers: PeerCapabilities,
     pub(crate) started_at: Instant,
-    /// When this node left its last ring.
+    /// When this node last entered GATHER from another state.
     pub(crate) gather_since: Instant,
-    /// When a candidate was last heard of for the first time.
+    /// When GATHER was last entered or restarted, for example because a new candidate appeared.
     pub(crate) last_arrival: Instant,
 
     // The token.
@@ -91,7 +91,7 @@ pub struct Totem {
     /// The number of the last token accepted; a token that is not newer is a duplicate.
     pub(crate) last_token_seq: u32,
     pub(crate) last_token_at: Instant,
-    /// When the representative last passed the token on.
+    /// When this node last passed the token on.
     pub(crate) let_go_at: Instant,
     pub(crate) flow: Flow,
 
@@ -113,7 +113,7 @@ pub struct Totem {
     pub(crate) queue_trans: VecDeque<Body>,
     /// The services have not yet finished synchronising on this ring.
     pub(crate) waiting_trans_ack: bool,
-    /// When a packet last went to all configured nodes instead of only the members.
+    /// When a packet for the members was last sent to all configured nodes instead.
     pub(crate) last_to_everybody: Option<Instant>,
 
     // Failure detection.
@@ -207,9 +207,9 @@ impl Totem {
         totem
     }
 
-    /// To be called first after every wait, before packets are handed in. After a pause of this
-    /// process all expired accusations start anew, and membership packets that carry the same
-    /// `now` as this call are taken for old and dropped. Returns the length of a pause.
+    /// Must be called first after every wait, before packets are passed in. After a stall of this process, all expired
+    /// failure timers restart, and membership packets with the same `now` as this call are dropped as stale. Returns the
+    /// length of the stall, if any.
     pub fn handle_wakeup(&mut self, now: Instant) -> Option<Duration> {
         self.now = now;
         let gap = now.since(self.last_wakeup);
@@ -237,20 +237,21 @@ impl Totem {
         if gap > self.token_timeout() {
             self.woke_at = Some(now);
             if self.state == State::Operational {
-                // If the others have a ring without us, they answer at once. Who is still in ours ignores this.
+                // Nodes that have formed a ring without this one answer immediately. Members of the current ring ignore
+                // this.
                 self.announce_ring();
             }
         }
         Some(gap)
     }
 
-    /// True if the ring is likely to have broken because this process stood still.
+    /// True if the ring is likely to have broken because this process stalled.
     pub(crate) fn has_just_stalled(&self) -> bool {
         let recent = (self.token_timeout() + self.timeouts().consensus) * 2;
         self.woke_at.is_some_and(|at| self.now.since(at) <= recent)
     }
 
-    /// Handles one received packet, which it keeps as long as it needs it. Rubbish is noted and dropped.
+    /// Handles one received packet, which it keeps as long as needed. Invalid packets are logged and dropped.
     pub fn handle_packet(&mut self, now: Instant, bytes: &Bytes) {
         self.now = now;
         let (header, packet) = match wire::decode(bytes) {
@@ -278,7 +279,7 @@ impl Totem {
         self.assert_invariants();
     }
 
-    /// Rubbish that happens to look like a packet must not make us wait for nodes that do not exist.
+    /// Garbage that happens to parse as a packet must not make this node wait for nodes that do not exist.
     fn names_known_nodes(&self, packet: &Packet) -> bool {
         let known = &self.config.known_nodes;
         let is_known = |id: &NodeId| known.is_empty() || known.contains(id);
@@ -369,8 +370,8 @@ impl Totem {
         self.timers.start(Timer::Pause, self.now, self.config.timing.shortest_token() / 5);
     }
 
-    /// The host of `node` says that nobody listens on its port (ICMP port unreachable). One report
-    /// is a suspicion and sends a probe; the second one makes the membership change at once.
+    /// Reports that the port of `node` is closed (ICMP port unreachable). The first report triggers a probe; the second
+    /// changes the membership immediately.
     pub fn peer_unreachable(&mut self, now: Instant, node: NodeId) {
         self.now = now;
         let relevant = match self.state {
@@ -400,8 +401,8 @@ impl Totem {
         }
     }
 
-    /// A host answers that nobody listens on its port (ICMP port unreachable): the engine there has ended, the host
-    /// goes on. To be called before [`Totem::peer_unreachable`], which is also for hosts that cannot be reached.
+    /// Reports that a host's port is closed (ICMP port unreachable): its Corosync has exited, but the host is up. Call this
+    /// before [`Totem::peer_unreachable`], which also covers unreachable hosts.
     pub fn host_answers(&mut self, node: NodeId) {
         if self.nodes.memb.contains(&node) {
             self.nodes.refusing.insert(node);
@@ -412,7 +413,7 @@ impl Totem {
         self.nodes.refusing.contains(&node) || self.nodes.leaving.contains(&node)
     }
 
-    /// A way to another node has opened: it is told at once that we exist.
+    /// Announces this node immediately when another node becomes reachable.
     pub fn peer_reachable(&mut self, now: Instant) {
         self.now = now;
         self.call_out();
@@ -491,8 +492,8 @@ impl Totem {
 
     /// The services have synchronised on this ring: ordinary messages may flow again.
     pub fn synchronised(&mut self, ring: RingId) {
-        // The last packets of a ring may end its synchronisation when the next one is installed already; what
-        // follows in them is ordinary, and the end of it comes in the next ring.
+        // The last packets of a ring may complete its synchronisation after the next ring is installed. The rest of those
+        // packets is ordinary traffic, whose end arrives in the next ring.
         if self.inbox.assembling_ring == Some(ring) {
             self.inbox.assembling_trans = false;
         }
@@ -508,7 +509,7 @@ impl Totem {
         self.waiting_trans_ack = false;
     }
 
-    /// Tells the others that we leave. The caller drains the transmits and stops.
+    /// Announces a clean leave. The caller then drains the transmits and stops.
     pub fn leave(&mut self, now: Instant) {
         self.now = now;
         self.send_leave();
@@ -520,7 +521,7 @@ impl Totem {
         self.extend_token_timer();
     }
 
-    /// Nodes that may take part from now on; empty: anybody.
+    /// Sets the nodes that may take part; an empty set allows any node.
     pub fn set_known_nodes(&mut self, nodes: BTreeSet<NodeId>) {
         self.config.known_nodes = nodes;
     }
@@ -605,7 +606,7 @@ impl Totem {
         self.notes.pop_front()
     }
 
-    /// When [`Totem::handle_timeout`] wants to be called; a time in the past means at once.
+    /// When [`Totem::handle_timeout`] must be called; a time in the past means immediately.
     #[must_use]
     pub fn poll_timeout(&self) -> Option<Instant> {
         if self.loopback.is_empty() { self.timers.next() } else { Some(self.now) }
@@ -638,7 +639,7 @@ impl Totem {
         &self.stats
     }
 
-    /// All counters start anew.
+    /// Resets all counters.
     pub fn clear_stats(&mut self) {
         self.stats = Stats::default();
         self.stalls.own = Duration::ZERO;
@@ -650,7 +651,7 @@ impl Totem {
         now.since(self.last_token_at)
     }
 
-    /// How long there was no ring before the present one: what it took to notice that a node was lost.
+    /// How long there was no ring before the current one, which is the time taken to detect a node failure.
     #[must_use]
     pub fn interruption(&self) -> Duration {
         self.interruption
@@ -663,7 +664,7 @@ impl Totem {
     }
 
     pub(crate) fn note(&mut self, level: Level, text: String) {
-        /// Lines that may wait for the caller; older ones give way.
+        /// Maximum number of queued log lines; the oldest are dropped.
         const NOTES_MAX: usize = 4096;
         if self.notes.len() >= NOTES_MAX {
             self.notes.pop_front();
@@ -675,7 +676,7 @@ impl Totem {
         Header::native(self.me, 0)
     }
 
-    /// To all others; our own copy comes back through the loop-back where it has a meaning.
+    /// Sends to all other nodes, and to the loopback queue if this node needs its own copy.
     pub(crate) fn broadcast(&mut self, header: Header, packet: &Packet) {
         let bytes = Bytes::from(wire::encode(header, packet, &[]));
         if matches!(packet, Packet::Join(_)) && header.nodeid != NodeId::NONE {

@@ -7,7 +7,7 @@ use core::time::Duration;
 pub struct Instant(pub u64);
 
 impl Instant {
-    /// This point plus a duration; stays at the end of time instead of wrapping.
+    /// This point plus a duration, saturating instead of wrapping.
     #[must_use]
     pub fn after(self, duration: Duration) -> Self {
         let nanos = u64::try_from(duration.as_nanos()).unwrap_or(u64::MAX);

@@ -4,12 +4,12 @@ use core::time::Duration;
 
 use crate::time::Instant;
 
-/// Everything that waits for time to pass.
+/// The timers of the protocol.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Timer {
-    /// No token for so long: the ring is broken.
+    /// The token timeout: the ring is broken.
     Token,
-    /// Say in the log that the token is late.
+    /// Log that the token is late.
     Warning,
     /// Send the last token again.
     Retransmit,
@@ -23,13 +23,13 @@ pub(crate) enum Timer {
     Join,
     /// Send a join that was delayed at random.
     SendJoin,
-    /// Those who have not agreed by now have failed.
+    /// Nodes that have not agreed by now are declared failed.
     Consensus,
     /// Heartbeat of our own loop.
     Pause,
     /// Ask the representative to move a held token.
     Nudge,
-    /// The first ring is formed with those who are here.
+    /// Form the first ring with the nodes that are present.
     Assembly,
     /// A probe of a suspect node was not refuted or confirmed.
     Probe,
@@ -67,7 +67,7 @@ impl Timers {
         self.deadlines.get_mut(timer as usize)
     }
 
-    /// Starts the timer anew.
+    /// Starts or restarts the timer.
     pub(crate) fn start(&mut self, timer: Timer, now: Instant, after: Duration) {
         if let Some(slot) = self.slot(timer) {
             *slot = Some(now.after(after));
@@ -96,7 +96,7 @@ impl Timers {
         self.deadlines.iter().flatten().min().copied()
     }
 
-    /// Takes one expired timer: repairs come before accusations.
+    /// Takes one expired timer; retransmission timers take precedence over those that declare a failure.
     pub(crate) fn take_expired(&mut self, now: Instant) -> Option<Timer> {
         let expired = ALL.into_iter().find(|timer| self.deadline(*timer).is_some_and(|at| at <= now))?;
         self.stop(expired);

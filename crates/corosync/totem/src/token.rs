@@ -15,14 +15,14 @@ use crate::wire::{
     self, ENCAPSULATED, Header, MCAST_HEADER_LEN, Mcast, NOT_ENCAPSULATED, OrfToken, Packet, RETRANSMITS_MAX,
 };
 
-/// So many repeats of a lost token for one of the reference's, whoever gets them: they accuse nobody, and a ring that
-/// stands still for long has so much to send then that a lossy link lets it through no more.
+/// Token retransmissions per upstream retransmission, whatever the recipient runs. They never declare a node failed, and a
+/// ring that stalls for long builds up a backlog that a lossy link can no longer carry.
 const OWN_REPEATS: u32 = 4;
 /// Shortest time between two repeats of a token.
 const REPEAT_MIN: Duration = Duration::from_millis(5);
 /// Shortest time from one visit of the token at the representative to the next, while packets are sent.
 const ROTATION_MIN: Duration = Duration::from_micros(250);
-/// So many packets in a rotation, on average, make it worth while.
+/// Average packets per rotation from which pacing the token pays off.
 const LOADED: u32 = 2;
 /// Each rotation counts for this share of the average.
 const CARRIED_SHARE: u32 = 8;
@@ -51,7 +51,7 @@ impl Totem {
         }
     }
 
-    /// Nobody holds the token of a ring that is being formed: if it is late, it is lost.
+    /// A forming ring never holds its token, so a late token is a lost one.
     fn is_forming_with_relevo_peers(&self) -> bool {
         matches!(self.state, State::Commit | State::Recovery) && self.has_only_relevo_peers()
     }
@@ -67,8 +67,8 @@ impl Totem {
     pub(crate) fn retransmit_due(&mut self) {
         if self.state != State::Gather {
             self.send_copy(false);
-            // The first repeat must wait for a representative that holds the token. Once one was due, the token is
-            // likely lost; with every fifth packet lost and a stop in between, a few more tries would not do.
+            // The first retransmission must allow for a representative that holds the token. After that the token is
+            // probably lost; with 20% packet loss and a stall in between, just a few more attempts would not suffice.
             let interval = self.retransmit_after();
             let is_slow = self.config.announce && !self.is_forming_with_relevo_peers();
             let again = if is_slow { repeat_pause(interval) } else { interval };
@@ -83,7 +83,7 @@ impl Totem {
         }
     }
 
-    /// The held token goes on as it is: it had come round.
+    /// Forwards the held token unchanged; it has already come round.
     pub(crate) fn release_held_token(&mut self) {
         if matches!(self.state, State::Operational | State::Recovery) {
             self.send_copy(self.state == State::Operational);
@@ -129,7 +129,7 @@ impl Totem {
         }
     }
 
-    /// The token did not come for long: the representative may hold it longer than we dare wait.
+    /// The token is overdue: the representative may be holding it for longer than this node can safely wait.
     pub(crate) fn nudge_due(&mut self) {
         if self.state != State::Operational || self.is_rep() {
             return;
@@ -209,8 +209,9 @@ impl Totem {
         stats.mean_backlog = u32::try_from(backlog / u64::from(VISITS)).unwrap_or(u32::MAX);
     }
 
-    /// Where the token goes round in no time and finds a message here and there, daemons and clients share processors that
-    /// do little but pass it on. A rotation that takes a little longer finds several at once. True: the token stays.
+    /// Paces the token. When it rotates very fast and picks up only the occasional message, it wastes the processors that
+    /// daemons and clients share. A slightly slower rotation picks up several messages at a time. Returns true if the token
+    /// is kept.
     fn paces_token(&mut self) -> bool {
         let away = self.now.since(self.let_go_at);
         let is_loaded = self.flow.mean_carried >= LOADED * CARRIED_SHARE;
@@ -328,9 +329,10 @@ impl Totem {
         if share > 0 { allowed.min(share) } else { allowed }
     }
 
-    /// Sends the requested messages that we have; they leave the token's list. Who asks again at once may not hear us: the
-    /// first member after it that has the message would take the request away for ever. So it stays for the next one. In a
-    /// ring with the reference's nodes ours does as they do.
+    /// Retransmits the requested messages that this node has, and removes them from the token's list. A node that
+    /// immediately asks again may be unable to receive from this one, and the first member after it that has the message
+    /// would consume the request forever. A repeated request is therefore left for the next member. In a ring with upstream
+    /// nodes, this node behaves like upstream.
     fn serve_retransmits(&mut self, token: &mut OrfToken, allowed: u32) -> u32 {
         if !token.rtr.is_empty() {
             let list: Vec<String> = token.rtr.iter().map(|(_, seq)| format!("{seq:x}")).collect();
@@ -395,7 +397,7 @@ impl Totem {
 
     fn send_queued(&mut self, token: &mut OrfToken, allowed: u32) -> u32 {
         let mut sent = 0;
-        // Twice what clients are asked for: their last messages must not wait for another turn.
+        // Twice the amount requested from clients, so that their last messages need not wait for another visit.
         let most = self.visit_bytes().saturating_mul(2);
         let mut bytes_left = if self.state == State::Operational { most } else { usize::MAX };
         while sent < allowed && bytes_left > 0 {
@@ -493,7 +495,7 @@ impl Totem {
     }
 }
 
-/// From one repeat to the next, where the first one follows after `interval`.
+/// The time between two retransmissions, given that the first one follows after `interval`.
 fn repeat_pause(interval: Duration) -> Duration {
     (interval / OWN_REPEATS).max(REPEAT_MIN.min(interval))
 }

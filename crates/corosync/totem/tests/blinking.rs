@@ -1,4 +1,4 @@
-//! A cable that comes and goes must not bring others into danger: whoever a majority takes for lost has to know it in time.
+//! A flapping link must not endanger other nodes: a node that the majority declares failed must learn of it in time.
 #![allow(clippy::unwrap_used)]
 
 use std::time::Duration;
@@ -12,15 +12,15 @@ use net::{Net, START};
 
 const NODES: u32 = 5;
 
-/// How the cable comes and goes: the shortest time in ms, and how much longer it may be.
+/// How the link flaps: the minimum duration in ms, and the maximum extra time.
 struct Blinks {
     cut_ms: (u64, u64),
     up_ms: (u64, u64),
-    /// So many of a hundred packets of another node are lost.
+    /// Packet loss of another node, in percent.
     lost_percent: u64,
 }
 
-/// For how long some node that has its cable believed in a ring with quorum while most others had gone on without it.
+/// How long a connected node considered its ring quorate after the majority had continued without it.
 fn worst(seed: u64, blinks: &Blinks) -> (Duration, String) {
     let all: Vec<NodeId> = (1..=NODES).map(NodeId).collect();
     let mut net = Net::new();

@@ -1,5 +1,5 @@
-//! Every Totem packet that the reference was recorded sending must decode and encode back to the
-//! same bytes; its messages must come apart without rest.
+//! Every Totem packet captured from upstream must decode and re-encode to the same bytes; its messages must parse without
+//! leftover bytes.
 #![allow(clippy::unwrap_used)]
 
 use totem::wire::{self, Packet};

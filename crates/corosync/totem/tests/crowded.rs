@@ -1,5 +1,5 @@
-//! Many nodes that share few processors: whatever one of them does takes the time of all others.
-#![allow(clippy::unwrap_used, reason = "a test says what it expects by panicking")]
+//! Many nodes that share few processors, so that work on one delays all others.
+#![allow(clippy::unwrap_used, reason = "tests report failures by panicking")]
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
@@ -124,7 +124,7 @@ impl Machine {
         self.nodes.len() == all.len() && self.nodes.values().all(is_in)
     }
 
-    /// Starts a node each so many µs; time from the last start until all are in one ring.
+    /// Starts a node every `gap_us` µs; returns the time from the last start until all are in one ring.
     fn form(&mut self, gap_us: u64) -> Duration {
         let mut now = START;
         for id in 1..=self.size {
@@ -144,7 +144,7 @@ impl Machine {
     }
 }
 
-/// Hands out what a ring has to say; how many rings it installed.
+/// Drains a member's outputs; returns how many rings it installed.
 fn drain(node: &mut Node, outgoing: &mut Vec<(Destination, Bytes)>) -> usize {
     let mut installed = 0;
     while node.ring.poll_persist().is_some() || node.ring.poll_note().is_some() {}
@@ -163,7 +163,7 @@ fn drain(node: &mut Node, outgoing: &mut Vec<(Destination, Bytes)>) -> usize {
     installed
 }
 
-/// Without an end to the accusations a ring of 32 nodes on two processors would break as soon as it is there.
+/// Without backoff, a ring of 32 nodes on two processors would break as soon as it had formed.
 #[test]
 fn a_crowded_machine_is_slow_but_gets_there() {
     for (size, gap_us, received_us, sent_us) in
@@ -171,7 +171,7 @@ fn a_crowded_machine_is_slow_but_gets_there() {
     {
         let mut machine = Machine::new(size, 2, Cost { turn_us: 20, received_us, sent_us });
         let took = machine.form(gap_us);
-        // And it stays.
+        // The ring remains stable.
         let installed = machine.installed;
         let now = START.after(Duration::from_micros(gap_us) * size + took);
         machine.run_until(now.after(Duration::from_secs(30)));

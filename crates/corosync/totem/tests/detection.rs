@@ -1,5 +1,5 @@
 //! A node that is silent for less than the token timeout stays a member, whatever else happens to the ring.
-#![allow(clippy::unwrap_used, reason = "a test says what it expects by panicking")]
+#![allow(clippy::unwrap_used, reason = "tests report failures by panicking")]
 
 use std::time::Duration;
 

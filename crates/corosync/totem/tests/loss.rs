@@ -11,7 +11,7 @@ mod net;
 use net::{Net, START};
 
 const LOST_PERCENT: u64 = 20;
-/// Another begin gives other losses.
+/// A different start time gives different losses.
 fn begin(seed: u64) -> Instant {
     START.after(Duration::from_nanos(seed * 7919))
 }
@@ -41,8 +41,8 @@ fn a_ring_is_formed_in_a_moment() {
     assert!(mean < Duration::from_millis(700), "{mean:?}");
 }
 
-/// In how many of some runs a ring of three that is busy for a while breaks, when the third one loses packets. The
-/// others are of our kind or do as the reference.
+/// Counts the runs in which a busy ring of three breaks while the third node loses packets. `own_kind` selects Relevo or
+/// upstream behaviour for each node.
 fn broken(own_kind: [bool; 3], runs: u64) -> usize {
     let all = [1, 2, 3].map(NodeId);
     let breaks = |seed: &u64| {
@@ -66,7 +66,7 @@ fn broken(own_kind: [bool; 3], runs: u64) -> usize {
     (0..runs).filter(breaks).count()
 }
 
-/// The token is repeated by whoever sent it: the reference does so four times before the ring breaks, we more often.
+/// The sender retransmits the token: upstream four times before the ring breaks, Relevo more often.
 #[test]
 fn a_busy_ring_breaks_only_where_the_reference_must_repeat_the_token() {
     assert_eq!(broken([true, true, true], 50), 0);

@@ -1,4 +1,4 @@
-//! A node that goes while the others form a ring with it.
+//! A node that fails while the others form a ring with it.
 #![allow(clippy::unwrap_used)]
 
 use std::time::Duration;
@@ -12,8 +12,8 @@ use net::{Net, START};
 
 const NODES: u32 = 5;
 
-/// A node is lost; another one goes so long after the first of the others has begun to commit to a ring. Time from then
-/// until the rest is together.
+/// One node fails; a second one fails `after` the first survivor has entered COMMIT. Returns the time from then until the
+/// rest are in one ring.
 fn goes_while_others_commit(second: u32, after: Duration) -> Duration {
     let all: Vec<NodeId> = (1..=NODES).map(NodeId).collect();
     let mut net = Net::new();

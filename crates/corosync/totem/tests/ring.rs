@@ -14,7 +14,7 @@ struct Log {
     messages: Vec<(NodeId, Vec<u8>)>,
     members: Vec<NodeId>,
     configurations: usize,
-    /// Of those who left last: whose hosts go on, and whether they left because of an own pause.
+    /// For the last departure: the nodes whose hosts are still up, and whether a local stall caused it.
     hosts_up: Vec<NodeId>,
     after_pause: bool,
 }
@@ -34,7 +34,7 @@ struct Net {
     kept: Vec<InFlight>,
     refusing: BTreeSet<NodeId>,
     lose_every: u64,
-    /// Who stands still, and what has come for it meanwhile.
+    /// Stalled nodes, and the packets that have arrived for them meanwhile.
     asleep: BTreeMap<NodeId, Vec<bytes::Bytes>>,
 }
 
@@ -166,7 +166,7 @@ impl Net {
         self.now = end;
     }
 
-    /// One turn of a node that stood still, with everything that has come meanwhile.
+    /// One turn of a node that stalled, with everything that has come meanwhile.
     fn wake(&mut self, id: NodeId) {
         let packets = self.asleep.remove(&id).unwrap();
         self.nodes.get_mut(&id).unwrap().handle_wakeup(self.now);
@@ -186,7 +186,7 @@ impl Net {
         self.cut.extend(others.into_iter().flat_map(|other| [(id, other), (other, id)]));
     }
 
-    /// The links are whole again, and what waited for that arrives, old as it is.
+    /// Restores the links and delivers the stale packets that were queued for them.
     fn heal_with_old_packets(&mut self) {
         self.cut.clear();
         for packet in std::mem::take(&mut self.kept) {
@@ -274,8 +274,8 @@ fn a_silent_node_is_out_within_a_second_and_comes_back() {
     net.assert_members(&[NodeId(1), NodeId(2), NodeId(3)]);
 }
 
-/// Among them are accusations of a time when nobody was heard: they are not true any more. One ring takes the node in;
-/// one or two more come about when the cable is back just while the others form theirs.
+/// The stale packets include failure reports that no longer apply. One ring admits the node; one or two more form if the
+/// link returns just while the others are forming theirs.
 #[test]
 fn old_packets_start_no_quarrel_when_a_cable_is_back() {
     for cut_ms in (600..1_400).step_by(10) {
@@ -309,7 +309,7 @@ fn a_refusing_host_is_out_at_once() {
     }
 }
 
-/// A supervisor starts the engine again while the others still form their ring without it.
+/// A supervisor starts Corosync again while the others still form their ring without it.
 #[test]
 fn a_host_whose_engine_is_back_soon_counts_as_up() {
     for back_after_us in (0..4_000).step_by(100) {
@@ -340,7 +340,7 @@ fn a_host_without_power_does_not_count_as_up() {
     assert!(net.logs[&NodeId(1)].hosts_up.is_empty() && net.logs[&NodeId(3)].hosts_up.is_empty());
 }
 
-/// Everybody else has a ring without it by then; they hear of it at once, not when its own token is missed.
+/// The others have formed a ring without it by then; they hear from it immediately, not only after its token timeout.
 #[test]
 fn who_stood_still_for_long_is_back_at_once_and_knows_why() {
     let mut net = Net::new(&[NodeId(1), NodeId(2), NodeId(3)]);
@@ -376,7 +376,7 @@ fn who_stands_still_together_stays_together() {
     }
 }
 
-/// Its first join was lost, since the way to the others was not open yet; they tell it when that has changed.
+/// Its first join was lost because the others were not yet reachable; they announce themselves when they are.
 #[test]
 fn who_is_called_repeats_its_join() {
     let mut net = Net::new(&[NodeId(1), NodeId(2)]);
@@ -424,7 +424,7 @@ fn an_own_pause_accuses_nobody() {
     let mut net = Net::new(&[NodeId(1), NodeId(2)]);
     net.run(Duration::from_millis(1500));
     let configurations = net.logs[&NodeId(1)].configurations;
-    // Node 1 stands still for 350 ms; then everything that is due is handed in at one time.
+    // Node 1 stalls for 350 ms; then everything that is due is handed in at one time.
     let mut paused = net.nodes.remove(&NodeId(1)).unwrap();
     net.run(Duration::from_millis(350));
     assert!(paused.handle_wakeup(net.now).is_some());

@@ -1,5 +1,5 @@
-//! One member among others that are played by hand: packets that no well-behaved ring would bring at that moment.
-//! With the reference's rules (`announce: false`), which both kinds of node follow.
+//! One real member among scripted ones, to test packets that a well-behaved ring would not deliver at that moment. Uses
+//! upstream's rules (`announce: false`), which both implementations follow.
 #![allow(clippy::unwrap_used)]
 
 mod membership;

@@ -21,7 +21,7 @@ fn recovering(mut hand: Hand, mine: CommitEntry, of_one: CommitEntry) -> Hand {
     hand
 }
 
-/// Nobody came from the old ring with it, so nothing has to be told.
+/// No other node comes from its old ring, so there is nothing to recover.
 fn quiet() -> Hand {
     recovering(Hand::in_ring(), old(0), old(0))
 }
@@ -96,7 +96,7 @@ const ENDS: [fn(&mut Hand, u32); 2] = [
             hand.visit(&OrfToken { aru_addr: ME, ..hand.token(NEXT, received + 1, received) });
         }
         assert_eq!(hand.own_join().failed, [ME, NodeId(3)]);
-        // The one that it hears no more has not agreed, and then nobody else is there.
+        // The silent node has not agreed, which leaves the member alone.
         hand.wait(Duration::from_secs(9));
     },
 ];
@@ -202,7 +202,7 @@ fn only_who_was_in_the_same_ring_can_have_more_than_we() {
     recovering(Hand::in_ring(), CommitEntry { received_flg: 0, ..old(0) }, old(9));
 }
 
-/// The reference fixes this list when it enters RECOVERY (memb_state_recovery_enter).
+/// Upstream fixes this list when it enters RECOVERY (memb_state_recovery_enter).
 #[test]
 fn who_lacks_nothing_itself_still_delivers_beyond_the_holes_of_others() {
     let mut hand = Hand::in_ring();
@@ -347,7 +347,7 @@ fn who_fails_to_receive_in_a_recovery_keeps_its_own_messages() {
     assert_eq!(hand.messages(), [1, 2, 3, 5]);
 }
 
-/// The queue is full to the brim, and what fills no packet yet comes after it.
+/// The queue is full, and a partly filled packet follows it.
 #[test]
 fn the_order_of_own_messages_outlasts_a_full_queue() {
     let mut hand = recovering(Hand::in_ring(), old(0), old(0));

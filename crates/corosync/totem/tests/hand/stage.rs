@@ -89,7 +89,7 @@ impl Hand {
         self.get(from, 0, &Packet::Join(join), &[]);
     }
 
-    /// Everybody in `members` says, and says again, that these are all.
+    /// Every node in `members` repeatedly sends a join with exactly these members.
     pub fn agree(&mut self, ring_seq: u64, members: &[NodeId], failed: &[NodeId]) {
         let proc: Vec<NodeId> = [members, failed].concat();
         let me = self.node.nodeid();
@@ -154,7 +154,7 @@ impl Hand {
         }
     }
 
-    /// The token visits the member; as it goes on.
+    /// Passes the token to the member; returns the token that it forwards.
     pub fn visit(&mut self, token: &OrfToken) -> Option<OrfToken> {
         self.sent.clear();
         self.get(NodeId(1), 0, &Packet::OrfToken(token.clone()), &[]);
@@ -176,7 +176,7 @@ impl Hand {
         self.get(from, ENCAPSULATED, &message(ring, from, seq).0, &inner);
     }
 
-    /// Visits that nothing disturbs, until the ring stands.
+    /// Rotates the token undisturbed until the ring is installed.
     pub fn install(&mut self, ring: RingId, seq: u32) {
         for _ in 0..4 {
             assert_eq!(self.node.state(), State::Recovery);

@@ -1,5 +1,5 @@
-//! What a visit of the token may send, repeats and asks for (`exec/totemsrp.c` of the reference: fcc_calculate,
-//! orf_token_rtr, orf_token_mcast, message_handler_orf_token).
+//! What a visit of the token may send, repeats and asks for (`exec/totemsrp.c` of upstream: fcc_calculate, orf_token_rtr,
+//! orf_token_mcast, message_handler_orf_token).
 
 use base::NodeId;
 use totem::wire::{Mcast, NOT_ENCAPSULATED, OrfToken, Packet};

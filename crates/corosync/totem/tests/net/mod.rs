@@ -8,12 +8,12 @@ use base::NodeId;
 use bytes::Bytes;
 use totem::{Config, Destination, Event, Instant, State, Timing, TimingSettings, Totem};
 
-/// Shortest way of a packet, and how much longer it may take: packets overtake each other.
+/// Minimum latency and maximum jitter; packets can be reordered.
 const LATENCY: Duration = Duration::from_micros(50);
 const JITTER_US: u64 = 400;
 pub const START: Instant = Instant(1_000_000_000);
 
-/// For whom, and what.
+/// Recipient and contents.
 type Packet = (NodeId, Bytes);
 
 pub struct Net {
@@ -25,9 +25,9 @@ pub struct Net {
     sent: u64,
     /// Nodes whose cables are cut.
     pub cut: BTreeSet<NodeId>,
-    /// Nodes of whose packets so many of a hundred are lost, each way.
+    /// Packet loss by node, in percent, in each direction.
     pub lossy: BTreeMap<NodeId, u64>,
-    /// What the configuration says about time.
+    /// The configured timeouts.
     pub timing: TimingSettings,
     /// Nodes that are started from now on may use the short timeouts.
     pub allows_short: bool,
@@ -127,7 +127,7 @@ impl Net {
         self.now = self.now.max(end);
     }
 
-    /// Queues a message of so many bytes; a full queue takes none.
+    /// Queues a message of this many bytes; a full queue takes none.
     pub fn send(&mut self, id: NodeId, bytes: usize) {
         let now = self.now;
         let _ = self.nodes.get_mut(&id).unwrap().send(now, b"a", &[&vec![0; bytes]]);

@@ -1,4 +1,4 @@
-//! Reads recorded traffic of the reference.
+//! Reads recorded traffic of upstream.
 
 use std::path::PathBuf;
 
