@@ -5,7 +5,7 @@ use std::io::{Read as _, Write as _};
 
 use crate::wire::MESSAGE_MAX;
 
-/// Messages up to this length stay as they are when the configuration is silent, in bytes.
+/// Default size in bytes up to which messages are not compressed.
 pub const DEFAULT_THRESHOLD_BYTES: usize = 100;
 
 /// A method; the numbers are those on the wire.
@@ -13,13 +13,13 @@ pub const DEFAULT_THRESHOLD_BYTES: usize = 100;
 pub enum Method {
     Zlib = 1,
     Lz4 = 2,
-    /// What another encoder makes of LZ4's format; ours is the same as for [`Method::Lz4`].
+    /// The LZ4 format from a different encoder; Relevo uses the same encoder as for [`Method::Lz4`].
     Lz4hc = 3,
     Bzip2 = 6,
     Zstd = 7,
 }
 
-/// A name that is no method of ours.
+/// An unknown or unsupported method name.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum MethodError {
     #[error("knet_compression_model {0} is not available here; use zlib, lz4, lz4hc, bzip2, zstd or none")]
@@ -32,7 +32,7 @@ impl Method {
     /// The method of this name; `None` for the name `none`.
     ///
     /// # Errors
-    /// Unknown names, and methods that the reference has and we have not.
+    /// Unknown names, and methods that only upstream supports.
     pub fn from_name(name: &str) -> Result<Option<Self>, MethodError> {
         Ok(Some(match name {
             "none" => return Ok(None),

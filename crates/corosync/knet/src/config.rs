@@ -1,4 +1,4 @@
-//! What the core must know: own id, links, hosts with their addresses, policy.
+//! The configuration of the core: local id, links, hosts with their addresses, policy.
 
 use core::time::Duration;
 use std::collections::BTreeMap;
@@ -54,7 +54,7 @@ pub struct Config {
     pub links: BTreeMap<u8, LinkConfig>,
     /// Addresses of the other hosts by link.
     pub hosts: BTreeMap<u16, BTreeMap<u8, SocketAddr>>,
-    /// Bytes of the largest IP packet; 0: find out.
+    /// Size of the largest IP packet in bytes; 0 enables path MTU discovery.
     pub fixed_mtu: usize,
     /// Pause between two searches for the path MTU.
     pub mtu_interval: Duration,

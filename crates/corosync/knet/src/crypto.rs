@@ -184,7 +184,7 @@ impl Crypto {
         out
     }
 
-    /// Writes a packet behind what is in `out`, with room for its protection, which [`Crypto::seal_all`] makes.
+    /// Appends a packet to `out`, with space for the protection that [`Crypto::seal_all`] adds.
     pub(crate) fn lay_out(
         &self,
         out: &mut Vec<u8>,
@@ -263,7 +263,7 @@ impl Layout {
     }
 }
 
-/// Encrypts a packet where it lies; the room behind its text takes the padding.
+/// Encrypts a packet in place; the space after its plaintext takes the padding.
 fn encrypt<C>(cipher: &C, out: &mut [u8], packet: Layout)
 where
     C: Clone + BlockCipherEncrypt,
@@ -366,7 +366,7 @@ mod tests {
 
     #[test]
     fn sizes_are_those_of_the_reference() {
-        // From wire-formats: a ping of 26 bytes becomes 80 with aes256/sha256; 1397 bytes of data fit 1500 - 28.
+        // A ping of 26 bytes becomes 80 with aes256/sha256; 1397 bytes of data fit 1500 - 28.
         let overhead = crypto(CipherKind::Aes256, HashKind::Sha256, 0).overhead();
         assert_eq!(overhead.sealed_len(26), 80);
         assert_eq!(overhead.data_room(1472), 1397);

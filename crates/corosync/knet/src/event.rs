@@ -1,4 +1,4 @@
-//! What the core hands out, and its counters.
+//! The outputs and counters of the core.
 
 use std::net::SocketAddr;
 
@@ -34,7 +34,7 @@ pub struct Transmit {
     pub to: SocketAddr,
     pub content: Content,
     pub bytes: Bytes,
-    /// What was asked there before has been answered: nobody needs to ask whether it is still at its address.
+    /// The last ping to this destination was answered, so its address need not be confirmed again.
     pub is_reached: bool,
 }
 
@@ -58,11 +58,11 @@ pub enum Event {
     },
     HostReachable(u16),
     HostUnreachable(u16),
-    /// Nobody listens at any of the host's addresses: its own system says so, and its links are silent.
+    /// The port is closed at all of the host's addresses: its operating system reports so, and its links are silent.
     HostRefuses(u16),
 }
 
-/// What the system said about a datagram.
+/// The error that the operating system reported for a datagram.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum SendFailure {
     /// Larger than what the interface or the path takes, in bytes of the IP packet (0: not known).

@@ -1,12 +1,12 @@
-//! Messages put together from their fragments, also from fragments of several tries: who sends a large message again
-//! over a lossy link seldom gets all its fragments through in one go, and libknet sends each fragment once only.
+//! Reassembly of messages, also from the fragments of several attempts: a large message that is resent over a lossy link
+//! rarely arrives complete in one attempt, and libknet sends each fragment only once.
 
 use crate::wire::{Data, MESSAGE_MAX};
 
 /// Messages of one sender that may be incomplete at a time.
 pub(crate) const BUFFERS: usize = 32;
-/// A first fragment of this length has Totem's whole header in it, which no two messages have in common: two tries that
-/// begin with the same such fragment are of one message.
+/// A first fragment of this length contains the whole Totem header, which is unique to a message: two attempts with the same
+/// such fragment belong to the same message.
 const TELLING_BYTES: usize = 128;
 
 /// Where a fragment lies among those that have arrived.
@@ -201,7 +201,7 @@ mod tests {
         for (seq, number, from) in [(1, 1, &pieces), (1, 3, &pieces), (2, 1, &other), (2, 2, &other)] {
             assert_eq!(add(seq, number, from), Outcome::Incomplete);
         }
-        // Fragments of a try whose first one is lost could be anybody's.
+        // Without its first fragment, an attempt could belong to any message.
         assert_eq!(add(3, 2, &pieces), Outcome::Incomplete);
         assert_eq!(add(3, 4, &pieces), Outcome::Incomplete);
         assert_eq!(add(4, 4, &pieces), Outcome::Incomplete);

@@ -26,7 +26,7 @@ pub(crate) struct Host {
     pub(crate) best: Option<u8>,
     last_timed_seq: Option<u16>,
     last_untimed_seq: Option<u16>,
-    /// Time in the newest ping, by the sender's clock: what is not newer may be an old one sent again.
+    /// Timestamp of the newest ping, by the sender's clock; a ping that is not newer may be a replay.
     newest_ping: Option<(u64, u64)>,
     /// Sequence in the newest ping.
     ping_seq: Option<u16>,
@@ -63,8 +63,8 @@ impl Host {
         if !self.is_suspect(first, now) {
             return vec![first];
         }
-        // Its last ping is unanswered: the message goes over the next link that is sound as well. The
-        // receiver drops the second copy.
+        // The link's last ping is unanswered, so the message also goes over the next healthy link. The receiver drops the
+        // duplicate.
         let sound = up.iter().filter(|number| **number != first && !self.is_suspect(**number, now));
         let second = sound.max_by_key(|number| self.links.get(number).map(|link| link.config.priority));
         let second = second.or_else(|| up.iter().find(|number| **number != first));
@@ -83,8 +83,8 @@ impl Host {
         self.ping_seq = None;
     }
 
-    /// False for a number so far from what was received that it must be an old message sent again: a sender
-    /// that went on without us said so in its pings.
+    /// False for a number so far from those received that it must be a replay: a sender that had advanced that far would
+    /// have reported it in its pings.
     pub(crate) fn is_plausible(&self, seq: u16) -> bool {
         let is_near = |named: u16| seq.wrapping_sub(named) < AHEAD_MAX || named.wrapping_sub(seq) < WINDOW;
         !self.window.is_far(seq) || self.ping_seq.is_none_or(is_near)
@@ -94,7 +94,7 @@ impl Host {
         self.got_data = true;
     }
 
-    /// The sequence in a ping tells of restarts, and of messages to others.
+    /// The sequence number in a ping reveals restarts, and messages sent to other hosts.
     pub(crate) fn handle_ping_seq(&mut self, beat: &Beat) {
         let time = clock_of(beat.time);
         if self.newest_ping.is_some_and(|newest| time <= newest) {

@@ -23,7 +23,7 @@ pub(crate) struct Opened<'a> {
     pub(crate) is_newest: bool,
 }
 
-/// Keys in use and in waiting.
+/// The active and the pending key.
 #[derive(Debug)]
 pub(crate) struct KeyRing {
     slots: [Option<Crypto>; 2],
@@ -54,7 +54,7 @@ impl KeyRing {
         self.accepts_clear |= crypto.is_none();
         let other = 1 - self.newest;
         if self.in_use == Some(other) {
-            // A change that was never activated is replaced where it waits.
+            // A pending key that was never activated is replaced in its slot.
             self.put(self.newest, crypto);
         } else {
             self.put(other, crypto);
@@ -83,7 +83,7 @@ impl KeyRing {
         self.in_use != self.get(self.newest).map(|_| self.newest)
     }
 
-    /// Forgets the older key, and with a newer one what is not protected at all.
+    /// Discards the older key and, if there is a newer one, stops accepting unprotected packets.
     pub(crate) fn forget_old(&mut self) {
         if self.in_use.is_some_and(|slot| slot != self.newest) {
             return;

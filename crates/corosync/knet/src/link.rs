@@ -9,20 +9,19 @@ use crate::config::LinkConfig;
 use crate::event::{Fault, LinkStats, LinkStatus, earlier};
 use crate::mtu::Discovery;
 
-/// Pace of pings on a link that is about to come up. The reference keeps its interval (750 ms and three
-/// pongs); every implementation answers each ping, so the pace is the sender's own business.
+/// Ping interval on a link that is about to come up. Upstream keeps its normal interval (750 ms and three pongs); every
+/// implementation answers each ping, so the sender may choose the rate.
 const FAST_PING: Duration = Duration::from_millis(10);
-/// A node with more links than this pings each of them less often: by the square, so that nodes that share one machine
-/// together send no more pings than so few. With 32 of them the pings would else leave no time for anything else, and links
-/// went down again.
+/// A node with more links than this reduces the ping rate quadratically, so that nodes sharing one machine send no more
+/// pings in total than at this size. With 32 nodes, the pings would otherwise use all processor time and links would go down
+/// again.
 const LINKS_AT_FULL_PACE: u32 = 8;
 /// A regular ping may go out earlier by this share of the interval, together with those to other hosts: then the answers
 /// come together, too, and a node with many links sleeps most of the time.
 const EARLIER_SHARE: u32 = 8;
 /// How long a link is pinged fast: after it was made, went down, or was heard of.
 const FAST_FOR: Duration = Duration::from_secs(1);
-/// Patience with a fresh or failed link, in multiples of the timeout; sinks by one each second
-/// (KNET_LINK_PONG_TIMEOUT_BACKOFF of the reference).
+/// Timeout multiplier for a new or failed link; decreases by one each second (upstream's KNET_LINK_PONG_TIMEOUT_BACKOFF).
 const BACKOFF: u32 = 10;
 /// A ping unanswered for longer than this many round trips makes a link suspect.
 const SUSPECT_ROUND_TRIPS: u32 = 4;
@@ -65,13 +64,13 @@ struct Loss {
 }
 
 impl Loss {
-    /// Older pings count half after so many new ones.
+    /// The weight of older pings is halved after this many new ones.
     const WINDOW: u32 = 64;
-    /// Below this many pings nothing is said.
+    /// Minimum number of pings for a loss estimate.
     const LEAST: u32 = 12;
     /// Round trips that may fail before the link is called lossy.
     const TOLERATED: f64 = 0.05;
-    /// What may go wrong with a message is what goes wrong with so few.
+    /// The target probability of losing a message.
     const WANTED: f64 = 0.1;
 
     fn add_sent(&mut self) {
@@ -86,7 +85,7 @@ impl Loss {
         self.answered = (self.answered + 1).min(self.sent);
     }
 
-    /// Share of packets lost one way, if that is worth speaking of. The last ping may still be under way.
+    /// The one-way loss rate, if significant. The last ping may still be in flight.
     fn one_way(self) -> Option<f64> {
         if self.sent < Self::LEAST {
             return None;
@@ -101,12 +100,12 @@ impl Loss {
         let Some(lost) = self.one_way() else { return 1 };
         let wanted = Self::WANTED / f64::from(fragments.max(1));
         let lost = lost.clamp(0.01, 0.9);
-        // So many that one less would lose too much.
+        // The fewest copies that meet the loss target.
         (2..=COPIES_MAX).rev().find(|n| lost.powi(i32::from(*n) - 1) > wanted).unwrap_or(1)
     }
 }
 
-/// What became of a link.
+/// A change of a link's state.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Change {
     Up,
@@ -147,7 +146,7 @@ impl Link {
         }
     }
 
-    /// The node has so many links to all hosts together.
+    /// Adjusts the ping rate to the node's total number of links.
     pub(crate) fn share_pace(&mut self, links: usize) {
         let links = u32::try_from(links).unwrap_or(u32::MAX).max(LINKS_AT_FULL_PACE);
         let full = LINKS_AT_FULL_PACE.pow(2);
@@ -171,7 +170,7 @@ impl Link {
         (self.latency * SUSPECT_ROUND_TRIPS).clamp(SUSPECT_MIN, self.config.ping_timeout.max(SUSPECT_MIN))
     }
 
-    /// True if a ping waits for its answer suspiciously long: traffic had better take another way as well.
+    /// True if a pong is overdue, so that traffic should also use another link.
     pub(crate) fn is_suspect(&self, now: Instant) -> bool {
         self.unanswered_since.is_some_and(|since| now.since(since) >= self.suspect_after())
     }
@@ -191,7 +190,7 @@ impl Link {
         self.backoff = self.backoff.saturating_sub(1).max(1);
     }
 
-    /// This process has not run for so long: nobody else is to blame for that silence.
+    /// Discounts a stall of this process, since the peer did not cause that silence.
     pub(crate) fn excuse(&mut self, pause: Duration) {
         self.last_pong = self.last_pong.after(pause);
         self.unanswered_since = self.unanswered_since.map(|at| at.after(pause));
@@ -205,8 +204,8 @@ impl Link {
         if self.next_ping > now.after(earlier) {
             return false;
         }
-        // A link that is up is asked again as soon as an answer is overdue, so that losing some packets is told
-        // apart from losing all within the timeout; a pong puts the next ping off to its regular time.
+        // A link that is up is pinged again as soon as a pong is overdue, to distinguish partial from total loss within the
+        // timeout; a pong defers the next ping to its regular time.
         let pause = match self.is_up {
             true if self.is_suspect(now) => self.fast_ping.min(interval),
             true => self.suspect_after().max(self.fast_ping).min(interval),
@@ -230,7 +229,7 @@ impl Link {
         }
     }
 
-    /// Looks whether the link is still up.
+    /// Checks whether the link is still up.
     pub(crate) fn check(&mut self, now: Instant) -> Change {
         if !self.is_up {
             return Change::None;
@@ -261,15 +260,15 @@ impl Link {
         self.next_ping = self.next_ping.min(now.after(self.fast_ping));
     }
 
-    /// The peer is there: it is asked again at once, so that the link is up after a few round trips. That makes no more
-    /// pings than a link needs anyway.
+    /// Pings a responsive peer again immediately, so that the link is up after a few round trips. This takes no more pings
+    /// than a link needs anyway.
     fn ask_again(&mut self, now: Instant) {
         self.fast_until = now.after(FAST_FOR);
         self.next_ping = now;
     }
 
-    /// The system of the peer says that nobody listens. That alone may be forged, so a ping goes out at
-    /// once; silence after it is the second sign.
+    /// The peer's operating system reports a closed port. The report could be forged, so a ping is sent immediately; if it
+    /// stays unanswered, the report is confirmed.
     pub(crate) fn handle_refused(&mut self, now: Instant) {
         if self.is_up && self.refused_at.is_none() {
             self.refused_at = Some(now);
@@ -281,15 +280,15 @@ impl Link {
         self.refused_at.is_some()
     }
 
-    /// A ping of the peer arrived. If the link is not up it is time to ping back: at once if the peer is news, else
-    /// once for each, since the other direction may be broken for long.
+    /// Handles a ping from the peer. If the link is not up, pings back: immediately if the peer has just appeared, otherwise
+    /// once per ping, since the other direction may stay broken for a long time.
     pub(crate) fn handle_ping(&mut self, now: Instant) {
         let last = self.last_ping_heard.replace(now);
-        // Somebody listens again: an engine that was restarted has missed the ping that followed the refusal.
+        // The port is open again: a restarted Corosync has missed the ping that followed the refusal.
         self.refused_at = None;
         if self.is_up {
-            // Both are awake now, so what is to be asked soon is asked at once: hosts that would wake each other all the
-            // time come to ask together, and sleep in between.
+            // Both hosts are awake now, so a ping that is due soon is sent immediately. Hosts that would keep waking each
+            // other thus align their pings and sleep in between.
             if self.is_answered() && self.next_ping <= now.after(self.config.ping_interval / EARLIER_SHARE) {
                 self.next_ping = now;
             }
@@ -398,7 +397,7 @@ mod tests {
         link
     }
 
-    /// A host that stood still is back: its first ping is answered with one, and each answer with the next.
+    /// A host that stalled is back: its first ping is answered with one, and each answer with the next.
     #[test]
     fn a_peer_that_answers_is_not_kept_waiting() {
         let mut link = link();

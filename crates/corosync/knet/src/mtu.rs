@@ -1,5 +1,5 @@
-//! Search for the largest packet that passes a link: from the top, then by halves between what passed
-//! and what did not. Sizes are those of whole IP packets.
+//! Path MTU discovery: tries the maximum first, then bisects between the sizes that passed and failed. Sizes are those of
+//! whole IP packets.
 
 use core::time::Duration;
 
@@ -90,7 +90,7 @@ impl Discovery {
         self.search.map(|search| search.deadline).or(self.due)
     }
 
-    /// Sizes that protection leaves: bytes before it, and of the IP packet.
+    /// Aligns a size to what encryption can produce; returns the plaintext size and the IP packet size.
     fn align(&self, overhead: Overhead, size: usize) -> (usize, usize) {
         let plain = self.room(overhead, size) + HEADER_ROOM_BYTES;
         (plain, overhead.sealed_len(plain) + self.ip_overhead)

@@ -1,4 +1,4 @@
-//! What arrives.
+//! The receive path.
 
 use core::time::Duration;
 use std::net::SocketAddr;
@@ -24,7 +24,7 @@ impl Knet {
     }
 
     fn take(&mut self, now: Instant, from: SocketAddr, bytes: &[u8]) -> Option<()> {
-        // Strangers cost no cryptography.
+        // Drop packets from unknown addresses before spending time on cryptography.
         if !self.config.any_source && !self.is_known(from) {
             return None;
         }
@@ -39,7 +39,7 @@ impl Knet {
         let (header, packet) = wire::decode(&plain).ok()?;
         let number = self.source_link(header.node, from, &packet)?;
         if is_newest && self.keys.is_waiting() {
-            // Who uses the new key already may not understand the old one for long.
+            // A peer that already uses the new key may soon stop accepting the old one.
             self.activate_key(now);
         }
         let len = u64::try_from(plain.len()).unwrap_or(u64::MAX);
@@ -113,7 +113,7 @@ impl Knet {
             link.stats.tx_pong_packets += 1;
             link.stats.tx_pong_bytes += u64::try_from(bytes.len()).unwrap_or(u64::MAX);
             if !is_relevo {
-                // The reference gives a link up for one lost pong; a second one does no harm.
+                // Upstream marks a link down after one lost pong; a duplicate is harmless.
                 copies = link.copies(1);
             }
         }
@@ -155,7 +155,7 @@ impl Knet {
             }
             let is_first = host.window.begin(data.seq);
             if !is_first && !host.reassembly.has(data.seq) {
-                // It was given up.
+                // Reassembly of this message was abandoned.
                 return;
             }
             match host.reassembly.add(data) {

@@ -1,7 +1,7 @@
-//! Datagrams that arrived before: what somebody has recorded and sends again has a known tag.
+//! Replay protection: a datagram that is recorded and sent again has a known tag.
 //!
-//! Every encrypted datagram has a salt of its own, so two with the same tag are one and its copy. Without this, old
-//! messages of a sender that has started anew would take the places of its new ones in the window of sequence numbers.
+//! Every encrypted datagram has its own salt, so two with the same tag are duplicates. Without this check, old messages of a
+//! restarted sender would displace its new ones in the sequence number window.
 
 use std::collections::HashSet;
 use std::hash::{BuildHasherDefault, Hasher};
@@ -11,7 +11,7 @@ const REMEMBERED_MIN: usize = 65_536;
 /// Bytes of a tag that are kept.
 const TAG_BYTES: usize = 8;
 
-/// Tags are made by a keyed hash: nobody without the key can choose them, so they need no other one.
+/// Identity hasher. Tags come from a keyed hash and cannot be chosen without the key, so they need no further hashing.
 #[derive(Default)]
 struct AsItIs(u64);
 

@@ -29,10 +29,10 @@ const RELAX_EVERY: Duration = Duration::from_secs(1);
 const TRANSMITS_MAX: usize = 65_536;
 /// Lines for the log that may wait.
 const NOTES_MAX: usize = 1024;
-/// What copies on lossy links may cost: 4 MB/s, and 1 MB at once.
+/// Bandwidth budget for copies on lossy links: 4 MB/s, with bursts of 1 MB.
 const SPARE_BYTES_PER_MS: usize = 4000;
 const SPARE_BYTES_MAX: usize = 1_000_000;
-/// In the second spare byte of our own pings. The reference sets 0, ignores it, and echoes it in pongs.
+/// In the second spare byte of our own pings. Upstream sets 0, ignores it, and echoes it in pongs.
 pub(crate) const OWN_MARK: u8 = 0x52;
 
 /// Why a message was not sent.
@@ -59,14 +59,14 @@ pub struct Knet {
     events: VecDeque<Event>,
     notes: VecDeque<Note>,
     seq: u16,
-    /// Tells our own pongs from those of an earlier run.
+    /// Distinguishes pongs for this run from those for an earlier one.
     pub(crate) nonce: u32,
     next_relax: Instant,
-    /// Deadline that was told last.
+    /// The deadline that was last returned to the caller.
     due: Instant,
     /// Bytes of user data in each fragment.
     data_mtu: usize,
-    /// Bytes that may go into copies now, and when that was reckoned.
+    /// The remaining budget for copies in bytes, and when it was computed.
     spare_bytes: usize,
     spare_at: Instant,
     pub(crate) stopwatch: Stopwatch,
@@ -103,13 +103,13 @@ impl Knet {
         Ok(knet)
     }
 
-    /// Has the times of encryption and compression measured.
+    /// Enables timing of encryption and compression.
     pub fn set_stopwatch(&mut self, stopwatch: Stopwatch) {
         self.stopwatch = stopwatch;
     }
 
-    /// Takes over a new configuration. Links that are in both keep their state; one whose address changed starts
-    /// anew. The own id never changes.
+    /// Takes over a new configuration. Links that are in both keep their state; one whose address changed starts again. The
+    /// own id never changes.
     pub fn reconfigure(&mut self, now: Instant, config: Config) {
         let old: Vec<(u16, u8)> =
             self.hosts.iter().flat_map(|(id, host)| host.links.keys().map(|link| (*id, *link))).collect();
@@ -193,7 +193,7 @@ impl Knet {
     /// Sends a message. Loss is possible; duplicates and damage are not.
     ///
     /// # Errors
-    /// Nothing was sent: no way to the destination, or a length that cannot be.
+    /// Nothing was sent: the destination is unreachable, or the length is invalid.
     pub fn send(&mut self, now: Instant, to: Destination, message: &[u8]) -> Result<(), SendError> {
         if message.is_empty() || message.len() > MESSAGE_MAX {
             return Err(SendError::Length);
@@ -382,7 +382,7 @@ impl Knet {
         self.due = self.next_deadline().unwrap_or(now);
     }
 
-    /// After a pause of this process no link is judged by the silence of that time.
+    /// Discounts a stall of this process, so that no link goes down because of it.
     pub(crate) fn excuse_pause(&mut self, now: Instant) {
         let pause = now.since(self.due);
         if pause <= LATE {
@@ -450,7 +450,7 @@ impl Knet {
                 self.take_step(now, host, number, step);
             }
             SendFailure::TooBig(mtu) if link.is_up => {
-                // The least that IP guarantees is believed in, whatever anybody says.
+                // Never go below the minimum that IP guarantees, whatever is reported.
                 let least = link.discovery.least(overhead);
                 let room = link.discovery.room(overhead, mtu).max(least);
                 link.mtu = Some(link.mtu.map_or(room, |old| old.min(room)));
@@ -613,7 +613,7 @@ impl Knet {
         &self.stats
     }
 
-    /// All counters start anew.
+    /// Resets all counters.
     pub fn clear_stats(&mut self) {
         self.stats = Stats::default();
         for link in self.hosts.values_mut().flat_map(|host| host.links.values_mut()) {
@@ -643,7 +643,7 @@ impl Knet {
         self.hosts.get(&host).is_some_and(|host| host.is_reachable)
     }
 
-    /// Hosts that run this implementation, as they say themselves.
+    /// Hosts that identify themselves as Relevo peers.
     #[must_use]
     pub fn own_kind(&self) -> BTreeSet<u16> {
         self.hosts.iter().filter(|(_, host)| host.is_relevo).map(|(id, _)| *id).collect()
@@ -656,7 +656,7 @@ impl Knet {
     }
 }
 
-/// The pieces that end at these places, one behind the other.
+/// Splits a buffer into consecutive pieces that end at these offsets.
 fn split_at_all(mut all: Bytes, ends: &[usize]) -> Vec<Bytes> {
     let mut start = 0;
     let pieces = ends.iter().map(|end| {
@@ -667,8 +667,8 @@ fn split_at_all(mut all: Bytes, ends: &[usize]) -> Vec<Bytes> {
     pieces.collect()
 }
 
-/// The sixteen bytes that a ping brings back: seconds, nanoseconds, nonce. The first twelve are laid out as
-/// the reference has them; nobody but the sender reads them.
+/// The sixteen bytes that a ping brings back: seconds, nanoseconds, nonce. The first twelve are laid out as upstream has
+/// them; nobody but the sender reads them.
 pub(crate) fn time_bytes(now: Instant, nonce: u32) -> [u8; 16] {
     const NANOS: u64 = 1_000_000_000;
     let mut bytes = [0; 16];

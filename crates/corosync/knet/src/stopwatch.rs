@@ -3,7 +3,7 @@
 /// A reading of some clock that only goes forward, in nanoseconds. The core has none of its own.
 pub type Stopwatch = fn() -> u64;
 
-/// A clock that stands still.
+/// A clock that never advances.
 #[must_use]
 pub fn no_stopwatch() -> u64 {
     0
@@ -12,7 +12,7 @@ pub fn no_stopwatch() -> u64 {
 /// Times of one kind of work in nanoseconds (libknet's `knet_handle_stats`).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Times {
-    /// The largest number there is, until something was measured, as in libknet.
+    /// `u64::MAX` until the first measurement, as in libknet.
     pub min_ns: u64,
     pub max_ns: u64,
     total_ns: u64,

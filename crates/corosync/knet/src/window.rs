@@ -30,7 +30,7 @@ impl Window {
         *self = Self::default();
     }
 
-    /// Starts anew at a number that the sender named in a ping.
+    /// Starts again at a number that the sender named in a ping.
     pub(crate) fn restart(&mut self, seq: u16) {
         self.clear();
         self.highest = Some(seq);
@@ -41,8 +41,8 @@ impl Window {
         self.highest
     }
 
-    /// Moves the window so that `seq` is in it. A number far behind or ahead starts the window anew:
-    /// the sender has gone on without us.
+    /// Moves the window so that `seq` is in it. A number far behind or ahead resets the window: the sender has advanced
+    /// without this host.
     pub(crate) fn reach(&mut self, seq: u16) {
         let Some(highest) = self.highest else {
             self.highest = Some(seq);
@@ -68,7 +68,7 @@ impl Window {
         self.highest = Some(seq);
     }
 
-    /// True if [`Window::reach`] would start anew at this number.
+    /// True if [`Window::reach`] would start again at this number.
     pub(crate) fn is_far(&self, seq: u16) -> bool {
         self.highest
             .is_some_and(|highest| highest.wrapping_sub(seq) >= WINDOW && seq.wrapping_sub(highest) >= WINDOW)

@@ -15,7 +15,7 @@ pub const DATA_HEADER_BYTES: usize = 14;
 pub const BEAT_BYTES: usize = 26;
 /// Bytes of a reply to a probe.
 pub const PROBE_REPLY_BYTES: usize = 9;
-/// Header bytes that the arithmetic of sizes reckons with: the longest header.
+/// The header size used in size calculations: that of the longest header.
 pub const HEADER_ROOM_BYTES: usize = 26;
 
 const TYPE_DATA: u8 = 0x00;
@@ -68,7 +68,7 @@ pub struct Data<'a> {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Beat {
     pub link: u8,
-    /// Belongs to who sent the ping; echoed as it is.
+    /// Opaque data of the ping's sender; echoed unchanged.
     pub time: [u8; 16],
     /// Last data sequence that the pinging host has sent.
     pub seq: u16,
@@ -166,7 +166,7 @@ pub fn encode(header: Header, packet: &Packet<'_>) -> Vec<u8> {
     out
 }
 
-/// Writes one packet behind what is in `out`.
+/// Appends one packet to `out`.
 pub fn encode_into(header: Header, packet: &Packet<'_>, out: &mut Vec<u8>) {
     let kind = match packet {
         Packet::Data(_) => TYPE_DATA,

@@ -1,7 +1,7 @@
-//! Recorded traffic of the reference (libknet 1.25): every packet is understood and written again byte for
-//! byte, and our core answers as the recorded host did.
+//! Recorded traffic of upstream (libknet 1.25): every packet is understood and written again byte for byte, and our core
+//! answers as the recorded host did.
 
-#![allow(clippy::unwrap_used, reason = "a test says what it expects by panicking")]
+#![allow(clippy::unwrap_used, reason = "tests report failures by panicking")]
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -100,7 +100,7 @@ fn pings_and_probes_are_answered_as_the_reference_answered() {
     }
 }
 
-/// All messages that hosts 2 and 3 sent are put together as the reference did; each is a Totem packet.
+/// All messages that hosts 2 and 3 sent are put together as upstream did; each is a Totem packet.
 #[test]
 fn messages_are_put_together_from_recorded_fragments() {
     let dir = test_support::captures();

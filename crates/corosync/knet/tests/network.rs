@@ -1,7 +1,7 @@
 //! Some hosts on a network in virtual time that loses, delays, doubles and reorders, with links that are cut;
 //! and a hostile host that replays, truncates and forges.
 
-#![allow(clippy::unwrap_used, reason = "a test says what it expects by panicking")]
+#![allow(clippy::unwrap_used, reason = "tests report failures by panicking")]
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
@@ -217,7 +217,7 @@ fn links_come_up_in_a_moment_with_the_mtu_of_the_path() {
     }
 }
 
-/// Twenty hosts with nothing to say: each link is asked once in its interval, and all of a host's links at once.
+/// Twenty idle hosts: each link is pinged once per interval, and all of a host's links together.
 #[test]
 fn a_host_at_rest_sleeps_between_its_pings() {
     let hosts = 20;
@@ -233,8 +233,8 @@ fn a_host_at_rest_sleeps_between_its_pings() {
     assert!(world.events.keys().all(|host| world.downs(*host) == 0));
 }
 
-/// Hosts are started one after the other, so each of them has its own time to ask. With that they would wake each other
-/// more than a hundred times a second.
+/// Hosts start one after the other, so their pings are out of phase. Without alignment they would wake each other more than
+/// a hundred times a second.
 #[test]
 fn hosts_at_rest_come_to_ask_together() {
     let hosts = 12;
@@ -367,7 +367,7 @@ fn a_refusal_and_silence_mean_that_nobody_is_there() {
 fn after_a_pause_of_its_own_a_host_accuses_nobody() {
     let mut world = World::plain(2, 1, Policy::Passive);
     world.run(Duration::from_secs(15));
-    // Host 1 stands still: first shorter than the time-out of host 2 less one ping, then longer.
+    // Host 1 stalls: first shorter than the timeout of host 2 less one ping, then longer.
     let frozen = world.hosts.remove(&1).unwrap();
     world.run(MS * 90);
     world.hosts.insert(1, frozen);
@@ -408,8 +408,8 @@ fn keys_change_under_way() {
     assert_eq!(world.downs(1), 0);
 }
 
-/// A host that reads its new configuration late uses the new key when it hears it: the other one, like the
-/// reference, forgets the old key without waiting for anybody.
+/// A host that reloads late switches to the new key when it first receives it, because the other host, like upstream,
+/// discards the old key without waiting.
 #[test]
 fn a_late_host_follows_the_key_that_it_hears() {
     for (before, after) in [(Some(1), Some(2)), (None, Some(2)), (Some(1), None)] {

@@ -4,18 +4,18 @@
 //! Compared byte for byte (after decryption: salts are random): every data packet with its sequence, fragments and
 //! flags, every pong, every answer to a probe of the path MTU; in pings what has no time in it; which links go up and
 //! down, and when, by the recorded host's log. What differs, and why (a test shows that each is needed):
-//! - pings carry a time that only their sender reads, and our mark in a byte that the reference ignores. The recorded
-//!   host looks every 200 ms whether a ping is due, ours come when they are due, and more often towards a host that
-//!   does not answer. So a pong of the other host is taken as the answer to our newest ping, and while the link is up
-//!   our pings are answered as long as the other host is heard;
+//! - pings carry a time that only their sender reads, and our mark in a byte that upstream ignores. The recorded host looks
+//!   every 200 ms whether a ping is due, ours come when they are due, and more often towards a host that does not answer. So
+//!   a pong of the other host is taken as the answer to our newest ping, and while the link is up our pings are answered as
+//!   long as the other host is heard;
 //! - what goes to a host while one of the two takes the link for up and the other one for down (`disputed`);
 //! - the recorded host searches the path MTU up to 200 ms after a link came up, cuts messages to the least size
 //!   until then (`cut`), and searches again on all links when any host comes; ours searches at once, on that link.
 //!   Our probes must be among the recorded ones; those too large for the interface are refused here as there;
 //! - copies on links that seem to lose many (`copies`): receivers drop them.
 //!
-//! No capture is compressed: compressed messages are compared in rings with the reference only.
-#![allow(clippy::unwrap_used, reason = "a test says what it expects by panicking")]
+//! No capture is compressed: compressed messages are compared in rings with upstream only.
+#![allow(clippy::unwrap_used, reason = "tests report failures by panicking")]
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::Read;
@@ -40,7 +40,7 @@ const HEARD: Duration = Duration::from_millis(960);
 const LEAST_BYTES: [usize; 2] = [496, 435];
 /// A recorded host answers so soon.
 const ANSWERS_WITHIN: Duration = Duration::from_millis(5);
-/// How long the core ran before a capture that starts in the middle of a life: its first patience is over.
+/// How long the core runs before a capture that starts mid-run, so that its initial timeout backoff is over.
 const SETTLED: Duration = Duration::from_secs(24);
 /// The log's clock ticks every 4 ms, on a loaded machine.
 const LOG_LATE: Duration = Duration::from_millis(20);
@@ -143,7 +143,7 @@ struct Log {
     turns: Vec<Turn>,
     /// Hosts whose link was up at the start.
     up: BTreeSet<u16>,
-    /// The host's system said that nobody listens there.
+    /// When a host reported a closed port.
     refusals: Vec<(Instant, u16)>,
 }
 
