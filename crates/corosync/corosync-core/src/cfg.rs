@@ -27,7 +27,7 @@ const LINKS_MAX: usize = 8;
 /// Phases of a change of keys.
 const CRYPTO_ACTIVATE: u32 = 1;
 const CRYPTO_CLEANUP: u32 = 2;
-/// How long nodes that have not got the new keys are understood.
+/// How long the old keys are still accepted from nodes that lack the new ones.
 const CRYPTO_PATIENCE: Duration = Duration::from_secs(10);
 const FAMILY_V4: u32 = 2;
 const FAMILY_V6: u32 = 10;
@@ -35,7 +35,7 @@ const FAMILY_V6: u32 = 10;
 /// A configured node, as the links see it.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct NodeLinks {
-    /// Whether the transport reaches the node; where it does not know, the membership tells.
+    /// Whether the transport reaches the node; if unknown, the membership decides.
     pub reachable: Option<bool>,
     pub links: BTreeMap<u8, NodeLink>,
 }
@@ -47,7 +47,7 @@ pub struct NodeLink {
     pub address: IpAddr,
     /// Own address on this link, where links have two ends (knet).
     pub source: Option<IpAddr>,
-    /// Whether the link works; where the transport does not know, the membership tells.
+    /// Whether the link works; if the transport does not know, the membership decides.
     pub connected: Option<bool>,
     /// MTU that is reported, in bytes.
     pub mtu: u32,
@@ -99,7 +99,7 @@ struct CryptoChange {
     /// Our transport understands them.
     is_prepared: bool,
     is_active: bool,
-    /// When the old ones are forgotten, whoever still uses them.
+    /// When the old keys are discarded, even if a node still uses them.
     deadline: Option<Instant>,
 }
 
@@ -305,8 +305,8 @@ impl Cfg {
 
     // ---- change of keys
 
-    /// The new keys of this node are ready to be used besides the old ones: tells everybody. Each node goes through
-    /// the phases with its own messages, so that nobody depends on another one.
+    /// Announces that this node can use the new keys alongside the old ones. Each node drives the phases with its own
+    /// messages, so that none depends on another.
     pub(crate) fn begin_crypto_change(&mut self, ctx: &mut Ctx<'_>) {
         // A change before this one may not have come to its end.
         let ready = std::mem::take(&mut self.change.ready);
@@ -328,8 +328,8 @@ impl Cfg {
         self.advance_change(ctx);
     }
 
-    /// The new keys are used as soon as anybody does: the reference does not wait for others, and forgets the old
-    /// ones at once. We forget them when everybody is ready, or has had time enough.
+    /// The new keys are used as soon as any node uses them, because upstream does not wait for others and discards the old
+    /// keys immediately. Relevo discards them when all nodes are ready or the timeout expires.
     fn advance_change(&mut self, ctx: &mut Ctx<'_>) {
         let change = &mut self.change;
         if change.is_prepared && !change.is_active && !change.ready.is_empty() {
@@ -365,7 +365,7 @@ impl Cfg {
         }
         let reply = core::mem::take(&mut connection.reply);
         if let Some(shutdown) = self.shutdown.as_mut().filter(|shutdown| shutdown.asker != client) {
-            // Who goes away agrees.
+            // A client that goes away counts as agreeing.
             if reply == Reply::No {
                 shutdown.no -= 1;
             }

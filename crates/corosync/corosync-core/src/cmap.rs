@@ -100,12 +100,12 @@ impl Cmap {
         self.clients.values().any(|connection| connection.uses_stats && !connection.trackers.is_empty())
     }
 
-    /// Tells those who track the key.
+    /// Notifies the clients that track the key.
     pub(crate) fn notify(&self, out: &mut VecDeque<Output>, change: &Change) {
         self.notify_map(out, change, false);
     }
 
-    /// Tells those who track the key of the statistics.
+    /// Notifies the clients that track the statistics key.
     pub(crate) fn notify_stats(&self, out: &mut VecDeque<Output>, change: &Change) {
         self.notify_map(out, change, true);
     }
@@ -114,7 +114,7 @@ impl Cmap {
         for (client, connection) in self.clients.iter().filter(|(_, c)| c.uses_stats == is_stats) {
             for tracker in connection.trackers.values() {
                 let matches = if tracker.events & TRACK_PREFIX != 0 {
-                    // Under a prefix of the statistics something changes all the time: only new and old keys count.
+                    // Statistics change constantly, so a prefix tracker is notified only of added and deleted keys.
                     let is_told = !is_stats || change.event() != TRACK_MODIFY;
                     is_told && change.key.starts_with(&tracker.key)
                 } else {
@@ -142,7 +142,7 @@ impl Cmap {
         ctx.multicast(message);
     }
 
-    /// Tells the others that the own version of the configuration has changed.
+    /// Announces that the local configuration version has changed.
     pub(crate) fn announce_version(&mut self, ctx: &mut Ctx<'_>) {
         self.own_version = ctx.map.number(CONFIG_VERSION).unwrap_or(0);
         let message = state_message(ctx.map, REASON_NEW_VERSION);

@@ -19,10 +19,10 @@ const JOINLIST_ENTRY: usize = 144;
 /// Most addresses in an answer to a membership request.
 const MEMBERS_MAX: usize = 128;
 
-/// Stands behind the list of those who left in a down list: then how many of them have hosts that go on, and which.
-/// Real corosync reads no further than the first list.
+/// Follows the list of departed nodes in a downlist, and precedes the count and ids of those whose hosts are still up.
+/// Upstream Corosync reads only the first list.
 const HOSTS_UP_MARK: u32 = 0x5245_4c56;
-/// In the unused bytes behind the reason for which a node has left: what our own clients know more than others.
+/// Extra information for Relevo clients, stored in the unused bytes after the reason why a node left.
 const HINT_HOST_UP: u32 = 0x5245_4c01;
 const HINT_OWN_PAUSE: u32 = 0x5245_4c02;
 
@@ -74,13 +74,14 @@ pub(crate) struct Cpg {
     old_members: BTreeSet<NodeId>,
     members: Vec<NodeId>,
     left: Vec<NodeId>,
-    /// Nodes whose engines have ended while their hosts go on, as far as any member knows.
+    /// Nodes whose Corosync has exited while the host is still up, as far as any member knows.
     hosts_up: BTreeSet<NodeId>,
     /// The others have left because they went on without this node.
     after_pause: bool,
     ring: RingId,
     joinlists: Vec<(Process, Group)>,
-    /// Who joined (true) or left while the nodes synchronise: what they list may be older. None: they do not.
+    /// Processes that joined (true) or left during synchronisation; the nodes' join lists may be older. `None` outside
+    /// synchronisation.
     meanwhile: Option<BTreeMap<(Process, Group), bool>>,
     agreement: Agreement,
 }
@@ -111,7 +112,7 @@ impl Cpg {
         }
     }
 
-    /// What the ring knows of those who leave; it holds until the nodes have synchronised.
+    /// Records what the ring knows about departing nodes; valid until the nodes have synchronised.
     pub(crate) fn note_departures(&mut self, configuration: &Configuration) {
         self.hosts_up.extend(&configuration.hosts_up);
         self.after_pause |= configuration.after_pause;
@@ -142,7 +143,7 @@ impl Cpg {
         self.joinlists.clear();
     }
 
-    /// The nodes that left, and which of them have hosts that go on: a host tells that to some members only.
+    /// The nodes that left, and which of their hosts are still up: only some members learn that from the host.
     fn downlist(&self) -> Vec<u8> {
         let downlist = Msg::request(SERVICE | 5, DOWNLIST_SIZE)
             .u32(16, length(self.old_members.len()))
@@ -288,7 +289,7 @@ impl Cpg {
                 let event = put_name(head, 24, &group).before(m, 200, len)?;
                 self.deliver_message(ctx, sender, &group, event);
             }
-            // Everybody computes the left nodes itself; what their hosts say is news.
+            // Each node computes the departed nodes itself; only the state of their hosts is new information.
             4 => {}
             5 => self.take_downlist(m)?,
             other => {

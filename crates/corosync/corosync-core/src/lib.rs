@@ -46,7 +46,7 @@ const FUNCTIONS: [(Service, u32); 5] = [
     (Service::Votequorum, 4),
 ];
 
-/// What the engine must know at its start.
+/// The startup configuration of the services.
 #[derive(Clone, Debug, Default)]
 pub struct Config {
     /// Own node id.
@@ -167,7 +167,7 @@ impl Services {
         self.settle();
     }
 
-    /// True if this partition may act.
+    /// True if this partition has quorum.
     #[must_use]
     pub fn is_quorate(&self) -> bool {
         self.votequorum.as_ref().map_or_else(|| self.quorum.is_quorate(), votequorum::VoteQuorum::is_quorate)
@@ -284,7 +284,7 @@ impl Services {
             *received += 1;
         }
         let Some(service) = Service::ALL.into_iter().find(|service| *service as u32 == number) else {
-            // Services that we do not have are none of our business.
+            // Ignore messages for services that are not implemented.
             return Some(());
         };
         match service {
@@ -596,8 +596,8 @@ fn needs_ring(service: Service, id: u32) -> bool {
     match service {
         Service::Cpg => cpg::needs_ring(id),
         Service::Cfg => cfg::needs_ring(id),
-        // A quorum device registers once, as soon as the daemon runs, and gives up when it is told to try again: its message
-        // waits for the ring instead.
+        // A quorum device registers once, as soon as the daemon runs, and gives up on TRY_AGAIN, so its message is queued
+        // for the ring instead.
         Service::Votequorum | Service::Cmap | Service::Quorum => false,
     }
 }

@@ -228,7 +228,7 @@ impl Map {
         self.number(key).is_some_and(|value| value != 0)
     }
 
-    /// Sets a value of our own making; keys are known to be valid.
+    /// Sets an internally generated value; the key is known to be valid.
     pub fn set(&mut self, key: &str, value: impl Into<Value>) {
         self.store(key.to_owned(), value.into());
     }
@@ -341,7 +341,7 @@ fn native_to_little(bytes: &[u8]) -> Vec<u8> {
 /// Too long, too short, or a character outside `[A-Za-z0-9._-/:]`.
 pub fn check_key(key: &str) -> Result<(), CsError> {
     let is_valid = |c: u8| c.is_ascii_alphanumeric() || b"._-/:".contains(&c);
-    // One answer for every fault of a name, as in the reference.
+    // Every kind of invalid name gets the same error, as upstream.
     if !(KEY_MIN..=KEY_MAX).contains(&key.len()) || !key.bytes().all(is_valid) {
         return Err(CsError::NameTooLong);
     }

@@ -1,5 +1,5 @@
-//! A node without the world around it: the ring, the services on it, and what passes between the two. The daemon and
-//! the simulator drive the same one.
+//! A node without I/O: the ring, the services on it, and the traffic between them. The daemon and the simulator drive the
+//! same code.
 
 use std::collections::VecDeque;
 
@@ -14,7 +14,7 @@ const QUEUE_LOW_PERCENT: usize = 30;
 /// What the driver has to do, in order.
 #[derive(Debug)]
 pub enum Action {
-    /// A wish of the services. Messages to other nodes are never among them: the ring has them already.
+    /// An output of the services. Never a message to other nodes: those have already been passed to the ring.
     Service(Output),
     /// Make clients that send messages wait (true) or let them go on (false).
     Flow {
@@ -104,7 +104,7 @@ impl Node {
         self.ring.poll_timeout().into_iter().chain(self.engine.poll_timeout()).min()
     }
 
-    /// Lets time pass for whoever waits for it.
+    /// Fires the timers that are due.
     pub fn handle_timeout(&mut self, now: Instant) {
         if self.ring.poll_timeout().is_some_and(|at| at <= now) {
             self.ring.handle_timeout(now);

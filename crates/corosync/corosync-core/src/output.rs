@@ -1,4 +1,4 @@
-//! What the services hand out, and the outbox they share.
+//! The outputs of the services, and their shared outbox.
 
 use std::collections::VecDeque;
 
@@ -73,7 +73,7 @@ impl Counters {
     }
 }
 
-/// A message to other nodes or to a client. What a client wants to tell stays in the memory that it arrived in.
+/// A message to other nodes or to a client. A client's payload stays in the buffer in which it arrived.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Message {
     pub head: Vec<u8>,
@@ -108,7 +108,7 @@ pub enum Output {
     Multicast { group: &'static [u8], message: Message },
     /// Answer to a request.
     Respond { client: Client, bytes: Vec<u8> },
-    /// Unasked message to a client.
+    /// An unsolicited message to a client.
     Event { client: Client, message: Message },
     /// Tell the ring that this configuration is synchronised.
     Synchronised(RingId),
@@ -116,9 +116,9 @@ pub enum Output {
     Flow { stop: bool },
     /// A line for the log.
     Log { level: Level, subsystem: &'static str, text: String },
-    /// Leave the ring and end.
+    /// Leave the ring and exit.
     Shutdown,
-    /// Another node ordered our end: stop at once.
+    /// Another node has killed this one: exit immediately.
     Kill,
     /// Read the configuration again, then call [`crate::Services::apply_reload`].
     Reload,
@@ -132,7 +132,7 @@ pub enum Output {
     DumpLog,
     /// Keys under `uidgid.` have changed: others may connect now.
     AccessChanged,
-    /// Statistics are to start anew.
+    /// Reset statistics.
     ClearStats(Counters),
     /// Keys under `logging.` have changed.
     LoggingChanged,

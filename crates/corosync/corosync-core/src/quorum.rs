@@ -1,4 +1,4 @@
-//! Service quorum: tells clients whether this partition may act, and who is in it.
+//! Service quorum: reports to clients whether this partition has quorum, and its members.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -108,7 +108,7 @@ impl Quorum {
         let response = match id {
             0 => Msg::response(0, 32, CsError::Ok).u32(24, u32::from(self.quorate)).done(),
             1 => plain(1, self.track_start(ctx, client, m.u32(16)?)),
-            // Stopping what was never started is no error to the reference's clients.
+            // Stopping what was never started is no error to upstream's clients.
             2 => {
                 self.clients.entry(client).or_default().tracks = false;
                 plain(2, CsError::Ok)

@@ -1,4 +1,4 @@
-//! Taking over a changed configuration file.
+//! Reloading the configuration file.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -109,7 +109,7 @@ impl Services {
         }
     }
 
-    /// True if the key may not change while the daemon runs; says so if it would.
+    /// True if the key may not change while the daemon runs; reports an attempt to change it.
     fn is_fixed(&mut self, key: &str, new: Option<&Value>) -> bool {
         if !FIXED.contains(&key) {
             return false;

@@ -16,7 +16,7 @@ const BARRIER_SIZE: usize = 32;
 /// Services that one message can list.
 const SERVICES_MAX: u32 = 128;
 
-/// What the engine has to do next.
+/// What the caller must do next.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Step {
     /// Send the state of this service, then call [`Sync::barrier_message`]. None: not ours.
@@ -45,9 +45,9 @@ pub(crate) struct Sync {
 }
 
 impl Sync {
-    /// The transitional configuration. Whoever is missing from one since the last completed
-    /// synchronisation counts as gone, even if it has come back in between; but nobody leaves himself,
-    /// although the very first transitional configuration has no member at all.
+    /// Records the transitional configuration. A node missing from any such configuration since the last completed
+    /// synchronisation counts as having left, even if it has rejoined. The local node never does, although the very first
+    /// transitional configuration is empty.
     pub(crate) fn save_transitional(&mut self, me: NodeId, members: &[NodeId]) {
         let members: BTreeSet<NodeId> = members.iter().copied().collect();
         self.trans = if self.unfinished {
@@ -74,8 +74,8 @@ impl Sync {
         self.ring_header(SERVICE_BUILD, SERVICE_BUILD_SIZE).u32(32, length(ids.len())).words(40, ids).done()
     }
 
-    /// Sends the states of all services at once, after the list, instead of one when that of the one before is complete.
-    /// Nodes of our kind count what each has sent; the reference's do not listen before it is time.
+    /// Sends the states of all services right after the list, instead of each after the previous one is complete. Relevo
+    /// peers count what each node has sent; upstream nodes ignore states that arrive early.
     pub(crate) fn hurry(&mut self) -> Vec<Step> {
         self.sent = self.services.len();
         self.services.values().copied().map(Step::Send).collect()

@@ -25,7 +25,7 @@ const DEVICE: NodeId = NodeId::NONE;
 /// Lowest and highest member of a partition that was never quorate: it cannot win a tie.
 const NOBODY: NodeId = NodeId::NONE;
 const NAME_FIELD: usize = 255;
-/// Votes told while the configuration is being read that wait for the end of that.
+/// Maximum number of vote changes that are deferred while the configuration is being read.
 const POSTPONED_MAX: usize = 256;
 
 const FLAG_QUORATE: u32 = 1;
@@ -95,7 +95,7 @@ struct Options {
     device_master_wins: bool,
 }
 
-/// Votes that a node tells with a message of their own.
+/// A change of votes that a node announces in a separate message.
 #[derive(Clone, Copy, Debug)]
 struct Reconfigure {
     param: u8,
@@ -133,7 +133,7 @@ pub(crate) struct VoteQuorum {
     trackers: BTreeMap<Client, Tracker>,
     last_man_deadline: Option<Instant>,
     device_deadline: Option<Instant>,
-    /// What came while the configuration is being read.
+    /// Changes that arrived while the configuration is being read.
     postponed: Option<Vec<Reconfigure>>,
 }
 
@@ -495,7 +495,7 @@ impl VoteQuorum {
         }
         let missing = length(self.previous_members.len().saturating_sub(self.members.len()));
         let is_half = total == expected / 2;
-        // As many as would make the other side quorate without a tie must not be missing.
+        // The missing nodes must be too few to make the other partition quorate without a tie.
         if self.options.tie_breaker != TieBreaker::None
             && is_half
             && missing < self.quorum
@@ -660,7 +660,7 @@ impl VoteQuorum {
         }
     }
 
-    /// True if this partition may act.
+    /// True if this partition has quorum.
     pub(crate) fn is_quorate(&self) -> bool {
         self.is_quorate
     }

@@ -11,7 +11,7 @@ pub const REQUEST_HEADER: usize = 16;
 /// Header of a response or an event: id:i32 at 0, size:i32 at 8, error:i32 at 16.
 pub const RESPONSE_HEADER: usize = 24;
 
-/// A body up to this size is copied: that takes less time than to keep count of who needs its memory.
+/// A body up to this size is copied, which is cheaper than reference counting.
 const COPIED_MAX: usize = 512;
 
 /// A message under construction, in native byte order.
@@ -29,7 +29,7 @@ impl Msg {
         Self(vec![0; size.max(RESPONSE_HEADER)]).u32(0, id).u32(8, length(size)).u32(16, error as u32)
     }
 
-    /// `size` zero bytes with a number, before a body of so many bytes ([`Msg::before`]).
+    /// `size` zero bytes with a number, before a body of this many bytes ([`Msg::before`]).
     pub(crate) fn head(id: u32, size: usize, body: usize) -> Self {
         let mut bytes = Vec::with_capacity(size + if body <= COPIED_MAX { body } else { 0 });
         bytes.resize(size, 0);
@@ -80,7 +80,7 @@ impl Msg {
         self.0
     }
 
-    /// The message with a part of another one behind it; None if that part is not there.
+    /// The message followed by a part of another one; `None` if that part is out of range.
     pub(crate) fn before(self, m: View<'_>, offset: usize, len: usize) -> Option<Message> {
         let bytes = m.bytes(offset, len)?;
         let end = self.0.len();

@@ -57,7 +57,7 @@ impl Bus {
         }
     }
 
-    /// Whether a node takes all members for its kind: in one ring nobody does, in the next all, then some.
+    /// Whether a node considers all members Relevo peers: no node does in one ring, all do in the next, then some.
     fn is_relevo_peer(&self, id: NodeId) -> bool {
         match self.ring.seq / 4 % 3 {
             0 => false,
@@ -404,8 +404,8 @@ fn a_tracker_may_veto_the_shutdown() {
     assert!(bus.outputs[&NodeId(1)].contains(&Output::Shutdown));
 }
 
-/// A slow node reads its file, which nobody has changed, when a faster one has told already what its own says now.
-/// In the reference each reads at the same place in the order of messages (message_handler_req_exec_cfg_reload_config).
+/// A slow node reads its unchanged file after a faster node has already announced its new values. Upstream nodes all read at
+/// the same point in the total order (message_handler_req_exec_cfg_reload_config).
 #[test]
 fn what_others_tell_after_a_reload_counts_after_it() {
     let file = |id, votes: u32| {

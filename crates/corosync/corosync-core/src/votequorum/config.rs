@@ -115,8 +115,8 @@ impl VoteQuorum {
         }
     }
 
-    /// The configuration is being read: a reload comes to all nodes at one place in the order of messages, and votes
-    /// that a faster node tells after that place must not be lost to what our file said before.
+    /// Called when a reload begins. A reload reaches all nodes at the same point in the total order, and votes that a faster
+    /// node announces after that point must not be overwritten by the earlier values in the local file.
     pub(crate) fn reread_begins(&mut self) {
         self.postponed.get_or_insert_default();
     }
@@ -323,7 +323,7 @@ mod tests {
     }
 
     proptest! {
-        /// Node ids up to the first word that is none; 0 is nobody's id.
+        /// Node ids are parsed up to the first word that is not one; 0 is not a valid id.
         #[test]
         fn lists_of_nodes(
             ids in proptest::collection::vec(0u32.., 0..6),
@@ -336,7 +336,7 @@ mod tests {
             prop_assert_eq!(read(&words.join(&gap)), expected);
         }
 
-        /// Anything that is refused is refused aloud, and a list has ids that stand in the text.
+        /// Every rejection is reported, and a list contains only ids that occur in the text.
         #[test]
         fn anything(text in "\\PC{0,24}") {
             match read(&text) {

@@ -1,5 +1,5 @@
-//! What the simulator of the reference does not play: values at run time and the quorum device. Expectations are read
-//! off `exec/votequorum.c` of Corosync 3.1.7, whose functions the tests name.
+//! Cases that upstream's simulator does not cover: run-time values and the quorum device. Expectations are taken from
+//! `exec/votequorum.c` of Corosync 3.1.7, whose functions the tests name.
 
 use std::collections::VecDeque;
 
@@ -17,7 +17,7 @@ struct One {
     service: VoteQuorum,
 }
 
-/// A member with so many votes.
+/// A member with this many votes.
 fn member(votes: u32) -> Node {
     Node { votes, expected: 3, ..Node::default() }
 }
@@ -289,7 +289,7 @@ fn the_window_closes_where_votes_differ() {
     assert_eq!(one.service.last_man_deadline, None);
 }
 
-/// recalculate_quorum and get_total_votes: a device with votes counts as one of those that stand.
+/// recalculate_quorum and get_total_votes: a device with votes counts as one of the remaining members.
 #[test]
 fn the_device_is_one_of_those_who_stand() {
     let mut map = three(&["quorum.last_man_standing"]);
@@ -318,7 +318,7 @@ fn what_is_told_at_run_time_may_lower_the_quorum() {
     assert_eq!((tracked.service.own().expected, tracked.service.nodes[&NodeId(2)].expected), (7, 3));
     assert_eq!((tracked.service.quorum, tracked.service.ev_barrier), (4, 3));
 
-    // The quorum of a partition that has lost the one who expected more sinks with the next votes.
+    // After the node with the higher expected votes has left, the next vote change lowers the quorum.
     let mut one = One::new(&[], 0);
     one.tell(NodeId(3), NodeId(3), Node { votes: 1, expected: 7, flags: FLAG_QUORATE, ..Node::default() });
     one.ring(&[NodeId(1), NodeId(2)]);
@@ -338,8 +338,8 @@ fn waiting_for_all_can_be_cancelled() {
     assert_eq!((one.service.wfa_status, one.service.is_quorate), (false, true));
 }
 
-/// message_handler_req_exec_votequorum_nodeinfo, calculate_quorum: who says that it leaves is not counted, down to
-/// the expected votes of the configuration.
+/// message_handler_req_exec_votequorum_nodeinfo, calculate_quorum: a node that leaves cleanly is not counted, down to the
+/// configured expected votes.
 #[test]
 fn the_quorum_follows_those_who_leave_with_a_word() {
     let mut one = One::new(&["quorum.allow_downscale"], 0);
@@ -427,7 +427,7 @@ fn a_device_has_the_votes_of_all_nodes_but_one() {
     assert_eq!((one.service.device.votes, one.service.own().expected), (1, 4));
 }
 
-/// votequorum_readconfig: what cannot be meant is refused at the start.
+/// votequorum_readconfig: contradictory settings are rejected at startup.
 #[test]
 fn contradictions_are_refused() {
     let refusal = |mut map: Map| start(&mut map, &mut VecDeque::new(), 0).err();

@@ -1,6 +1,6 @@
-//! Our verdicts beside those of `corosync-vqsim`, which runs the reference's votequorum for each node
-//! of a simulated cluster: the same scripts of splits and joins, and after each step the same answers.
-//! The answers are recorded ([`answers`]), and asked for again where the program is there.
+//! Compares Relevo's quorum results with those of `corosync-vqsim`, which runs upstream's votequorum for each node of a
+//! simulated cluster: the same scripts of splits and joins must give the same answers after each step. The answers are
+//! recorded ([`answers`]), and queried again where the program is installed.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::fmt::Write as _;
@@ -35,15 +35,15 @@ const SEEDS: u64 = 300;
 /// Scripts whose answers are recorded, and what stands above them.
 const RECORDED_SEEDS: u64 = 900;
 const HEAD: &str = "# Answers of corosync-vqsim 3.1.7, written with VQSIM_RECORD (see vqsim.rs).\n";
-/// A difference counts if it shows again and again: once in ten thousand situations a simulated node
-/// is so late that it acts on what belongs to the step before, which our stage does not play.
+/// A difference counts only if it recurs: once in ten thousand situations a simulated node is so late that it acts on the
+/// previous step, which [`Stage`] does not model.
 const ATTEMPTS: usize = 3;
 
 #[derive(Clone, Debug)]
 enum Step {
     /// Start a node in a partition.
     Up(usize, u32),
-    /// A node stops without a word.
+    /// A node stops without announcing it.
     Down(u32),
     /// Nodes change over to a partition.
     Move(usize, Vec<u32>),
@@ -109,7 +109,7 @@ impl Script {
                 _ => map.set(&name, value.as_str()),
             }
         }
-        // A node that is not listed takes the first one's place, as in the program beside us.
+        // An unlisted node takes the first node's position, as in `corosync-vqsim`.
         map.set("nodelist.local_node_pos", 0u32);
         for ((position, id), votes) in (0u32..).zip(1u32..).zip(&self.votes) {
             map.set(&format!("nodelist.node.{position}.nodeid"), id);
@@ -176,9 +176,9 @@ struct Partition {
     messages: Vec<(u32, Bytes)>,
 }
 
-/// Our nodes on the same stage. A partition delivers in one order, but there are no barriers: the
-/// nodes of the program beside us are processes, and each acts on what it has some 10 ms after it
-/// has heard of a new ring. Any such interleaving is a possible course of events.
+/// Relevo nodes under the same conditions. A partition delivers in total order, but there are no barriers: the nodes of
+/// `corosync-vqsim` are processes, and each acts on its state about 10 ms after it learns of a new ring. Any such
+/// interleaving is possible.
 #[derive(Clone)]
 struct Stage {
     now: Instant,

@@ -1,4 +1,4 @@
-//! The reference's simulator as a child process.
+//! Upstream's simulator as a child process.
 
 use std::io::{BufRead as _, BufReader, Write as _};
 use std::process::{Command, Stdio};
