@@ -1,4 +1,4 @@
-//! The engine's own state and life cycle (`corosync-cfgtool(8)`).
+//! Corosync's own state and life cycle (`corosync-cfgtool(8)`).
 
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 use std::os::fd::BorrowedFd;
@@ -54,7 +54,7 @@ pub struct NodeStatus {
     pub links: Vec<LinkStatus>,
 }
 
-/// How firmly to ask the engine to end.
+/// How forcefully to request a shutdown of Corosync.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ShutdownKind {
     /// Clients that track may refuse.
@@ -68,7 +68,7 @@ pub enum ShutdownKind {
 /// What trackers are asked.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum CfgEvent {
-    /// May the engine end? Answer with [`Cfg::reply_to_shutdown`]. The number is that of [`ShutdownKind`].
+    /// Asks whether Corosync may shut down. Answer with [`Cfg::reply_to_shutdown`]. The number is that of [`ShutdownKind`].
     ShutdownAsked { flags: u32 },
 }
 
@@ -81,7 +81,7 @@ impl Cfg {
         Ok(Cfg(Connection::open("cfg")?))
     }
 
-    /// How long calls are repeated while the engine says "try again" (default 20 s; zero: not at all).
+    /// How long calls are repeated while Corosync says "try again" (default 20 s; zero: not at all).
     pub fn set_retry(&mut self, retry_for: std::time::Duration) {
         self.0.set_retry(retry_for);
     }
@@ -105,7 +105,7 @@ impl Cfg {
         self.0.call(1, Writer::new(16)).map(drop)
     }
 
-    /// Has another node's engine end.
+    /// Kills Corosync on another node.
     pub fn kill_node(&mut self, node: NodeId, reason: &str) -> Result<(), Error> {
         if reason.len() > MAX_REASON_BYTES {
             return Err(Error::TooLong { what: "reason", limit: MAX_REASON_BYTES });
@@ -115,10 +115,10 @@ impl Cfg {
         self.0.call(2, request).map(drop)
     }
 
-    /// Asks the engine on this node to end. `Status::BUSY` or an error answer means that a client refused.
+    /// Asks the local Corosync to shut down. `Status::BUSY` or an error answer means that a client refused.
     pub fn try_shutdown(&mut self, kind: ShutdownKind) -> Result<(), Error> {
         match self.0.call(3, Writer::new(24).u32(16, kind as u32)) {
-            // An engine that ends may close the connection before its answer is read.
+            // Corosync may exit and close the connection before its answer is read.
             Ok(_) | Err(Error::Disconnected) => Ok(()),
             Err(e) => Err(e),
         }
@@ -148,7 +148,7 @@ impl Cfg {
         self.0.call(8, Writer::new(16)).map(drop)
     }
 
-    /// Asks to be asked before the engine ends.
+    /// Registers to be consulted before Corosync shuts down.
     pub fn track(&mut self) -> Result<(), Error> {
         self.0.call(10, Writer::new(24)).map(drop)
     }

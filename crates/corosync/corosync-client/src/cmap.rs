@@ -1,4 +1,4 @@
-//! The engine's table of keys and values (`cmap_overview(3)`).
+//! Corosync's table of keys and values (`cmap_overview(3)`).
 
 use crate::connection::Connection;
 use crate::error::{Error, Status};
@@ -39,13 +39,13 @@ pub enum Value {
     U64(u64),
     Float(f32),
     Double(f64),
-    /// Without the NUL that ends it in the engine.
+    /// Without the NUL that ends it in Corosync.
     String(String),
     Binary(Vec<u8>),
 }
 
 impl Value {
-    /// The engine's number of the type.
+    /// Corosync's number of the type.
     pub fn type_code(&self) -> u8 {
         match self {
             Value::I8(_) => 1,
@@ -63,7 +63,7 @@ impl Value {
         }
     }
 
-    /// The engine's bytes of the value.
+    /// Corosync's bytes of the value.
     pub fn to_bytes(&self) -> Vec<u8> {
         match self {
             Value::I8(v) => v.to_ne_bytes().to_vec(),
@@ -163,7 +163,7 @@ impl Cmap {
         Ok(cmap)
     }
 
-    /// How long calls are repeated while the engine says "try again" (default 20 s; zero: not at all).
+    /// How long calls are repeated while Corosync says "try again" (default 20 s; zero: not at all).
     pub fn set_retry(&mut self, retry_for: std::time::Duration) {
         self.0.set_retry(retry_for);
     }

@@ -10,7 +10,7 @@ use std::time::{Duration, Instant};
 pub(crate) const MAX_REQUEST_BYTES: usize = 8192 * 128;
 /// Longest wait for one answer.
 const CALL_TIMEOUT: Duration = Duration::from_secs(60);
-/// How long a call that is answered with "try again" is repeated: the engine says so while it synchronises.
+/// How long a call that is answered with "try again" is repeated: Corosync says so while it synchronises.
 const RETRY_FOR: Duration = Duration::from_secs(20);
 const RETRY_PAUSE_MIN: Duration = Duration::from_millis(1);
 const RETRY_PAUSE_MAX: Duration = Duration::from_millis(50);

@@ -24,7 +24,7 @@ const PARTIAL_FIRST: u32 = 1;
 const PARTIAL_CONTINUED: u32 = 2;
 const PARTIAL_LAST: u32 = 3;
 
-/// Order in which messages are delivered. The engine treats all kinds as agreed order.
+/// Order in which messages are delivered. Corosync treats all kinds as agreed order.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Guarantee {
     Unordered = 0,
@@ -61,19 +61,19 @@ impl Reason {
     }
 }
 
-/// What our own engine knows of a node that has left; real corosync's never does.
+/// What Relevo's Corosync knows about a node that has left; upstream never reports this.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Departure {
     #[default]
     Unknown,
-    /// Its engine has ended, its host goes on: so does what runs there.
+    /// Its Corosync has exited, but the host is up and its resources are still running.
     HostUp,
-    /// This node stood still or heard nothing, and the others went on without it.
+    /// This node stalled or received nothing, and the others continued without it.
     OwnPause,
 }
 
 impl Departure {
-    /// Other engines leave these bytes as they find them, so nothing but our own marks counts.
+    /// Upstream Corosync leaves these bytes uninitialised, so only Relevo's marks count.
     fn from_raw(raw: u32) -> Departure {
         match raw {
             0x5245_4c01 => Departure::HostUp,
@@ -127,9 +127,9 @@ impl CpgEvent {
 pub struct Losses {
     /// They have left as a whole.
     pub dead: Vec<NodeId>,
-    /// Those of them whose engine alone is gone.
+    /// Those of them on which only Corosync has exited.
     pub hosts_up: Vec<NodeId>,
-    /// They have left because this node stood still.
+    /// They have left because this node stalled.
     pub after_pause: bool,
 }
 
@@ -175,7 +175,7 @@ impl Cpg {
         Ok(Cpg { connection: Connection::open("cpg")?, fragments: HashMap::new() })
     }
 
-    /// How long calls are repeated while the engine says "try again" (default 20 s; zero: not at all).
+    /// How long calls are repeated while Corosync says "try again" (default 20 s; zero: not at all).
     pub fn set_retry(&mut self, retry_for: std::time::Duration) {
         self.connection.set_retry(retry_for);
     }
@@ -185,7 +185,7 @@ impl Cpg {
         self.connection.fd()
     }
 
-    /// Who serves.
+    /// The credentials of the server process.
     pub fn server(&self) -> qb::Credentials {
         self.connection.server()
     }
@@ -209,7 +209,7 @@ impl Cpg {
         self.connection.call(1, request).map(drop)
     }
 
-    /// Tells the service that this client ends, in order: others see a leave instead of a dead process.
+    /// Disconnects cleanly, so that other members see a leave instead of a dead process.
     pub fn finalize(mut self) -> Result<(), Error> {
         self.connection.call(8, Writer::new(16)).map(drop)
     }
@@ -233,8 +233,8 @@ impl Cpg {
         self.connection.send(&pieces)
     }
 
-    /// As [`Cpg::mcast`] of one message, which may need several attempts: `sent` tells how much of it the engine has taken,
-    /// 0 at first. After [`Error::TryAgain`] the same message is to be sent on before any other.
+    /// As [`Cpg::mcast`] of one message, which may need several attempts: `sent` tells how much of it Corosync has taken, 0
+    /// at first. After [`Error::TryAgain`] the same message is to be sent on before any other.
     pub fn mcast_on(&mut self, guarantee: Guarantee, data: &[u8], sent: &mut usize) -> Result<(), Error> {
         if data.len() <= MAX_FRAGMENT_BYTES {
             return self.mcast(guarantee, &[data]);

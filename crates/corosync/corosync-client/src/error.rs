@@ -1,8 +1,8 @@
-//! Errors of the engine's clients.
+//! Errors of Corosync's clients.
 
 use qb::ConnectError;
 
-/// Status code of the engine's services (`cs_error_t`).
+/// Status code of Corosync's services (`cs_error_t`).
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
 pub struct Status(pub i32);
 
@@ -30,7 +30,7 @@ impl Status {
     pub const TOO_MANY_GROUPS: Status = Status(30);
     pub const SECURITY: Status = Status(100);
 
-    /// The reference's name of the code.
+    /// Upstream's name of the code.
     pub fn name(self) -> &'static str {
         match self.0 {
             1 => "CS_OK",
@@ -80,15 +80,15 @@ impl std::fmt::Display for Status {
     }
 }
 
-/// Why a call to the engine failed.
+/// Why a call to Corosync failed.
 #[derive(Debug, thiserror::Error)]
 pub enum Error {
     #[error(transparent)]
     Connect(#[from] ConnectError),
-    /// The engine ended or closed the connection; open a new one.
+    /// Corosync exited or closed the connection; open a new one.
     #[error("the engine has closed the connection")]
     Disconnected,
-    /// The engine is busy (it synchronises, or flow control is on) and was so for the whole time of retrying.
+    /// Corosync is busy (it synchronises, or flow control is on) and was so for the whole time of retrying.
     #[error("the engine is busy, try again")]
     TryAgain,
     #[error("the engine does not answer")]
@@ -96,10 +96,10 @@ pub enum Error {
     /// The service refused the call.
     #[error("the engine refuses: {0}")]
     Status(Status),
-    /// The engine's message is not what was agreed.
+    /// Corosync's message violates the protocol.
     #[error("unexpected message of the engine in {0}")]
     Protocol(&'static str),
-    /// A name or value is longer than the engine takes.
+    /// A name or value is longer than Corosync takes.
     #[error("{what} is longer than {limit} bytes")]
     TooLong { what: &'static str, limit: usize },
     #[error("cannot talk to the engine: {0}")]
@@ -107,7 +107,7 @@ pub enum Error {
 }
 
 impl Error {
-    /// The status code that the reference's libraries have for it, if there is one.
+    /// The status code that upstream's libraries have for it, if there is one.
     pub fn status(&self) -> Option<Status> {
         match self {
             Error::Status(status) => Some(*status),
@@ -118,7 +118,7 @@ impl Error {
         }
     }
 
-    /// True if nothing answers under the service's name: the engine is not running.
+    /// True if nothing answers under the service's name: Corosync is not running.
     pub fn is_not_running(&self) -> bool {
         matches!(self, Error::Connect(ConnectError::NotRunning { .. }))
     }

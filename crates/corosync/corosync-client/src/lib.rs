@@ -1,7 +1,7 @@
-//! Clients of the engine's IPC: cpg, quorum, votequorum, cmap, cfg.
+//! Clients of Corosync's IPC: cpg, quorum, votequorum, cmap, cfg.
 //!
-//! Each client is one connection. Calls block for a bounded time; events come through [`fd`](Cpg::fd) and
-//! `poll_event`, which never blocks. They work with the reference's engine and with ours.
+//! Each client is one connection. Calls block for a bounded time; events come through [`fd`](Cpg::fd) and `poll_event`,
+//! which never blocks. They work with both upstream's and Relevo's Corosync.
 
 use base::NodeId;
 
@@ -23,7 +23,7 @@ pub use error::{Error, Status};
 pub use quorum::{Quorum, QuorumEvent};
 pub use votequorum::{NodeInfo, NodeState, VoteQuorum, VoteQuorumEvent, info_flags};
 
-/// A ring (membership) of the engine.
+/// A ring (membership) of Corosync.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct RingId {
     /// Lowest node id of the ring.

@@ -1,4 +1,4 @@
-//! Quorum: may this partition act, and who is in it (`quorum_overview(3)`).
+//! Whether this partition has quorum, and its members (`quorum_overview(3)`).
 
 use std::os::fd::BorrowedFd;
 
@@ -40,7 +40,7 @@ impl Quorum {
         Ok(Quorum { connection, enabled })
     }
 
-    /// Opens with model 1: events carry the ring id, and node lists come apart.
+    /// Opens with model 1: events carry the ring id, and node lists arrive separately.
     pub fn open_v1() -> Result<Quorum, Error> {
         let mut connection = Connection::open("quorum")?;
         let answer = connection.call(4, Writer::new(24).u32(16, 1))?;
@@ -48,7 +48,7 @@ impl Quorum {
         Ok(Quorum { connection, enabled })
     }
 
-    /// How long calls are repeated while the engine says "try again" (default 20 s; zero: not at all).
+    /// How long calls are repeated while Corosync says "try again" (default 20 s; zero: not at all).
     pub fn set_retry(&mut self, retry_for: std::time::Duration) {
         self.connection.set_retry(retry_for);
     }

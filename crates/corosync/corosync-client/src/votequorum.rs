@@ -79,7 +79,7 @@ impl VoteQuorum {
         Ok(VoteQuorum(Connection::open("votequorum")?))
     }
 
-    /// How long calls are repeated while the engine says "try again" (default 20 s; zero: not at all).
+    /// How long calls are repeated while Corosync says "try again" (default 20 s; zero: not at all).
     pub fn set_retry(&mut self, retry_for: std::time::Duration) {
         self.0.set_retry(retry_for);
     }
@@ -127,7 +127,7 @@ impl VoteQuorum {
         self.0.call(7, Writer::new(528).put(16, old).put(271, new)).map(drop)
     }
 
-    /// The device's sign of life: does it vote for this partition, whose ring this is?
+    /// The device's heartbeat: reports whether it votes for the partition with this ring id.
     pub fn device_poll(&mut self, name: &str, cast_vote: bool, ring: RingId) -> Result<(), Error> {
         let request = Writer::new(296).put(16, device_name(name)?).u32(272, u32::from(cast_vote));
         self.0.call(8, request.node(280, ring.node).u64(288, ring.sequence)).map(drop)

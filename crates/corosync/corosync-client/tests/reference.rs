@@ -1,4 +1,4 @@
-//! All clients against the reference's engine, alone in namespaces of this test's own.
+//! All clients against upstream Corosync, alone in namespaces of this test's own.
 
 #![allow(clippy::unwrap_used)]
 
@@ -19,7 +19,7 @@ const CONFIGURATION: &str = "totem {\n version: 2\n cluster_name: relevo-test\n 
     quorum {\n provider: corosync_votequorum\n}\n\
     logging {\n to_logfile: no\n to_syslog: no\n to_stderr: no\n}\n";
 
-/// Makes namespaces for the calling thread and starts the engine in them.
+/// Makes namespaces for the calling thread and starts Corosync in them.
 fn start() -> Option<Services> {
     if !Path::new(PROGRAM).exists() {
         test_support::skip!("{PROGRAM} is not installed");
@@ -41,7 +41,7 @@ fn start() -> Option<Services> {
     Some(Services(child))
 }
 
-/// Ends the engine also when the test fails.
+/// Ends Corosync also when the test fails.
 struct Services(Child);
 
 impl Drop for Services {
