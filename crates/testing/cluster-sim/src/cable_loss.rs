@@ -1,4 +1,4 @@
-//! One node loses its cable: who learns of it first?
+//! Disconnects one node and measures which partition detects it first.
 
 use std::cell::Cell;
 use std::time::Duration;
@@ -12,7 +12,7 @@ use crate::world::World;
 /// How long a cluster may take to come together, and to fall apart.
 const LIMIT: Duration = Duration::from_secs(20);
 
-/// When each side of a cluster knew that it was on its own, counted from the cut.
+/// When each partition detected the split, counted from the disconnection.
 #[derive(Clone, Copy, Debug)]
 pub struct Parting {
     /// The node that was cut off knows that it has no quorum.
@@ -29,7 +29,7 @@ pub fn part(seed: u64, nodes: u32) -> Result<Parting, String> {
     let mut random = Random::new(seed);
     let victim = random.node(nodes);
     let until_cut = random.micros(500_000, 1_500_000);
-    // Some clusters have nothing to say, others talk all the time.
+    // Some clusters are idle, others send constantly.
     let message_gap_us = *random.pick(&[10_000, 200_000, 5_000_000]).unwrap_or(&50_000);
     let options = Options { message_gap_us, ..Options::quiet(nodes) };
     let mut world = World::new(options, random)?;

@@ -11,14 +11,14 @@ use crate::options::{Options, QuorumKind};
 /// A message: sender and its number.
 type Message = (NodeId, u64);
 
-/// One life of a node in one ring.
+/// One run of a node in one ring.
 #[derive(Debug, Default)]
 struct Stay {
     /// Delivered before the transitional configuration that ended the stay.
     regular: Vec<Message>,
     /// Delivered after it.
     transitional: Vec<Message>,
-    /// Who went on together with us, and whereto.
+    /// The nodes that moved on together with this one, and their next ring.
     left_with: Option<(Vec<NodeId>, RingId)>,
 }
 
@@ -134,7 +134,7 @@ impl Checker {
         list.iter().filter(|message| self.sent_in.get(message) == Some(&ring)).copied().collect()
     }
 
-    /// A node has left a ring: compare with all who were in it.
+    /// Compares a node that has left a ring with all other members of that ring.
     fn check_stay(&self, node: NodeId, ring: RingId) -> Result<(), String> {
         let Some(own) = self.stays.get(&(ring, node)) else { return Ok(()) };
         let own_regular = self.of_ring(ring, &own.regular);
@@ -183,7 +183,7 @@ impl Checker {
         }
     }
 
-    /// Who goes on together has delivered the same (virtual synchrony).
+    /// Nodes that move to the next ring together have delivered the same messages (virtual synchrony).
     fn check_same(&self, ring: RingId, a: (NodeId, &Stay), b: (NodeId, &Stay)) -> Result<(), String> {
         let all =
             |stay: &Stay| self.of_ring(ring, &[stay.regular.clone(), stay.transitional.clone()].concat());
@@ -208,14 +208,14 @@ pub(crate) fn check_quorum(
     members: &[NodeId],
     quorate: bool,
 ) -> Result<(), String> {
-    // Before its first configuration a node speaks for nobody.
+    // A node has no members before its first configuration.
     if !quorate || members.is_empty() {
         return Ok(());
     }
     let count = u32::try_from(members.len()).unwrap_or(0);
     let enough = match options.quorum {
         QuorumKind::Majority | QuorumKind::WaitForAll => 2 * count > options.nodes,
-        // Half, or one less than half of an odd number, as in the reference.
+        // Half, or one less than half of an odd number, as upstream.
         QuorumKind::TieBreaker => count >= options.nodes / 2,
         // These two are made to go below the majority.
         QuorumKind::TwoNode | QuorumKind::LastManStanding => count >= 1,

@@ -5,7 +5,7 @@
 //! bounded time. Checkers look at every delivery and every verdict: agreed order, virtual synchrony,
 //! rings that are what their number says, no quorum without the votes.
 //!
-//! `cluster` puts managers on such rings: whole clusters as on servers.
+//! `cluster` puts Pacemaker daemons on such rings: whole clusters as on servers.
 
 mod cable_loss;
 mod check;

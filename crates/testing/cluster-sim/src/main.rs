@@ -1,7 +1,7 @@
-//! `sim SEED` replays one run with its log; `sim FROM TO` and `sim --seeds N` run many, on all processors. These are
-//! rings; `--seeds` plays some whole clusters as well. `sim cluster SEED` replays a whole cluster with its managers, `sim
-//! cluster FROM TO` runs many, `sim record SEED DIRECTORY` writes a recording for each of them, `sim scenario FILE` plays what
-//! a file says, and `sim load N` measures a cluster with N resources.
+//! `sim SEED` replays one run with its log; `sim FROM TO` and `sim --seeds N` run many, on all processors. These are rings;
+//! `--seeds` plays some whole clusters as well. `sim cluster SEED` replays a whole cluster with its Pacemaker daemons, `sim
+//! cluster FROM TO` runs many, `sim record SEED DIRECTORY` writes a recording for each of them, `sim scenario FILE` plays
+//! what a file says, and `sim load N` measures a cluster with N resources.
 
 use std::process::ExitCode;
 

@@ -9,7 +9,7 @@ use totem::TimingSettings;
 use crate::node_ids;
 use crate::random::Random;
 
-/// Token timeout of the reference when its configuration is silent.
+/// Upstream's default token timeout.
 const REFERENCE_TOKEN_MS: u32 = 3000;
 
 /// Quorum options of a run.
@@ -26,10 +26,10 @@ pub enum QuorumKind {
 #[derive(Clone, Debug)]
 pub struct Options {
     pub nodes: u32,
-    /// Nodes that keep to the reference's rules: its default times, and no word about what they are.
+    /// Nodes that behave like upstream: default timeouts and no Relevo announcement.
     pub strangers: BTreeSet<NodeId>,
     pub quorum: QuorumKind,
-    /// Token timeout in the configuration, if it is not silent.
+    /// The configured token timeout, if any.
     pub token_ms: Option<u32>,
     /// The short timeouts are permitted, as if all members had agreed on them.
     pub short_timeouts: bool,
@@ -137,7 +137,7 @@ impl Options {
         }
     }
 
-    /// A network for managers: nothing goes wrong but what they are tried with.
+    /// A network for Pacemaker tests: it has no faults except those that the test injects.
     pub(crate) fn for_managers(nodes: u32, loss_per_mille: u64) -> Self {
         const NEVER_US: u64 = 1 << 50;
         Self {
@@ -150,7 +150,7 @@ impl Options {
     }
 
     pub(crate) fn timing_settings(&self, node: NodeId) -> TimingSettings {
-        // What a stranger has by default must be written out for our own code.
+        // Upstream's default must be configured explicitly for a node that imitates upstream.
         let default = self.strangers.contains(&node).then_some(REFERENCE_TOKEN_MS);
         TimingSettings {
             token_ms: self.token_ms.or(default),

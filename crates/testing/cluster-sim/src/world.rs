@@ -53,7 +53,7 @@ pub(crate) struct World {
     pub(crate) paused: BTreeMap<NodeId, Vec<Bytes>>,
     /// Direction of links that carry nothing.
     pub(crate) cut: BTreeSet<(NodeId, NodeId)>,
-    /// Hosts without power: they do not even answer that nobody listens.
+    /// Hosts without power, which do not even report a closed port.
     pub(crate) dark: BTreeSet<NodeId>,
     calm: bool,
     /// In a steady run: all have been together once.
@@ -349,7 +349,7 @@ impl World {
         }
     }
 
-    /// Two sides that do not hear each other.
+    /// Splits the cluster into two partitions.
     fn split(&mut self) {
         let all = self.all();
         let side: BTreeSet<NodeId> = all.iter().copied().filter(|_| self.random.chance(500)).collect();

@@ -1,4 +1,5 @@
-//! Whole clusters with their managers: some seeds; `cargo xtask test` runs more of them. `RELEVO_SEEDS` says how many; a failure prints the seed that replays it.
+//! Whole clusters with their Pacemaker daemons: some seeds; `cargo xtask test` runs more of them. `RELEVO_SEEDS` says how
+//! many; a failure prints the seed that replays it.
 
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -54,7 +55,7 @@ fn survive(first: u64, count: u64) {
     assert!(shots > 0 && lies > 0 && acknowledged > 0, "hardly anything happened");
 }
 
-/// Moments that no scenario can name.
+/// Timings that no scenario can express.
 #[test]
 fn clusters_that_once_failed() {
     for (seed, what) in [
@@ -114,7 +115,7 @@ fn clusters_that_once_failed() {
     }
 }
 
-/// How many ties, unless `RELEVO_SEEDS` says otherwise.
+/// Number of fence races, unless `RELEVO_SEEDS` says otherwise.
 const TIES: u64 = 20;
 
 #[test]
@@ -125,7 +126,7 @@ fn of_two_nodes_that_lose_each_other_amid_moves_one_survives() {
     assert!(failures.is_empty(), "{}\n{}", heads.join("\n"), failures[0]);
 }
 
-/// The checks themselves: a manager that does the wrong thing is caught.
+/// Tests the checks themselves: a misbehaving Pacemaker is caught.
 #[test]
 fn managers_that_are_broken_on_purpose_are_caught() {
     for (broken, expected) in [
@@ -159,7 +160,7 @@ fn missing_notifications_and_ignored_tickets_are_caught() {
     }
 }
 
-/// Decisions that are wrong on purpose: the manager refuses what must not be, and everything else goes on.
+/// Deliberately wrong transitions: Pacemaker refuses the unsafe actions and runs the rest.
 #[test]
 fn wrong_decisions_are_refused() {
     for broken in [cluster_sim::Broken::StartsAtOnce, cluster_sim::Broken::ShootsTheWell] {

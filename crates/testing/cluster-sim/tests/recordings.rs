@@ -1,5 +1,4 @@
-//! What a manager does depends on its inputs alone: each manager of whole clusters does the same once more when its
-//! recording is played.
+//! Pacemaker is deterministic: each daemon of a simulated cluster behaves the same when its recording is replayed.
 
 use executor::OwnAgents;
 use pacemaker_core::recording::{Ending, Replay, Step};

@@ -1,10 +1,10 @@
-//! Plays `tests/scenarios/*.txt`; the README there has their words. With `RELEVO_REWRITE=1` their `expect` lines are
-//! rewritten to what is so. That proves nothing: a human checks each line that was rewritten against what the reference
-//! does or the documents promise, before it is committed.
+//! Runs `tests/scenarios/*.txt`; the README there describes their syntax. With `RELEVO_REWRITE=1`, their `expect` lines are
+//! rewritten to the actual values. That proves nothing: a human must check each rewritten line against upstream's behaviour
+//! or the documentation before it is committed.
 
 use std::path::PathBuf;
 
-/// Each scenario is played with several seeds: what it expects does not depend on who is a little faster.
+/// Each scenario runs with several seeds, because its expectations must not depend on small timing differences.
 const SEEDS: std::ops::Range<u64> = 0..2;
 
 fn files() -> Vec<PathBuf> {
@@ -17,7 +17,7 @@ fn files() -> Vec<PathBuf> {
     files
 }
 
-/// Lines in which a scenario and what was so differ.
+/// Lines in which the expected and the actual values differ.
 fn differences(wanted: &str, found: &str) -> Vec<String> {
     let pairs = wanted.lines().zip(found.lines()).zip(1..).filter(|((wanted, found), _)| wanted != found);
     pairs.map(|((wanted, found), line)| format!("line {line}: {wanted}\n    is so: {found}")).collect()

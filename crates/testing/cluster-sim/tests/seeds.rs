@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-/// What a node that was cut off has at least to stop what it runs, before the others even think of it.
+/// The minimum time that a disconnected node has to stop its resources before the others begin to recover them.
 const HEAD_START: Duration = Duration::from_millis(10);
 const DEFAULT_SEEDS: std::ops::Range<u64> = 0..80;
 
@@ -68,7 +68,7 @@ fn a_seed_replays_exactly() {
     assert_eq!((a.steps, a.deliveries, a.settled_ms), (b.steps, b.deliveries, b.settled_ms));
 }
 
-/// One hour for two and for three nodes: 20 % loss, time slices of others, pauses shorter than the time-out.
+/// One hour for two and for three nodes: 20 % loss, time slices of others, pauses shorter than the timeout.
 #[test]
 fn an_hour_on_starved_machines_changes_no_membership() {
     for (seed, nodes) in [(1, 2), (2, 3)] {
@@ -82,8 +82,8 @@ fn an_hour_on_starved_machines_changes_no_membership() {
     }
 }
 
-/// What may run once is started by the others when they have their new ring. The node that was cut off must know by
-/// then that it has to stop it.
+/// The other nodes start the resources once they have their new ring. By then the disconnected node must know that it has to
+/// stop them.
 #[test]
 fn who_is_cut_off_knows_it_before_the_others_go_on() {
     for nodes in [3, 5] {

@@ -1,4 +1,4 @@
-//! What must hold at each step, and when everything has come to rest.
+//! Invariants for each step, and for the settled cluster.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -10,10 +10,10 @@ use super::configuration::name;
 use super::promotable::without_role;
 use crate::node_ids;
 
-/// How long after a fault of a node it may be shot for it, in ms.
+/// How long after a fault a node may be fenced for it, in ms.
 const REASON_MS: u64 = 90_000;
 
-/// How long nodes that meet again may take to tell each other what they run, in ms.
+/// How long rejoining nodes may take to report their active resources, in ms.
 const MEETING_MS: u64 = 1_000;
 
 /// What the checks remember.
@@ -23,29 +23,29 @@ pub(super) struct Checks {
     pub probes: BTreeSet<u32>,
     /// Changes that a node with quorum has acknowledged.
     pub acknowledged: Vec<String>,
-    /// The manager has just told its log that nobody knows whether the next answer is safe.
+    /// Pacemaker has just logged that the next answer is not known to be safe.
     pub next_answer_is_unsure: bool,
     pub shots: u32,
     /// Nodes that are off because a device has switched them off.
     pub off: BTreeSet<NodeId>,
-    /// Those of them that were switched off too late for anybody's turn, or because they had asked for it.
+    /// Those of them that were fenced after their slot in the fence race, or at their own request.
     pub off_out_of_turn: BTreeSet<NodeId>,
     /// What ran on nodes that were lost, until their fencing is confirmed or they are back.
     lost: BTreeMap<NodeId, BTreeSet<String>>,
-    /// Until when there is a reason to shoot a node, in ms.
+    /// Until when there is a reason to fence a node, in ms.
     reasons: BTreeMap<NodeId, u64>,
-    /// Nodes of which nobody can see to it that what they run runs once only: without fencing all that were out of each
-    /// other's reach, and whoever is on although a fence device has said otherwise.
+    /// Nodes whose resources cannot be guaranteed to run only once: without fencing, all that were partitioned, and any node
+    /// that is on although a fence device reported it off.
     pub unseen: BTreeSet<NodeId>,
     /// Since when all nodes have been together again, in ms.
     together_since_ms: Option<u64>,
-    /// Orders that a guard of a manager has refused.
+    /// Actions that a Pacemaker guard has refused.
     pub refused: u32,
     /// When some node last had a ticket in its CIB, in ms.
     pub granted_at_ms: BTreeMap<String, u64>,
     /// How often a fence device has lied.
     pub lies: u32,
-    /// What managers have said, as they left, of resources that could not be stopped.
+    /// What Pacemaker logged at shutdown about resources that could not be stopped.
     pub left_behind: BTreeMap<NodeId, String>,
 }
 
@@ -64,7 +64,7 @@ impl Checks {
         self.left_behind.remove(&id);
     }
 
-    /// What runs on a node, without what its manager has warned of when stopping that had failed again and again.
+    /// A node's active resources, except those that Pacemaker has warned about after repeated stop failures.
     pub fn not_warned_of(&self, host: &super::Host) -> BTreeSet<String> {
         let warning = self.left_behind.get(&host.id).map_or("", String::as_str);
         let is_named = |resource: &str| warning.split([' ', ':']).any(|word| word == without_role(resource));
@@ -73,7 +73,7 @@ impl Checks {
 }
 
 impl Cluster {
-    /// Something is wrong with a node: it may be shot.
+    /// Records a fault of a node, which may now be fenced.
     pub(super) fn blame(&mut self, id: NodeId) {
         let until_ms = self.now_ms() + REASON_MS;
         self.checks.reasons.insert(id, until_ms);
@@ -108,8 +108,8 @@ impl Cluster {
         self.checks.together_since_ms = None;
     }
 
-    /// Nodes have met again when they are in one ring, follow one leader, and have had the time to tell what they run.
-    /// From then on that runs once.
+    /// Nodes have rejoined once they are in one ring, have the same DC, and have had time to report their resources. From
+    /// then on each resource must run only once.
     pub(super) fn note_reunion(&mut self) {
         if self.checks.unseen.is_empty() {
             return;
@@ -140,7 +140,7 @@ impl Cluster {
             && ring.is_together()
     }
 
-    /// A manager that is on its own, or has heard of its own fencing, has had the time to stop everything.
+    /// A Pacemaker that is isolated, or has learned of its own fencing, has had time to stop all resources.
     pub(super) fn check_stopped(&mut self, id: NodeId) {
         let Some(host) = self.hosts.get(&id) else { return };
         let left = self.checks.not_warned_of(host);
@@ -153,22 +153,22 @@ impl Cluster {
         if !self.has_fencing {
             self.fail(format!("{} shoots {} without fencing", name(by), name(target)));
         }
-        // A node without a manager may run anything, also if that has left in good order and nobody is there who knows it.
+        // A node without Pacemaker may run anything, even after a clean shutdown if no remaining node knows of it.
         let is_managed = self.hosts.get(&target).is_some_and(|host| host.manager.is_some() && !host.is_hung);
         if is_managed && self.checks.reasons.get(&target).is_none_or(|until_ms| *until_ms < self.now_ms()) {
             self.fail(format!("{} shoots {} without a reason", name(by), name(target)));
         }
     }
 
-    /// Two nodes that lose each other take turns: one is left, unless a device acts so late that its turn is over. Who is
-    /// left may have itself switched off later, because a stop has failed.
+    /// In a two-node fence race one node survives, unless a device acts after its slot has ended. The survivor may later
+    /// request its own fencing because a stop has failed.
     pub(super) fn check_survivor(&mut self) {
         if self.nodes == 2 && self.checks.off.len() == 2 && self.checks.off_out_of_turn.is_empty() {
             self.fail("both nodes were shot".into());
         }
     }
 
-    /// A resource is started: it must run nowhere else, and what ran on a lost node must be known to have ended.
+    /// Checks a start: the resource must be active nowhere else, and must be known to have stopped on any failed node.
     pub(super) fn check_start(&mut self, id: NodeId, resource: &str) {
         self.note_reunion();
         if !self.resources.contains(resource) {
@@ -222,7 +222,8 @@ impl Cluster {
         (copies.len() != 1).then(|| "the copies of the CIB differ".into())
     }
 
-    /// With all nodes there the CIB says who leads, that there is quorum, and that each node takes part and wants to stay.
+    /// With all nodes present, the CIB must name the DC, report quorum, and show each node as a member that is not shutting
+    /// down.
     fn what_the_cib_says_wrong(&self, cib: &Document) -> Option<String> {
         let leads =
             |host: &&super::Host| host.manager.as_ref().is_some_and(|manager| manager.controller().is_dc());
@@ -268,7 +269,7 @@ impl Cluster {
 }
 
 #[cfg(test)]
-#[allow(clippy::unwrap_used, reason = "a test says what it expects by panicking")]
+#[allow(clippy::unwrap_used, reason = "tests report failures by panicking")]
 mod tests {
     use base::NodeId;
 
@@ -283,13 +284,13 @@ mod tests {
         assert!(end.unwrap_err().contains("store/promoted is started on n2 and runs on n3"));
     }
 
-    /// Without fencing nobody can see what runs on the other side of a cut; when all have met again, they can.
+    /// Without fencing, resources in the other partition are unknown until the nodes have rejoined.
     #[test]
     fn what_runs_twice_after_a_reunion_is_noticed() {
         let text =
             "nodes 3\nresource vip Dummy\nprefer vip n1 n2 n3\nat rest\ncut n1\nat rest\njoin\nat rest\n";
         let mut cluster = scenario::played(text, 0).unwrap();
-        // As if a stop there had lied.
+        // As if a stop there had falsely reported success.
         cluster.hosts.get_mut(&NodeId(3)).unwrap().active.insert("vip".into());
         let end = scenario::go_on(&mut cluster, "standby n1\nat rest\n");
         assert!(end.unwrap_err().contains("vip is started on n2 and runs on n3"));

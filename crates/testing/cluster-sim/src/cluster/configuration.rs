@@ -1,4 +1,4 @@
-//! The cluster's configuration, and what clients ask of it.
+//! The cluster's configuration, and client requests.
 
 use std::fmt::Write;
 
@@ -11,11 +11,11 @@ use crate::node_ids;
 /// Fence devices and their agents: one has the name of the other.
 pub(crate) const FENCE_AGENTS: [&str; 2] = ["fence_first", "fence_second"];
 const OPTIONS: &str = "cib-bootstrap-options";
-/// What every fence agent of the simulator says of itself.
+/// The metadata of every simulated fence agent.
 pub(crate) const FENCE_METADATA: &str = "<resource-agent name='fence_sim'><parameters><parameter name='plug'/>\
     </parameters><actions><action name='on'/><action name='off'/><action name='reboot'/><action name='monitor'/>\
     <action name='list'/><action name='status'/></actions></resource-agent>";
-/// The same of a resource agent.
+/// The metadata of every simulated resource agent.
 pub(crate) const METADATA: &str =
     "<resource-agent name='Sim'><parameters><parameter name='p'/></parameters></resource-agent>";
 
@@ -27,13 +27,13 @@ pub(crate) fn number(name: &str) -> Option<NodeId> {
     name.strip_prefix('n')?.parse().ok()
 }
 
-/// A resource that may run once.
+/// A resource that may be active on only one node.
 #[derive(Debug, Clone)]
 pub(crate) struct Resource {
     pub name: String,
-    /// Type of its agent, for people: all agents here are invented.
+    /// The agent type, for readability only: all agents are simulated.
     pub agent: String,
-    /// Where it is best off, the best place first.
+    /// Preferred nodes, best first.
     pub prefers: Vec<NodeId>,
     /// `priority`, if it is not the default.
     pub priority: Option<u32>,
@@ -101,7 +101,7 @@ pub(crate) struct Layout {
     /// What runs on every node.
     pub clones: Vec<Resource>,
     pub promotables: Vec<Resource>,
-    /// How many fence devices there are. Each can switch every node off; the second is tried when the first has failed.
+    /// The number of fence devices. Each can fence every node; the second is tried if the first fails.
     pub devices: usize,
     /// Of all fence devices.
     pub device_options: Vec<(String, String)>,
@@ -186,7 +186,7 @@ impl Layout {
     }
 }
 
-/// What all nodes have on their disks at first.
+/// The initial CIB on every node's disk.
 pub(crate) fn initial(layout: &Layout) -> Result<cib::State, String> {
     let mut options = layout.options.clone();
     options.push(("stonith-enabled".into(), (layout.devices > 0).to_string()));
@@ -261,7 +261,7 @@ pub(crate) fn option(change: u32) -> String {
     format!("probe-{change}")
 }
 
-/// A client's wish to set a cluster option; the option's element has this id.
+/// A client request to set a cluster option; the option's element has this id.
 pub(crate) fn set_option(call: u32, id: &str, name: &str, value: &str) -> Option<Document> {
     let text = format!(
         "<crm_config><cluster_property_set id='{OPTIONS}'><nvpair id='{id}' name='{name}' value='{value}'/>\

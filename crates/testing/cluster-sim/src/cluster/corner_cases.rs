@@ -1,6 +1,6 @@
-//! Moments that chance hardly finds: each test brings one about, or tries many near it.
+//! Timings that random runs rarely hit: each test forces one, or tries many close to it.
 
-#![allow(clippy::unwrap_used, reason = "a test says what it expects by panicking")]
+#![allow(clippy::unwrap_used, reason = "tests report failures by panicking")]
 
 mod elections;
 mod fence_race;
@@ -42,7 +42,7 @@ fn forming(seed: u64, nodes: u32) -> Cluster {
 }
 
 impl Cluster {
-    /// Goes on in small steps until something is so.
+    /// Advances in small steps until a condition holds.
     fn until(&mut self, what: &str, mut is_so: impl FnMut(&Cluster) -> bool) {
         let end = self.ring.now.after(SOON);
         while !is_so(self) {
@@ -56,7 +56,7 @@ impl Cluster {
         outcome.unwrap_or_else(|problem| panic!("{problem}\n{}", self.told()));
     }
 
-    /// Everything comes to rest and stays so.
+    /// Lets the cluster settle and checks that it stays settled.
     fn rest(&mut self) {
         let outcome = self.until_well(CALM).and_then(|()| self.run(self.ring.now.after(REST)));
         let outcome = outcome.and_then(|()| self.until_well(REST)).and_then(|()| self.check_rest());
@@ -80,7 +80,7 @@ impl Cluster {
         self.hosts.values().filter(|host| host.active.contains(resource)).map(|host| host.id).collect()
     }
 
-    /// The manager of a node has no time for what its engine tells it, until it is released.
+    /// Keeps a node's Pacemaker from handling Corosync events until it is released.
     fn hold(&mut self, id: NodeId) {
         self.until("it has nothing to do", |cluster| !cluster.hosts[&id].is_woken);
         self.hosts.get_mut(&id).unwrap().is_woken = true;
@@ -168,14 +168,14 @@ fn an_old_cib_in_the_place_of_this_one_moves_nothing() {
             cluster.plan(Duration::from_secs(1), Future::ManagerStart(at));
         }
         cluster.pass(Duration::from_secs(3));
-        // What was changed before is gone, and that is what was asked for.
+        // Earlier changes are gone, as requested.
         cluster.checks.acknowledged.clear();
         cluster.rest();
         assert_eq!(cluster.places(), before, "seed {seed}\n{}", cluster.told());
     }
 }
 
-/// Managers crash, all or some, at any moment, and are back within the time that they have.
+/// Some or all Pacemaker daemons crash at arbitrary times and restart within the grace period.
 #[test]
 fn managers_that_come_back_find_everything_in_its_place() {
     for seed in 0..16 {
@@ -196,7 +196,7 @@ fn managers_that_come_back_find_everything_in_its_place() {
     }
 }
 
-/// Two start together; the one that the other agreed to is gone before it leads. Nobody else will make an offer.
+/// Two nodes start together; the election winner fails before it becomes DC. No other node will make a join offer.
 #[test]
 fn a_lost_candidate_is_not_waited_for() {
     let mut checked = 0;
@@ -210,7 +210,7 @@ fn a_lost_candidate_is_not_waited_for() {
         }
         checked += 1;
         cluster.lose_power(successor(voter, 2));
-        // The ring is formed anew first.
+        // The ring is formed again first.
         cluster.pass(Duration::from_secs(3));
         let manager = cluster.hosts[&voter].manager.as_ref().unwrap();
         assert!(manager.controller().is_dc(), "seed {seed}\n{}", cluster.told());
@@ -218,8 +218,8 @@ fn a_lost_candidate_is_not_waited_for() {
     assert!(checked > 2, "{checked}");
 }
 
-/// A node joins with a newer CIB, and an older copy overtakes the question for it. A newer configuration is not lost; if
-/// only its count of changes was higher, it is not waited for.
+/// A node joins with a newer CIB, and an older copy overtakes the request for it. A newer configuration must not be lost; a
+/// copy that only had a higher update count is not waited for.
 #[test]
 fn an_older_copy_overtakes_a_newer_one() {
     for (seed, counter) in (0..8).zip(["epoch", "num_updates"].into_iter().cycle()) {
@@ -250,7 +250,7 @@ fn an_older_copy_overtakes_a_newer_one() {
     }
 }
 
-/// "Done" is said when the change is on the disks, not when it is made: nobody gets to write anything after it.
+/// A change is acknowledged only once it is on disk: here no node gets to write anything after the acknowledgement.
 #[test]
 fn a_power_cut_right_after_the_answer_loses_nothing() {
     for seed in 0..8 {
@@ -265,7 +265,7 @@ fn a_power_cut_right_after_the_answer_loses_nothing() {
     }
 }
 
-/// One node does not get a change. Nobody notices until the copies are compared.
+/// One node misses a change, which goes unnoticed until the copies are compared.
 #[test]
 fn copies_that_differ_are_made_equal() {
     for seed in 0..6 {
@@ -298,7 +298,7 @@ fn copies_that_differ_are_made_equal() {
     }
 }
 
-/// Nobody fences, so nothing but time keeps a resource from running on both sides.
+/// Without fencing, only timing keeps a resource from running in both partitions.
 #[test]
 fn what_may_not_run_without_quorum_is_stopped_before_others_start_it() {
     for seed in 0..12 {

@@ -20,7 +20,7 @@ const FOR_EVER: Duration = Duration::from_secs(3_000);
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum AgentEnd {
     Exits(i32),
-    /// It says that it has started the resource, and nothing runs.
+    /// Reports a successful start although nothing runs.
     StartsNothing,
 }
 
@@ -28,9 +28,9 @@ pub(super) enum AgentEnd {
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Cut {
     pub target: NodeId,
-    /// Its own manager has asked for it: nobody else was there to do it.
+    /// The node requested its own fencing, because no other node was there to do it.
     pub is_own: bool,
-    /// So late that whoever ordered it has given it up.
+    /// So late that the request has already timed out.
     pub is_late: bool,
 }
 
@@ -49,12 +49,12 @@ impl Cluster {
         let (life, resource) = (host.life, operation.resource.clone());
         let mut after = self.random.micros(200, 40_000);
         let mut end = AgentEnd::Exits(0);
-        // It may hold what it works with from its first moment to its last.
+        // A resource counts as active from the beginning of its start to the end of its stop.
         if name == Task::Start {
             host.active.insert(resource.clone());
         }
         host.agents.insert(call, operation);
-        // Without fencing a stop that fails is for people to mend.
+        // Without fencing, a failed stop needs an administrator.
         if !self.is_calm
             && (name == Task::Start || name == Task::Promote || name == Task::Stop && self.has_fencing)
         {
@@ -181,7 +181,7 @@ impl Cluster {
         let (end_after, ended, off) = match self.random.below(12) {
             0 | 1 if !self.is_calm => (cut_after, refused, None),
             2 if !self.is_calm => (FOR_EVER, refused, None),
-            // It is slower than anybody waits.
+            // Slower than any timeout.
             3 if !self.is_calm => {
                 let late = self.random.micros(15_000_000, 25_000_000);
                 self.plan(late, cut(true));
@@ -217,7 +217,7 @@ impl Cluster {
         self.wake(id);
     }
 
-    /// An agent is ended; what its device has begun goes on.
+    /// Kills an agent; the operation that its device has begun continues.
     pub(super) fn kill_fence_agent(&mut self, id: NodeId, run: u64) {
         let life = self.hosts.get(&id).map_or(0, |host| host.life);
         let ended = Ended { end: End::Signal(SIGKILL), pid: 1, output: String::new(), errors: String::new() };

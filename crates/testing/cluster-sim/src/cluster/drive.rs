@@ -1,4 +1,5 @@
-//! What the daemon does for a manager: events in, wishes carried out, the disk, the clients.
+//! The simulated Pacemaker daemon around the core: feeds it events, performs its actions, and models the disk and the
+//! clients.
 
 use std::time::Duration;
 
@@ -17,11 +18,11 @@ use crate::node_ids;
 
 /// The wall clock at the start, in s.
 const START_S: i64 = 1_800_000_000;
-/// How soon a manager asks again for an engine that is not ready.
+/// How soon Pacemaker retries connecting to a Corosync that is not ready.
 const ENGINE_POLL: Duration = Duration::from_millis(20);
-/// How long the engine may be away before the manager stops what runs.
+/// How long Corosync may be down before Pacemaker stops all resources.
 pub(super) const ENGINE_WAIT: Duration = Duration::from_millis(pacemaker_core::ENGINE_WAIT_MS);
-/// How long a manager may take to stop what it runs when it has to do so by itself.
+/// How long Pacemaker may take to stop its resources on its own.
 pub(super) const TIME_TO_STOP: Duration = Duration::from_secs(15);
 /// How long a full disk is waited for, and how soon it is tried again: as in the daemon.
 const DISK_PATIENCE_MS: u64 = 5_000;
@@ -48,7 +49,7 @@ impl Cluster {
         }
     }
 
-    /// The supervisor starts a manager, as soon as its engine takes clients.
+    /// The supervisor starts a Pacemaker daemon, as soon as its Corosync takes clients.
     pub(super) fn start_manager(&mut self, id: NodeId) {
         let is_ready = self.ring.nodes.get(&id).is_some_and(|node| node.is_settled());
         let now = self.now_of(id);
@@ -120,7 +121,7 @@ impl Cluster {
         }
     }
 
-    /// Gives a manager an input, and carries out what it wants then.
+    /// Gives Pacemaker an input and performs the resulting actions.
     pub(super) fn with(&mut self, id: NodeId, input: Input) {
         self.with_undrained(id, input);
         self.drain(id);
@@ -137,7 +138,7 @@ impl Cluster {
         }
     }
 
-    /// One turn of the manager's loop: what has come by now, stream by stream.
+    /// One turn of Pacemaker's loop: what has come by now, stream by stream.
     pub(super) fn turn(&mut self, id: NodeId) {
         self.note_reunion();
         self.note_tickets(id);
@@ -245,7 +246,7 @@ impl Cluster {
         }
     }
 
-    /// An answer that is given while others of the manager's wishes wait.
+    /// An answer that is given while other actions of Pacemaker are pending.
     fn with_undrained(&mut self, id: NodeId, input: Input) {
         let now = self.now_of(id);
         let Some(host) = self.hosts.get_mut(&id) else { return };
@@ -296,8 +297,8 @@ impl Cluster {
         self.request(id, to_group(life, group), &message(number));
     }
 
-    /// The manager hears and tells the others nothing any more. It stops what runs now (`at_once`), or if its engine stays
-    /// away.
+    /// Pacemaker can no longer communicate with the other nodes. It stops its resources immediately (`at_once`), or if
+    /// Corosync stays down.
     pub(super) fn part(&mut self, id: NodeId, at_once: bool) {
         let Some(host) = self.hosts.get(&id) else { return };
         let Some(manager) = &host.manager else { return };
@@ -314,7 +315,7 @@ impl Cluster {
         self.wake(id);
     }
 
-    /// The engine notices that its manager is gone.
+    /// Corosync notices that its Pacemaker is gone.
     pub(super) fn disconnect(&mut self, id: NodeId) {
         let (now, life) = (self.ring.now, self.hosts.get(&id).map_or(0, |host| host.life));
         let Some(node) = self.ring.nodes.get_mut(&id) else { return };
@@ -338,7 +339,7 @@ impl Cluster {
         if !left.is_empty() {
             self.fail(format!("{} leaves while it runs {left:?}", name(id)));
         }
-        // Somebody starts it again, or its supervisor does.
+        // An administrator or the supervisor restarts it.
         let after = self.random.micros(500_000, 20_000_000);
         self.plan_by_chance(after, Future::ManagerStart(id));
     }
@@ -439,7 +440,7 @@ impl Cluster {
         self.wake(id);
     }
 
-    /// A client hears the end of its change. One that was made without quorum, or on the smaller side, may be lost.
+    /// A client receives the result of its change. A change made without quorum, or in the minority partition, may be lost.
     fn answered(&mut self, id: NodeId, text: &str) {
         let is_unsure = std::mem::take(&mut self.checks.next_answer_is_unsure);
         let Ok(answer) = Document::parse(text) else { return };

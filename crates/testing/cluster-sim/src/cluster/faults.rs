@@ -1,4 +1,4 @@
-//! What goes wrong with hosts, engines, managers and cables.
+//! Faults of hosts, Corosync, Pacemaker and the network.
 
 use std::time::Duration;
 
@@ -10,7 +10,7 @@ use super::drive::ENGINE_WAIT;
 use super::{Broken, Cluster, Future};
 use crate::{node_ids, world};
 
-/// A manager that is back within this time is waited for, with a reserve.
+/// The others wait for a Pacemaker that restarts within this time, which includes a margin.
 const RETURN: Duration = Duration::from_secs(18);
 
 impl Cluster {
@@ -85,7 +85,8 @@ impl Cluster {
         }
     }
 
-    /// In a cluster with a promotable clone and a ticket: the ticket may change, and a manager may hang for a while.
+    /// In a cluster with a promotable clone and a ticket: the ticket may change, and a Pacemaker daemon may hang for a
+    /// while.
     pub(super) fn stateful_fault(&mut self) {
         let id = self.more_random.node(self.nodes);
         let Some(ticket) = self.tickets.values().next().cloned() else { return };
@@ -109,7 +110,7 @@ impl Cluster {
         self.plan(after, Future::Leave(id));
     }
 
-    /// One node and the others lose each other.
+    /// Partitions one node from the others.
     fn split(&mut self, id: NodeId) {
         self.tell(format!("FAULT {} is cut off", name(id)));
         self.ring.cut.clear();
@@ -146,7 +147,7 @@ impl Cluster {
         self.ring.plan(time, world::Future::Resume(id));
     }
 
-    /// The manager ends without a word; what it started goes on. False if there was none.
+    /// Kills Pacemaker; its resources keep running. False if it was not running.
     pub(super) fn kill_manager(&mut self, id: NodeId) -> bool {
         let Some(host) = self.hosts.get_mut(&id).filter(|host| host.manager.is_some()) else { return false };
         host.lose_manager();
@@ -168,7 +169,7 @@ impl Cluster {
         self.plan(after, Future::ManagerStart(id));
     }
 
-    /// The engine ends, and its host goes on. False if there was none.
+    /// Kills Corosync; the host stays up. False if it was not running.
     pub(super) fn kill_engine(&mut self, id: NodeId) -> bool {
         if self.ring.nodes.remove(&id).is_none() {
             return false;
@@ -183,7 +184,7 @@ impl Cluster {
         true
     }
 
-    /// A supervisor has the engine back soon, or not in time.
+    /// The supervisor restarts Corosync either promptly or too late.
     fn crash_engine(&mut self, id: NodeId) {
         if !self.kill_engine(id) {
             return;
@@ -204,7 +205,7 @@ impl Cluster {
             self.fail(problem);
         }
         self.tell(format!("{}: its engine starts", name(id)));
-        // A manager that has not begun to stop everything begins anew.
+        // A Pacemaker that has not begun to stop all resources restarts.
         let Some(host) = self.hosts.get_mut(&id) else { return };
         if host.manager.as_ref().is_some_and(|manager| !manager.has_corosync() && !manager.gives_up()) {
             host.lose_manager();
@@ -218,7 +219,8 @@ impl Cluster {
         self.ring.nodes.remove(&id);
         self.ring.paused.remove(&id);
         self.ring.dark.insert(id);
-        // A device had said before that it is off, and it has not met the others since: they have been told already.
+        // A device has already reported the node as off, and it has not rejoined since, so the others have been notified
+        // already.
         let is_given_up = self.has_fencing && self.checks.unseen.contains(&id);
         if let Some(host) = self.hosts.get_mut(&id) {
             if !is_given_up {
@@ -265,7 +267,7 @@ impl Cluster {
             }
             self.plan(Duration::from_millis(1), Future::PowerOn(id));
             self.plan(Duration::from_secs(1), Future::ManagerStart(id));
-            // What was given up is tried again when something changes.
+            // Abandoned actions are retried when something changes.
             for s in [5, 30, 60, 90] {
                 self.plan(Duration::from_secs(s), Future::Change(id));
             }

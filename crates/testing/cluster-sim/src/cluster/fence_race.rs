@@ -1,4 +1,4 @@
-//! Two nodes with fencing that lose each other while resources are on their way from one to the other.
+//! A two-node fence race while resources are moving between the nodes.
 
 use std::time::Duration;
 
@@ -9,16 +9,16 @@ use super::scenario::Script;
 use super::{Cluster, FORMING};
 use crate::random::Random;
 
-/// How long the survivor has to shoot and to start everything.
+/// How long the survivor has to fence its peer and start all resources.
 const LIMIT: Duration = Duration::from_secs(70);
 
-/// Both nodes go into standby and back, and at some moment in that they lose each other.
+/// Both nodes enter and leave standby, and are partitioned at some point during that.
 ///
 /// # Errors
 /// What happened, unless exactly one node survives and runs everything.
 pub fn run_tie(seed: u64) -> Result<(), String> {
     let mut cluster = Cluster::new(Random::new(seed), &Layout::usual(2, true), 0)?;
-    // Who is off stays off.
+    // A fenced node stays off.
     cluster.script = Some(Script::default());
     let outcome = cluster.play_tie(NodeId(1 + u32::try_from(seed % 2).unwrap_or(0)));
     outcome.map_err(|problem| format!("seed {seed}: {problem}\n{}", cluster.told()))

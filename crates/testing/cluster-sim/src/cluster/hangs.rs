@@ -1,4 +1,4 @@
-//! A manager that hangs while its Corosync runs on, so that its node stays a member.
+//! A Pacemaker daemon that hangs while its Corosync runs on, so that its node stays a member.
 
 use std::time::Duration;
 
@@ -32,7 +32,7 @@ impl Cluster {
         self.hosts.get(&id).is_some_and(|host| host.is_hung)
     }
 
-    /// A controller sends a message to a node. If it is a stop for a hung manager, that node must be fenced.
+    /// A controller sends a message to a node. If it is a stop for a hung Pacemaker daemon, that node must be fenced.
     pub(super) fn note_action(&mut self, to: &str, text: &str) {
         let Some(host) = number(to).filter(|id| self.is_hung(*id) && text.contains("operation=\"stop\""))
         else {

@@ -1,4 +1,4 @@
-//! A host besides its engine: a manager or none, what runs there, and what survives a crash.
+//! A host apart from Corosync: Pacemaker if it is running, the active resources, and what survives a crash.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
@@ -12,7 +12,7 @@ use crate::cluster::promotable::Instances;
 use crate::cluster::recording::Tape;
 use crate::cluster::wire::Event;
 
-/// Streams of events that a manager reads: one for each group, and quorum. No order goes across them.
+/// Streams of events that a Pacemaker daemon reads: one for each group, and quorum. No order goes across them.
 pub(crate) const STREAMS: usize = Group::ALL.len() + 1;
 
 /// The host.
@@ -22,27 +22,27 @@ pub(crate) struct Host {
     pub is_on: bool,
     /// How far its wall clock is ahead of the others, in s.
     pub clock_s: i64,
-    /// Number of the manager's run, unique in the cluster; what was planned for an earlier one is void.
+    /// Number of this Pacemaker run, unique in the cluster; events planned for an earlier run are void.
     pub life: u64,
     pub manager: Option<Pacemaker>,
     /// What happened to it, if that is recorded.
     pub tape: Tape,
-    /// The manager runs, but handles nothing.
+    /// Pacemaker runs, but handles nothing.
     pub is_hung: bool,
     pub inbox: [VecDeque<Event>; STREAMS],
-    /// A turn of the manager is planned.
+    /// A turn of Pacemaker is planned.
     pub is_woken: bool,
-    /// When the manager wants to be woken at the latest, in ms.
+    /// When Pacemaker wants to be woken at the latest, in ms.
     pub next_ms: Option<u64>,
-    /// CPU time of the manager.
+    /// CPU time of Pacemaker.
     pub used_ns: u64,
-    /// Resources that run here, whoever looks after them.
+    /// Resources that are active here, whether managed or not.
     pub active: BTreeSet<String>,
     pub instances: Instances,
     pub started: BTreeMap<String, Start>,
     /// Since when the other one of two nodes is lost.
     pub turns: Option<FenceRace>,
-    /// The transient attributes that the manager has saved for a restart.
+    /// The transient attributes that Pacemaker has saved for a restart.
     pub attributes: Option<Document>,
     pub disk: cib::State,
     /// States on their way to the disk.
@@ -50,7 +50,7 @@ pub(crate) struct Host {
     pub full_until_ms: u64,
     /// When the disk began to refuse what it was given.
     pub refuses_since_ms: Option<u64>,
-    /// Agents that run for the manager.
+    /// Agents that run for Pacemaker.
     pub agents: BTreeMap<i32, Operation>,
     pub fence_agents: BTreeSet<u64>,
 }
@@ -83,7 +83,7 @@ impl Host {
         }
     }
 
-    /// The manager is gone; what it started goes on.
+    /// Pacemaker has died; the resources that it started keep running.
     pub fn lose_manager(&mut self) {
         self.manager = None;
         self.is_hung = false;

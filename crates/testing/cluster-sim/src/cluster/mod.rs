@@ -1,8 +1,8 @@
-//! Whole clusters: hosts with an engine and a manager each, as on servers, with the real scheduler, and with agents,
-//! fence devices, disks and clients that are invented.
+//! Whole clusters: each host runs Corosync and Pacemaker with the real scheduler, and has simulated agents, fence devices,
+//! disks and clients.
 //!
-//! [`run_cluster`] plays one: it forms, has some faults, and must come to rest after them. `check` has what must hold at each
-//! step and in the end; `drive` does for a manager what the daemon does; `devices` are the agents; `faults` go wrong.
+//! [`run_cluster`] runs one: it forms, suffers some faults, and must then settle. `check` has the invariants for each step
+//! and for the end; `drive` does for Pacemaker what the daemon does; `devices` has the agents; `faults` injects faults.
 //! `promotable`, `tickets` and `hangs` each have one feature with its invariants.
 
 mod check;
@@ -47,15 +47,16 @@ use crate::options::{Options, QuorumKind};
 use crate::random::Random;
 use crate::world::World;
 
-/// Lines of the story that a failure shows.
+/// Lines of the event log that a failure shows.
 const STORY_LINES: usize = 300;
-/// How long a cluster may take to form, and to come to rest after its last fault, in virtual time.
+/// How long a cluster may take to form, and to settle after its last fault, in virtual time.
 const FORMING: Duration = Duration::from_secs(60);
 const CALM: Duration = Duration::from_secs(150);
 /// How long a cluster at rest is watched.
 const REST: Duration = Duration::from_secs(7);
 
-/// Clusters of seeds from this one on also have a promotable clone with notifications, a ticket, and managers that hang.
+/// Clusters of seeds from this one on also have a promotable clone with notifications, a ticket, and Pacemaker daemons that
+/// hang.
 pub const STATEFUL_SEEDS: u64 = 1_000_000_000;
 
 /// Numbers of a run that went well.
@@ -65,15 +66,15 @@ pub struct ClusterReport {
     pub shots: u32,
     /// How often a fence device has said that a node is off, and it was not.
     pub lies: u32,
-    /// Orders that a guard of the manager has refused: none, unless something is broken on purpose.
+    /// Actions that a Pacemaker guard has refused: none, unless something is broken on purpose.
     pub refused: u32,
-    /// Changes that clients were told to be made.
+    /// Changes that were acknowledged to clients.
     pub acknowledged: usize,
     /// Virtual time from the last fault until everything ran, in ms.
     pub settled_ms: u64,
 }
 
-/// Something that will happen. A `life` is that of the manager it is for.
+/// Something that will happen. A `life` is that of Pacemaker it is for.
 enum Future {
     Turn {
         host: NodeId,
@@ -139,29 +140,30 @@ struct Posted {
 struct Cluster {
     ring: World,
     random: Random,
-    /// Chance for what was added to the faults later: old seeds go on meaning the same.
+    /// A separate generator for faults that were added later, so that old seeds keep their meaning.
     more_random: Random,
     nodes: u32,
     has_fencing: bool,
-    /// What may run once.
+    /// Resources that may be active on only one node.
     resources: BTreeSet<String>,
     /// Clones with one promoted instance and notifications.
     promotables: BTreeSet<String>,
     /// The ticket that a resource depends on.
     tickets: BTreeMap<String, String>,
     broken: Option<Broken>,
-    /// In a scenario nothing goes wrong, and nobody comes back, that it does not name.
+    /// In a scenario, only the faults and restarts that it names occur.
     script: Option<Script>,
     hosts: BTreeMap<NodeId, Host>,
     futures: BTreeMap<(Instant, u64), Future>,
     count: u64,
     lives: u64,
-    /// Recordings of managers that are gone, if recordings are wanted.
+    /// Recordings of Pacemaker daemons that are gone, if recordings are wanted.
     tapes: Option<Vec<Tape>>,
     messages: Vec<Posted>,
     changes: u32,
     checks: Checks,
-    /// What it takes a manager to read a message of the others, if all share one processor, and until when that is busy.
+    /// What it takes a Pacemaker daemon to read a message of the others, if all share one processor, and until when that is
+    /// busy.
     reading: Duration,
     busy_until: Instant,
     /// Agents and devices do what they are told, and nothing breaks any more.
@@ -384,7 +386,7 @@ impl Cluster {
         self.plan(after, Future::Turn { host: id, life });
     }
 
-    /// Wakes the managers whose time has come.
+    /// Wakes the Pacemaker daemons whose time has come.
     fn wake_late(&mut self) {
         let now_ms = self.now_ms();
         let is_due = |host: &&Host| !host.is_woken && host.next_ms.is_some_and(|at| at <= now_ms);
@@ -392,13 +394,13 @@ impl Cluster {
         due.into_iter().for_each(|id| self.wake(id));
     }
 
-    /// A manager of this run is there to hear something.
+    /// True if this run of Pacemaker is still alive.
     fn lives(&self, id: NodeId, life: u64) -> bool {
         self.hosts.get(&id).is_some_and(|host| host.life == life && host.manager.is_some())
     }
 
     fn happen(&mut self, future: Future) {
-        // Who stands still does it when it goes on.
+        // A stalled host handles the event when it resumes.
         let host = match &future {
             Future::Turn { host, .. }
             | Future::OperationEnd { host, .. }

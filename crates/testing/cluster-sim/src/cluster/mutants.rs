@@ -1,5 +1,5 @@
-//! Managers and schedulers that are wrong on purpose: the checks must notice the former, and the guards of the manager must
-//! keep what the latter want from happening.
+//! Deliberately broken Pacemaker daemons and schedulers: the checks must detect the former, and Pacemaker's guards must
+//! block the actions of the latter.
 
 use std::borrow::Cow;
 
@@ -12,7 +12,7 @@ use crate::node_ids;
 /// Ways in which something may be wrong.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Broken {
-    /// The manager takes a fencing for confirmed before it has happened.
+    /// Pacemaker treats fencing as confirmed before it has happened.
     ConfirmsEarly,
     /// It says that a change is on the disk, and forgets it.
     ForgetsChanges,
@@ -20,7 +20,7 @@ pub enum Broken {
     ShootsAtOnce,
     /// The scheduler lets starts wait neither for stops nor for fencings.
     StartsAtOnce,
-    /// It wants nodes fenced that are well.
+    /// It schedules fencing of healthy nodes.
     ShootsTheWell,
     /// It schedules no notifications before an action.
     SkipsPreNotifications,
@@ -31,7 +31,7 @@ pub enum Broken {
 }
 
 impl Broken {
-    /// Whether the manager itself refuses what is wrong.
+    /// Whether Pacemaker itself refuses what is wrong.
     pub(super) fn is_refused(self) -> bool {
         matches!(self, Broken::StartsAtOnce | Broken::ShootsTheWell)
     }
@@ -50,7 +50,7 @@ impl Cluster {
         cib
     }
 
-    /// Makes a decision wrong, if that is wanted.
+    /// Corrupts a transition, if requested.
     pub(super) fn spoil(&mut self, graph: &mut Document) {
         match self.broken {
             Some(Broken::SkipsPreNotifications) => skip_notifications(graph, "pre"),

@@ -1,11 +1,11 @@
-//! Recordings of managers, as the daemon writes them.
+//! Recordings of Pacemaker daemons, as the daemon writes them.
 
 use pacemaker_core::recording::{Origin, Recorder};
 use pacemaker_core::{Input, Now, Output};
 
 use super::cluster_of;
 
-/// The recording of one run of a manager, or nothing.
+/// The recording of one run of a Pacemaker daemon, or nothing.
 #[derive(Debug, Default)]
 pub(super) struct Tape {
     recorder: Option<Recorder>,
@@ -30,7 +30,7 @@ impl Tape {
     }
 }
 
-/// Plays the cluster of a seed; gives a recording for each run of a manager in it.
+/// Plays the cluster of a seed; gives a recording for each run of a Pacemaker daemon in it.
 ///
 /// # Errors
 /// Why there is no such cluster.

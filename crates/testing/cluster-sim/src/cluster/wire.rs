@@ -1,4 +1,4 @@
-//! What a manager and its engine say to each other, as on the sockets between them.
+//! The IPC messages between Pacemaker and Corosync, in their wire format.
 
 use base::NodeId;
 use bytes::Bytes;
@@ -8,7 +8,7 @@ use pacemaker_core::{Group, Members};
 
 use crate::node::{header, put};
 
-/// What an engine tells its manager.
+/// An event that Corosync sends to Pacemaker.
 #[derive(Debug)]
 pub(crate) enum Event {
     Members(Group, Members),
@@ -23,7 +23,7 @@ pub(crate) enum Event {
     },
 }
 
-/// The connections of one run of a manager: one for each group, and one to the quorum service.
+/// The connections of one run of a Pacemaker daemon: one for each group, and one to the quorum service.
 pub(crate) fn connections(life: u64) -> Vec<Client> {
     let groups =
         (0..Group::ALL.len() as u64).map(|at| Client { service: Service::Cpg, conn: life * 10 + at });
@@ -59,7 +59,7 @@ pub(crate) fn message(number: u64) -> Bytes {
     request.into()
 }
 
-/// What an engine has told, if it means anything for a manager.
+/// Parses a Corosync event, if it is relevant to Pacemaker.
 pub(crate) fn read(client: Client, bytes: &[u8]) -> Option<Event> {
     if client.service == Service::Quorum {
         return match QuorumEvent::read(bytes).ok()?? {

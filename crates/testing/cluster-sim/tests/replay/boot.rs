@@ -1,5 +1,5 @@
-//! A node that was running before the capture begins: brought into its ring by peers of our own, at its place in the
-//! order and with the hold of the token ending when the recorded one ended.
+//! Reconstructs a node that was running before the capture began: Relevo peers bring it into its ring, at its position in
+//! the total order, with the token hold ending when the recorded one did.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
@@ -8,7 +8,7 @@ use base::NodeId;
 use bytes::Bytes;
 use totem::{Config, Destination, Event, Instant, RingId, State, Totem, wire};
 
-/// Where the recorded node stood when the capture began.
+/// The recorded node's state when the capture began.
 #[derive(Debug)]
 pub struct Generation {
     pub ring: RingId,
@@ -33,7 +33,7 @@ struct Net {
     wire: VecDeque<(NodeId, Bytes)>,
 }
 
-/// A node `config.nodeid` that stands where the recorded one stood.
+/// A node `config.nodeid` in the state of the recorded one.
 pub fn running(config: &Config, standing: &Generation) -> Totem {
     let before = |at: Instant, time: Duration| Instant(at.0 - u64::try_from(time.as_nanos()).unwrap());
     let last_activity = before(standing.released_at, config.timing.hold);
@@ -109,7 +109,7 @@ impl Net {
         self.drain(id);
     }
 
-    /// A sign of somebody who then remains silent: the node forms another ring of itself.
+    /// A packet from a node that then stays silent, which makes this node form another ring alone.
     fn call_out_to(&mut self, id: NodeId) {
         let merge = wire::MergeDetect {
             system_from: NodeId(STRANGER),

@@ -1,4 +1,4 @@
-//! Recorded traffic of the reference: what each node sent and received, and what was done to the nodes meanwhile.
+//! Recorded traffic of upstream: what each node sent and received, and what was done to the nodes meanwhile.
 
 use std::collections::HashMap;
 use std::path::Path;
@@ -28,7 +28,7 @@ pub struct Pong {
     pub to: NodeId,
 }
 
-/// What the person at the keyboard did, from the description of the captures.
+/// What the operator did, according to the description of the captures.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Deed {
     Start(NodeId),

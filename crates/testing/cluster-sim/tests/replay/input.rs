@@ -1,4 +1,4 @@
-//! What the programs above the ring handed to it, found out from the messages that the node sent.
+//! Infers the messages that applications submitted to the ring from the packets that the node sent.
 //!
 //! A message must have been in the queue when the token came that let it go. Three things tell more: the backlog in
 //! the token (how many packets waited at that visit), a cancelled hold (the moment at which the first message came),
@@ -120,7 +120,7 @@ struct Visits {
     backlog_before: u32,
     /// The ring's messages flow: before, the backlog is that of RECOVERY.
     flowing: bool,
-    /// Before this event so many packets were complete.
+    /// Before this event this many packets were complete.
     waiting: Vec<(usize, usize)>,
 }
 

@@ -35,7 +35,7 @@ pub struct Outcome {
     /// Joins that we repeated more often.
     pub more_repeats: usize,
     pub difference: Option<String>,
-    /// What the reference sends without need.
+    /// Packets that upstream sends unnecessarily.
     pub needless: usize,
     /// Event at which the difference was noticed.
     at: usize,
@@ -397,9 +397,9 @@ impl Life<'_> {
         true
     }
 
-    /// What the reference does and ours spares: a representative that has let the token go answers another cancel with
-    /// the same token again, and a node thinks that the token is held until it comes again, although others have
-    /// cancelled the hold or its own messages have just gone off with it.
+    /// Packets that upstream sends and Relevo omits: a representative that has released the token answers another cancel
+    /// with the same token again, and a node assumes that the token is held until it returns, although others have cancelled
+    /// the hold or its own messages were just sent with it.
     fn is_needless(&self, recorded: &Sent) -> bool {
         match recorded.packet {
             Packet::OrfToken(_) => {

@@ -1,4 +1,4 @@
-//! Our state machines in the place of recorded nodes of the reference.
+//! Replays captures of upstream nodes against Relevo's state machines.
 //!
 //! For each capture each node is replaced in turn: our core, in virtual time, is given the packets that reached the
 //! node, at their times, and what the programs above it sent; everything that it sends must be what the node sent,
@@ -12,11 +12,11 @@
 //! - a token repeated for a second cancel of the same hold, and a hold cancelled that nobody holds: spared by ours;
 //! - what has no meaning: `target` over udp (leftover bytes).
 //!
-//! Switched off in our core: what it does among its own kind only (announcements, wider windows, shorter times,
-//! messages that share the packet with the end of a large one).
+//! Disabled in the core: behaviour among Relevo peers only (announcements, wider windows, shorter timeouts, messages that
+//! share a packet with the end of a large one).
 //!
 //! The parts below the ring are undone (`envelope`); `knet/tests/captures.rs` compares those.
-#![allow(clippy::unwrap_used, reason = "a test says what it expects by panicking")]
+#![allow(clippy::unwrap_used, reason = "tests report failures by panicking")]
 
 use base::NodeId;
 use cluster_sim::node_ids;

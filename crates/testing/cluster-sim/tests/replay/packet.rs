@@ -1,4 +1,4 @@
-//! A Totem packet as it is compared: without what has no meaning.
+//! A Totem packet normalised for comparison, without its meaningless fields.
 
 use base::NodeId;
 use totem::Instant;
@@ -25,7 +25,7 @@ impl Sent {
         header.target = NodeId(0);
         let is_token = matches!(packet, Packet::OrfToken(_) | Packet::CommitToken(_));
         if let Packet::Join(join) = &mut packet {
-            // Sets; only who is last in the failed list of a leave has a meaning.
+            // These are sets; only the last entry in the failed list of a leave is significant.
             join.proc.sort_unstable();
             if header.nodeid != NodeId(0) {
                 join.failed.sort_unstable();

@@ -1,4 +1,4 @@
-//! Where a node stood that was running when the capture began.
+//! The initial state of a node that was running when the capture began.
 
 use std::collections::BTreeSet;
 use std::time::Duration;

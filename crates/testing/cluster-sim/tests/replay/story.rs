@@ -55,8 +55,8 @@ impl Story {
         matches!(self.events.get(index), Some(Event::Sent(_)))
     }
 
-    /// True if what the node sent is on the wire for certain. Over knet a node whose links are down sends nothing, and
-    /// when it notices is its own matter.
+    /// True if what the node sent is certain to be on the wire. Over knet, a node whose links are down sends nothing, and
+    /// the capture does not show when it notices.
     pub fn is_seen(&self, sent: &Sent) -> bool {
         let Some(links) = &self.links else { return true };
         let to_it = links.iter().filter(|(peer, _)| sent.to.is_none_or(|to| to == **peer));
@@ -121,7 +121,7 @@ impl Story {
     }
 }
 
-/// A silence that only scissors explain in a capture that is said to be trimmed.
+/// A silence this long in a trimmed capture must be a part that was cut out.
 const TRIMMED_FROM: Duration = Duration::from_millis(150);
 /// A node that starts binds its sockets so long before it sends; what arrives meanwhile waits there.
 const BOUND_BEFORE_NS: u64 = 20_000_000;
@@ -142,7 +142,7 @@ pub fn story(capture: &Capture, node: NodeId) -> Option<Story> {
         let peers = node_ids(capture.nodes).filter(|peer| *peer != node);
         peers.map(|peer| (peer, link_up(node, peer, capture))).collect::<BTreeMap<_, _>>()
     });
-    // What a host sends before it goes is heard; its last words come after the signal.
+    // What a host sends before it exits is received; its last packets follow the signal.
     let is_heard = |datagram: &Datagram| match &links {
         Some(links) => {
             let up = &links[&datagram.from];

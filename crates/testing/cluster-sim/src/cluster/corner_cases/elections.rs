@@ -1,16 +1,16 @@
-//! Many managers that start together find their DC.
+//! DC election among many nodes that start together.
 
 use super::*;
 
-/// A cluster whose managers share one processor: whatever one of them does takes the time of all others.
+/// A cluster whose Pacemaker daemons share one processor, so that work on one delays all others.
 fn crowd(seed: u64, nodes: u32, reading: Duration) -> Cluster {
     let mut cluster = forming(seed, nodes);
     cluster.reading = reading;
     cluster
 }
 
-/// Each vote is answered by all others, so the work grows with the square of the nodes; more than a few votes of each
-/// would let it grow with the cube, and then 24 nodes were never done.
+/// Every node answers each vote, so the work is quadratic in the number of nodes; more than a few votes per node would make
+/// it cubic, and 24 nodes would never finish.
 #[test]
 fn many_that_start_together_find_their_dc() {
     for (seed, nodes, reading_us) in [(0, 8, 200), (1, 8, 200), (2, 24, 200), (3, 32, 1_000)] {
@@ -22,7 +22,7 @@ fn many_that_start_together_find_their_dc() {
     }
 }
 
-/// A machine so slow that nobody can have won when the usual wait for a candidate is over.
+/// A machine so slow that no candidate can have won when the normal wait for one expires.
 #[test]
 fn a_machine_that_is_too_slow_is_given_more_time() {
     let mut cluster = crowd(1, 16, Duration::from_millis(60));
@@ -30,8 +30,8 @@ fn a_machine_that_is_too_slow_is_given_more_time() {
     assert!(outcome.is_ok(), "{} votes: {outcome:?}\n{}", cluster.votes(None), cluster.told());
 }
 
-/// Nobody led when it was back, so it votes; one more node comes back after that and must hear the vote, too. Without
-/// that the two would wait for each other until the election's time is over.
+/// There is no DC when the stalled node resumes, so it votes; a node that returns later must receive that vote too.
+/// Otherwise the two would wait for each other until the election times out.
 #[test]
 fn who_stood_still_repeats_its_vote_for_a_newcomer() {
     let mut cluster = formed(1, 3);

@@ -1,9 +1,9 @@
-//! Two nodes with fencing that lose each other: one survives, whoever's manager was away at that moment.
+//! A two-node fence race has one survivor, whichever node's Pacemaker was down at the time of the split.
 
 use crate::play_scenario;
 
-/// The device refuses for a while, so both nodes order again and again. Of all the times at which it may work again, the worst
-/// is the one at which both have just ordered.
+/// The device refuses for a while, so both nodes keep retrying. The worst time for it to recover is just after both have
+/// sent a request.
 #[test]
 fn a_manager_that_was_away_at_the_loss_does_not_shoot_with_the_other_one() {
     for (seed, refuses_s) in (0..).zip(21..45) {

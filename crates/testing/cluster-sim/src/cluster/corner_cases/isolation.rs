@@ -1,5 +1,5 @@
-//! A node whose engine is gone, and one that stood still: no resource runs twice for longer than it takes to say so. Nobody
-//! fences here.
+//! A node whose Corosync has died, and one that stalled: no resource is active twice for longer than it takes to report it.
+//! Fencing is disabled.
 
 use base::NodeId;
 
@@ -8,7 +8,7 @@ use crate::cluster::configuration::Resource;
 use crate::cluster::scenario::{self, Script};
 use crate::node_ids;
 
-/// How long the stops of a group may take, with the decision before them.
+/// How long stopping a group may take, including the scheduler run.
 const STOPPING: Duration = Duration::from_millis(250);
 
 /// Two resources in a group, which may run on any node, and a clone; and the node where the group runs.
@@ -42,7 +42,7 @@ impl Cluster {
         });
     }
 
-    /// The node stands still until another one runs the group as well. Gives that one.
+    /// Stalls the node until another one also runs the group; returns that node.
     fn take_over(&mut self, frozen: NodeId) -> NodeId {
         self.stand_still(frozen);
         self.until("it is taken over", |cluster| cluster.holders("web").len() == 2);
@@ -114,7 +114,8 @@ fn an_engine_that_comes_back_moves_nothing() {
     }
 }
 
-/// The engine is in the ring again, and its manager needs a moment more. If that never comes, it is given up.
+/// Corosync has rejoined the ring, but its Pacemaker needs a little longer. If it never returns, the others stop waiting for
+/// it.
 #[test]
 fn an_engine_that_is_back_before_its_manager_moves_nothing() {
     for seed in 0..4 {
@@ -131,8 +132,8 @@ fn an_engine_that_is_back_before_its_manager_moves_nothing() {
     }
 }
 
-/// The other node of the pair has had no ring without it, and takes itself for the one that was away. Then the ring breaks
-/// once more, before the manager is back.
+/// The other node of the pair has had no ring without it, and assumes that it was itself the absent one. The ring then
+/// breaks again before Pacemaker is back.
 #[test]
 fn an_engine_that_is_back_before_it_is_missed_moves_nothing() {
     for (seed, away_ms) in (0..).zip([0, 5, 15, 30, 60]) {
@@ -163,7 +164,7 @@ fn without_its_engine_a_node_stops_everything_before_others_start_it() {
     }
 }
 
-/// A node that is on its own tries again what did not stop, also in a group, and then leaves in any case.
+/// An isolated node retries failed stops, also in a group, and then exits regardless.
 #[test]
 fn alone_a_node_tries_again_what_did_not_stop() {
     for (fails, left) in [(3, vec![]), (99, vec!["disk", "ip", "web"])] {
@@ -178,8 +179,8 @@ fn alone_a_node_tries_again_what_did_not_stop() {
     }
 }
 
-/// Who led a part that was cut off has written that there is no quorum, and its engine sends that when all are together
-/// again: nothing is stopped for it.
+/// The DC of a minority partition has recorded the loss of quorum, and its Corosync sends that update after the merge. It
+/// must not stop any resource.
 #[test]
 fn what_another_leader_said_of_the_quorum_is_put_right() {
     let (mut cluster, holder) = site(1, 3, None);
@@ -206,7 +207,7 @@ fn what_another_leader_said_of_the_quorum_is_put_right() {
     cluster.rest();
 }
 
-/// Nobody answers for its host: it is gone, and nothing is waited for.
+/// Its host does not respond, so the other nodes do not wait for it.
 #[test]
 fn a_node_without_power_is_not_waited_for() {
     let (mut cluster, holder) = site(1, 3, None);

@@ -1,4 +1,4 @@
-//! What a node writes into the CIB may be older than what another one has told since.
+//! A node's CIB update may be older than what another node has reported since.
 
 use base::NodeId;
 use controller::TOLD_AT_JOINING;
@@ -13,7 +13,8 @@ fn state_of(cib: &Document, id: NodeId) -> Element<'_> {
     states.into_iter().find(|state| state.attr("id") == Some(&id.to_string())).unwrap()
 }
 
-/// A DC that was cut off deletes what it takes for gone with all others, and is heard when the cables are whole again.
+/// A partitioned DC deletes the attributes of the nodes that it considers gone, and its update arrives after the partition
+/// heals.
 #[test]
 fn attributes_that_somebody_else_deletes_are_written_again() {
     let mut cluster = formed(7, 3);
@@ -32,7 +33,7 @@ fn attributes_that_somebody_else_deletes_are_written_again() {
     }
 }
 
-/// The DC writes what a node told when it joined; an operation of that node has ended since.
+/// The DC writes the state that a node reported when it joined, but an operation on that node has completed since.
 #[test]
 fn a_result_outlives_what_was_told_before_it() {
     let mut cluster = formed(3, 3);
@@ -67,8 +68,8 @@ fn a_result_outlives_what_was_told_before_it() {
     cluster.rest();
 }
 
-/// A manager crashes and the next one is told to leave before it has met the others: nobody else can see to it that what the
-/// first one had started is stopped.
+/// Pacemaker crashes, and its successor is shut down before it has joined the others: no other node can ensure that the
+/// resources that the first one started are stopped.
 #[test]
 fn who_leaves_before_it_has_met_the_others_stops_what_runs() {
     for seed in 0..8 {
@@ -86,8 +87,8 @@ fn who_leaves_before_it_has_met_the_others_stops_what_runs() {
     }
 }
 
-/// A node that has just started may be asked to join before it has heard anything of the others' copies. What it says of its
-/// own must be true then, or an old one with many changes would take the place of what a quorum has made since.
+/// A node that has just started may be asked to join before it knows anything about the other CIB copies. It must describe
+/// its own copy correctly, or an old copy with many changes would replace what a quorate partition has written since.
 #[test]
 fn a_node_knows_from_the_start_what_its_copy_is_worth() {
     let mut cluster = formed(5, 3);

@@ -1,4 +1,4 @@
-//! What can be expected, and what is so.
+//! The facts that `expect` lines can check, and their actual values.
 
 use std::collections::BTreeSet;
 

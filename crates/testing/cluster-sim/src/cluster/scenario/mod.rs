@@ -1,6 +1,6 @@
-//! Clusters that do what a text file says: `tests/scenarios/README.md` has the words.
+//! Clusters that are driven by a scenario file; `tests/scenarios/README.md` describes the syntax.
 //!
-//! `words` reads a file, `steps` carries it out, `facts` tells what each `expect` line asks for.
+//! `syntax` parses a file, `steps` runs it, and `expectations` evaluates its `expect` lines.
 
 mod expectations;
 mod steps;
@@ -17,7 +17,7 @@ use super::Cluster;
 use super::promotable::notification;
 use crate::random::Random;
 
-/// What a fence device does with an order.
+/// How a fence device responds to a request.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Does {
     Its,
@@ -90,16 +90,16 @@ impl Script {
 /// A scenario that was played to its end.
 #[derive(Debug)]
 pub struct Played {
-    /// The scenario with what was really so in its `expect` lines.
+    /// The scenario with the actual values in its `expect` lines.
     pub text: String,
-    /// What the nodes said, for who looks for the cause of a difference.
+    /// The nodes' event log, for diagnosing a difference.
     pub story: String,
 }
 
 /// Plays a scenario. The seed decides what it leaves open, such as how long an agent takes.
 ///
 /// # Errors
-/// The line that cannot be read or carried out, or what must never happen and did.
+/// The line that cannot be parsed or run, or the invariant that was violated.
 pub fn play_scenario(text: &str, seed: u64) -> Result<Played, String> {
     let scenario = syntax::read(text)?;
     let mut cluster = Cluster::new(Random::new(seed), &scenario.layout, 0)?;

@@ -11,7 +11,7 @@ use crate::cluster::configuration::{name, set_option, set_standby};
 use crate::cluster::{CALM, Cluster, Future, Host, REST};
 use crate::node_ids;
 
-/// How often it is looked whether a cluster is at rest.
+/// The interval between checks whether the cluster has settled.
 const LOOK: Duration = Duration::from_millis(200);
 
 /// A daemon.
@@ -24,10 +24,10 @@ pub(super) enum Part {
 /// A line of a scenario.
 #[derive(Debug, Clone)]
 pub(super) enum Step {
-    /// Until nobody has had anything to do for a while.
+    /// Waits until all nodes have been idle for a while.
     Rest,
     After(Duration),
-    /// These nodes and the others lose each other.
+    /// Partitions these nodes from the others.
     Cut(Vec<NodeId>),
     Join,
     Power {
@@ -41,7 +41,7 @@ pub(super) enum Step {
     Wake(NodeId),
     Hang(NodeId),
     Resume(NodeId),
-    /// A clean stop of the manager.
+    /// A clean stop of Pacemaker.
     Leave(NodeId),
     Ticket {
         is_granted: bool,
@@ -107,7 +107,7 @@ impl Cluster {
                 if !self.kill_manager(*id) {
                     return Err(format!("{} has no manager", name(*id)));
                 }
-                // Nobody knows whether it will be back in time.
+                // It may or may not be back in time.
                 self.lose_sight();
             }
             Step::Kill(Part::Engine, id) => {
@@ -206,7 +206,7 @@ impl Cluster {
         }
     }
 
-    /// What somebody is still doing. Nodes may be off, and apart from each other.
+    /// Describes any activity that is still under way. Nodes may be off or partitioned.
     fn what_goes_on(&self) -> Option<String> {
         for future in self.futures.values() {
             let (id, what) = match future {

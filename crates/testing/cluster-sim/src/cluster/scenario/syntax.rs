@@ -1,4 +1,4 @@
-//! The words of scenarios: one step a line, `#` begins a comment.
+//! The syntax of scenarios: one step per line; `#` begins a comment.
 
 use std::time::Duration;
 
@@ -66,7 +66,7 @@ const FACTS: [&str; 10] = [
     "stopped",
     "confirmed",
 ];
-/// More nodes than anybody wants to read about.
+/// Upper limit that keeps scenarios readable.
 const NODES_MAX: u32 = 16;
 
 /// A scenario as it was read.
@@ -263,7 +263,7 @@ impl<'a> Words<'a> {
         self.nodes().map(drop)
     }
 
-    /// Nothing is left but this word, or not even that: whoever rewrites the expected parts need not write them.
+    /// Accepts only this word or the end of the line, since expected values may be omitted when they are to be regenerated.
     fn ends_with(&mut self, word: &str) -> bool {
         let ends = self.rest.is_empty() || self.rest == [word];
         if ends {
@@ -474,7 +474,7 @@ mod tests {
         assert_eq!(with_fact("expect vip on n1 # why", "vip on n2"), "expect vip on n2  # why");
     }
 
-    /// Who adds a scenario finds every word in the list.
+    /// The README must list every keyword for authors of scenarios.
     #[test]
     fn the_list_of_words_is_whole() {
         let list = include_str!("../../../tests/scenarios/README.md");
