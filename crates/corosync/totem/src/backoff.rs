@@ -51,7 +51,7 @@ impl Backoff {
 
 impl Totem {
     /// Returns `usual`, or a longer timeout of at most `longest` if the ring has been unstable for a long time.
-    pub(crate) fn with_patience(&self, usual: Duration, longest: Duration) -> Duration {
+    pub(crate) fn with_backoff(&self, usual: Duration, longest: Duration) -> Duration {
         let unrest = &self.backoff;
         if self.state == State::Operational && unrest.is_over(self.now) {
             return usual;

@@ -24,7 +24,7 @@ pub const OWN_CONSENSUS_MS: u32 = 250;
 
 /// Default of [`Config::relevo_visit_bytes`]: half of a 64 KB packet. Four times as much carries at most a third more 1 KiB
 /// messages, but doubles the time that each waits behind the others.
-const KIN_VISIT_BYTES: usize = 30_000;
+const RELEVO_VISIT_BYTES: usize = 30_000;
 /// Shortest time that a Relevo peer is given to answer a join, in ms.
 const SHORT_CONSENSUS_MIN_MS: u32 = 10;
 const TOKEN_COEFFICIENT_MS: u32 = 650;
@@ -243,7 +243,7 @@ impl Config {
             window_size: 50,
             max_messages: 17,
             widen_window: true,
-            relevo_visit_bytes: KIN_VISIT_BYTES,
+            relevo_visit_bytes: RELEVO_VISIT_BYTES,
             share_packets: true,
             announce: true,
             miss_count_const: 5,
@@ -265,7 +265,7 @@ mod tests {
     }
 
     #[test]
-    fn explicit_token_follows_the_reference() {
+    fn explicit_token_follows_upstream() {
         // Expected values at token 3000: 714/561 for two nodes, 869/685 for three.
         let settings = TimingSettings { token_ms: Some(3000), ..TimingSettings::default() };
         let two = Timing::derive(&settings, 2).expect("valid");
@@ -277,7 +277,7 @@ mod tests {
     }
 
     #[test]
-    fn among_kin_the_token_moves_as_often_as_with_nothing_configured() {
+    fn among_relevo_peers_the_token_moves_at_the_default_rate() {
         let derive = |settings: TimingSettings| Timing::derive(&settings, 2).expect("valid");
         let silent = derive(TimingSettings::default());
         assert_eq!((silent.short_retransmit, silent.short_hold), (silent.token_retransmit, silent.hold));

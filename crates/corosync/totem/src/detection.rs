@@ -108,7 +108,7 @@ impl Totem {
         let timing = &self.config.timing;
         match timing.short_token {
             Some(short) if self.detector.allows_short && self.has_only_relevo_peers() => {
-                self.with_patience(short, timing.token)
+                self.with_backoff(short, timing.token)
             }
             _ => timing.token,
         }
@@ -121,7 +121,7 @@ impl Totem {
             return timing.consensus;
         }
         let joins = self.join_pause() * JOINS_MISSED_MIN;
-        self.with_patience(timing.short_consensus.max(joins), timing.consensus).min(timing.consensus)
+        self.with_backoff(timing.short_consensus.max(joins), timing.consensus).min(timing.consensus)
     }
 
     /// Records a packet from a node that is a member or a candidate.

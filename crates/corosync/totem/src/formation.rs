@@ -27,14 +27,14 @@ impl Totem {
         if !is_waiting || self.config.known_nodes.is_subset(&self.nodes.proc) {
             return false;
         }
-        let pause = self.patience() / CALL_SHARE;
+        let pause = self.assembly_wait() / CALL_SHARE;
         if self.timers.deadline(Timer::SendJoin).is_none_or(|planned| planned > self.now.after(pause)) {
             self.timers.start(Timer::SendJoin, self.now, pause);
         }
         true
     }
 
-    fn patience(&self) -> Duration {
+    fn assembly_wait(&self) -> Duration {
         ASSEMBLY.min(self.confirmation_time() / CONSENSUS_SHARE)
     }
 
@@ -46,8 +46,9 @@ impl Totem {
         if !is_first_ring || !self.has_only_relevo_peers() || known.is_subset(&self.nodes.proc) {
             return false;
         }
-        let patience = self.patience();
-        let end = self.last_arrival.after(patience).min(self.started_at.after(patience * ASSEMBLY_MAX));
+        let assembly_wait = self.assembly_wait();
+        let end =
+            self.last_arrival.after(assembly_wait).min(self.started_at.after(assembly_wait * ASSEMBLY_MAX));
         if end <= self.now {
             return false;
         }

@@ -178,7 +178,7 @@ mod tests {
     }
 
     #[test]
-    fn who_comes_back_to_others_that_went_on_without_it_is_told() {
+    fn a_returning_node_learns_that_the_others_continued_without_it() {
         assert!(
             departure(&[NodeId(1)], &[NodeId(1), NodeId(2), NodeId(3)]).after_pause,
             "the others had a ring of their own"

@@ -92,7 +92,7 @@ impl Packer {
 
     /// Adds a message as upstream does: nothing follows in the packet that holds the end of a message whose last part is
     /// larger than a packet.
-    pub(crate) fn add_apart(&mut self, head: &[u8], parts: &[&[u8]], emit: impl FnMut(Body)) {
+    pub(crate) fn add_unshared(&mut self, head: &[u8], parts: &[&[u8]], emit: impl FnMut(Body)) {
         let message = Rest::new(head, parts);
         let last = parts.iter().rev().find(|part| !part.is_empty()).map_or(0, |part| part.len());
         let is_large = last + 2 * FRAGMENT_LEN_BYTES >= self.room;
@@ -413,7 +413,7 @@ mod tests {
             for message in &messages {
                 let (head, rest) = message.split_at(lead.min(message.len()));
                 let (first, others) = parts(rest);
-                packer.add_apart(head, &[&[first], &others[..]].concat(), |body| bodies.push(body));
+                packer.add_unshared(head, &[&[first], &others[..]].concat(), |body| bodies.push(body));
                 let last = others.iter().rev().find(|part| !part.is_empty()).map_or(first.len(), |part| part.len());
                 if last > 1400 {
                     prop_assert!(packer.is_empty());

@@ -448,7 +448,7 @@ impl Totem {
         if self.config.share_packets {
             self.packer.add(&self.group_header, parts, emit);
         } else {
-            self.packer.add_apart(&self.group_header, parts, emit);
+            self.packer.add_unshared(&self.group_header, parts, emit);
         }
         Ok(())
     }

@@ -38,7 +38,7 @@ fn nodes_started_within_milliseconds_form_one_ring_at_once() {
 }
 
 #[test]
-fn who_waits_for_others_does_not_tell_of_each_that_comes() {
+fn a_waiting_node_does_not_report_each_arrival() {
     let order: Vec<(NodeId, u64)> = (1..=16).map(|id| (NodeId(id), u64::from(id) * 500)).collect();
     let (_, net) = form(&order, true);
     let joins: Vec<u64> = net.nodes.values().map(|node| node.stats().memb_join_tx).collect();
@@ -56,7 +56,7 @@ fn two_nodes_need_no_join_twice() {
 }
 
 #[test]
-fn who_is_alone_waits_a_moment_only() {
+fn a_lone_node_waits_only_briefly() {
     let mut net = Net::new();
     net.start(NodeId(2), 3, true);
     net.run_until(START.after(Duration::from_millis(40)));
@@ -70,7 +70,7 @@ fn who_is_alone_waits_a_moment_only() {
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(500))]
     #[test]
-    fn whoever_comes_when_is_in_soon(gaps_us in proptest::collection::vec(0u64..60_000, 1..9), seed in any::<u64>()) {
+    fn nodes_join_quickly_whenever_they_start(gaps_us in proptest::collection::vec(0u64..60_000, 1..9), seed in any::<u64>()) {
         let mut order: Vec<(NodeId, u64)> = Vec::new();
         let mut at_us = 0;
         let mut ids: Vec<NodeId> = (1..=gaps_us.len() as u32).map(NodeId).collect();

@@ -68,7 +68,7 @@ fn broken(own_kind: [bool; 3], runs: u64) -> usize {
 
 /// The sender retransmits the token: upstream four times before the ring breaks, Relevo more often.
 #[test]
-fn a_busy_ring_breaks_only_where_the_reference_must_repeat_the_token() {
+fn a_busy_ring_breaks_only_where_upstream_must_retransmit_the_token() {
     assert_eq!(broken([true, true, true], 50), 0);
     assert_eq!(broken([false, true, true], 50), 0, "ours send to the third one and for it");
     assert!(broken([true, false, true], 50) <= broken([false, false, false], 50));

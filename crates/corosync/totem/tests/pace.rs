@@ -28,7 +28,7 @@ fn visits(every_us: u64) -> u64 {
 }
 
 #[test]
-fn a_busy_token_leaves_time_to_those_who_send() {
+fn a_busy_token_leaves_time_for_senders() {
     let busy = visits(50);
     assert!((3_000..=4_100).contains(&busy), "{busy}");
     let paced = visits(1_000);

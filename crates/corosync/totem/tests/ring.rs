@@ -277,7 +277,7 @@ fn a_silent_node_is_out_within_a_second_and_comes_back() {
 /// The stale packets include failure reports that no longer apply. One ring admits the node; one or two more form if the
 /// link returns just while the others are forming theirs.
 #[test]
-fn old_packets_start_no_quarrel_when_a_cable_is_back() {
+fn stale_packets_do_not_destabilise_the_ring_when_a_link_returns() {
     for cut_ms in (600..1_400).step_by(10) {
         let ids = [1, 2, 3, 4].map(NodeId);
         let mut net = Net::new(&ids);
@@ -311,7 +311,7 @@ fn a_refusing_host_is_out_at_once() {
 
 /// A supervisor starts Corosync again while the others still form their ring without it.
 #[test]
-fn a_host_whose_engine_is_back_soon_counts_as_up() {
+fn a_host_whose_corosync_restarts_quickly_counts_as_up() {
     for back_after_us in (0..4_000).step_by(100) {
         let mut net = Net::new(&[NodeId(1), NodeId(2), NodeId(3)]);
         net.run(Duration::from_millis(1500));
@@ -342,7 +342,7 @@ fn a_host_without_power_does_not_count_as_up() {
 
 /// The others have formed a ring without it by then; they hear from it immediately, not only after its token timeout.
 #[test]
-fn who_stood_still_for_long_is_back_at_once_and_knows_why() {
+fn a_node_rejoins_immediately_after_a_long_stall_and_knows_why() {
     let mut net = Net::new(&[NodeId(1), NodeId(2), NodeId(3)]);
     net.run(Duration::from_millis(1500));
     let mut paused = net.nodes.remove(&NodeId(3)).unwrap();
@@ -358,7 +358,7 @@ fn who_stood_still_for_long_is_back_at_once_and_knows_why() {
 }
 
 #[test]
-fn who_stands_still_together_stays_together() {
+fn nodes_that_stall_together_stay_in_one_ring() {
     for skew_ms in [0, 1, 30, 200] {
         let ids = [1, 2, 3].map(NodeId);
         let mut net = Net::new(&ids);
@@ -378,7 +378,7 @@ fn who_stands_still_together_stays_together() {
 
 /// Its first join was lost because the others were not yet reachable; they announce themselves when they are.
 #[test]
-fn who_is_called_repeats_its_join() {
+fn a_node_repeats_its_join_after_an_announcement() {
     let mut net = Net::new(&[NodeId(1), NodeId(2)]);
     net.run(Duration::from_millis(1500));
     net.asleep.insert(NodeId(2), Vec::new());
@@ -420,7 +420,7 @@ fn a_restarted_node_never_reuses_a_ring() {
 }
 
 #[test]
-fn an_own_pause_accuses_nobody() {
+fn a_local_stall_declares_no_node_failed() {
     let mut net = Net::new(&[NodeId(1), NodeId(2)]);
     net.run(Duration::from_millis(1500));
     let configurations = net.logs[&NodeId(1)].configurations;
@@ -455,7 +455,7 @@ fn messages_that_some_lack_are_recovered() {
 
 /// The token comes to node 2 first, which has what node 1 asks for, and is not heard there.
 #[test]
-fn who_does_not_hear_its_neighbour_gets_its_messages_from_others() {
+fn a_node_cut_off_from_its_neighbour_gets_retransmits_from_others() {
     let mut net = Net::new(&[NodeId(1), NodeId(2), NodeId(3)]);
     net.run(Duration::from_millis(1500));
     let configurations = net.logs[&NodeId(1)].configurations;

@@ -9,7 +9,7 @@ use totem::{RingId, State};
 use crate::stage::{FAIL_RECV, Hand, ME, NEXT, OLD, alone, commit_token, old};
 
 #[test]
-fn a_strangers_list_of_failed_nodes_is_not_believed() {
+fn the_failed_list_of_a_non_member_is_ignored() {
     let mut hand = Hand::in_ring();
     hand.join(NodeId(4), 4, &[NodeId(1), ME, NodeId(3), NodeId(4)], &[NodeId(3)]);
     assert_eq!(hand.node.state(), State::Gather);
@@ -22,7 +22,7 @@ fn a_strangers_list_of_failed_nodes_is_not_believed() {
 }
 
 #[test]
-fn who_accuses_us_is_taken_for_failed_and_nobody_else() {
+fn only_the_node_that_declares_us_failed_is_declared_failed() {
     let mut hand = Hand::in_ring();
     hand.join(NodeId(3), OLD.seq, &[NodeId(1), ME, NodeId(3), NodeId(4)], &[]);
     hand.join(NodeId(1), OLD.seq, &[NodeId(1), ME, NodeId(3), NodeId(4)], &[ME, NodeId(3)]);
@@ -30,7 +30,7 @@ fn who_accuses_us_is_taken_for_failed_and_nobody_else() {
 }
 
 #[test]
-fn who_cannot_receive_leaves_the_ring_and_says_so() {
+fn a_node_that_cannot_receive_leaves_the_ring_and_reports_it() {
     let mut hand = Hand::in_ring();
     // A message that we never get, and that the ring does not get rid of because of us.
     let mut visits = 0;
@@ -48,7 +48,7 @@ fn who_cannot_receive_leaves_the_ring_and_says_so() {
 }
 
 #[test]
-fn somebody_elses_lack_does_not_make_us_leave() {
+fn a_gap_on_another_node_does_not_make_this_one_leave() {
     let mut hand = Hand::in_ring();
     hand.mcast(OLD, NodeId(1), 1);
     for _ in 0..3 * FAIL_RECV {
@@ -58,7 +58,7 @@ fn somebody_elses_lack_does_not_make_us_leave() {
 }
 
 #[test]
-fn a_standing_ring_heeds_neither_accusations_nor_what_is_older_than_it() {
+fn an_operational_ring_ignores_failure_reports_and_stale_joins() {
     let mut hand = Hand::in_ring();
     hand.join(NodeId(1), OLD.seq, &[NodeId(1), ME, NodeId(3), NodeId(4)], &[ME]);
     hand.join(NodeId(4), OLD.seq, &[NodeId(1), ME, NodeId(3), NodeId(4)], &[NodeId(3), ME]);
@@ -69,7 +69,7 @@ fn a_standing_ring_heeds_neither_accusations_nor_what_is_older_than_it() {
 }
 
 #[test]
-fn who_was_taken_for_failed_is_not_heard() {
+fn a_node_declared_failed_is_ignored() {
     let mut hand = Hand::in_ring();
     hand.join(NodeId(3), OLD.seq, &[NodeId(1), ME, NodeId(3), NodeId(4)], &[]);
     hand.join(NodeId(1), OLD.seq, &[NodeId(1), ME, NodeId(3), NodeId(4)], &[ME]);
@@ -81,7 +81,7 @@ fn who_was_taken_for_failed_is_not_heard() {
 }
 
 #[test]
-fn who_could_not_receive_is_a_node_like_others_afterwards() {
+fn a_node_behaves_normally_after_failing_to_receive() {
     let mut hand = Hand::in_ring();
     for visit in 0..3 * FAIL_RECV {
         hand.visit(&OrfToken { aru_addr: if visit == 0 { NodeId(1) } else { ME }, ..hand.token(OLD, 1, 0) });
@@ -168,7 +168,7 @@ fn the_representative_alone_starts_the_token_and_once() {
 }
 
 #[test]
-fn messages_of_other_rings_tell_of_others() {
+fn foreign_messages_reveal_other_nodes() {
     let other = RingId { rep: NodeId(4), seq: 4 };
     let mut hand = Hand::in_ring();
     // What a member sent in a ring that it has left is nothing new.
@@ -206,7 +206,7 @@ fn joins_that_lay_about_during_a_pause_are_not_believed() {
 }
 
 #[test]
-fn a_host_must_say_twice_that_nobody_listens() {
+fn a_closed_port_must_be_reported_twice() {
     let mut hand = Hand::in_ring();
     for (node, state) in [(1, State::Operational), (3, State::Operational), (3, State::Gather)] {
         hand.node.peer_unreachable(hand.now, NodeId(node));
@@ -233,7 +233,7 @@ fn joins_that_name_nodes_of_no_list_change_nothing() {
 }
 
 #[test]
-fn who_left_with_a_word_and_came_back_may_be_lost_without() {
+fn a_node_that_left_cleanly_and_rejoined_may_later_fail() {
     let mut hand = Hand::in_ring();
     hand.notes.clear();
     let leave = Join {

@@ -37,7 +37,7 @@ fn a_ring_is_installed_at_the_second_visit_that_finds_everything_everywhere() {
 }
 
 #[test]
-fn somebody_without_everything_makes_the_visits_count_anew() {
+fn a_member_with_missing_messages_resets_the_visit_count() {
     let mut hand = quiet();
     // The end of the old messages is fixed at the second visit, with one message that we lack.
     for _ in 0..4 {
@@ -53,7 +53,7 @@ fn somebody_without_everything_makes_the_visits_count_anew() {
 }
 
 #[test]
-fn who_still_sends_old_messages_makes_the_visits_count_anew() {
+fn a_node_still_sending_old_messages_resets_the_visit_count() {
     let mut hand = quiet();
     for busy in [false, false, false, true, false, false, false] {
         let token = hand.token(NEXT, 0, 0);
@@ -118,7 +118,7 @@ fn a_broken_recovery_leaves_the_position_in_the_old_ring() {
 }
 
 #[test]
-fn who_is_left_alone_in_a_recovery_knows_what_it_lacks() {
+fn a_node_left_alone_in_recovery_knows_what_it_lacks() {
     for (way, end) in ENDS.into_iter().enumerate() {
         for received in 0..7 {
             let mut hand = recovering(with_a_hole(), hole(), old(3));
@@ -132,7 +132,7 @@ fn who_is_left_alone_in_a_recovery_knows_what_it_lacks() {
 }
 
 #[test]
-fn who_lacks_nothing_says_so_after_a_broken_recovery_too() {
+fn a_node_without_gaps_reports_that_after_a_failed_recovery_too() {
     for received in 0..4 {
         let mut hand = Hand::in_ring();
         (1..=2).for_each(|seq| hand.mcast(OLD, NodeId(1), seq));
@@ -204,7 +204,7 @@ fn only_who_was_in_the_same_ring_can_have_more_than_we() {
 
 /// Upstream fixes this list when it enters RECOVERY (memb_state_recovery_enter).
 #[test]
-fn who_lacks_nothing_itself_still_delivers_beyond_the_holes_of_others() {
+fn a_node_without_gaps_still_delivers_past_the_gaps_of_others() {
     let mut hand = Hand::in_ring();
     (1..=3).for_each(|seq| hand.mcast(OLD, NodeId(1), seq));
     // Node 1 has message 5 of its own, and nobody has 4.
@@ -226,7 +226,7 @@ fn what_waited_in_a_broken_recovery_is_not_sent_in_the_next_one() {
 }
 
 #[test]
-fn visits_without_progress_count_anew_in_a_recovery() {
+fn recovery_resets_the_count_of_visits_without_progress() {
     let mut hand = with_a_hole();
     for _ in 0..FAIL_RECV {
         hand.visit(&OrfToken { aru_addr: ME, ..hand.token(OLD, 5, 3) });
@@ -239,7 +239,7 @@ fn visits_without_progress_count_anew_in_a_recovery() {
 }
 
 #[test]
-fn who_has_more_to_tell_than_a_visit_takes_says_so() {
+fn a_node_reports_messages_left_over_after_a_visit() {
     let mut hand = Hand::in_ring();
     (1..=20).for_each(|seq| hand.mcast(OLD, NodeId(1), seq));
     let lacks = CommitEntry { received_flg: 0, ..old(0) };
@@ -324,7 +324,7 @@ fn what_was_recovered_is_not_read_again_as_messages_of_the_new_ring() {
 }
 
 #[test]
-fn who_fails_to_receive_in_a_recovery_keeps_its_own_messages() {
+fn a_node_that_fails_to_receive_in_recovery_keeps_its_own_messages() {
     let mut hand = Hand::in_ring();
     (1..=3).for_each(|seq| hand.mcast(OLD, NodeId(1), seq));
     hand.node.send(hand.now, b"g", &[&[5]]).unwrap();

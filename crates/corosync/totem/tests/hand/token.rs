@@ -49,7 +49,7 @@ fn a_visit_sends_what_the_window_leaves() {
 }
 
 #[test]
-fn who_has_less_waiting_than_others_gets_less() {
+fn a_smaller_backlog_gets_a_smaller_share() {
     let mut hand = Hand::in_ring();
     hand.queue(10);
     // Nobody may send: the visit tells only what waits.
@@ -116,7 +116,7 @@ fn what_everybody_has_makes_room() {
 }
 
 #[test]
-fn progress_makes_the_visits_without_it_count_anew() {
+fn progress_resets_the_count_of_visits_without_it() {
     let mut hand = Hand::in_ring();
     for aru in 0..3 {
         for _ in 0..FAIL_RECV {
