@@ -164,7 +164,7 @@ mod tests {
     }
 
     #[test]
-    fn names_that_we_lack_are_told_apart_from_unknown_ones() {
+    fn unsupported_names_are_distinguished_from_unknown_ones() {
         assert_eq!(Method::from_name("none"), Ok(None));
         assert_eq!(Method::from_name("lzma"), Err(MethodError::Unavailable("lzma")));
         assert!(matches!(Method::from_name("gzip"), Err(MethodError::Unknown(_))));

@@ -365,7 +365,7 @@ mod tests {
     }
 
     #[test]
-    fn sizes_are_those_of_the_reference() {
+    fn sizes_match_upstream() {
         // A ping of 26 bytes becomes 80 with aes256/sha256; 1397 bytes of data fit 1500 - 28.
         let overhead = crypto(CipherKind::Aes256, HashKind::Sha256, 0).overhead();
         assert_eq!(overhead.sealed_len(26), 80);

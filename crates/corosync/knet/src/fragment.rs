@@ -7,7 +7,7 @@ use crate::wire::{Data, MESSAGE_MAX};
 pub(crate) const BUFFERS: usize = 32;
 /// A first fragment of this length contains the whole Totem header, which is unique to a message: two attempts with the same
 /// such fragment belong to the same message.
-const TELLING_BYTES: usize = 128;
+const IDENTIFYING_BYTES: usize = 128;
 
 /// Where a fragment lies among those that have arrived.
 #[derive(Clone, Copy, Debug, Default)]
@@ -144,7 +144,7 @@ impl Partial {
 
     fn is_same_message(&self, other: &Self) -> bool {
         let (Some(ours), Some(theirs)) = (self.pieces.first(), other.pieces.first()) else { return false };
-        ours.len >= TELLING_BYTES
+        ours.len >= IDENTIFYING_BYTES
             && self.payload(*ours) == other.payload(*theirs)
             && (self.pieces.len(), self.compress) == (other.pieces.len(), other.compress)
     }

@@ -435,14 +435,14 @@ mod tests {
     }
 
     #[test]
-    fn nobody_there_is_pinged_slowly_in_the_end() {
+    fn an_absent_peer_is_eventually_pinged_slowly() {
         let mut link = link();
         let sent = (0..10_000).filter(|ms| link.take_ping(at(*ms))).count();
         assert!((100..120).contains(&sent), "{sent}");
     }
 
     #[test]
-    fn patience_sinks_to_the_timeout() {
+    fn backoff_decays_to_the_timeout() {
         let mut link = up();
         assert_eq!(link.check(at(2000)), Change::None);
         for _ in 0..20 {

@@ -130,7 +130,7 @@ mod tests {
     }
 
     #[test]
-    fn a_number_far_away_starts_anew() {
+    fn a_distant_number_resets_the_window() {
         let mut window = Window::default();
         assert!(fresh(&mut window, 10_000));
         assert!(fresh(&mut window, 1));

@@ -216,7 +216,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_ping_has_the_bytes_of_the_reference() {
+    fn a_ping_matches_upstream_byte_for_byte() {
         let beat = Beat { link: 2, time: [7; 16], seq: 0x1234, timed: 1 };
         let bytes = encode(Header { node: 3, pads: [0, 0] }, &Packet::Ping(beat));
         assert_eq!(bytes.len(), BEAT_BYTES);

@@ -70,7 +70,7 @@ fn config(node: u16, hosts: &[u16]) -> Config {
 /// We take the place of host 1: what host 2 sent is handed in at its time, and our answers to its pings and
 /// probes are those that the real host 1 gave.
 #[test]
-fn pings_and_probes_are_answered_as_the_reference_answered() {
+fn pings_and_probes_are_answered_like_upstream() {
     let dir = test_support::captures();
     let me = SocketAddr::from(([10, 77, 0, 11], 5405));
     for file in files(&dir, "knet-plain-2n") {

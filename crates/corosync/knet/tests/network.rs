@@ -347,7 +347,7 @@ fn a_restarted_host_is_heard_at_once() {
 }
 
 #[test]
-fn a_refusal_and_silence_mean_that_nobody_is_there() {
+fn a_refusal_followed_by_silence_confirms_a_closed_port() {
     let mut world = World::plain(2, 2, Policy::Passive);
     world.run(MS * 300);
     world.hosts.remove(&2);
@@ -364,7 +364,7 @@ fn a_refusal_and_silence_mean_that_nobody_is_there() {
 }
 
 #[test]
-fn after_a_pause_of_its_own_a_host_accuses_nobody() {
+fn a_local_stall_takes_no_link_down() {
     let mut world = World::plain(2, 1, Policy::Passive);
     world.run(Duration::from_secs(15));
     // Host 1 stalls: first shorter than the timeout of host 2 less one ping, then longer.
