@@ -28,7 +28,7 @@ const LINKS_MAX: usize = 8;
 const CRYPTO_ACTIVATE: u32 = 1;
 const CRYPTO_CLEANUP: u32 = 2;
 /// How long the old keys are still accepted from nodes that lack the new ones.
-const CRYPTO_PATIENCE: Duration = Duration::from_secs(10);
+const OLD_KEY_TIMEOUT: Duration = Duration::from_secs(10);
 const FAMILY_V4: u32 = 2;
 const FAMILY_V6: u32 = 10;
 
@@ -322,7 +322,7 @@ impl Cfg {
             if phase == CRYPTO_ACTIVATE {
                 send_crypto_phase(ctx, CRYPTO_CLEANUP);
             } else {
-                self.change.deadline = Some(ctx.now.after(CRYPTO_PATIENCE));
+                self.change.deadline = Some(ctx.now.after(OLD_KEY_TIMEOUT));
             }
         }
         self.advance_change(ctx);

@@ -407,7 +407,7 @@ fn a_tracker_may_veto_the_shutdown() {
 /// A slow node reads its unchanged file after a faster node has already announced its new values. Upstream nodes all read at
 /// the same point in the total order (message_handler_req_exec_cfg_reload_config).
 #[test]
-fn what_others_tell_after_a_reload_counts_after_it() {
+fn votes_announced_after_a_reload_apply_after_it() {
     let file = |id, votes: u32| {
         let mut map = config_map(id, &[NodeId(1), NodeId(2), NodeId(3)], &[]);
         map.set("quorum.expected_votes", votes);

@@ -291,7 +291,7 @@ fn the_window_closes_where_votes_differ() {
 
 /// recalculate_quorum and get_total_votes: a device with votes counts as one of the remaining members.
 #[test]
-fn the_device_is_one_of_those_who_stand() {
+fn the_device_counts_as_a_remaining_member() {
     let mut map = three(&["quorum.last_man_standing"]);
     map.set("nodelist.node.3.nodeid", 4u32);
     let mut one = One::of(map, 0);
@@ -306,7 +306,7 @@ fn the_device_is_one_of_those_who_stand() {
 /// message_handler_req_exec_votequorum_reconfigure: an administrator may lower what was counted, down to what was
 /// tracked, and the quorum with it.
 #[test]
-fn what_is_told_at_run_time_may_lower_the_quorum() {
+fn run_time_changes_may_lower_the_quorum() {
     let mut one = One::new(&[], 0);
     for (expected, quorum) in [(5, 3), (3, 2)] {
         one.reconfigure(PARAM_EXPECTED, NodeId(1), expected);
@@ -341,7 +341,7 @@ fn waiting_for_all_can_be_cancelled() {
 /// message_handler_req_exec_votequorum_nodeinfo, calculate_quorum: a node that leaves cleanly is not counted, down to the
 /// configured expected votes.
 #[test]
-fn the_quorum_follows_those_who_leave_with_a_word() {
+fn the_quorum_shrinks_after_a_clean_leave() {
     let mut one = One::new(&["quorum.allow_downscale"], 0);
     one.merge(&[NodeId(1), NodeId(2), NodeId(3), NodeId(4), NodeId(5)]);
     assert_eq!((one.service.own().expected, one.service.quorum, one.service.ev_barrier), (5, 3, 3));
@@ -355,7 +355,7 @@ fn the_quorum_follows_those_who_leave_with_a_word() {
 
 /// votequorum_exec_exit_fn.
 #[test]
-fn a_leave_is_told_where_others_shrink() {
+fn a_leave_is_announced_if_others_downscale() {
     for (options, count) in [(&[][..], 0), (&["quorum.allow_downscale"][..], 1)] {
         let mut one = One::new(options, 0);
         one.out.clear();
@@ -523,7 +523,7 @@ fn a_reload_with_an_even_number_of_nodes_brings_the_tie_breaker_back() {
 
 /// message_handler_req_lib_votequorum_getinfo: the highest of what the members expect.
 #[test]
-fn the_highest_expectation_is_told() {
+fn the_highest_expected_votes_are_reported() {
     let mut one = One::new(&[], 0);
     one.tell(NodeId(2), NodeId(2), Node { expected: 6, flags: FLAG_QUORATE, ..member(1) });
     let bytes = Msg::request(0, 24).u32(16, 1).done().into();
