@@ -63,7 +63,7 @@ fn until<T>(what: &str, mut attempt: impl FnMut() -> Option<T>) -> T {
 }
 
 #[test]
-fn every_client_understands_the_reference_engine() {
+fn every_client_works_with_upstream_corosync() {
     let Some(mut engine) = start() else { return };
     let mut cmap = until("the engine", || match Cmap::open() {
         Ok(cmap) => Some(cmap),
