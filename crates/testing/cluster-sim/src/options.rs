@@ -10,7 +10,7 @@ use crate::node_ids;
 use crate::random::Random;
 
 /// Upstream's default token timeout.
-const REFERENCE_TOKEN_MS: u32 = 3000;
+const UPSTREAM_TOKEN_MS: u32 = 3000;
 
 /// Quorum options of a run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -138,7 +138,7 @@ impl Options {
     }
 
     /// A network for Pacemaker tests: it has no faults except those that the test injects.
-    pub(crate) fn for_managers(nodes: u32, loss_per_mille: u64) -> Self {
+    pub(crate) fn for_pacemaker(nodes: u32, loss_per_mille: u64) -> Self {
         const NEVER_US: u64 = 1 << 50;
         Self {
             loss_per_mille,
@@ -151,7 +151,7 @@ impl Options {
 
     pub(crate) fn timing_settings(&self, node: NodeId) -> TimingSettings {
         // Upstream's default must be configured explicitly for a node that imitates upstream.
-        let default = self.strangers.contains(&node).then_some(REFERENCE_TOKEN_MS);
+        let default = self.strangers.contains(&node).then_some(UPSTREAM_TOKEN_MS);
         TimingSettings {
             token_ms: self.token_ms.or(default),
             send_join_ms: self.send_join_ms,
@@ -162,7 +162,7 @@ impl Options {
     /// How long everything may take to settle after the last fault.
     pub(crate) fn settle_limit(&self) -> Duration {
         let longest_ms =
-            if self.short_timeouts && self.strangers.is_empty() { 600 } else { REFERENCE_TOKEN_MS };
+            if self.short_timeouts && self.strangers.is_empty() { 600 } else { UPSTREAM_TOKEN_MS };
         let token_ms = u64::from(self.token_ms.unwrap_or(longest_ms)) + 650 * u64::from(self.nodes);
         Duration::from_millis(10 * token_ms + 5_000)
     }

@@ -128,7 +128,7 @@ fn of_two_nodes_that_lose_each_other_amid_moves_one_survives() {
 
 /// Tests the checks themselves: a misbehaving Pacemaker is caught.
 #[test]
-fn managers_that_are_broken_on_purpose_are_caught() {
+fn deliberately_broken_daemons_are_caught() {
     for (broken, expected) in [
         (cluster_sim::Broken::ConfirmsEarly, "and runs on"),
         (cluster_sim::Broken::ForgetsChanges, "were acknowledged and are lost"),
@@ -162,7 +162,7 @@ fn missing_notifications_and_ignored_tickets_are_caught() {
 
 /// Deliberately wrong transitions: Pacemaker refuses the unsafe actions and runs the rest.
 #[test]
-fn wrong_decisions_are_refused() {
+fn wrong_transitions_are_refused() {
     for broken in [cluster_sim::Broken::StartsAtOnce, cluster_sim::Broken::ShootsTheWell] {
         let refused: u32 = (0..16)
             .map(|seed| match cluster_sim::run_cluster(seed, Some(broken)) {

@@ -23,7 +23,7 @@ fn play(text: &str) -> Result<usize, String> {
 }
 
 #[test]
-fn managers_do_the_same_once_more() {
+fn pacemaker_recordings_replay_identically() {
     let seeds = std::env::var("RELEVO_SEEDS").ok().and_then(|text| text.parse().ok()).unwrap_or(SEEDS);
     let mut inputs = 0;
     for seed in 0..seeds {

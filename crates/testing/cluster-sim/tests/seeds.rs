@@ -85,7 +85,7 @@ fn an_hour_on_starved_machines_changes_no_membership() {
 /// The other nodes start the resources once they have their new ring. By then the disconnected node must know that it has to
 /// stop them.
 #[test]
-fn who_is_cut_off_knows_it_before_the_others_go_on() {
+fn a_disconnected_node_notices_before_the_others_continue() {
     for nodes in [3, 5] {
         for seed in 0..60 {
             let parting =

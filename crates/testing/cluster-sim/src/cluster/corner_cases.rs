@@ -177,7 +177,7 @@ fn an_old_cib_in_the_place_of_this_one_moves_nothing() {
 
 /// Some or all Pacemaker daemons crash at arbitrary times and restart within the grace period.
 #[test]
-fn managers_that_come_back_find_everything_in_its_place() {
+fn restarted_daemons_find_resources_in_place() {
     for seed in 0..16 {
         let nodes = 2 + u32::try_from(seed % 4).unwrap();
         let mut cluster = formed(seed, nodes);

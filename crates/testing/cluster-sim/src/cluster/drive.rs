@@ -25,7 +25,7 @@ pub(super) const ENGINE_WAIT: Duration = Duration::from_millis(pacemaker_core::E
 /// How long Pacemaker may take to stop its resources on its own.
 pub(super) const TIME_TO_STOP: Duration = Duration::from_secs(15);
 /// How long a full disk is waited for, and how soon it is tried again: as in the daemon.
-const DISK_PATIENCE_MS: u64 = 5_000;
+const DISK_TIMEOUT_MS: u64 = 5_000;
 const DISK_RETRY: Duration = Duration::from_secs(1);
 /// The connection of the client that makes changes.
 const CLIENT: (Service, u64) = (Service::CibReadWrite, 1);
@@ -61,7 +61,7 @@ impl Cluster {
         }
         self.lives += 1;
         let life = self.lives;
-        host.lose_manager();
+        host.lose_pacemaker();
         host.life = life;
         let identity = Identity {
             id,
@@ -332,7 +332,7 @@ impl Cluster {
         let Some(host) = self.hosts.get_mut(&id) else { return };
         let has_corosync = host.manager.as_ref().is_some_and(Pacemaker::has_corosync);
         let left = self.checks.not_warned_of(host);
-        host.lose_manager();
+        host.lose_pacemaker();
         if has_corosync {
             self.disconnect(id);
         }
@@ -383,7 +383,7 @@ impl Cluster {
             host.unsaved = Some((number, state));
             let since_ms = *host.refuses_since_ms.get_or_insert(now_ms);
             self.plan(DISK_RETRY, Future::Saved { host: id, life });
-            if now_ms - since_ms < DISK_PATIENCE_MS {
+            if now_ms - since_ms < DISK_TIMEOUT_MS {
                 return;
             }
         } else {

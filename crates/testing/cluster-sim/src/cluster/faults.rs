@@ -48,9 +48,9 @@ impl Cluster {
                 let after = self.random.micros(3_000_000, 30_000_000);
                 self.plan(after, Future::PowerOn(id));
             }
-            10 => self.tell_to_leave(id),
+            10 => self.begin_shutdown(id),
             // All of them, at moments near each other.
-            11 => node_ids(self.nodes).for_each(|id| self.tell_to_leave(id)),
+            11 => node_ids(self.nodes).for_each(|id| self.begin_shutdown(id)),
             9 => {
                 self.tell("FAULT power of all".into());
                 for id in node_ids(self.nodes) {
@@ -104,7 +104,7 @@ impl Cluster {
     }
 
     /// Somebody stops the cluster on a node. It is started again some time after it has left.
-    fn tell_to_leave(&mut self, id: NodeId) {
+    fn begin_shutdown(&mut self, id: NodeId) {
         self.tell(format!("{} is told to leave", name(id)));
         let after = self.random.micros(0, 100_000);
         self.plan(after, Future::Leave(id));
@@ -150,7 +150,7 @@ impl Cluster {
     /// Kills Pacemaker; its resources keep running. False if it was not running.
     pub(super) fn kill_manager(&mut self, id: NodeId) -> bool {
         let Some(host) = self.hosts.get_mut(&id).filter(|host| host.manager.is_some()) else { return false };
-        host.lose_manager();
+        host.lose_pacemaker();
         self.tell(format!("FAULT the manager of {} crashes", name(id)));
         self.blame(id);
         self.disconnect(id);
@@ -208,7 +208,7 @@ impl Cluster {
         // A Pacemaker that has not begun to stop all resources restarts.
         let Some(host) = self.hosts.get_mut(&id) else { return };
         if host.manager.as_ref().is_some_and(|manager| !manager.has_corosync() && !manager.gives_up()) {
-            host.lose_manager();
+            host.lose_pacemaker();
         }
         self.plan(Duration::from_millis(20), Future::ManagerStart(id));
     }

@@ -84,7 +84,7 @@ impl Host {
     }
 
     /// Pacemaker has died; the resources that it started keep running.
-    pub fn lose_manager(&mut self) {
+    pub fn lose_pacemaker(&mut self) {
         self.manager = None;
         self.is_hung = false;
         self.inbox = Default::default();
@@ -98,7 +98,7 @@ impl Host {
 
     /// Everything but the disk is gone.
     pub fn lose_power(&mut self) {
-        self.lose_manager();
+        self.lose_pacemaker();
         self.is_on = false;
         self.active.clear();
         self.instances.clear();

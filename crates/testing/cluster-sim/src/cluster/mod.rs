@@ -48,7 +48,7 @@ use crate::random::Random;
 use crate::world::World;
 
 /// Lines of the event log that a failure shows.
-const STORY_LINES: usize = 300;
+const EVENT_LOG_LINES: usize = 300;
 /// How long a cluster may take to form, and to settle after its last fault, in virtual time.
 const FORMING: Duration = Duration::from_secs(60);
 const CALM: Duration = Duration::from_secs(150);
@@ -212,7 +212,7 @@ impl Cluster {
         let nodes = layout.nodes;
         let options = Options {
             quorum: if nodes == 2 { QuorumKind::TwoNode } else { QuorumKind::Majority },
-            ..Options::for_managers(nodes, loss)
+            ..Options::for_pacemaker(nodes, loss)
         };
         let ring = World::new(options, Random::new(random.next()))?;
         let disk = initial(layout)?;
@@ -313,7 +313,7 @@ impl Cluster {
     }
 
     fn tell(&mut self, text: String) {
-        if self.story.len() >= STORY_LINES {
+        if self.story.len() >= EVENT_LOG_LINES {
             self.story.pop_front();
         }
         self.story.push_back(format!("{:>7} {text}", self.now_ms()));

@@ -33,7 +33,7 @@ fn a_machine_that_is_too_slow_is_given_more_time() {
 /// There is no DC when the stalled node resumes, so it votes; a node that returns later must receive that vote too.
 /// Otherwise the two would wait for each other until the election times out.
 #[test]
-fn who_stood_still_repeats_its_vote_for_a_newcomer() {
+fn a_stalled_node_repeats_its_vote_for_a_newcomer() {
     let mut cluster = formed(1, 3);
     assert!(cluster.kill_manager(NodeId(3)));
     cluster.stand_still(NodeId(1));

@@ -5,7 +5,7 @@ use crate::play_scenario;
 /// The device refuses for a while, so both nodes keep retrying. The worst time for it to recover is just after both have
 /// sent a request.
 #[test]
-fn a_manager_that_was_away_at_the_loss_does_not_shoot_with_the_other_one() {
+fn a_pacemaker_that_missed_the_split_does_not_fence_simultaneously() {
     for (seed, refuses_s) in (0..).zip(21..45) {
         let text = format!(
             "nodes 2\nfencing 3s\nresource vip Dummy\nprefer vip n1\nat rest\n\

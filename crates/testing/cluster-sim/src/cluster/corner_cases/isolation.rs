@@ -52,7 +52,7 @@ impl Cluster {
 }
 
 #[test]
-fn who_stood_still_gives_up_at_once_what_others_took_over() {
+fn a_stalled_node_immediately_stops_what_others_took_over() {
     for seed in 0..8 {
         let nodes = 2 + seed as u32 % 4;
         let (mut cluster, frozen) = site(seed, nodes, None);
@@ -73,7 +73,7 @@ fn who_stood_still_gives_up_at_once_what_others_took_over() {
 }
 
 #[test]
-fn who_stood_still_needs_no_dc_to_give_up_what_may_run_once() {
+fn a_stalled_node_needs_no_dc_to_stop_exclusive_resources() {
     for seed in 0..9 {
         let policy = [None, Some("ignore"), Some("freeze")][seed as usize / 3];
         let nodes = 3 + seed as u32 % 3;
@@ -98,7 +98,7 @@ fn who_stood_still_needs_no_dc_to_give_up_what_may_run_once() {
 }
 
 #[test]
-fn an_engine_that_comes_back_moves_nothing() {
+fn a_corosync_restart_moves_nothing() {
     for seed in 0..4 {
         let (mut cluster, holder) = site(seed, 3, None);
         let stays: [(&str, &[NodeId]); 2] =
@@ -117,7 +117,7 @@ fn an_engine_that_comes_back_moves_nothing() {
 /// Corosync has rejoined the ring, but its Pacemaker needs a little longer. If it never returns, the others stop waiting for
 /// it.
 #[test]
-fn an_engine_that_is_back_before_its_manager_moves_nothing() {
+fn corosync_returning_before_pacemaker_moves_nothing() {
     for seed in 0..4 {
         let (mut cluster, holder) = site(seed, 3, None);
         assert!(cluster.kill_engine(holder));
@@ -135,7 +135,7 @@ fn an_engine_that_is_back_before_its_manager_moves_nothing() {
 /// The other node of the pair has had no ring without it, and assumes that it was itself the absent one. The ring then
 /// breaks again before Pacemaker is back.
 #[test]
-fn an_engine_that_is_back_before_it_is_missed_moves_nothing() {
+fn an_unnoticed_corosync_restart_moves_nothing() {
     for (seed, away_ms) in (0..).zip([0, 5, 15, 30, 60]) {
         let (mut cluster, holder) = site(seed, 2, None);
         assert!(cluster.kill_engine(holder));
@@ -151,7 +151,7 @@ fn an_engine_that_is_back_before_it_is_missed_moves_nothing() {
 
 /// Each start elsewhere is checked: nothing may run twice.
 #[test]
-fn without_its_engine_a_node_stops_everything_before_others_start_it() {
+fn without_corosync_a_node_stops_everything_before_others_start_it() {
     for seed in 0..4 {
         let (mut cluster, holder) = site(seed, 3, None);
         assert!(cluster.kill_engine(holder));
@@ -182,7 +182,7 @@ fn alone_a_node_tries_again_what_did_not_stop() {
 /// The DC of a minority partition has recorded the loss of quorum, and its Corosync sends that update after the merge. It
 /// must not stop any resource.
 #[test]
-fn what_another_leader_said_of_the_quorum_is_put_right() {
+fn a_stale_quorum_update_of_another_dc_is_corrected() {
     let (mut cluster, holder) = site(1, 3, None);
     let leader = cluster.leader();
     let claim = Document::parse("<cib dc-uuid='9' have-quorum='0'/>").unwrap();

@@ -35,7 +35,7 @@ fn attributes_that_somebody_else_deletes_are_written_again() {
 
 /// The DC writes the state that a node reported when it joined, but an operation on that node has completed since.
 #[test]
-fn a_result_outlives_what_was_told_before_it() {
+fn a_result_survives_an_older_join_report() {
     let mut cluster = formed(3, 3);
     let leader = cluster.leader();
     let member = successor(leader, 3);
@@ -71,7 +71,7 @@ fn a_result_outlives_what_was_told_before_it() {
 /// Pacemaker crashes, and its successor is shut down before it has joined the others: no other node can ensure that the
 /// resources that the first one started are stopped.
 #[test]
-fn who_leaves_before_it_has_met_the_others_stops_what_runs() {
+fn a_node_that_shuts_down_before_joining_stops_its_resources() {
     for seed in 0..8 {
         let mut cluster = formed(seed, 2 + u32::try_from(seed % 3).unwrap());
         let holder = cluster.holders("vip")[0];
