@@ -91,7 +91,7 @@ struct Shutdown {
     deadline: Instant,
 }
 
-/// A change of keys: who is ready for the new ones, and how far we are.
+/// A change of keys: the nodes that are ready for the new ones, and the local progress.
 #[derive(Debug, Default)]
 struct CryptoChange {
     /// Nodes that understand the new keys.

@@ -7,7 +7,7 @@ use totem::Instant;
 
 use crate::stopwatch::Times;
 
-/// Who gets a message.
+/// The recipients of a message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Destination {
     Host(u16),

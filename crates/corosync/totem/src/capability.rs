@@ -26,8 +26,8 @@ pub(crate) const JOIN_MARK: u8 = 0x53;
 const WINDOW_BYTES: usize = 256 * 1024;
 /// Share of the window that one node may fill at one visit of the token, as upstream.
 const VISIT_SHARE: u32 = 3;
-/// Joins that a silent node misses before it is declared failed: the target number, the minimum interval, and the minimum
-/// number.
+/// Joins that a silent node should miss before it is declared failed. [`JOIN_INTERVAL_MIN`] limits their rate, unless that
+/// would leave fewer than [`JOINS_MISSED_MIN`].
 const JOINS_MISSED: u32 = 16;
 const JOIN_INTERVAL_MIN: Duration = Duration::from_millis(5);
 /// Interval between two joins per recipient; with many nodes, the joins alone would otherwise saturate a processor.

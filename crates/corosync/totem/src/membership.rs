@@ -1,4 +1,4 @@
-//! GATHER and COMMIT: agreeing on who is in the next ring.
+//! GATHER and COMMIT: agreeing on the members of the next ring.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -373,7 +373,7 @@ impl Totem {
         self.send_commit(token);
     }
 
-    /// Writes our entry and marks those who lack messages that another member of the ring has.
+    /// Writes our entry and marks the members that lack messages that another member of the ring has.
     fn fill_entry(&mut self, token: &mut CommitToken) {
         let index = usize::try_from(token.memb_index).unwrap_or(usize::MAX);
         let old_ring = self.old_ring;

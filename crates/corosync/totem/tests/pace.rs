@@ -9,7 +9,7 @@ mod net;
 
 use net::{Net, START};
 
-/// Visits of the token at the first of two nodes within a second in which both send a message each this many µs.
+/// Token visits per second at the first of two nodes, while both send a message every `every_us` µs.
 fn visits(every_us: u64) -> u64 {
     let mut net = Net::new();
     net.jitter_us = 1;

@@ -74,7 +74,7 @@ pub struct ClusterReport {
     pub settled_ms: u64,
 }
 
-/// Something that will happen. A `life` is that of Pacemaker it is for.
+/// Something that will happen. A `life` identifies the run of Pacemaker that it applies to.
 enum Future {
     Turn {
         host: NodeId,
