@@ -1,7 +1,7 @@
 //! XML, the CIB and the scheduler.
 
+use base::iso8601;
 use cib::{Operation, Request};
-use cib_model::iso8601;
 use scheduler::Options;
 use xml::{Document, XPath};
 

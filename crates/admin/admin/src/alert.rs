@@ -1,6 +1,7 @@
 //! Alerts: agents that the cluster notifies of events, and their recipients.
 
 use cib_model::find::section;
+use cib_model::nvset::SetKind;
 use cib_model::{Pairs, id, nvset};
 use serde::Serialize;
 use xml::{Document, Element, NodeId};
@@ -68,8 +69,7 @@ impl Kind {
                 Some(value) => doc.set_attr(element, name, value),
             }
         }
-        for (kind, pairs) in [(SetKind::Instance, &settings.options), (SetKind::Meta, &settings.meta)]
-        {
+        for (kind, pairs) in [(SetKind::Instance, &settings.options), (SetKind::Meta, &settings.meta)] {
             nvset::update_first(doc, element, kind, &pairs.sorted());
         }
     }

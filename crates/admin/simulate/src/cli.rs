@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use base::ExitCode;
-use cib_model::iso8601::Zone;
+use base::iso8601::Zone;
 use lexopt::{Arg, Parser, ValueExt};
 use scheduler::Level;
 use status::tree;

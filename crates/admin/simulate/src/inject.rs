@@ -1,6 +1,6 @@
 //! Changes to the input that the user asks for.
 
-use base::leading_int;
+use base::{Task, leading_int};
 use cib_model::text::parse_op_key;
 use scheduler::Cluster;
 
@@ -49,7 +49,7 @@ impl Injections {
             out.push(Record::new("inject_spec", text, &[("spec", spec)]));
             match inject_op(spec, cib, cluster, when_s) {
                 Ok(records) => out.extend(records),
-                Err(error) => errors.push(error),
+                Err(error) => errors.push(error.to_string()),
             }
         }
         (out, errors)
@@ -114,12 +114,12 @@ impl Injections {
 }
 
 /// Writes the result of an operation, `RSC_TASK_INTERVAL@NODE=EXITCODE`, into the history.
-fn inject_op(spec: &str, cib: &mut Fake, cluster: &Cluster, when_s: i64) -> Result<Vec<Record>, String> {
+fn inject_op(spec: &str, cib: &mut Fake, cluster: &Cluster, when_s: i64) -> Result<Vec<Record>, InjectError> {
     let (key, rest) = spec.split_once('@').ok_or_else(|| bad_spec(spec, 1))?;
     let (node, code) = rest.split_once('=').ok_or_else(|| bad_spec(spec, 2))?;
     let (exit, _) = leading_int(code).ok_or_else(|| bad_spec(spec, 2))?;
     let (name, task, interval_ms) = parse_op_key(key).ok_or_else(|| bad_spec(spec, 3))?;
-    let rsc = cluster.find_rsc(name).ok_or_else(|| format!("Invalid resource name: {name}"))?;
+    let rsc = cluster.find_rsc(name).ok_or_else(|| InjectError::UnknownResource(name.into()))?;
     let r = &cluster.rscs[rsc];
     let text = |value: &Option<cib_model::text::Str>| value.as_ref().map(ToString::to_string);
     let agent = Agent { class: text(&r.class), provider: text(&r.provider), kind: text(&r.agent) };
@@ -134,18 +134,34 @@ fn inject_op(spec: &str, cib: &mut Fake, cluster: &Cluster, when_s: i64) -> Resu
         when_s,
         ..Outcome::default()
     };
-    let infinity = task == "stop" || (task == "start" && cluster.config.start_failure_fatal);
+    let infinity = match Task::from(task) {
+        Task::Stop => true,
+        Task::Start => cluster.config.start_failure_fatal,
+        _ => false,
+    };
     let set = cib.count_failure(state, &outcome, infinity);
     let records = cib.attribute_records(state, &set);
     let id = cib.doc.attr(state, "id").unwrap_or("").to_string();
-    let history = cib.history(state, name, name, &agent).ok_or_else(|| {
-        format!("Resource {name} not found in the status section of {id} (supply class and type to continue)")
-    })?;
+    let history = cib
+        .history(state, name, name, &agent)
+        .ok_or_else(|| InjectError::NoHistory { resource: name.into(), node: id })?;
     cib.record(history, &outcome);
     cib.commit();
     Ok(records)
 }
 
-fn bad_spec(spec: &str, found: usize) -> String {
-    format!("Invalid operation spec: {spec}.  Only found {found} fields")
+#[derive(Debug, thiserror::Error)]
+enum InjectError {
+    #[error("Invalid operation spec: {spec}.  Only found {found} fields")]
+    Syntax { spec: String, found: usize },
+    #[error("Invalid resource name: {0}")]
+    UnknownResource(String),
+    #[error(
+        "Resource {resource} not found in the status section of {node} (supply class and type to continue)"
+    )]
+    NoHistory { resource: String, node: String },
+}
+
+fn bad_spec(spec: &str, found: usize) -> InjectError {
+    InjectError::Syntax { spec: spec.into(), found }
 }

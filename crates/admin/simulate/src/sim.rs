@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use cib_model::iso8601::{Moment, Time, Zone};
+use base::iso8601::{Moment, Time, Zone};
 use scheduler::{Cluster, Graph, Line, Options};
 use status::tree::Item;
 use status::{Outside, Sections, Show, sections};

@@ -1,6 +1,6 @@
 //! `relevo what-if` predicts what the cluster would do, and changes nothing.
 
-use cib_model::iso8601::Zone;
+use base::iso8601::Zone;
 use simulate::what_if::{Change, Kind, Prediction, Scenario, Trial, at_rest, predict};
 use xml::Document;
 

@@ -1,7 +1,7 @@
 //! Local time: rules evaluate the effective time in the zone of its date, and times are shown as wall-clock times. The
 //! expected results are from Pacemaker 3.0.2 in `Europe/Madrid`.
 
-use cib_model::iso8601::Zone;
+use base::iso8601::Zone;
 use simulate::sim::{self, Request};
 use xml::Document;
 

@@ -15,9 +15,8 @@ mod warnings;
 
 use std::sync::Arc;
 
-use cib_model::iso8601::Zone;
+use base::iso8601::Zone;
 use cib_model::nvset::{self, NvSet, SetKind};
-
 pub use constraints::{Constraint, Kind, Member};
 pub use events::{Change, Event, EventKind};
 pub use missing_agents::MissingAgent;

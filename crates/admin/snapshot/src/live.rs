@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use base::NodeId;
-use cib_model::iso8601::Zone;
+use base::iso8601::Zone;
 use corosync_client::info_flags::{
     ALLOW_DOWNSCALE, AUTO_TIE_BREAKER, LAST_MAN_STANDING, QUORATE, WAIT_FOR_ALL,
 };

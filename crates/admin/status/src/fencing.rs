@@ -1,7 +1,7 @@
 //! The fencing history, as text and as XML.
 
 use base::ExitCode;
-use cib_model::iso8601::Zone;
+use base::iso8601::Zone;
 use fencer::wait;
 use xml::{Document, Element, NodeId};
 

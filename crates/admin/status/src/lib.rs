@@ -34,7 +34,6 @@ pub use protection::{Notice, Protection, can_be_fenced, may_be_off, notices, pro
 pub use remedy::Remedy;
 pub use rule_state::{rule_state, state_of_rule};
 use scheduler::Cluster;
-
 pub use sections::{sections, status_text};
 pub use unsupported::{Unsupported, unsupported};
 pub use whereabouts::{Whereabouts, instances};
@@ -206,7 +205,7 @@ pub struct Outside {
 }
 
 /// A time as C's `ctime` writes it.
-pub fn time_text(epoch_s: i64, zone: cib_model::iso8601::Zone) -> String {
+pub fn time_text(epoch_s: i64, zone: base::iso8601::Zone) -> String {
     const DAYS: [&str; 7] = ["Mon", "Tue", "Wed", "Thu", "Fri", "Sat", "Sun"];
     const MONTHS: [&str; 12] =
         ["Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"];

@@ -1,7 +1,7 @@
 //! Whether a date-based rule is in effect.
 
 use base::ExitCode;
-use cib_model::iso8601::Time;
+use base::iso8601::Time;
 use cib_model::rules;
 use cib_model::rules::Verdict;
 use xml::{Document, Element};

@@ -3,7 +3,7 @@
 use std::ffi::OsString;
 
 use base::ExitCode;
-use cib_model::iso8601::{DateForm, Duration, Period, Time};
+use base::iso8601::{DateForm, Duration, Period, Time};
 use status::rule_state;
 use xml::{Document, NodeId};
 
@@ -132,7 +132,7 @@ pub fn iso8601(arguments: Vec<OsString>) -> i32 {
 }
 
 /// An argument that could not be parsed, and the reason.
-type ParseFailure = (&'static str, String, cib_model::iso8601::DateError);
+type ParseFailure = (&'static str, String, base::iso8601::DateError);
 
 fn parse_argument(parsed: &Parsed, answer: &mut Answer) -> Result<ExitCode, ParseFailure> {
     let date = match parsed.last_of(&["now", "date"]) {

@@ -23,8 +23,7 @@ mod tests;
 
 use std::sync::Arc;
 
-use cib_model::iso8601::Zone;
-
+use base::iso8601::Zone;
 pub use effects::{Effect, effects};
 pub use form::Form;
 pub use job::{Job, Progress};

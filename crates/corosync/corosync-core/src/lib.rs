@@ -46,6 +46,15 @@ const FUNCTIONS: [(Service, u32); 5] = [
     (Service::Votequorum, 4),
 ];
 
+/// Why the services cannot start with a configuration.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+pub enum ConfigError {
+    #[error("Invalid quorum provider")]
+    QuorumProvider,
+    #[error("configuration error: {0}")]
+    VoteQuorum(&'static str),
+}
+
 /// The startup configuration of the services.
 #[derive(Clone, Debug, Default)]
 pub struct Config {
@@ -91,7 +100,7 @@ impl Services {
     ///
     /// # Errors
     /// The text of a configuration error of the quorum provider.
-    pub fn new(config: Config, map: Map, now: Instant) -> Result<Self, String> {
+    pub fn new(config: Config, map: Map, now: Instant) -> Result<Self, ConfigError> {
         let provider = map.text("quorum.provider").map(str::to_owned);
         let mut engine = Self {
             me: config.nodeid,
@@ -117,7 +126,7 @@ impl Services {
         if let Some(provider) = provider {
             engine.log(Level::Notice, "QUORUM", format!("Using quorum provider {provider}"));
             if provider != "corosync_votequorum" {
-                return Err("Invalid quorum provider".to_owned());
+                return Err(ConfigError::QuorumProvider);
             }
             let mut service = votequorum::VoteQuorum::new(&mut ctx!(engine), config.stored_ev_tracking)?;
             service.announce(&mut ctx!(engine));

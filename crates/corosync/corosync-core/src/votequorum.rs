@@ -142,7 +142,7 @@ impl VoteQuorum {
     ///
     /// # Errors
     /// The text of a configuration error that forbids the start.
-    pub(crate) fn new(ctx: &mut Ctx<'_>, stored_barrier: u32) -> Result<Self, String> {
+    pub(crate) fn new(ctx: &mut Ctx<'_>, stored_barrier: u32) -> Result<Self, crate::ConfigError> {
         let mut service = Self {
             me: ctx.me,
             options: Options { device_can_operate: true, ..Options::default() },

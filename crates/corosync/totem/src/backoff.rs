@@ -7,8 +7,6 @@
 
 use core::time::Duration;
 
-use base::NodeId;
-
 use crate::state::{State, Totem};
 use crate::time::Instant;
 
@@ -63,6 +61,8 @@ impl Totem {
 
 #[cfg(test)]
 mod tests {
+    use base::NodeId;
+
     use super::*;
     use crate::{Config, Timing, TimingSettings};
 

@@ -12,7 +12,7 @@ use crate::capability::{self, PeerCapabilities};
 use crate::config::{Config, Timing};
 use crate::detection::Detector;
 use crate::event::{Configuration, Delivery, Destination, Event, Level, Note, SendError, Stats, Transmit};
-use crate::pack::{Assembler, Body, MESSAGE_MAX, Packer, group_and_body, total, write_group_header};
+use crate::pack::{Body, MESSAGE_MAX, Packer, group_and_body, total, write_group_header};
 use crate::parts::{Assembly, Flow, Membership, Recovery, Sequence};
 use crate::queue::{SortQueue, Stored};
 use crate::stalls::Stalls;

@@ -19,6 +19,5 @@ pub mod rules;
 pub mod state;
 pub mod text;
 
-pub use base::iso8601;
 pub use cluster_options::{ClusterOptions, FIRST_SET};
 pub use pairs::Pairs;

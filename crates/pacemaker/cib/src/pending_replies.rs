@@ -1,6 +1,5 @@
 //! Local clients that are waiting for their change to become durable, or for the replicas to be in sync.
 
-use base::NodeId;
 use xml::Document;
 
 use crate::generation::Epochs;
@@ -172,6 +171,8 @@ pub fn hold(change: &mut Document, is_held: bool) {
 
 #[cfg(test)]
 mod tests {
+    use base::NodeId;
+
     use super::*;
     use crate::{Event, Generation, Moment, State};
 

@@ -251,7 +251,7 @@ impl Event {
 
 #[cfg(test)]
 mod tests {
-    use cib_model::iso8601::{Moment as RuleMoment, Zone};
+    use base::iso8601::{Moment as RuleMoment, Zone};
 
     use super::*;
 

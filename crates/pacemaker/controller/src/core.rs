@@ -3,9 +3,9 @@
 use std::collections::{BTreeSet, VecDeque};
 
 use base::NodeId;
+use base::iso8601::{Moment, Zone};
 use cib::{Operation, options};
 use cib_model::ClusterOptions;
-use cib_model::iso8601::{Moment, Zone};
 use xml::{Document, Element};
 
 use crate::attribute_waits::Waits;

@@ -4,7 +4,7 @@
 
 use std::collections::BTreeMap;
 
-use base::{NodeId, Task};
+use base::Task;
 use cib::{Operation, options};
 use cib_model::ClusterOptions;
 use xml::{Document, Element};
@@ -146,6 +146,8 @@ fn meta<'a>(order: Element<'a>, name: &str) -> Option<&'a str> {
 
 #[cfg(test)]
 mod tests {
+    use base::NodeId;
+
     use super::*;
     use crate::core::Config;
 

@@ -2,11 +2,12 @@
 
 use std::collections::BTreeMap;
 
+use base::OpStatus;
 use xml::Document;
 
 use crate::core::{Fencer, Level, Now};
 use crate::device::{Device, Registration, WATCHDOG};
-use crate::outcome::{Outcome, Status};
+use crate::outcome::Outcome;
 use crate::topology::Topology;
 
 /// Permanent attribute of a node that would not be reset by its watchdog in time; the value says why.
@@ -100,7 +101,7 @@ impl Fencer {
         crate::parameters::map_action(&mut given.parameters);
         if given.id == WATCHDOG && self.settings.watchdog_ms == 0 {
             let reason = "the watchdog device needs the option stonith-watchdog-timeout";
-            return Outcome::error(Status::NoFenceDevice, reason);
+            return Outcome::error(OpStatus::NoFenceDevice, reason);
         }
         let old = self.devices.get(&id);
         // A device start does not carry the `provides` meta-attribute; only the CIB does.

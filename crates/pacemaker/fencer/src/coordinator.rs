@@ -3,6 +3,7 @@
 
 use std::collections::VecDeque;
 
+use base::OpStatus;
 use xml::Element;
 
 use crate::completion::MANUAL_DELEGATE;
@@ -10,7 +11,7 @@ use crate::core::{Fencer, Level, Now, Output};
 use crate::device::WATCHDOG;
 use crate::message::{command, copied, delay_s, named, number, options, owned, set, with_attr};
 use crate::operation::{Operation, Phase, State};
-use crate::outcome::{Outcome, Status};
+use crate::outcome::Outcome;
 use crate::request::Sender;
 use crate::timer::Timer;
 
@@ -55,7 +56,7 @@ impl Fencer {
             created_ms: now.ms,
             completed: (0, 0),
             ended_ms: None,
-            outcome: Outcome::new(Status::Pending, 0, None),
+            outcome: Outcome::new(OpStatus::Pending, 0, None),
             is_ours: false,
             is_told: false,
             is_survived: false,
@@ -279,7 +280,7 @@ impl Fencer {
     fn step(&mut self, now: Now, op: &mut Operation) -> bool {
         if self.is_spared(op) {
             let reason = format!("{} came back before its turn", op.target);
-            self.end(op, Outcome::error(Status::Cancelled, reason));
+            self.end(op, Outcome::error(OpStatus::Cancelled, reason));
             return false;
         }
         if op.phase == Phase::On
@@ -467,7 +468,7 @@ impl Fencer {
         if !self.timers.is_set(&Timer::Query(op.id.clone())) {
             let last = op.outcome.reason.as_ref().map_or(String::new(), |reason| format!(": {reason}"));
             let reason = format!("All nodes failed, or are unable, to fence target{last}");
-            return self.end(op, Outcome::error(Status::Timeout, reason));
+            return self.end(op, Outcome::error(OpStatus::Timeout, reason));
         }
         if op.replies < op.replies_expected.min(self.members.len()) {
             let text =
@@ -480,11 +481,11 @@ impl Fencer {
         }
         // A failed attempt is more informative than "no peers left".
         let has_failed =
-            op.state == State::Exec && op.outcome.status != Status::Pending && !op.outcome.is_success();
+            op.state == State::Exec && op.outcome.status != OpStatus::Pending && !op.outcome.is_success();
         let outcome = if has_failed {
             op.outcome.clone()
         } else {
-            Outcome::error(Status::NoFenceDevice, self.no_device_reason(op))
+            Outcome::error(OpStatus::NoFenceDevice, self.no_device_reason(op))
         };
         self.end(op, outcome);
     }

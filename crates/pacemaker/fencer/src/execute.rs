@@ -3,13 +3,14 @@
 
 use std::collections::VecDeque;
 
+use base::OpStatus;
 use serde::{Deserialize, Serialize};
 use xml::{Document, Element};
 
 use crate::capabilities::{NODE_ID, is_watchdog};
 use crate::core::{Fencer, Level, Now, Output, Run};
 use crate::message::{call_options, delay_s, number, owned, set, with_attr};
-use crate::outcome::{Outcome, Status, exit};
+use crate::outcome::{Outcome, exit};
 use crate::parameters::{action_limit, delay_base_s, delay_max_s, is_fencing, non_fencing_action};
 use crate::request::{Sender, Trust};
 use crate::timer::Timer;
@@ -93,13 +94,13 @@ pub struct Ended {
 impl Ended {
     fn outcome(self) -> Outcome {
         let mut outcome = match &self.end {
-            End::Exited(code) => Outcome::new(Status::Done, *code, None),
+            End::Exited(code) => Outcome::new(OpStatus::Done, *code, None),
             End::Signal(signal) => {
-                Outcome::error(Status::Error, format!("the agent was ended by signal {signal}"))
+                Outcome::error(OpStatus::Error, format!("the agent was ended by signal {signal}"))
             }
-            End::NotInstalled(reason) => Outcome::error(Status::NotInstalled, reason.clone()),
-            End::NotStarted(reason) => Outcome::error(Status::Error, reason.clone()),
-            End::NoSecrets(reason) => Outcome::error(Status::NoSecrets, reason.clone()),
+            End::NotInstalled(reason) => Outcome::error(OpStatus::NotInstalled, reason.clone()),
+            End::NotStarted(reason) => Outcome::error(OpStatus::Error, reason.clone()),
+            End::NoSecrets(reason) => Outcome::error(OpStatus::NoSecrets, reason.clone()),
         };
         outcome.errors = legible(&self.errors);
         if !outcome.is_success() && outcome.reason.is_none() {
@@ -280,7 +281,7 @@ impl Fencer {
                 "pcmk_{real}_action={word} switches nothing off, so {id} is not used: pcs stonith update {id} \
                  pcmk_{real}_action={real}"
             );
-            return self.finish(now, key, Outcome::error(Status::Invalid, reason), 0);
+            return self.finish(now, key, Outcome::error(OpStatus::Invalid, reason), 0);
         }
         let mut input = device.input(&real, command.target.as_deref());
         // Pacemaker 2.1 passes the node id and 3.0 does not; agents that accept it were written for 2.1.
@@ -312,7 +313,7 @@ impl Fencer {
                 let reason = format!(
                     "parameter '{name}' of {id} holds a line break: pcs stonith update {id} {name}=…"
                 );
-                self.finish(now, key, Outcome::error(Status::Invalid, reason), 0);
+                self.finish(now, key, Outcome::error(OpStatus::Invalid, reason), 0);
             }
         }
     }
@@ -328,7 +329,7 @@ impl Fencer {
             self.finish(
                 now,
                 key,
-                Outcome::error(Status::NoFenceDevice, "a watchdog isolates its own node only"),
+                Outcome::error(OpStatus::NoFenceDevice, "a watchdog isolates its own node only"),
                 0,
             );
         }
@@ -342,7 +343,12 @@ impl Fencer {
         let agent =
             device.as_ref().and_then(|id| self.devices.get(id)).map(|device| device.given.agent.clone());
         let (Some(attempt), Some(agent)) = (command.attempt.as_mut(), agent) else {
-            return self.finish(now, key, Outcome::error(Status::NoFenceDevice, "the device was removed"), 0);
+            return self.finish(
+                now,
+                key,
+                Outcome::error(OpStatus::NoFenceDevice, "the device was removed"),
+                0,
+            );
         };
         attempt.run = Some(run);
         attempt.tries += 1;
@@ -408,7 +414,7 @@ impl Fencer {
             device.queue.retain(|waiting| *waiting != key);
         }
         let reason = format!("{node} came back before its turn");
-        self.finish(now, key, Outcome::error(Status::Cancelled, reason), 0);
+        self.finish(now, key, Outcome::error(OpStatus::Cancelled, reason), 0);
     }
 
     fn command_of(&self, run: u64) -> Option<u64> {
@@ -434,7 +440,7 @@ impl Fencer {
             ),
             None => format!("the agent did not end within {timeout_s}s and was killed"),
         };
-        self.finish(now, key, Outcome::error(Status::Timeout, reason), 0);
+        self.finish(now, key, Outcome::error(OpStatus::Timeout, reason), 0);
     }
 
     pub(crate) fn agent_ended(&mut self, now: Now, run: u64, ended: Ended) {
@@ -453,7 +459,8 @@ impl Fencer {
         // A missing agent will still be missing a second later, and a start does not wait for a retry of the port list.
         let is_orphan_probe =
             self.commands.get(&key).is_some_and(|command| command.purpose == Purpose::Plugs);
-        let is_final = is_orphan_probe || matches!(outcome.status, Status::NotInstalled | Status::NoSecrets);
+        let is_final =
+            is_orphan_probe || matches!(outcome.status, OpStatus::NotInstalled | OpStatus::NoSecrets);
         if is_final || outcome.is_success() || !self.tries_again(now, key, &outcome) {
             self.finish(now, key, outcome, pid);
         }
@@ -591,7 +598,7 @@ impl Fencer {
         let process = if pid == 0 { String::new() } else { format!(" [{pid}]") };
         let device = command.device.as_ref().map_or(String::new(), |id| format!(" using {id}"));
         let end = match outcome.status {
-            Status::Done => format!("returned {}", outcome.exit),
+            OpStatus::Done => format!("returned {}", outcome.exit),
             status => format!("could not be executed: {}", status.text()),
         };
         let reason = outcome.reason.as_ref().map_or(String::new(), |reason| format!(" ({reason})"));
@@ -650,7 +657,7 @@ impl Fencer {
     pub(crate) fn drop_queue(&mut self, now: Now, queue: VecDeque<u64>, id: &str) {
         for key in queue {
             let reason = format!("{id} was removed before it could be used");
-            self.finish(now, key, Outcome::new(Status::NoFenceDevice, exit::ERROR, Some(&reason)), 0);
+            self.finish(now, key, Outcome::new(OpStatus::NoFenceDevice, exit::ERROR, Some(&reason)), 0);
         }
     }
 }

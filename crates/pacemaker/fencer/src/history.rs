@@ -2,13 +2,14 @@
 
 use std::collections::BTreeMap;
 
+use base::OpStatus;
 use xml::{Document, Element};
 
 use crate::core::{Fencer, Now};
 use crate::execute::Command;
 use crate::message::{call_options, command, copied, named, number, options, owned, reply, set, with_attr};
 use crate::operation::{Operation, State};
-use crate::outcome::{Outcome, Status, exit};
+use crate::outcome::{Outcome, exit};
 use crate::request::Sender;
 
 /// Attributes of an entry whose target is lost and not fenced yet.
@@ -167,7 +168,7 @@ impl Fencer {
             if !op.state.is_over() && self.is_own(&op.originator) {
                 // A previous incarnation of this fencer started it.
                 let reason = "Initiated by earlier fencer process and presumed failed";
-                op.outcome = Outcome::new(Status::Invalid, exit::EXPIRED, Some(reason));
+                op.outcome = Outcome::new(OpStatus::Invalid, exit::EXPIRED, Some(reason));
                 (op.state, op.completed) = (State::Failed, now.wall);
                 self.broadcast(&op);
             }

@@ -32,14 +32,15 @@ mod timer;
 mod topology;
 mod unmapped_nodes;
 
+pub use core::{Conclusion, Config, Fencer, Level, Now, Output, Run};
+
 pub use common_options::metadata;
 pub use config::{Configuration, NO_WATCHDOG, Settings};
-pub use core::{Conclusion, Config, Fencer, Level, Now, Output, Run};
 pub use device::{HOST_CHECKS, Registration, WATCHDOG};
 pub use execute::{End, Ended};
 pub use history::{SURVIVED, wait};
 pub use message::options;
-pub use outcome::{Outcome, Status, exit};
+pub use outcome::{Outcome, exit};
 pub use parameters::{Parameters, host_map, host_pairs, hosts, is_fencing, seconds, with_semicolons};
 pub use request::Trust;
 pub use topology::Topology;

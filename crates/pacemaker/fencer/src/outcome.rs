@@ -1,5 +1,6 @@
 //! The result of an action, and the single definition of successful fencing.
 
+use base::OpStatus;
 use xml::{Document, Element, NodeId};
 
 /// Exit statuses of requests that no agent answers (those of the command-line tools).
@@ -12,12 +13,10 @@ pub mod exit {
     pub const EXPIRED: i32 = 110;
 }
 
-pub use base::OpStatus as Status;
-
 /// The end of an action.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Outcome {
-    pub status: Status,
+    pub status: OpStatus,
     pub exit: i32,
     pub reason: Option<String>,
     /// What the agent printed.
@@ -27,34 +26,38 @@ pub struct Outcome {
 }
 
 impl Outcome {
-    pub fn new(status: Status, exit: i32, reason: Option<&str>) -> Outcome {
+    pub fn new(status: OpStatus, exit: i32, reason: Option<&str>) -> Outcome {
         Outcome { status, exit, reason: reason.map(str::to_string), output: None, errors: String::new() }
     }
 
     pub fn success() -> Outcome {
-        Outcome::new(Status::Done, exit::OK, None)
+        Outcome::new(OpStatus::Done, exit::OK, None)
     }
 
-    pub fn error(status: Status, reason: impl Into<String>) -> Outcome {
+    pub fn error(status: OpStatus, reason: impl Into<String>) -> Outcome {
         Outcome { reason: Some(reason.into()), ..Outcome::new(status, exit::ERROR, None) }
     }
 
     /// A request that lacks what it needs.
     pub fn bad_request() -> Outcome {
-        Outcome::new(Status::Invalid, exit::PROTOCOL, Some("Fencer API request missing required information"))
+        Outcome::new(
+            OpStatus::Invalid,
+            exit::PROTOCOL,
+            Some("Fencer API request missing required information"),
+        )
     }
 
     /// Whether the action ran and its agent reported success. An agent that never ran, was killed, timed out or exited with
     /// any other status has not fenced anything.
     pub fn is_success(&self) -> bool {
-        self.status == Status::Done && self.exit == exit::OK
+        self.status == OpStatus::Done && self.exit == exit::OK
     }
 
     /// `Error (reason)`, or what the exit status was.
     pub fn text(&self) -> String {
         let base = match self.status {
-            Status::Done if self.exit == exit::OK => "OK".to_string(),
-            Status::Done => format!("the agent ended with status {}", self.exit),
+            OpStatus::Done if self.exit == exit::OK => "OK".to_string(),
+            OpStatus::Done => format!("the agent ended with status {}", self.exit),
             status => status.text().to_string(),
         };
         match &self.reason {
@@ -69,17 +72,17 @@ impl Outcome {
             return 0;
         }
         match (self.status, self.exit) {
-            (Status::Pending, _) => -115,
-            (Status::Cancelled, _) => -125,
-            (Status::Timeout, _) => -62,
-            (Status::NotInstalled, _) => -2,
-            (Status::NotSupported, _) => -95,
-            (Status::NotConnected, _) => -107,
-            (Status::NoFenceDevice, _) => -19,
-            (Status::NoSecrets, _) | (Status::Invalid, exit::INSUFFICIENT_PRIV) => -13,
-            (Status::Invalid, exit::INVALID_PARAM) => -22,
-            (Status::Invalid, exit::PROTOCOL) => -71,
-            (Status::Invalid, exit::EXPIRED) => -113,
+            (OpStatus::Pending, _) => -115,
+            (OpStatus::Cancelled, _) => -125,
+            (OpStatus::Timeout, _) => -62,
+            (OpStatus::NotInstalled, _) => -2,
+            (OpStatus::NotSupported, _) => -95,
+            (OpStatus::NotConnected, _) => -107,
+            (OpStatus::NoFenceDevice, _) => -19,
+            (OpStatus::NoSecrets, _) | (OpStatus::Invalid, exit::INSUFFICIENT_PRIV) => -13,
+            (OpStatus::Invalid, exit::INVALID_PARAM) => -22,
+            (OpStatus::Invalid, exit::PROTOCOL) => -71,
+            (OpStatus::Invalid, exit::EXPIRED) => -113,
             _ => -61,
         }
     }
@@ -100,14 +103,14 @@ impl Outcome {
     /// Parses the result in a message. An unreadable result is a failure.
     pub fn read(message: Element<'_>) -> Outcome {
         let found = message.descendants().find_map(Outcome::of);
-        found.unwrap_or_else(|| Outcome::error(Status::Error, "the answer has no result"))
+        found.unwrap_or_else(|| Outcome::error(OpStatus::Error, "the answer has no result"))
     }
 
     /// The result that an element itself bears, if it does.
     pub fn of(element: Element<'_>) -> Option<Outcome> {
         let number = |name: &str| element.attr(name).and_then(|text| text.parse::<i32>().ok());
         Some(Outcome {
-            status: Status::from_code(number("op-status")?.into()).unwrap_or(Status::Error),
+            status: OpStatus::from_code(number("op-status")?.into()).unwrap_or(OpStatus::Error),
             exit: number("rc-code")?,
             reason: element.attr("exit-reason").map(str::to_string),
             output: element.attr("st_output").map(str::to_string),
@@ -146,7 +149,7 @@ mod tests {
 
     #[test]
     fn results_survive_the_wire() {
-        for status in Status::ALL {
+        for status in OpStatus::ALL {
             let outcome = Outcome::new(status, 3, Some("a <reason>"));
             let mut doc = Document::new("r");
             let root = doc.root();

@@ -1,10 +1,11 @@
 //! Events of an operation that this node coordinates: replies, timeouts and departing nodes.
 
+use base::OpStatus;
 use xml::Element;
 
 use crate::core::{Fencer, Level, Now};
 use crate::operation::{Operation, Phase, State};
-use crate::outcome::{Outcome, Status};
+use crate::outcome::Outcome;
 use crate::timer::Timer;
 
 impl Fencer {
@@ -33,7 +34,7 @@ impl Fencer {
         let Some(mut op) = self.operations.remove(id) else { return };
         op.outcome = outcome.clone();
         op.delegate = Some(host.to_string());
-        let goes_on = if outcome.status == Status::Cancelled {
+        let goes_on = if outcome.status == OpStatus::Cancelled {
             self.end(&mut op, outcome);
             false
         } else if op.uses_levels() {
@@ -52,7 +53,7 @@ impl Fencer {
         if outcome.is_success() {
             op.host_succeeded(host);
         }
-        let is_over = (outcome.is_success() && !op.lacks_unfencing()) || outcome.status == Status::Timeout;
+        let is_over = (outcome.is_success() && !op.lacks_unfencing()) || outcome.status == OpStatus::Timeout;
         if is_over {
             self.end(op, outcome);
         }
@@ -93,7 +94,7 @@ impl Fencer {
             return self.pursue(now, id);
         }
         let reason = "No capable peers replied to device query within timeout";
-        self.fail(id, Outcome::error(Status::Timeout, reason));
+        self.fail(id, Outcome::error(OpStatus::Timeout, reason));
     }
 
     pub(crate) fn total_expired(&mut self, _now: Now, id: &str) {
@@ -103,7 +104,7 @@ impl Fencer {
         if let Some(slow) = self.operations.get(id).and_then(Operation::in_use) {
             reason.push_str(&format!(": {slow}"));
         }
-        self.fail(id, Outcome::error(Status::Timeout, reason));
+        self.fail(id, Outcome::error(OpStatus::Timeout, reason));
     }
 
     /// Ends an operation of ours without success, unless all its devices had switched the target off already.
@@ -123,7 +124,7 @@ impl Fencer {
         if std::mem::replace(&mut op.awaits_watchdog, false) {
             // A node that is still a member has not self-fenced.
             return if self.is_member(&target) {
-                self.fail(id, Outcome::error(Status::Timeout, format!("{target} did not end itself")));
+                self.fail(id, Outcome::error(OpStatus::Timeout, format!("{target} did not end itself")));
             } else {
                 self.log(Level::Notice, format!("Self-fencing by {target} assumed complete"));
                 self.fail(id, Outcome::success());
@@ -131,7 +132,7 @@ impl Fencer {
         }
         let slow = op.in_use().map_or(String::new(), |slow| format!(": {slow}"));
         let reason = format!("Peer did not return fence result within timeout{slow}");
-        op.outcome = Outcome::error(Status::Timeout, reason);
+        op.outcome = Outcome::error(OpStatus::Timeout, reason);
         op.delay_s = op.delay_s.min(0);
         self.log(Level::Notice, format!("{worker} did not answer in time about fencing {target}"));
         self.pursue(now, id);
@@ -146,7 +147,7 @@ impl Fencer {
             if !op.is_ours {
                 if !self.is_member(&op.originator) {
                     let reason = format!("{} left while it conducted the fencing", op.originator);
-                    self.conclude(now, &id, Outcome::error(Status::Error, reason), None);
+                    self.conclude(now, &id, Outcome::error(OpStatus::Error, reason), None);
                 }
                 continue;
             }
@@ -157,7 +158,7 @@ impl Fencer {
                 (State::Exec, Some(worker)) => {
                     if let Some(op) = self.operations.get_mut(&id) {
                         let reason = format!("{worker} left before it said how its fencing ended");
-                        op.outcome = Outcome::error(Status::Error, reason);
+                        op.outcome = Outcome::error(OpStatus::Error, reason);
                         op.worker = None;
                     }
                     self.pursue(now, &id);

@@ -2,14 +2,14 @@
 
 use std::collections::BTreeSet;
 
-use base::NodeId;
+use base::{NodeId, OpStatus};
 use xml::{Document, Element};
 
 use crate::core::{Fencer, Level, Now};
 use crate::device::{Registration, WATCHDOG};
 use crate::execute::Command;
 use crate::message::{call_options, copied, named, number, options, owned, reply, with_attr};
-use crate::outcome::{Outcome, Status, exit};
+use crate::outcome::{Outcome, exit};
 
 /// Maximum number of requests that wait for agent metadata; further ones run without it.
 const MAX_HELD: usize = 1_000;
@@ -119,12 +119,12 @@ impl Fencer {
         let is_full = self.commands.len() >= MAX_OPEN || self.operations.len() >= MAX_OPEN;
         let outcome = match op {
             "st_execute" | "st_fence" | "st_relay" | "st_query" if is_full => {
-                Some(Outcome::error(Status::Error, "too many actions wait already"))
+                Some(Outcome::error(OpStatus::Error, "too many actions wait already"))
             }
             _ if matches!(sender.trust(), Trust::Asks(_)) && is_act(op, root) => {
                 self.log(Level::Warning, format!("Access rules forbid '{op}' to {}", client_name(root)));
                 Some(Outcome::new(
-                    Status::Invalid,
+                    OpStatus::Invalid,
                     exit::INSUFFICIENT_PRIV,
                     Some("Access rules forbid it to this user"),
                 ))
@@ -154,7 +154,7 @@ impl Fencer {
                 let from = sender.peer().unwrap_or("a client");
                 self.log(Level::Warning, format!("Unknown request '{op}' from {from}"));
                 Some(Outcome::new(
-                    Status::Invalid,
+                    OpStatus::Invalid,
                     exit::PROTOCOL,
                     Some(&format!("Unknown request type '{op}'")),
                 ))
@@ -176,7 +176,7 @@ impl Fencer {
         let id = part.and_then(|part| part.attr("id")).unwrap_or("").to_string();
         let outcome = if *sender.trust() != Trust::Full {
             let reason = "Unprivileged users must change devices via CIB";
-            Outcome::new(Status::Invalid, exit::INSUFFICIENT_PRIV, Some(reason))
+            Outcome::new(OpStatus::Invalid, exit::INSUFFICIENT_PRIV, Some(reason))
         } else if op == "st_device_remove" {
             self.remove_device(now, &id, false);
             Outcome::success()
@@ -196,7 +196,7 @@ impl Fencer {
     fn handle_level(&mut self, sender: &Sender, op: &str, message: Element<'_>) -> Option<Outcome> {
         if *sender.trust() != Trust::Full {
             let reason = "Unprivileged users must change levels via CIB";
-            return Some(Outcome::new(Status::Invalid, exit::INSUFFICIENT_PRIV, Some(reason)));
+            return Some(Outcome::new(OpStatus::Invalid, exit::INSUFFICIENT_PRIV, Some(reason)));
         }
         let Some(level) = named(message, "fencing-level") else { return Some(Outcome::bad_request()) };
         let done = if op == "st_level_add" { self.topology.add(level) } else { self.topology.remove(level) };
@@ -221,10 +221,10 @@ impl Fencer {
             }
         }
         match self.devices.get(&id).filter(|_| sender.may_see(&id)) {
-            None => Some(Outcome::error(Status::NoFenceDevice, format!("'{id}' not found"))),
+            None => Some(Outcome::error(OpStatus::NoFenceDevice, format!("'{id}' not found"))),
             // Only what runs here as a resource, or was registered by a client, is monitored.
             Some(device) if command.action == "monitor" && !device.by_client => {
-                Some(Outcome::error(Status::NoFenceDevice, format!("'{id}' not active")))
+                Some(Outcome::error(OpStatus::NoFenceDevice, format!("'{id}' not active")))
             }
             Some(_) => {
                 let key = self.add_command(command);
@@ -245,13 +245,13 @@ impl Fencer {
         let operation = command.remote_op.as_ref().and_then(|id| self.operations.get(id));
         if operation.is_some_and(|op| (op.is_ours || !op.uses_levels()) && self.is_spared(op)) {
             let reason = format!("{target} came back before its turn");
-            self.send_end(&command, &Outcome::error(Status::Cancelled, reason), 0, false);
+            self.send_end(&command, &Outcome::error(OpStatus::Cancelled, reason), 0, false);
             return None;
         }
         match command.device.clone() {
             Some(id) if !self.devices.contains_key(&id) => {
                 let reason = format!("Requested device '{id}' not found");
-                self.send_end(&command, &Outcome::error(Status::NoFenceDevice, reason), 0, false);
+                self.send_end(&command, &Outcome::error(OpStatus::NoFenceDevice, reason), 0, false);
             }
             Some(id) => {
                 let key = self.add_command(command);
@@ -269,7 +269,7 @@ impl Fencer {
     fn handle_fence(&mut self, now: Now, message: Element<'_>) -> Option<Outcome> {
         let part = with_attr(message, "st_target");
         if part.is_some_and(|part| part.attr("st_target") == Some("")) {
-            return Some(Outcome::error(Status::NoFenceDevice, "no node is named"));
+            return Some(Outcome::error(OpStatus::NoFenceDevice, "no node is named"));
         }
         let target = part.and_then(|part| owned(part, "st_target"));
         let action = part.and_then(|part| owned(part, "st_device_action"));

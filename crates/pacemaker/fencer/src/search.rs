@@ -2,13 +2,14 @@
 
 use std::collections::VecDeque;
 
+use base::OpStatus;
 use xml::{Document, Element};
 
 use crate::core::{Fencer, Level, Now};
 use crate::device::{Device, HostCheck};
 use crate::execute::{Command, Purpose};
 use crate::message::{self, call_options, number, options, owned, set, with_attr};
-use crate::outcome::{Outcome, Status};
+use crate::outcome::Outcome;
 use crate::parameters::{delay_base_s, delay_max_s, hosts};
 use crate::request::Sender;
 
@@ -295,7 +296,7 @@ impl Fencer {
             None => {
                 let target = command.target.clone().unwrap_or_default();
                 let reason = format!("No device configured for target '{target}'");
-                self.finish(now, key, Outcome::error(Status::NoFenceDevice, reason), 0);
+                self.finish(now, key, Outcome::error(OpStatus::NoFenceDevice, reason), 0);
             }
         }
     }
@@ -326,8 +327,8 @@ fn describe_terms(
 /// Agents end with 0 or 2 when they know the port, whether it is on or off.
 fn status_answer(device: &Device, target: &str, outcome: &Outcome) -> (bool, Option<String>) {
     match (outcome.status, outcome.exit) {
-        (Status::Done, 0 | 2) => (true, None),
-        (Status::Done, 1) => (false, None),
+        (OpStatus::Done, 0 | 2) => (true, None),
+        (OpStatus::Done, 1) => (false, None),
         _ => {
             let id = device.id();
             (

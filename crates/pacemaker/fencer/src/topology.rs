@@ -2,10 +2,11 @@
 
 use std::collections::BTreeMap;
 
+use base::OpStatus;
 use regex_lite::Regex;
 use xml::Element;
 
-use crate::outcome::{Outcome, Status, exit};
+use crate::outcome::{Outcome, exit};
 
 /// Levels are numbered from 1 to this.
 pub const MAX_LEVEL: usize = 9;
@@ -65,7 +66,7 @@ fn whom(level: Element<'_>) -> Option<(String, Whom)> {
 }
 
 fn refusal(reason: String) -> Outcome {
-    Outcome::new(Status::Invalid, exit::INVALID_PARAM, Some(&reason))
+    Outcome::new(OpStatus::Invalid, exit::INVALID_PARAM, Some(&reason))
 }
 
 impl Topology {

@@ -4,11 +4,13 @@
 //! If the targets are configured explicitly, an agent may accept port names that it does not list. So when it lists none of
 //! the configured ports, it is also asked for the status of one, and only a negative answer is trusted.
 
+use base::OpStatus;
+
 use crate::core::{Fencer, Level, Now, Output};
 use crate::device::{Device, HostCheck};
 use crate::execute::{Command, Purpose};
 use crate::lint::is_single_host_agent;
-use crate::outcome::{Outcome, Status};
+use crate::outcome::Outcome;
 use crate::parameters::hosts;
 
 /// Client name prefix of the executor, which starts devices; its PID follows.
@@ -164,7 +166,7 @@ impl Fencer {
             return Some(outcome);
         };
         if command.target.is_some() {
-            let is_unknown = said.status == Status::Done && !matches!(said.exit, 0 | 2);
+            let is_unknown = said.status == OpStatus::Done && !matches!(said.exit, 0 | 2);
             outcome.reason = device.doubt.take().filter(|_| is_unknown);
         } else if said.is_success() {
             let list = said.output.as_deref().unwrap_or_default();
@@ -207,7 +209,7 @@ impl Fencer {
         };
         let run = self.commands.get(&key).and_then(|command| command.attempt.as_ref()?.run);
         self.outputs.extend(run.map(Output::Kill));
-        self.finish(now, key, Outcome::error(Status::Cancelled, "the device is needed"), 0);
+        self.finish(now, key, Outcome::error(OpStatus::Cancelled, "the device is needed"), 0);
     }
 }
 

@@ -2,9 +2,9 @@
 
 mod common;
 
-use base::NodeId;
+use base::{NodeId, OpStatus};
 use common::{Cluster, name};
-use fencer::{End, Run, Status, Trust};
+use fencer::{End, Run, Trust};
 
 const HOSTS: &[(&str, &str)] = &[("pcmk_host_list", "n1 n2 n3")];
 
@@ -115,9 +115,9 @@ fn a_reboot_in_two_parts_ends_as_a_reboot() {
 #[test]
 fn failing_devices_are_tried_again_after_a_pause() {
     for (client, timeout_s, takes_ms, status) in [
-        ("stonith_admin", 2, 3_120, Status::Timeout),
-        ("stonith_admin", 20, 3_120, Status::Done),
-        ("pacemaker-controld", 2, 420, Status::Done),
+        ("stonith_admin", 2, 3_120, OpStatus::Timeout),
+        ("stonith_admin", 20, 3_120, OpStatus::Done),
+        ("pacemaker-controld", 2, 420, OpStatus::Done),
     ] {
         let mut c = Cluster::new(1, ends(1, 20));
         c.configure(&[("a", HOSTS), ("b", HOSTS), ("c", HOSTS)], "");

@@ -1,7 +1,7 @@
 //! The constraints of manual moves, `cli-ban-…` and `cli-prefer-…`, with or without a lifetime. (crm_resource(8): --move,
 //! --ban, --clear.)
 
-use cib_model::iso8601::{Duration, Time, Zone};
+use base::iso8601::{Duration, Time, Zone};
 use xml::{Document, NodeId};
 
 /// A move of one resource.

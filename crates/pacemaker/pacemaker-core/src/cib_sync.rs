@@ -2,9 +2,9 @@
 
 use std::collections::BTreeSet;
 
+use base::iso8601::Zone;
 use base::{CibError, NodeId};
 use cib::{Event, Kept, Situation, Turn};
-use cib_model::iso8601::Zone;
 use controller::Env;
 use jiff::tz::{Offset, TimeZone};
 use xml::{Document, Element};

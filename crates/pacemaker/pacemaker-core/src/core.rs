@@ -5,7 +5,7 @@ use std::net::IpAddr;
 
 use attributes::Attributes;
 use base::NodeId;
-use cib_model::iso8601::Zone;
+use base::iso8601::Zone;
 use controller::{Age, Controller, Env};
 use event_log::Event;
 use executor::{Executor, Finish, OwnAgents};

@@ -1,7 +1,7 @@
 //! The configuration that applies to the local daemon: the job limit and the alerts.
 
+use base::iso8601::Moment;
 use cib_model::ClusterOptions;
-use cib_model::iso8601::Moment;
 use cib_model::rules::RuleInput;
 use controller::alerts::Alert;
 use controller::{Env, Load, Throttle};

@@ -5,7 +5,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use base::NodeId;
-use cib_model::iso8601::Zone;
+use base::iso8601::Zone;
 use controller::Age;
 use executor::{Agent, Finish, FinishStatus, OwnAgents};
 use pacemaker_core::recording::{Ending, Origin, Problem, Recorder, Replay, Step};

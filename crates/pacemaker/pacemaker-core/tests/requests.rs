@@ -5,8 +5,8 @@
 use std::collections::{BTreeMap, VecDeque};
 
 use base::NodeId;
+use base::iso8601::Zone;
 use cib::{Operation, options};
-use cib_model::iso8601::Zone;
 use controller::Age;
 use pacemaker_core::{Config, Group, Identity, Input, Members, Now, Output, Pacemaker, Request, Service};
 use xml::Document;

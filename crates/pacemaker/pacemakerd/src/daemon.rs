@@ -7,8 +7,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use base::NodeId;
+use base::iso8601::Zone;
 use cib::message::GROUPS;
-use cib_model::iso8601::Zone;
 use controller::Age;
 use corosync_client::{Cfg, CfgEvent, Quorum, QuorumEvent};
 use pacemaker_core::recording::Origin;

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use cib_model::iso8601::Zone;
+use base::iso8601::Zone;
 use scheduler::{Level, Options};
 use xml::Document;
 

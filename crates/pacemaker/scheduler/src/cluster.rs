@@ -6,8 +6,8 @@ mod scores;
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 
+use base::iso8601::{Moment, Time, Zone};
 use cib_model::fast_hash::FastMap;
-use cib_model::iso8601::{Moment, Time, Zone};
 use cib_model::rules::{Health, RuleInput};
 use cib_model::text::{Str, is_true};
 pub(crate) use scores::SYMMETRIC_DEFAULT;

@@ -1,8 +1,8 @@
 //! The CIB of a dry run. It is read from the real store and changed in memory, and the scheduler simulates the cluster
 //! whenever a command waits.
 
+use base::iso8601::Zone;
 use cib::{Operation, Request};
-use cib_model::iso8601::Zone;
 use pacemaker_client::Place;
 use simulate::inject::Injections;
 use simulate::what_if::{Scenario, Trial};

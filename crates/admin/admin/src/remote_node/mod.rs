@@ -128,9 +128,7 @@ pub fn add_guest(
         let primitive = find::resource(doc, resource).filter(|node| doc.name(*node) == "primitive");
         match primitive {
             None => issues.push(resource::missing(doc, resource, "resource")),
-            Some(node)
-                if nvset::value(doc.element(node), SetKind::Meta, "remote-node").is_some() =>
-            {
+            Some(node) if nvset::value(doc.element(node), SetKind::Meta, "remote-node").is_some() => {
                 issues.push(Report::new(RemoteNodeReport::AlreadyGuest { resource_id: resource.into() }));
             }
             // A guest node without its connection counts as failed, and so does the resource that contains it.

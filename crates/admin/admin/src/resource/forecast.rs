@@ -3,7 +3,7 @@
 use std::collections::HashSet;
 use std::sync::Arc;
 
-use cib_model::iso8601::Zone;
+use base::iso8601::Zone;
 use scheduler::{AgentCall, Decision};
 use simulate::{record, sim};
 use xml::Document;

@@ -1,6 +1,6 @@
 //! Validates the values in a rule, and whether its conditions are allowed in its context.
 
-use cib_model::iso8601::{Time, Zone};
+use base::iso8601::{Time, Zone};
 
 use super::{Condition, DatePart};
 use crate::report::common::{self, invalid_value as invalid};

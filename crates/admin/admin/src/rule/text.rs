@@ -1,7 +1,7 @@
 //! Rules as text: for listings, and in the syntax of commands.
 
 use base::ExitCode;
-use cib_model::iso8601::Zone;
+use base::iso8601::Zone;
 use cib_model::role;
 use xml::Element;
 

@@ -4,7 +4,7 @@ mod warnings;
 
 use std::collections::BTreeMap;
 
-use cib_model::iso8601::Zone;
+use base::iso8601::Zone;
 use corosync_client::{Cmap, Value};
 use pacemaker_client::Overview;
 use scheduler::{Cluster, Options};

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
+use base::iso8601::Zone;
 use base::{NodeId, is_true};
-use cib_model::iso8601::Zone;
 use cib_model::nvset::{self, NvPair, SetKind};
 use cib_model::{find, properties};
 use pacemaker_client::LostChanges;

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use axum::http::{HeaderMap, header};
-use cib_model::iso8601::Zone;
+use base::iso8601::Zone;
 use web::{Language, Rights, Viewer};
 
 use crate::auth::access::Access;

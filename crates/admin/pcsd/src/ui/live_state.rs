@@ -228,7 +228,7 @@ mod tests {
                 here: "n1".into(),
                 port: 2224,
                 now_s: 0,
-                zone: cib_model::iso8601::Zone::default(),
+                zone: base::iso8601::Zone::default(),
                 permits: Arc::default(),
                 watchdogs: Arc::default(),
                 other_clusters: Arc::default(),

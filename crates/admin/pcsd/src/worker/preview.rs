@@ -2,7 +2,7 @@
 
 use admin::store::{MemoryStore, Store, StoreError};
 use admin::{Env, Error, reports, resource};
-use cib_model::iso8601::Zone;
+use base::iso8601::Zone;
 use pacemaker_client::Place;
 use simulate::what_if::{self, Outlook, Scenario, Trial, live_quorum};
 use xml::Document;

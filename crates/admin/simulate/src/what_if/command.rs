@@ -4,7 +4,7 @@ use std::ffi::OsString;
 use std::path::PathBuf;
 
 use base::ExitCode;
-use cib_model::iso8601::Zone;
+use base::iso8601::Zone;
 use lexopt::{Arg, Parser, ValueExt};
 use scheduler::Cluster;
 use serde_json::{Value, json};

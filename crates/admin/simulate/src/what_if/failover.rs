@@ -9,7 +9,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use base::ExitCode;
-use cib_model::iso8601::Zone;
+use base::iso8601::Zone;
 use cib_model::nvset::{self, NvPair};
 use corosync_client::Detection;
 use event_log::seconds;

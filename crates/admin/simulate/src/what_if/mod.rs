@@ -15,9 +15,8 @@ mod trial;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use cib_model::iso8601::Zone;
+use base::iso8601::Zone;
 use cib_model::text::{interval_ms, op_key};
-
 pub use command::{Programs, main};
 pub use error::Error;
 pub use quorum::{LiveQuorum, keeps_quorum, live_quorum};

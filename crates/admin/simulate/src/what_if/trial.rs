@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use cib_model::iso8601::Zone;
+use base::iso8601::Zone;
 use cib_model::nvset::{self, SetKind};
 use scheduler::{Cluster, Options, ResourceFlags, Variant};
 use xml::Document;

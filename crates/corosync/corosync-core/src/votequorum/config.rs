@@ -7,6 +7,7 @@ use super::{
     FLAG_DEVICE_REGISTERED, PARAM_CANCEL_WFA, PARAM_EXPECTED, PARAM_VOTES, POSTPONED_MAX, Reconfigure,
     SUBSYSTEM, TieBreaker, VoteQuorum,
 };
+use crate::ConfigError;
 use crate::map::Map;
 use crate::output::Ctx;
 use crate::quorum::Quorum;
@@ -51,7 +52,7 @@ type Problem = &'static str;
 const TWO_NODE_AND_DEVICE: Problem = "two_node and quorum device cannot be configured at the same time!";
 
 impl VoteQuorum {
-    pub(super) fn read_startup_config(&mut self, ctx: &mut Ctx<'_>) -> Result<(), String> {
+    pub(super) fn read_startup_config(&mut self, ctx: &mut Ctx<'_>) -> Result<(), ConfigError> {
         let map = &*ctx.map;
         let options = &mut self.options;
         options.allow_downscale = map.flag("quorum.allow_downscale");
@@ -81,7 +82,7 @@ impl VoteQuorum {
             self.set_ev_tracking_barrier(ctx, barrier);
         }
         match self.read_common_config(ctx, false) {
-            Err(problem) => Err(format!("configuration error: {problem}")),
+            Err(problem) => Err(ConfigError::VoteQuorum(problem)),
             Ok(()) => {
                 if self.options.wait_for_all {
                     self.set_wfa_status(ctx.map, true);

@@ -45,7 +45,11 @@ fn with_device(options: &[&str], votes: Option<u32>) -> Map {
     map
 }
 
-fn start(map: &mut Map, out: &mut VecDeque<Output>, stored_barrier: u32) -> Result<VoteQuorum, String> {
+fn start(
+    map: &mut Map,
+    out: &mut VecDeque<Output>,
+    stored_barrier: u32,
+) -> Result<VoteQuorum, crate::ConfigError> {
     VoteQuorum::new(&mut Ctx { me: NodeId(1), now: Instant(0), map, out }, stored_barrier)
 }
 
@@ -430,7 +434,8 @@ fn a_device_has_the_votes_of_all_nodes_but_one() {
 /// votequorum_readconfig: contradictory settings are rejected at startup.
 #[test]
 fn contradictions_are_refused() {
-    let refusal = |mut map: Map| start(&mut map, &mut VecDeque::new(), 0).err();
+    let refusal =
+        |mut map: Map| start(&mut map, &mut VecDeque::new(), 0).err().map(|error| error.to_string());
     for (option, text) in [
         ("two_node", "two_node and quorum device cannot be configured at the same time!"),
         ("last_man_standing", "quorum.device is not compatible with last_man_standing"),

@@ -47,7 +47,7 @@ pub enum StartError {
     #[error("crypto_cipher, crypto_hash and secauth need transport knet; remove them for udp and udpu")]
     CryptoNeedsKnet,
     #[error("{0}")]
-    Services(String),
+    Services(corosync_core::ConfigError),
     #[error("Cannot use state directory {}: {source}", path.display())]
     StateDir { path: PathBuf, source: std::io::Error },
     #[error("Cannot write to state directory {}: {source}", path.display())]

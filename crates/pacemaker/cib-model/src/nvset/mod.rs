@@ -51,15 +51,19 @@ pub fn set_pair(doc: &mut Document, set: NodeId, name: &str, value: &str) {
 
 /// As [`set_pair`], with a shortened ID. Duplicate pairs with this name, which other tools may have left, are removed.
 pub fn set_brief_pair(doc: &mut Document, set: NodeId, name: &str, value: &str) {
-    let named = doc.element(set).children_named(NvPair::ELEMENT).filter(|pair| pair.attr("name") == Some(name));
+    let named =
+        doc.element(set).children_named(NvPair::ELEMENT).filter(|pair| pair.attr("name") == Some(name));
     let further: Vec<NodeId> = named.skip(1).map(Element::id).collect();
     further.into_iter().for_each(|pair| doc.remove(pair));
     put_pair(doc, set, name, value, &name.chars().take(BRIEF_NAME_CHARS).collect::<String>());
 }
 
 fn put_pair(doc: &mut Document, set: NodeId, name: &str, value: &str, end_of_id: &str) {
-    let found =
-        doc.element(set).children_named(NvPair::ELEMENT).find(|p| p.attr("name") == Some(name)).map(Element::id);
+    let found = doc
+        .element(set)
+        .children_named(NvPair::ELEMENT)
+        .find(|p| p.attr("name") == Some(name))
+        .map(Element::id);
     match found {
         Some(pair) if value.is_empty() => doc.remove(pair),
         Some(pair) => doc.set_attr(pair, "value", value),

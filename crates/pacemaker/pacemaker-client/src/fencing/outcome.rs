@@ -1,7 +1,7 @@
 //! How a request to the fencer went: an execution status and an exit status, with a reason in words.
 
-use base::ExitCode;
-use fencer::{Outcome, Status, exit};
+use base::{ExitCode, OpStatus};
+use fencer::{Outcome, exit};
 use xml::Element;
 
 /// Why fencing, or a request about it, failed; the text is the one that the tools print.
@@ -73,18 +73,18 @@ pub struct FenceError {
 /// Why an action that did not succeed failed.
 fn failure(outcome: &Outcome) -> FenceFailure {
     match (outcome.status, outcome.exit) {
-        (Status::Pending, _) => FenceFailure::Pending,
-        (Status::Cancelled, _) => FenceFailure::Cancelled,
-        (Status::Timeout, _) => FenceFailure::TimedOut,
-        (Status::NotSupported, _) => FenceFailure::Unsupported,
-        (Status::NotInstalled, _) => FenceFailure::NotInstalled,
-        (Status::NotConnected, _) => FenceFailure::NotConnected,
-        (Status::NoFenceDevice, _) => FenceFailure::NoDevice,
-        (Status::NoSecrets, _) | (Status::Invalid, exit::INSUFFICIENT_PRIV) => FenceFailure::Denied,
+        (OpStatus::Pending, _) => FenceFailure::Pending,
+        (OpStatus::Cancelled, _) => FenceFailure::Cancelled,
+        (OpStatus::Timeout, _) => FenceFailure::TimedOut,
+        (OpStatus::NotSupported, _) => FenceFailure::Unsupported,
+        (OpStatus::NotInstalled, _) => FenceFailure::NotInstalled,
+        (OpStatus::NotConnected, _) => FenceFailure::NotConnected,
+        (OpStatus::NoFenceDevice, _) => FenceFailure::NoDevice,
+        (OpStatus::NoSecrets, _) | (OpStatus::Invalid, exit::INSUFFICIENT_PRIV) => FenceFailure::Denied,
         // Requests that run no agent: the exit status says what was wrong with them.
-        (Status::Invalid, exit::INVALID_PARAM) => FenceFailure::Invalid,
-        (Status::Invalid, exit::PROTOCOL) => FenceFailure::Protocol,
-        (Status::Invalid, exit::EXPIRED) => FenceFailure::Expired,
+        (OpStatus::Invalid, exit::INVALID_PARAM) => FenceFailure::Invalid,
+        (OpStatus::Invalid, exit::PROTOCOL) => FenceFailure::Protocol,
+        (OpStatus::Invalid, exit::EXPIRED) => FenceFailure::Expired,
         _ => FenceFailure::Failed,
     }
 }
@@ -106,8 +106,9 @@ pub(super) fn outcome(element: Element<'_>) -> Result<(), FenceError> {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use xml::Document;
+
+    use super::*;
 
     fn of(text: &str) -> Result<(), FenceError> {
         outcome(Document::parse(text).unwrap().root_element())

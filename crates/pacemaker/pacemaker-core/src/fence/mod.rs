@@ -11,11 +11,11 @@ mod watchdog;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use base::NodeId;
+use base::{NodeId, OpStatus};
 use cib_model::ClusterOptions;
 use controller::Env;
 use controller::alerts::Event;
-use fencer::{Conclusion, Ended, Status, Trust, is_fencing};
+use fencer::{Conclusion, Ended, Trust, is_fencing};
 pub use service::{FenceService, Todo};
 pub(crate) use watchdog::Sbd;
 use xml::Document;
@@ -222,7 +222,7 @@ fn alert_description(conclusion: &Conclusion) -> String {
     let by = conclusion.delegate.as_deref().unwrap_or("the cluster");
     let status = match outcome.status {
         _ if outcome.is_success() => "OK",
-        Status::Done => Status::Error.text(),
+        OpStatus::Done => OpStatus::Error.text(),
         status => status.text(),
     };
     let reason = outcome.reason.as_ref().map(|reason| format!(" ({reason})")).unwrap_or_default();

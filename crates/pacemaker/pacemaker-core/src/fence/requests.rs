@@ -2,8 +2,9 @@
 
 use std::collections::BTreeMap;
 
+use base::OpStatus;
 use controller::{Env, Fencing};
-use fencer::{Outcome, Status, is_fencing, options};
+use fencer::{Outcome, is_fencing, options};
 use xml::Document;
 
 use crate::core::{Pacemaker, env};
@@ -136,7 +137,7 @@ impl Pacemaker {
             }
             return self.controller.handle_fenced(&env!(self), order.action, &order.node, end);
         }
-        if outcome.status == Status::Cancelled
+        if outcome.status == OpStatus::Cancelled
             && self.fences.service.core.has_come_since(&order.node, order.asked_ms)
         {
             let text = format!("{} came back before it was fenced: looking at it anew", order.node);
@@ -147,7 +148,7 @@ impl Pacemaker {
             .and_then(most_attempts);
         let attempts = self.fences.orders.attempts.entry(order.node.clone()).or_default();
         *attempts = attempts.saturating_add(1);
-        let gives_up = outcome.status == Status::NoFenceDevice || *attempts >= most.unwrap_or(MAX_ATTEMPTS);
+        let gives_up = outcome.status == OpStatus::NoFenceDevice || *attempts >= most.unwrap_or(MAX_ATTEMPTS);
         let node = &order.node;
         let next = match gives_up {
             true => {
@@ -207,7 +208,7 @@ impl Pacemaker {
             if let Some(order) = self.fences.orders.asked.remove(&call) {
                 self.end_fence_request(
                     order,
-                    &Outcome::error(Status::Timeout, "the fencer did not answer in time"),
+                    &Outcome::error(OpStatus::Timeout, "the fencer did not answer in time"),
                 );
             }
         }

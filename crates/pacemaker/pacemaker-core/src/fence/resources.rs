@@ -1,8 +1,8 @@
 //! Fence devices as resources: a started one is monitored by the fencer of its node.
 
-use base::Task;
+use base::{OpStatus, Task};
 use executor::{Finish, FinishStatus, Operation, is_meta};
-use fencer::{Outcome, Status, options};
+use fencer::{Outcome, options};
 use xml::Document;
 
 use crate::core::Pacemaker;
@@ -126,8 +126,8 @@ fn finish(outcome: &Outcome) -> Finish {
     match outcome.status {
         // A working device may still have no port for a node.
         _ if outcome.is_success() => Finish::new(FinishStatus::Done, 0, reason),
-        Status::NotInstalled => Finish::new(FinishStatus::NotInstalled, INSTALLED_NOT, reason),
-        Status::Done => Finish::new(FinishStatus::Done, 1, reason),
+        OpStatus::NotInstalled => Finish::new(FinishStatus::NotInstalled, INSTALLED_NOT, reason),
+        OpStatus::Done => Finish::new(FinishStatus::Done, 1, reason),
         _ => Finish::new(FinishStatus::Error, 1, reason),
     }
 }

@@ -3,8 +3,8 @@
 //! Only the node itself knows whether that assumption holds. If it does not, upstream Pacemaker exits. Relevo keeps running
 //! and records the problem in a permanent node attribute, which the other nodes still have when the node is lost.
 
+use base::iso8601::Moment;
 use cib_model::ClusterOptions;
-use cib_model::iso8601::Moment;
 use fencer::{NO_WATCHDOG, Settings, WATCHDOG};
 use xml::{Document, Element};
 

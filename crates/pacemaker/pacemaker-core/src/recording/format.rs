@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use base::iso8601::Zone;
 use cib::{Epochs, Generation, Kept, State};
-use cib_model::iso8601::Zone;
 use controller::Age;
 use executor::OwnAgents;
 use serde::{Deserialize, Serialize};

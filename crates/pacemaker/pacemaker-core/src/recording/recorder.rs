@@ -2,8 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use base::iso8601::Zone;
 use cib::State;
-use cib_model::iso8601::Zone;
 
 use crate::core::{Config, Identity, Now};
 use crate::input::Input;

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-use cib_model::iso8601::Zone;
+use base::iso8601::Zone;
 use executor::OwnAgents;
 use scheduler::digest::HIDDEN_DIGEST;
 use xml::Document;

@@ -2,8 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
+use base::iso8601::Zone;
 use base::{NodeId, Task};
-use cib_model::iso8601::Zone;
 use controller::Age;
 use executor::{Finish, FinishStatus, Operation};
 use pacemaker_core::{Config, Group, Identity, Input, Members, Now, Output, Pacemaker};

@@ -107,7 +107,7 @@ fn a_node_that_is_shutting_down_starts_nothing() {
         NodeId(1),
         &request("lrm_invoke").replace("<rsc_op", "<rsc_op operation='start'"),
     );
-    assert!(cluster.labels(NodeId(3)).is_empty() && was_sent(&cluster, "n1", &["op-status=\"11\""]));
+    assert!(cluster.labels(NodeId(3)).is_empty() && was_sent(&cluster, "n1", &["op-status=\"9\""]));
 }
 
 #[test]

@@ -184,8 +184,7 @@ impl Cluster {
     }
 
     fn origin_delay_ms(&self, origin: Option<&str>, interval: u32) -> Option<i64> {
-        let origin =
-            cib_model::iso8601::Time::parse(origin?, self.now.time()).ok().filter(|_| interval > 0)?;
+        let origin = base::iso8601::Time::parse(origin?, self.now.time()).ok().filter(|_| interval > 0)?;
         let seconds = i64::from(ms_to_s(interval));
         let rest = self.now_s().saturating_sub(origin.epoch()) % seconds;
         let delay = (if rest <= 0 { 0 } else { seconds }) - rest;

@@ -4,7 +4,7 @@
 use std::time::Duration;
 
 use base::NodeId;
-use cib_model::iso8601::Zone;
+use base::iso8601::Zone;
 use controller::Age;
 use pacemaker_core::recording::Origin;
 use pacemaker_core::{Config, Group, Identity, Input, Level, Now, Output, Pacemaker, Request, Service};

@@ -3,7 +3,6 @@
 use std::collections::VecDeque;
 use std::time::Duration;
 
-use base::NodeId;
 use totem::wire::{self, Packet};
 use totem::{Config, Event as RingEvent, Instant, State, Timing, TimingSettings, Totem};
 

@@ -1,7 +1,7 @@
 //! Rule-heavy configurations: several scored blocks for the same names, each conditional on date, node, resource and
 //! operation, scheduled at one of many dates.
 
-use cib_model::iso8601::{Time, Zone};
+use base::iso8601::{Time, Zone};
 use xml::{Document, NodeId, XmlError};
 
 use super::config;

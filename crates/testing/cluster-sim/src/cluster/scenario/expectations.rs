@@ -2,9 +2,9 @@
 
 use std::collections::BTreeSet;
 
+use base::iso8601::{Moment, Zone};
 use base::{NodeId, Score};
 use cib_model::ClusterOptions;
-use cib_model::iso8601::{Moment, Zone};
 
 use crate::cluster::Cluster;
 use crate::cluster::configuration::name;
