@@ -1,5 +1,7 @@
 //! Files and frames that the daemons read.
 
+use base::NodeId;
+
 use crate::documents::text;
 
 /// `corosync.conf`.
@@ -36,18 +38,18 @@ pub fn manager(data: &[u8]) {
 /// it comes from.
 pub fn fencer(data: &[u8]) {
     use fencer::{Config, End, Ended, Fencer, Now, Output, Trust};
-    let nodes = vec![(1, "n1".to_string()), (2, "n2".to_string())];
-    let mut core = Fencer::new(Config { id: 1, name: "n1".into(), pid: 1, nodes, seed: 1 });
+    let nodes = vec![(NodeId(1), "n1".to_string()), (NodeId(2), "n2".to_string())];
+    let mut core = Fencer::new(Config { id: NodeId(1), name: "n1".into(), pid: 1, nodes, seed: 1 });
     let mut now = Now { ms: 0, wall: (0, 0) };
-    core.handle_members(now, &[1, 2]);
+    core.handle_members(now, &[NodeId(1), NodeId(2)]);
     let mut running = Vec::new();
     for part in data.split(|byte| *byte == 0).take(64) {
         let Some((kind, rest)) = part.split_first() else { continue };
         now.ms += u64::from(*kind) * 100;
         match (kind % 4, xml::Document::parse_bytes(rest)) {
             (0, Ok(message)) => core.handle_client(now, "c", "client.1", Trust::Full, message),
-            (1, Ok(message)) => core.handle_peer(now, 2, "n2", message),
-            (2, Ok(message)) => core.handle_peer(now, 1, "n1", message),
+            (1, Ok(message)) => core.handle_peer(now, NodeId(2), "n2", message),
+            (2, Ok(message)) => core.handle_peer(now, NodeId(1), "n1", message),
             _ => {
                 if let Some(run) = running.pop() {
                     let output = String::from_utf8_lossy(rest).into_owned();

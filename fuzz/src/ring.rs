@@ -1,5 +1,6 @@
 //! Two nodes of the ring whose packets are lost, repeated, damaged and forged.
 
+use base::NodeId;
 use totem::{Config, Instant, Timing, TimingSettings, Totem};
 
 use crate::input::Input;
@@ -54,7 +55,7 @@ impl Party for Totem {
 pub fn fuzz(data: &[u8]) {
     let Ok(timing) = Timing::derive(&TimingSettings::default(), 2) else { return };
     let now = Instant(1_000_000_000);
-    let node = |id| Totem::new(Config::new(id, timing.clone()), 0, now);
+    let node = |id| Totem::new(Config::new(NodeId(id), timing.clone()), 0, now);
     play(now, [node(1), node(2)], Input(data));
 }
 

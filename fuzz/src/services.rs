@@ -2,7 +2,8 @@
 
 use std::time::Duration;
 
-use corosync_core::{Client, Config, Services, Map, Output, Service};
+use base::NodeId;
+use corosync_core::{Client, Config, Map, Output, Service, Services};
 use totem::{ByteOrder, Configuration, Delivery, Event, Instant, RingId};
 
 use crate::input::Input;
@@ -27,8 +28,8 @@ impl Node {
         }
         map.set("nodelist.local_node_pos", 0u32);
         let now = Instant(0);
-        let engine = Services::new(Config { nodeid: 1, ..Config::default() }, map, now).ok()?;
-        let mut node = Node { engine, now, ring: RingId { rep: 1, seq: 4 } };
+        let engine = Services::new(Config { nodeid: NodeId(1), ..Config::default() }, map, now).ok()?;
+        let mut node = Node { engine, now, ring: RingId { rep: NodeId(1), seq: 4 } };
         node.configure(1);
         Some(node)
     }
@@ -47,17 +48,22 @@ impl Node {
     }
 
     fn deliver(&mut self, nodeid: u32, group: &[u8], payload: &[u8], order: ByteOrder) {
-        let delivery =
-            Delivery { nodeid, order, group: group.to_vec().into(), payload: payload.to_vec().into() };
+        let delivery = Delivery {
+            nodeid: NodeId(nodeid),
+            order,
+            group: group.to_vec().into(),
+            payload: payload.to_vec().into(),
+        };
         self.engine.handle_event(self.now, Event::Delivery(delivery));
     }
 
     /// A ring of the members whose bits are set, and always ourselves.
     fn configure(&mut self, bits: u8) {
-        let members: Vec<u32> = (1..=3).filter(|id| *id == 1 || bits & (1 << id) != 0).collect();
+        let members: Vec<NodeId> =
+            (1..=3).filter(|id| *id == 1 || bits & (1 << id) != 0).map(NodeId).collect();
         let old = self.engine.members().to_vec();
         self.ring.seq += 4;
-        let stay: Vec<u32> = members.iter().copied().filter(|id| old.contains(id)).collect();
+        let stay: Vec<NodeId> = members.iter().copied().filter(|id| old.contains(id)).collect();
         let left = old.iter().copied().filter(|id| !members.contains(id)).collect();
         let joined = members.iter().copied().filter(|id| !old.contains(id)).collect();
         // In every second ring the states of all services are sent at once.

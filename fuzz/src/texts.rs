@@ -2,11 +2,11 @@
 //! serialize to an equivalent form.
 
 use admin::booth::config::Booth;
-use corosync_conf::Section;
 use admin::quorum::state::QuorumState;
-use admin::sbd::config as sbd;
 use admin::remote::KnownHosts;
 use admin::rule;
+use admin::sbd::config as sbd;
+use corosync_conf::Section;
 use crm::{configure, input, render};
 use web::View;
 use xml::Document;
