@@ -79,7 +79,7 @@ fn run(report: &mut Report, tier: Tier) -> bool {
         return is_sound;
     }
     let is_full = tier == Tier::Full;
-    let sim = target().join("debug/sim").to_string_lossy().into_owned();
+    let sim = target().join("debug/cluster-sim").to_string_lossy().into_owned();
     is_sound &= report.step("simulator", || command(&sim, &["--seeds", SIMULATIONS[usize::from(is_full)]]));
     labs.retain(|program| is_full || !program.is_long());
     is_sound &= report.tests("labs", || programs::run(labs, labs_at_a_time()));
