@@ -6,7 +6,7 @@ use cib_model::rules::{RuleInput, unpack_table};
 use cib_model::text::Table;
 use xml::{Document, Element};
 
-/// How long an alert's program may run when nothing is configured, in ms.
+/// Default timeout of an alert agent, in ms.
 const DEFAULT_TIMEOUT_MS: u64 = 30_000;
 const DEFAULT_TIMESTAMP_FORMAT: &str = "%H:%M:%S.%06N";
 /// Digits of a fraction of a second that `%N` can print.
@@ -128,7 +128,7 @@ impl Alert {
         self.kinds.contains(&event.kind) && (event.kind != Kind::Attribute || is_named())
     }
 
-    /// The environment of its program for an event. `number` counts this node's calls.
+    /// The alert agent's environment for an event. `number` is this node's alert sequence number.
     pub fn environment(
         &self,
         event: &Event,
@@ -197,7 +197,7 @@ impl Moment<'_> {
 #[derive(Debug, Clone)]
 pub struct Event {
     kind: Kind,
-    /// Name of the attribute that has changed, if that is what has happened.
+    /// Name of the changed attribute, for attribute events.
     attribute: String,
     /// Variable name suffixes and their values.
     facts: Vec<(&'static str, String)>,
@@ -215,7 +215,7 @@ impl Event {
         Event::new(Kind::Node, &[("node", name), ("nodeid", &id.to_string()), ("desc", state)])
     }
 
-    /// A fencing has ended; `description` says which and how.
+    /// A fencing operation completed; `description` gives the operation and its result.
     pub fn fencing(target: &str, description: &str, rc: i32) -> Event {
         let facts =
             [("node", target), ("task", "st_notify_fence"), ("desc", description), ("rc", &rc.to_string())];
@@ -228,7 +228,7 @@ impl Event {
         Event { attribute: name.to_string(), ..Event::new(Kind::Attribute, &facts) }
     }
 
-    /// The end of an operation on a resource. `None` for a probe that found what was expected.
+    /// A resource operation completed. `None` for a probe with the expected result.
     pub fn operation(node: &str, record: &crate::history::Record) -> Option<Event> {
         if record.operation == Task::Monitor && record.interval_ms == 0 && record.rc == record.target_rc {
             return None;

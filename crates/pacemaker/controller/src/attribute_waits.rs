@@ -26,7 +26,7 @@ impl Waits {
         self.order.insert((until_ms, key));
     }
 
-    /// The attribute is there.
+    /// Ends the wait: the attribute is in the CIB.
     pub fn end(&mut self, node: &str, attribute: &str) {
         let key = key(node, attribute);
         if let Some(until_ms) = self.until.remove(&key) {

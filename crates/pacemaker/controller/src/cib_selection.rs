@@ -35,9 +35,9 @@ fn told_foreign(state: Element<'_>) -> Option<&str> {
 pub(crate) struct Claims {
     /// Nodes that joined us and whose copies have not been compared with ours yet.
     heard: BTreeMap<NodeId, Claim>,
-    /// Nodes with upstream Pacemaker among those that joined us, and the feature sets that they speak.
+    /// Joined nodes that run upstream Pacemaker, with their feature sets.
     foreign: BTreeMap<NodeId, String>,
-    /// The DC runs upstream Pacemaker, which speaks this feature set.
+    /// The DC's feature set, if it runs upstream Pacemaker.
     upstream_dc: Option<String>,
 }
 

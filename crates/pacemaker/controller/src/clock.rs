@@ -7,7 +7,7 @@ use crate::core::{Controller, Env, Output};
 const FUTURE_S: i64 = 60;
 
 impl Controller {
-    /// The wall clock was set. Rules and the expiry of failures may have another answer now.
+    /// Handles a wall clock step, which may change the result of rules and failure expiry.
     pub fn handle_clock_set(&mut self, env: &Env<'_>) {
         self.request_transition("the clock was set");
         self.progress(env);

@@ -47,7 +47,7 @@ const RESTART_WAIT_MS: u64 = 20_000;
 /// Default of `cluster-recheck-interval`, in ms.
 const DEFAULT_RECHECK_MS: u64 = 15 * 60_000;
 
-/// Fixed facts of this node and cluster.
+/// Static configuration of this node and cluster.
 #[derive(Debug, Clone)]
 pub struct Config {
     pub id: NodeId,
@@ -77,7 +77,7 @@ pub struct Env<'a> {
 }
 
 impl Env<'_> {
-    /// As the scheduler would read them now.
+    /// The cluster options, as the scheduler would evaluate them now.
     pub fn options(&self) -> ClusterOptions {
         ClusterOptions::of(self.cib, Moment { epoch_s: self.wall_s, zone: self.zone })
     }
@@ -112,7 +112,7 @@ pub enum Output {
     Send { host: Option<String>, message: Document },
     /// An ordered change of the CIB; answer with [`Controller::handle_cib_reply`].
     Cib { call: u32, operation: Operation, section: Option<String>, options: u32, data: Option<Document> },
-    /// Distribute our CIB to everybody.
+    /// Sync our CIB to all nodes.
     SyncOurs,
     /// Ask a node to distribute its CIB.
     SyncFrom(String),
@@ -128,9 +128,9 @@ pub enum Output {
     SaveFenceRace(Option<FenceRace>),
     /// This node is isolated and exiting, and has given up stopping these resources: they may still be running.
     StillRuns(Vec<String>),
-    /// Reset this host now, because `no-quorum-policy` says so.
+    /// Reset this host immediately, as required by `no-quorum-policy`.
     SelfFence,
-    /// We may stop now.
+    /// The daemon may exit.
     Exit,
     /// A line for the log.
     Log(String),
@@ -313,7 +313,7 @@ impl Controller {
         self.quorate
     }
 
-    /// Whether a node has asked to leave, or was told to.
+    /// Whether a node has requested shutdown or was told to shut down.
     pub fn is_expected_to_go(&self, env: &Env<'_>, id: NodeId) -> bool {
         self.peers.0.get(&id).is_some_and(|peer| peer.is_leaving) || may_go(env.cib, id)
     }
@@ -475,7 +475,7 @@ impl Controller {
             self.log("The DC is gone: electing another one");
             self.start_election(env);
         } else if lost_candidate && !self.election.is_running() {
-            // Its offer will not come, and nobody else waits for one.
+            // The candidate's join offer will never arrive, and no other node is waiting for one.
             self.log("Who was to be the DC is gone: electing another one");
             self.start_election(env);
         } else if self.role == Role::Dc {
@@ -502,8 +502,8 @@ impl Controller {
         self.role == Role::Dc || self.is_stopping_without_quorum()
     }
 
-    /// A change of the CIB was applied; `env.cib` is the state after it, and `patch` what was changed. `is_replaced`:
-    /// the status is that of another copy now.
+    /// Handles an applied CIB change; `env.cib` is the resulting state and `patch` the diff. `is_replaced`: the status
+    /// section was replaced by that of another copy.
     pub fn handle_cib_change(&mut self, env: &Env<'_>, patch: Option<Element<'_>>, is_replaced: bool) {
         debug_assert!(patch.is_some() || !self.reads_changes(), "a change that nobody has looked at");
         if let Some(patch) = patch {
@@ -563,7 +563,7 @@ impl Controller {
         let regular = regular.unwrap_or(DEFAULT_RECHECK_MS);
         let wait = [recheck_ms, Some(regular).filter(|ms| *ms > 0)].into_iter().flatten().min();
         self.recheck_ms = wait.map(|ms| env.now_ms.saturating_add(ms.max(1)));
-        // What happened meanwhile may have made the answer stale: ask again rather than act on it.
+        // If the input changed during the run, the graph may be stale: rerun the scheduler instead of executing it.
         if self.role == Role::Dc && self.wants_transition.is_none() {
             // An isolated node has no peers to fence or shut down.
             let mut graph =
@@ -768,7 +768,7 @@ impl Controller {
     }
 }
 
-/// Whether the CIB says that a node was told to leave.
+/// Whether the CIB records that a node was told to shut down.
 fn may_go(cib: &Document, id: NodeId) -> bool {
     let id = id.to_string();
     let status = cib.root_element().child("status");

@@ -14,7 +14,7 @@ use crate::transition::Purpose;
 const DC_DEADTIME_MS: u64 = 20_000;
 
 impl Controller {
-    /// We are in the process group: is there a DC?
+    /// Starts DC discovery after joining the process group.
     pub(crate) fn start_seeking(&mut self, env: &Env<'_>) {
         self.role = Role::Seeking;
         self.dc = None;
@@ -26,7 +26,7 @@ impl Controller {
         self.announce(env);
     }
 
-    /// Tells the DC, whoever that is, that we want to join.
+    /// Announces to the DC, which may not be known yet, that this node wants to join.
     pub(crate) fn announce(&mut self, env: &Env<'_>) {
         let route = Route { task: "join_announce", to: "dc", from: "crmd", host: None };
         let mut message = self.messages.request("do_cl_join_query", route, env.wall_s, None);

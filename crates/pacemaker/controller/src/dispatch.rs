@@ -81,7 +81,7 @@ impl Controller {
         }
     }
 
-    /// True if the action is over when it has been started.
+    /// Returns true if the action completes immediately.
     fn start_controller_action(
         &mut self,
         env: &Env<'_>,

@@ -20,7 +20,7 @@ pub struct Age {
     pub nanoseconds: u64,
 }
 
-/// A vote as it came in.
+/// A received vote.
 #[derive(Debug, Clone)]
 pub(crate) struct Vote<'a> {
     pub from_id: NodeId,
@@ -35,7 +35,7 @@ pub(crate) struct Vote<'a> {
 pub(crate) enum Verdict {
     /// The voter beats us: answer with a no-vote.
     Lost,
-    /// We beat the voter: vote ourselves, unless we do already or leave it to somebody else.
+    /// We beat the voter: cast our own vote, unless we already have or are deferring to another node.
     Better,
     /// We beat the voter because its feature set is too new for us. No other node can object on our behalf.
     MustLead,
@@ -44,19 +44,19 @@ pub(crate) enum Verdict {
 #[derive(Debug, Default)]
 pub(crate) struct Election {
     round: u32,
-    /// When the round that is open times out.
+    /// When the current round times out.
     deadline_ms: Option<u64>,
     /// Our age as first announced since there last was a DC.
     age: Option<Age>,
     agreed: BTreeSet<NodeId>,
-    /// Whom we sent a no-vote since there was a DC.
+    /// Nodes that we have sent a no-vote to since there last was a DC.
     conceded: BTreeSet<NodeId>,
     /// How often the wait for a candidate has expired since there last was a DC.
     expired_waits: u32,
 }
 
 impl Election {
-    /// Opens a round of our own; returns its number.
+    /// Starts a new election round; returns its number.
     pub fn start(&mut self, deadline_ms: u64) -> u32 {
         self.round = self.round.wrapping_add(1).max(1);
         self.deadline_ms = Some(deadline_ms);
@@ -87,7 +87,7 @@ impl Election {
         usual_ms << self.expired_waits.min(DOUBLINGS_MAX)
     }
 
-    /// Nobody has become the DC in time.
+    /// Records that no DC was elected in time.
     pub fn note_wait_expired(&mut self) {
         self.expired_waits = self.expired_waits.saturating_add(1);
     }
@@ -97,7 +97,7 @@ impl Election {
         !self.conceded.is_empty()
     }
 
-    /// There is a DC.
+    /// Resets the election state once there is a DC.
     pub fn settle(&mut self) {
         self.age = None;
         self.conceded.clear();
@@ -129,7 +129,7 @@ impl Election {
         }
     }
 
-    /// Whether all of these (not counting ourselves) have agreed to our round.
+    /// Whether all of these peers (excluding this node) have conceded the current round.
     pub fn is_won(&self, peers: impl IntoIterator<Item = NodeId>) -> bool {
         self.is_running() && peers.into_iter().all(|peer| self.agreed.contains(&peer))
     }

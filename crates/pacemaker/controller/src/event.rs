@@ -9,8 +9,8 @@ use xml::{Document, Element};
 use crate::shutdown_locks::{LIFTED, LOCK};
 use crate::transition::Graph;
 
-/// `crm-debug-origin` of a result in the history that a node gives to its DC. Pacemaker uses the same word, and like ours its
-/// DC does not count such a failure again.
+/// `crm-debug-origin` of a result in the history that a node reports to its DC. Upstream uses the same value, and its DC
+/// does not count such a failure again either.
 pub const REPEATED_ORIGIN: &str = "build_active_RAs";
 
 /// `action:transition:target_rc:uuid`.
@@ -180,7 +180,7 @@ fn status_change(change: Element<'_>, path: &str, operation: &str, cib: &Documen
     }
 }
 
-/// An operation that failed may be kept twice, as the last one and as the last failure; it is one result anyway.
+/// A failed operation may be recorded twice, as the last operation and as the last failure; it counts as one result.
 fn note_result(result: Option<OperationResult>, found: &mut Digest) {
     found.results.extend(result.filter(|result| found.known.insert(result.clone())));
 }
@@ -189,7 +189,7 @@ fn created(content: Element<'_>, path: &str, node_id: Option<&str>, cib: &Docume
     for element in content.descendants() {
         match element.name() {
             "lrm_rsc_op" => {
-                // The entry itself may be what is new; then the path of the change tells whose it is.
+                // If the entry itself is the new element, the path of the change identifies its owner.
                 let place = element.parent().filter(|parent| parent.name() == "lrm_resource");
                 let place = place.and_then(|parent| parent.attr("id"));
                 let place = place.map_or(path.to_string(), |id| format!("/lrm_resource[@id='{id}']"));
@@ -345,7 +345,7 @@ mod tests {
         }
     }
 
-    /// Texts that look like what other nodes write, and others.
+    /// Strings that resemble those written by other nodes, and arbitrary ones.
     fn text() -> impl proptest::strategy::Strategy<Value = String> {
         proptest::string::string_regex(
             "(/cib|/status|/lrm_rsc_op|node_state\\[@id='|nvpair\\[@id='|'\\]|[0-9:;_é-]|a){0,9}",

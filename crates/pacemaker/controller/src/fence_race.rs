@@ -32,7 +32,7 @@ const PROPAGATION_MS: u64 = 10_000;
 pub struct FenceRace {
     /// When the peer was lost, in ms of the monotonic clock.
     pub since_ms: u64,
-    /// Of the two nodes this one has the lower id.
+    /// This node has the lower id of the two.
     pub is_first: bool,
     pub waits: bool,
 }
@@ -147,7 +147,7 @@ impl Controller {
         }
     }
 
-    /// How long this node waits before it fences another one.
+    /// How long this node waits before fencing the target, in s.
     pub(crate) fn fence_race_delay_s(&mut self, env: &Env<'_>, target: &str, how: &str) -> i64 {
         let Some(other) = self.other_of_two() else { return 0 };
         let is_other =
@@ -182,7 +182,7 @@ fn has_to_wait(
     if is_first { here.len() >= there } else { here.len() > there }
 }
 
-/// Resources that run on a node, fence devices aside.
+/// Resources that are active on a node, excluding fence devices.
 fn running(cib: &Document, node: NodeId) -> BTreeSet<&str> {
     let id = node.to_string();
     let states = cib.root_element().child("status").into_iter().flat_map(Element::children);
@@ -283,7 +283,7 @@ mod tests {
     #[test]
     fn turns_never_overlap() {
         const END_MS: u64 = 200_000;
-        // Times at which a node has its device asked, if each order fails after `pause_ms`.
+        // Times at which a node invokes its device, if each request fails after `pause_ms`.
         let orders = |is_first, waits, pause_ms: u64| {
             let fence_race_state = FenceRace { since_ms: 0, is_first, waits };
             let at = |now_ms: u64| now_ms + 1_000 * u64::try_from(fence_race_state.delay_s(now_ms)).unwrap();
@@ -368,7 +368,7 @@ mod tests {
             after.restore_fence_race(asked_ms, kept.unwrap());
             after.handle_membership(&env(&cib, asked_ms), &[NodeId(1)], true);
             assert_eq!(fenced_at_ms(&mut after, &cib, asked_ms), fenced_at_ms(&mut before, &cib, asked_ms));
-            // Seen again, and lost again.
+            // The peer rejoins and is lost again.
             after.handle_membership(&env(&cib, asked_ms), &[NodeId(1), NodeId(2)], true);
             after.handle_membership(&env(&cib, asked_ms), &[NodeId(1)], true);
             assert_eq!(fenced_at_ms(&mut after, &cib, asked_ms), asked_ms + TURN_MS);
@@ -398,7 +398,7 @@ mod tests {
         }
     }
 
-    /// Times in the CIB are those of a wall clock, which may be set at any moment.
+    /// CIB timestamps come from the wall clock, which may be stepped at any time.
     #[test]
     fn recent_operations_count_for_ten_seconds() {
         let mut recent_operations = RecentOperations::default();

@@ -13,7 +13,7 @@ use crate::core::{Controller, Env, Output, Role};
 use crate::peers::Join;
 use crate::transition::Graph;
 
-/// How long a fencing is remembered for the case that the DC is lost before it has written the result, in ms.
+/// How long a fencing result is kept in case the DC fails before recording it, in ms.
 const REMEMBERED_MS: u64 = 30_000;
 /// The node attributes that record an unfencing.
 const UNFENCING_ATTRIBUTES: [&str; 3] = ["#node-unfenced", "#digests-all", "#digests-secure"];
@@ -21,12 +21,12 @@ const UNFENCING_ATTRIBUTES: [&str; 3] = ["#node-unfenced", "#digests-all", "#dig
 /// The result of fencing. Only a confirmed result lets the node's resources start elsewhere.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Fencing {
-    /// A fence agent, or a human, says that the node is off.
+    /// A fence agent or an administrator confirmed that the node is down.
     Confirmed,
     /// The node was unfenced.
     Unfenced,
     Failed,
-    /// It failed, and another try is of no use until something changes.
+    /// Fencing failed, and retrying is pointless until something changes.
     GivenUp,
 }
 
@@ -35,14 +35,14 @@ pub enum Fencing {
 pub(crate) struct Fenced(BTreeMap<String, u64>);
 
 impl Fenced {
-    /// The node is back.
+    /// Forgets a node that has rejoined.
     pub fn forget(&mut self, node: &str) {
         self.0.remove(node);
     }
 }
 
 impl Controller {
-    /// An action `stonith` of a transition.
+    /// Executes a transition's `stonith` action.
     pub(crate) fn order_fencing(&mut self, env: &Env<'_>, id: i32, node: &str, order: Element<'_>) {
         let how = meta(order, "stonith_action").unwrap_or("reboot").to_string();
         let priority_s = meta(order, "priority_fencing_delay").and_then(|text| text.parse::<i64>().ok());
@@ -66,7 +66,7 @@ impl Controller {
             // Until these are in the CIB, the scheduler would unfence the node again.
             UNFENCING_ATTRIBUTES.iter().for_each(|name| self.wait_for_attribute(env, node, name));
         }
-        // The number alone could mean an action of a later transition.
+        // The action id alone could match an action of a later transition.
         let is_meant = |graph: &&mut Graph| {
             graph.action(action).is_some_and(|asked| asked.operation == Task::Fence && asked.node == node)
         };
@@ -101,7 +101,7 @@ impl Controller {
         }
     }
 
-    /// Nothing that ran on the node before its fencing runs there any more.
+    /// Records that all resources that were active on the node before it was fenced are stopped.
     ///
     /// The node may still be a member, because its loss has not been detected yet or it is already back. It is then asked to
     /// rejoin, so that it is either declared lost or reports its current resources.

@@ -38,16 +38,16 @@ pub struct Record {
     pub exec_ms: u64,
     pub queue_ms: u64,
     pub digests: Digests,
-    /// Nodes from and to which a live migration goes.
+    /// Source and target nodes of a live migration.
     pub migration: Option<(String, String)>,
 }
 
-/// What tells the scheduler whether a resource runs with the parameters that it should have.
+/// Parameter digests, which let the scheduler detect that a resource is running with outdated parameters.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Digests {
-    /// Of all parameters, see [`parameters_digest`].
+    /// Digest of all parameters; see [`parameters_digest`].
     pub all: String,
-    /// Names of the parameters whose change needs a restart, and the digest of those: the agent can reload.
+    /// For agents that can reload: the names of the parameters whose change requires a restart, and their digest.
     pub restart: Option<(String, String)>,
     /// Names of secret parameters, and the digest of the others.
     pub secure: Option<(String, String)>,
@@ -67,7 +67,7 @@ pub fn operation_key(resource: &str, operation: &str, interval_ms: u64) -> Strin
 }
 
 impl Record {
-    /// How the operation ended, in Pacemaker's words.
+    /// Upstream's description of the result.
     pub fn description(&self) -> &'static str {
         if self.status == OpStatus::Done { base::OcfExit(self.rc).text() } else { self.status.text() }
     }
@@ -108,8 +108,8 @@ impl Record {
         }
     }
 
-    /// Ids under which the result is kept: `last_0`, `monitor_<ms>`, `last_failure_0`; both halves of a live migration
-    /// have their own, as the scheduler looks at them on both nodes.
+    /// Ids of the history entries for this result: `last_0`, `monitor_<ms>`, `last_failure_0`. Each half of a live migration
+    /// has its own entry, because the scheduler checks them on both nodes.
     fn ids(&self) -> Vec<String> {
         let last = || operation_key(&self.resource, "last", 0);
         if matches!(self.operation, Task::MigrateTo | Task::MigrateFrom) {
@@ -125,7 +125,8 @@ impl Record {
         vec![last()]
     }
 
-    /// Name under which the scheduler reads the operation: a reload leaves a resource as a start does.
+    /// The operation name recorded for the scheduler. A reload is recorded as a start, since the resulting state is the
+    /// same.
     fn recorded_operation(&self) -> &str {
         match (self.operation.as_str(), self.status) {
             ("reload" | "reload-agent", OpStatus::Done) => "start",
@@ -187,7 +188,7 @@ impl Record {
     }
 }
 
-/// The parameters that count for digests: those of the resource, sorted; for a recurring operation its timeout counts too.
+/// The parameters included in digests: the resource's parameters, sorted, plus the timeout for a recurring operation.
 pub fn digested<'a>(
     parameters: impl Iterator<Item = (&'a str, &'a str)>,
     interval_ms: u64,

@@ -24,7 +24,7 @@ use crate::transition::{Action, Graph, Kind};
 /// Delay before the next scheduler run after a refused action, in ms: the result may be the same.
 const PAUSE_MS: u64 = 2_000;
 
-/// On which nodes the resources that a transition starts are known to run.
+/// The nodes on which the resources started by a transition are known to be active.
 #[derive(Debug, Default)]
 pub(crate) struct ActiveNodes {
     nodes: HashMap<String, BTreeSet<String>>,
@@ -35,7 +35,7 @@ pub(crate) struct ActiveNodes {
     not_requiring_fencing: OnceCell<HashSet<String>>,
 }
 
-/// Whether a result says that its resource runs on its node; `None` if it leaves that open.
+/// Whether a result implies that the resource is active on its node; `None` if it is inconclusive.
 fn implies_active(operation: &Task, status: OpStatus, rc: i64) -> Option<bool> {
     match (operation, rc) {
         _ if status != OpStatus::Done => None,
@@ -86,7 +86,7 @@ impl ActiveNodes {
         holders
     }
 
-    /// A result has come.
+    /// Records an operation result.
     pub fn note(&mut self, result: &OperationResult) {
         let told = self.implies_active(&result.operation, result.status, result.rc.into());
         let Some(nodes) = self.nodes.get_mut(instance_of(&result.resource)) else { return };
@@ -98,7 +98,7 @@ impl ActiveNodes {
         }
     }
 
-    /// The node is down, or has been.
+    /// Forgets a node that is or was down.
     pub fn forget(&mut self, node: &str) {
         for nodes in self.nodes.values_mut() {
             nodes.remove(node);
@@ -116,7 +116,7 @@ impl ActiveNodes {
         told.max().is_some_and(|(_, is_stopped)| !is_stopped)
     }
 
-    /// With `requires=quorum` or `nothing` the administrator has said that a resource may start while a lost node still runs it.
+    /// With `requires=quorum` or `nothing`, a resource is allowed to start while it may still be active on a lost node.
     fn waits_for_fencing(&self, env: &Env<'_>, resource: &str) -> bool {
         let not_requiring_fencing = || {
             let cluster = Cluster::unpack(env.cib, &env.scheduler_options());
@@ -194,7 +194,7 @@ fn has_fencing_reason(cib: &Document, node: &str) -> bool {
 }
 
 impl Controller {
-    /// Why an action must not be carried out.
+    /// The reason to refuse an action, if any.
     pub(crate) fn objection(&self, env: &Env<'_>, graph: &Graph, action: &Action) -> Option<String> {
         let (operation, node) = (&action.operation, &action.node);
         if !action.gives_up() && self.quorum_loss_state.is_awaited() {
@@ -313,7 +313,7 @@ mod tests {
         }
     }
 
-    /// Where failed stops are ignored, the scheduler starts the resource elsewhere, as it was told to.
+    /// If failed stops are ignored, the scheduler starts the resource elsewhere, as configured.
     #[test]
     fn a_failed_stop_counts_as_stopped_only_if_ignored() {
         for (on_fail, is_refused) in [("fence", true), ("ignore", false)] {

@@ -20,7 +20,7 @@ use crate::transition::{Action, Graph, Kind, Purpose};
 
 /// Marks the announcement of a controller that stalled. Upstream Pacemaker treats it as an ordinary announcement.
 pub(crate) const STALLED_MARK: &str = "relevo-stood-still";
-/// Options under which the scheduler stops everything on a node that it takes for the only one.
+/// Cluster options that make the scheduler stop all resources on what it sees as the only node.
 const STOP_ALL: [(&str, &str); 5] = [
     ("stop-all-resources", "true"),
     ("stonith-enabled", "false"),
@@ -46,8 +46,8 @@ impl Controller {
         }
     }
 
-    /// To be called before [`Controller::handle_processes`]: the others are leaving because they went on without us, and
-    /// may be back at once.
+    /// Call before [`Controller::handle_processes`]: the other nodes are leaving because they continued without this one,
+    /// and may rejoin immediately.
     pub fn handle_own_pause(&mut self) {
         self.has_stalled = true;
         self.quorum_loss_state.is_after_pause = true;
@@ -113,7 +113,7 @@ impl Controller {
         self.eviction.is_some() || self.graphs.iter().any(Graph::is_urgent)
     }
 
-    /// Takes the scheduler's answer if it is for an eviction.
+    /// Consumes the scheduler's result if it is for an eviction.
     pub(crate) fn take_eviction(&mut self, decision: u32, graph: &Document) -> bool {
         let Some(eviction) = self.eviction.take_if(|eviction| eviction.decision == decision) else {
             return false;
@@ -154,7 +154,7 @@ impl Controller {
     }
 }
 
-/// The CIB as if there were only this node, and nothing should run.
+/// A view of the CIB with only this node, in which all resources must stop.
 fn with_everything_stopped(mut view: Document, node: NodeId) -> Document {
     set_options(&mut view, &STOP_ALL);
     show_only(&mut view, &[node]);
@@ -166,7 +166,7 @@ fn with_everything_stopped(mut view: Document, node: NodeId) -> Document {
     view
 }
 
-/// Gives cluster options other values.
+/// Overrides cluster options.
 pub(crate) fn set_options(view: &mut Document, values: &[(&str, &str)]) {
     let root = view.root();
     let config = view.child(root, "configuration").and_then(|config| view.child(config, "crm_config"));
@@ -203,7 +203,7 @@ pub(crate) fn show_only(view: &mut Document, nodes: &[NodeId]) {
     }
 }
 
-/// Resources that may run once and that run both on `node` and elsewhere, as far as the CIB knows.
+/// Single-instance resources that the CIB shows as active both on `node` and elsewhere.
 fn taken_over(cib: &Document, node: NodeId) -> BTreeSet<String> {
     let id = node.to_string();
     let states =
@@ -226,7 +226,7 @@ pub(crate) enum Activity {
     Promoted,
 }
 
-/// What runs on a node according to its history.
+/// The active resources of a node, according to its history.
 fn active(state: Element<'_>) -> Vec<(&str, Activity)> {
     let resources = state.path(&["lrm", "lrm_resources"]).into_iter().flat_map(|list| list.children());
     resources.filter_map(|resource| Some((resource.attr("id")?, activity(resource)?))).collect()
@@ -242,13 +242,13 @@ fn latest_operation(resource: Element<'_>) -> Option<Element<'_>> {
         Some(OpStatus::Pending) => i64::MAX,
         _ => number(op, "call-id").unwrap_or(0),
     };
-    // A recurring monitor can be pending for its whole `start-delay`, and says nothing until then.
+    // A recurring monitor can be pending for its whole `start-delay`, and gives no information until then.
     let is_waiting =
         |op: &Element<'_>| status_of(*op) == Some(OpStatus::Pending) && number(op, "interval") > Some(0);
     resource.children_named("lrm_rsc_op").filter(|op| !is_waiting(op)).max_by_key(age)
 }
 
-/// Whether the last that was done with a resource is a stop that failed.
+/// Whether a resource's latest operation is a failed stop.
 pub(crate) fn has_not_stopped(resource: Element<'_>) -> bool {
     latest_operation(resource).is_some_and(|last| {
         let has_ended = status_of(last) != Some(OpStatus::Pending);
@@ -266,7 +266,7 @@ pub(crate) fn activity(resource: Element<'_>) -> Option<Activity> {
     }
 }
 
-/// The id without the number of a clone's instance.
+/// The resource id without the clone instance number.
 pub(crate) fn instance_of(id: &str) -> &str {
     match id.rsplit_once(':') {
         Some((name, number)) if number.parse::<u32>().is_ok() => name,
@@ -274,12 +274,12 @@ pub(crate) fn instance_of(id: &str) -> &str {
     }
 }
 
-/// Whether no other node may have the resource as well; for a clone's instance: whether none may be promoted as well.
+/// Whether the resource may be active on only one node; for a clone instance, whether only one may be promoted.
 pub(crate) fn runs_once(cib: &Document, resource: &str, is_promoted: bool) -> bool {
     clone_of(cib, instance_of(resource)).is_none_or(|clone| is_promoted && has_one_promoted(clone))
 }
 
-/// What lets a resource run on several nodes at once, if anything does.
+/// The enclosing element that allows a resource to run on several nodes, if any.
 fn clone_of<'a>(cib: &'a Document, resource: &str) -> Option<Element<'a>> {
     let mut next = cib.find_id(cib.root(), resource).map(|id| cib.element(id));
     while let Some(element) = next {

@@ -17,7 +17,8 @@ use crate::pending;
 
 /// How often the CIB is corrected before the scheduler runs on it regardless.
 const CORRECTIONS_MAX: u32 = 5;
-/// Marks the state in which a node tells its DC what runs there (`crm-debug-origin`); the DC writes it into the CIB as it is.
+/// `crm-debug-origin` of the node state in which a joining node reports its resources. The DC writes it to the CIB
+/// unchanged.
 pub const TOLD_AT_JOINING: &str = "controld_query_executor_state";
 /// In a join offer, for Relevo peers: the feature set of the cluster's CIB.
 const CLUSTER_FEATURE_SET: &str = "relevo_feature_set";
@@ -35,8 +36,8 @@ impl Controller {
         self.forget_attributes_of(&absent);
     }
 
-    /// Deletes the transient attributes of these nodes, also those that are only on their way into the CIB. A node whose
-    /// daemon is restarting keeps them.
+    /// Deletes the transient attributes of these nodes, including those not yet written to the CIB. A node whose daemon is
+    /// restarting keeps them.
     pub(crate) fn forget_attributes_of(&mut self, absent: &[NodeId]) {
         for id in absent {
             if self.peers.0.get(id).is_some_and(Peer::is_restarting) {
@@ -56,7 +57,7 @@ impl Controller {
         self.write_cluster_facts(env);
     }
 
-    /// Nodes that the CIB shows as active and that are not.
+    /// Nodes that the CIB wrongly shows as active.
     pub(crate) fn lost_nodes(&self, env: &Env<'_>) -> Vec<NodeId> {
         let states =
             env.cib.root_element().child("status").into_iter().flat_map(|s| s.children_named("node_state"));
@@ -145,7 +146,7 @@ impl Controller {
             if old.and_then(NvPair::value) == Some(value) {
                 continue;
             }
-            // A second pair of this name would not count, so the one that is there is changed.
+            // A second nvpair with this name would be ignored, so update the existing one.
             let set_id = old.and_then(|pair| pair.set()?.id()).unwrap_or(FIRST_SET);
             let id = old.and_then(NvPair::id).map_or_else(|| format!("{FIRST_SET}-{name}"), str::to_string);
             let known = section.find_id(root, set_id);
@@ -168,7 +169,7 @@ impl Controller {
         self.join_deadline_ms = Some(env.now_ms.saturating_add(configured.unwrap_or(JOIN_TIMEOUT_MS)));
         let standing = env.standing.to_text();
         let more = [
-            // An older Pacemaker that is offered a newer one gives up at once and leaves its resources running.
+            // An older Pacemaker that is offered a newer feature set exits immediately and leaves its resources running.
             ("crm_feature_set", base::CRM_FEATURE_SET),
             (CLUSTER_FEATURE_SET, feature_set_of(env.cib)),
             (cib::message::STANDING, &standing),
@@ -299,7 +300,7 @@ impl Controller {
             self.send_to_member(env, "join_ack_nack", &name, &[("join_ack_nack", "false")]);
             return;
         }
-        // It would keep the configuration that it has, and wait forever.
+        // The node would keep its current configuration and wait forever.
         let schema = env.cib.attr(env.cib.root(), "validate-with").unwrap_or("");
         if message.attr(cib::message::STANDING).is_none() && !can_read(feature_set, schema) {
             self.log(&format!(
@@ -314,7 +315,7 @@ impl Controller {
             peer.join = Join::Requested;
         }
         if newer(feature_set, feature_set_of(env.cib)) != feature_set {
-            // An older Pacemaker refuses a CIB that says to be of a newer one.
+            // An older Pacemaker rejects a CIB with a newer feature set.
             self.write_root(env, &[("crm_feature_set", feature_set)]);
         }
     }
@@ -408,7 +409,7 @@ impl Controller {
         });
         self.send_to_dc(env, "join_confirm", "do_cl_join_finalize_respond", &join_id, &state);
         if self.shutting_down && self.role == Role::Member {
-            // The DC that was asked first may be gone; this one has not heard of it.
+            // The DC that received the shutdown request may be gone, and the new DC does not know about it.
             self.ask_to_leave(env);
         }
     }

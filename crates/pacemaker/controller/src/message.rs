@@ -2,7 +2,7 @@
 
 use xml::{Document, Element};
 
-/// Makes requests with references that are unique for this sender.
+/// Builds requests with references that are unique to this sender.
 #[derive(Debug)]
 pub struct Messages {
     counter: u32,
@@ -14,7 +14,7 @@ pub struct Route<'a> {
     pub task: &'a str,
     pub to: &'a str,
     pub from: &'a str,
-    /// Node, or everybody.
+    /// The destination node; `None` for all nodes.
     pub host: Option<&'a str>,
 }
 
@@ -23,7 +23,7 @@ impl Messages {
         Messages { counter: 0 }
     }
 
-    /// A request; `wall_s` is the time in seconds since 1970 and only names the message.
+    /// Builds a request. `wall_s`, in seconds since the epoch, is used only to identify the message.
     pub fn request(
         &mut self,
         origin: &str,
@@ -64,7 +64,7 @@ impl Default for Messages {
     }
 }
 
-/// The answer to a request that a client or a peer sent.
+/// Builds the response to a client's or peer's request.
 pub fn response(request: Element<'_>, origin: &str, host_from: &str, body: Option<&Document>) -> Document {
     let mut message = Document::new("create_reply_adv");
     let root = message.root();
@@ -92,7 +92,7 @@ pub fn response(request: Element<'_>, origin: &str, host_from: &str, body: Optio
     message
 }
 
-/// As [`response`], under another task's name: what is done for a resource is answered as `lrm_invoke`.
+/// Like [`response`], with a different task name: resource requests are answered as `lrm_invoke`.
 pub fn response_as(request: Element<'_>, task: &str, host_from: &str, body: Option<&Document>) -> Document {
     let mut message = response(request, task, host_from, body);
     let root = message.root();

@@ -1,4 +1,4 @@
-//! What an agent's metadata say about its parameters: which of them it takes without a restart, and which are secret.
+//! Parameter information from agent metadata: which parameters are reloadable, and which are private.
 
 use std::collections::BTreeMap;
 
@@ -9,7 +9,7 @@ use crate::history::{Digests, digested};
 /// Parameters treated as secret if the agent marks none as private.
 const USUALLY_SECRET: [&str; 3] = ["password", "passwd", "user"];
 
-/// An agent's parameters, as far as the scheduler has to know of them.
+/// The parameter information that the scheduler needs about an agent.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Metadata {
     /// Parameters whose change needs a restart; `None` if every change does.
@@ -20,7 +20,7 @@ pub struct Metadata {
 }
 
 impl Metadata {
-    /// Reads what a `meta-data` action printed; `None` if that is no XML.
+    /// Parses the output of a `meta-data` action; `None` if it is not XML.
     pub fn read(text: &str) -> Option<Metadata> {
         let document = Document::parse(text).ok()?;
         let root = document.root_element();
@@ -74,7 +74,7 @@ impl Metadata {
     }
 }
 
-/// Whether the agent follows version 1.1 of the interface or a later one.
+/// Whether the agent implements OCF 1.1 or later.
 fn is_new(root: Element<'_>) -> bool {
     let text = root.child("version").map(Element::text).unwrap_or_default();
     let mut parts = text.trim().split('.').map(|part| part.parse::<u32>().unwrap_or(0));
@@ -85,7 +85,7 @@ fn is_true(text: Option<&str>) -> bool {
     text.is_some_and(base::is_true)
 }
 
-/// Names between blanks: the scheduler looks for " NAME ".
+/// Formats a space-delimited list: the scheduler searches it for " NAME ".
 fn list(names: &[String]) -> String {
     if names.is_empty() { String::new() } else { format!("  {}  ", names.join(" ")) }
 }

@@ -1,4 +1,4 @@
-//! What is known of the other controllers.
+//! The state of peer controllers.
 
 use std::collections::BTreeMap;
 
@@ -7,7 +7,7 @@ use base::NodeId;
 use crate::fence_race::FenceRace;
 use crate::throttle::Throttle;
 
-/// How far a node has come in joining the DC's cluster.
+/// A node's phase in the join process.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default)]
 pub enum Join {
     #[default]
@@ -41,13 +41,13 @@ pub struct Peer {
     /// Its controller has been in the process group at some time.
     pub has_run: bool,
     pub join: Join,
-    /// It has asked to leave.
+    /// It has requested shutdown.
     pub is_leaving: bool,
     /// Its Corosync is gone but its host answers, so its resources are still running.
     pub is_host_up: bool,
     /// Its controller exited unexpectedly while its host stayed up; it has until this time to return.
     pub returns_by_ms: Option<u64>,
-    /// When we may fence it, since it was lost.
+    /// When this node may fence it, counted from its loss.
     pub fence_race_state: Option<FenceRace>,
     /// Its capacity, if it has reported any.
     pub throttle: Option<Throttle>,
@@ -101,7 +101,7 @@ impl Peers {
         .collect()
     }
 
-    /// Nodes whose controllers take part, in order of their ids.
+    /// Nodes with an active controller, ordered by id.
     pub fn running(&self) -> impl Iterator<Item = &Peer> {
         self.0.values().filter(|peer| peer.is_running)
     }

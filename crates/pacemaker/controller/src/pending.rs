@@ -9,7 +9,7 @@ use xml::Element;
 use crate::core::{Controller, Env};
 use crate::peers::Peer;
 
-/// Since when a `<node_state>` has its node in the ring, if it says so.
+/// The time since which a `<node_state>` shows its node as a member, if recorded.
 fn since_s(state: Element<'_>) -> Option<i64> {
     state.attr("in_ccm")?.parse().ok().filter(|since_s| *since_s > 1)
 }
@@ -23,7 +23,7 @@ fn is_timed(env: &Env<'_>, peer: &Peer) -> bool {
     peer.is_member && !peer.is_running && timeout_ms().is_some_and(|ms| ms > 0)
 }
 
-/// With this state the node would be fenced at once, as it was written before the option was set.
+/// Whether the state was written before the option was set, and would get the node fenced immediately.
 pub(crate) fn lacks_time(env: &Env<'_>, peer: &Peer, state: Element<'_>) -> bool {
     is_timed(env, peer) && since_s(state).is_none()
 }
@@ -46,7 +46,7 @@ impl Controller {
     }
 }
 
-/// The value of `in_ccm` for a node. A time that is there already stays.
+/// The value of `in_ccm` for a node. An existing timestamp is kept.
 pub(crate) fn membership(env: &Env<'_>, peer: &Peer) -> String {
     if !is_timed(env, peer) {
         return peer.is_member.to_string();

@@ -22,7 +22,7 @@ use crate::transition::{Action, Graph, Purpose};
 /// How long after the new ring the quorate partition waits before it recovers from an unexpected node loss, in ms. The lost
 /// node detects the loss earlier (the simulator measures this); the delay covers its scheduler run and its stops.
 const HEAD_START_MS: u64 = 60;
-/// Nobody is fenced without quorum, so no stop waits for that.
+/// No node is fenced without quorum, so stops must not wait for fencing.
 const WITHOUT_FENCING: [(&str, &str); 3] =
     [("stonith-enabled", "false"), ("fencing-enabled", "false"), ("startup-fencing", "false")];
 
@@ -33,7 +33,7 @@ pub(crate) struct QuorumLoss {
     decision: Option<u32>,
     /// This node stalled, the others continued without it, and their DC has not accepted it again.
     pub is_after_pause: bool,
-    /// Until then a lost node may still be stopping what it ran.
+    /// Until this time, a lost node may still be stopping its resources.
     pub others_until_ms: Option<u64>,
 }
 
@@ -45,7 +45,7 @@ impl QuorumLoss {
 }
 
 impl Controller {
-    /// This node has lost its quorum.
+    /// Starts stopping local resources after quorum is lost.
     pub(crate) fn stop_on_quorum_loss(&mut self, env: &Env<'_>) {
         if !stops_without_quorum(&env.options()) {
             return;

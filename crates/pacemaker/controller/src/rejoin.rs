@@ -6,8 +6,8 @@ use crate::core::{Controller, Env, Role};
 use crate::peers::Join;
 
 impl Controller {
-    /// Another copy of the CIB, with a status section of its own, has taken the place of ours: a newer one of a node
-    /// that joins, or what an administrator put there. To be called before [`Controller::handle_cib_change`].
+    /// Handles replacement of the CIB, including its status section, by a joining node's newer copy or by an administrator.
+    /// Call before [`Controller::handle_cib_change`].
     ///
     /// That copy's node states are stale or missing. Scheduling on it would start resources that already run, so the DC
     /// waits until all nodes have reported their resources (upstream: `do_cib_replaced`).

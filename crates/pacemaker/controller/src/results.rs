@@ -1,4 +1,4 @@
-//! Results of operations: which action of a transition they end, and failures that count.
+//! Operation results: matches them to transition actions, and updates fail counts.
 
 use base::{OcfExit, OpStatus, Task};
 use executor::Operation;
@@ -9,7 +9,7 @@ use crate::event::{Digest, OperationResult, Removal};
 use crate::history::{Digests, Record};
 use crate::transition::{Graph, Purpose};
 
-/// Ends the id of a resource's last failure in the history.
+/// Id suffix of a resource's last-failure history entry.
 const LAST_FAILURE: &str = "_last_failure_0";
 /// How long scheduling waits for the second half of a cleanup, in ms.
 const CLEANUP_WAIT_MS: u64 = 500;
@@ -37,7 +37,7 @@ impl Controller {
             return;
         }
         if result.operation == Task::Delete {
-            // What follows in the transition relies on the deleted history: the resource has to be probed first.
+            // The rest of the transition relies on the deleted history, so the resource must be probed first.
             self.request_transition("resource history removal");
         }
         let is_as_expected = OcfExit(result.rc).effective() == OcfExit(key.target_rc);
@@ -133,7 +133,7 @@ impl Controller {
         }
     }
 
-    /// Writes the time of a failure, and unless it is ignored raises the fail count.
+    /// Records the time of a failure, and increments the fail count unless the failure is ignored.
     fn note_failure(&mut self, env: &Env<'_>, result: &OperationResult, is_counted: bool) {
         let fatal = env.options().is_on("start-failure-is-fatal");
         let infinite = (result.operation == Task::Start && fatal) || result.operation == Task::Stop;
@@ -149,7 +149,7 @@ impl Controller {
     }
 }
 
-/// The resource of a fail count attribute, if that is gone while the node's history still has the failure.
+/// The resource of a fail count attribute that was deleted while the failure is still in the node's history.
 fn uncounted_failure<'a>(cib: &Document, node_id: &str, attribute: &'a str) -> Option<&'a str> {
     // The name may come from the attribute's id, which has a dot in place of `#`.
     let (resource, _) = attribute.strip_prefix("fail-count-")?.rsplit_once(['#', '.'])?;

@@ -28,7 +28,7 @@ impl Escalation {
 }
 
 impl Controller {
-    /// The local administrator wants this node to leave.
+    /// Handles an administrator's request to shut down this node.
     pub fn handle_shutdown_request(&mut self, env: &Env<'_>) {
         if self.shutting_down {
             return;
@@ -39,7 +39,7 @@ impl Controller {
         self.request_shutdown(env);
     }
 
-    /// Tells the DC that this node is shutting down; again if the DC seems not to know.
+    /// Sends the shutdown request to the DC, and repeats it if the DC appears to have missed it.
     pub fn request_shutdown(&mut self, env: &Env<'_>) {
         match self.role {
             Role::Starting => self.outputs.push_back(Output::Exit),
@@ -63,14 +63,14 @@ impl Controller {
         self.shutdown_ordered();
     }
 
-    /// Asks the DC, whoever it is, to move our resources away.
+    /// Asks the current DC to move our resources away.
     pub(crate) fn ask_to_leave(&mut self, env: &Env<'_>) {
         let route = Route { task: "req_shutdown", to: "crmd", from: "crmd", host: None };
         let message = self.messages.request("do_shutdown_req", route, env.wall_s, None);
         self.outputs.push_back(Output::Send { host: None, message });
     }
 
-    /// Whether a shutdown has been asked for here.
+    /// Whether a shutdown of this node has been requested.
     pub fn is_shutting_down(&self) -> bool {
         self.shutting_down
     }
@@ -86,7 +86,7 @@ impl Controller {
         self.request_transition(&format!("{node} is leaving"));
     }
 
-    /// The transition says that this node may go now.
+    /// Executes a transition's shutdown action, which permits the node to exit.
     pub(crate) fn order_shutdown(&mut self, env: &Env<'_>, node: &str) {
         let id = self.peers.by_name_mut(node).map(|peer| {
             peer.is_leaving = true;

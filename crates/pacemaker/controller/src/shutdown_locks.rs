@@ -12,13 +12,13 @@ use xml::{Document, Element};
 use crate::core::{Controller, Env};
 use crate::history::Record;
 
-/// Name of the cluster option, and of the attribute in orders and histories.
+/// Name of the cluster option, and of the attribute in actions and resource history.
 pub(crate) const LOCK: &str = "shutdown-lock";
 pub(crate) const LIFTED: &str = "0";
 /// XPath condition for an `<lrm_resource>` whose lock holds.
 const IS_LOCKED: &str = "@shutdown-lock!='0'";
 
-/// The locks on the last orders for this node, by resource.
+/// The locks carried by the latest actions for this node, by resource.
 #[derive(Debug, Default)]
 pub struct Locks(BTreeMap<String, String>);
 
@@ -30,7 +30,7 @@ impl Locks {
         };
     }
 
-    /// Puts the lock into the `<lrm_resource>` of a result, or lifts it there.
+    /// Sets or clears the lock in a result's `<lrm_resource>`.
     pub fn write(&self, record: &Record, entry: &mut Document) {
         let Some(since) = self.0.get(&record.resource).filter(|_| record.status != OpStatus::Pending) else {
             return;
@@ -46,7 +46,7 @@ impl Locks {
     }
 }
 
-/// XPath of what is deleted of a node's history when it joins: everything but its locks.
+/// XPath of the history that is deleted when a node joins: everything except its locks.
 pub(crate) fn outdated_history(env: &Env<'_>, node: &str) -> String {
     let history = format!("//node_state[@uname='{node}']/lrm");
     if !env.options().is_on(LOCK) {
@@ -56,7 +56,8 @@ pub(crate) fn outdated_history(env: &Env<'_>, node: &str) -> String {
 }
 
 impl Controller {
-    /// Lifts a lock without its node, which may be away. A history without a lock stays: it tells what may still run there.
+    /// Clears a lock without involving its node, which may be offline. Unlocked history is kept, because it shows what may
+    /// still be active there.
     pub fn lift_lock(&mut self, node: &str, resource: &str) {
         // No node or resource has such a name, and it would change the meaning of the XPath.
         if node.contains('\'') || resource.contains('\'') {

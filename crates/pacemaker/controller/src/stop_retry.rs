@@ -30,7 +30,7 @@ impl StopRetry {
         StopRetry { rounds: 1, is_due: true, next_ms: None }
     }
 
-    /// The scheduler has answered: what fails from now on waits for the next round.
+    /// Records the scheduler's result; later failures wait for the next round.
     pub fn note_answer(&mut self) {
         self.is_due = false;
     }
@@ -51,7 +51,7 @@ impl Controller {
         self.known(cib).filter(|resource| has_not_stopped(*resource))
     }
 
-    /// What is known of resources on this node.
+    /// The resource history of this node.
     fn known<'a>(&self, cib: &'a Document) -> impl Iterator<Item = Element<'a>> + use<'a> {
         let id = self.config.id.to_string();
         let states = cib

@@ -16,14 +16,14 @@ const DEFAULT_CLUSTER_DELAY_MS: u64 = 60_000;
 /// written together.
 const IN_FLIGHT_MAX: usize = 3_000;
 
-/// How an action is carried out.
+/// How an action is executed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Kind {
     /// A pseudo-action, which only orders other actions.
     Pseudo,
     /// An operation on a resource.
     Resource,
-    /// Something for a controller: fencing, shutdown, clearing fail counts.
+    /// A controller action: fencing, shutdown, or clearing fail counts.
     Controller,
 }
 
@@ -39,7 +39,7 @@ pub(crate) struct Action {
     /// The operation's timeout plus its `start-delay`.
     timeout_ms: u64,
     interval_ms: u64,
-    /// Source and target, if it is a half of a live migration.
+    /// Source and target nodes, for either half of a live migration.
     pub migration: Option<Box<[String; 2]>>,
     /// It counts towards the job limit of its node.
     pub is_job: bool,
@@ -47,7 +47,7 @@ pub(crate) struct Action {
     announces: Option<Task>,
     /// Runs even if the transition is aborted: a pre-notification must be followed by its post-notification.
     is_promised: bool,
-    /// `on-fail=ignore`: the transition goes on whatever its result is.
+    /// `on-fail=ignore`: the transition continues regardless of the result.
     may_fail: bool,
     /// Position in the graph. Actions that are ready together start in this order.
     pub place: usize,
@@ -68,7 +68,7 @@ impl Action {
         self.kind == Kind::Resource && self.interval_ms > 0
     }
 
-    /// It starts nothing.
+    /// Whether the action only releases resources: a stop, a demote, their notifications, or a pseudo-action.
     pub fn gives_up(&self) -> bool {
         match self.kind {
             Kind::Pseudo => true,
@@ -141,7 +141,7 @@ impl Action {
     }
 }
 
-/// Why a graph is carried out.
+/// Why a graph is executed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Purpose {
     /// Reaches the configured state. Any unexpected event aborts it.
@@ -159,26 +159,26 @@ type RecurringName = (String, String, Task, u64);
 #[derive(Debug)]
 pub(crate) struct Graph {
     pub id: i32,
-    /// As the scheduler wrote it.
+    /// The graph XML from the scheduler.
     text: Document,
     actions: BTreeMap<i32, Action>,
     /// The dependents of each action.
     followers: BTreeMap<i32, Vec<i32>>,
-    /// Actions that may start: their places and ids.
+    /// Position and id of the actions that are ready to start.
     ready: BTreeSet<(usize, i32)>,
-    /// Actions that have been started and have not ended.
+    /// Actions in flight.
     running: BTreeSet<i32>,
-    /// Monitors among them that are repeated.
+    /// The recurring monitors in flight.
     recurring: BTreeMap<RecurringName, i32>,
-    /// Ids of nodes that an action which has begun brings down.
+    /// Ids of the nodes that a started action is bringing down.
     downed: BTreeSet<String>,
     /// Started `cancel` and `delete` actions, by the history that they remove.
     removals: BTreeMap<Removal, i32>,
-    /// When a node last reported the beginning or the end of an action.
+    /// When each node last reported the start or completion of an action.
     heard_ms: BTreeMap<String, u64>,
-    /// Those of them that change something or ask whether a resource runs.
+    /// Number of in-flight actions other than recurring monitors.
     awaited: usize,
-    /// When to stop waiting for the running ones.
+    /// Deadlines of the actions in flight.
     deadlines: BTreeSet<(u64, i32)>,
     /// Actions that have not succeeded.
     open: usize,
@@ -196,8 +196,8 @@ pub(crate) struct Graph {
 }
 
 impl Graph {
-    /// Reads those actions of a `<transition_graph>` that are wanted. The others are not waited for; synapses that
-    /// cannot be read are left out.
+    /// Parses the wanted actions of a `<transition_graph>`. Other actions are not waited for, and malformed synapses are
+    /// skipped.
     pub fn read_some(graph: &Document, id: i32, is_wanted: impl Fn(&Action) -> bool) -> Graph {
         let root = graph.root_element();
         let delay = root.attr("cluster-delay").and_then(base::configured_interval_ms);
@@ -266,7 +266,7 @@ impl Graph {
         self.actions.len()
     }
 
-    /// Whether anything is to be done on a node; the rest only orders that.
+    /// Whether any action runs on a node; the others only provide ordering.
     pub fn has_orders(&self) -> bool {
         self.actions.values().any(|action| action.kind != Kind::Pseudo)
     }
@@ -303,7 +303,7 @@ impl Graph {
         }
     }
 
-    /// Marks the actions that may start now as fired and gives their ids, in order.
+    /// Marks the ready actions as fired and returns their ids, in order.
     pub fn fire(&mut self, now_ms: u64) -> Vec<i32> {
         let mut fired = Vec::new();
         let mut busy = self.running.len();
@@ -340,7 +340,7 @@ impl Graph {
         fired
     }
 
-    /// Resources that are to be started somewhere.
+    /// Resources that this transition starts.
     pub fn starts(&self) -> HashSet<&str> {
         let is_start = |action: &&Action| matches!(action.operation, Task::Start | Task::MigrateFrom);
         self.actions.values().filter(is_start).filter_map(Action::resource).map(instance_of).collect()
@@ -350,12 +350,12 @@ impl Graph {
         self.actions.get(&id)
     }
 
-    /// The action as the scheduler wrote it.
+    /// The action's XML from the scheduler.
     pub fn element(&self, id: i32) -> Option<Element<'_>> {
         self.actions.get(&id).map(|action| self.text.element(action.element))
     }
 
-    /// Takes note of an action's end. `false` when it was not running.
+    /// Records an action's completion. Returns `false` if it was not in flight.
     pub fn confirm(&mut self, id: i32, failed: bool) -> bool {
         let Some(action) = self.actions.get_mut(&id).filter(|action| action.fired && !action.confirmed)
         else {
@@ -397,7 +397,7 @@ impl Graph {
         }
     }
 
-    /// Whether this action is running, and the administrator wants its failure to be ignored.
+    /// Whether this action is in flight and configured to ignore failure.
     pub fn may_fail(&self, id: i32) -> bool {
         self.running.contains(&id) && self.actions.get(&id).is_some_and(|action| action.may_fail)
     }
@@ -429,7 +429,7 @@ impl Graph {
         self.actions.get(&id).is_some_and(|action| action.removes_history() && action.confirmed)
     }
 
-    /// A node has begun or ended an action.
+    /// Records that a node reported the start or completion of an action.
     pub fn hear(&mut self, node: &str, now_ms: u64) {
         match self.heard_ms.get_mut(node) {
             Some(at_ms) => *at_ms = now_ms,
@@ -439,14 +439,14 @@ impl Graph {
         }
     }
 
-    /// Actions that have been started and have not ended.
+    /// Actions in flight.
     pub fn running(&self) -> impl Iterator<Item = &Action> {
         #[cfg(test)]
         self.visits.set(self.visits.get() + self.running.len());
         self.running.iter().filter_map(|id| self.actions.get(id))
     }
 
-    /// It is carried out whatever happens meanwhile.
+    /// Whether the transition runs to completion regardless of other events.
     pub fn is_urgent(&self) -> bool {
         self.purpose != Purpose::Goal
     }
@@ -460,13 +460,13 @@ impl Graph {
         }
     }
 
-    /// Nothing runs that must be waited for, and nothing more will start.
+    /// Whether no awaited action is in flight and no further action will start.
     pub fn is_over(&self) -> bool {
         let is_idle = if self.aborted.is_some() { self.awaited == 0 } else { self.running.is_empty() };
         is_idle && self.ready.is_empty() && !self.slots.has_waiting()
     }
 
-    /// Whether every action has been carried out.
+    /// Whether every action has been executed.
     pub fn is_complete(&self) -> bool {
         self.open == 0
     }
@@ -475,8 +475,8 @@ impl Graph {
         self.deadlines.first().map(|(at_ms, _)| *at_ms)
     }
 
-    /// Actions that nobody reported on in time: they count as failed from now on. A node that still reports other
-    /// actions is only busy, so every report restarts the timers of its actions.
+    /// Fails and returns the actions that have timed out without a result. A node that still reports other actions is only
+    /// busy, so every report restarts the timers of its actions.
     pub fn expire(&mut self, now_ms: u64) -> Vec<i32> {
         let due: Vec<(u64, i32)> =
             self.deadlines.iter().take_while(|(at_ms, _)| *at_ms <= now_ms).copied().collect();
@@ -497,7 +497,7 @@ impl Graph {
         late
     }
 
-    /// Running operations on a node that is gone: they cannot end any more. Its own fencing can.
+    /// Fails the in-flight operations of a lost node, which can no longer complete. Fencing of that node is unaffected.
     pub fn fail_node(&mut self, node: &str) -> Vec<i32> {
         let is_lost = |action: &&Action| action.kind == Kind::Resource && action.node == node;
         let lost: Vec<i32> = self.running().filter(is_lost).map(|action| action.id).collect();
