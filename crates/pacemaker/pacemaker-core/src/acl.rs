@@ -81,7 +81,7 @@ impl Pacemaker {
     }
 
     /// Whether the ACLs allow a client to change these attributes. Private and delayed values are judged as if they were
-    /// written at once.
+    /// written immediately.
     pub(crate) fn may_set_attributes(
         &self,
         request: &ClientRequest,
@@ -190,7 +190,7 @@ impl Watcher {
     }
 }
 
-/// Root and the cluster user may act on behalf of other users (`pcsd` does); nobody else may.
+/// Only root and the cluster user may act on behalf of other users, as `pcsd` does.
 pub(crate) fn user_of<'a>(message: &'a Document, client: &'a Client) -> &'a str {
     let named = message.root_element().attr("cib_user").filter(|name| !name.is_empty());
     let is_trusted = client.uid == 0 || User::named(&client.user).is_privileged();

@@ -12,7 +12,7 @@ use crate::output::Output;
 #[derive(Debug, Default)]
 pub(crate) struct Alerts {
     pub configured: Vec<Alert>,
-    /// Calls so far.
+    /// Number of alerts sent so far.
     count: u64,
     /// The members at the time of the last node alert.
     members: BTreeSet<NodeId>,
@@ -30,7 +30,7 @@ impl Pacemaker {
 
     /// The membership has changed, or is known for the first time.
     pub(crate) fn alert_members(&mut self, members: &[NodeId]) {
-        // The first membership arrives before the first turn has read the alerts.
+        // The first membership arrives before the first loop iteration has read the alerts.
         self.follow_configuration();
         let members: BTreeSet<NodeId> =
             members.iter().copied().filter(|id| *id != self.identity.id).collect();

@@ -96,13 +96,13 @@ impl Pacemaker {
                 self.send_change(message);
             }
             None if matches!(op, "cib_sync" | "cib_sync_one") => {
-                // The DC's copy goes to all. Ours may be that of a node that is just joining.
+                // Sync from the DC, because this node may still be joining.
                 if let Some(dc) = self.controller.dc_name().map(str::to_string) {
                     self.ask_for_cib(&dc, None);
                 }
                 self.cib_reply(&message, 0, None);
             }
-            // Roles of the daemons among each other are of no concern to our clients.
+            // The daemons' roles are irrelevant to our clients.
             None if matches!(op, "noop" | "cib_master" | "cib_slave" | "cib_ismaster") => {
                 self.cib_reply(&message, 0, None);
             }

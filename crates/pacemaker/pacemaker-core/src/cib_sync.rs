@@ -48,7 +48,7 @@ impl Pacemaker {
                     self.attributes.write_again();
                 }
                 if self.controller.reads_changes() && patch.is_none() {
-                    // There is nothing in it if only a comment has changed.
+                    // The patch is empty if only a comment changed.
                     patch = before.patch_to(&self.cib).or_else(|| Some(Document::new("diff")));
                 }
                 let patch = patch.as_ref().map(Document::root_element);
@@ -98,7 +98,7 @@ impl Pacemaker {
         self.cib_reply(message, error.code(), data.as_ref());
     }
 
-    /// A client's change, to all nodes.
+    /// Broadcasts a client's change.
     pub(crate) fn send_change(&mut self, mut change: Document) {
         if self.controller.is_mixed() || self.controller.is_led_by_foreign() {
             cib::hold(&mut change, false);
@@ -175,7 +175,7 @@ impl Pacemaker {
         self.send(Group::Cib, None, message.to_text());
     }
 
-    /// The time as `cib-last-written` has it.
+    /// The current time in `cib-last-written` format.
     pub(crate) fn written_now(&self) -> String {
         let offset_s = match self.config.zone {
             Zone::Fixed(offset_s) => offset_s,

@@ -7,10 +7,10 @@ use xml::Document;
 
 use crate::recording::format::maybe;
 
-/// The cluster's own user: its programs may do what root may.
+/// The cluster user, which has the same privileges as root.
 pub const DAEMON_USER: &str = "hacluster";
 
-/// What a client has connected to.
+/// The IPC service that a client is connected to.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Service {
@@ -30,14 +30,14 @@ pub struct Client {
     pub service: Service,
     /// Number of its connection to that service.
     pub conn: u64,
-    /// Our name for it, unique on this node.
+    /// The client id, unique on this node.
     pub uuid: String,
     /// The name that the client reported.
     pub name: String,
     pub uid: u32,
     /// Name of that user.
     pub user: String,
-    /// Set if it wants to be told of changes of the CIB.
+    /// Set if the client has subscribed to CIB changes.
     pub(crate) watcher: Option<Watcher>,
     /// The request that it waits on.
     pub waiting_id: Option<i32>,
@@ -51,7 +51,7 @@ pub(crate) struct Watcher {
     pub groups: String,
 }
 
-/// What came from a client.
+/// A client request.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Request {
     pub service: Service,
@@ -70,7 +70,7 @@ pub struct Request {
 pub struct Answer {
     pub service: Service,
     pub conn: u64,
-    /// The request that it answers; without one it is an event.
+    /// The request being answered; `None` for an event.
     pub request: Option<i32>,
     pub text: String,
 }
@@ -102,7 +102,7 @@ impl Clients {
         self.known.remove(&(service, conn));
     }
 
-    /// The next message for one of them.
+    /// The next outgoing client message.
     pub fn poll_answer(&mut self) -> Option<Answer> {
         self.answers.pop_front()
     }
@@ -140,7 +140,7 @@ impl Clients {
         self.answers.push_back(Answer { service, conn, request: None, text: text.to_string() });
     }
 
-    /// Says only that a request was received, with a status.
+    /// Acknowledges receipt of a request, with a status.
     pub(crate) fn acknowledge(&mut self, request: &Request, status: i32) {
         if request.wants_response {
             let mut ack = Document::new("ack");

@@ -16,7 +16,7 @@ use crate::output::Group;
 const INDETERMINATE: i32 = 112;
 
 impl Pacemaker {
-    /// Sends to one node's controller or to all; to ourselves without the detour over the ring.
+    /// Sends to one node's controller or to all. Messages to this node bypass Corosync.
     pub(crate) fn send_controller(&mut self, host: Option<&str>, message: Document) {
         if host == Some(self.identity.name.as_str()) {
             self.loopback.push_back(message);
@@ -72,7 +72,7 @@ impl Pacemaker {
         self.relay_response(&answer);
     }
 
-    /// A message of a controller, ours included.
+    /// Handles a message from any controller, including this node's.
     pub(crate) fn controller_message(&mut self, node: NodeId, from: &str, mut message: Document) {
         // Upstream leaves it to the receiver to name the sender.
         let top = message.root();
@@ -121,7 +121,7 @@ impl Pacemaker {
         }
     }
 
-    /// An answer for a client: of this node, or by way of the node where it is.
+    /// Delivers a response to a local client, or relays it to the client's node.
     fn relay_response(&mut self, message: &Document) {
         let root = message.root_element();
         let client = self.clients.by_uuid(root.attr("crm_sys_to").unwrap_or(""));
@@ -196,7 +196,7 @@ impl Pacemaker {
         self.reply(request, "handle_node_list", &content);
     }
 
-    /// Results that are told to the DC without going through the CIB.
+    /// Handles results that are sent directly to the DC, bypassing the CIB.
     fn direct_results(&mut self, message: Element<'_>) {
         let Some(content) = body(message) else { return };
         for op in content.descendants().filter(|element| element.name() == "lrm_rsc_op") {
@@ -208,7 +208,7 @@ impl Pacemaker {
         self.controller.handle_timeout(&env!(self));
     }
 
-    /// `crm_resource --refresh/--cleanup`: forget what is known of a resource here.
+    /// `crm_resource --refresh/--cleanup`: deletes a resource's local history.
     fn delete_history(&mut self, message: Element<'_>) {
         let Some(op) = body(message) else { return };
         let Some(resource) = op.child("primitive").and_then(|p| p.attr("id")).map(str::to_string) else {
@@ -250,7 +250,7 @@ impl Pacemaker {
         self.reply(message, "handle_reprobe_op", &reply);
     }
 
-    /// `PCMK_node_start_state`: a node that was just started joins in standby, or certainly not in standby.
+    /// `PCMK_node_start_state`: forces a newly started node to join in standby or online.
     fn join_as_asked(&mut self) {
         if std::mem::replace(&mut self.has_joined, true) {
             return;

@@ -31,9 +31,9 @@ const CLOCK_SET_S: i64 = 5;
 /// The time of an input.
 #[derive(Debug, Clone, Copy)]
 pub struct Now {
-    /// Of the monotonic clock, in ms.
+    /// Monotonic time in ms.
     pub ms: u64,
-    /// Seconds since 1970, and the nanoseconds after them.
+    /// Seconds and nanoseconds since the epoch.
     pub wall_s: i64,
     pub wall_ns: u32,
     /// CPU time that the daemon has used.
@@ -55,16 +55,16 @@ pub struct Identity {
     pub nodes: Vec<(NodeId, String)>,
 }
 
-/// Facts that do not change while the daemon runs.
+/// Configuration that is fixed while the daemon runs.
 #[derive(Debug, Clone)]
 pub struct Config {
     /// Identifies this run of the daemon: a random UUID.
     pub uuid: String,
     pub pid: u32,
-    /// For ids and delays of the fencer.
+    /// Seed for the fencer's ids and delays.
     pub seed: u64,
     pub zone: Zone,
-    /// The settings `node_start_state` and `node_action_limit` of this node, as they are written.
+    /// The unparsed `node_start_state` and `node_action_limit` settings of this node.
     pub start_state: Option<String>,
     pub action_limit: Option<String>,
     pub processors: usize,
@@ -81,7 +81,7 @@ pub struct Pacemaker {
     pub(crate) now: Now,
     pub(crate) clients: Clients,
     pub(crate) cib: cib::Replica,
-    /// Numbers of the newest state that was to be written to the disk, and of the newest that is done.
+    /// Sequence numbers of the latest requested save and the latest completed one.
     pub(crate) save: u64,
     pub(crate) saved: u64,
     /// Clients of the CIB that wait for their answer.
@@ -469,7 +469,7 @@ impl Pacemaker {
 
     pub(crate) fn send(&mut self, group: Group, to: Option<&str>, text: String) {
         if group == Group::Cib {
-            // Changes stay in their order.
+            // Keep CIB changes in order.
             self.write_results();
         }
         self.outputs.push_back(Output::Send { group, to: to.map(str::to_string), text });

@@ -29,7 +29,8 @@ impl CorosyncLoss {
         self.stop_at_ms
     }
 
-    /// Loops back a message for a group or for one node. Only this node is left, and it fences nobody on its own.
+    /// Loops back a broadcast, since only this node is left. Messages for a single node are dropped, as are fencer messages:
+    /// an isolated node does not fence.
     pub fn keep(&mut self, group: Group, to: Option<&str>, text: String) {
         if to.is_none() && group != Group::Fencer {
             self.own_messages.push_back((group, text));

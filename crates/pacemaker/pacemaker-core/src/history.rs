@@ -86,7 +86,7 @@ impl History {
         (newer.map(|(_, now)| now.clone()).collect(), removed.map(ToString::to_string).collect())
     }
 
-    /// `<lrm>` with all of them.
+    /// The whole history as an `<lrm>` element.
     pub fn to_xml(&self) -> Document {
         let mut history = Document::new("lrm");
         let root = history.root();

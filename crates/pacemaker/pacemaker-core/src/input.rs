@@ -15,14 +15,14 @@ use crate::core::{Now, Pacemaker};
 use crate::output::{Group, Members};
 use crate::recording::format::{KeptOnDisk, text};
 
-/// Something that has happened.
+/// An input event.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Input {
     /// Comes before [`Input::Start`] if the previous daemon on this node crashed:
     /// [`Output::SaveAttributes`](crate::Output::SaveAttributes).
     SavedAttributes(#[serde(with = "text")] Document),
-    /// The first one.
+    /// The first input.
     Start,
     /// The second input, if an earlier daemon on this node saved it:
     /// [`Output::SaveFenceRace`](crate::Output::SaveFenceRace).
@@ -61,7 +61,7 @@ pub enum Input {
         group: Group,
         members: Members,
     },
-    /// A message of a process group that is for this node. All nodes get those for everybody in the same order.
+    /// A process group message for this node. All nodes receive broadcasts in the same order.
     Message {
         group: Group,
         node: NodeId,
@@ -87,7 +87,7 @@ pub enum Input {
         id: u32,
         reason: String,
     },
-    /// An agent has ended, or could not be run.
+    /// An agent exited or failed to start.
     OperationEnd {
         call_id: i32,
         finish: Finish,

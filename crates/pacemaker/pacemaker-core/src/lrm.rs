@@ -1,4 +1,4 @@
-//! The local executor's side: operations in, agents, results into history and CIB.
+//! Local executor integration: runs operations, and records their results in the history and the CIB.
 
 use base::{OcfExit, OpStatus, Task};
 use cib::{Operation as CibOperation, options};
@@ -20,7 +20,7 @@ const POSTPONED_MS: u64 = 300_000;
 const NO_DC: &str = "xxxxxxxx-xxxx-xxxx-xxxx-xxxxxxxxxxxx";
 
 impl Pacemaker {
-    /// An operation that the DC asks for.
+    /// Executes an operation requested by the DC.
     pub(crate) fn invoke(&mut self, op: Element<'_>) {
         match op.attr("operation") {
             Some("cancel") => self.cancel(op),
@@ -164,7 +164,7 @@ impl Pacemaker {
         state
     }
 
-    /// The same without a resource, and the place for some.
+    /// An empty node state, and the element to add resources to.
     pub(crate) fn empty_state(&self) -> (Document, NodeId) {
         let mut state = Document::new("node_state");
         let root = state.root();
@@ -202,7 +202,7 @@ impl Pacemaker {
         }
     }
 
-    /// A result: into our history and the CIB, or straight to the DC.
+    /// Records a result in the local history and the CIB, or sends it directly to the DC.
     fn record(&mut self, report: &Report) {
         if report.operation.task == Task::MetaData {
             for operation in self.described.answered(report) {

@@ -106,7 +106,7 @@ impl MetadataCache {
         vec![question]
     }
 
-    /// An agent has answered, or has not; returns the operations that waited for it.
+    /// Handles the result of a `meta-data` action; returns the operations that were waiting for it.
     pub fn answered(&mut self, report: &Report) -> Vec<Operation> {
         let agent = &report.operation.agent;
         let text =
@@ -133,8 +133,8 @@ impl MetadataCache {
         metadata.filter(|_| needs_metadata(operation))
     }
 
-    /// Names a reload as the agent does: the DC asks for `reload-agent`, which many agents do not know, or an old one
-    /// for `reload`.
+    /// Maps a reload to the action that the agent supports. The DC requests `reload-agent`, which many agents lack; an older
+    /// DC requests `reload`.
     pub fn name_reload(&self, operation: &mut Operation) {
         if matches!(operation.task, Task::Reload | Task::ReloadAgent) {
             let action = self.metadata_of(operation).map_or("reload-agent", Metadata::reload_action);
@@ -155,7 +155,7 @@ fn key(agent: &Agent) -> (String, String) {
     (agent.provider.clone().unwrap_or_else(|| "heartbeat".into()), agent.kind.clone())
 }
 
-/// Agents without parameters and operations after which nothing runs need none.
+/// Metadata is not needed for agents without parameters, or for operations that leave nothing running.
 fn needs_metadata(operation: &Operation) -> bool {
     operation.agent.class == "ocf" && operation.task != Task::Stop && operation.task != Task::MetaData
 }

@@ -8,7 +8,7 @@ use controller::{Env, Load, Throttle};
 
 use crate::core::{Now, Pacemaker, env};
 
-/// Agents that run at once for each processor, when nothing is configured.
+/// Default number of concurrent agents per processor.
 const AGENTS_PER_PROCESSOR: usize = 2;
 /// The DC enforces the job limit. The executor queues only beyond this multiple of it, which protects the host from a DC
 /// that does not.

@@ -28,12 +28,12 @@ impl Group {
         [Group::Cib, Group::Controller, Group::Attributes, Group::Fencer, Group::Manager];
 }
 
-/// Who is in a process group after a change.
+/// The membership of a process group after a change.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Members {
     /// Nodes with a process in the group now.
     pub nodes: Vec<NodeId>,
-    /// Nodes that have left as a whole.
+    /// Nodes that have left the cluster, not only the group.
     pub dead: Vec<NodeId>,
     /// Those of them whose host is up although Corosync is gone.
     pub hosts_up: Vec<NodeId>,
@@ -41,7 +41,7 @@ pub struct Members {
     pub after_pause: bool,
 }
 
-/// How serious a line is: the numbers of syslog(3).
+/// Log severity, with the values of syslog(3).
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Level {
     Error = 3,
@@ -63,7 +63,7 @@ impl Level {
     }
 }
 
-/// A line for the log, under the name of the daemon whose work it is about.
+/// A log message, attributed to the daemon that it concerns.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Line {
     pub daemon: &'static str,
@@ -75,9 +75,9 @@ pub struct Line {
 #[derive(Debug)]
 pub enum Output {
     Log(Line),
-    /// To a client.
+    /// Send to a client.
     Answer(Answer),
-    /// To one node's process in a group, or to all, ours included.
+    /// Send to one node in a process group, or to all including this one.
     Send {
         group: Group,
         to: Option<String>,
@@ -88,7 +88,7 @@ pub enum Output {
         call_id: i32,
         operation: Operation,
     },
-    /// End an agent and all that it started; its end is awaited anyway.
+    /// Kill an agent and its child processes. Its exit must still be reported.
     Kill {
         call_id: i32,
     },
@@ -108,9 +108,9 @@ pub enum Output {
     /// Run a fence agent; answer with [`Input::FenceAgentEnd`](crate::Input::FenceAgentEnd).
     RunFenceAgent(fencer::Run),
     KillFenceAgent(u64),
-    /// See whether a watchdog's daemon runs; answer with [`Input::Watchdog`](crate::Input::Watchdog).
+    /// Check whether a watchdog daemon is running; answer with [`Input::Watchdog`](crate::Input::Watchdog).
     CheckWatchdog,
-    /// Call an alert's program; `number` counts this node's calls.
+    /// Run an alert agent; `number` is this node's alert sequence number.
     Alert {
         alert: Alert,
         event: Event,

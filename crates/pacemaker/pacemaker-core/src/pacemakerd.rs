@@ -43,7 +43,7 @@ enum Asked {
     Shutdown,
 }
 
-/// What decides whether sbd is told of a shutdown.
+/// The state that determines whether a shutdown is reported to sbd.
 #[derive(Debug, Default)]
 pub(crate) struct Shutdown {
     has_sbd_pinged: bool,
@@ -70,7 +70,7 @@ impl Pacemaker {
         self.shutdown.has_sbd_pinged
     }
 
-    /// Whether a daemon that has left was asked to, and has stopped its resources.
+    /// Whether the daemon exited on request and stopped all its resources.
     pub fn has_shut_down_cleanly(&self) -> bool {
         self.controller.is_shutting_down() && !self.shutdown.has_failed
     }

@@ -18,7 +18,7 @@ pub(crate) const CALL: u32 = i32::MAX.unsigned_abs();
 /// How long an update may be in flight, in ms, before the next one is sent regardless.
 const IN_FLIGHT_TIMEOUT_MS: u64 = 1_000;
 
-/// Most operations in one change: others who write must not wait for long, and the message must not need compression.
+/// Maximum operations per update, so that other writers are not delayed and the message needs no compression.
 const OPERATIONS_MAX: usize = 500;
 
 /// Results that have not been written yet.
@@ -28,12 +28,12 @@ pub(crate) struct Results {
     /// History entries for which the batch holds a final result.
     ended: BTreeSet<String>,
     operations: usize,
-    /// Changes that were sent and not made yet, and when the last of them was sent, in ms.
+    /// Number of updates in flight, and when the last was sent, in ms.
     in_flight: u32,
     sent_ms: u64,
 }
 
-/// `<node_state>` of this node with what is new.
+/// This node's `<node_state>` with the new results.
 #[derive(Debug)]
 struct Batch {
     state: Document,
@@ -49,7 +49,7 @@ impl Results {
             .then_some(self.sent_ms.saturating_add(IN_FLIGHT_TIMEOUT_MS))
     }
 
-    /// A change of ours was made or refused.
+    /// Records that one of our updates was applied or rejected.
     pub fn arrived(&mut self) {
         self.in_flight = self.in_flight.saturating_sub(1);
     }
@@ -63,7 +63,7 @@ impl Results {
         self.batch.is_some() && self.poll_timeout().is_none_or(|at| at <= now_ms)
     }
 
-    /// Gives what has been collected, to be sent now.
+    /// Takes the batch for sending.
     fn take(&mut self, now_ms: u64) -> Option<Document> {
         let Batch { state, .. } = self.batch.take()?;
         self.ended.clear();
@@ -137,7 +137,7 @@ impl Pacemaker {
         true
     }
 
-    /// Writes the results that have been collected, at once.
+    /// Writes the batched results immediately.
     pub(crate) fn write_results(&mut self) {
         let Some(state) = self.results.take(self.now.ms) else { return };
         let bits = options::CAN_CREATE | options::QUORUM_OVERRIDE;
@@ -177,7 +177,7 @@ mod tests {
     fn results_are_batched_while_an_update_is_in_flight() {
         let mut results = Results::default();
         let mut changes = 0;
-        // A result each ms, and a change that takes 20 ms.
+        // One result per ms, and updates that take 20 ms.
         let mut back_ms = None;
         for now_ms in 0..1_000 {
             if back_ms == Some(now_ms) {
@@ -190,7 +190,7 @@ mod tests {
             }
         }
         assert_eq!(changes, 50);
-        // One that never comes back does not hold up the others for good.
+        // A lost update does not block later ones forever.
         let wait_ms = results.poll_timeout().unwrap();
         assert!(!results.is_due(wait_ms - 1) && results.is_due(wait_ms));
         results.forget_sent();

@@ -21,7 +21,7 @@ const QUORATE_DELAY_MS: u64 = 500;
 #[derive(Debug, Default)]
 pub(crate) struct ShortTimeouts {
     is_wanted: bool,
-    /// Until then a member that has not received our withdrawal may still use the short timeouts.
+    /// Until this time, a member that has not learned that we disabled the short timeouts may still use them.
     possible_until_ms: u64,
     /// Until then a node that was declared failed might still be a member under the default timeouts.
     doubtful_until_ms: u64,
@@ -61,8 +61,8 @@ impl ShortTimeouts {
 }
 
 impl Pacemaker {
-    /// True while a false failure verdict can do no damage in this cluster. The driver tells Corosync before it carries
-    /// out the next output.
+    /// True while a falsely detected node failure is harmless in this cluster. The driver informs Corosync before it
+    /// performs the next output.
     pub fn wants_short_timeouts(&self) -> bool {
         self.short_timeouts.is_wanted
     }
@@ -77,7 +77,7 @@ impl Pacemaker {
         self.short_timeouts.note_loss(self.now.ms, self.identity.nodes.len());
     }
 
-    /// Runs the scheduler, at once unless a recent failure verdict is still in doubt.
+    /// Runs the scheduler, immediately unless a recent failure verdict is still in doubt.
     pub(crate) fn schedule(&mut self, id: u32) {
         // A rule can enable fencing without a change of the configuration.
         self.review_short_timeouts();

@@ -17,7 +17,7 @@ use crate::lrm::is_probe;
 use crate::orphans::is_configured;
 use crate::output::Output;
 
-/// What one resource was started with.
+/// The start parameters of one resource.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Start {
     pub agent: Agent,
@@ -33,7 +33,7 @@ pub(crate) enum Source {
     Probe,
 }
 
-/// What all of them were started with.
+/// The start parameters of all local resources.
 #[derive(Debug)]
 pub(crate) struct Started {
     starts: BTreeMap<String, Start>,

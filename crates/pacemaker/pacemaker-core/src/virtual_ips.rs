@@ -11,7 +11,7 @@ use executor::Operation;
 pub(crate) struct VirtualIps(BTreeMap<IpAddr, String>);
 
 impl VirtualIps {
-    /// Takes note of a result: a start or a monitor that succeeded holds the address, a stop frees it.
+    /// Records a result: a successful start or monitor claims the address, and a stop releases it.
     pub fn note(&mut self, operation: &Operation, rc: i32) {
         if operation.agent.kind != "IPaddr2" {
             return;

@@ -13,7 +13,7 @@ use pacemaker_core::{Config, Group, Identity, Input, Now, Output, Pacemaker, Req
 use xml::Document;
 
 const NO_AGENTS: OwnAgents = OwnAgents { is_instant: |_| false, metadata: |_| None };
-/// What must not come up in any recording.
+/// Strings that must not appear in any recording.
 const SECRETS: [&str; 5] = ["Hunter2", "Tr0ub4dor", "S3same", "4711", "Xyzzy"];
 
 fn now(ms: u64) -> Now {
@@ -108,7 +108,7 @@ fn secrets_are_redacted_everywhere() {
     let (service, conn) = (Service::CibReadWrite, 1);
     let request = Request { service, conn, id: 2, wants_response: true, message, groups: None };
     played.hear(4, Input::Request(request));
-    // A patch, an order for a resource, and the agent's own words.
+    // A patch, a resource action, and agent output.
     played.says(
         5,
         Group::Cib,
@@ -235,7 +235,7 @@ fn a_damaged_recording_is_played_or_refused() {
     }
 }
 
-/// An earlier daemon of this node has started resources; this one has joined nobody yet.
+/// A previous daemon on this node started resources; the current one has not joined yet.
 #[test]
 fn losing_corosync_before_joining_probes_local_resources() {
     let (identity, config, state) =

@@ -10,7 +10,7 @@ use super::{DAEMON, REFRESH};
 use crate::clients::Request;
 use crate::core::Pacemaker;
 
-/// Why a request is not carried out.
+/// Why a request is rejected.
 #[derive(Debug, thiserror::Error)]
 enum Refusal {
     #[error("the request is not understood")]
@@ -62,7 +62,7 @@ impl Pacemaker {
         }
     }
 
-    /// The message that carries out a request; `None` if there is nothing to do.
+    /// The peer message that implements a request; `None` if there is nothing to do.
     fn message_for_peers(&self, request: &Request, message: &Document) -> Result<Option<Document>, Refusal> {
         let root = message.root_element();
         let permit = |affected: &dyn Fn() -> Vec<Update>| match self.may_set_attributes(request, affected) {
@@ -93,7 +93,7 @@ impl Pacemaker {
         }
     }
 
-    /// Resolves patterns, the local node and counting values, so that all nodes apply the same updates.
+    /// Expands patterns, the local node and increments, so that all nodes apply the same updates.
     fn client_updates(&self, message: Element<'_>) -> Result<Vec<Update>, Refusal> {
         let mut updates = Vec::new();
         for entry in Entry::all(message) {

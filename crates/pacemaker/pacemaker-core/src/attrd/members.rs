@@ -22,7 +22,7 @@ const PROTOCOL_ATTRIBUTE: &str = "#attrd-protocol";
 const NOT_SAVED: [&str; 6] =
     ["shutdown", "terminate", "#node-unfenced", "#digests-all", "#digests-secure", PROTOCOL_ATTRIBUTE];
 
-/// In a table: what it says about its sender's own values. Pacemaker's tables do not have it.
+/// Describes the sender's own values in a table. Upstream's tables lack this attribute.
 const OWN_VALUES: &str = "relevo_own";
 /// The sender has no other values than these.
 const COMPLETE: &str = "complete";
@@ -185,7 +185,7 @@ impl Pacemaker {
             } else if !self.is_own_node(&entry.node) || self.attribute_members.is_restored {
                 self.apply_attribute(from, &entry, Source::Peer);
             } else if !self.attributes.agrees_with(&entry) {
-                // A node knows its own values best.
+                // A node is authoritative for its own values.
                 let value = self.attributes.value(&entry.name, &entry.node).map(str::to_string);
                 corrections.push(Update { value, ..entry });
             }

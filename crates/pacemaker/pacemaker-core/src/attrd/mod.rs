@@ -68,7 +68,7 @@ impl Pacemaker {
         self.send(Group::Attributes, None, message.to_text());
     }
 
-    /// Merges what the writer has to write.
+    /// Merges the writer's pending values into the CIB.
     pub(crate) fn write_attributes(&mut self, status: &Status) {
         let bits = options::CAN_CREATE | options::MIXED_UPDATE | options::QUORUM_OVERRIDE;
         self.write_cib(CibOperation::Modify, "status", bits, Some(status.document()));
@@ -79,7 +79,7 @@ impl Pacemaker {
         self.alert_attributes();
     }
 
-    /// A message of the attribute group; all nodes get the same in the same order.
+    /// Handles an attribute group message. All nodes receive the same messages in the same order.
     pub(crate) fn attribute_message(&mut self, from: &str, message: &Document) {
         let root = message.root_element();
         self.follow_election(from, root);
@@ -180,7 +180,8 @@ impl Pacemaker {
         message.attr("attr_host").or_else(by_id).map(str::to_string)
     }
 
-    /// The scheduler wants a failure on this node cleared. Its history entry must go too, or it asks again.
+    /// Handles the scheduler's request to clear a failure on this node. The history entry must be deleted too, or the
+    /// request is repeated.
     fn forget_last_failure(&mut self, message: Element<'_>) {
         let is_ours =
             message.attr("src") == Some(CONTROLLER) && message.attr("attr_host") == Some(&self.identity.name);

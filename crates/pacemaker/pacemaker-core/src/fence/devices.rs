@@ -1,4 +1,4 @@
-//! What the CIB says about fencing, for the fencer of this node.
+//! Extracts the fencing configuration from the CIB for the local fencer.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -105,7 +105,7 @@ fn device_resources(section: Element<'_>) -> impl Iterator<Item = Element<'_>> {
         .filter(move |resource| resource.name() == "template" || resource.descendants().any(&is_needed))
 }
 
-/// The part of a CIB that has to do with fencing: other changes need not be looked at.
+/// The fencing-related part of a CIB; changes elsewhere can be ignored.
 fn relevant(cib: &Document) -> Document {
     let mut part = Document::new("cib");
     let root = part.root();

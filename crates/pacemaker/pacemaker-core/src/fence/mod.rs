@@ -31,11 +31,11 @@ const DAEMON: &str = "pacemaker-fenced";
 pub(crate) struct Fences {
     pub service: FenceService,
     orders: requests::FenceRequests,
-    /// Operations of the executor that wait for the fencer, by the numbers of their calls.
+    /// Executor operations that are waiting for the fencer, by call id.
     operations: BTreeMap<i32, resources::Running>,
     last_call: i32,
     own_pid: u32,
-    /// What was read of the CIB last.
+    /// The fencing configuration last read from the CIB.
     configured: Option<String>,
     pub checked_version: Option<[String; 2]>,
     /// The configuration that waits for the watchdog check before it is passed to the fencer.
@@ -71,7 +71,7 @@ impl Fences {
         [self.service.core.poll_timeout(), self.orders.poll_timeout()].into_iter().flatten().min()
     }
 
-    /// Asks the core as its clients do.
+    /// Sends a request to the fencer as a client.
     fn ask(
         &mut self,
         now: fencer::Now,
@@ -110,13 +110,13 @@ impl Pacemaker {
         self.fences.service.request(self.now.of_fencer(), &mut self.clients, request, readable);
     }
 
-    /// A fence agent has ended, or could not be run.
+    /// Handles a fence agent's exit or failure to start.
     pub(crate) fn handle_fence_agent_end(&mut self, now: Now, run: u64, ended: Ended) {
         self.begin(now);
         self.fences.service.core.handle_agent(now.of_fencer(), run, ended);
     }
 
-    /// A message of a node's fencer, ours included.
+    /// Handles a message from any node's fencer, including this one.
     pub(crate) fn fencer_message(&mut self, node: NodeId, from: &str, message: Document) {
         self.fences.service.core.handle_peer(self.now.of_fencer(), node, from, message);
     }
@@ -231,7 +231,7 @@ fn alert_description(conclusion: &Conclusion) -> String {
     )
 }
 
-/// A cluster option about fencing. The first name is today's; configurations may have the old one.
+/// Reads a fencing cluster option. `names` has its current and legacy name.
 fn fencing_option<'a>(options: &'a ClusterOptions, names: [&str; 2]) -> Option<&'a str> {
     names.into_iter().find_map(|name| options.get(name))
 }

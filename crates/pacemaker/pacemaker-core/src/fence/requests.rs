@@ -10,14 +10,14 @@ use xml::Document;
 use crate::core::{Pacemaker, env};
 use crate::fence::fencing_option;
 
-/// What the DC calls itself as a client of the fencer.
+/// The DC's client name for the fencer.
 pub const CLIENT: &str = "pacemaker-controld";
-/// How long a failure waits before it is reported, in ms: the scheduler asks again at once.
+/// Delay before a failure is reported, in ms, because the scheduler retries immediately.
 const RETRY_MS: u64 = 2_000;
-/// `stonith-timeout` and `stonith-max-attempts` when they are not set.
+/// Defaults of `stonith-timeout` and `stonith-max-attempts`.
 const TIMEOUT_S: i64 = 60;
 const MAX_ATTEMPTS: u32 = 10;
-/// Time that an answer may take beyond what the fencer has said, in s.
+/// Grace period for a reply beyond the fencer's reported timeout, in s.
 const RESERVE_S: i64 = 30;
 
 /// A fencing request in progress.
@@ -35,7 +35,7 @@ struct Order {
 #[derive(Debug, Default)]
 pub struct FenceRequests {
     asked: BTreeMap<i32, Order>,
-    /// Failures that are reported later: when, how, and for which order.
+    /// Deferred failures: when to report, the result, and the request.
     failed: Vec<(u64, Fencing, Order)>,
     attempts: BTreeMap<String, u32>,
 }
@@ -168,7 +168,7 @@ impl Pacemaker {
         self.fences.orders.failed.push((self.now.ms + RETRY_MS, end, order));
     }
 
-    /// A node was fenced, by whichever requester, which completes our requests for it. Returns whether there were any.
+    /// Completes our requests for a node that was fenced by any requester. Returns whether there were any.
     pub(super) fn confirm_fence_requests(&mut self, node: &str) -> bool {
         let is_meant = |order: &Order| order.node == node && is_fencing(&order.how);
         let orders = &mut self.fences.orders;
@@ -194,7 +194,7 @@ impl Pacemaker {
         }
     }
 
-    /// Something has changed: the scheduler need not wait to try again.
+    /// Reports deferred failures immediately: something has changed, so a retry need not wait.
     pub(super) fn report_failures_now(&mut self) {
         for (at_ms, ..) in &mut self.fences.orders.failed {
             *at_ms = 0;

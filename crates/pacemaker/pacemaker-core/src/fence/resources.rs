@@ -16,12 +16,12 @@ const IMPLEMENTED_NOT: i32 = 3;
 #[derive(Debug)]
 pub(crate) struct Running {
     call_id: i32,
-    /// The device is registered; whether it works is asked next.
+    /// Set if a monitor follows the device's registration.
     then_monitors: Option<(String, i64)>,
 }
 
 impl Pacemaker {
-    /// Carries out an operation on a fence device.
+    /// Executes an operation on a fence device.
     pub(crate) fn operate_device(&mut self, call_id: i32, operation: &Operation) {
         let id = operation.resource.as_str();
         let timeout_s = i64::try_from(operation.timeout_ms.div_ceil(1000)).unwrap_or(i64::MAX);
@@ -82,7 +82,7 @@ impl Pacemaker {
         self.executor.finished(self.now.ms, self.now.wall_s, call_id, finish);
     }
 
-    /// The fencer says how an operation ended.
+    /// Handles the fencer's result of an operation.
     pub(super) fn device_answered(&mut self, message: &Document) {
         let root = message.root_element();
         let call = root.attr("st_callid").and_then(|text| text.parse().ok());

@@ -15,7 +15,7 @@ pub enum Todo {
     /// Run a fence agent, and report its result to `core`.
     Run(Run),
     Kill(u64),
-    /// To the group of fencers.
+    /// Send to the fencer group.
     Send {
         to: Option<String>,
         text: String,
@@ -30,11 +30,11 @@ pub enum Todo {
     EndHost,
 }
 
-/// A fencer that runs.
+/// A running fencer.
 #[derive(Debug)]
 pub struct FenceService {
     pub core: Fencer,
-    /// Clients inside of this program have ids that begin so.
+    /// Id prefix of in-process clients.
     own_prefix: String,
 }
 
@@ -51,7 +51,7 @@ impl FenceService {
         FenceService { core, own_prefix: format!("{uuid}-own-") }
     }
 
-    /// Id of a client inside of this program.
+    /// Id of an in-process client.
     pub(crate) fn own_client(&self, name: &str) -> String {
         format!("{}{name}", self.own_prefix)
     }
@@ -93,7 +93,7 @@ impl FenceService {
         }
     }
 
-    /// A request of a program on this node. If ACLs restrict its user, `readable` has the resources that it may read.
+    /// Handles a local client's request. If ACLs restrict its user, `readable` lists the resources that it may read.
     pub fn request(
         &mut self,
         now: Now,

@@ -19,7 +19,7 @@ pub(crate) struct Sbd {
     pub timeout_ms: Option<u64>,
 }
 
-/// What the cluster option asks for.
+/// The configured watchdog timeout.
 #[derive(Debug, Clone, Copy)]
 pub(super) enum Wait {
     Ms(u64),
@@ -76,7 +76,7 @@ impl Pacemaker {
         }
     }
 
-    /// Which nodes reset themselves, and how soon. A node whose own watchdog is wrong trusts no other one.
+    /// Which nodes self-fence, and how soon. A node whose own watchdog is misconfigured does not rely on any other node's.
     pub(super) fn watchdog_settings(&mut self, cib: &Document, sbd: Sbd) -> Settings {
         let wait = Wait::of(cib, self.moment());
         let watchdog_ms = wait.map_or(0, |wait| wait.ms(sbd));

@@ -19,7 +19,7 @@ pub(crate) const FORMAT: u32 = 1;
 const TIME_MAX: u64 = 1 << 50;
 const NS_PER_S: u64 = 1_000_000_000;
 
-/// What every first line has, whatever its version.
+/// The fields of the first line that are common to all format versions.
 #[derive(Debug, Deserialize)]
 pub(crate) struct Head {
     pub relevo_recording: u32,
@@ -71,7 +71,7 @@ pub(crate) enum Line {
     End(String),
 }
 
-/// The time of an input: ms of the monotonic clock, ns since 1970, ns of processor time.
+/// The time of an input: monotonic ms, ns since the epoch, and ns of CPU time.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub(crate) struct Time(pub u64, pub i128, pub u64);
 

@@ -69,7 +69,7 @@ impl Recorder {
         (Recorder { secrets, is_drained: true }, line(&first))
     }
 
-    /// The line of an input; to be called before the daemon has it.
+    /// The line for an input. Call before the core handles it.
     pub fn input(&mut self, now: Now, input: &Input) -> String {
         let mut input = Box::new(input.clone());
         self.secrets.hide_input(&mut input);
@@ -77,7 +77,8 @@ impl Recorder {
         line(&Line::At { time: now.into(), amid, input })
     }
 
-    /// The line of what [`Pacemaker::poll_output`](crate::Pacemaker::poll_output) has given; `None` for its end.
+    /// The line for a result of [`Pacemaker::poll_output`](crate::Pacemaker::poll_output); pass `None` when the queue is
+    /// drained.
     pub fn output(&mut self, output: Option<&Output>) -> Option<String> {
         self.is_drained = output.is_none();
         let output = output?;

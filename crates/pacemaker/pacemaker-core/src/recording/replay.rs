@@ -55,11 +55,11 @@ pub enum Step {
 /// How a recording ends.
 #[derive(Debug, PartialEq, Eq)]
 pub enum Ending {
-    /// Its last line says why.
+    /// The last line gives the reason.
     Said(String),
     /// The daemon has ended, or still runs.
     Open,
-    /// In the middle of this line: the daemon was killed, or the file was cut.
+    /// This line is truncated: the daemon was killed, or the file was cut off.
     Cut(usize),
     /// The current core behaves differently.
     Differs(Difference),
@@ -82,11 +82,11 @@ pub struct Replay<'a> {
     is_whole: bool,
     title: String,
     manager: Pacemaker,
-    /// Has seen what the recorder had seen.
+    /// Mirrors the recorder's redaction state.
     secrets: Secrets,
     last: Time,
     utc_offset_s: i32,
-    /// What the scheduler was asked.
+    /// The inputs of requested scheduler runs.
     asked: BTreeMap<u32, (Document, i64)>,
     /// Steps not yet returned.
     steps: VecDeque<Step>,
@@ -137,7 +137,7 @@ impl<'a> Replay<'a> {
         self.utc_offset_s
     }
 
-    /// The daemon as it is now.
+    /// The current state of the core.
     pub fn manager(&self) -> &Pacemaker {
         &self.manager
     }
@@ -302,6 +302,6 @@ pub(super) fn actions(graph: &Document) -> BTreeSet<String> {
         let what = action.attr("operation_key").or_else(|| action.attr("operation")).unwrap_or("?");
         format!("{what} on {}", action.attr("on_node").unwrap_or("?"))
     };
-    // The element is there once more in what an action waits for, as a `trigger`, without an operation's key.
+    // An action also appears as a `trigger` in the inputs of its dependents, without an operation key.
     real.filter(|action| action.parent().is_some_and(|set| set.name() == "action_set")).map(text).collect()
 }

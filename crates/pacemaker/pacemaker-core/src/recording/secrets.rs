@@ -12,17 +12,17 @@ use xml::{Document, NodeId};
 use crate::input::Input;
 use crate::start_params::Start;
 
-/// Says that the value is in a file of its own: no secret.
+/// Marks a value that is stored in a separate file; the marker itself is not secret.
 const KEPT_ELSEWHERE: &str = "lrm://";
-/// Shorter secrets are not looked for in what agents say: they could be any word.
+/// Shorter secrets are not redacted in agent output, because they could match any word.
 const WORD_BYTES_MIN: usize = 4;
-/// Elements that name something and give its value.
+/// Attribute names of name/value pairs.
 const PAIRS: [[&str; 2]; 2] = [["name", "value"], ["attr_name", "attr_value"]];
 
-/// The secrets so far.
+/// The secrets seen so far.
 #[derive(Debug, Default)]
 pub(crate) struct Secrets {
-    /// Parameters that agents call private.
+    /// Parameters that agents mark as private.
     private: BTreeSet<String>,
     stand_ins: BTreeMap<String, usize>,
 }
@@ -32,7 +32,7 @@ impl Secrets {
         Secrets { private, stand_ins: BTreeMap::new() }
     }
 
-    /// Something was hidden.
+    /// Whether anything has been redacted.
     pub fn are_there(&self) -> bool {
         !self.stand_ins.is_empty()
     }
@@ -41,7 +41,7 @@ impl Secrets {
         !name.starts_with("CRM_meta_") && (self.private.contains(name) || base::is_secret_name(name))
     }
 
-    /// What stands for a value; `None` if it need not be hidden.
+    /// The placeholder for a value; `None` if it needs no redaction.
     fn stand_in(&mut self, value: &str) -> Option<String> {
         if value.is_empty() || value == KEPT_ELSEWHERE || is_stand_in(value) {
             return None;

@@ -33,12 +33,12 @@ const SUMMARY_ATTRIBUTES: [&str; 20] = [
 ];
 /// How many elements of a message are searched for them.
 const SUMMARY_ELEMENTS_MAX: usize = 60;
-/// Longer answers are not looked into: a client has asked for the whole CIB.
+/// Longer replies are not parsed; they are typically the whole CIB.
 const ANSWER_BYTES_MAX: usize = 32 << 10;
 /// Digits of a message's digest that are shown.
 const DIGEST_DIGITS: usize = 8;
 
-/// What a message is about.
+/// Summarizes a message.
 fn gist(message: Element<'_>) -> String {
     let mut told = vec![message.name().to_string()];
     for name in SUMMARY_ATTRIBUTES {
@@ -53,7 +53,8 @@ fn gist(message: Element<'_>) -> String {
     told.join(" ")
 }
 
-/// The gist, and a digest of all that can be compared: digests of other things may be those of hidden parameters.
+/// The summary, plus a digest of the comparable content. Embedded digests are excluded, since they may cover redacted
+/// parameters.
 fn gist_of_text(text: &str, secrets: &mut Secrets) -> String {
     let Ok(mut message) = Document::parse(text) else { return "no XML".into() };
     secrets.hide(&mut message);

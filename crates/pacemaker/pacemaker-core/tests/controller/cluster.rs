@@ -49,7 +49,7 @@ pub struct Cluster {
     pub calls: Vec<Call>,
     /// Messages to other controllers: addressee and text.
     pub sent: Vec<(Option<String>, String)>,
-    /// What clients were told, alerts, log lines and requests to end, each with its node.
+    /// Client replies, alerts, log messages and exit requests, each with its node.
     pub notes: Vec<(NodeId, String)>,
     managers: BTreeMap<NodeId, Pacemaker>,
     names: Vec<(NodeId, String)>,
@@ -200,7 +200,7 @@ impl Cluster {
         self.notes.iter().any(|(id, note)| *id == node && note.contains(text))
     }
 
-    /// Lets this much time pass.
+    /// Advances virtual time.
     pub fn wait(&mut self, ms: u64) {
         let end_ms = self.now_ms + ms;
         for _ in 0..100_000 {

@@ -1,4 +1,4 @@
-//! What agents are called with, and what becomes of actions that take long.
+//! Agent parameters, and the handling of slow actions.
 
 use base::NodeId;
 use pacemaker_core::{Group, Input};
