@@ -24,7 +24,7 @@ pub struct Vanished(BTreeMap<u32, Interface>);
 #[derive(Debug, Default)]
 struct Interface {
     removed: BTreeSet<IpAddr>,
-    /// Something else than a virtual IP has changed.
+    /// The link, or an address other than a virtual IP, has changed.
     is_disturbed: bool,
     due_ms: Option<u64>,
 }

@@ -10,7 +10,7 @@ use sys::poll::Interest;
 
 use crate::daemon::Daemon;
 
-/// First of the poller's tokens for them.
+/// The first poller token for alert agents.
 pub(crate) const FIRST_TOKEN: u64 = 1 << 41;
 const LOG_NAME: &str = "pacemaker-execd";
 /// Maximum concurrent alert agents. When a thousand resources start, the starts matter more than their alerts.
@@ -19,7 +19,7 @@ const RUNNING_MAX: usize = 8;
 const WAITING_MAX: usize = 10_000;
 const SIGKILL: i32 = 9;
 
-/// A program that is to be run.
+/// A queued alert agent invocation.
 #[derive(Debug)]
 struct Call {
     id: String,
@@ -132,7 +132,7 @@ impl Daemon {
         self.run_alerts();
     }
 
-    /// Ends programs that take too long.
+    /// Kills alert agents that have timed out.
     pub(crate) fn alerts_timeout(&mut self, now_ms: u64) {
         for running in self.alerts.running.values_mut().filter(|running| running.until_ms <= now_ms) {
             self.log.notice(LOG_NAME, &format!("Alert {} takes too long: ending it", running.id));
@@ -142,5 +142,5 @@ impl Daemon {
     }
 }
 
-/// Lines of a program's errors that go into the log.
+/// Maximum lines of an agent's stderr that are logged.
 const MAX_LOGGED_LINES: usize = 20;

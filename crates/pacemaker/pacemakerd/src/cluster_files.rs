@@ -22,7 +22,7 @@ pub fn directory(path: &Path, mode: u32) -> io::Result<()> {
     give(&File::open(path)?, mode)
 }
 
-/// Opens a file to add to it.
+/// Opens a file for appending.
 ///
 /// # Errors
 /// Any I/O error.

@@ -9,10 +9,10 @@ use corosync_client::{Cpg, CpgEvent, Error, Guarantee, Losses};
 use pacemaker_core::{Group, Members};
 use pacemaker_wire::PeerMessage;
 
-/// Messages that may wait for one group while Corosync is busy.
+/// Maximum queued messages per group while Corosync is busy.
 const MAX_QUEUED: usize = 10_000;
 
-/// The name of a group on the ring, with its NUL, and the kind of daemon that its messages are from.
+/// A group's NUL-terminated CPG name, and the daemon type of its messages.
 fn facts(group: Group) -> (&'static [u8], i32) {
     match group {
         Group::Cib => (b"cib\0", 3),
@@ -29,7 +29,7 @@ pub struct Member {
     pub group: Group,
     cpg: Cpg,
     queue: VecDeque<Vec<u8>>,
-    /// How much of the first one Corosync has taken.
+    /// How much of the first queued message Corosync has accepted.
     sent: usize,
     counter: u32,
     own_name: String,
@@ -66,7 +66,7 @@ impl Member {
     /// Queues a message for one node (by name) or all.
     ///
     /// # Errors
-    /// [`Error::TryAgain`] when too many wait: Corosync is stuck.
+    /// [`Error::TryAgain`] if the queue is full, which means that Corosync is stuck.
     pub fn send(&mut self, to: Option<&str>, text: String) -> Result<(), Error> {
         if self.queue.len() >= MAX_QUEUED {
             return Err(Error::TryAgain);
@@ -86,7 +86,7 @@ impl Member {
         self.flush()
     }
 
-    /// Sends what waits, as far as Corosync takes it.
+    /// Sends as many queued messages as Corosync accepts.
     ///
     /// # Errors
     /// Any Corosync error except "try again".

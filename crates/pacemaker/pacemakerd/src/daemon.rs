@@ -50,7 +50,7 @@ const TOKEN_AGENT: u64 = 1_000;
 pub const LEAVE_SIGNALS: &[i32] = &[15, 2];
 /// Maximum outputs performed per iteration before other inputs are polled again.
 const MAX_PUMP: usize = 100_000;
-/// How soon a send that Corosync did not take is tried again.
+/// Retry interval for a send that Corosync did not accept.
 const RETRY: Duration = Duration::from_millis(1);
 /// Exit status after an internal error (EX_SOFTWARE).
 pub(crate) const EXIT_FAULT: i32 = 70;
@@ -90,7 +90,7 @@ pub struct Daemon {
     pub(crate) alerts: Alerts,
     pub(crate) policy: SchedulerThread,
     load: LoadSampler,
-    /// Without it (no netlink) lost addresses are noticed at the next monitor only.
+    /// `None` if netlink is unavailable; a lost address is then detected only by the next monitor.
     pub(crate) watcher: Option<Watcher>,
     pub(crate) vanished: Vanished,
     pub(crate) network: Network,
@@ -114,8 +114,8 @@ pub(crate) fn now() -> Now {
 }
 
 impl Daemon {
-    /// Connects to Corosync and opens everything. `signals` must be older than any thread, or a signal would end the process
-    /// instead of being read.
+    /// Connects to Corosync and opens all endpoints and files. `signals` must be created before any thread, or a signal
+    /// would terminate the process instead of being read.
     ///
     /// # Errors
     /// [`StartError`]; the caller may retry if Corosync is not running yet.
@@ -213,7 +213,7 @@ impl Daemon {
             self.bus.clear();
             crate::sbd::report_shutdown(&self.manager, self.endpoints, &self.log);
         }
-        // The log's thread writes what it has.
+        // Give the log thread time to flush.
         std::thread::sleep(Duration::from_millis(5));
         status
     }
@@ -353,7 +353,7 @@ impl Daemon {
                     self.endpoints.make_room(*service, self.manager.copy().text_bytes());
                     for input in self.endpoints.dispatch(*service) {
                         match input {
-                            // Without Corosync it cannot be carried out; the connection ends soon.
+                            // The request cannot be served without Corosync; the connection closes soon.
                             Input::Request(_) if self.orphan.is_some() => {}
                             Input::Request(request) => self.client_request(request),
                             other => self.handle_input(other),

@@ -15,7 +15,7 @@ use std::time::SystemTime;
 use cib::{Lost, MAX_NOTES, Note, State};
 use xml::Document;
 
-/// Earlier states that are kept.
+/// Number of earlier states kept.
 const HISTORY: u32 = 100;
 const MODE: u32 = 0o600;
 const DIRECTORY_MODE: u32 = 0o750;
@@ -28,7 +28,7 @@ pub struct Store {
     directory: PathBuf,
     /// User and group of the files, where they exist.
     owner: Option<(u32, u32)>,
-    /// What `BASE` has.
+    /// The current content of `BASE`.
     base: Option<Arc<Document>>,
 }
 
@@ -39,9 +39,9 @@ pub enum Loaded {
     Current(State),
     /// `cib.xml` was unusable (the reason); this is the newest usable earlier state.
     History(State, String),
-    /// There is none yet.
+    /// No CIB has been stored yet.
     Nothing,
-    /// Files are there and none is usable (the reason).
+    /// Files exist but none is usable; holds the reason.
     Unusable(String),
 }
 
@@ -128,7 +128,7 @@ impl Store {
         next.unwrap_or(0) % HISTORY
     }
 
-    /// Writes a state, without its status section; the one before it goes into the history.
+    /// Writes a state without its status section, and archives the previous one.
     ///
     /// # Errors
     /// Any I/O error; the old state is then unchanged.
@@ -199,7 +199,7 @@ impl Store {
         fs::rename(self.prepare(name, content)?, self.path(name))
     }
 
-    /// Writes and synchronises a file beside the one that it will replace.
+    /// Writes and syncs a temporary file next to the one that it will replace.
     fn prepare(&self, name: &str, content: &[u8]) -> io::Result<PathBuf> {
         let path = self.path(&format!(".{name}.new"));
         let written = self.write_new(&path, content).and_then(|file| file.sync_all());
@@ -227,7 +227,7 @@ impl Store {
         Ok(file)
     }
 
-    /// Keeps the state that is about to be replaced. Failure here must not stop the write of a new one.
+    /// Archives the state that is about to be replaced. A failure must not prevent the new write.
     fn archive(&self) {
         let current = self.path("cib.xml");
         if !current.exists() {
@@ -249,7 +249,7 @@ impl Store {
         let bytes = fs::read(&path).map_err(|error| ReadError::Io(path.clone(), error))?;
         let read = cib::from_file(&bytes);
         let (cib, standing) = read.map_err(|_| ReadError::Damaged(path.clone()))?;
-        // A missing signature is accepted, as upstream does: somebody put the file there.
+        // A missing signature is accepted, as upstream: the file was installed manually.
         let signature = fs::read_to_string(self.path(&format!("{name}.sig")));
         if standing.is_none() && signature.is_ok_and(|signature| !cib.has_digest_on_disk(signature.trim())) {
             return Err(ReadError::Signature(path));
@@ -286,7 +286,7 @@ mod tests {
         }
     }
 
-    /// `tests/stored` of the crate relevo has what a former release wrote.
+    /// `tests/stored` in the relevo crate holds files written by an earlier release.
     #[test]
     fn the_directory_of_a_former_release_is_used() {
         let stored = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../relevo/tests/stored/cib");
@@ -381,7 +381,7 @@ mod tests {
         fs::create_dir_all(&store.directory).unwrap();
         fs::write(store.path("cib.xml"), &text).unwrap();
         fs::write(store.path("cib.xml.sig"), state(4).cib.digest_on_disk()).unwrap();
-        // Only root may change a file's owner, but anybody may set it to themselves.
+        // Only root may change a file's owner, but any user may set it to themselves.
         let own = fs::metadata(&store.directory).unwrap();
         store.owner = Some((own.uid(), own.gid()));
         store.fix_ownership().unwrap();

@@ -8,7 +8,7 @@ use qb::{ConnId, Server, ServerEvent, ServerOptions};
 use sys::accounts;
 use xml::Document;
 
-/// Bytes of the largest message that every client can send and take.
+/// Maximum message size that every client can send and receive, in bytes.
 const MAX_MESSAGE_BYTES: usize = 8 << 20;
 /// The group whose members may connect.
 pub const DAEMON_GROUP: &str = "haclient";
@@ -35,7 +35,7 @@ impl Endpoints {
         Endpoints::open_some(|_| true)
     }
 
-    /// Only some of them.
+    /// Opens only the selected endpoints.
     ///
     /// # Errors
     /// As [`Endpoints::open`].
@@ -73,7 +73,7 @@ impl Endpoints {
         }
     }
 
-    /// What clients of one endpoint have sent, and who has come and gone.
+    /// Collects one endpoint's requests, connections and disconnections.
     pub fn dispatch(&mut self, service: Service) -> Vec<Input> {
         let Some(server) = self.0.get_mut(&service) else { return Vec::new() };
         let mut inputs = Vec::new();
@@ -104,7 +104,7 @@ impl Endpoints {
         inputs
     }
 
-    /// Sends a message to a client. One that is gone needs none.
+    /// Sends a message to a client, unless it has disconnected.
     pub fn answer(&mut self, answer: Answer) {
         let Some(server) = self.0.get_mut(&answer.service) else { return };
         let (conn, text) = (ConnId(answer.conn), answer.text);
@@ -123,7 +123,7 @@ fn libc_eacces() -> i32 {
     13
 }
 
-/// Name of a user, or its number.
+/// A user's name, or else the uid.
 fn user_name(uid: u32) -> String {
     accounts::user_name(uid).unwrap_or_else(|| uid.to_string())
 }

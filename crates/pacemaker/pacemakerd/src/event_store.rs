@@ -13,14 +13,14 @@ use crate::cluster_files;
 
 pub const DIRECTORY: &str = "/var/lib/pacemaker/story";
 const FILE: &str = "story.jsonl";
-/// The file before this one.
+/// The previous, rotated file.
 const OLD: &str = "story.old.jsonl";
 const DIRECTORY_MODE: u32 = 0o750;
 /// Same mode as `cib.xml`: ACLs hide parts of the configuration, and the event log covers all of it.
 const FILE_MODE: u32 = 0o600;
-/// Size at which another file is begun, in bytes: two of them have some 50,000 entries.
+/// Rotation size in bytes. The two files hold about 50,000 entries.
 const FILE_BYTES_MAX: u64 = 4 << 20;
-/// Entries that may wait for the disk; more are dropped.
+/// Maximum queued entries; further ones are dropped.
 const WAITING_MAX: usize = 10_000;
 
 /// The newer of the two files.
@@ -28,7 +28,7 @@ pub fn file() -> PathBuf {
     Path::new(DIRECTORY).join(FILE)
 }
 
-/// Where entries go.
+/// A handle for appending entries.
 pub struct EventStore(SyncSender<Entry>);
 
 impl EventStore {
@@ -52,7 +52,7 @@ fn write(directory: &Path, waiting: &Receiver<Entry>) {
         let text: String = lines.map(|entry| entry.to_line() + "\n").collect();
         let written = add(directory, &mut file, &text);
         if written.is_err() {
-            // It is opened again, and an unfinished line is ended then.
+            // Reopen the file next time, which also terminates any partial line.
             file = None;
         }
     }
@@ -79,14 +79,14 @@ fn add(directory: &Path, file: &mut Option<File>, text: &str) -> io::Result<()> 
         *file = None;
     }
     let open = match file {
-        // Somebody may have removed it.
+        // The file may have been deleted.
         Some(open) if path.exists() => open,
         _ => file.insert(open(directory, &path)?),
     };
     open.write_all(text.as_bytes())
 }
 
-/// Opens the file to add to it. A line that was not written to its end must not spoil the next one.
+/// Opens the file for appending. A partial last line must not corrupt the next entry.
 fn open(directory: &Path, path: &PathBuf) -> io::Result<File> {
     cluster_files::directory(directory, DIRECTORY_MODE)?;
     let mut file = cluster_files::append(path, FILE_MODE)?;

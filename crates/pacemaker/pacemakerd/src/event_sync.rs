@@ -10,7 +10,7 @@ use xml::{Document, Element};
 
 /// Task name of these messages. Upstream Pacemaker ignores unknown tasks.
 const TASK: &str = "relevo_story";
-/// How much of the end of the file is looked at, in bytes: some 1,000 entries.
+/// Bytes read from the end of the file: about 1,000 entries.
 const LATEST_BYTES: u64 = 128 << 10;
 
 /// From the last entry of an earlier daemon to the start of this one, in ms since 1970.
@@ -26,7 +26,7 @@ impl Gap {
         Gap { since_ms: last.unwrap_or(0), until_ms: now_ms }
     }
 
-    /// The question, to the node with this id.
+    /// Builds the request to the node with this id.
     pub fn question(self, node: NodeId) -> Document {
         let mut message = Document::new(TASK);
         let root = message.root();
@@ -37,7 +37,7 @@ impl Gap {
         message
     }
 
-    /// What a question to the node `own` asks for.
+    /// The gap requested by a message addressed to node `own`.
     fn asked(message: Element<'_>, own: NodeId) -> Option<Gap> {
         let number = |name: &str| message.attr(name)?.parse::<i64>().ok();
         let is_own = number("node") == Some(i64::from(own.0));
@@ -45,7 +45,7 @@ impl Gap {
     }
 }
 
-/// What is to be done with a message of this kind.
+/// How to handle an event sync message.
 pub enum SyncAction {
     /// Send this to the requester.
     Answer(String),
@@ -53,7 +53,7 @@ pub enum SyncAction {
     Entries(Vec<Entry>),
 }
 
-/// Reads a message; nothing if it is of another kind or not for this node.
+/// Parses a message; `None` if it is of another kind or not for this node.
 pub fn read(message: Element<'_>, own: NodeId, file: &Path) -> Option<SyncAction> {
     if message.attr("crm_task") != Some(TASK) {
         return None;

@@ -12,7 +12,7 @@ pub const FILE: &str = "/run/relevo/turns.xml";
 /// Version of the file format. A newer daemon reads the file after an in-place upgrade.
 const FORMAT: &str = "1";
 
-/// Reads what an earlier daemon of this node has left.
+/// Reads the state saved by a previous daemon on this node.
 pub fn read(file: &Path) -> Option<FenceRace> {
     let doc = Document::parse(&fs::read_to_string(file).ok()?).ok()?;
     let root = doc.root_element();

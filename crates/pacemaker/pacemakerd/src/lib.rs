@@ -43,7 +43,7 @@ const EXIT_FATAL: i32 = 100;
 const UMASK: u32 = 0o026;
 /// The working directory, where core dumps go.
 const CORE_DIRECTORY: &str = "/var/lib/pacemaker/cores";
-/// How long a start waits for Corosync, and how often it asks.
+/// How long startup waits for Corosync, and the polling interval.
 const COROSYNC_WAIT: Duration = Duration::from_secs(30);
 const COROSYNC_POLL: Duration = Duration::from_millis(20);
 

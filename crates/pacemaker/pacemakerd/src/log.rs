@@ -13,7 +13,7 @@ use pacemaker_core::Level;
 use crate::cluster_files;
 use crate::settings::Settings;
 
-/// Lines that may wait for the disk; more are dropped.
+/// Maximum queued lines; further ones are dropped.
 const MAX_QUEUED: usize = 4_096;
 /// The writer pauses this long after a line, so that further lines are batched and need not wake it.
 const PAUSE: Duration = Duration::from_millis(1);
@@ -21,7 +21,7 @@ const SYSTEM_LOG: &str = "/dev/log";
 const FILE_MODE: u32 = 0o660;
 const DIRECTORY_MODE: u32 = 0o770;
 
-/// A line on its way to the places that want it.
+/// A queued line and its destinations.
 struct Line {
     file: Option<String>,
     system: Option<String>,
@@ -34,14 +34,14 @@ pub struct Log {
     host: String,
     also_stderr: bool,
     settings: Arc<Settings>,
-    /// Lines up to this number go to the system's log, under this facility.
+    /// The syslog priority threshold and facility.
     system: Option<(u8, u8)>,
     /// Debug logging is enabled for at least one daemon.
     has_debug: bool,
 }
 
 impl Log {
-    /// Starts the writer. Without a usable file only the system's log is written, and standard error if asked for.
+    /// Starts the writer. Without a usable file, lines go only to syslog and, if requested, standard error.
     pub fn start(settings: Arc<Settings>, host: &str, also_stderr: bool) -> Log {
         let (lines, receiver) = sync_channel(MAX_QUEUED);
         let wanted = settings.clone();
@@ -55,7 +55,7 @@ impl Log {
     }
 
     pub fn line(&self, daemon: &str, level: Level, text: &str) {
-        // The system's log has a threshold of its own.
+        // Syslog has its own threshold.
         let system = self.system.filter(|(most, _)| level as u8 <= *most);
         let is_for_file = level != Level::Debug || self.settings.is_on_for("debug", daemon);
         if !is_for_file && system.is_none() {
@@ -75,7 +75,7 @@ impl Log {
             format!("<{number}>{} {daemon}[{pid}]:  {name}: {text}", now.strftime("%b %e %H:%M:%S"))
         });
         if let Err(TrySendError::Full(_)) = self.lines.try_send(Line { file, system }) {
-            // Dropped: waiting here would hold up the cluster for a log line.
+            // Drop the line: blocking here would delay the cluster.
         }
     }
 
@@ -140,7 +140,7 @@ fn connect() -> std::io::Result<UnixDatagram> {
     Ok(socket)
 }
 
-/// Number of a facility; `None` for "none" and what is no facility.
+/// A syslog facility's number; `None` for "none" or an unknown name.
 fn facility(name: &str) -> Option<u8> {
     match name {
         "user" => Some(1),

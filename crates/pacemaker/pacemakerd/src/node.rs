@@ -1,4 +1,4 @@
-//! What Corosync knows of this node and the cluster.
+//! Queries Corosync about this node and the cluster.
 
 use std::net::IpAddr;
 use std::path::Path;
@@ -12,14 +12,14 @@ use crate::daemon::Daemon;
 
 /// Where Corosync keeps its files unless `system.state_dir` says otherwise.
 const STATE_DIRECTORY: &str = "/var/lib/corosync";
-/// Most links of a node.
+/// Maximum links per node.
 const MAX_LINKS: usize = 8;
-/// Most entries of the node list that are looked at.
+/// Maximum node list entries read.
 const MAX_NODES: usize = 384;
 /// How long after a change of the membership the node list is read again.
 const LEARN_AFTER_MS: u64 = 300;
 
-/// Asks Corosync.
+/// Reads this node's identity from Corosync.
 ///
 /// # Errors
 /// When Corosync does not answer.
@@ -64,7 +64,7 @@ pub fn ring_since_ms(id: NodeId, now_ms: u64) -> Option<u64> {
     now_ms.checked_sub(u64::try_from(age.as_millis()).ok()?)
 }
 
-/// Addresses that the nodes talk to each other with.
+/// The nodes' cluster communication addresses.
 pub fn addresses(cfg: &mut Cfg, identity: &Identity) -> Vec<(IpAddr, String)> {
     let mut found = Vec::new();
     for (index, (id, name)) in identity.nodes.iter().enumerate() {
@@ -78,7 +78,7 @@ pub fn addresses(cfg: &mut Cfg, identity: &Identity) -> Vec<(IpAddr, String)> {
     found
 }
 
-/// Addresses that the node list has for a node, as far as they are no host names.
+/// A node's addresses in the node list, excluding host names.
 fn configured_addresses(index: usize) -> Vec<IpAddr> {
     let Ok(mut cmap) = Cmap::open() else { return Vec::new() };
     let mut address = |link: usize| {

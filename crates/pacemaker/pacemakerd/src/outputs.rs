@@ -15,7 +15,7 @@ use crate::{attributes, fence_race, sbd, start_params};
 const LEAVE_GRACE_MS: u64 = 300;
 /// Exit status that asks the supervisor not to start the daemon again.
 const EXIT_FATAL: i32 = 100;
-/// Lines of an agent's output that go into the log.
+/// Maximum lines of an agent's output that are logged.
 const MAX_LOGGED_LINES: usize = 200;
 
 impl Daemon {

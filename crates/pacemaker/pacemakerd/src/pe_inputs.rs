@@ -14,7 +14,7 @@ use xml::Document;
 use crate::cluster_files;
 
 pub const DIRECTORY: &str = "/var/lib/pacemaker/pengine";
-/// Inputs that may wait for the disk; with more, some are not kept.
+/// Maximum queued inputs; further ones are not saved.
 const MAX_WAITING: usize = 8;
 /// An input is the whole CIB, so users whom ACLs restrict must not read it, although they are in the cluster's group.
 const DIRECTORY_MODE: u32 = 0o700;
@@ -50,7 +50,7 @@ impl Series {
         }
     }
 
-    /// How many are kept when the option says nothing.
+    /// The default number of files kept.
     pub fn default_max(self) -> i64 {
         match self {
             Series::Input => 4_000,
@@ -68,12 +68,12 @@ struct Job {
     next: u32,
 }
 
-/// Names the files and has them written.
+/// Assigns file names and queues the writes.
 pub struct Inputs {
     directory: PathBuf,
     jobs: SyncSender<Job>,
     next: [Option<u32>; 3],
-    /// Version of the last input, and its file: what has not changed is not written again.
+    /// Version and file of the last input. An unchanged input is not written again.
     last: Option<([String; 3], Option<PathBuf>)>,
 }
 
@@ -95,7 +95,7 @@ impl Inputs {
         Inputs { directory, jobs, next: [None; 3], last: None }
     }
 
-    /// Keeps an input; returns its file, if it is kept.
+    /// Saves an input; returns its file if it is saved.
     pub fn keep(&mut self, cib: &Arc<Document>, now_s: i64, series: Series, most: i64) -> Option<PathBuf> {
         let version = ["admin_epoch", "epoch", "num_updates"]
             .map(|name| cib.attr(cib.root(), name).unwrap_or("").to_string());
@@ -126,7 +126,7 @@ fn file(directory: &Path, series: Series, number: u32) -> PathBuf {
     directory.join(format!("{}-{number}.bz2", series.name()))
 }
 
-/// The number that comes next, as the last file of the series has left it.
+/// The next sequence number, as recorded after the last file of the series.
 fn last_number(directory: &Path, series: Series) -> u32 {
     let text = std::fs::read_to_string(directory.join(format!("{}.last", series.name()))).unwrap_or_default();
     text.trim().parse().unwrap_or(0)
@@ -155,7 +155,7 @@ mod tests {
         Arc::new(Document::parse(&text).unwrap())
     }
 
-    /// Waits until the thread has written the number that comes next.
+    /// Waits until the thread has written the next sequence number.
     fn until_last(directory: &Path, series: &str, number: &str) {
         for _ in 0..500 {
             let last = std::fs::read_to_string(directory.join(format!("{series}.last"))).unwrap_or_default();
@@ -192,7 +192,7 @@ mod tests {
         assert_eq!(kept.attr(kept.root(), "execution-date"), Some("77"));
         assert_eq!(kept.attr(kept.root(), "num_updates"), Some("3"));
 
-        // Another daemon goes on where this one has stopped.
+        // A restarted daemon continues the sequence.
         let next = Inputs::start(&directory).keep(&cib(9), 78, Series::Input, 2);
         assert_eq!(next, Some(directory.join("pe-input-1.bz2")));
         until_last(&directory, "pe-input", "0");

@@ -6,7 +6,7 @@ use sys::child::{Child, Spawn};
 
 use crate::daemon::Daemon;
 
-/// Status of [`Daemon::run`] when the daemon is to begin again.
+/// Return value of [`Daemon::run`] when the daemon must start over.
 pub const COROSYNC_IS_BACK: i32 = -1;
 /// Exit status when the resources were stopped because Corosync did not come back (CRM_EX_DISCONNECT).
 const EXIT_DISCONNECTED: i32 = 102;
@@ -17,7 +17,7 @@ const RECONNECT_INTERVAL_MS: u64 = 20;
 pub(crate) struct Reconnect {
     /// `None` once reconnecting has been given up.
     next_attempt_ms: Option<u64>,
-    /// Status with which the daemon ends when everything is stopped.
+    /// The exit status once all resources are stopped.
     exit: i32,
     /// The service manager's command that starts Corosync.
     starter: Option<Child>,
@@ -78,7 +78,7 @@ impl Daemon {
         }
     }
 
-    /// Status with which the daemon ends when the controller has nothing left to do.
+    /// The exit status once the controller has finished.
     pub(crate) fn exit_status(&self) -> i32 {
         self.orphan.as_ref().map_or(0, |orphan| orphan.exit)
     }

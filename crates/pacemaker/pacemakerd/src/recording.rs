@@ -25,7 +25,7 @@ const FILE_MODE: u32 = 0o600;
 /// Size at which a recording ends, unless `PCMK_record_limit` says otherwise, in MB.
 const LIMIT_MB: u64 = 100;
 const MB: u64 = 1_000_000;
-/// What may wait for the disk, in bytes; with more the recording ends.
+/// Maximum queued bytes; beyond this the recording ends.
 const WAITING_BYTES_MAX: usize = 32 << 20;
 /// Where to search for agents with private parameters, and how much of each is read.
 const AGENTS: &str = "/usr/lib/ocf/resource.d";
@@ -43,7 +43,7 @@ pub struct Recording {
 }
 
 impl Recording {
-    /// Begins, if the settings ask for it.
+    /// Starts a recording if the settings enable it.
     pub fn start(settings: &Settings, log: &Log, origin: &Origin<'_>) -> Option<Recording> {
         if !settings.is_on("record") {
             return None;
@@ -102,13 +102,13 @@ impl Recording {
             return self.lines.send(line).is_ok();
         };
         self.log.notice("pacemakerd", &format!("The recording ends here: {reason}"));
-        // If its writer has ended, it has said why.
+        // If the writer has exited, it has already logged the reason.
         let _ = self.lines.send(Recorder::end(&reason));
         false
     }
 }
 
-/// The new file; the one that is there gets another name.
+/// Creates the file, renaming any existing one.
 fn open(directory: &Path) -> io::Result<File> {
     cluster_files::directory(directory, DIRECTORY_MODE)?;
     let file = directory.join(FILE);

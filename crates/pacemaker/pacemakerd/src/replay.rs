@@ -131,7 +131,7 @@ fn print_difference(out: &mut impl Write, head: &str, difference: &Difference) -
     Ok(())
 }
 
-/// A time as in the node's log.
+/// Formats a time as in the node's log.
 fn time(now: Now, utc_offset_s: i32) -> String {
     let zone = Offset::from_seconds(utc_offset_s).map_or(TimeZone::UTC, TimeZone::fixed);
     let at = Timestamp::new(now.wall_s, i32::try_from(now.wall_ns).unwrap_or(0)).unwrap_or_default();

@@ -16,16 +16,15 @@ use crate::log::Log;
 
 const CIB_DIRECTORY: &str = "/var/lib/pacemaker/cib";
 const LOG_NAME: &str = "pacemaker-based";
-/// How often a state that could not be written is tried again.
+/// Retry interval after a failed write.
 const RETRY: Duration = Duration::from_secs(1);
 /// How long clients wait when the disk cannot be written. Their changes apply regardless, because a cluster must be able to
 /// move resources while a disk is full.
 const WRITE_TIMEOUT: Duration = Duration::from_secs(5);
-/// How long the end of the daemon waits for the last state to be written.
+/// How long shutdown waits for the last state to be written.
 const LAST_WRITE_WAIT: Duration = Duration::from_secs(2);
 
-/// Writes the CIB to disk on a thread of its own. Of the states that wait only the newest is written, so many changes
-/// share one write.
+/// Writes the CIB to disk on a separate thread. Only the newest queued state is written, so many changes share one write.
 pub struct Saver {
     jobs: Option<Sender<Job>>,
     shared_report: Arc<Mutex<WriterReport>>,
@@ -49,7 +48,7 @@ struct WriterReport {
 }
 
 impl Saver {
-    /// Reads the state that was written last, and starts the thread that writes the next ones.
+    /// Loads the last saved state, and starts the writer thread.
     ///
     /// # Errors
     /// Any system error. An unreadable state is only logged.
@@ -91,23 +90,23 @@ impl Saver {
         self.send(Job::State(number, state));
     }
 
-    /// Keeps changes that gave way to another configuration.
+    /// Archives changes that were superseded by another configuration.
     pub fn keep(&self, lost: Box<Lost>) {
         self.send(Job::Keep(lost));
     }
 
     fn send(&self, job: Job) {
-        // Only a dead thread refuses, and it dies with the process only.
+        // The send fails only if the thread has exited, which happens only with the process.
         let _ = self.jobs.as_ref().map(|jobs| jobs.send(job));
     }
 
-    /// Readable when the thread has something to say.
+    /// Readable when the thread has a report.
     pub fn wake(&self) -> &EventFd {
         &self.wake
     }
 
-    /// To be called when [`Saver::wake`] is readable. Gives the newest state that is on the disk, or that the disk has
-    /// refused for long, if that is news.
+    /// Call when [`Saver::wake`] is readable. Returns the newest state that was written or whose write timed out, if not yet
+    /// reported.
     pub fn take_report(&self, log: &Log) -> Option<(u64, Kept)> {
         self.wake.clear();
         let shared_report =
@@ -123,14 +122,14 @@ impl Saver {
 }
 
 impl Drop for Saver {
-    /// What was changed last is written before the process ends, unless the disk hangs.
+    /// Writes the latest state before the process exits, unless the disk hangs.
     fn drop(&mut self) {
         self.jobs = None;
         let _ = self.end.recv_timeout(LAST_WRITE_WAIT);
     }
 }
 
-/// The thread's side.
+/// The writer thread's state.
 struct Writer {
     store: Store,
     retry: Duration,
@@ -139,7 +138,7 @@ struct Writer {
     wake: Arc<EventFd>,
     /// The newest state that is not on the disk.
     waiting: Option<(u64, Box<State>)>,
-    /// When the disk began to refuse.
+    /// When writes began to fail.
     refuses_since: Option<Instant>,
 }
 
@@ -258,7 +257,7 @@ mod tests {
         Box::new(State { cib, standing: cib::Generation::default(), base: None })
     }
 
-    /// Waits until nobody has to wait for this state any longer; returns the lines for the log.
+    /// Waits until this state is written or has timed out; returns the log lines.
     fn wait(saver: &Saver, number: u64) -> Vec<Result<String, String>> {
         let (mut lines, mut done) = (Vec::new(), 0);
         while done < number {
@@ -279,7 +278,7 @@ mod tests {
         let saver = Saver::start(store(), retry, write_timeout).expect("a thread");
         saver.save(1, state(1));
         assert!(wait(&saver, 1).is_empty());
-        // A directory in the place of the temporary file refuses as a full disk does.
+        // A directory at the temporary file's path makes writes fail, like a full disk.
         let obstacle = directory.join(".cib.xml.new");
         std::fs::create_dir(&obstacle).expect("room");
         let start = Instant::now();

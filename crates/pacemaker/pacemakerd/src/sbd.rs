@@ -16,7 +16,7 @@ use crate::log::Log;
 use crate::settings::is_false;
 
 const PID_FILE: &str = "/run/sbd.pid";
-/// Debian's place and Red Hat's.
+/// The Debian and Red Hat locations.
 const SETTINGS_FILES: [&str; 2] = ["/etc/default/sbd", "/etc/sysconfig/sbd"];
 const TIMEOUT: &str = "SBD_WATCHDOG_TIMEOUT";
 const SYNC: &str = "SBD_SYNC_RESOURCE_STARTUP";
@@ -76,7 +76,7 @@ pub(crate) fn await_start(signals: &SignalFd) -> Result<HandshakeEnd, StartError
     Ok(end)
 }
 
-/// Tells sbd of a clean shutdown. After any other end sbd is not told, and resets the host if it has no disk.
+/// Reports a clean shutdown to sbd. After any other exit sbd is not notified, and resets the host if it is diskless.
 pub(crate) fn report_shutdown(manager: &Pacemaker, mut endpoints: Endpoints, log: &Log) {
     if !manager.has_shut_down_cleanly() || !runs() || !is_synchronised().unwrap_or(manager.has_sbd_pinged()) {
         return;

@@ -10,14 +10,14 @@ use xml::Document;
 use crate::pe_inputs::{DIRECTORY, Inputs, Series};
 use crate::scheduling::{Answer, schedule};
 
-/// What the scheduler answered.
+/// The result of a scheduler run.
 #[derive(Debug)]
 pub struct Decision {
     pub id: u32,
     pub graph: Result<Document, String>,
-    /// When the decision may become stale by itself, in ms from now.
+    /// When the transition may become stale without any input, in ms from now.
     pub recheck_ms: Option<u64>,
-    /// Where its input is kept, if it is.
+    /// The file that holds its input, if saved.
     pub input: Option<PathBuf>,
     pub series: Series,
 }
@@ -28,7 +28,7 @@ struct Question {
     now_s: i64,
 }
 
-/// The worker thread and its mail boxes.
+/// The worker thread and its channels.
 pub struct SchedulerThread {
     questions: Sender<Question>,
     answers: Receiver<Decision>,
@@ -37,7 +37,7 @@ pub struct SchedulerThread {
 
 impl SchedulerThread {
     /// # Errors
-    /// When no event descriptor can be had.
+    /// If the eventfd cannot be created.
     pub fn start() -> Result<SchedulerThread, sys::Errno> {
         let (questions, inbox) = channel::<Question>();
         let (outbox, answers) = channel();

@@ -1,5 +1,5 @@
-//! `PCMK_*` settings: from the daemon's environment, else from the files in which distributions keep them.
-//! `docs/reference/settings.md` says what each does here.
+//! `PCMK_*` settings, read from the daemon's environment or else from the distribution's settings file. See
+//! `docs/reference/settings.md`.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -14,7 +14,7 @@ const PREFIX: &str = "PCMK_";
 const OLD_PREFIX: &str = "HA_";
 const LOG_FILE: &str = "/var/log/pacemaker/pacemaker.log";
 
-/// Names of settings that do something here. The others are named in the log when they are set.
+/// The supported settings. Any others that are set are reported in the log.
 const HONOURED: &[&str] = &[
     "debug",
     "fail_fast",
@@ -60,7 +60,7 @@ impl Settings {
         Settings(values)
     }
 
-    /// A setting by its name without prefix; an empty one counts as none.
+    /// Looks up a setting by its unprefixed name. An empty value counts as unset.
     pub fn text(&self, name: &str) -> Option<&str> {
         let known =
             [PREFIX, OLD_PREFIX].into_iter().find_map(|prefix| self.0.get(&format!("{prefix}{name}")));
@@ -71,7 +71,7 @@ impl Settings {
         self.text(name).is_some_and(is_true)
     }
 
-    /// A setting that holds for all daemons, or for those that it lists.
+    /// Whether a setting is enabled for all daemons, or lists this one.
     pub fn is_on_for(&self, name: &str, daemon: &str) -> bool {
         self.text(name).is_some_and(|text| {
             is_true(text) || text.split(',').any(|part| part.trim().eq_ignore_ascii_case(daemon))
@@ -83,7 +83,7 @@ impl Settings {
         self.text("debug").is_some_and(|text| !is_false(text))
     }
 
-    /// Where the detailed log goes; `None` if nowhere.
+    /// The detail log file; `None` if disabled.
     pub fn log_file(&self) -> Option<&Path> {
         let path = self.text("logfile").unwrap_or(LOG_FILE);
         Some(Path::new(path)).filter(|_| !path.eq_ignore_ascii_case("none") && path != "/dev/null")
@@ -99,7 +99,7 @@ impl Settings {
         names.filter(|name| !HONOURED.contains(name)).collect()
     }
 
-    /// Settings whose value is not understood, so that the default holds: name, value, and what would be understood.
+    /// Settings with invalid values, for which the default applies: name, value, and the accepted values.
     pub fn misunderstood(&self) -> Vec<(&'static str, &str, &'static str)> {
         type Check = fn(&str) -> bool;
         const CHECKS: [(&str, &str, Check); 5] = [
@@ -136,7 +136,7 @@ impl Settings {
             ("HA_debug", debug.to_string()),
             ("HA_LOGFACILITY", self.log_facility().to_string()),
             ("HA_logfacility", self.log_facility().to_string()),
-            // Agents read what other programs print, and expect English.
+            // Agents parse the output of other programs, and expect English.
             ("LC_ALL", "C".to_string()),
             ("OCF_OUTPUT_FORMAT", "text".to_string()),
             ("PCMK_cluster_type", "corosync".to_string()),
@@ -170,7 +170,7 @@ pub enum PanicAction {
 }
 
 impl Settings {
-    /// The action, and whether file systems are written out first.
+    /// The action, and whether to sync file systems first.
     pub fn panic_action(&self) -> (PanicAction, bool) {
         let text = self.text("panic_action").unwrap_or("reboot").to_ascii_lowercase();
         let (sync, action) =
@@ -184,9 +184,9 @@ impl Settings {
     }
 }
 
-/// The kernel's emergency keys.
+/// The kernel's SysRq trigger.
 pub const EMERGENCY_KEYS: &str = "/proc/sysrq-trigger";
-/// The number that the first process namespace of a kernel has.
+/// The id of the initial PID namespace.
 const FIRST_NAMESPACE: &str = "pid:[4026531836]";
 
 /// Whether this process may self-fence the host. In a container, the host is not ours to reset.

@@ -5,7 +5,7 @@ use std::time::Duration;
 use corosync_client::{Cpg, Error};
 use corosync_core::SHORT_TIMEOUTS_GROUP;
 
-/// How soon a join is tried again that Corosync did not take, for example during a membership change.
+/// Retry interval for a join that Corosync did not accept, for example during a membership change.
 const RETRY_MS: u64 = 50;
 
 #[derive(Debug, Default)]

@@ -14,15 +14,15 @@ pub const DIRECTORY: &str = "/run/relevo/started";
 /// Version of the file format. A newer daemon reads the files after an in-place upgrade.
 const FORMAT: &str = "1";
 
-/// Reads what an earlier daemon of this node has left.
+/// Reads the records saved by a previous daemon on this node.
 pub fn read_all(directory: &Path) -> BTreeMap<String, Start> {
     let files = fs::read_dir(directory).into_iter().flatten().flatten().map(|file| file.path());
-    // The others are files that were never finished.
+    // Other files are incomplete writes.
     let whole = files.filter(|path| path.extension().is_some_and(|extension| extension == "xml"));
     whole.filter_map(|path| read(&fs::read_to_string(path).ok()?)).collect()
 }
 
-/// Keeps what a resource is started with from now on.
+/// Saves a resource's start parameters.
 ///
 /// # Errors
 /// Any I/O error; the parameters are then lost when the daemon restarts.
@@ -30,9 +30,9 @@ pub fn keep(directory: &Path, resource: &str, start: &Start) -> io::Result<()> {
     write(&file_of(directory, resource), &written(resource, start))
 }
 
-/// The resource does not run any more.
+/// Removes the record of a stopped resource.
 pub fn forget(directory: &Path, resource: &str) {
-    // If it stays: the next daemon finds the resource stopped, and forgets it then.
+    // If removal fails, the next daemon finds the resource stopped and removes the record then.
     let _ = fs::remove_file(file_of(directory, resource));
 }
 
@@ -88,7 +88,7 @@ mod tests {
         let mode = |path: &Path| fs::metadata(path).unwrap().permissions().mode() & 0o777;
         assert_eq!((mode(&directory), mode(&directory.join("vip.xml"))), (0o700, 0o600));
 
-        // An earlier daemon ended in the middle of a file.
+        // A previous daemon exited while writing a file.
         let unfinished =
             fs::read_to_string(directory.join("vip.xml")).unwrap().replace("10.0.0.1", "10.0.0.9");
         fs::write(directory.join(".new"), unfinished).unwrap();

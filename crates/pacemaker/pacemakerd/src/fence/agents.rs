@@ -1,4 +1,4 @@
-//! Fence agents as processes: options on standard input, one a line; the exit status tells the end.
+//! Runs fence agents as processes. Options go to standard input, one per line, and the exit status is the result.
 
 use std::collections::BTreeMap;
 use std::io::ErrorKind;
@@ -11,7 +11,7 @@ use sys::poll::{Interest, Poller};
 
 /// Where fence agents live.
 const DIRECTORY: &str = "/usr/sbin";
-/// Bytes of each of an agent's outputs that are kept; metadata of some is long.
+/// Maximum bytes kept of each output stream. Some agents have long metadata.
 const OUTPUT_LIMIT_BYTES: usize = 1 << 20;
 const SIGKILL: i32 = 9;
 /// Poller tokens of fence agents begin here.
@@ -23,7 +23,7 @@ struct Running {
     tokens: [u64; 3],
 }
 
-/// The fence agents that run now.
+/// The running fence agents.
 #[derive(Debug, Default)]
 pub struct Agents {
     running: BTreeMap<u64, Running>,
@@ -37,7 +37,7 @@ impl Agents {
         Agents { next_token: TOKEN, surroundings, ..Agents::default() }
     }
 
-    /// Starts an agent; returns its end at once if that is not possible.
+    /// Starts an agent; returns a result immediately if it cannot be started.
     pub fn start(&mut self, poller: &Poller, order: Run) -> Option<Ended> {
         let refuse = |end| Some(Ended { end, pid: 0, output: String::new(), errors: String::new() });
         let spawn = match self.command(&order) {
@@ -89,13 +89,13 @@ impl Agents {
         Ok(spawn)
     }
 
-    /// Something happened to an agent; returns its end when it has ended.
+    /// Handles activity of an agent; returns its result once it has exited.
     pub fn ready(&mut self, poller: &Poller, token: u64) -> Option<(u64, Ended)> {
         let run = *self.tokens.get(&token)?;
         let entry = self.running.get_mut(&run)?;
         let exit = entry.child.try_wait().ok().flatten();
         let before = (entry.child.stdout_fd().is_some(), entry.child.stderr_fd().is_some());
-        // The descriptors close themselves at their end, which also takes them out of the poller.
+        // The descriptors are closed at EOF, which also removes them from the poller.
         let ended = entry.child.read_output();
         for (index, gone) in [(1, before.0 && ended.0), (2, before.1 && ended.1)] {
             if gone {

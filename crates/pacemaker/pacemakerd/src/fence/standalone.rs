@@ -26,13 +26,13 @@ const SIGINT: i32 = 2;
 const EXIT_USAGE: i32 = 64;
 const EXIT_FATAL: i32 = 100;
 const EXIT_DISCONNECTED: i32 = 102;
-/// How soon a message that Corosync did not take is sent again.
+/// Retry interval for a send that Corosync did not accept.
 const RETRY: Duration = Duration::from_millis(1);
 const USAGE: &str = "pacemaker-fenced: isolates nodes by their fence devices\n\n\
     Usage: pacemaker-fenced --stand-alone [--logfile FILE]…\n\n\
     In a cluster pacemakerd does this itself: systemctl start pacemaker";
 
-/// What the command line asks for.
+/// The command-line options.
 #[derive(Debug, Default)]
 struct Wanted {
     is_alone: bool,
@@ -61,7 +61,7 @@ pub fn main(args: Vec<OsString>) -> i32 {
 }
 
 /// # Errors
-/// The exit status when there is nothing more to do.
+/// Parses the arguments. The error is the exit status if there is nothing more to do.
 fn read(args: Vec<OsString>) -> Result<Wanted, i32> {
     use lexopt::prelude::*;
     let mut parser = lexopt::Parser::from_args(args);
