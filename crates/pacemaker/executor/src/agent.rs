@@ -8,7 +8,7 @@ pub type Stamp = (u64, i64, u64);
 /// The daemon's interface to the built-in agents.
 #[derive(Debug, Clone, Copy)]
 pub struct OwnAgents {
-    /// Whether an operation ends at once, without a process.
+    /// Whether an operation completes immediately, without a process.
     pub is_instant: fn(&Operation) -> bool,
     /// The metadata of the built-in agent that replaces this one.
     pub metadata: fn(&Agent) -> Option<String>,

@@ -9,7 +9,7 @@ use base::Task;
 use crate::operation::{Finish, FinishStatus, Operation, Report};
 use crate::timetable::Timetable;
 
-/// Most operations that wait for one resource.
+/// Maximum queued operations per resource.
 const MAX_QUEUED: usize = 256;
 
 /// An action for the driver.
@@ -17,19 +17,19 @@ const MAX_QUEUED: usize = 256;
 pub enum Output {
     /// Run the agent; answer with [`Executor::finished`].
     Run { call_id: i32, operation: Operation },
-    /// End the agent and all that it started.
+    /// Kill the agent and its child processes.
     Kill { call_id: i32, why: Kill },
-    /// A result, or the news that an operation has begun. Each call that was taken gets at least one result.
+    /// A result, or notice that an operation is pending. Every accepted call gets at least one result.
     Report(Box<Report>),
-    /// A recurring operation that has reported before was cancelled. Nobody waits for this, but alerts tell of it.
+    /// A recurring operation that had already reported a result was cancelled. Used only for alerts.
     Cancelled(Box<Report>),
 }
 
-/// Why an agent has to be ended.
+/// Why an agent is killed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Kill {
     TooLong,
-    /// Its result is of no use any more.
+    /// Its result is no longer needed.
     Cancelled,
 }
 
@@ -51,7 +51,7 @@ struct Running {
     started_wall_s: i64,
     deadline_ms: u64,
     killed: Option<Kill>,
-    /// A result of this call was reported before: it recurs.
+    /// This is a repeat of a recurring call that has already reported a result.
     answered: bool,
     /// It occupies a job slot.
     has_slot: bool,
@@ -78,7 +78,7 @@ struct Resource {
     queue: VecDeque<Waiting>,
     running: Option<Running>,
     recurring: Vec<Recurring>,
-    /// What is next has to wait until another program has ended.
+    /// The next operation is waiting for a job slot.
     waits_for_slot: bool,
     /// Its entry in the timetable.
     listed_ms: Option<u64>,
@@ -112,7 +112,7 @@ impl Resource {
             .and_then(|(place, waiting)| (waiting.not_before_ms <= now_ms).then_some(place))
     }
 
-    /// When something in the queue may start.
+    /// When the next queued operation may start.
     fn ready_ms(&self) -> Option<u64> {
         let first = self.queue.iter().position(|waiting| waiting.operation.interval_ms == 0);
         let reachable = first.map_or(self.queue.len(), |place| place + 1);
@@ -161,7 +161,7 @@ impl Executor {
         Executor::default()
     }
 
-    /// How many programs may run at once. Those that run go on.
+    /// Sets the number of job slots. Running agents are unaffected.
     pub fn set_places(&mut self, places: usize, now_ms: u64, wall_s: i64) {
         self.places = places.max(1);
         self.fill_slots(now_ms, wall_s);
@@ -187,7 +187,7 @@ impl Executor {
         !self.outputs.is_empty() || self.resources.values().any(is_busy)
     }
 
-    /// A number for an operation; later ones have higher numbers.
+    /// Allocates the next call id; ids increase.
     pub fn next_call(&mut self) -> i32 {
         self.last_call = self.last_call.checked_add(1).unwrap_or(1);
         self.last_call
@@ -239,7 +239,7 @@ impl Executor {
         Some(call_id)
     }
 
-    /// Stops a recurring operation. Gives it back if there was one.
+    /// Cancels a recurring operation, and returns it if it existed.
     pub fn cancel(
         &mut self,
         wall_s: i64,
@@ -256,7 +256,7 @@ impl Executor {
         found
     }
 
-    /// Forgets a resource: what recurs is ended.
+    /// Forgets a resource and cancels its recurring operations.
     pub fn forget(&mut self, wall_s: i64, resource: &str) {
         self.end_recurring(resource, wall_s, |_| true);
         self.settle(resource);
@@ -301,7 +301,7 @@ impl Executor {
         self.advance(resource, now_ms, wall_s);
     }
 
-    /// An agent has ended.
+    /// Handles an agent's exit.
     pub fn finished(&mut self, now_ms: u64, wall_s: i64, call_id: i32, finish: Finish) {
         let Some(id) = self.calls.get(&call_id).cloned() else { return };
         if let Some(running) = self.take_running(&id) {
@@ -311,7 +311,7 @@ impl Executor {
         self.fill_slots(now_ms, wall_s);
     }
 
-    /// Nothing runs for the resource any more.
+    /// Removes and returns the resource's running operation.
     fn take_running(&mut self, id: &str) -> Option<Running> {
         let running = self.resources.get_mut(id)?.running.take()?;
         self.calls.remove(&running.call_id);

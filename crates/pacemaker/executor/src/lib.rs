@@ -1,9 +1,8 @@
 //! Operations on local resources as a sans-IO core: one at a time per resource, recurring ones when they are due, none
 //! longer than its timeout.
 //!
-//! Read [`Executor`] first. Feed it with [`Executor::execute`], [`Executor::finished`] and
-//! [`Executor::handle_timeout`]; then empty [`Executor::poll_output`] and ask
-//! [`Executor::poll_timeout`] for the next deadline.
+//! Start with [`Executor`]. Pass inputs to [`Executor::execute`], [`Executor::finished`] and [`Executor::handle_timeout`];
+//! then drain [`Executor::poll_output`] and call [`Executor::poll_timeout`] for the next deadline.
 
 mod agent;
 mod core;

@@ -4,7 +4,7 @@ use base::Task;
 use serde::{Deserialize, Serialize};
 use xml::Element;
 
-/// Timeout of an operation that names none, in ms.
+/// Default operation timeout, in ms.
 pub const DEFAULT_TIMEOUT_MS: u64 = 20_000;
 
 /// A resource agent.
@@ -28,18 +28,18 @@ pub struct Operation {
     pub parameters: Vec<(String, String)>,
     pub transition_key: String,
     pub target_rc: i32,
-    /// It ends at once: no record of its start is worth writing.
+    /// It completes immediately, so it is not recorded as pending.
     pub is_instant: bool,
 }
 
-/// An `<rsc_op>` without what an operation needs.
+/// An `<rsc_op>` that lacks a required field.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("the operation has no {0}")]
 pub struct BadOperation(&'static str);
 
 impl Operation {
-    /// Reads `<rsc_op operation transition-key><primitive …/><attributes …/></rsc_op>`. Parameters whose names are no
-    /// XML names come as `<param name value/>` inside of `<attributes>`.
+    /// Parses `<rsc_op operation transition-key><primitive …/><attributes …/></rsc_op>`. Parameters whose names are not
+    /// valid XML names are passed as `<param name value/>` inside `<attributes>`.
     ///
     /// # Errors
     /// [`BadOperation`] names what is missing.
@@ -69,7 +69,7 @@ impl Operation {
         })
     }
 
-    /// Whether the history says that it has begun, unless the configuration wants no such entry (`record-pending`).
+    /// Whether the operation is recorded as pending when it starts (`record-pending`).
     pub fn is_recorded_at_start(&self) -> bool {
         let is_kept = !matches!(self.task, Task::Notify | Task::MetaData);
         let refuses =
@@ -92,19 +92,19 @@ fn parameters(attributes: Element<'_>) -> Vec<(String, String)> {
     plain.map(|(name, value)| (name.to_string(), value.to_string())).chain(odd).collect()
 }
 
-/// Whether a parameter is the cluster's own information for the agent and not an option of the resource.
+/// Whether a parameter is cluster-provided metadata rather than a resource parameter.
 pub fn is_meta(name: &str) -> bool {
     name.starts_with("CRM_meta_") || name == "crm_feature_set"
 }
 
-/// How the driver saw an operation end.
+/// An operation's result, as reported by the driver.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Finish {
     pub status: FinishStatus,
     /// Exit status of the agent.
     pub rc: i32,
     pub exit_reason: String,
-    /// What a `meta-data` action printed; of others nothing is kept.
+    /// The output of a `meta-data` action; empty for other actions.
     pub output: String,
 }
 
@@ -129,9 +129,9 @@ pub struct Report {
     /// `None` while it runs.
     pub finish: Option<Finish>,
     pub timed_out: bool,
-    /// Given up because the resource changes or the operation was called off: neither success nor failure.
+    /// Cancelled explicitly or because the resource is changing; neither a success nor a failure.
     pub cancelled: bool,
-    /// Seconds since 1970 of the last change of the result.
+    /// When the result last changed, in seconds since the epoch.
     pub last_rc_change_s: i64,
     pub exec_ms: u64,
     pub queue_ms: u64,

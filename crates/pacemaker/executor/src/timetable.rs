@@ -9,7 +9,7 @@ pub(crate) struct Timetable {
 }
 
 impl Timetable {
-    /// Moves a resource from the time that `listed` names to another one, or takes it out.
+    /// Moves a resource from its `listed` deadline to a new one, or removes it.
     pub fn set(&mut self, id: &str, listed: &mut Option<u64>, at_ms: Option<u64>) {
         if *listed == at_ms {
             return;
@@ -27,7 +27,7 @@ impl Timetable {
         self.times.first().map(|(at_ms, _)| *at_ms)
     }
 
-    /// Resources whose time has come, the earliest first.
+    /// The resources that are due, earliest first.
     pub fn due(&self, now_ms: u64) -> Vec<String> {
         self.times.iter().take_while(|(at_ms, _)| *at_ms <= now_ms).map(|(_, id)| id.clone()).collect()
     }

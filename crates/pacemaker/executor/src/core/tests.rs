@@ -60,7 +60,7 @@ fn one_at_a_time_and_recurring_results_only_when_they_change() {
     assert_eq!(drain(&mut executor), ["run monitor", "report monitor 7 false"]);
 }
 
-/// `ocf:pacemaker:ping` takes seconds, and changes a node attribute meanwhile, which leads to a new decision.
+/// `ocf:pacemaker:ping` takes seconds, and meanwhile changes a node attribute, which triggers a new transition.
 #[test]
 fn a_monitor_that_is_asked_for_again_goes_on_and_answers_the_newest_order() {
     let mut executor = Executor::new();
@@ -75,7 +75,7 @@ fn a_monitor_that_is_asked_for_again_goes_on_and_answers_the_newest_order() {
     executor.finished(10, 0, waiting, done(0));
     let Some(Output::Report(report)) = executor.poll_output() else { panic!("a result") };
     assert_eq!(report.operation.transition_key, "1:3:0:u");
-    // Other parameters are another matter.
+    // A request with different parameters is not merged.
     let other = Operation { parameters: vec![("ip".into(), "1".into())], ..order("1:4:0:u") };
     executor.execute(11, 0, order("1:4:0:u"));
     drain(&mut executor);
