@@ -12,5 +12,5 @@ pub use table::{Attributes, Change, Definition, SetType, Source, Task, Update};
 
 /// Protocol version that we announce (`#attrd-protocol`): that of Pacemaker 2.1.5.
 pub const PROTOCOL_VERSION: &str = "4";
-/// Most attributes kept.
+/// Maximum number of attributes.
 pub const MAX_ATTRIBUTES: usize = 100_000;

@@ -41,7 +41,7 @@ pub fn updates(updates: &[Update]) -> Document {
     message
 }
 
-/// One update of a message. What it does not say itself, it inherits from the message.
+/// One update in a message. Missing fields are inherited from the message.
 #[derive(Debug, Clone, Copy)]
 pub struct Entry<'a> {
     own: Element<'a>,

@@ -87,11 +87,11 @@ pub struct Change {
 
 #[derive(Debug, Default)]
 struct Attribute {
-    /// By node name in lower case: node names compare without case.
+    /// Keyed by lowercase node name, because node names are case-insensitive.
     values: BTreeMap<String, Value>,
     definition: Definition,
     delay_ms: u64,
-    /// When the delay that is running ends.
+    /// When the current dampening delay expires.
     publish_at_ms: Option<u64>,
 }
 
@@ -116,7 +116,7 @@ pub struct Attributes {
     round: u64,
     /// Names with values to write now.
     unwritten: BTreeSet<String>,
-    /// Names whose delay is running, and until when.
+    /// Attributes with a running delay, and when it expires.
     delayed: BTreeSet<(u64, String)>,
     published: VecDeque<Change>,
     /// How many attributes were visited to write some.
@@ -263,7 +263,7 @@ impl Attributes {
         Some(change)
     }
 
-    /// A different delay writes what is waiting at once.
+    /// Changing the delay writes pending values immediately.
     fn set_delay(&mut self, name: &str, delay_ms: u64) {
         if let Some(attribute) = self.table.get_mut(name).filter(|attribute| attribute.delay_ms != delay_ms) {
             attribute.delay_ms = delay_ms;
@@ -401,7 +401,7 @@ impl Value {
     }
 }
 
-/// Pacemaker compares values without case, and the tables of a mixed cluster must agree.
+/// Upstream compares values case-insensitively, and the tables of a mixed cluster must agree.
 fn is_same(one: Option<&str>, other: Option<&str>) -> bool {
     one.zip(other).map_or(one == other, |(one, other)| one.eq_ignore_ascii_case(other))
 }
