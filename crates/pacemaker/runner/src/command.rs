@@ -1,4 +1,4 @@
-//! Which program carries out an operation, and what it finds in its environment.
+//! Builds the command and environment for an operation.
 
 use std::ffi::OsString;
 use std::os::unix::fs::MetadataExt;
@@ -12,9 +12,9 @@ use sys::child::Spawn;
 const OCF_ROOT: &str = "/usr/lib/ocf";
 const LSB_ROOT: &str = "/etc/init.d";
 pub const OCF_REASON: &str = "ocf-exit-reason:";
-/// Bytes of an agent's output that are kept.
+/// Maximum bytes of an agent's output that are kept.
 const OUTPUT_LIMIT_BYTES: usize = 64 << 10;
-/// The same of its metadata.
+/// Maximum bytes of an agent's metadata that are kept.
 const METADATA_LIMIT_BYTES: usize = 1 << 20;
 
 /// The file of an OCF agent.
@@ -35,7 +35,7 @@ pub fn own_agent(agent: &Agent) -> Option<&'static agents::Agent> {
     (agent.class == "ocf").then(|| agents::find(provider, &agent.kind)).flatten()
 }
 
-/// Class of an agent of class `service`: an init script if there is one, else systemd's.
+/// Resolves the `service` class: an init script if one exists, otherwise systemd.
 pub fn class(agent: &Agent) -> &str {
     match agent.class.as_str() {
         "service" if Path::new(LSB_ROOT).join(&agent.kind).exists() => "lsb",
@@ -44,7 +44,7 @@ pub fn class(agent: &Agent) -> &str {
     }
 }
 
-/// The program of an operation. `surroundings` are the variables that all agents get.
+/// The command for an operation. `surroundings` are the environment variables common to all agents.
 ///
 /// # Errors
 /// The operation's result, if there is no such program.
@@ -100,7 +100,7 @@ fn with_parameters(mut spawn: Spawn, operation: &Operation) -> Spawn {
         spawn = spawn.env(name, value);
     }
     for (name, value) in &operation.parameters {
-        // Names and values end at a NUL there, and a name at "=".
+        // Environment names and values cannot contain NUL, and names cannot contain "=".
         if name.contains(['=', '\0']) || value.contains('\0') {
             continue;
         }

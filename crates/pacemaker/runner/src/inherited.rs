@@ -27,15 +27,15 @@ while grep -q '^State:.[^ZX]' "/proc/$p/status" 2>/dev/null; do
 done
 exec "$@""#;
 
-/// The agents on record: a file for each resource, below `/run`.
+/// The recorded agents: one file per resource, below `/run`.
 #[derive(Debug, Default)]
 pub struct InheritedAgents {
     directory: PathBuf,
-    /// Resources and the processes that an earlier daemon has left.
+    /// The agents left running by a previous daemon, by resource.
     left: BTreeMap<String, Left>,
 }
 
-/// An agent that an earlier daemon has left.
+/// An agent left running by a previous daemon.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Left {
     process: Process,
@@ -53,19 +53,19 @@ impl Left {
     }
 }
 
-/// A process; another one may get its number later.
+/// Identifies a process, even if its PID is reused later.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 struct Process {
     pid: i32,
-    /// Since the boot, in ticks of the clock.
+    /// Start time, in clock ticks since boot.
     began: u64,
 }
 
 impl Process {
-    /// `None` if it has ended.
+    /// `None` if the process has exited.
     fn of(pid: i32) -> Option<Process> {
         let stat = fs::read_to_string(format!("/proc/{pid}/stat")).ok()?;
-        // The name before it may have anything in it, parentheses too.
+        // The preceding command name may contain any character, including parentheses.
         let mut fields = stat.rsplit_once(')')?.1.split_whitespace();
         let is_over = matches!(fields.next()?, "Z" | "X");
         let began = fields.nth(18)?.parse().ok()?;
@@ -86,7 +86,7 @@ fn changes_something(operation: &Operation) -> bool {
 }
 
 impl InheritedAgents {
-    /// Reads what an earlier daemon has left here.
+    /// Reads the records left by a previous daemon.
     pub fn read(directory: &Path) -> InheritedAgents {
         let mut left = BTreeMap::new();
         for file in fs::read_dir(directory).into_iter().flatten().flatten() {
@@ -104,7 +104,7 @@ impl InheritedAgents {
         self.directory.join(resource.replace('/', "%2f"))
     }
 
-    /// The agent that must end before anything is done with this resource.
+    /// The agent that must exit before any operation on this resource runs.
     pub fn of(&mut self, resource: &str) -> Option<Left> {
         let left = *self.left.get(resource)?;
         if left.process.runs() {
@@ -114,7 +114,7 @@ impl InheritedAgents {
         None
     }
 
-    /// An agent has begun.
+    /// Records that an agent has started.
     pub fn begun(&self, operation: &Operation, pid: i32) {
         let process = Process::of(pid).filter(|_| changes_something(operation));
         if let Some(Process { pid, began }) = process {
@@ -125,7 +125,7 @@ impl InheritedAgents {
         }
     }
 
-    /// An agent has ended.
+    /// Records that an agent has exited.
     pub fn ended(&self, operation: &Operation) {
         if changes_something(operation) {
             let _ = fs::remove_file(self.file_of(&operation.resource));
@@ -139,7 +139,7 @@ fn uptime_s() -> u64 {
     text.split('.').next().and_then(|seconds| seconds.parse().ok()).unwrap_or(0)
 }
 
-/// The same program, once that agent has ended.
+/// Wraps a command so that it runs after the inherited agent has exited.
 pub fn after(left: Left, mut spawn: Spawn) -> Spawn {
     let program = std::mem::replace(&mut spawn.program, "/bin/sh".into());
     let (pid, until_s) = (left.process.pid.to_string(), left.until_s.to_string());
@@ -186,7 +186,7 @@ mod tests {
         assert_eq!(fs::read_dir(&directory).unwrap().count(), 0);
         fs::remove_dir_all(directory).unwrap();
 
-        // One that hangs is ended when its time is over, and its children with it.
+        // A hung agent is killed with its children when its timeout expires.
         let mut agent = Spawn::new("/bin/sh").arg("-c").arg("sleep 60 & wait").start().unwrap();
         let process = Process::of(agent.pid()).unwrap();
         let mut probe =

@@ -27,7 +27,7 @@ struct Running {
     tokens: [u64; 3],
 }
 
-/// An agent that has ended.
+/// An agent that has exited.
 #[derive(Debug)]
 pub struct Ended {
     pub call_id: i32,
@@ -38,7 +38,7 @@ pub struct Ended {
     pub output: Vec<u8>,
 }
 
-/// The agents that run now.
+/// The running agents.
 #[derive(Default)]
 pub struct Runner {
     running: BTreeMap<i32, Running>,
@@ -70,7 +70,7 @@ impl Runner {
         nodes.iter().all(|(_, name)| self.nodes.iter().any(|(_, known)| known == name))
     }
 
-    /// Starts an agent. Gives the end at once if it cannot be started, or if it needs no process.
+    /// Starts an agent. Returns a result immediately if it cannot be started or needs no process.
     pub fn start(&mut self, poller: &Poller, call_id: i32, mut operation: Operation) -> Option<Finish> {
         if let Some(finish) = refusal::refused(&operation, &self.nodes) {
             return Some(finish);
@@ -127,7 +127,7 @@ impl Runner {
         let entry = self.running.get_mut(&call_id)?;
         let exit = entry.child.try_wait().ok().flatten();
         let before = (entry.child.stdout_fd().is_some(), entry.child.stderr_fd().is_some());
-        // The descriptors close themselves at their end, which also takes them out of the poller.
+        // The descriptors are closed at EOF, which also removes them from the poller.
         let ended = entry.child.read_output();
         for (index, gone) in [(1, before.0 && ended.0), (2, before.1 && ended.1)] {
             if gone {
@@ -216,12 +216,12 @@ fn finish(operation: &Operation, exit: ChildExit, stdout: &[u8], stderr: &[u8]) 
     finish
 }
 
-/// Exit statuses that the agents' interface does not know are errors.
+/// Exit statuses that OCF does not define are errors.
 fn ocf_result(rc: i32) -> i32 {
     if matches!(rc, 0..=9 | 190 | 191) { rc } else { 1 }
 }
 
-/// An init script's exit status as that of an OCF agent; for `status` it has meanings of its own.
+/// Maps an init script's exit status to OCF. The `status` action has its own codes.
 fn lsb_result(is_status: bool, rc: i32) -> i32 {
     match (is_status, rc) {
         (false, 0..=7) => rc,

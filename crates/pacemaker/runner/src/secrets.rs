@@ -27,7 +27,7 @@ pub fn resolve(operation: &mut Operation, directory: &Path) -> Result<(), Secret
     resolve_for(&operation.resource, &mut operation.parameters, directory)
 }
 
-/// The same for the parameters of any resource.
+/// Replaces the `lrm://` markers in the parameters of any resource.
 ///
 /// # Errors
 /// Which secret is missing or damaged.

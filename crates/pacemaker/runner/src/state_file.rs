@@ -5,7 +5,7 @@ use std::io::{self, Write};
 use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 
-/// Writes a file whole or not at all.
+/// Writes a file atomically.
 pub fn write(file: &Path, text: &str) -> io::Result<()> {
     let directory = file.parent().unwrap_or(Path::new("/"));
     let new = directory.join(".new");
@@ -23,6 +23,6 @@ pub fn write(file: &Path, text: &str) -> io::Result<()> {
 
 /// The file of one resource.
 pub fn file_of(directory: &Path, resource: &str) -> PathBuf {
-    // Ids have no slash; what came from elsewhere stays in the directory anyway.
+    // Valid ids contain no slash; escaping keeps any other input inside the directory.
     directory.join(format!("{}.xml", resource.replace('/', "%2f")))
 }
