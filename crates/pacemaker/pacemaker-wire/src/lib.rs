@@ -8,9 +8,9 @@ use bzip2::Compression;
 use bzip2::read::BzDecoder;
 use bzip2::write::BzEncoder;
 
-/// Bytes before the text of a message between nodes.
+/// Header size of a message between nodes.
 pub const PEER_HEADER_BYTES: usize = 592;
-/// Bytes before the text of a message to or from a client.
+/// Header size of a client message.
 pub const CLIENT_HEADER_BYTES: usize = 40;
 /// Maximum size of a decompressed text, in bytes.
 pub const MAX_TEXT_BYTES: usize = base::MAX_STREAM_BYTES;
@@ -48,7 +48,7 @@ pub struct PeerMessage {
     pub from_id: NodeId,
     pub from_pid: u32,
     pub from_name: String,
-    /// Kind of the daemon: 3 cib, 4 crmd, 5 attrd, 9 fencer.
+    /// The daemon type: 3 cib, 4 crmd, 5 attrd, 9 fencer.
     pub kind: i32,
     pub message_id: u32,
     pub text: String,
@@ -130,7 +130,7 @@ impl PeerMessage {
 /// A message of a client.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ClientMessage {
-    /// The client's number for it; a response must bear it.
+    /// The client's request id, which the response must echo.
     pub id: i32,
     pub flags: u32,
     pub text: String,
