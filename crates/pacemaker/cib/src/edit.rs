@@ -5,7 +5,7 @@ use std::collections::HashMap;
 use cib_model::nvset::{NvPair, NvSet, SetKind};
 use xml::{Document, Element, NodeId, XPath, patch};
 
-/// Whether an element is a pair or a set of pairs. If two clients add the same one, one copy is enough.
+/// Whether an element is an nvpair or an nvpair set. If two clients add the same one, one copy is enough.
 fn is_setting(name: &str) -> bool {
     name == NvPair::ELEMENT || SetKind::from_element(name).is_some()
 }
@@ -108,7 +108,7 @@ const MANAGED: [&str; 10] = [
     "dc-uuid",
 ];
 
-/// Gives an element the [`MANAGED`] attributes of a CIB.
+/// Copies the [`MANAGED`] attributes of a CIB to an element.
 fn take_managed(document: &mut Document, element: NodeId, cib: &Document) {
     for name in MANAGED {
         match cib.attr(cib.root(), name) {
@@ -171,7 +171,7 @@ fn fit(change: Element<'_>, before: &Document, after: &Document, fresh: &Documen
     }
 }
 
-/// Versions and the like.
+/// Whether a change affects the root element, such as its version counters.
 fn is_of_root(change: Element<'_>) -> bool {
     change.attr("path") == Some("/cib") && change.attr("operation") == Some("modify")
 }
@@ -184,7 +184,7 @@ fn is_in_configuration(cib: &Document, node: NodeId) -> bool {
     std::iter::successors(Some(node), |at| cib.parent(*at)).any(|up| cib.name(up) == "configuration")
 }
 
-/// Names and new values; no value for an attribute that goes.
+/// Attribute names and new values; a deleted attribute has no value.
 fn changed_attributes(change: Element<'_>) -> impl Iterator<Item = (&str, Option<&str>)> {
     let list = change.child("change-list").into_iter().flat_map(|list| list.children_named("change-attr"));
     list.map(|attribute| {
@@ -263,7 +263,7 @@ mod tests {
         assert!(nothing.first_child(nothing.root()).is_none(), "made already: {}", nothing.to_text());
     }
 
-    /// A resource is deleted and made again while the last result of the old one arrives, or its results are deleted.
+    /// A resource is deleted and recreated while the old one's last result arrives, or while its history is deleted.
     #[test]
     fn operation_history_causes_no_conflict() {
         let late = "<status><node_state id='1'><lrm_resource id='p'/></node_state></status>";

@@ -12,7 +12,7 @@ use xml::Document;
 
 use crate::version::Version;
 
-/// `admin_epoch` and `epoch`: what counts changes of the configuration.
+/// `admin_epoch` and `epoch`, the counters of configuration changes.
 pub type Epochs = (u32, u32);
 
 /// The provenance of a copy of the CIB.
@@ -42,7 +42,7 @@ impl Generation {
         )
     }
 
-    /// `None` for text that no version of Relevo writes.
+    /// `None` if the text is not in a format written by any Relevo version.
     pub fn parse(text: &str) -> Option<Generation> {
         let value = |name: &str| {
             text.split_whitespace()
@@ -112,7 +112,7 @@ pub fn choose(claims: &[Claim]) -> Option<usize> {
 /// invalidates the digest, which discards the stale generation.
 const LINE: &str = "<!-- relevo 1 ";
 
-/// What is written to `cib.xml`.
+/// Serializes the contents of `cib.xml`.
 pub fn to_file(cib: &Document, standing: Generation) -> String {
     let mut text = cib.to_pretty();
     if !text.ends_with('\n') {
@@ -125,7 +125,7 @@ pub fn to_file(cib: &Document, standing: Generation) -> String {
 /// Parses `cib.xml`. The generation is `None` if another program modified the file.
 ///
 /// # Errors
-/// [`CibError::Corrupt`] when it is no CIB.
+/// [`CibError::Corrupt`] if the file is not a CIB.
 pub fn from_file(bytes: &[u8]) -> Result<(Document, Option<Generation>), CibError> {
     let cib = Document::parse_bytes(bytes).map_err(|_| CibError::Corrupt)?;
     if cib.name(cib.root()) != "cib" {

@@ -13,21 +13,21 @@ use crate::version::Version;
 
 /// The generation of the copy in a message, or of a joining node's copy ([`Generation::to_text`]).
 pub const STANDING: &str = "relevo_standing";
-/// A change that is to be made only when all members have the same copy.
+/// Marks a change that must be applied only when all members are in sync.
 pub const HOLD: &str = "relevo_hold";
 /// Marks a change that is resent because it is unknown whether all nodes applied it.
 pub const AGAIN: &str = "relevo_again";
 /// The groups of `cib_user` as resolved on the client's node, so that all nodes decide alike.
 pub const GROUPS: &str = "relevo_groups";
-/// Ids of the nodes that are to take the copy that is asked for.
+/// Ids of the nodes that must adopt the requested copy.
 const TAKERS: &str = "relevo_takers";
 /// A request for a new term: its number, or one of the two keywords below.
 pub(crate) const TERM: &str = "relevo_term";
 pub(crate) const TERM_MINOR: &str = "minor";
 pub(crate) const TERM_NONE: &str = "none";
-/// What a node has on its disk ([`crate::Kept::to_text`]).
+/// A node's on-disk state ([`crate::Kept::to_text`]).
 pub(crate) const KEPT: &str = "relevo_kept";
-/// `cib_clientid` of changes that the managers make themselves.
+/// `cib_clientid` of the CIB managers' internal changes.
 pub const INTERNAL: &str = "internal";
 /// `original_cib_op` of a copy that was sent because digests differed.
 const PING: &str = "ping";
@@ -99,7 +99,7 @@ pub(crate) fn ask_for_copy(
     message("cib_command", &attributes)
 }
 
-/// The name of a request for a copy, in the request and in the copy.
+/// The identifier of a copy request, present in both the request and the copy.
 pub(crate) fn copy_request(message: Element<'_>) -> String {
     let attr = |name| message.attr(name).unwrap_or("");
     format!("{} {}", attr("cib_clientid"), attr("cib_callid"))
@@ -179,7 +179,7 @@ pub(crate) fn shutdown_ack(from: &str, to: &str) -> Document {
     message("cib-reply", &attributes)
 }
 
-/// What a [`pong`] says.
+/// The content of a [`pong`].
 pub(crate) struct Digest<'a> {
     pub number: &'a str,
     pub digest: &'a str,
@@ -206,7 +206,7 @@ pub(crate) fn calldata(message: Element<'_>) -> Option<Element<'_>> {
     message.child("cib_calldata").and_then(|data| data.children().next())
 }
 
-/// The change that a message asks for; `None` for an operation that is not known.
+/// Parses the change request in a message; `None` for an unknown operation.
 pub fn request_of<'a>(message: &'a Document, written: &'a str) -> Option<Request<'a>> {
     let root = message.root_element();
     let attr = |name| root.attr(name).unwrap_or("");

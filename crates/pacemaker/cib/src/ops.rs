@@ -8,7 +8,7 @@ use crate::sections::{section_or_create, section_path};
 use crate::update::{matching_child, merge, merge_or_fail};
 use crate::version::{Version, empty_cib};
 
-/// Why an operation failed; creation tells which objects were refused.
+/// Why an operation failed. A failed create also lists the rejected objects.
 pub(crate) struct OpFailure {
     pub error: CibError,
     pub details: Option<Box<Document>>,
@@ -22,7 +22,7 @@ impl From<CibError> for OpFailure {
 
 type Done = Result<(), OpFailure>;
 
-/// A section given as "all" or "cib", or not at all, is the whole document.
+/// The section name; `None` for the whole document ("all", "cib", or no section).
 fn named(section: Option<&str>) -> Option<&str> {
     section.filter(|name| !matches!(*name, "" | "all" | "cib"))
 }
@@ -142,7 +142,7 @@ pub(crate) fn replace(
     replace_node(cib, target.ok_or(CibError::NotFound)?, Some(input))
 }
 
-/// In place, so that order among the siblings is kept. Without content it is a deletion.
+/// Replaces a node in place, preserving sibling order. Without input, deletes it.
 fn replace_node(cib: &mut Document, target: NodeId, input: Option<Element<'_>>) -> Done {
     match input {
         Some(input) => cib.overwrite(target, input.document(), input.id()),
@@ -218,7 +218,7 @@ pub(crate) fn bump(cib: &mut Document) -> Done {
     Ok(())
 }
 
-/// What a query finds: a section, or with an XPath one element or `<xpath-query>` around several.
+/// The result of a query: a section or, for an XPath, the single match or an `<xpath-query>` with several.
 pub(crate) fn query(cib: &Document, section: Option<&str>, bits: u32) -> Result<Document, CibError> {
     if bits & options::XPATH == 0 {
         let node = section_path(cib, section).ok_or(CibError::NotFound)?;
@@ -274,7 +274,7 @@ fn first_below(cib: &Document, top: NodeId, fits: impl Fn(NodeId) -> bool) -> Op
     None
 }
 
-/// Without nodes that lie inside another one of the list.
+/// Filters out nodes that are descendants of another node in the list.
 fn outermost(cib: &Document, nodes: &[NodeId]) -> Vec<NodeId> {
     let inside = |node: NodeId| {
         std::iter::successors(cib.parent(node), |up| cib.parent(*up)).any(|up| nodes.contains(&up))

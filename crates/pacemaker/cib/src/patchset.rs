@@ -1,4 +1,4 @@
-//! Patches with the version they start from and the one they lead to.
+//! Patchsets: patches with their source and target versions.
 
 use base::CibError;
 use xml::{Changes, Document, Element, patch};
@@ -15,7 +15,7 @@ pub fn make_patchset_since(old: &Document, new: &Document, changes: &Changes) ->
     patch::diff_since(old, new, changes).map(|patch| with_versions(patch, old, new))
 }
 
-/// Adds the versions that a patch starts from and leads to.
+/// Adds the source and target versions to a patch.
 pub fn with_versions(mut patchset: Document, old: &Document, new: &Document) -> Document {
     let root = patchset.root();
     let first = patchset.first_child(root);
@@ -35,7 +35,7 @@ pub fn with_versions(mut patchset: Document, old: &Document, new: &Document) -> 
     patchset
 }
 
-/// Applies a patchset to the version that it starts from.
+/// Applies a patchset to its source version.
 ///
 /// # Errors
 /// [`CibError::OldData`] when the document is already newer, [`CibError::DiffResync`] when it is older
@@ -47,7 +47,7 @@ pub fn apply_patchset(cib: &mut Document, patchset: Element<'_>) -> Result<(), C
     Ok(())
 }
 
-/// Whether a patch is for this very version of a configuration; without a version it fits any.
+/// Checks that the document is at the patch's source version. A patch without versions always matches.
 ///
 /// # Errors
 /// [`CibError::OldData`] when the document is already newer, [`CibError::DiffResync`] when it is older.
@@ -69,7 +69,7 @@ pub(crate) fn is_stalled(patchset: Element<'_>) -> bool {
         && target.num_updates <= source.num_updates
 }
 
-/// As [`apply_patchset`]; after an error the document is to be thrown away.
+/// Like [`apply_patchset`], but the document must be discarded after an error.
 pub(crate) fn apply_in_place(cib: &mut Document, patchset: Element<'_>) -> Result<(), CibError> {
     if patchset.attr("format").is_some_and(|format| format != "2") {
         return Err(CibError::DiffFailed);

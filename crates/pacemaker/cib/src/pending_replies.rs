@@ -25,11 +25,11 @@ pub struct Situation<'a> {
     pub now_ms: u64,
     pub replica: &'a Replica,
     pub is_quorate: bool,
-    /// Number of the newest write to this node's disk that is done.
+    /// Sequence number of the latest completed write to the local disk.
     pub saved: u64,
 }
 
-/// What to do for a client.
+/// The next action for a waiting client.
 #[derive(Debug)]
 pub enum Turn {
     /// Send the client's change to the group.
@@ -38,15 +38,15 @@ pub enum Turn {
     Answer { change: Document, is_late: bool },
 }
 
-/// A change that was made and whose client has no answer yet.
+/// An applied change whose reply is still pending.
 #[derive(Debug)]
 struct Waiting {
     change: Document,
-    /// The configuration that has it.
+    /// The configuration version that includes the change.
     epochs: Epochs,
-    /// The write to this node's disk that has it.
+    /// The local disk write that includes the change.
     save: u64,
-    /// It was made with quorum, and its client relies on that, also when quorum is lost before the answer.
+    /// The change was applied with quorum. The client relies on that even if quorum is lost before the reply.
     had_quorum: bool,
     until_ms: u64,
 }
@@ -70,7 +70,7 @@ pub struct PendingReplies {
 /// The last observed quorum state.
 #[derive(Debug, Default)]
 enum Quorum {
-    /// There has been none for a while, or never.
+    /// Quorum has been absent for a while, or was never attained.
     #[default]
     Absent,
     Present,
@@ -89,7 +89,7 @@ impl PendingReplies {
         waiting.chain(held).chain(self.compare_at_ms).chain(settled).min()
     }
 
-    /// Whether quorum was lost so shortly ago that it may be back in a moment.
+    /// Records the quorum state; returns whether quorum was lost within the grace period.
     fn notice_quorum(&mut self, now_ms: u64, is_quorate: bool) -> bool {
         self.quorum = match self.quorum {
             _ if is_quorate => Quorum::Present,
@@ -100,13 +100,13 @@ impl PendingReplies {
         matches!(self.quorum, Quorum::LostAt(_))
     }
 
-    /// A client's change was made; `save` is the number of the write that has it.
+    /// Records an applied client change; `save` is the number of the write that includes it.
     pub fn made(&mut self, now_ms: u64, change: Document, epochs: Epochs, save: u64) {
         let until_ms = if self.waiting.len() < MAX_WAITING { now_ms + ANSWER_WAIT_MS } else { now_ms };
         self.waiting.push(Waiting { change, epochs, save, had_quorum: false, until_ms });
     }
 
-    /// A client's change was made nowhere, because copies differ.
+    /// Records a client change that no node applied because the replicas differ.
     pub fn held(&mut self, now_ms: u64, change: Document) {
         let until_ms = if self.held.len() < MAX_WAITING { now_ms + HOLD_WAIT_MS } else { now_ms };
         self.held.push(Held { change, until_ms });
@@ -121,7 +121,7 @@ impl PendingReplies {
         }
     }
 
-    /// What can be done for a client now, oldest first.
+    /// The next action for a waiting client, oldest first.
     ///
     /// A client gets a success reply once its change is on the local disk and, with quorum, on enough disks that every later
     /// quorum includes it.
@@ -148,12 +148,12 @@ impl PendingReplies {
         Some(Turn::Answer { change: waiting.change, is_late })
     }
 
-    /// The CIB has changed: its copies are compared when it has been quiet for a while.
+    /// Schedules a comparison of the replicas for when the CIB has been idle for a while.
     pub fn compare_later(&mut self, now_ms: u64) {
         self.compare_at_ms = Some(now_ms + COMPARE_AFTER_MS);
     }
 
-    /// Whether the copies are to be compared now.
+    /// Whether the comparison of the replicas is due.
     pub fn is_time_to_compare(&mut self, now_ms: u64) -> bool {
         self.compare_at_ms.take_if(|at| *at <= now_ms).is_some()
     }
@@ -209,7 +209,7 @@ mod tests {
         let (mut answers, replica) = (PendingReplies::default(), replica());
         answers.made(0, change(), (0, 1), 1);
         assert!(answers.poll(&Situation { is_quorate: true, ..at(20, 1, &replica) }).is_none());
-        // Quorum is lost before the answer: the others may go on without the change.
+        // Quorum is lost before the reply: the other nodes may continue without the change.
         assert!(answers.poll(&at(20, 1, &replica)).is_none());
         let late = answers.poll(&at(ANSWER_WAIT_MS, 1, &replica));
         assert!(matches!(late, Some(Turn::Answer { is_late: true, .. })));
@@ -224,7 +224,7 @@ mod tests {
         answers.made(20, change(), (0, 1), 1);
         assert!(answers.poll(&at(30, 1, &replica)).is_none());
         assert_eq!(answers.poll_timeout(), Some(10 + QUORUM_GRACE_MS));
-        // Quorum is back: from now on the others count.
+        // Quorum is regained, so the other nodes' disks count again.
         assert!(answers.poll(&quorate(40)).is_none());
         assert!(answers.poll(&at(50, 1, &replica)).is_none());
         assert!(answers.poll(&at(50 + QUORUM_GRACE_MS, 1, &replica)).is_none());

@@ -1,4 +1,4 @@
-//! One operation from start to end: change, counters, checks, patch.
+//! Performs one operation: applies the change, updates the version counters, validates, and produces the patch.
 
 use base::CibError;
 use xml::{Changes, Document, Element, NodeId};
@@ -10,7 +10,7 @@ use crate::schema;
 use crate::sections::parent_of;
 use crate::version::Version;
 
-/// What is asked of the CIB. Names on the wire: [`Operation::from_name`].
+/// A CIB operation. For the wire names, see [`Operation::from_name`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum Operation {
     Query,
@@ -64,14 +64,14 @@ pub struct Request<'a> {
     /// Bits of [`crate::options`].
     pub options: u32,
     pub input: Option<Element<'a>>,
-    /// Node, program and user that asked, and the time as the `cib-last-written` text.
+    /// The requesting node, client and user, and the time in `cib-last-written` format.
     pub origin: &'a str,
     pub client: &'a str,
     pub user: &'a str,
     /// The user whose ACLs apply: `user`, except when working on a private file.
     pub rights_of: User<'a>,
     pub written: &'a str,
-    /// Versions come with the data (a full copy from another node): count nothing.
+    /// The input carries its own version (a full copy from another node), so no counter is incremented.
     pub keep_version: bool,
 }
 
@@ -79,15 +79,15 @@ pub struct Request<'a> {
 #[derive(Debug)]
 pub struct Outcome {
     pub cib: Document,
-    /// Whether anything at all differs from what it was.
+    /// Whether anything changed.
     pub has_changed: bool,
     pub configuration_changed: bool,
-    /// Where to look for differences, if that is known.
+    /// The tracked changes, if known.
     pub(crate) changes: Option<Changes>,
 }
 
 impl Outcome {
-    /// The patch that leads here from the document that was changed; `None` when nothing differs.
+    /// The patch from `before` to this document; `None` if they are equal.
     pub fn patch(&self, before: &Document) -> Option<Document> {
         patch_between(before, &self.cib, self.changes.as_ref())
     }
@@ -100,11 +100,11 @@ pub(crate) fn patch_between(old: &Document, new: &Document, changes: Option<&Cha
     }
 }
 
-/// A refused operation; the current document stays.
+/// A rejected operation. The current document is unchanged.
 #[derive(Debug)]
 pub struct Failure {
     pub error: CibError,
-    /// Which objects were refused (`<failed>`), or the document that does not conform.
+    /// The rejected objects (`<failed>`), or the invalid document.
     pub details: Option<Box<Document>>,
 }
 
@@ -123,7 +123,7 @@ impl From<OpFailure> for Failure {
 /// Answers a query.
 ///
 /// # Errors
-/// [`CibError::NotFound`] when nothing matches, [`CibError::Invalid`] for a wrong XPath.
+/// [`CibError::NotFound`] if nothing matches, [`CibError::Invalid`] for an invalid XPath.
 pub fn query(cib: &Document, section: Option<&str>, options: u32) -> Result<Document, CibError> {
     ops::query(cib, section, options)
 }

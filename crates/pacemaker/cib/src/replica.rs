@@ -23,7 +23,7 @@ use crate::version::Version;
 pub struct State {
     pub cib: Document,
     pub standing: Generation,
-    /// The configuration before the first change that was made without the others.
+    /// The configuration before the first change made without the other nodes.
     pub base: Option<Arc<Document>>,
 }
 
@@ -37,7 +37,7 @@ impl State {
 /// The context in which a message is delivered.
 #[derive(Debug, Clone, Copy)]
 pub struct Moment<'a> {
-    /// The time, as `cib-last-written` has it.
+    /// The time in `cib-last-written` format.
     pub written: &'a str,
     /// The DC runs upstream Pacemaker and has seen our copy, so the next incoming copy must be adopted.
     pub expects_copy: bool,
@@ -45,15 +45,15 @@ pub struct Moment<'a> {
     pub dc: Option<&'a str>,
 }
 
-/// What follows from a message, in the order in which to act on it.
+/// An effect of a message. Events must be handled in order.
 #[derive(Debug)]
 pub enum Event {
-    /// The document has changed. `is_replaced`: its status section is that of another copy now.
+    /// The document has changed. `is_replaced`: its status section was replaced by that of another copy.
     Changed {
         before: Box<Before>,
         is_replaced: bool,
     },
-    /// The end of a change that this node's client or controller asked for.
+    /// The result of a change requested by a local client or the local controller.
     Answer {
         error: Option<CibError>,
         data: Option<Document>,
@@ -62,11 +62,11 @@ pub enum Event {
     Held,
     /// Another configuration replaced ours and lacks the unacknowledged changes. Resend them as for [`Event::Held`].
     Overtaken,
-    /// [`Replica::state`] is to be written to disk, then [`Replica::tell_kept`] to be sent to all.
+    /// Write [`Replica::state`] to disk, then broadcast [`Replica::tell_kept`].
     Save,
     /// A node's full copy arrived as requested.
     Copy(NodeId),
-    /// To one node's CIB manager, or to all.
+    /// Send to one node's CIB manager, or to all.
     Send {
         to: Option<String>,
         message: Document,
@@ -88,16 +88,16 @@ impl Before {
         &self.cib
     }
 
-    /// The patch that leads from there to `after`, the document that the replica has since.
+    /// The patch from this document to `after`, the replica's current document.
     pub fn patch_to(&self, after: &Document) -> Option<Document> {
         patch_between(&self.cib, after, self.changes.as_ref())
     }
 }
 
-/// Changes that are not in the cluster's configuration.
+/// Discarded changes that the cluster's configuration lacks.
 #[derive(Debug)]
 pub struct Lost {
-    /// What both sides started from, such that the difference can be made in the winner's copy.
+    /// The common base of both partitions, adjusted so that the diff applies to the winning copy.
     pub base: Arc<Document>,
     pub ours: Document,
     /// The node whose copy won, and its version.
@@ -161,7 +161,7 @@ impl Replica {
         self.standing
     }
 
-    /// What is to be on the disk.
+    /// The state to persist.
     pub fn state(&self) -> State {
         State { cib: self.cib.clone(), standing: self.standing, base: self.base.clone() }
     }
@@ -190,13 +190,13 @@ impl Replica {
         self.terms.begun().is_some() || self.terms.is_minor()
     }
 
-    /// The members of the group have changed, at this place in the order of messages.
+    /// Handles a membership change of the group, at this point in the message order.
     pub fn handle_members(&mut self, nodes: &[NodeId]) {
         self.terms.handle_members(nodes);
         self.transfers.handle_members(self.terms.members());
     }
 
-    /// A message of the group.
+    /// Handles a group message.
     pub fn deliver(
         &mut self,
         from: NodeId,
@@ -225,7 +225,7 @@ impl Replica {
         }
     }
 
-    /// A node was asked for its copy, here and now in the order of all changes.
+    /// Handles a request for a node's copy, at this point in the message order.
     fn begin_copy(&mut self, from: NodeId, request: Element<'_>, moment: &Moment<'_>) -> Vec<Event> {
         let source = request.attr("cib_host").filter(|host| !host.is_empty()).or(moment.dc);
         let id = source.and_then(|source| self.names.iter().find(|(_, name)| *name == source));
@@ -254,7 +254,7 @@ impl Replica {
             // It was requested before we joined. The DC will compare our copy with its own.
             None => false,
         };
-        // Others ask for copies of the same node; the controller waits for the one that it has asked for.
+        // Other nodes may request copies from the same source; the controller waits for the one that it requested.
         let is_answer = standing.is_none() || root.attr("cib_clientid") == Some(self.life.as_str());
         let told = is_answer.then_some(Event::Copy(from));
         if !is_for_us {
@@ -310,7 +310,7 @@ impl Replica {
         let promised = self.standing.promised.max(standing.promised);
         let mut standing = Generation { promised, ..standing };
         match self.terms.begun() {
-            // Changes of this term were made on top of the copy while it was on its way.
+            // Changes of this term were applied on top of the copy while it was in flight.
             Some(term) if term == standing.term => standing.made = Version::of(cib.root_element()).epochs(),
             Some(_) => self.terms.reopen(),
             None => {}
@@ -358,7 +358,7 @@ impl Replica {
                     let is_internal = root.attr("cib_clientid") == Some(message::INTERNAL);
                     (self.accept(outcome, replaces_status(&request), is_internal), None, None)
                 }
-                // It had been made, and came with another node's copy.
+                // The change was already applied, and arrived with another node's copy.
                 Err(failure) if failure.error == CibError::Exists && root.attr(message::AGAIN).is_some() => {
                     (Vec::new(), None, None)
                 }
@@ -459,13 +459,13 @@ impl Replica {
     fn hear(&mut self, from: NodeId, kept: Kept) -> Vec<Event> {
         let Some(term) = self.terms.hear(from, kept) else { return Vec::new() };
         if term <= self.standing.term {
-            // A newer copy has come since the term was proposed.
+            // A newer copy has arrived since the term was proposed.
             self.terms.reopen();
             return Vec::new();
         }
         let promised = self.standing.promised.max(term);
         self.standing = Generation { is_known: true, term, promised, is_minor: false, made: self.epochs() };
-        // What was changed since the members changed is in more than half of the copies.
+        // All changes since the membership change are now on a majority of the nodes.
         self.base = None;
         vec![Event::Save]
     }
@@ -475,14 +475,14 @@ impl Replica {
         (!self.terms.is_mixed()).then(|| message::notice(&self.name, KEPT, &kept.to_text()))
     }
 
-    /// A message that makes nodes take the copy of `source`: these, or all that have had the same copy last.
+    /// Builds a request to adopt the copy of `source`, for `takers` or else for all nodes that were last in sync.
     pub fn ask_for_copy(&mut self, source: &str, takers: Option<&BTreeSet<NodeId>>) -> Document {
         self.copies_asked += 1;
         let takers = takers.unwrap_or(self.transfers.equal());
         message::ask_for_copy(&self.name, &self.life, self.copies_asked, source, takers)
     }
 
-    /// The message that asks everybody for a digest.
+    /// Builds a request for all nodes' digests.
     pub fn ping(&mut self) -> Document {
         self.asked = Asked { number: self.asked.number + 1, digest: None };
         message::ping(&self.name, self.asked.number)
@@ -534,7 +534,7 @@ fn raise(from: &str, version: Version) -> Document {
     message::change(from, 0, Operation::Modify, Some("cib"), crate::options::QUORUM_OVERRIDE, Some(&root))
 }
 
-/// Whether a change puts another status section in the place of the one that is there.
+/// Whether a change replaces the status section.
 fn replaces_status(request: &Request<'_>) -> bool {
     matches!(request.operation, Operation::Replace | Operation::Erase)
         && matches!(request.section, None | Some("" | "all" | "cib" | "status" | "nodes"))

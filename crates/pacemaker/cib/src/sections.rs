@@ -1,4 +1,4 @@
-//! Names of sections and where they stand.
+//! CIB section names and their locations.
 
 use xml::{Document, NodeId};
 
@@ -23,8 +23,7 @@ pub fn parent_of(section: &str) -> Option<&'static [&'static str]> {
     SECTIONS.iter().find(|(name, _)| *name == section).map(|(_, parents)| *parents)
 }
 
-/// The section's element. No name, "all" and "cib" mean the whole document.
-/// `None` when the section is unknown or not there.
+/// The section's element. No name, "all" and "cib" mean the whole document. `None` if the section is unknown or missing.
 pub fn section_path(cib: &Document, section: Option<&str>) -> Option<NodeId> {
     let name = match section {
         None | Some("" | "all" | "cib") => return Some(cib.root()),
@@ -35,7 +34,7 @@ pub fn section_path(cib: &Document, section: Option<&str>) -> Option<NodeId> {
     cib.child(parent, name)
 }
 
-/// The section's element, made with its parents when missing.
+/// The section's element, created along with its parents if missing.
 pub(crate) fn section_or_create(cib: &mut Document, section: Option<&str>) -> Option<NodeId> {
     if let Some(found) = section_path(cib, section) {
         return Some(found);

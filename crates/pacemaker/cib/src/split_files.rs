@@ -19,17 +19,17 @@ impl Note {
         format!("split-{}.xml", self.0)
     }
 
-    /// The configuration that both sides had started from.
+    /// The common base configuration of both partitions.
     pub fn base_file(self) -> String {
         format!("split-{}.base.xml", self.0)
     }
 
-    /// Shows what was changed.
+    /// The command that shows the changes.
     pub fn show_command(self, directory: &str) -> String {
         format!("crm_diff --original {directory}/{} --new {directory}/{}", self.base_file(), self.file())
     }
 
-    /// Makes the same changes in the present configuration.
+    /// The command that applies the changes to the current configuration.
     pub fn apply_command(self, directory: &str) -> String {
         format!(
             "pcs cluster cib-push {directory}/{} diff-against={directory}/{}",

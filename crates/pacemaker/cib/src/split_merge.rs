@@ -74,7 +74,7 @@ mod tests {
         format!("<primitive id='{id}' class='lsb' type='x'>{inside}</primitive>")
     }
 
-    /// What is there when the changes of `ours` have been made in `theirs`.
+    /// The result of applying the changes of `ours` to `theirs`.
     fn applied(base: &Document, ours: &Document, theirs: &Document) -> String {
         let patch = xml::patch::diff(&meet(base, ours, theirs), ours).unwrap();
         let mut result = theirs.clone();

@@ -1,4 +1,4 @@
-//! Terms of a group of CIB managers: which nodes have agreed to a new one, and what is on how many disks.
+//! Terms of a group of CIB managers: tracks which nodes have agreed to a new term, and each node's on-disk state.
 //!
 //! Every CIB manager sees the same messages in the same order and counts independently; see `docs/reference/cib.md`.
 
@@ -8,7 +8,7 @@ use base::NodeId;
 
 use crate::generation::Epochs;
 
-/// What a node has on its disk, as it said last.
+/// A node's on-disk state, as last reported.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Kept {
     /// The newest term that it has agreed to.
@@ -33,7 +33,7 @@ impl Kept {
     }
 }
 
-/// Which rules the present members of the group follow.
+/// The group's phase under its current membership.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Phase {
     /// The members have changed, and no term has begun since.
@@ -79,7 +79,7 @@ impl Terms {
         self.configured.max(1) / 2 + 1
     }
 
-    /// The group has these members now.
+    /// Handles a membership change.
     pub fn handle_members(&mut self, nodes: &[NodeId]) {
         let before = std::mem::replace(&mut self.members, nodes.iter().copied().collect());
         if before != self.members {
@@ -131,7 +131,7 @@ impl Terms {
         self.phase == Phase::Mixed
     }
 
-    /// The term that has begun: changes that are made now are those of more than half of the nodes.
+    /// The current term, if one has begun. Changes made during it reach a majority of the nodes.
     pub fn begun(&self) -> Option<u64> {
         if let Phase::Begun(term) = self.phase { Some(term) } else { None }
     }
@@ -160,7 +160,7 @@ impl Terms {
         Some(term)
     }
 
-    /// Whether a configuration is on so many disks that every later quorum finds it.
+    /// Whether a configuration is on enough disks that every later quorum includes it.
     pub fn is_kept(&self, epochs: Epochs) -> bool {
         let (term, needed) = match self.phase {
             Phase::Open | Phase::Proposed(_) => return false,

@@ -13,8 +13,8 @@ use crate::Outcome;
 use crate::generation::Generation;
 use crate::perform::is_configuration_change;
 
-/// Most changes noted for one transfer. A transfer that takes longer is not completed; the DC begins another one when it
-/// compares the copies.
+/// Maximum changes recorded for one transfer. Beyond this the transfer is abandoned; the DC starts another when it compares
+/// the copies.
 pub const MAX_NOTED: usize = 4096;
 
 /// The transfers in progress, and which members are in sync. This state is identical on all members, because it derives from
@@ -27,15 +27,15 @@ pub struct Transfers<M> {
     equal: BTreeSet<NodeId>,
 }
 
-/// A copy on its way.
+/// A transfer in progress.
 #[derive(Debug, PartialEq, Eq)]
 pub struct Transfer<M> {
     source: NodeId,
-    /// The request that the copy answers. A node that came in between has not seen it.
+    /// The request that the copy answers. A node that joined in between has not seen it.
     request: String,
     /// The recipients, besides the source: nodes whose own copies were compared with it.
     takers: BTreeSet<NodeId>,
-    /// The changes to make again on top of the copy, oldest first.
+    /// The changes to replay on the copy, oldest first.
     pub noted: Vec<M>,
     /// The generation of our own copy when the snapshot was taken.
     pub own: Generation,
@@ -56,7 +56,7 @@ impl<M> Default for Transfers<M> {
 }
 
 impl<M: Clone> Transfers<M> {
-    /// The group has these members now.
+    /// Handles a membership change.
     pub fn handle_members(&mut self, members: &BTreeSet<NodeId>) {
         self.members.clone_from(members);
         self.open.retain(|open| members.contains(&open.source));
@@ -120,7 +120,7 @@ impl<M: Clone> Transfers<M> {
     }
 }
 
-/// Takes over a document as it is, older or newer.
+/// Adopts a document unchanged, whether it is older or newer.
 pub(crate) fn adopt(current: &Document, cib: Document) -> Outcome {
     let configuration_changed = is_configuration_change(current, &cib);
     let has_changed = !cib.is_same(cib.root(), current, current.root());

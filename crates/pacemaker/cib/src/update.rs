@@ -1,4 +1,4 @@
-//! Merging one element into another: how modifications and creations work inside.
+//! Merges one element into another, for modify and create operations.
 
 use std::borrow::Cow;
 use std::collections::HashMap;
@@ -6,12 +6,12 @@ use std::collections::HashMap;
 use base::{CibError, Score};
 use xml::{Document, Element, NodeId, NodeKind};
 
-/// An update with more children than this has its partners looked up in a table: the results of many operations meet as
-/// many resources.
+/// An update with more children than this matches them through a lookup table, because a batch of results touches many
+/// resources.
 const SCANNED_MAX: usize = 4;
 
-/// Merges `update` into `target`: attributes are set, children matched by name and id (or `id-ref`)
-/// are merged, others are added. A value such as `epoch++` or `epoch+=5` counts up the old one.
+/// Merges `update` into `target`: attributes are set, children matched by name and id (or `id-ref`) are merged, others are
+/// added. A value such as `epoch++` or `epoch+=5` increments the old one.
 pub fn merge(cib: &mut Document, target: NodeId, update: Element<'_>) {
     for (name, value) in update.attrs() {
         let value = counted(cib.attr(target, name), name, value);
@@ -38,7 +38,7 @@ pub fn merge(cib: &mut Document, target: NodeId, update: Element<'_>) {
         let is_leaf = source.first_child(child).is_none();
         let (partner, is_done) = match partner {
             Some(partner) => (partner, false),
-            // Nothing is there that it could be merged with.
+            // There is no existing element to merge with.
             None if is_leaf => (cib.import(target, source, child), true),
             None => (cib.append(target, element.name()), false),
         };
@@ -51,7 +51,7 @@ pub fn merge(cib: &mut Document, target: NodeId, update: Element<'_>) {
     }
 }
 
-/// For the ids of an update's children, the first child of `target` that has the same.
+/// Maps the id of each child of an update to the first child of `target` with that id.
 fn partners_by_id<'u>(
     cib: &Document,
     target: NodeId,
@@ -78,7 +78,7 @@ fn partners_by_id<'u>(
 /// Finds the first element at or below `top` that `update` names (same name and id) and merges.
 ///
 /// # Errors
-/// [`CibError::NotFound`] when there is none.
+/// [`CibError::NotFound`] if there is no such element.
 pub fn merge_or_fail(cib: &mut Document, top: NodeId, update: Element<'_>) -> Result<(), CibError> {
     let name = cib.key(update.name());
     let mut at = Some(top);
@@ -92,7 +92,7 @@ pub fn merge_or_fail(cib: &mut Document, top: NodeId, update: Element<'_>) -> Re
     Err(CibError::NotFound)
 }
 
-/// The child of `parent` that an update or a new object stands for.
+/// The child of `parent` that matches an update or a new object.
 pub(crate) fn matching_child(cib: &Document, parent: NodeId, wanted: Element<'_>) -> Option<NodeId> {
     let key = ["id", "id-ref"].into_iter().find_map(|name| Some((name, wanted.attr(name)?)));
     let (name, mut ids) = (cib.key(wanted.name()), cib.columns([key.map_or("id", |(name, _)| name)]));
@@ -144,7 +144,7 @@ mod tests {
         assert_eq!(cib.to_text(), want);
     }
 
-    /// An update with many children is merged by another way than one with few.
+    /// Updates with many children take a different code path from those with few.
     #[test]
     fn many_children_are_merged_as_few() {
         let all = "<k id='b' n='1'/><p id='b' n='2'/><p id='d'/><p/><p id='a' x='1'/><p id='d' y='1'/><q id-ref='z'/>";

@@ -4,7 +4,7 @@ use std::fmt;
 
 use xml::{Document, Element};
 
-/// Age of a CIB: the first counter that differs decides which of two is newer.
+/// A CIB version. The first counter that differs determines which of two is newer.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
 pub struct Version {
     pub admin_epoch: u32,
@@ -23,7 +23,7 @@ impl Version {
         }
     }
 
-    /// The counters of changes of the configuration.
+    /// The configuration change counters.
     pub fn epochs(self) -> (u32, u32) {
         (self.admin_epoch, self.epoch)
     }

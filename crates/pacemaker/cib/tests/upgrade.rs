@@ -1,5 +1,5 @@
-//! The step from the 2.x line to the stored one, rule by rule: small configurations, each after the name of
-//! its rule and the schema, and what Pacemaker's `cibadmin --upgrade --force` (2.1.5) made of it.
+//! Tests each rule of the upgrade from 2.x to the stored schema. Every case has the rule name, the schema, a small
+//! configuration, and the output of Pacemaker 2.1.5's `cibadmin --upgrade --force`.
 
 #![allow(clippy::expect_used)]
 

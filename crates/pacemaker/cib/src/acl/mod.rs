@@ -21,7 +21,7 @@ const PRIVILEGED: [&str; 2] = ["root", "hacluster"];
 #[derive(Debug, Clone, Copy, Default)]
 pub struct User<'a> {
     pub name: &'a str,
-    /// Names of the groups that the user is in, separated by blanks.
+    /// The user's group names, separated by spaces.
     pub groups: &'a str,
 }
 
@@ -40,7 +40,7 @@ impl<'a> User<'a> {
     }
 }
 
-/// The rules that hold for one user.
+/// The ACL rules that apply to one user.
 #[derive(Debug)]
 pub struct Rights {
     rules: Vec<Rule>,
@@ -50,7 +50,7 @@ pub struct Rights {
 pub type Marks = HashMap<NodeId, Kind>;
 
 impl Rights {
-    /// `None` when the user may do everything.
+    /// `None` if the user is unrestricted.
     pub fn of(cib: &Document, user: User<'_>) -> Option<Rights> {
         if user.is_privileged() || !are_enabled(cib) {
             return None;
@@ -70,10 +70,10 @@ impl Rights {
         marks
     }
 
-    /// The part of the CIB that the user may see. Elements around it stay, with nothing but their ids.
+    /// The part of the CIB that the user may read. Ancestors of readable elements are kept, with only their ids.
     ///
     /// # Errors
-    /// [`CibError::Denied`] when that is nothing.
+    /// [`CibError::Denied`] if nothing is readable.
     pub fn readable(&self, cib: &Document) -> Result<Document, CibError> {
         let marks = self.marks(cib);
         let mut part = cib.clone();

@@ -1,4 +1,4 @@
-//! Reading the rules of a CIB.
+//! Parses the ACL rules of a CIB.
 
 use cib_model::nvset::{NvSet, SetKind, ranked};
 use xml::{Document, Element, NodeId, XPath};
@@ -36,7 +36,7 @@ enum Selector {
 
 impl Rule {
     fn new(kind: Kind, rule: Element<'_>) -> Option<Rule> {
-        // The second name of each is that of older configurations.
+        // The second name of each pair is the legacy spelling.
         let attr = |names: [&str; 2]| names.iter().find_map(|name| rule.attr(name)).map(str::to_string);
         let (name, id) = (attr(["object-type", "tag"]), attr(["reference", "ref"]));
         let selector = match rule.attr("xpath") {
@@ -83,7 +83,7 @@ pub fn are_enabled(cib: &Document) -> bool {
     ranked(options, SetKind::ClusterProperties).into_iter().find_map(answer).unwrap_or(false)
 }
 
-/// The rules that hold for a user, by name and by group.
+/// The rules that apply to a user, by name and by group.
 pub(super) fn rules_of(cib: &Document, user: &User<'_>) -> Vec<Rule> {
     let mut rules = Vec::new();
     let Some(section) = cib.root_element().path(&["configuration", SECTION]) else { return rules };

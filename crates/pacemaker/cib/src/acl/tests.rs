@@ -36,7 +36,7 @@ fn rights(name: &str, groups: &str) -> Rights {
     Rights::of(&cib(), User { name, groups }).unwrap()
 }
 
-/// What becomes of a change that puts `new` in the place of `old` in the CIB's text.
+/// The result of a change that replaces `old` with `new` in the CIB's text.
 fn change(who: (&str, &str), old: &str, new: &str) -> Result<(), CibError> {
     assert!(CIB.contains(old), "{old}");
     let mut changed = Document::parse(&CIB.replacen(old, new, 1)).unwrap();

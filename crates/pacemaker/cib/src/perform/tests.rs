@@ -114,8 +114,8 @@ fn patches_lead_other_copies_to_the_same_state() {
     assert_eq!(early.unwrap_err().error, CibError::DiffResync);
 }
 
-/// Pacemaker 2.1.5 counts what a client's patch did as it counts every other change, on top of the versions in the
-/// patch (`xml_create_patchset` with `manage_version`).
+/// Pacemaker 2.1.5 increments the version for a client's patch as for any other change, on top of the versions in the patch
+/// (`xml_create_patchset` with `manage_version`).
 #[test]
 fn a_patch_of_a_client_is_counted_and_signed_like_any_change() {
     let old = with_dummy();
@@ -128,7 +128,7 @@ fn a_patch_of_a_client_is_counted_and_signed_like_any_change() {
     assert_eq!(Version::of(with_version.root_element()).to_string(), "0.3.0");
     assert_eq!(with_version.attr(with_version.root(), "update-user"), Some("somebody"));
 
-    // As `crm_diff --no-version` makes it for pcs: nothing of the root, no versions.
+    // Like the output of `crm_diff --no-version` that pcs uses: no root changes and no versions.
     let root = patch.root();
     for part in patch.child_elements(root) {
         if patch.name(part) == "version" || patch.attr(part, "path") == Some("/cib") {
@@ -171,7 +171,7 @@ fn a_cib_of_a_newer_pacemaker_is_taken_as_long_as_its_schema_is_known() {
     }
 }
 
-/// Nothing else may change: afterwards each change would be refused.
+/// Accepting it would cause every later change to be rejected.
 #[test]
 fn an_unknown_schema_alone_is_rejected() {
     let name = |schema: &str| {
@@ -278,7 +278,7 @@ fn a_change_must_not_need_a_newer_schema() {
     assert!(run(&old, Operation::Create, "resources", 0, DUMMY).is_ok());
 }
 
-/// As Pacemaker 2.1.5 does it (`cib_process_upgrade`).
+/// Matches Pacemaker 2.1.5 (`cib_process_upgrade`).
 #[test]
 fn an_upgrade_begins_a_new_count() {
     let cib = written_in("pacemaker-2.10", "");

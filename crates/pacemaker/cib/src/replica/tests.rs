@@ -255,8 +255,8 @@ fn a_difference_is_found_and_healed() {
     }
 }
 
-/// Random splits, reboots and changes: what more than half of the nodes had on their disks when it was answered is
-/// there in the end, and all copies are equal.
+/// Random partitions, reboots and changes: every change that was on a majority of disks when it was acknowledged survives,
+/// and all copies end up equal.
 #[test]
 fn what_a_majority_keeps_is_never_lost() {
     for seed in 1..60u64 {

@@ -28,7 +28,7 @@ struct Check<'a> {
     references: Vec<(Element<'a>, &'static str, &'a str)>,
 }
 
-/// The shape that fits best in each group of an element.
+/// The best-matching shape in each group of an element.
 type Chosen = Vec<&'static Shape>;
 
 impl<'a> Check<'a> {
@@ -125,7 +125,7 @@ impl<'a> Check<'a> {
         }
     }
 
-    /// Everything that is referred to must be there.
+    /// Checks that all references resolve.
     fn resolve(&mut self) {
         for (element, name, value) in std::mem::take(&mut self.references) {
             if !self.ids.contains(value) {

@@ -8,9 +8,9 @@ const MAX_DIGITS: usize = 24;
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Kind {
     Text,
-    /// A name that nothing else in the document has.
+    /// An id that is unique in the document.
     Id,
-    /// A name that something in the document has.
+    /// A reference to an id in the document.
     IdRef,
     Integer,
     NonNegative,
@@ -20,9 +20,9 @@ pub(super) enum Kind {
     Boolean,
     Score,
     Words(&'static [&'static str]),
-    /// Exactly this, with its blanks.
+    /// Exactly this string, including whitespace.
     Exactly(&'static str),
-    /// Anything else than these.
+    /// Any value except these.
     NoneOf(&'static [&'static str]),
     /// Names separated by commas.
     Devices,
@@ -75,7 +75,7 @@ impl Kind {
     }
 }
 
-/// A value without the blanks around it. Blanks within make none of the values here valid.
+/// Trims surrounding whitespace. None of the types here allows inner whitespace.
 pub(super) fn blank_free(value: &str) -> &str {
     value.trim_matches([' ', '\t', '\n', '\r'])
 }
@@ -83,7 +83,7 @@ pub(super) fn blank_free(value: &str) -> &str {
 struct Integer<'a> {
     /// False for -0.
     is_below_zero: bool,
-    /// Without zeros before them: nothing for 0.
+    /// The digits without leading zeros; empty for 0.
     digits: &'a str,
 }
 

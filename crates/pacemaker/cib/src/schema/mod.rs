@@ -24,7 +24,7 @@ pub use since::refuse_newer_words;
 /// Maximum number of errors reported for one document.
 pub const MAX_FAULTS: usize = 20;
 
-/// One place where a document does not conform.
+/// A validation error.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Fault {
     /// Path of the element.
@@ -46,7 +46,7 @@ enum Rules {
     Of(Line),
 }
 
-/// Lines of schemas, and the highest number in each.
+/// The schema series, each with its highest minor version.
 const NEWEST_OF_LINE: [(u32, u32); 5] = [(0, 9), (1, 3), (2, 10), (3, 10), (4, 0)];
 
 fn rules_of(schema: &str) -> Option<Rules> {
@@ -77,7 +77,7 @@ pub fn is_known(schema: &str) -> bool {
 /// Checks a document against the schema that it names.
 ///
 /// # Errors
-/// Up to [`MAX_FAULTS`] faults, in document order; references to what does not exist come last.
+/// Up to [`MAX_FAULTS`] errors, in document order; dangling references come last.
 pub fn validate(cib: &Document) -> Result<(), Vec<Fault>> {
     let rules = declared(cib)?;
     // Older series have their own syntax, so validate the upgraded document.
@@ -127,8 +127,7 @@ fn declared(cib: &Document) -> Result<Rules, Vec<Fault>> {
     })
 }
 
-/// Moves a document to the newest schema that is stored; older lines are transformed
-/// ([`crate::upgrade`]).
+/// Upgrades a document to the newest schema used for storage; older series are transformed ([`crate::upgrade`]).
 ///
 /// # Errors
 /// [`CibError::SchemaUnchanged`] if it is already current, [`CibError::TransformFailed`] if its schema is unknown,
@@ -251,7 +250,7 @@ mod tests {
         assert!(seen.len() > 70, "{} definitions", seen.len());
     }
 
-    /// Every configuration of the shared suite that says it conforms to 3.x does so here.
+    /// Every configuration in the shared suite that declares a 3.x schema passes validation.
     #[test]
     fn shared_configurations_conform() {
         let Some(dir) = test_support::upstream_data(test_support::SCHEDULER_SUITE) else { return };

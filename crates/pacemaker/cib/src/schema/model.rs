@@ -1,4 +1,4 @@
-//! What a schema says about one element: read [`Definition`] first.
+//! The schema model of one element. Start with [`Definition`].
 
 use std::fmt;
 
@@ -11,16 +11,16 @@ pub(super) enum Line {
     Four,
 }
 
-/// An element. It conforms if in each of its groups one of the shapes fits; what no group mentions may
-/// not occur. No attribute and no child is mentioned by two groups.
+/// An element definition. An element is valid if it matches one shape in each group and has nothing that no group mentions.
+/// No attribute or child is mentioned by two groups.
 pub(super) struct Definition {
     pub name: &'static str,
     pub groups: &'static [&'static [Shape]],
-    /// Whatever is inside is accepted.
+    /// Any content is accepted.
     pub is_open: bool,
 }
 
-/// Attributes and children that go together.
+/// A permitted combination of attributes and children.
 pub(super) struct Shape {
     pub attributes: &'static [Attribute],
     pub parts: &'static [Part],
@@ -34,12 +34,12 @@ pub(super) struct Attribute {
     pub only: Option<Line>,
 }
 
-/// Children of some names, and how many of them altogether.
+/// A set of permitted child elements, and their total count.
 pub(super) struct Part {
     pub elements: &'static [&'static Definition],
     pub least: usize,
     pub most: usize,
-    /// Parts with a place come in the order of these numbers; those with 0 are anywhere.
+    /// Parts must appear in ascending order of this number; 0 means anywhere.
     pub place: u8,
     pub only: Option<Line>,
 }

@@ -26,7 +26,7 @@ const ELEMENTS: &[(&str, Since)] = &[
     ("rsc_expression", (3, 4)),
 ];
 
-/// Attributes of elements that were there before.
+/// Attributes that were added to existing elements.
 const ATTRIBUTES: &[(&str, &str, Since)] = &[
     ("resource_set", "ordering", (2, 1)),
     ("rsc_location", "resource-discovery", (2, 2)),
@@ -38,13 +38,13 @@ const ATTRIBUTES: &[(&str, &str, Since)] = &[
     ("rsc_colocation", "influence", (3, 6)),
 ];
 
-/// From here on nothing of the tables is new.
+/// This schema and later ones support all syntax in the tables.
 const NEWEST: Since = (3, 6);
 
 /// Rejects a change that adds syntax newer than the configuration's schema. Existing content may stay.
 ///
 /// # Errors
-/// The places that need a newer schema.
+/// The elements that need a newer schema.
 pub fn refuse_newer_words(old: &Document, new: &Document) -> Result<(), Vec<Fault>> {
     let mut faults = newer_syntax(new);
     if !faults.is_empty() {

@@ -1,4 +1,4 @@
-//! Moves configurations of older schema lines to the present one.
+//! Upgrades configurations from older schema series to the current one.
 //!
 //! Start with [`transform`]. Each step upgrades a document to the next schema series: [`v2`] (ACLs), [`v3`] (old option
 //! names), [`v4`] (removed features). The rules follow upstream's transformations upgrade-1.3, upgrade-2.10 and
@@ -15,12 +15,12 @@ pub use v4::promotable;
 use crate::schema::is_known;
 use xml::{Document, NodeId};
 
-/// Where a document is to go.
+/// The target of an upgrade.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Goal {
-    /// The 3.x line: what is stored.
+    /// The 3.x series, used for storage.
     V3,
-    /// The 4.x line: what the scheduler understands.
+    /// The 4.x series, used by the scheduler.
     V4,
 }
 
@@ -45,7 +45,7 @@ pub fn line(schema: Option<&str>) -> Option<u32> {
     major.parse().ok()
 }
 
-/// Whether [`transform`] would change anything that counts. Cheap: one walk over the configuration.
+/// Whether [`transform`] would make a significant change. Cheap: one pass over the configuration.
 #[must_use]
 pub fn is_needed(cib: &Document, goal: Goal) -> bool {
     match line(cib.attr(cib.root(), "validate-with")) {
@@ -74,7 +74,7 @@ pub fn transform(cib: &mut Document, goal: Goal) -> Vec<Note> {
     notes
 }
 
-/// A document that names no schema, or one that is not known.
+/// The document's schema is missing or unknown.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error(
     "cannot use the configuration: validate-with='{0}' is no schema that is known here (pacemaker-1.0 to pacemaker-4.0, none)"
@@ -84,7 +84,7 @@ pub struct UnknownSchema(pub String);
 /// Upgrades a configuration to the newest schema series for a scheduler run.
 ///
 /// # Errors
-/// When `validate-with` is missing, or is no schema that is known.
+/// If `validate-with` is missing or unknown.
 pub fn for_decision(cib: &mut Document) -> Result<Vec<Note>, UnknownSchema> {
     let root = cib.root();
     let schema = cib.attr(root, "validate-with").unwrap_or("").to_string();

@@ -1,7 +1,7 @@
-//! Blocks of name-value pairs that stand for others by `id-ref`, during the step to 3.0.
+//! Handles `id-ref` references to nvpair blocks during the upgrade to 3.0.
 //!
-//! That step changes pairs by where they are, so each block is written out in every place that refers to
-//! it; afterwards, what is still the same becomes a reference again (upgrade-2.10-0 and -2).
+//! That step transforms nvpairs depending on their context, so every reference is expanded first. Afterwards, copies that
+//! are still identical become references again (upgrade-2.10-0 and -2).
 
 use std::collections::HashMap;
 
@@ -9,13 +9,13 @@ use xml::{Document, NodeId};
 
 use super::{all, text};
 
-/// Begins the id of a block that is written out; what is in it has [`INNER`] before the block's id.
+/// Id prefix of an expanded block; its contents have [`INNER`] before the block's id.
 const BLOCK: &str = "_cibtr-2_";
 const INNER: &str = "__cibtr-2_";
 const BLOCKS: &[&str] = &["cluster_property_set", "instance_attributes", "meta_attributes"];
 
-/// So many elements are written out at most; further references stay references. Each block may stand in
-/// many places, and have references in it: the whole may be far larger than the document.
+/// Maximum number of expanded elements; further references are left unexpanded. Blocks can be referenced many times and
+/// contain references, so the expansion can be far larger than the document.
 const MOST_WRITTEN_OUT: usize = 1_000_000;
 
 /// Blocks with an id of their own, by kind and id; the first one of each.
@@ -28,13 +28,13 @@ fn by_id(cib: &Document, blocks: &[NodeId]) -> HashMap<(String, String), NodeId>
     out
 }
 
-/// Writes out each block that is a reference to another one of its kind. References to nothing stay.
+/// Expands each reference to a block of the same kind. Dangling references are left unchanged.
 pub(super) fn write_out(cib: &mut Document, configuration: NodeId) {
     let blocks = all(cib, configuration, BLOCKS);
     let originals = by_id(cib, &blocks);
     let mut left = MOST_WRITTEN_OUT;
     for reference in blocks {
-        // What has something in it besides is no reference that a schema knows.
+        // No schema allows a reference with child elements.
         let id = cib.attr(reference, "id-ref").filter(|_| cib.child_elements(reference).is_empty());
         let Some(id) = id.map(str::to_string) else { continue };
         let key = (cib.name(reference).to_string(), id);
@@ -48,7 +48,7 @@ pub(super) fn write_out(cib: &mut Document, configuration: NodeId) {
     }
 }
 
-/// Puts a copy of a block in the place of a reference.
+/// Replaces a reference with a copy of its block.
 fn write(cib: &mut Document, (reference, parent): (NodeId, NodeId), original: NodeId, id: &str) {
     let copy = cib.duplicate(parent, original);
     cib.move_to(copy, parent, Some(reference));
@@ -62,7 +62,7 @@ fn write(cib: &mut Document, (reference, parent): (NodeId, NodeId), original: No
     cib.set_attr(copy, "id", &format!("{BLOCK}{id}"));
 }
 
-/// Makes references of those written out that still say the same.
+/// Turns expanded blocks that are still identical back into references.
 pub(super) fn refer_again(cib: &mut Document, configuration: NodeId) {
     let blocks = all(cib, configuration, BLOCKS);
     let originals = by_id(cib, &blocks);
@@ -83,7 +83,7 @@ pub(super) fn refer_again(cib: &mut Document, configuration: NodeId) {
     }
 }
 
-/// Everything in an element but ids.
+/// An element's content, excluding ids.
 fn says(cib: &Document, element: NodeId, is_top: bool) -> String {
     let mut out = if is_top { String::new() } else { cib.name(element).to_string() };
     for (name, value) in cib.attrs(element).filter(|(name, _)| *name != "id") {
@@ -99,7 +99,7 @@ fn says(cib: &Document, element: NodeId, is_top: bool) -> String {
 mod tests {
     use super::*;
 
-    /// Each of forty blocks has the one before it twice: written out, they would be 2^40.
+    /// Each of forty blocks refers to the previous one twice, so a full expansion would have 2^40 blocks.
     #[test]
     fn references_in_references_end() {
         let mut text = String::from("<cib><configuration><meta_attributes id='b0'/>");
@@ -115,7 +115,7 @@ mod tests {
         assert!(size > 1000 && size < 3 * MOST_WRITTEN_OUT, "{size}");
     }
 
-    /// A reference that has blocks in it, one of them the one that it refers to.
+    /// A reference that contains blocks, including its own target.
     #[test]
     fn what_is_in_a_reference_is_left_alone() {
         for id in ["a", "b", "c"] {

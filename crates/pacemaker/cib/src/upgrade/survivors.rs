@@ -7,7 +7,7 @@ use std::collections::{HashMap, HashSet};
 
 use xml::{Document, NodeId};
 
-/// So many elements are put back at most: one may be inside another, and both be referred to.
+/// Maximum number of restored elements. Referenced elements may be nested, and are then restored more than once.
 const MOST_PUT_BACK: usize = 1_000_000;
 
 /// The document as it was before anything was removed.
@@ -16,12 +16,12 @@ pub(super) struct Before {
     by_id: HashMap<String, NodeId>,
 }
 
-/// The id that an element has; references to resources and others name theirs in the same way.
+/// An element's own id. References to resources and other objects use the same attribute for their target.
 fn own_id(cib: &Document, element: NodeId) -> Option<&str> {
     cib.attr(element, "id").filter(|_| !cib.name(element).ends_with("_ref"))
 }
 
-/// Keeps what is there, if anything is referred to.
+/// Takes a snapshot if the configuration contains any references.
 pub(super) fn keep(cib: &Document, configuration: NodeId) -> Option<Before> {
     let all = || cib.element(configuration).descendants().map(|e| e.id());
     let wanted: HashSet<&str> = all().filter_map(|at| cib.attr(at, "id-ref")).collect();
@@ -37,7 +37,7 @@ pub(super) fn keep(cib: &Document, configuration: NodeId) -> Option<Before> {
     Some(Before { cib: cib.clone(), by_id })
 }
 
-/// Writes out the first reference to each element that is gone.
+/// Expands the first reference to each removed element.
 pub(super) fn put_back(cib: &mut Document, configuration: NodeId, before: &Before) {
     let all: Vec<NodeId> = cib.element(configuration).descendants().map(|e| e.id()).collect();
     let mut there: HashSet<String> =
@@ -62,8 +62,8 @@ pub(super) fn put_back(cib: &mut Document, configuration: NodeId, before: &Befor
     }
 }
 
-/// What is in a copy and still somewhere else becomes a reference; returns the references that the copy
-/// came with, last one first.
+/// Turns the parts of a copy that still exist elsewhere into references. Returns the copy's original references, in reverse
+/// order.
 fn settle(cib: &mut Document, copy: NodeId, there: &mut HashSet<String>) -> Vec<NodeId> {
     let (mut open, mut references) = (vec![copy], Vec::new());
     while let Some(at) = open.pop() {

@@ -17,7 +17,7 @@ pub(super) fn transform(cib: &mut Document, configuration: NodeId) {
     }
 }
 
-/// A user's own permissions become a role of the name `auto-ID`, directly behind the target.
+/// Moves a user's own permissions into a role named `auto-ID`, placed directly after the target.
 fn move_user(cib: &mut Document, acls: NodeId, user: NodeId) {
     cib.rename(user, "acl_target");
     let verbs: Vec<NodeId> = cib
@@ -38,7 +38,7 @@ fn move_user(cib: &mut Document, acls: NodeId, user: NodeId) {
     cib.append_with(user, "role", &[("id", &name)]);
 }
 
-/// `<read ref= | tag= | xpath= attribute=>` as `<acl_permission kind="read" …>`.
+/// Converts `<read ref= | tag= | xpath= attribute=>` to `<acl_permission kind="read" …>`.
 fn permission(cib: &mut Document, verb: NodeId) {
     let kind = cib.name(verb).to_string();
     let get = |name: &str| cib.attr(verb, name).map(str::to_string);

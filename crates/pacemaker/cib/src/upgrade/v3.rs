@@ -1,4 +1,4 @@
-//! From 2.x to 3.0: options under their present names and in their present places.
+//! From 2.x to 3.0: renames and moves obsolete options.
 
 use std::collections::HashSet;
 
@@ -6,12 +6,12 @@ use xml::{Document, NodeId};
 
 use super::{Note, all, pairs, references, text};
 
-/// What becomes of an option.
+/// How an option is transformed.
 enum Fate {
     Rename(&'static str),
-    /// Moved to the defaults of resources.
+    /// Moved to the resource defaults.
     ResourceDefault(&'static str),
-    /// Moved to the defaults of operations.
+    /// Moved to the operation defaults.
     OperationDefault(&'static str),
     Drop(&'static str),
 }
@@ -21,7 +21,7 @@ use Fate::{Drop, OperationDefault, Rename, ResourceDefault};
 const THRESHOLD: &str = "migration-threshold can be configured in the defaults of resources instead";
 const ALERTS: &str = "alerts can be configured instead";
 
-/// Options of the cluster. Underscores were accepted once.
+/// Cluster options. Older versions also accepted underscores in the names.
 const CLUSTER: &[(&str, Fate)] = &[
     ("cluster-recheck-interval", Rename("cluster-recheck-interval")),
     ("dc-deadtime", Rename("dc-deadtime")),
@@ -49,11 +49,11 @@ const CLUSTER: &[(&str, Fate)] = &[
 /// Names that were never spelled with underscores.
 const NO_UNDERSCORES: &[&str] = &["expected-quorum-votes", "notification-agent", "notification-recipient"];
 
-/// Values of `cluster-infrastructure` that mean nothing any more.
+/// Obsolete values of `cluster-infrastructure`.
 const OLD_INFRASTRUCTURES: &[&str] =
     &["heartbeat", "openais", "classic openais", "classic openais (with plugin)", "cman"];
 
-/// Meta-attributes of containers before there were bundles.
+/// Container meta-attributes that predate bundles.
 const ISOLATION: &[&str] = &["isolation", "isolation-host", "isolation-instance", "isolation-wrapper"];
 
 /// Parameters of fence devices.
@@ -66,7 +66,7 @@ const DEVICE: &[(&str, &str)] = &[
     ("pcmk_status_cmd", "pcmk_status_action"),
 ];
 
-/// Attributes of operations that were once accepted among their parameters.
+/// Operation attributes that used to be accepted as instance attributes.
 const OPERATION_META: &[&str] =
     &["interval-origin", "start-delay", "enabled", "on-fail", "record-pending", "role", "timeout"];
 
@@ -104,7 +104,8 @@ fn is_old_option(name: &str, value: Option<&str>) -> bool {
     CLUSTER.iter().any(|(dashed, fate)| is_meant(name, dashed, fate))
 }
 
-/// Whether a name is an old one of this option; what is only renamed is old with underscores only.
+/// Whether a name is an obsolete spelling of this option. For an option that is only renamed, just the underscore form is
+/// obsolete.
 fn is_meant(name: &str, dashed: &str, fate: &Fate) -> bool {
     let is_dashed = name == dashed && !matches!(fate, Rename(_));
     is_dashed || (!NO_UNDERSCORES.contains(&dashed) && name != dashed && name == dashed.replace('-', "_"))
@@ -152,7 +153,7 @@ fn names(cib: &Document, sets: &[NodeId]) -> HashSet<String> {
     plain.flat_map(|set| children(cib, *set, "nvpair")).map(|pair| text(cib, pair, "name")).collect()
 }
 
-/// Removes sets without pairs: even those that never had one.
+/// Removes empty sets, including those that were already empty.
 fn drop_empty(cib: &mut Document, sets: Vec<NodeId>) {
     for set in sets {
         if cib.child(set, "nvpair").is_none() {
@@ -168,7 +169,7 @@ fn cluster_options(cib: &mut Document, configuration: NodeId, notes: &mut Vec<No
         let is_ruled = is_ruled(cib, *set);
         for pair in children(cib, *set, "nvpair") {
             match cluster_option(cib, pair, notes) {
-                // What depends on a rule has no place among the defaults.
+                // Options under a rule cannot be moved to the defaults.
                 Some(ResourceDefault(_) | OperationDefault(_)) if is_ruled => cib.remove(pair),
                 Some(ResourceDefault(_)) => of_resources.push(pair),
                 Some(OperationDefault(_)) => of_operations.push(pair),
@@ -181,7 +182,7 @@ fn cluster_options(cib: &mut Document, configuration: NodeId, notes: &mut Vec<No
     drop_empty(cib, sets);
 }
 
-/// Renames or removes an option; says where it is to go if that is elsewhere.
+/// Renames or removes an option; returns its destination if it must be moved.
 fn cluster_option(cib: &mut Document, pair: NodeId, notes: &mut Vec<Note>) -> Option<&'static Fate> {
     let (name, value) = (text(cib, pair, "name"), text(cib, pair, "value"));
     if name == "cluster-infrastructure" && OLD_INFRASTRUCTURES.contains(&value.as_str()) {
@@ -204,8 +205,8 @@ fn cluster_option(cib: &mut Document, pair: NodeId, notes: &mut Vec<Note>) -> Op
     Some(fate)
 }
 
-/// Moves options into the first set without a rule among these defaults, if none of those has their name;
-/// into a new one if there are no defaults at all. With sets under rules only, or none, they are gone.
+/// Moves options into the first rule-free set of these defaults, unless such a set already defines the name. Creates a set
+/// if there is no defaults section. If the section has no rule-free set, the options are dropped.
 fn move_defaults(cib: &mut Document, configuration: NodeId, options: Vec<NodeId>, section: &str) {
     if options.is_empty() {
         return;
@@ -254,7 +255,7 @@ fn parameters(cib: &mut Document, set: NodeId) {
     drop_empty(cib, vec![set]);
 }
 
-/// What becomes of an old meta-attribute: its present name and value; no name if there is none.
+/// The new name and value of an obsolete meta-attribute; the inner `None` means that it has no replacement.
 fn meta_fate(name: &str, value: &str) -> Option<Option<(&'static str, &'static str)>> {
     match name {
         _ if ISOLATION.contains(&name) => Some(Some(("target-role", "Stopped"))),
@@ -267,7 +268,7 @@ fn meta_fate(name: &str, value: &str) -> Option<Option<(&'static str, &'static s
 
 fn meta(cib: &mut Document, resource: NodeId, notes: &mut Vec<Note>) {
     let id = text(cib, resource, "id");
-    // Names that pairs of later sets without a rule get.
+    // The resulting names of nvpairs in later rule-free sets.
     let mut later: HashSet<&str> = HashSet::new();
     for set in children(cib, resource, "meta_attributes").into_iter().rev() {
         let is_ruled = is_ruled(cib, set);
@@ -311,9 +312,9 @@ fn meta(cib: &mut Document, resource: NodeId, notes: &mut Vec<Note>) {
     }
 }
 
-/// `requires` of an operation counted for start and promote only, and is the resource's matter now, unless
-/// the resource says something itself. An attribute of the last such operation comes before meta-attributes,
-/// those before parameters, later ones before earlier ones.
+/// Moves `requires` from operations to the resource, unless the resource sets it itself. Only start and promote operations
+/// count. Precedence: the attribute of the last such operation, then meta-attributes, then instance attributes, with later
+/// ones first.
 fn requires(cib: &mut Document, resource: NodeId) {
     let operations: Vec<NodeId> = children(cib, resource, "operations")
         .into_iter()
@@ -350,8 +351,8 @@ fn requires(cib: &mut Document, resource: NodeId) {
     }
 }
 
-/// The sets of operations whose `requires` counts, in document order: all with a rule that no plain one
-/// follows, and the last plain one.
+/// The operation sets whose `requires` applies, in document order: the last rule-free set, and all sets with a rule that no
+/// rule-free set follows.
 fn required_by(cib: &Document, meta: &[NodeId], parameters: &[NodeId]) -> Vec<NodeId> {
     let says = |set: &&NodeId| pairs_named(cib, **set, "requires").next().is_some();
     let last_of = |sets: &[NodeId]| {
@@ -376,7 +377,7 @@ fn pairs_named<'d>(cib: &'d Document, set: NodeId, name: &'d str) -> impl Iterat
     children(cib, set, "nvpair").into_iter().filter(move |pair| cib.attr(*pair, "name") == Some(name))
 }
 
-/// A set of the resource with what a set of an operation requires.
+/// Creates a resource set with the `requires` value of an operation set.
 fn required_set(cib: &mut Document, resource: NodeId, source: NodeId) {
     let set = copied_set(cib, resource, source);
     let found: Vec<NodeId> = pairs_named(cib, source, "requires").collect();
@@ -385,7 +386,7 @@ fn required_set(cib: &mut Document, resource: NodeId, source: NodeId) {
     }
 }
 
-/// A set of meta-attributes under the rule and with the score of another set, without its pairs.
+/// Creates a meta-attribute set with the rule and score of another set, but without its nvpairs.
 fn copied_set(cib: &mut Document, parent: NodeId, source: NodeId) -> NodeId {
     let set = cib.duplicate(parent, source);
     cib.rename(set, "meta_attributes");
@@ -399,9 +400,9 @@ fn copied_set(cib: &mut Document, parent: NodeId, source: NodeId) -> NodeId {
 /// Meta-attributes among the parameters of an operation.
 #[derive(Default)]
 struct MetaParameters {
-    /// The resource has one of that name, or a later set without a rule has.
+    /// Those overridden by the resource or by a later rule-free set.
     said: Vec<NodeId>,
-    /// By set with a rule.
+    /// Those in sets with a rule, grouped by set.
     ruled: Vec<(NodeId, Vec<NodeId>)>,
     plain: Vec<NodeId>,
 }

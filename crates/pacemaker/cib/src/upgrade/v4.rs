@@ -13,7 +13,7 @@ const CONSTRAINTS: &[&str] = &["rsc_location", "rsc_colocation", "rsc_order", "r
 const LEVEL_MAX: i64 = 9;
 /// Attributes with which constraints name resources.
 const REFERENCES: &[&str] = &["rsc", "with-rsc", "first", "then"];
-/// Options of the cluster with their new names.
+/// Renamed cluster options.
 const RENAMED: &[(&str, &str)] = &[
     ("crmd-finalization-timeout", "join-finalization-timeout"),
     ("crmd-integration-timeout", "join-integration-timeout"),
@@ -71,7 +71,7 @@ pub(super) fn transform(cib: &mut Document, configuration: NodeId, notes: &mut V
     }
 }
 
-/// What was once called `<master>` is a clone whose promotable="true" wins over everything set by hand.
+/// Converts each legacy `<master>` to a clone whose promotable="true" overrides any explicit setting.
 pub fn promotable(cib: &mut Document, below: NodeId) {
     for clone in all(cib, below, &["master"]) {
         cib.rename(clone, "clone");
@@ -122,7 +122,7 @@ fn options(cib: &mut Document, configuration: NodeId, notes: &mut Vec<Note>) {
     }
 }
 
-/// A ping node becomes an ordinary one on which nothing may run.
+/// Converts each ping node to an ordinary node that may run no resources.
 fn ping_nodes(cib: &mut Document, configuration: NodeId) {
     for node in all(cib, configuration, &["node"]) {
         if cib.attr(node, "type") != Some("ping") {
@@ -150,8 +150,8 @@ fn section(cib: &mut Document, configuration: NodeId, name: &str) -> NodeId {
     }
 }
 
-/// A location constraint with several rules becomes one for each, in its place; what they have in common
-/// is the first one's, and the others refer to it.
+/// Splits a location constraint with several rules into one constraint per rule, in place. The first holds the shared
+/// content, and the others refer to it.
 fn one_rule_each(cib: &mut Document, configuration: NodeId) {
     for location in all(cib, configuration, &["rsc_location"]) {
         let (rules, shared): (Vec<NodeId>, Vec<NodeId>) =
@@ -179,7 +179,7 @@ fn one_rule_each(cib: &mut Document, configuration: NodeId) {
     }
 }
 
-/// A set by reference, or a lifetime whose rules are.
+/// Shares a set by reference, or a lifetime by references to its rules.
 fn share(cib: &mut Document, part: NodeId, with: NodeId) {
     let name = cib.name(part).to_string();
     let own = |cib: &Document, at: NodeId| match cib.attr(at, "id") {
@@ -235,7 +235,7 @@ fn lifetimes(cib: &mut Document, configuration: NodeId, notes: &mut Vec<Note>) {
     }
 }
 
-/// `node` and `score` of a constraint as a rule.
+/// Converts a constraint's `node` and `score` to a rule.
 fn node_rule(cib: &mut Document, constraint: NodeId, parent: NodeId, id: &str) {
     let (node, score) = (text(cib, constraint, "node"), text(cib, constraint, "score"));
     let rule_id = format!("{PREFIX}{id}-node-score-rule");

@@ -63,7 +63,7 @@ const VALUES: &[&str] = &[
     "startup_fencing",
 ];
 
-/// All changes, in an order that stays the same.
+/// All mutations, in a stable order.
 pub fn changes(base: &Document) -> Vec<Change> {
     let mut changes = vec![Change { name: "as it is".into(), document: base.clone() }];
     let elements = elements(base);
@@ -79,7 +79,7 @@ pub fn changes(base: &Document) -> Vec<Change> {
         places(base, *id, &mut changes);
         for (name, _) in base.attrs(*id) {
             let parent = base.parent(*id).map_or("", |parent| base.name(parent));
-            // The values of an attribute are tried once for each place that it has.
+            // An attribute's values are tried once per context.
             if tried.insert((parent, base.name(*id), name)) {
                 for value in VALUES {
                     push(base, &mut changes, format!("{} {name}='{value}'", place(base, *id)), |doc| {
@@ -188,7 +188,7 @@ fn additions(
     }
 }
 
-/// A value that the attribute has somewhere.
+/// A value that the attribute has elsewhere in the document.
 fn a_value(base: &Document, name: &str) -> String {
     let mut values = base.root_element().descendants().filter_map(|e| e.attr(name));
     values.next().unwrap_or_default().to_string()

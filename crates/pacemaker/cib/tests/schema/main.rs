@@ -15,11 +15,11 @@ use xml::Document;
 
 use changes::{Change, changes};
 
-/// Documents for one call of the validator.
+/// Documents per validator invocation.
 const BATCH: usize = 400;
-/// Differences shown.
+/// Maximum differences shown.
 const SHOWN: usize = 20;
-/// Answers in a line of a recorded file.
+/// Results per line of a recorded file.
 const COLUMNS: usize = 100;
 const INSTALLED: &str = "/usr/share/pacemaker/pacemaker-3.9.rng";
 /// Only every nth mutation is checked against the installed files.
@@ -37,7 +37,7 @@ fn ours(changes: &[Change]) -> Vec<bool> {
     changes.iter().map(|change| cib::schema::validate(&change.document).is_ok()).collect()
 }
 
-/// A directory that goes away with its documents.
+/// A temporary directory, removed with its contents on drop.
 struct Scratch(PathBuf);
 
 impl Drop for Scratch {
@@ -130,7 +130,7 @@ fn validation_of_3_9_matches_installed_upstream() {
     let mut base = base("3.10");
     let root = base.root();
     base.set_attr(root, "validate-with", "pacemaker-3.9");
-    // Only newer files insist on validate-with.
+    // Only newer schema files require validate-with.
     let is_asked = |change: &Change| change.name != "/cib without validate-with";
     let changes: Vec<Change> = changes(&base).into_iter().filter(is_asked).step_by(ASKED).collect();
     compare("3.9", &changes, &theirs(Path::new(INSTALLED), &changes));

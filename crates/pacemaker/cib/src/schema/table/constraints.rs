@@ -11,14 +11,14 @@ const ORDERS: Kind = Kind::Words(&["Optional", "Mandatory", "Serialize"]);
 pub(super) static CONSTRAINTS: Definition =
     element("constraints", &[&[shape(&[], &[any(&[&LOCATION, &COLOCATION, &ORDER, &TICKET])])]]);
 
-/// Sets instead of attributes that name resources.
+/// Resource sets, as the alternative to attributes that name resources.
 macro_rules! sets {
     () => {
         shape(&[], &[some(&[&RESOURCE_SET]).at(2)])
     };
 }
 
-/// In 3.x a lifetime may stand before the sets (in a location constraint after the rules).
+/// In 3.x, a lifetime may precede the sets (or, in a location constraint, follow the rules).
 macro_rules! lifetime_first {
     () => {
         optional(&[&LIFETIME]).at(1).only(Line::Three)

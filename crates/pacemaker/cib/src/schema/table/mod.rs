@@ -58,7 +58,7 @@ static STATUS: Definition = Definition { name: "status", groups: &[], is_open: t
 
 const ROLES: Kind = Kind::Words(&["Stopped", "Started", "Promoted", "Unpromoted", "Master", "Slave"]);
 
-/// An element that only names something.
+/// An element that is only a reference.
 macro_rules! reference {
     ($static:ident, $name:literal, $kind:expr) => {
         pub(super) static $static: Definition = crate::schema::model::element(

@@ -1,4 +1,4 @@
-//! Options: sets of name/value pairs, which differ in the names that are refused.
+//! Options: nvpair sets, which differ in the names that they reject.
 
 use super::super::datatypes::Kind;
 use super::super::model::{Definition, Line, any, element, may, must, optional, shape};
@@ -8,7 +8,7 @@ use super::rules::RULE;
 const OP_DROPPED: Kind = Kind::NoneOf(&["can_fail", "role_after_failure"]);
 const RSC_DROPPED: Kind = Kind::NoneOf(&["restart-type"]);
 
-/// A pair: a reference to another one, or a name that each line may restrict, with its value.
+/// An nvpair: either a reference, or a name (which each schema series may restrict) and a value.
 macro_rules! pair {
     ($static:ident, $three:expr, $four:expr) => {
         static $static: Definition = element(
@@ -70,7 +70,7 @@ pub(super) static RSC_DEFAULTS: Definition = element("rsc_defaults", &[&[shape(&
 pub(super) static OP_DEFAULTS: Definition =
     element("op_defaults", &[&[shape(&[], &[any(&[&OP_DEFAULT_META])])]]);
 
-/// Names that 3.x refuses: upgrading from 2.x gives them their new ones.
+/// Names that 3.x rejects; the upgrade from 2.x renames them.
 const OLD_PROPERTIES: Kind = Kind::NoneOf(&[
     "cluster-infrastructure",
     "cluster_recheck_interval",
@@ -101,7 +101,7 @@ const OLD_PROPERTIES: Kind = Kind::NoneOf(&[
     "transition_idle_timeout",
 ]);
 
-/// … and those that 4.0 refuses.
+/// Names that 4.0 rejects.
 const DROPPED_PROPERTIES: Kind = Kind::NoneOf(&[
     "crmd-finalization-timeout",
     "crmd-integration-timeout",
@@ -110,7 +110,7 @@ const DROPPED_PROPERTIES: Kind = Kind::NoneOf(&[
     "stonith-action",
 ]);
 
-/// Infrastructures of long ago.
+/// Obsolete cluster infrastructures.
 const OLD_INFRASTRUCTURES: Kind =
     Kind::NoneOf(&["heartbeat", "openais", "classic openais", "classic openais (with plugin)", "cman"]);
 

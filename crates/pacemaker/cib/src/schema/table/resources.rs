@@ -31,7 +31,7 @@ const OTHER_CLASS: Shape = shape(
     ],
     &[],
 );
-/// What resources and templates with an agent have.
+/// The definition shared by resources and templates that name an agent.
 macro_rules! agent {
     () => {
         shape(

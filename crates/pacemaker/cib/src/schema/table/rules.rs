@@ -1,9 +1,9 @@
-//! Rules: five kinds by their place, which accept the same.
+//! Rules. There are five kinds, by context, which all accept the same content.
 
 use super::super::datatypes::Kind;
 use super::super::model::{Definition, Line, element, may, must, one, optional, shape, some};
 
-/// A rule that is no reference: some expressions, and a score or the name of an attribute with it.
+/// An inline rule: one or more expressions, and a score or a score attribute.
 macro_rules! rule {
     ($score:expr) => {
         shape(

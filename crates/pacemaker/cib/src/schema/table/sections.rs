@@ -1,4 +1,4 @@
-//! The sections that are left: nodes, fencing, ACLs, tags, alerts.
+//! The remaining sections: nodes, fencing, ACLs, tags and alerts.
 
 use super::super::datatypes::Kind;
 use super::super::model::{Definition, Line, any, element, may, must, optional, shape, some};
