@@ -1,11 +1,11 @@
-//! What a fence agent says that it can do.
+//! Fence agent capabilities, as advertised in metadata.
 
 use xml::Document;
 
-/// The agents of the watchdog device, which are no programs.
+/// The agents of the watchdog device, which are not executables.
 const WATCHDOG_AGENTS: [&str; 2] = ["fence_watchdog", "fence_watchdog_internal"];
 
-/// The option for the number of the node.
+/// The agent parameter for the node id.
 pub const NODE_ID: &str = "nodeid";
 
 pub fn is_watchdog(agent: &str) -> bool {
@@ -19,13 +19,13 @@ pub struct Capabilities {
     pub on: bool,
     pub reboot: bool,
     pub status: bool,
-    /// Nodes have to be unfenced with it before they may run anything.
+    /// Nodes must be unfenced with this agent before they can run resources.
     pub unfences: bool,
     /// Actions that must run on the target itself.
     pub on_target: Vec<String>,
     /// The option that names the port.
     pub host_argument: Option<&'static str>,
-    /// It has an option for the number of the node.
+    /// The agent accepts a node id parameter.
     pub takes_node_id: bool,
 }
 

@@ -2,7 +2,7 @@
 
 use std::fmt::Write;
 
-/// Name, type, default, what it is, and more about it.
+/// Name, type, default, short description and long description.
 type Described = (&'static str, &'static str, &'static str, &'static str, &'static str);
 
 const OPTIONS: [Described; 7] = [
@@ -52,10 +52,10 @@ const OPTIONS: [Described; 7] = [
     ),
 ];
 
-/// Actions whose name, time and number of tries can be set.
+/// Actions with a configurable name, timeout and retry count.
 const ACTIONS: [&str; 6] = ["reboot", "off", "on", "list", "monitor", "status"];
 
-/// The metadata as an agent prints its own.
+/// The metadata, in the same format as an agent's.
 pub fn metadata() -> String {
     let mut text = format!(
         "<?xml version=\"1.0\"?>\n<resource-agent name=\"pacemaker-fenced\" version=\"{}\">\n  \

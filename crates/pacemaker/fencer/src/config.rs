@@ -36,14 +36,14 @@ impl Settings {
         self.watchdog_ms > 0 && self.lists(node) && !objects
     }
 
-    /// Whether fencing by watchdog is meant for a node.
+    /// Whether watchdog fencing applies to a node.
     pub fn lists(&self, node: &str) -> bool {
         let nodes = &self.watchdog_nodes;
         nodes.is_empty() || nodes.iter().any(|known| known.eq_ignore_ascii_case(node))
     }
 }
 
-/// All that the CIB says.
+/// The fencing configuration from the CIB.
 #[derive(Debug, Clone, Default)]
 pub struct Configuration {
     pub settings: Settings,
@@ -54,7 +54,7 @@ pub struct Configuration {
 }
 
 impl Fencer {
-    /// Takes over a new configuration. Devices that clients have registered stay.
+    /// Applies a new configuration. Devices registered by clients are kept.
     pub fn handle_configuration(&mut self, now: Now, configuration: Configuration) {
         self.settings = configuration.settings;
         let ids: Vec<String> = configuration.devices.iter().map(|device| device.id.clone()).collect();
@@ -161,7 +161,7 @@ impl Fencer {
         }
     }
 
-    /// A node in the map that the cluster does not have is a typing error: the real one could not be fenced.
+    /// An unknown node in the host map is a typo, which leaves the intended node unfenceable.
     fn check_names(&mut self, device: &Device) {
         if self.config.nodes.is_empty() {
             return;

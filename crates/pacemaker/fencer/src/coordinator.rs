@@ -15,7 +15,7 @@ use crate::outcome::Outcome;
 use crate::request::Sender;
 use crate::timer::Timer;
 
-/// Time that is given on top of what devices may take.
+/// Adds a safety margin to a device timeout.
 fn with_reserve_s(seconds: i64) -> i64 {
     seconds.saturating_mul(12) / 10
 }
@@ -83,7 +83,7 @@ impl Fencer {
         }
     }
 
-    /// Takes up an operation of another node.
+    /// Records an operation coordinated by another node.
     pub(crate) fn record(&mut self, now: Now, id: String, message: Element<'_>, part: Element<'_>) {
         let Some(target) = owned(part, "st_target") else { return };
         let mut op = self.new_operation(now, message, part, &target);
@@ -188,13 +188,13 @@ impl Fencer {
         self.operations.insert(op.id.clone(), op);
     }
 
-    /// Knows the permanent attributes of a node, by name and value.
+    /// Returns a predicate that matches a node's permanent attributes by name and value.
     fn attributes_of(&self, node: &str) -> impl Fn(&str, &str) -> bool {
         let all = self.settings.attributes.get(node);
         move |name, value| all.is_some_and(|all| all.iter().any(|(n, v)| n == name && v == value))
     }
 
-    /// Goes to the next level of a target; false if there is none. Without levels any device will do.
+    /// Advances to the target's next fencing level; false if there is none. Without a topology, any device may be used.
     pub(crate) fn next_level(&mut self, op: &mut Operation, is_first: bool) -> bool {
         let Some(levels) = self.topology.of(&op.target, self.attributes_of(&op.target)) else {
             return is_first;
@@ -245,7 +245,7 @@ impl Fencer {
             op.answers.iter().find(|answer| answer.host == host).filter(|_| op.answers.len() > before);
         let is_verified = answer.is_some_and(|answer| answer.devices.values().any(|offer| offer.is_verified));
         let is_asking = op.state == State::Query;
-        // An unfencing waits for all: the last answer may name a device that has to take part.
+        // Unfencing waits for all replies, because the last one may list a required device.
         let has_enough = op.action != "on"
             && if op.uses_levels() { self.has_all_devices(id) } else { is_verified && !is_target };
         let goes_on = is_asking && (has_all || has_enough);
@@ -268,7 +268,7 @@ impl Fencer {
         })
     }
 
-    /// Does what is next for an operation of ours.
+    /// Advances an operation that this node coordinates.
     pub(crate) fn pursue(&mut self, now: Now, id: &str) {
         let Some(mut op) = self.operations.remove(id) else { return };
         debug_assert!(op.is_ours, "only who conducts a fencing goes on with it");
@@ -335,7 +335,7 @@ impl Fencer {
             && self.has_come_since(&op.target, op.created_ms)
     }
 
-    /// Why a device does not switch a node on again after a reboot in two parts, if so.
+    /// Why a device will not power the node back on after a remapped reboot, if it will not.
     fn stays_off(&self, device: &str) -> Option<&'static str> {
         let known = self.devices.get(device);
         if known.and_then(|device| device.parameter("pcmk_reboot_action")) == Some("off") {
@@ -412,7 +412,7 @@ impl Fencer {
         }
     }
 
-    /// Orders a node to act.
+    /// Asks a peer to execute the action.
     fn order(&mut self, now: Now, op: &mut Operation, host: &str) {
         let device = op.devices.front().cloned().filter(|_| op.uses_levels());
         let (timeout_s, own_s) = match &device {
@@ -515,7 +515,7 @@ impl Fencer {
         )
     }
 
-    /// The first device of the level has done its part; true if another step follows.
+    /// Handles completion of the level's current device; true if another step follows.
     pub(crate) fn device_done(&mut self, op: &mut Operation) -> bool {
         let done = op.devices.pop_front();
         if op.phase == Phase::Requested && op.action == "on" {

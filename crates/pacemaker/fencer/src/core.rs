@@ -20,7 +20,7 @@ use crate::search::Search;
 use crate::timer::{Timer, Timers};
 use crate::topology::Topology;
 
-/// Fixed facts of this node.
+/// Static configuration of this node.
 #[derive(Debug, Clone)]
 pub struct Config {
     pub id: NodeId,
@@ -28,16 +28,16 @@ pub struct Config {
     pub pid: u32,
     /// Ids and names of the configured nodes.
     pub nodes: Vec<(NodeId, String)>,
-    /// For ids and random delays.
+    /// Seed for ids and random delays.
     pub seed: u64,
 }
 
 /// The time of a call.
 #[derive(Debug, Clone, Copy)]
 pub struct Now {
-    /// Of the monotonic clock, in ms.
+    /// Monotonic time in ms.
     pub ms: u64,
-    /// Seconds since 1970, and the nanoseconds after them: for the history only.
+    /// Seconds and nanoseconds since the epoch, used only for the history.
     pub wall: (i64, u32),
 }
 
@@ -80,14 +80,14 @@ pub struct Conclusion {
 #[derive(Debug)]
 pub enum Output {
     Run(Run),
-    /// End an agent and all that it started.
+    /// Kill an agent and its child processes.
     Kill(u64),
-    /// To the fencer of one node, or to all, ours included.
+    /// Send to one node's fencer, or to all including this one.
     Send {
         to: Option<String>,
         message: Document,
     },
-    /// To a client: what it waits on, or an event.
+    /// Send a reply or an event to a client.
     Answer {
         client: String,
         is_awaited: bool,
@@ -99,7 +99,7 @@ pub enum Output {
     Log(Level, String),
 }
 
-/// The fencer of one node. Empty [`Fencer::poll_output`] after each input.
+/// The fencer of one node. Drain [`Fencer::poll_output`] after each input.
 #[derive(Debug)]
 pub struct Fencer {
     pub(crate) config: Config,
@@ -110,7 +110,7 @@ pub struct Fencer {
     lives: Incarnations,
     /// When this fencer joined the others for the first time, in ms.
     born_ms: Option<u64>,
-    /// When the nodes that are gone left, in seconds since 1970.
+    /// When each departed node left, in seconds since the epoch.
     pub(crate) left_s: BTreeMap<NodeId, i64>,
     pub(crate) settings: Settings,
     pub(crate) devices: BTreeMap<String, Device>,
@@ -180,7 +180,7 @@ impl Fencer {
         }
     }
 
-    /// The nodes that have a fencer now.
+    /// Handles a membership change of the fencer group.
     pub fn handle_members(&mut self, now: Now, ids: &[NodeId]) {
         let had = std::mem::replace(&mut self.members, ids.iter().copied().collect());
         let is_first = had.is_empty();
@@ -205,7 +205,7 @@ impl Fencer {
         }
     }
 
-    /// A message of a node's fencer, ours included.
+    /// Handles a message from any node's fencer, including this one.
     pub fn handle_peer(&mut self, now: Now, id: NodeId, name: &str, message: Document) {
         if !name.is_empty() {
             self.names.insert(id, name.to_string());
@@ -225,7 +225,7 @@ impl Fencer {
         }
     }
 
-    /// A request of a program on this node. `client` is unique, `name` what it calls itself.
+    /// Handles a local client's request. `client` is a unique id, and `name` is the name that the client reported.
     pub fn handle_client(&mut self, now: Now, client: &str, name: &str, trust: Trust, mut message: Document) {
         let root = message.root();
         let own = self.config.name.clone();
@@ -262,12 +262,12 @@ impl Fencer {
         self.answer(client, true, answer);
     }
 
-    /// A client is gone.
+    /// Handles a client disconnect.
     pub fn handle_client_gone(&mut self, client: &str) {
         self.listeners.remove(client);
     }
 
-    /// An agent has ended, or could not be started.
+    /// Handles an agent's exit or failure to start.
     pub fn handle_agent(&mut self, now: Now, run: u64, ended: Ended) {
         self.agent_ended(now, run, ended);
     }
@@ -294,7 +294,7 @@ impl Fencer {
         self.outputs.push_back(Output::Answer { client: client.to_string(), is_awaited, message });
     }
 
-    /// Answers a request, wherever it came from.
+    /// Replies to a client's or peer's request.
     pub(crate) fn reply(&mut self, to: &Sender, call_options: u32, message: Document) {
         match to {
             Sender::Peer(name) => self.send(Some(name), message),
@@ -340,7 +340,7 @@ impl Fencer {
         self.names.iter().filter(move |(_, name)| name.eq_ignore_ascii_case(node)).map(|(id, _)| *id)
     }
 
-    /// When a node that is gone left, in seconds since 1970.
+    /// When a departed node left, in seconds since the epoch.
     pub(crate) fn lost_since_s(&self, node: &str) -> Option<i64> {
         self.left_s.iter().find(|(id, _)| self.is_named(**id, node)).map(|(_, at_s)| *at_s)
     }
@@ -358,7 +358,7 @@ impl Fencer {
             && (self.is_member(node) || self.ids_of(node).any(|id| self.lives.may_be_born_since(id, ms)))
     }
 
-    /// A node's name; some clients give its number instead.
+    /// Resolves a node name; some clients pass the node id instead.
     pub(crate) fn node_name(&self, text: &str, call_options: u32) -> String {
         let known = text.parse::<NodeId>().ok().filter(|_| call_options & options::NODE_ID != 0);
         let by_name = || self.names.values().find(|name| name.eq_ignore_ascii_case(text));

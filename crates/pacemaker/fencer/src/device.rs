@@ -10,7 +10,7 @@ use crate::unmapped_nodes::plugs_text;
 
 /// Id of the watchdog device.
 pub const WATCHDOG: &str = "watchdog";
-/// How long what an agent printed for `list` is believed, in ms.
+/// How long the output of an agent's `list` action is cached, in ms.
 const LIST_AGE_MS: u64 = 60_000;
 
 /// Values of `pcmk_host_check`.
@@ -26,7 +26,7 @@ pub enum HostCheck {
     Unknown(String),
 }
 
-/// What it takes to know a device.
+/// The data needed to register a device.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Registration {
     pub id: String,
@@ -43,7 +43,7 @@ impl Registration {
         let mut values = Parameters::new();
         for attributes in element.children_named("attributes") {
             values.extend(attributes.attrs().map(|(name, value)| (name.to_string(), value.to_string())));
-            // Names that are no XML names come as elements.
+            // Parameters whose names are not valid XML names are passed as elements.
             for param in attributes.children_named("param") {
                 if let Some(name) = param.attr("name") {
                     values.insert(name.to_string(), param.attr("value").unwrap_or("").to_string());
@@ -65,7 +65,7 @@ impl Registration {
 pub struct Device {
     pub given: Registration,
     pub abilities: Capabilities,
-    /// The agent has said what it can do.
+    /// The agent's metadata has been read.
     pub is_known: bool,
     /// The agent advertises `list`, but it does not work.
     pub cannot_list: bool,
@@ -74,13 +74,13 @@ pub struct Device {
     /// Ports by lowercase node name.
     pub plugs: BTreeMap<String, String>,
     pub targets: Vec<String>,
-    /// Its ports were asked for since it was started.
+    /// Its ports have been queried since it was started.
     pub ports_checked: bool,
     /// The port warning that its start will report, unless the agent accepts names that it does not list.
     pub doubt: Option<String>,
     /// When an agent's list was read.
     pub listed_at_ms: Option<u64>,
-    /// A monitor, list or status has worked on this node.
+    /// A monitor, list or status action has succeeded on this node.
     pub is_verified: bool,
     /// It runs here as a resource, or a client has registered it.
     pub by_client: bool,
@@ -158,7 +158,7 @@ impl Device {
         self.plugs.get(&node.to_ascii_lowercase()).map(String::as_str)
     }
 
-    /// The agent's option that names a port; none if it gets none.
+    /// The agent parameter that receives the port, if any.
     pub fn host_argument(&self) -> Option<&str> {
         let argument = self.parameter("pcmk_host_argument").or(self.abilities.host_argument);
         argument.filter(|name| !name.eq_ignore_ascii_case("none"))
@@ -171,12 +171,12 @@ impl Device {
         Some(given.or_else(|| self.plug(node)).unwrap_or(node))
     }
 
-    /// Whether a static list has this node.
+    /// Whether the static host list includes this node.
     pub fn names(&self, node: &str) -> bool {
         self.plug(node).is_some() || self.targets.iter().any(|target| target.eq_ignore_ascii_case(node))
     }
 
-    /// Whether the ports that the agent listed have that of this node.
+    /// Whether the agent's port list includes this node's port.
     pub fn lists(&self, node: &str) -> bool {
         let plug = self.plug(node).unwrap_or(node);
         self.targets.iter().any(|target| target.eq_ignore_ascii_case(plug))
@@ -208,7 +208,7 @@ impl Device {
         action == "on" && self.abilities.unfences
     }
 
-    /// The action that the agent is asked for: one that cannot reboot switches off.
+    /// The action passed to the agent: `off` replaces `reboot` if the agent cannot reboot.
     pub fn real_action<'a>(&self, action: &'a str) -> &'a str {
         if action == "reboot" && !self.abilities.reboot { "off" } else { action }
     }
@@ -226,7 +226,7 @@ impl Device {
         }
     }
 
-    /// Its abilities as other fencers read them.
+    /// The device's capability flags, as sent to peers.
     pub fn flags(&self) -> u32 {
         let abilities = &self.abilities;
         let bits = [

@@ -15,29 +15,29 @@ use crate::parameters::{action_limit, delay_base_s, delay_max_s, is_fencing, non
 use crate::request::{Sender, Trust};
 use crate::timer::Timer;
 
-/// How often an agent is tried unless `pcmk_ACTION_retries` says otherwise.
+/// Number of attempts, unless overridden by `pcmk_ACTION_retries`.
 const TRIES: u32 = 2;
-/// Time before a failed agent is tried again, as in Pacemaker: a device that takes one log-in at a time is often free by then.
+/// Delay before a failed agent is retried, as upstream: a device that allows only one session is often free by then.
 const PAUSE_MS: u64 = 1_000;
-/// The first pause when the controller asks; it doubles with each further try. Services wait for that fencing, and after a
-/// failure the controller asks again by itself.
+/// Initial retry delay for the controller's requests; it doubles with each attempt. Recovery waits for this fencing, and the
+/// controller repeats a failed request itself.
 const URGENT_PAUSE_MS: u64 = 100;
 const LONGEST_PAUSE_MS: u64 = 2_000;
-/// How the name of the controller begins, as a client of the fencer.
+/// Prefix of the controller's client name.
 const CONTROLLER: &str = "pacemaker-controld";
-/// Share of its time after which an agent is not tried again, in percent.
+/// Percentage of the timeout after which an agent is no longer retried.
 const LAST_TRY_PERCENT: u64 = 70;
 /// Maximum lateness of a delay. In a two-node split, a node that stalled through its own slot and resumed during the peer's
 /// would get both nodes powered off.
 const STALL_MS: u64 = 1_000;
-/// Lines of an agent's errors that go into the log.
+/// Maximum lines of an agent's stderr that are logged.
 const MAX_LINES: usize = 50;
 
-/// Bytes of an agent's output that go on in messages, and characters of its reason.
+/// Maximum bytes of agent output forwarded in messages, and maximum characters of the exit reason.
 const MAX_OUTPUT_BYTES: usize = 256 << 10;
 const MAX_REASON_CHARS: usize = 300;
 
-/// What an agent printed, as XML can hold it.
+/// Sanitizes agent output for use in XML.
 fn legible(text: &str) -> String {
     let end = (0..=text.len().min(MAX_OUTPUT_BYTES)).rev().find(|end| text.is_char_boundary(*end));
     let text = text.get(..end.unwrap_or(0)).unwrap_or_default();
@@ -81,7 +81,7 @@ impl End {
     }
 }
 
-/// All that is known of an agent's end.
+/// The result of an agent run.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Ended {
     pub end: End,
@@ -123,7 +123,7 @@ pub enum Purpose {
 
 #[derive(Debug, Clone)]
 pub struct Attempt {
-    /// The agent that runs; none between two tries.
+    /// The running agent; `None` between attempts.
     pub run: Option<u64>,
     tries: u32,
     started_ms: u64,
@@ -138,7 +138,7 @@ pub struct Command {
     pub op: String,
     pub call_id: i32,
     pub options: u32,
-    /// The node whose fencer asks; none for a client.
+    /// The requesting peer; `None` for a local client.
     pub origin: Option<String>,
     pub client: String,
     pub client_name: String,
@@ -147,7 +147,7 @@ pub struct Command {
     pub action: String,
     pub default_timeout_s: i64,
     pub timeout_s: i64,
-    /// As asked for; -1 means no delays at all.
+    /// The requested delay; -1 disables all delays.
     pub delay_s: i64,
     /// How long it waits before the device is used.
     pub waits_ms: u64,
@@ -158,7 +158,7 @@ pub struct Command {
 }
 
 impl Command {
-    /// Reads an order to use a device.
+    /// Parses a request to execute a device action.
     pub(crate) fn read(now: Now, sender: &Sender, message: Element<'_>) -> Option<Command> {
         let part = with_attr(message, "st_device_action")?;
         let timeout_s = number::<i64>(message, "st_timeout").unwrap_or(0).clamp(0, i64::from(i32::MAX));
@@ -184,7 +184,7 @@ impl Command {
         })
     }
 
-    /// Time before the agent is run again, when it has failed so many times.
+    /// The retry delay after this many failed attempts.
     fn pause_ms(&self, tries: u32) -> u64 {
         if !self.client_name.starts_with(CONTROLLER) {
             return PAUSE_MS;
@@ -204,7 +204,7 @@ impl Fencer {
         key
     }
 
-    /// Puts an action into the queue of a device, behind its delay.
+    /// Queues an action on a device, after its delay.
     pub(crate) fn schedule(&mut self, now: Now, key: u64, id: &str) {
         if self.commands.get(&key).is_some_and(|command| is_fencing(&command.action)) {
             self.cancel_port_check(now, id);
@@ -233,7 +233,7 @@ impl Fencer {
                 (warning, base_s) = (Some(text), max_s);
             }
             let delay_s = requested_s.saturating_add(base_s).saturating_add(self.dice.up_to(max_s - base_s));
-            // Only the first device of several is delayed by what the client asked for.
+            // The client's requested delay applies only to the first device.
             command.delay_s = 0;
             if delay_s > 0 {
                 let text = format!(
@@ -251,7 +251,7 @@ impl Fencer {
         self.advance(now, id);
     }
 
-    /// Starts what may start on a device.
+    /// Starts the queued actions that may run on a device.
     pub(crate) fn advance(&mut self, now: Now, id: &str) {
         loop {
             let Some(device) = self.devices.get_mut(id) else { return };
@@ -365,7 +365,7 @@ impl Fencer {
         self.outputs.push_back(Output::Run(Run { run, agent, device, action, input }));
     }
 
-    /// A delay or a pause is over.
+    /// Handles expiry of a fencing delay or retry delay.
     pub(crate) fn delay_over(&mut self, now: Now, key: u64, late_ms: u64) {
         let Some(command) = self.commands.get(&key) else { return };
         if command.attempt.is_none() && late_ms > STALL_MS && is_fencing(&command.action) {
@@ -399,7 +399,7 @@ impl Fencer {
         keys.into_iter().for_each(|key| self.give_up(now, key, node));
     }
 
-    /// The target of a fencing, if it has come back since that was ordered.
+    /// The fencing target, if it has rejoined since the request.
     fn rejoined_target(&self, key: u64) -> Option<String> {
         let command = self.commands.get(&key).filter(|command| is_fencing(&command.action))?;
         let target = command.target.as_deref()?;
@@ -466,7 +466,7 @@ impl Fencer {
         }
     }
 
-    /// Tries a failed agent again if it may be, after a pause.
+    /// Schedules a delayed retry of a failed agent, if one is allowed.
     fn tries_again(&mut self, now: Now, key: u64, outcome: &Outcome) -> bool {
         let Some(command) = self.commands.get_mut(&key) else { return false };
         let device = command.device.as_ref().and_then(|id| self.devices.get(id));
@@ -481,7 +481,7 @@ impl Fencer {
         let elapsed_ms = now.ms.saturating_sub(attempt.started_ms);
         let last_try_ms = command.timeout_s.unsigned_abs() * 1000 * LAST_TRY_PERCENT / 100;
         let has_time = elapsed_ms < last_try_ms;
-        // The pause must leave the agent some of its time.
+        // The delay must leave the agent part of its timeout.
         let pause_ms = command.pause_ms(tries).min(last_try_ms.saturating_sub(elapsed_ms));
         lines.into_iter().for_each(|line| self.log(Level::Warning, line));
         if tries >= most {
@@ -499,7 +499,7 @@ impl Fencer {
         has_time
     }
 
-    /// The end of an action on one device.
+    /// Completes an action on one device.
     pub(crate) fn finish(&mut self, now: Now, key: u64, outcome: Outcome, pid: i32) {
         let Some(mut command) = self.commands.remove(&key) else { return };
         self.timers.clear(&Timer::Start(key));
@@ -519,7 +519,7 @@ impl Fencer {
                 self.send_end(&command, &outcome, pid, false);
             }
         } else if self.start_port_check(now, &command, &outcome) {
-            // Its answer waits for them.
+            // The reply is deferred until the port check completes.
         } else if let Some(next) = self.next_device(&mut command, outcome.is_success(), was_required) {
             self.log_end(&command, &outcome, pid, Some(&next), false);
             let key = self.add_command(command);
@@ -535,8 +535,8 @@ impl Fencer {
         }
     }
 
-    /// After a success the devices that must unfence too; after a failure any other one, unless the one that failed had
-    /// to work.
+    /// Selects the next device: after a success, another one required for unfencing; after a failure, any other one, unless
+    /// the failed device was required.
     fn next_device(&self, command: &mut Command, is_success: bool, was_required: bool) -> Option<String> {
         if !is_success && was_required {
             return None;
@@ -653,7 +653,7 @@ impl Fencer {
         }
     }
 
-    /// A device is gone: nothing that waited for it was done.
+    /// Fails the queued actions of a removed device.
     pub(crate) fn drop_queue(&mut self, now: Now, queue: VecDeque<u64>, id: &str) {
         for key in queue {
             let reason = format!("{id} was removed before it could be used");
@@ -666,7 +666,7 @@ impl Fencer {
 mod tests {
     use super::*;
 
-    /// As agents of the package `fence-agents` 4.12 end without an address, without a program, and with a fault.
+    /// Output of `fence-agents` 4.12 agents for a missing address, a missing program, and a device fault.
     #[test]
     fn the_cause_is_what_an_agent_says_before_its_help() {
         for (errors, expected) in [

@@ -24,7 +24,7 @@ pub mod wait {
 /// Marks an entry whose target received the notification of its own fencing: the device did not power it off.
 pub const SURVIVED: &str = "relevo-survived";
 
-/// Most fencings that are remembered; beyond it the older half is forgotten.
+/// Maximum history entries; beyond this, the older half is dropped.
 const MAX_KEPT: usize = 500;
 
 impl Fencer {
@@ -85,7 +85,7 @@ impl Fencer {
     fn tell_history(&mut self, history: Option<Document>, bits: u32, target: Option<&str>) {
         let mut message = command("st_fence_history", 0, bits);
         let root = message.root();
-        // A call's number would make it the request of a client.
+        // A call id would make it look like a client request.
         message.remove_attr(root, "st_callid");
         message.set_attr(root, "subt", "broadcast");
         let wrapper = message.append(root, "st_calldata");
@@ -219,7 +219,7 @@ impl Fencer {
         }
     }
 
-    /// A client may be content with a fencing of the last seconds.
+    /// Whether the target was fenced within the client's tolerance.
     pub(crate) fn was_fenced_lately(&self, now: Now, target: &str, action: &str, tolerance_s: i64) -> bool {
         let tolerance_ms = u64::try_from(tolerance_s).unwrap_or(0).saturating_mul(1_000);
         tolerance_ms > 0

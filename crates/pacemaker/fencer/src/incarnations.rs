@@ -11,15 +11,15 @@ use crate::message::command;
 /// not send it, and does not read it.
 const AGE: &str = "relevo-age";
 
-/// When a node came last, and since when its fencer has run; all in ms.
+/// When a node last joined, and when its fencer started, in ms.
 #[derive(Debug)]
 struct Life {
     came_ms: u64,
-    /// Nothing until it has greeted.
+    /// `None` until its greeting arrives.
     born_ms: Option<u64>,
 }
 
-/// Nodes that have left again are in it as well.
+/// The incarnation of each node, including nodes that have left.
 #[derive(Debug, Default)]
 pub struct Incarnations(BTreeMap<NodeId, Life>);
 

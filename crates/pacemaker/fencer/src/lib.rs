@@ -1,8 +1,7 @@
 //! Fencing as a sans-IO core: devices, topology, choice of the executing node, and success criteria.
 //!
-//! Read [`Fencer`] first. Feed it with the `handle_*` functions (messages of clients and of other nodes' fencers, the
-//! ends of agents, the group's members, the configuration, the clock); then empty [`Fencer::poll_output`] and ask
-//! [`Fencer::poll_timeout`] for the next deadline.
+//! Start with [`Fencer`]. Pass inputs to the `handle_*` functions (client and peer messages, agent results, membership,
+//! configuration, timeouts); then drain [`Fencer::poll_output`] and call [`Fencer::poll_timeout`] for the next deadline.
 //!
 //! A fencing operation passes through `request` (a client asks), `coordinator` (all nodes are queried and one is chosen),
 //! `execute` (that node runs the agent) and `completion` (the result is broadcast). Only [`Outcome::is_success`] defines

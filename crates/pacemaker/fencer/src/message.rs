@@ -16,7 +16,7 @@ pub mod options {
     pub const BROADCAST: u32 = 1 << 20;
 }
 
-/// Attributes of a request that its answer bears as well.
+/// Request attributes that are copied into the reply.
 const COPIED: [&str; 6] =
     ["st_op", "st_callid", "st_clientid", "st_clientname", "st_remote_op", "st_callopt"];
 
@@ -29,7 +29,7 @@ pub(crate) fn set(doc: &mut Document, place: xml::NodeId, values: &[(&str, Optio
     }
 }
 
-/// An order or question to other fencers.
+/// Builds a request to peer fencers.
 pub(crate) fn command(op: &str, call_id: i32, call_options: u32) -> Document {
     let mut message = Document::new("stonith_command");
     let root = message.root();
@@ -47,12 +47,12 @@ pub(crate) fn command(op: &str, call_id: i32, call_options: u32) -> Document {
     message
 }
 
-/// What an answer has to repeat of its request.
+/// The request attributes that the reply must echo.
 pub(crate) fn copied(request: Element<'_>) -> Vec<(&'static str, String)> {
     COPIED.iter().filter_map(|name| Some((*name, request.attr(name)?.to_string()))).collect()
 }
 
-/// An answer to a request.
+/// Builds the reply to a request.
 pub(crate) fn reply(request: &[(&'static str, String)], outcome: &Outcome) -> Document {
     let mut message = Document::new("st-reply");
     let root = message.root();
@@ -64,7 +64,7 @@ pub(crate) fn reply(request: &[(&'static str, String)], outcome: &Outcome) -> Do
     message
 }
 
-/// The first element that has an attribute: requests wrap what they are about in different ways.
+/// The first element with this attribute. Requests nest their payload in different ways.
 pub(crate) fn with_attr<'a>(message: Element<'a>, name: &str) -> Option<Element<'a>> {
     message.descendants().find(|element| element.attr(name).is_some())
 }
@@ -81,7 +81,7 @@ pub(crate) fn call_options(message: Element<'_>) -> u32 {
     number::<i64>(message, "st_callopt").map_or(0, |bits| bits as u32)
 }
 
-/// The delay that a client asks for, in s; -1 means no delays at all.
+/// The client's requested delay, in s; -1 disables all delays.
 pub(crate) fn delay_s(message: Element<'_>) -> i64 {
     number::<i64>(message, "st_delay").unwrap_or(0).clamp(-1, i64::from(i32::MAX))
 }

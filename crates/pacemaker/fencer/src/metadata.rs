@@ -9,7 +9,7 @@ use crate::timer::Timer;
 
 /// Timeout of the metadata action, in ms.
 const TIMEOUT_MS: u64 = 10_000;
-/// First and longest pause before it is asked again, in ms.
+/// Initial and maximum retry delay, in ms.
 const FIRST_PAUSE_MS: u64 = 10_000;
 const LONGEST_PAUSE_MS: u64 = 160_000;
 
@@ -18,9 +18,9 @@ const LONGEST_PAUSE_MS: u64 = 160_000;
 pub struct Questions {
     running: BTreeMap<u64, String>,
     pauses_ms: BTreeMap<String, u64>,
-    /// Agents that are asked for the first time: requests wait for their answers.
+    /// Agents being queried for the first time; requests wait for their metadata.
     first: BTreeSet<String>,
-    /// Agents that are not on this node, and how that was said.
+    /// Agents that are not installed on this node, with the error message.
     missing: BTreeMap<String, String>,
 }
 

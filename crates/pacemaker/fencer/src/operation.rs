@@ -8,7 +8,7 @@ use crate::message::{number, options};
 use crate::outcome::Outcome;
 use crate::parameters::is_fencing;
 
-/// How far it is; the numbers go over the wire.
+/// The state of an operation. The values are part of the wire protocol.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum State {
     Query = 0,
@@ -43,7 +43,7 @@ pub enum Phase {
     On = 2,
 }
 
-/// What a node said of one device, for one phase.
+/// A peer's reported properties of one device, for one phase.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct Terms {
     pub is_used: bool,
@@ -61,7 +61,7 @@ pub struct Offer {
     pub terms: [Terms; 3],
 }
 
-/// A node's answer.
+/// A peer's query reply.
 #[derive(Debug, Clone)]
 pub struct Answer {
     pub host: String,
@@ -69,7 +69,7 @@ pub struct Answer {
     pub is_tried: bool,
 }
 
-/// A fencing.
+/// A fencing operation.
 #[derive(Debug, Clone)]
 pub struct Operation {
     pub id: String,
@@ -77,25 +77,25 @@ pub struct Operation {
     pub target: String,
     pub state: State,
     pub phase: Phase,
-    /// The node that executed it, or who confirmed it.
+    /// The node that executed it, or the source of a manual confirmation.
     pub delegate: Option<String>,
     /// The coordinating node.
     pub originator: String,
     pub client: String,
     pub client_name: String,
     pub client_node: Option<String>,
-    /// What the client's answer has to repeat.
+    /// Request attributes to echo in the client's reply.
     pub request: Vec<(&'static str, String)>,
     pub call_id: i32,
     pub options: u32,
     pub base_timeout_s: i64,
     pub total_timeout_s: i64,
-    /// Asked for by the client; -1 means no delays at all.
+    /// The client's requested delay; -1 disables all delays.
     pub delay_s: i64,
     pub created_ms: u64,
-    /// Seconds since 1970, and the nanoseconds after them.
+    /// Completion time, in seconds and nanoseconds since the epoch.
     pub completed: (i64, u32),
-    /// The same in ms of the monotonic clock, if that is known.
+    /// Monotonic completion time in ms, if known.
     pub ended_ms: Option<u64>,
     pub outcome: Outcome,
     /// Whether this node coordinates it.
@@ -106,9 +106,9 @@ pub struct Operation {
     pub is_survived: bool,
     pub level: usize,
     pub level_devices: Vec<String>,
-    /// Devices that have to be used yet; the first is in use.
+    /// The remaining devices; the first is in use.
     pub devices: VecDeque<String>,
-    /// Devices that have to unfence.
+    /// Devices required for unfencing.
     pub required: Vec<String>,
     pub answers: Vec<Answer>,
     pub replies: usize,
@@ -121,7 +121,7 @@ pub struct Operation {
 }
 
 impl Operation {
-    /// What was asked for, whatever it has become.
+    /// The originally requested action, before any remapping.
     pub fn requested_action(&self) -> &str {
         if self.phase == Phase::Requested { &self.action } else { "reboot" }
     }
@@ -141,7 +141,7 @@ impl Operation {
         ))
     }
 
-    /// A reboot in two parts is a reboot again; the text is for the log.
+    /// Turns a remapped reboot back into a reboot; returns a log message.
     pub fn undo_remap(&mut self) -> Option<String> {
         if self.phase == Phase::Requested {
             return None;
@@ -158,7 +158,7 @@ impl Operation {
         format!("{}@{}", self.client_name, self.originator)
     }
 
-    /// Reads what a node offers.
+    /// Records a peer's query reply.
     pub fn add_answer(&mut self, host: &str, list: Element<'_>) {
         let mut devices = BTreeMap::new();
         for device in list.children() {
@@ -166,7 +166,7 @@ impl Operation {
             let flags = number::<u32>(device, "st_device_support_flags");
             let mut offer = Offer {
                 is_verified: number::<i32>(device, "st_monitor_verified").is_some_and(|number| number != 0),
-                // Fencers before 2.1.5 do not say.
+                // Fencers before 2.1.5 do not report this flag.
                 can_switch_on: flags.is_none_or(|flags| flags & 2 != 0),
                 terms: [Terms::default(); 3],
             };
@@ -204,7 +204,7 @@ impl Operation {
         }
     }
 
-    /// What a node can still do with a device now.
+    /// A peer's entry for a device, if it is still usable.
     pub fn offer<'a>(&self, answer: &'a Answer, device: &str) -> Option<&'a Offer> {
         answer.devices.get(device).filter(|offer| self.is_usable(offer))
     }
@@ -221,14 +221,14 @@ impl Operation {
         self.requested_action() == "on" && self.required.iter().any(is_offered)
     }
 
-    /// Without levels, a node that succeeds has used each of its devices that have to unfence.
+    /// Without a topology, a peer that succeeds has used all of its devices that are required for unfencing.
     pub fn host_succeeded(&mut self, host: &str) {
         if let Some(answer) = self.answers.iter().find(|answer| answer.host == host) {
             self.required.retain(|id| !answer.devices.contains_key(id));
         }
     }
 
-    /// Chooses a node for a device of a level, or for any device; `is_target` says whether the target itself is meant.
+    /// Chooses a peer for a level's device, or for any device; `is_target` selects the target itself.
     pub fn choose(&mut self, device: Option<&str>, is_target: bool, only_verified: bool) -> Option<String> {
         let (phase, levels) = (self.phase as usize, self.uses_levels());
         let found = self.answers.iter().position(|answer| {
@@ -250,7 +250,7 @@ impl Operation {
         Some(answer.host.clone())
     }
 
-    /// Time for one device on one node, without or with its delays.
+    /// Timeout of one device on one peer, with or without its delays.
     pub fn device_timeout_s(&self, host: &str, device: &str, with_delay: bool) -> i64 {
         let answer = self.answers.iter().find(|answer| answer.host == host);
         let Some(offer) = answer.and_then(|answer| answer.devices.get(device)) else {
@@ -262,7 +262,7 @@ impl Operation {
         terms.timeout_s.unwrap_or(self.base_timeout_s).saturating_add(delay)
     }
 
-    /// Time for all devices of one node, one after the other.
+    /// Total timeout of all devices of one peer, run in sequence.
     pub fn host_timeout_s(&self, host: &str) -> i64 {
         let answer = self.answers.iter().find(|answer| answer.host == host);
         let usable = answer.into_iter().flat_map(|a| &a.devices).filter(|(_, offer)| {
@@ -273,7 +273,7 @@ impl Operation {
         if total > 0 { total } else { self.base_timeout_s }
     }
 
-    /// Time for all these devices, each on the first node that offers it.
+    /// Total timeout of these devices, each on the first peer that offers it.
     pub fn levels_timeout_s<'a>(&self, devices: impl Iterator<Item = &'a str>) -> i64 {
         let of = |device: &str| {
             let answer = self.answers.iter().find(|answer| self.offer(answer, device).is_some())?;
@@ -282,7 +282,7 @@ impl Operation {
         devices.filter_map(of).fold(0, i64::saturating_add)
     }
 
-    /// Whether this one's end can stand for another's.
+    /// Whether the two operations are equivalent and can share a result.
     pub fn does_the_same_as(&self, other: &Operation) -> bool {
         matches!(self.state, State::Query | State::Exec)
             && self.target.eq_ignore_ascii_case(&other.target)

@@ -3,7 +3,7 @@
 use base::OpStatus;
 use xml::{Document, Element, NodeId};
 
-/// Exit statuses of requests that no agent answers (those of the command-line tools).
+/// Exit statuses of requests that run no agent (the same as those of the command-line tools).
 pub mod exit {
     pub const OK: i32 = 0;
     pub const ERROR: i32 = 1;
@@ -13,15 +13,15 @@ pub mod exit {
     pub const EXPIRED: i32 = 110;
 }
 
-/// The end of an action.
+/// The result of an action.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Outcome {
     pub status: OpStatus,
     pub exit: i32,
     pub reason: Option<String>,
-    /// What the agent printed.
+    /// The agent's stdout.
     pub output: Option<String>,
-    /// What it printed on standard error; it stays on this node.
+    /// The agent's stderr, which is not sent to peers.
     pub errors: String,
 }
 
@@ -38,7 +38,7 @@ impl Outcome {
         Outcome { reason: Some(reason.into()), ..Outcome::new(status, exit::ERROR, None) }
     }
 
-    /// A request that lacks what it needs.
+    /// The result of an incomplete request.
     pub fn bad_request() -> Outcome {
         Outcome::new(
             OpStatus::Invalid,
@@ -53,7 +53,7 @@ impl Outcome {
         self.status == OpStatus::Done && self.exit == exit::OK
     }
 
-    /// `Error (reason)`, or what the exit status was.
+    /// `Error (reason)`, or a description of the exit status.
     pub fn text(&self) -> String {
         let base = match self.status {
             OpStatus::Done if self.exit == exit::OK => "OK".to_string(),
@@ -66,7 +66,7 @@ impl Outcome {
         }
     }
 
-    /// The result as old clients want it: 0, or a negative error number.
+    /// The legacy return code for old clients: 0 or a negative errno.
     pub fn legacy(&self) -> i32 {
         if self.is_success() {
             return 0;
@@ -106,7 +106,7 @@ impl Outcome {
         found.unwrap_or_else(|| Outcome::error(OpStatus::Error, "the answer has no result"))
     }
 
-    /// The result that an element itself bears, if it does.
+    /// The result stored on this element itself, if any.
     pub fn of(element: Element<'_>) -> Option<Outcome> {
         let number = |name: &str| element.attr(name).and_then(|text| text.parse::<i32>().ok());
         Some(Outcome {

@@ -7,11 +7,11 @@ pub type Parameters = BTreeMap<String, String>;
 
 const SEPARATORS: [char; 6] = [',', ';', ' ', '\t', '\n', '\r'];
 
-/// Splits a list of hosts: `pcmk_host_list`, or what an agent prints for `list` (`plug,alias,status` or one a line). Words
-/// that tell the state of a port are no hosts.
+/// Splits a host list: `pcmk_host_list`, or the output of an agent's `list` action (`plug,alias,status` or one per line).
+/// Port status words are skipped.
 pub fn hosts(text: &str) -> Vec<String> {
     let text = text.replace("\\n", "\n");
-    // Some agents complain there about parameters that they do not know, or notice that they have no list.
+    // Some agents also print warnings about unknown parameters, or a notice that listing is unsupported.
     let is_talk = |line: &&str| {
         line.contains("invalid") || line.contains("variable") || line.trim_start().starts_with("NOTICE:")
     };
@@ -25,14 +25,14 @@ pub fn hosts(text: &str) -> Vec<String> {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct BadMapping(pub String);
 
-/// Reads `pcmk_host_map`, with names in lower case; of a node that is named twice, the last port counts.
+/// Parses `pcmk_host_map`, lowercasing node names. If a node appears twice, the last port wins.
 pub fn host_map(text: &str) -> (BTreeMap<String, String>, Vec<BadMapping>) {
     let (pairs, bad) = host_pairs(text);
     (pairs.into_iter().map(|(node, plug)| (node.to_ascii_lowercase(), plug)).collect(), bad)
 }
 
-/// The nodes and ports of a `pcmk_host_map` as they are written: `node:port;node:port`. A port may have any mark in it
-/// behind a `\`.
+/// The nodes and ports of a `pcmk_host_map` as written: `node:port;node:port`. Any character in a port can be escaped with
+/// `\`.
 pub fn host_pairs(text: &str) -> (Vec<(String, String)>, Vec<BadMapping>) {
     let (mut pairs, mut bad) = (Vec::new(), Vec::new());
     let mut parts = vec![String::new()];
@@ -56,7 +56,7 @@ pub fn host_pairs(text: &str) -> (Vec<(String, String)>, Vec<BadMapping>) {
     (pairs, bad)
 }
 
-/// A `pcmk_host_map` with commas where semicolons belong, as it was meant: `n1:1,n2:2,3` is `n1:1;n2:2,3`.
+/// Corrects a `pcmk_host_map` that uses commas instead of semicolons: `n1:1,n2:2,3` becomes `n1:1;n2:2,3`.
 pub fn with_semicolons(map: &str) -> Option<String> {
     let mut mappings: Vec<String> = Vec::new();
     for part in map.split([',', ';', ' ', '\t']).filter(|part| !part.is_empty()) {
@@ -72,7 +72,7 @@ pub fn with_semicolons(map: &str) -> Option<String> {
     (bad.is_empty() && pairs.len() > 1 && !host_pairs(map).1.is_empty()).then_some(right)
 }
 
-/// An interval in whole seconds, as timeouts and delays are counted here; parts of one count as one.
+/// Parses an interval as whole seconds, rounding up.
 pub fn seconds(text: &str) -> Option<i64> {
     let ms = base::configured_interval_ms(text)?;
     i64::try_from(ms.div_ceil(1000)).ok().map(|s| s.min(i64::from(i32::MAX)))
@@ -83,7 +83,7 @@ pub fn is_fencing(action: &str) -> bool {
     matches!(action, "off" | "reboot" | "poweroff")
 }
 
-/// Actions of fence agents that leave a node running, whatever they answer.
+/// Fence agent actions that leave the node running, whatever their result.
 const HARMLESS: [&str; 9] =
     ["on", "enable", "status", "monitor", "list", "list-status", "metadata", "manpage", "validate-all"];
 
@@ -130,7 +130,7 @@ pub fn timeout_s(parameters: &Parameters, action: &str) -> Option<i64> {
     parameters.get(&format!("pcmk_{action}_timeout")).and_then(|text| seconds(text)).filter(|s| *s > 0)
 }
 
-/// How many actions may run on a device at once; `None` is any number.
+/// Maximum concurrent actions on a device; `None` if unlimited.
 pub fn action_limit(parameters: &Parameters) -> Option<usize> {
     let limit = parameters.get("pcmk_action_limit").and_then(|text| text.trim().parse::<i64>().ok());
     match limit {

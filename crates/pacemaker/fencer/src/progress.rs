@@ -9,7 +9,7 @@ use crate::outcome::Outcome;
 use crate::timer::Timer;
 
 impl Fencer {
-    /// The node that was to act has answered.
+    /// Handles the reply of the executing peer.
     pub(crate) fn worker_answered(
         &mut self,
         now: Now,
@@ -48,7 +48,7 @@ impl Fencer {
         }
     }
 
-    /// Without levels a node tries all its devices; true if another node is to be asked.
+    /// Without a topology, a peer tries all its devices. Returns true if another peer should be tried.
     fn host_answered(&mut self, op: &mut Operation, host: &str, outcome: Outcome) -> bool {
         if outcome.is_success() {
             op.host_succeeded(host);
@@ -107,7 +107,7 @@ impl Fencer {
         self.fail(id, Outcome::error(OpStatus::Timeout, reason));
     }
 
-    /// Ends an operation of ours without success, unless all its devices had switched the target off already.
+    /// Fails an operation that this node coordinates, unless all its devices had already powered the target off.
     fn fail(&mut self, id: &str, outcome: Outcome) {
         let Some(mut op) = self.operations.remove(id) else { return };
         if !op.state.is_over() {

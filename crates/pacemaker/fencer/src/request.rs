@@ -20,9 +20,9 @@ const MAX_OPEN: usize = 2_000;
 /// A client's privilege level; each level includes the previous ones.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Trust {
-    /// ACLs restrict its user: it may only ask, and only about these devices.
+    /// The user is restricted by ACLs: queries only, and only about these devices.
     Asks(BTreeSet<String>),
-    /// It may have nodes fenced; devices and levels it changes in the CIB.
+    /// May request fencing; devices and levels must be changed through the CIB.
     Fences,
     Full,
 }
@@ -55,21 +55,21 @@ impl Sender {
 
     pub(crate) fn may_see(&self, device: &str) -> bool {
         match self.trust() {
-            // An instance of a clone has a number after its id.
+            // A clone instance has a number after its id.
             Trust::Asks(devices) => devices.contains(device.split(':').next().unwrap_or(device)),
             Trust::Fences | Trust::Full => true,
         }
     }
 }
 
-/// A request that waits.
+/// A deferred request.
 #[derive(Debug, Clone)]
 pub struct Held {
     pub sender: Sender,
     pub message: Document,
 }
 
-/// Whether a request does something to a node or to what is remembered; all others only ask.
+/// Whether a request acts on a node or changes state, as opposed to being a query.
 fn is_act(op: &str, message: Element<'_>) -> bool {
     match op {
         "st_fence" | "st_relay" => true,
@@ -99,7 +99,7 @@ impl Fencer {
         while !self.questions.are_urgent()
             && let Some(held) = self.held.pop_front()
         {
-            // The agent that it is about has been asked, whatever it said.
+            // Its agent's metadata has been requested already, so proceed regardless of the result.
             self.carry_out(now, held, false);
         }
     }
@@ -222,7 +222,7 @@ impl Fencer {
         }
         match self.devices.get(&id).filter(|_| sender.may_see(&id)) {
             None => Some(Outcome::error(OpStatus::NoFenceDevice, format!("'{id}' not found"))),
-            // Only what runs here as a resource, or was registered by a client, is monitored.
+            // Only devices that are started here as resources or were registered by a client can be monitored.
             Some(device) if command.action == "monitor" && !device.by_client => {
                 Some(Outcome::error(OpStatus::NoFenceDevice, format!("'{id}' not active")))
             }
@@ -265,7 +265,7 @@ impl Fencer {
         None
     }
 
-    /// A client wants a node fenced.
+    /// Handles a client's fencing request.
     fn handle_fence(&mut self, now: Now, message: Element<'_>) -> Option<Outcome> {
         let part = with_attr(message, "st_target");
         if part.is_some_and(|part| part.attr("st_target") == Some("")) {

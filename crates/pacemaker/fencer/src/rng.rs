@@ -1,4 +1,4 @@
-//! Numbers that look random, from a seed (SplitMix64).
+//! A seeded pseudorandom number generator (SplitMix64).
 
 #[derive(Debug, Clone)]
 pub struct Rng(u64);

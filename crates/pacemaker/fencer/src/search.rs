@@ -1,4 +1,4 @@
-//! Which devices of this node can be used against a target. Some agents have to be asked.
+//! Finds the local devices that can fence a target. Some agents must be queried.
 
 use std::collections::VecDeque;
 
@@ -16,16 +16,16 @@ use crate::request::Sender;
 /// Default timeout of an agent's `list` or `status`, in s.
 const DEFAULT_TIMEOUT_S: i64 = 60;
 
-/// What happens with the devices that were found.
+/// The consumer of a search result.
 #[derive(Debug, Clone)]
 pub enum Asker {
-    /// They are sent to the requester.
+    /// Send the devices to the requester.
     Query { sender: Sender, request: Vec<(&'static str, String)>, options: u32 },
-    /// This action uses them.
+    /// Use the devices for this action.
     Command(u64),
 }
 
-/// A search on its way.
+/// A search in progress.
 #[derive(Debug, Clone)]
 pub struct Search {
     target: Option<String>,
@@ -41,7 +41,7 @@ pub struct Search {
 /// What is known about a device without running its agent.
 enum Verdict {
     Known(bool, String),
-    /// Its agent has to be asked with this action.
+    /// The agent must be queried with this action.
     Ask(&'static str),
 }
 
@@ -193,7 +193,7 @@ impl Fencer {
         }
     }
 
-    /// An agent has answered for a search.
+    /// Handles an agent's result for a search.
     pub(crate) fn searched(&mut self, now: Now, key: u64, id: Option<&str>, outcome: &Outcome) {
         let Some(mut search) = self.searches.remove(&key) else { return };
         let target = search.target.clone().unwrap_or_default();
@@ -324,7 +324,7 @@ fn describe_terms(
     }
 }
 
-/// Agents end with 0 or 2 when they know the port, whether it is on or off.
+/// Agents exit with 0 or 2 if they know the port, whether it is on or off.
 fn status_answer(device: &Device, target: &str, outcome: &Outcome) -> (bool, Option<String>) {
     match (outcome.status, outcome.exit) {
         (OpStatus::Done, 0 | 2) => (true, None),

@@ -2,20 +2,20 @@
 
 use std::collections::BTreeMap;
 
-/// What is waited for.
+/// The event that a timer waits for.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Timer {
     /// Replies to the device query.
     Query(String),
-    /// The end of a fencing, whatever is tried.
+    /// Completion of the whole fencing operation, across all attempts.
     Total(String),
     /// The reply of the executing node.
     Attempt(String),
-    /// A delay that was asked for, or the pause before an agent is tried again.
+    /// A requested delay, or the delay before an agent is retried.
     Start(u64),
-    /// The end of an agent.
+    /// An agent's exit.
     Agent(u64),
-    /// The next question to an agent that did not say what it can do.
+    /// The retry of a failed metadata request.
     Metadata(String),
 }
 
@@ -40,7 +40,7 @@ impl Timers {
         self.0.values().min().copied()
     }
 
-    /// Takes out one that is due, the earliest first, with how late it is, in ms.
+    /// Removes and returns the earliest expired timer, with how overdue it is in ms.
     pub fn due(&mut self, now_ms: u64) -> Option<(Timer, u64)> {
         let (timer, at_ms) = self.0.iter().min_by_key(|(_, at)| **at)?;
         let found = (timer.clone(), now_ms.checked_sub(*at_ms)?);

@@ -73,7 +73,7 @@ impl Topology {
     /// Adds the devices of a `<fencing-level>`.
     ///
     /// # Errors
-    /// What is wrong with it.
+    /// If the level is invalid.
     pub fn add(&mut self, level: Element<'_>) -> Result<(), Outcome> {
         let Some(id) = level.attr("id").filter(|id| !id.is_empty()) else {
             return Err(refusal("Topology level is invalid without ID".into()));
@@ -102,7 +102,7 @@ impl Topology {
     /// Removes a level, or with number 0 all levels of that target.
     ///
     /// # Errors
-    /// What is wrong with the request.
+    /// If the request is invalid.
     pub fn remove(&mut self, level: Element<'_>) -> Result<(), Outcome> {
         let Some((key, _)) = whom(level) else { return Err(Outcome::bad_request()) };
         let text = level.attr("index").unwrap_or("");
@@ -125,7 +125,7 @@ impl Topology {
             Whom::Pattern(pattern) => pattern.as_ref().is_some_and(|pattern| pattern.is_match(node)),
             Whom::Attribute(name, value) => has_attribute(name, value),
         };
-        // A level for this very node counts before all others.
+        // A level that names this node takes precedence.
         self.0.get(node).or_else(|| self.0.values().find(fits))
     }
 

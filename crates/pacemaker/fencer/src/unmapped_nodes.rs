@@ -15,16 +15,16 @@ use crate::parameters::hosts;
 
 /// Client name prefix of the executor, which starts devices; its PID follows.
 const STARTER: &str = "pacemaker-execd";
-/// Longest time that a start waits for an answer, in s. It never takes more than a third of what the start has left, as there
-/// may be two questions.
+/// Maximum time that a start waits for each port query, in s. It is limited to a third of the start's remaining time, since
+/// there may be two queries.
 const PORT_CHECK_TIMEOUT_S: i64 = 5;
-/// Ports that a text names.
+/// Maximum number of ports shown in a message.
 const MAX_SHOWN: usize = 5;
 const START: &str = "no plug for ";
 const MIDDLE: &str = " among ";
-/// What agents print that have no ports to list.
+/// The output of agents that have no ports to list.
 const NOTHING: &str = "N/A";
-/// Marks between what an agent lists, between a switch and its port, and between a host and its domain.
+/// Separators between list entries, between a switch and its port, and between a host and its domain.
 const MARKS: [char; 8] = [',', ';', ':', '|', ' ', '\t', '/', '.'];
 
 /// The ports of an agent's list, shortened.
@@ -34,7 +34,7 @@ pub(crate) fn plugs_text(plugs: &[String]) -> Option<String> {
     (!all.is_empty()).then(|| all.get(..MAX_SHOWN).unwrap_or(&all).join(", ") + rest)
 }
 
-/// The ports of an agent's list for people: numbers, and aliases as they are written.
+/// The ports in an agent's list, for display: numbers, and aliases as written.
 fn names(list: &str) -> Vec<String> {
     let of = |line: &str| match line.contains(',') {
         true => line
@@ -51,7 +51,7 @@ fn names(list: &str) -> Vec<String> {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Unlisted {
     pub node: String,
-    /// The port that the configuration names for it; otherwise it would have the node's name.
+    /// The configured port; if `None`, the port is the node's name.
     pub plug: Option<String>,
 }
 
@@ -65,7 +65,7 @@ pub(crate) fn text(nodes: &[Unlisted], plugs: &[String]) -> String {
     format!("{START}{}{plugs}", nodes.iter().map(of).collect::<Vec<_>>().join(", "))
 }
 
-/// The nodes, and the ports if there are any; nothing for another text.
+/// Parses such a message into its nodes and ports, if any; `None` for any other text.
 pub fn unlisted(text: &str) -> Option<(Vec<Unlisted>, Option<&str>)> {
     let rest = text.strip_prefix(START)?;
     let (nodes, plugs) = rest.split_once(MIDDLE).map_or((rest, None), |(nodes, plugs)| (nodes, Some(plugs)));
@@ -76,7 +76,7 @@ pub fn unlisted(text: &str) -> Option<(Vec<Unlisted>, Option<&str>)> {
     Some((nodes.split(", ").map(node).collect(), plugs))
 }
 
-/// Whether an agent's list has a port, by its number or any other name, in small letters or large ones.
+/// Whether an agent's list includes a port, by number or alias, ignoring case.
 fn is_listed(list: &str, plug: &str) -> bool {
     let list = list.to_lowercase();
     let is_there = |plug: &str| {
@@ -89,7 +89,7 @@ fn is_listed(list: &str, plug: &str) -> bool {
         !plug.is_empty() && list.match_indices(plug.as_str()).any(is_whole)
     };
     let is_known = |plug: &str| {
-        // A port of one switch of several, of which the agent lists only its own; a host with its domain.
+        // The port may be qualified with a switch, which the agent's list omits, or be a host name with a domain.
         let own = plug.rsplit_once(':').map(|(_, own)| own);
         let host =
             plug.split_once('.').map(|(host, _)| host).filter(|host| host.contains(char::is_alphabetic));
@@ -100,7 +100,7 @@ fn is_listed(list: &str, plug: &str) -> bool {
 }
 
 impl Device {
-    /// Whether its list of ports can tell anything about the nodes that it is for.
+    /// Whether its port list can be checked against its targets.
     fn has_plugs_to_compare(&self) -> bool {
         match self.host_check() {
             HostCheck::Dynamic => true,

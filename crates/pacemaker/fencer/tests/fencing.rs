@@ -52,7 +52,7 @@ fn agents_that_fail_hang_or_are_missing_confirm_nothing() {
     }
 }
 
-/// An agent that is asked for something else answers "yes" while the node runs on.
+/// An agent that is given a different action reports success while the node keeps running.
 #[test]
 fn an_action_that_switches_nothing_off_confirms_nothing() {
     for (option, word, action) in [
@@ -110,8 +110,8 @@ fn a_reboot_in_two_parts_ends_as_a_reboot() {
     assert_eq!(ends, ["reboot"]);
 }
 
-/// Three failing devices take three seconds, as with Pacemaker, unless services wait. The end is called a timeout only if
-/// the time is really over, and it always has the agent's reason.
+/// Three failing devices take three seconds, as upstream, unless recovery is waiting. The result is a timeout only if the
+/// time has really expired, and it always includes the agent's reason.
 #[test]
 fn failing_devices_are_tried_again_after_a_pause() {
     for (client, timeout_s, takes_ms, status) in [
@@ -148,7 +148,7 @@ fn a_node_that_survives_fencing_reports_it() {
     assert!(!c.history(NodeId(2)).to_text().contains("relevo-survived"));
 }
 
-/// The answer to the executor's request, as it asks for the start of a device.
+/// Starts a device as the executor would, and returns the reply.
 fn start_device(c: &mut Cluster, parameters: &[(&str, &str)]) -> String {
     let attributes: String = parameters.iter().map(|(name, value)| format!(" {name}='{value}'")).collect();
     let device = format!("<st_device_id id='f' agent='fence_x'><attributes{attributes}/></st_device_id>");
@@ -176,7 +176,7 @@ fn device_start_reports_nodes_without_a_port() {
     assert_eq!(runs(&c, "list"), 1);
 }
 
-/// A map or a list of nodes does not have to be right. What the agent calls otherwise, or cannot list, is no mistake.
+/// A host map or host list may be wrong. A port that the agent knows by an alias, or cannot list, is not an error.
 #[test]
 fn device_start_reports_unknown_configured_ports() {
     const TABLE: &str = "1,Web Server\n2,db\n";
@@ -219,7 +219,7 @@ fn device_start_reports_unknown_configured_ports() {
     }
 }
 
-/// The device works: that it cannot list its ports, or is slow to, makes no start fail, and no fencing wait.
+/// A slow or failing port list on a working device neither fails the start nor delays fencing.
 #[test]
 fn the_port_check_blocks_neither_start_nor_fencing() {
     const MAP: &[(&str, &str)] = &[("pcmk_host_map", "n1:1;n2:2")];
@@ -343,8 +343,8 @@ fn a_target_that_rejoined_is_fenced_again() {
     assert!(*at_ms >= 2_000 + 5_000, "told by the end of the first: {at_ms}");
 }
 
-/// A node that was cut off comes back while a slow device is at work, and is then switched off: the device, asked again
-/// because of that loss, would otherwise switch it off a second time when it is up.
+/// A partitioned node rejoins while a slow device is acting, and is then powered off. The request caused by that second loss
+/// must not power it off again after it boots.
 #[test]
 fn a_node_that_rejoins_without_restarting_is_fenced_once() {
     let mut c = Cluster::new(3, ends(0, 5_000));
@@ -382,8 +382,8 @@ fn a_node_lost_after_its_reboot_is_fenced_again() {
     assert_eq!(c.ended.iter().filter(|(.., run, _)| run.action == "reboot").count(), 2);
 }
 
-/// Agents that reboot may wait until the node is up: it is back before its fencing is over, and must not take itself for
-/// fenced now.
+/// A reboot agent may wait until the node is up. The node then rejoins before its fencing completes, and must not consider
+/// itself fenced.
 #[test]
 fn a_node_that_is_back_before_its_fencing_is_over_is_left_alone() {
     let mut c = Cluster::new(3, ends(0, 8_000));
@@ -506,7 +506,7 @@ fn success_is_never_reported_falsely() {
     }
 }
 
-/// Messages with parts missing, doubled or changed, from clients and other nodes, and agents that print anything.
+/// Client and peer messages with missing, duplicated or altered parts, and arbitrary agent output.
 #[test]
 fn damaged_messages_are_survived() {
     const SEEDS: [&str; 8] = [
@@ -570,7 +570,7 @@ fn damaged_messages_are_survived() {
     }
 }
 
-/// What people are shown of a lost node: since when, which device is in use, and where.
+/// Status displays show when the node was lost, which device is in use, and on which node.
 #[test]
 fn history_shows_the_progress_of_pending_fencing() {
     let mut c = Cluster::new(2, ends(1, 5_000));
@@ -593,7 +593,7 @@ fn history_shows_the_progress_of_pending_fencing() {
     assert_eq!(entry(&mut c), [None, None, None]);
 }
 
-/// That no device can be used has a cause, and a command that takes it away.
+/// If no device is usable, the result gives the cause and a command that fixes it.
 #[test]
 fn a_device_without_targets_reports_why() {
     for (code, printed, expected) in [
@@ -676,7 +676,7 @@ fn rejoining_before_any_query_reply_cancels_fencing() {
     assert!(c.ended.iter().all(|(.., run, _)| run.action != "reboot"));
 }
 
-/// The DC need not be the node on which it is typed.
+/// The confirmation may be issued on a node other than the DC.
 #[test]
 fn a_confirmation_by_hand_counts_on_all_nodes() {
     let mut c = Cluster::new(3, ends(1, 20));

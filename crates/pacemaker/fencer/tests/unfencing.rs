@@ -8,8 +8,8 @@ use base::NodeId;
 use common::Cluster;
 use fencer::{Configuration, End, Registration};
 
-/// Has n4 unfenced by three nodes that each have one device; those called `disk…` provide unfencing, and `disk-bad` fails.
-/// Gives the result, and the devices that have said "on".
+/// Unfences n4 from three nodes with one device each. Devices named `disk…` provide unfencing, and `disk-bad` fails. Returns
+/// the result and the devices whose "on" succeeded.
 fn unfence(devices: [&str; 3]) -> (Vec<bool>, Vec<String>) {
     let is_bad = |run: &fencer::Run| run.device.as_deref() == Some("disk-bad");
     let mut c = Cluster::new(4, Box::new(move |_, run| Some((End::Exited(is_bad(run).into()), 20))));

@@ -9,7 +9,7 @@ pub enum Shell {
     Crm,
 }
 
-/// The next step for a finding.
+/// The suggested fix for a finding.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Fix {
     /// `value` is quoted for the shell where necessary.

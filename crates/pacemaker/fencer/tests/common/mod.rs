@@ -11,7 +11,7 @@ use fencer::{
 };
 use xml::Document;
 
-/// What every agent can do unless a test says otherwise.
+/// The default metadata of every agent.
 pub const METADATA: &str = "<resource-agent name='fence_x'><parameters><parameter name='plug'/><parameter name='nodeid'/>\
     </parameters><actions>\
     <action name='on'/><action name='off'/><action name='reboot'/><action name='monitor'/><action name='list'/>\
@@ -128,13 +128,13 @@ impl Cluster {
         self.run(200);
     }
 
-    /// A client of a node wants another one fenced.
+    /// Requests fencing from a client on node `on`.
     pub fn fence(&mut self, on: NodeId, client: &str, target: &str, action: &str, timeout_s: u64) {
         self.ask_to_fence(on, client, target, action, timeout_s);
         self.settle();
     }
 
-    /// The same while no message gets through.
+    /// Requests fencing without delivering any messages.
     pub fn ask_to_fence(&mut self, on: NodeId, client: &str, target: &str, action: &str, timeout_s: u64) {
         let text = format!(
             "<stonith_command t='stonith-ng' st_op='st_fence' st_callid='5' st_callopt='0' st_timeout='{timeout_s}'>\
@@ -145,7 +145,7 @@ impl Cluster {
         self.nodes.get_mut(&on).unwrap().core.handle_client(now, &id, client, Trust::Full, message);
     }
 
-    /// The answer to the executor of the first node, which starts and watches devices.
+    /// Sends a request as the first node's executor, which starts and monitors devices, and returns the reply.
     pub fn ask_as_executor(&mut self, op: &str, data: &str) -> String {
         let text = format!(
             "<stonith_command t='stonith-ng' st_op='{op}' st_callid='5' st_callopt='0' st_timeout='20'><st_calldata>{data}\
@@ -186,7 +186,7 @@ impl Cluster {
         self.members();
     }
 
-    /// A node that was lost, but goes on, hears the others again.
+    /// A partitioned node rejoins without restarting.
     pub fn rejoin(&mut self, id: NodeId) {
         let now = self.now();
         self.nodes.get_mut(&id).unwrap().core.handle_members(now, &[id]);
@@ -235,7 +235,7 @@ impl Cluster {
                 node.running.remove(&run);
                 self.killed += 1;
             }
-            // As on the wire: what cannot be read there cannot be read here.
+            // Serialize the message, so that anything invalid on the wire fails here too.
             Output::Send { to, message } => {
                 self.ring.push_back((id, to, on_the_wire(&message)));
             }
@@ -251,7 +251,7 @@ impl Cluster {
         }
     }
 
-    /// Lets time pass.
+    /// Advances virtual time.
     pub fn run(&mut self, ms: u64) {
         let until_ms = self.now_ms + ms;
         loop {
@@ -285,7 +285,7 @@ impl Cluster {
         self.settle();
     }
 
-    /// How the fencings of a target ended, as a node heard it.
+    /// The fencing results for a target, as seen by one node.
     pub fn heard(&self, on: NodeId, target: &str) -> Vec<bool> {
         let all = self.nodes[&on].concluded.iter().filter(|(_, c)| c.target == target);
         all.map(|(_, conclusion)| conclusion.outcome.is_success()).collect()
